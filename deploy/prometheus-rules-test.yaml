@@ -81,6 +81,16 @@ tests:
       - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="OncebergPurgeFailing"}', value: 1}]}
       - *resolved
 
+  - name: the purge of a table keeps failing
+    interval: 1m
+    input_series:
+      - *running
+      - {series: 'onceberg_catalog_failing_deletions', values: 1x20 0x20}
+    promql_expr_test:
+      - *quiet
+      - {expr: *firing, eval_time: 16m, exp_samples: [{labels: '{alertname="OncebergDeletionsFailing"}', value: 1}]}
+      - *resolved
+
   - name: slow reservations
     interval: 1m
     input_series:

@@ -59,6 +59,13 @@ groups:
         annotations:
           summary: Expired records are not deleted, so the table grows.
 
+      - alert: OncebergDeletionsFailing
+        expr: max by (job) (onceberg_catalog_failing_deletions) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The files of a purged table, or old metadata files, cannot be deleted.
+
       - alert: OncebergServerErrors
         expr: >-
           sum by (job) (rate(onceberg_http_request_duration_seconds_count{outcome=~"server_error|cut"}[5m]))

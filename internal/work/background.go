@@ -14,6 +14,12 @@ func WithLimit(ctx context.Context, l *Limit) context.Context {
 	return context.WithValue(ctx, limitKey{}, l)
 }
 
+// HasReserved reports whether the work of ctx holds a part of the limit. Small metadata needs none.
+func HasReserved(ctx context.Context) bool {
+	r := reservationOf(ctx)
+	return r != nil && r.holdsAny()
+}
+
 // Hold calls read for work outside of a request, and keeps the bytes that read reserves until release is called. Call release
 // also after an error. Without [WithLimit], Hold only calls read.
 //

@@ -58,6 +58,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/deletions"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/limits"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
@@ -151,6 +152,9 @@ func New(config Config) (*Catalog, error) {
 	c.claims = claims.NewKeeper(db, store, claims.Config{
 		Warehouse: config.Warehouse, Credentials: issuerOf(config), Logger: config.Logger, Now: config.Now,
 		AwaitPurges: func(ctx context.Context, folder database.Claim) error { return c.deletions.AwaitPurges(ctx, folder) },
+		PrepareRegistration: func(ctx context.Context, file entry.File, folders []database.Claim) (claims.LockFunc, error) {
+			return c.deletions.PrepareRegistration(ctx, file, folders)
+		},
 	})
 	c.deletions = deletions.NewQueue(deletions.Config{DB: db, Pool: config.DB, Files: store, Claims: c.claims, Logger: config.Logger, Now: config.Now})
 	return c, nil

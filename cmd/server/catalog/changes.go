@@ -74,6 +74,9 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 	if err := c.writeFiles(ctx, tx, set.changes); err != nil {
 		return err
 	}
+	if err := c.keepForeignFiles(ctx, tx, set); err != nil {
+		return err
+	}
 	if set.onlySwaps() {
 		return c.swapAtCommit(ctx, tx, set.changes)
 	}
@@ -106,7 +109,7 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 func (c *Catalog) swapAtCommit(ctx context.Context, tx *database.Tx, changes []change) error {
 	slices.SortFunc(changes, func(a, b change) int { return entry.CompareIdentifiers(a.id, b.id) })
 	for _, ch := range changes {
-		if err := c.scheduleDeletions(ctx, tx, ch.base, ch.file.Location, ch.expired); err != nil {
+		if err := c.scheduleDeletions(ctx, tx, ch.expired); err != nil {
 			return err
 		}
 		swapped, err := tx.SwapAtCommit(ctx, ch.base, ch.file.MetadataLocation, ch.file.UUID)
@@ -159,5 +162,5 @@ func (c *Catalog) swapEntry(ctx context.Context, tx *database.Tx, ch change) (bo
 			return false, err
 		}
 	}
-	return true, c.scheduleDeletions(ctx, tx, ch.base, ch.file.Location, ch.expired)
+	return true, c.scheduleDeletions(ctx, tx, ch.expired)
 }

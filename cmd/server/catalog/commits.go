@@ -122,7 +122,7 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, set *change
 	if err != nil || !result.Changed {
 		return result, change{base: e}, err
 	}
-	if len(result.Expired) > 0 { // scheduleDeletions needs the claims of others
+	if len(result.Expired) > 0 { // keepForeignFiles needs the claims of others
 		if err := c.claims.AwaitRecord(ctx); err != nil {
 			return nil, change{}, err
 		}
@@ -165,15 +165,19 @@ func readErrorUnlessChanged(ctx context.Context, tx *database.Tx, e *database.En
 	return missingMetadataError(ctx, e.MetadataLocation)
 }
 
-// scheduleDeletions schedules the deletion of metadata files that a table does not need any more.
-func (c *Catalog) scheduleDeletions(ctx context.Context, tx *database.Tx, e *database.Entry, location string, expired []string) error {
-	if len(expired) == 0 {
-		return nil
-	}
-	expired, err := c.claims.FilterDeletable(ctx, &tx.Reader, claims.Deleter{EntryID: e.ID, Location: location}, expired)
-	if err != nil {
+// keepForeignFiles removes the files of others from the expired files of all changes. Call it before the changes take their locks.
+func (c *Catalog) keepForeignFiles(ctx context.Context, tx *database.Tx, set *changeSet) error {
+	return forEach(len(set.changes), set.concurrentReads, func(i int) (err error) {
+		ch := &set.changes[i]
+		if len(ch.expired) > 0 {
+			ch.expired, err = c.claims.FilterDeletable(ctx, &tx.Reader, claims.Deleter{EntryID: ch.base.ID, Location: ch.file.Location}, ch.expired)
+		}
 		return err
-	}
+	})
+}
+
+// scheduleDeletions schedules the deletion of metadata files that a table does not need any more.
+func (c *Catalog) scheduleDeletions(ctx context.Context, tx *database.Tx, expired []string) error {
 	for _, file := range expired {
 		if err := tx.ScheduleDeletion(ctx, database.DeleteFile, file, c.config.Now()); err != nil {
 			return err

@@ -10,6 +10,8 @@ import (
 
 	"github.com/apache/iceberg-go"
 	"github.com/apache/iceberg-go/table"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
 )
 
 // importFile creates the table ns.t with the file hive/1.parquet of the warehouse, as add_files does. Its first snapshot has only
@@ -53,7 +55,7 @@ func TestFilesOutsideOfFolders(t *testing.T) {
 	c.expect(200, "", "admin", "/ns/tables", newTable("far", withProperty("write.data.path", "test://elsewhere/data")))
 }
 
-// A manifest that arrives after its time limit is still searched.
+// A manifest that arrives late is still searched.
 func TestFilesOutsideOnSlowStorage(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
@@ -69,13 +71,36 @@ func TestFilesOutsideOnSlowStorage(t *testing.T) {
 	})
 }
 
-func TestFilesOutsideAfterDeniedRead(t *testing.T) {
+// A manifest that the server cannot read may list any file.
+func TestFilesOutsideAfterFailedRead(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
-	c.failFrom(importFile(t, c).CurrentSnapshot().ManifestList, os.ErrPermission)
-	c.expect(200, "write", "admin", "/ns/tables/t", "")
+	folder, _, _ := c.withAppends(testtable.Appends{Count: 1})
+	files, _ := testtable.Appends{Count: 1}.Build(t, folder)
+	for _, file := range []string{folder + "/metadata/list-1.avro", folder + "/metadata/manifest-1.avro"} {
+		c = c.start()
+		for failure, status := range map[error]int{errUnreachable: 503, os.ErrPermission: 200} {
+			c.failFrom(file, failure)
+			c.expect(status, "", "owner", "/owner/tables/t", "")
+			c.restoreBucket()
+		}
+		content := files[file]
+		c.check(c.bucket.WriteFile(file, content[:len(content)-20]))
+		c.expect(200, "", "owner", "/owner/tables/t", "")
+		c.check(c.bucket.WriteFile(file, content))
+		c.expect(200, "write", "owner", "/owner/tables/t", "")
+	}
+}
+
+// A missing manifest lists no files, but only until somebody restores it.
+func TestFilesOutsideAfterRestore(t *testing.T) {
+	t.Parallel()
+	c := newTenants(t, "sqlite")
+	folder, _, _ := c.withAppends(testtable.Appends{Count: 1, FirstFile: c.config.Warehouse + "/hive/1.parquet"})
+	c.failFrom(folder+"/metadata/manifest-1.avro", os.ErrNotExist)
+	c.expect(200, "write", "owner", "/owner/tables/t", "")
 	c.restoreBucket()
-	c.expect(200, "", "admin", "/ns/tables/t", "")
+	c.expect(200, "", "owner", "/owner/tables/t", "")
 }
 
 // failFrom lets the bucket fail from the first call for a file.

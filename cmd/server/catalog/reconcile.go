@@ -6,6 +6,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/readahead"
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -50,6 +51,8 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 	if err != nil {
 		return runtime.ReconcileUnknown, nil, err
 	}
+	history := readahead.New(c.files.IO(ctx), previous)
+	defer history.Close()
 	var first *tables.Table
 	for t := current; ; previous = previous[1:] {
 		found, err := commit.Check(t)
@@ -65,7 +68,7 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 			return runtime.ReconcileNotApplied, nil, nil
 		}
 		if len(previous) > 0 {
-			t, err = c.readLoggedTable(ctx, previous[0])
+			t, err = readLoggedTable(ctx, history, previous[0])
 		}
 		switch {
 		case len(previous) > 0 && err == nil:
@@ -100,8 +103,10 @@ func (c *Catalog) mayBeApplied(ctx context.Context, commit *tables.Commit, curre
 	if err != nil {
 		return false, err
 	}
+	history := readahead.New(c.files.IO(ctx), previous)
+	defer history.Close()
 	for _, location := range append([]string{current.MetadataLocation}, previous...) {
-		t, err := c.readLoggedTable(ctx, location)
+		t, err := readLoggedTable(ctx, history, location)
 		if err != nil {
 			return false, fault.Wrap(err, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
 		}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io/fs"
 
+	iceio "github.com/apache/iceberg-go/io"
+
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
@@ -15,8 +17,8 @@ import (
 )
 
 // readLoggedTable reads a version of a table from its history, without the cache.
-func (c *Catalog) readLoggedTable(ctx context.Context, location string) (*tables.Table, error) {
-	file, err := entry.ReadLogged(ctx, c.files, location)
+func readLoggedTable(ctx context.Context, history iceio.IO, location string) (*tables.Table, error) {
+	file, err := entry.ReadLogged(ctx, history, location)
 	if fault.Is(err, fault.NotFound) {
 		return nil, missingMetadataError(ctx, location)
 	}

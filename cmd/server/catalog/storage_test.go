@@ -25,11 +25,12 @@ import (
 // of the bucket.
 type testBucket struct {
 	*iceio.MemFS
-	failure atomic.Pointer[error] // returned by all calls
-	pause   atomic.Pointer[pause]
-	onCall  atomic.Pointer[func(name string)]       // runs before each read and write
-	onOpen  atomic.Pointer[func(name string) error] // runs before each read, and can make it fail
-	onList  atomic.Pointer[func(root string) error] // runs before each listing, and can make it fail
+	failure  atomic.Pointer[error] // returned by all calls
+	pause    atomic.Pointer[pause]
+	onCall   atomic.Pointer[func(name string)]       // runs before each read and write
+	onOpen   atomic.Pointer[func(name string) error] // runs before each read, and can make it fail
+	onList   atomic.Pointer[func(root string) error] // runs before each listing, and can make it fail
+	onRemove atomic.Pointer[func(name string) error] // runs before each deletion, and can make it fail
 }
 
 // pause stops Open. Open first sends to reached and then waits for resume.
@@ -75,6 +76,15 @@ func (b *testBucket) WalkDir(root string, visit fs.WalkDirFunc) error {
 		}
 	}
 	return b.MemFS.WalkDir(root, visit)
+}
+
+func (b *testBucket) Remove(name string) error {
+	if f := b.onRemove.Load(); f != nil {
+		if err := (*f)(name); err != nil {
+			return err
+		}
+	}
+	return b.MemFS.Remove(name)
 }
 
 var buckets sync.Map

@@ -37,6 +37,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
@@ -163,14 +164,18 @@ func (r *Reader) find(ctx context.Context, model any, lock Lock, where string, a
 // and writes files. Earlier reads are not part of the transaction.
 type Tx struct {
 	Reader
-	onRollback       func(undo func())
-	schedulesDeletes bool
-	swaps            []pendingSwap
-	turns            *turns
+	rawAccess
+	onRollback func(undo func())
+	deletions  []*Deletion
+	swaps      []pendingSwap
+	turns      *turns
 	// managed is nil if Config.Tx returns a transaction that no store of this project manages.
 	managed  *sqltx.Tx
 	releases []func() // end the turns of such a transaction
 }
+
+// rawAccess keeps the name of the embedded field private.
+type rawAccess = rawtx.Access
 
 // OnRollback registers a function that undoes an effect outside of the database. The functions run in reverse
 // order if the transaction is rolled back. They do not run if the outcome of the commit is unknown.
@@ -202,7 +207,7 @@ func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 			return tx.run(ctx, do)
 		})
 	}
-	if err == nil && tx.schedulesDeletes {
+	if err == nil && len(tx.deletions) > 0 {
 		d.signalScheduled()
 	}
 	return err

@@ -3,6 +3,7 @@ package database
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/uptrace/bun"
@@ -33,14 +34,20 @@ type Deletion struct {
 }
 
 // ScheduleDeletion schedules a deletion. It becomes visible when the transaction is committed.
-func (tx *Tx) ScheduleDeletion(ctx context.Context, kind, location string, now time.Time) error {
+func (tx *Tx) ScheduleDeletion(_ context.Context, kind, location string, now time.Time) error {
 	if err := tx.beginOnce(); err != nil {
 		return err
 	}
-	tx.schedulesDeletes = true
-	d := &Deletion{ID: newID(), Kind: kind, Location: location, DueAt: now.UnixMilli()}
-	if _, err := tx.writer.NewInsert().Model(d).Exec(ctx); err != nil {
-		return tx.wrapError("schedule a deletion", err)
+	tx.deletions = append(tx.deletions, &Deletion{ID: newID(), Kind: kind, Location: location, DueAt: now.UnixMilli()})
+	return nil
+}
+
+// sendDeletions inserts the deletions of the transaction together.
+func (tx *Tx) sendDeletions(ctx context.Context) error {
+	for batch := range slices.Chunk(tx.deletions, maxListLength) {
+		if _, err := tx.writer.NewInsert().Model(&batch).Exec(ctx); err != nil {
+			return tx.wrapError("schedule a deletion", err)
+		}
 	}
 	return nil
 }
@@ -57,7 +64,7 @@ func (d *DB) signalScheduled() {
 }
 
 // LeaseDeletions returns up to limit deletions that are due. Other nodes cannot lease them before the lease has
-// expired.
+// expired. The catalog itself does not call it, because it needs one statement for each deletion.
 func (d *DB) LeaseDeletions(ctx context.Context, limit int, now time.Time, lease time.Duration) ([]*Deletion, error) {
 	var due, leased []*Deletion
 	err := d.config.DB.NewSelect().Model(&due).Where("due_at <= ?", now.UnixMilli()).Order("due_at", "id").Limit(int64(limit)).Scan(ctx)

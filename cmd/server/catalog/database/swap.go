@@ -8,6 +8,7 @@ import (
 
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
@@ -54,9 +55,16 @@ func (tx *Tx) SwapAtCommit(ctx context.Context, e *Entry, metadataLocation, uuid
 	return true, nil
 }
 
-// run calls do, and then sends the changes of SwapAtCommit.
+// run calls do, and then sends the changes of ScheduleDeletion and SwapAtCommit.
 func (tx *Tx) run(ctx context.Context, do func(tx *Tx) error) error {
+	tx.rawAccess = rawtx.NewAccess(func() (bun.IDB, error) {
+		err := tx.beginOnce()
+		return tx.writer, err
+	})
 	if err := do(tx); err != nil {
+		return err
+	}
+	if err := tx.sendDeletions(ctx); err != nil {
 		return err
 	}
 	switch len(tx.swaps) {

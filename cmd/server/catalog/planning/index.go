@@ -9,8 +9,10 @@ import (
 	"slices"
 
 	"github.com/apache/iceberg-go"
+	iceio "github.com/apache/iceberg-go/io"
 	"github.com/apache/iceberg-go/table"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/readahead"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
 )
 
@@ -114,10 +116,19 @@ func (p *Plan) buildIndex(ctx context.Context, last *table.Snapshot) (*scanIndex
 	} else if last != nil {
 		snapshots = append(snapshots, *last)
 	}
+	var lists []string
+	for _, snapshot := range slices.Backward(snapshots) {
+		if snapshot.ManifestList != "" {
+			lists = append(lists, snapshot.ManifestList)
+		}
+	}
+	files := readahead.New(p.reader.files, lists)
+	defer files.Close()
+
 	index, digest := &scanIndex{samples: map[string]string{}}, fnv.New64a()
 	var deletes []manifest
 	for _, snapshot := range slices.Backward(snapshots) {
-		found, err := p.findManifests(ctx, &snapshot)
+		found, err := p.findManifests(ctx, files, &snapshot)
 		if err != nil {
 			return nil, err
 		}
@@ -159,9 +170,9 @@ func checkCounts(all []manifest, limit int64, noun string) error {
 }
 
 // findManifests returns the manifests of a snapshot whose partitions may match the filter.
-func (p *Plan) findManifests(ctx context.Context, snapshot *table.Snapshot) (found []manifest, _ error) {
+func (p *Plan) findManifests(ctx context.Context, files iceio.IO, snapshot *table.Snapshot) (found []manifest, _ error) {
 	defer p.memory.endLargeRead()
-	list, err := p.reader.readList(ctx, snapshot)
+	list, err := p.reader.readList(ctx, files, snapshot)
 	if err != nil {
 		return nil, err
 	}

@@ -73,6 +73,9 @@ func Open(ctx context.Context, s *settings.Settings, t *telemetry.Telemetry, now
 	if config.OnReport, err = newMetricsReportCounter(t); err != nil {
 		return nil, err
 	}
+	if err := observeFailingDeletions(t, db, now); err != nil {
+		return nil, err
+	}
 	if err := configureStorage(ctx, s, &config); err != nil {
 		return nil, err
 	}

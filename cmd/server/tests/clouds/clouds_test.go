@@ -55,7 +55,7 @@ func TestStores(t *testing.T) {
 			for name, test := range map[string]func(*testing.T, *objectStore){
 				"catalog suite": testCatalogSuite, "suite for keys": testSuiteForKeys, "PyIceberg": testPyIceberg,
 				"statuses": testStatuses, "exact keys": testExactKeys, "escaped keys": testEscapedKeys,
-				"forbidden keys": testForbiddenKeys, "backslash": testBackslash, "seek": testSeek,
+				"forbidden keys": testForbiddenKeys, "backslash": testBackslash, "seek": testSeek, "purge": testPurgeWithBackslash,
 			} {
 				t.Run(name, func(t *testing.T) {
 					t.Parallel()

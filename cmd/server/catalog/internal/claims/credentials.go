@@ -36,7 +36,7 @@ type Issuer struct {
 // Offer has the credentials for a response with a table.
 type Offer struct {
 	Issued []generated.StorageCredential
-	// isPartial is true if the table has files that the credentials do not cover.
+	// isPartial is true if the table may have files that the credentials do not cover.
 	isPartial bool
 }
 
@@ -48,13 +48,12 @@ func (k *Keeper) OfferCredentials(
 	result := Offer{Issued: []generated.StorageCredential{}}
 	storage, err := k.storageOf(ctx, r, id, t, p)
 	if err == nil {
-		if file := k.findFileOutside(ctx, t, storage); file != "" {
-			result.isPartial = true
-			// Java uses its own keys outside of the prefixes of the credentials. Other clients ask by default, and then drop their keys.
-			if !isJava {
-				err = fault.New(fault.Forbidden, "Credentials would not cover %s, which is outside of the table's folders", file)
-			}
-		}
+		err = k.checkCoverage(ctx, t, storage)
+		result.isPartial = fault.Is(err, fault.Forbidden)
+	}
+	// Java uses its own keys outside of the prefixes of the credentials. Other clients ask by default, and then drop their keys.
+	if result.isPartial && isJava {
+		err = nil
 	}
 	if err == nil {
 		result.Issued, err = k.vend(ctx, storage)
@@ -65,6 +64,21 @@ func (k *Keeper) OfferCredentials(
 		return result, nil
 	}
 	return result, err
+}
+
+// checkCoverage returns nil only if credentials for the storage cover all files of a table. The error has the kind
+// fault.Unavailable if a later request can find that out, and otherwise fault.Forbidden.
+func (k *Keeper) checkCoverage(ctx context.Context, t *tables.Table, storage Storage) error {
+	file, err := k.findFileOutside(ctx, t, storage)
+	switch {
+	case fault.Is(err, fault.Unavailable):
+		return err
+	case err != nil: // a retry would fail too, and a client must be able to load the table to repair it
+		return fault.Wrap(err, fault.Forbidden, "Credentials may not cover all files of the table, because the server cannot read its manifests")
+	case file != "":
+		return fault.New(fault.Forbidden, "Credentials would not cover %s, which is outside of the table's folders", file)
+	}
+	return nil
 }
 
 // responseMessage returns the text of an error that a client may see.

@@ -71,11 +71,12 @@ func (k *Keeper) authorizeIsolatedFolder(ctx context.Context, r *database.Reader
 	}
 	p.checked, p.seen = append(p.checked, f), append(p.seen, around...)
 	var owners folderList
+	abandoned := k.abandonedAmong(around)
 	for _, other := range around {
 		if isOfNamespace(other) {
 			continue
 		}
-		counts, err := k.authorizeSharing(ctx, p, f, other)
+		counts, err := k.authorizeSharing(ctx, p, f, other, abandoned)
 		if err != nil {
 			return err
 		}
@@ -108,19 +109,16 @@ func (k *Keeper) authorizeIsolatedFolder(ctx context.Context, r *database.Reader
 
 // authorizeSharing returns an error unless a folder may overlap with the claim of another table or view. The result is false
 // for a claim whose files are gone.
-func (k *Keeper) authorizeSharing(ctx context.Context, p *Plan, f, other database.Claim) (counts bool, err error) {
+func (k *Keeper) authorizeSharing(ctx context.Context, p *Plan, f, other database.Claim, abandoned *abandonedClaims) (counts bool, err error) {
 	if p.isOwn(other) {
 		return !slices.Contains(p.abandoned, other.ID), nil
 	}
-	if other.State == database.Released || other.State == database.Dropped && !slices.Contains(p.withFiles, other.Location) {
-		empty, err := k.isAbandoned(ctx, other)
-		if err != nil {
-			return false, err
-		}
-		if empty {
-			return false, k.replaceAbandoned(p, f, other)
-		}
-		p.withFiles = append(p.withFiles, other.Location)
+	empty, err := abandoned.has(ctx, other)
+	if err != nil {
+		return false, err
+	}
+	if empty {
+		return false, k.replaceAbandoned(p, f, other)
 	}
 	access, err := k.accessToClaim(ctx, other)
 	switch {
@@ -168,7 +166,7 @@ func (k *Keeper) authorizeTogether(ctx context.Context, plans []*Plan) error {
 				continue
 			}
 			other := database.Claim{Kind: database.Table, State: database.Current, Namespace: q.ID.Namespace, Name: q.ID.Name, Path: p.checked[j].Path}
-			if _, err := k.authorizeSharing(ctx, &Plan{Request: Request{ID: p.ID}}, p.checked[j], other); err != nil {
+			if _, err := k.authorizeSharing(ctx, &Plan{Request: Request{ID: p.ID}}, p.checked[j], other, k.abandonedAmong(nil)); err != nil {
 				return err
 			}
 		}
@@ -225,11 +223,12 @@ func (k *Keeper) PlanRename(ctx context.Context, r *database.Reader, from, to en
 	if p.seen, err = k.claimsAround(ctx, r, p.checked.paths()...); err != nil {
 		return nil, err
 	}
+	abandoned := k.abandonedAmong(p.seen)
 	for _, other := range p.seen {
 		if isOfNamespace(other) || p.isOwn(other) || !slices.Equal(other.Namespace, from.Namespace) || k.containsWarehouse(other) {
 			continue
 		}
-		if empty, err := k.isAbandoned(ctx, other); err != nil {
+		if empty, err := abandoned.has(ctx, other); err != nil {
 			return nil, err
 		} else if !empty {
 			return nil, fault.New(fault.Forbidden, "Not authorized to move %s to another namespace: it shares a folder with %s. "+

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/outside"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
@@ -24,9 +25,14 @@ type Config struct {
 	Credentials *Issuer
 	// AwaitPurges returns when a new claim on a folder would stop no purge.
 	AwaitPurges func(ctx context.Context, folder database.Claim) error
-	Logger      *slog.Logger
-	Now         func() time.Time
+	// PrepareRegistration returns when no deletion is removing the files of an existing metadata file with these folders.
+	PrepareRegistration func(ctx context.Context, file entry.File, folders []database.Claim) (LockFunc, error)
+	Logger              *slog.Logger
+	Now                 func() time.Time
 }
+
+// LockFunc keeps the result of a check valid until a transaction ends, or restarts the transaction.
+type LockFunc func(context.Context, *database.Tx) error
 
 // Keeper keeps the claims of a catalog. It is safe for concurrent use.
 type Keeper struct {

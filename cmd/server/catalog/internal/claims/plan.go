@@ -47,8 +47,8 @@ type Plan struct {
 	// checked has the folders that were compared with the claims of others, and seen has these claims.
 	checked folderList
 	seen    []database.Claim
-	// withFiles has the folders of dropped tables in which files were found. Many tables can have the same data folder.
-	withFiles []string
+	// lockDeletions is nil unless the metadata file exists already.
+	lockDeletions LockFunc
 }
 
 // isOwn reports whether a claim belongs to the table or view of the plan, or ends with the plan.
@@ -85,6 +85,9 @@ func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) 
 	}
 	if file.IsWritten {
 		err = k.planRegistration(ctx, r, p)
+		if err == nil {
+			p.lockDeletions, err = k.config.PrepareRegistration(ctx, file, slices.Concat(p.current, p.held[:min(len(p.held), maxEarlierWithCredentials)]))
+		}
 	} else if err = k.awaitPurgesInNewFolders(ctx, p); err == nil {
 		err = k.authorizeFolders(ctx, r, p, p.current)
 	}
@@ -182,7 +185,23 @@ func (k *Keeper) findDroppedClaims(ctx context.Context, r *database.Reader, p *P
 
 // Lock makes the plans of a request valid until its transaction ends, or restarts the transaction. It accepts nil plans.
 func (k *Keeper) Lock(ctx context.Context, tx *database.Tx, plans ...*Plan) error {
-	plans = slices.DeleteFunc(plans, func(p *Plan) bool { return p == nil || len(p.checked) == 0 })
+	plans = slices.DeleteFunc(plans, func(p *Plan) bool { return p == nil })
+	if err := k.lockClaims(ctx, tx, plans); err != nil {
+		return err
+	}
+	for _, p := range plans {
+		if p.lockDeletions == nil {
+			continue
+		}
+		if err := p.lockDeletions(ctx, tx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (k *Keeper) lockClaims(ctx context.Context, tx *database.Tx, plans []*Plan) error {
+	plans = slices.DeleteFunc(slices.Clone(plans), func(p *Plan) bool { return len(p.checked) == 0 })
 	if len(plans) == 0 {
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 
 // authorizeReading returns an error unless the principal may read the owners of all claims.
 func (k *Keeper) authorizeReading(ctx context.Context, location string, claims []database.Claim) error {
+	abandoned := k.abandonedAmong(claims)
 	for _, claim := range claims {
 		if claim.State == database.Dropped && claim.UUID == "" && !k.isolates(location) { // it is purged, or its owner is unknown
 			continue
@@ -25,7 +26,7 @@ func (k *Keeper) authorizeReading(ctx context.Context, location string, claims [
 		if access >= readAccess {
 			continue
 		}
-		if empty, err := k.isAbandoned(ctx, claim); err != nil {
+		if empty, err := abandoned.has(ctx, claim); err != nil {
 			return err
 		} else if !empty {
 			return fault.New(fault.Forbidden, "Not authorized to use %s: it belongs to %s", location, describeOwner(claim))
@@ -91,7 +92,9 @@ type authorizedIO struct {
 	// own is the resolved location of the table.
 	own string
 	// checked has the folders outside of own whose manifests the principal may read.
-	checked sync.Map
+	checked map[string]bool
+	// mu protects checked. It is held during a check, so that concurrent downloads from one folder need only one check.
+	mu sync.Mutex
 }
 
 // Open implements iceio.IO.
@@ -109,11 +112,13 @@ func (s *authorizedIO) authorize(location string) error {
 		return nil //nolint:nilerr // Open returns the error for the client
 	}
 	folder := files.ParentFolder(file)
-	if _, ok := s.checked.Load(folder); !ok && !slices.Contains(files.ParentFolders(file), s.own) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.checked[folder] && !slices.Contains(files.ParentFolders(file), s.own) {
 		if err := s.keeper.AuthorizeReadingFile(s.ctx, s.keeper.db.Read(), "", location); err != nil {
 			return err
 		}
-		s.checked.Store(folder, true)
+		s.checked[folder] = true
 	}
 	return nil
 }
@@ -129,6 +134,6 @@ func (k *Keeper) ManifestIO(ctx context.Context, location string) (_ iceio.IO, a
 	if k.isolates(location) { // a principal with credentials may have changed the location in the file
 		own = ""
 	}
-	checked := &authorizedIO{IO: storage, ctx: ctx, keeper: k, own: own}
+	checked := &authorizedIO{IO: storage, ctx: ctx, keeper: k, own: own, checked: map[string]bool{}}
 	return checked, checked.authorize
 }

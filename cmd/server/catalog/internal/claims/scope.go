@@ -144,6 +144,7 @@ func (k *Keeper) limitBySharing(
 
 // accessToFolder reduces an access by the claims that overlap with a folder. For noAccess it returns an error.
 func (k *Keeper) accessToFolder(ctx context.Context, f database.Claim, others []database.Claim, access fileAccess) (fileAccess, error) {
+	abandoned := k.abandonedAmong(others)
 	for _, other := range others {
 		if !overlaps(f, other) {
 			continue
@@ -155,7 +156,7 @@ func (k *Keeper) accessToFolder(ctx context.Context, f database.Claim, others []
 		if shared >= access {
 			continue
 		}
-		switch empty, err := k.isAbandoned(ctx, other); {
+		switch empty, err := abandoned.has(ctx, other); {
 		case err != nil:
 			return noAccess, err
 		case empty && !database.IsWithin(f.Path, other.Path):
@@ -208,7 +209,7 @@ func (k *Keeper) checkCredentialsFit(p *Plan) error {
 }
 
 // findFileOutside returns a file or folder of a table that credentials for the storage do not cover, or an empty text.
-func (k *Keeper) findFileOutside(ctx context.Context, t *tables.Table, storage Storage) string {
+func (k *Keeper) findFileOutside(ctx context.Context, t *tables.Table, storage Storage) (string, error) {
 	var covered []string
 	stores := map[string]bool{}
 	scheme := func(resolved string) string { return resolved[:max(strings.Index(resolved, "://"), 0)] }
@@ -230,11 +231,11 @@ func (k *Keeper) findFileOutside(ctx context.Context, t *tables.Table, storage S
 		return outside.Uncovered
 	}
 	if len(covered) == 0 {
-		return ""
+		return "", nil
 	}
 	for _, p := range folderProperties {
 		if folder := t.Property(p.key); place(folder) == outside.Uncovered {
-			return folder
+			return folder, nil
 		}
 	}
 	return k.outside.Find(ctx, t, outside.Scope{Name: strings.Join(covered, "\x00"), Place: place, Open: k.files.IO})

@@ -293,11 +293,15 @@ func (k *Keeper) reviewClaims(ctx context.Context) error {
 		if err != nil || len(claims) == 0 {
 			return err
 		}
-		for _, claim := range claims {
-			if claim.ReviewAt = 0; claim.State == database.Staged {
-				claim.State = database.Dropped
+		for i := range claims {
+			claims[i].ReviewAt = 0
+			if claims[i].State == database.Staged {
+				claims[i].State = database.Dropped
 			}
-			isEmpty, err := k.isAbandoned(ctx, claim)
+		}
+		abandoned := k.abandonedAmong(claims)
+		for _, claim := range claims {
+			isEmpty, err := abandoned.has(ctx, claim)
 			if fault.Is(err, fault.Unavailable) { // after any other error the claim stays, and a request can still end it
 				return err
 			}

@@ -3,6 +3,7 @@ package deletions
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,7 +14,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
-	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/cmd/server/internal/deletionstate"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/wait"
 )
@@ -25,7 +26,7 @@ import (
 
 const (
 	// maxPurgeWait is how long a request waits for the purges in a folder. It is shorter than the timeouts of all engines.
-	maxPurgeWait = 10 * time.Second
+	maxPurgeWait = 20 * time.Second
 	// purgePoll is the time between two checks whether another request or node has finished a purge.
 	purgePoll = 50 * time.Millisecond
 )
@@ -51,56 +52,83 @@ func (q *Queue) openFolder(ctx context.Context, d *database.Deletion) error {
 	return q.config.DB.Write(ctx, func(tx *database.Tx) error { return tx.RemoveEarlierLocation(ctx, d.Location, "") })
 }
 
-// AwaitPurges returns when the purges that a new claim on a folder would stop have ended. If no node has begun such a purge,
-// AwaitPurges runs it, because the queue can be long. If a purge fails or takes too long, the error has the kind fault.Unavailable.
+// AwaitPurges returns when the purges that a new claim on a folder would stop have ended. If a purge fails or takes too long, the
+// error has the kind fault.Unavailable.
 func (q *Queue) AwaitPurges(ctx context.Context, f database.Claim) error {
+	return q.await(ctx, f.Location, func(ctx context.Context) (blocking []*database.Deletion, _ error) {
+		pending, err := q.pendingPurges(ctx, f)
+		for _, p := range pending {
+			if !q.hasOpenedFolder(p) {
+				blocking = append(blocking, &p.Deletion)
+			}
+		}
+		return blocking, err
+	})
+}
+
+// await returns when find returns no deletion. It waits only for deletions that a node is running. It runs the others itself,
+// because the queue can be long, their node may have crashed, or their next attempt may be hours away.
+func (q *Queue) await(ctx context.Context, folder string, find func(context.Context) ([]*database.Deletion, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, maxPurgeWait)
 	defer cancel()
 	for {
-		pending, err := q.pendingPurges(ctx, f)
+		pending, err := find(ctx)
 		if len(pending) == 0 && ctx.Err() == nil {
 			return err
 		}
-		if i := slices.IndexFunc(pending, func(p pendingPurge) bool { return p.DueAt <= q.config.Now().UnixMilli() }); i >= 0 {
-			err = q.leaseAndRun(ctx, &pending[i].Deletion)
-		} else if err = wait.For(ctx, purgePoll); err != nil && len(pending) > 0 {
-			next := time.UnixMilli(pending[0].DueAt).UTC().Format(time.RFC3339)
-			err = fmt.Errorf("it is running, has failed or was interrupted, and its next attempt is at %s: %w", next, err)
+		idle := slices.IndexFunc(pending, func(d *database.Deletion) bool { return !deletionstate.IsRunning(d, q.config.Now()) })
+		if idle >= 0 {
+			err = q.leaseAndRun(ctx, pending[idle])
+		} else {
+			err = wait.For(ctx, purgePoll)
 		}
 		if err != nil {
-			return fault.Wrap(fmt.Errorf("wait for a purge in %s: %w", f.Location, err), fault.Unavailable,
-				"Cannot use %s yet: the files of a dropped table there are still being purged. Try again later, or choose another folder", f.Location)
+			return fault.Wrap(fmt.Errorf("wait for a purge in %s: %w", folder, err), fault.Unavailable,
+				"Cannot use %s yet: the files of a dropped table there are still being purged. Try again later, or choose another folder", folder)
 		}
 	}
 }
 
-// pendingPurge is a scheduled purge with the resolved location of its table.
-type pendingPurge struct {
+// pendingDeletion is a scheduled deletion. A purge can have the resolved location of its table.
+type pendingDeletion struct {
 	database.Deletion
 	Folder string `bun:"folder"`
 }
 
-// pendingPurges returns the purges whose files a claim on a folder would protect.
-func (q *Queue) pendingPurges(ctx context.Context, f database.Claim) (pending []pendingPurge, err error) {
-	above, below := append(files.ParentFolders(f.Path), f.Path), f.Path+"/"
+const deletionColumns = "d.id, d.what, d.location, d.attempts, d.due_at"
+
+// pendingPurges returns the purges whose files a claim on one of the folders would protect.
+func (q *Queue) pendingPurges(ctx context.Context, folders ...database.Claim) (pending []pendingDeletion, err error) {
+	mayOverlap := "f.location IS NULL" + strings.Repeat(" OR f.location IN (?) OR substr(f.location, 1, ?) = ?", len(folders))
+	var args []any
+	for _, f := range folders {
+		above := append(files.ParentFolders(f.Path), f.Path)
+		below := f.Path + "/"
+		args = append(args, bun.List(above), utf8.RuneCountInString(below), below)
+	}
 	err = q.config.Pool.NewSelect().TableExpr("iceberg_deletions AS d").Join("LEFT JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
-		ColumnExpr("d.id, d.what, d.location, d.attempts, d.due_at, f.location AS folder").Where("d.what <> ?", database.DeleteFile).
-		Where("f.location IS NULL OR f.location IN (?) OR substr(f.location, 1, ?) = ?",
-			bun.List(above), utf8.RuneCountInString(below), below).Scan(ctx, &pending)
+		ColumnExpr(deletionColumns+", f.location AS folder").Where(isPurge).Where(mayOverlap, args...).Scan(ctx, &pending)
 	if err != nil {
 		return nil, fmt.Errorf("read the pending purges: %w: %w", database.ErrUnreachable, err)
 	}
-	return slices.DeleteFunc(pending, func(p pendingPurge) bool {
-		folder := q.lockedFolder(p)
-		overlaps := folder != "" && (database.IsWithin(folder, f.Path) || database.IsWithin(f.Path, folder))
-		return !overlaps || !q.config.Claims.Protects(f, folder)
+	return slices.DeleteFunc(pending, func(p pendingDeletion) bool {
+		purged := q.folderOf(p)
+		return purged == "" || !slices.ContainsFunc(folders, func(f database.Claim) bool {
+			overlaps := database.IsWithin(purged, f.Path) || database.IsWithin(f.Path, purged)
+			return overlaps && q.config.Claims.Protects(f, purged)
+		})
 	}), nil
 }
 
-// lockedFolder returns the folder that a purge keeps new tables out of, or an empty text. A node of an earlier release stores no
-// folder, so the usual place of a metadata file must show it. After maxFolderLock, openFolder may have removed the folder instead.
-func (q *Queue) lockedFolder(p pendingPurge) string {
-	if p.Folder != "" || q.ageOf(&p.Deletion) >= maxFolderLock {
+// hasOpenedFolder reports whether a deletion is too old to keep new tables out of its folder.
+func (q *Queue) hasOpenedFolder(p pendingDeletion) bool {
+	return p.Folder == "" && q.ageOf(&p.Deletion) >= maxFolderLock
+}
+
+// folderOf returns the folder of a purge, or an empty text. A node of an earlier release stores no folder, and openFolder
+// removes it. The usual place of a metadata file must then show it.
+func (q *Queue) folderOf(p pendingDeletion) string {
+	if p.Folder != "" {
 		return p.Folder
 	}
 	file, err := q.config.Files.Resolve(p.Location)
@@ -110,18 +138,20 @@ func (q *Queue) lockedFolder(p pendingPurge) string {
 	return strings.TrimSuffix(files.ParentFolder(file), "/metadata")
 }
 
-// leaseAndRun runs a deletion that is due, unless another request or node is faster.
+// leaseAndRun runs a deletion, unless another request or node is faster.
 func (q *Queue) leaseAndRun(ctx context.Context, d *database.Deletion) error {
 	if err := q.config.Claims.AwaitRecord(ctx); err != nil {
 		return err
 	}
-	isLeased, err := sqlpool.HasChangedRow(q.config.Pool.NewUpdate().Table("iceberg_deletions").
-		Set("due_at = ?", q.config.Now().Add(deletionLease).UnixMilli()).Set("attempts = ?", d.Attempts+1).
-		Where("id = ? AND due_at = ? AND attempts = ?", d.ID, d.DueAt, d.Attempts).Exec(ctx))
+	batch := []*database.Deletion{d}
+	isLeased, err := q.lease(ctx, batch, "attempts = ?", int64(d.Attempts))
 	if !isLeased {
 		return err
 	}
-	d.Attempts++
-	failure := q.runDeletion(ctx, d)
-	return cmp.Or(q.recordAttempt(ctx, d, failure), failure)
+	if d.Kind == database.DeleteFile {
+		failures, err := q.attemptFiles(ctx, batch)
+		return cmp.Or(err, errors.Join(failures...))
+	}
+	failure := q.purgeTable(ctx, d, func() {})
+	return cmp.Or(q.recordPurge(ctx, d, failure), failure)
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"log/slog"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
 
@@ -30,12 +32,18 @@ func (q *Queue) DeleteUnusedFile(ctx context.Context, location string) {
 
 // deleteUnusedObjects deletes the objects of DeleteUnusedFile until ctx ends.
 func (q *Queue) deleteUnusedObjects(ctx context.Context) {
+	var running errgroup.Group
+	running.SetLimit(concurrentFiles)
 	for {
 		select {
 		case <-ctx.Done():
+			_ = running.Wait() // the deletions return no error
 			return
 		case location := <-q.unusedObjects:
-			q.logUnusedFile(ctx, location, q.config.Files.Delete(ctx, location))
+			running.Go(func() error {
+				q.logUnusedFile(ctx, location, q.config.Files.Delete(ctx, location))
+				return nil
+			})
 		}
 	}
 }

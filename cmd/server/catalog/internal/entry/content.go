@@ -3,6 +3,8 @@ package entry
 import (
 	"context"
 
+	iceio "github.com/apache/iceberg-go/io"
+
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/compression"
@@ -101,8 +103,8 @@ func Read(ctx context.Context, store *files.Store, kind database.Kind, location 
 
 // ReadLogged is Read for a file in the metadata-log of a table. The log of a registered table can name any location, so
 // the store must not treat the file as one that the catalog has accepted.
-func ReadLogged(ctx context.Context, store *files.Store, location string) (Content, error) {
-	file, err := store.IO(ctx).Open(location)
+func ReadLogged(ctx context.Context, store iceio.IO, location string) (Content, error) {
+	file, err := store.Open(location)
 	if err != nil {
 		return Content{}, storage.StoredFileError(location, err)
 	}

@@ -5,10 +5,14 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/snapshots"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// HistoryFinder searches all snapshots of a table. Unlike a Finder, it has no time limit, and fails if it cannot read a manifest.
+// maxLists is the largest number of manifest lists that are searched together.
+const maxLists = 256
+
+// HistoryFinder searches all snapshots of a table. Unlike a Finder, it has no time limit, and fails if a manifest is missing.
 // It remembers its results, so a second search reads only new manifests.
 type HistoryFinder struct{ finder *Finder }
 
@@ -30,18 +34,23 @@ func (h HistoryFinder) Find(ctx context.Context, t *tables.Table, scope Scope) (
 			return file, nil
 		}
 	}
+	var lists []string
+	var incomplete error
 	for _, snapshot := range slices.Backward(parts.Snapshots.Items()) {
-		list := manifestList(snapshot.Text)
+		list := snapshots.ManifestList(snapshot.Text)
 		if list == "" {
-			return "", fmt.Errorf("snapshot %d has no manifest list: expire it first", snapshot.ID)
+			incomplete = fmt.Errorf("snapshot %d has no manifest list: expire it first", snapshot.ID)
+			break
 		}
-		found, err := h.finder.remember(scope, list, func() (string, error) { return h.finder.searchList(ctx, scope, list) })
-		if err != nil {
-			return "", fmt.Errorf("snapshot %d: %w", snapshot.ID, err)
-		}
-		if found != "" {
-			return found, nil
-		}
+		lists = append(lists, list)
 	}
-	return "", nil
+	// The newest snapshot is searched alone, because it has most files of the table.
+	for count := 1; len(lists) > 0; count = min(maxLists, len(lists)) {
+		found, err := h.finder.newSearch(scope).inLists(ctx, lists[:count])
+		if found != "" || err != nil {
+			return found, err
+		}
+		lists = lists[count:]
+	}
+	return "", incomplete
 }

@@ -8,12 +8,13 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"strings"
 	"sync"
 
 	"github.com/apache/iceberg-go"
 	iceio "github.com/apache/iceberg-go/io"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/readahead"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/snapshots"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
@@ -62,8 +63,10 @@ func Table(ctx context.Context, t *tables.Table, files iceio.IO, onSkip func(rea
 	}
 	unused := &fileRemover{remove: remove, seen: map[string]bool{}}
 	if s.BoolProperty("gc.enabled", true) {
+		ahead := readahead.New(files, snapshots.SmallManifests(found))
+		defer ahead.Close()
 		for _, manifest := range found {
-			if err := unused.addListedFiles(ctx, manifest, files); isUnreadable(err) {
+			if err := unused.addListedFiles(ctx, manifest, ahead); isUnreadable(err) {
 				skip(err)
 			} else if err != nil {
 				return err
@@ -89,16 +92,9 @@ func Table(ctx context.Context, t *tables.Table, files iceio.IO, onSkip func(rea
 	return remove([]string{t.MetadataLocation})
 }
 
-// pathMember returns the path in a member of a JSON object, or an empty text.
-func pathMember(object rawjson.Value, name string) string {
-	path, _ := rawjson.AsString(rawjson.Member(object, name)) // another value names no file
-	return path
-}
-
 // snapshotManifests returns the manifests of a snapshot. In format version 1, it may name them instead of a manifest list.
 func snapshotManifests(ctx context.Context, id int64, snapshot rawjson.Value, files iceio.IO) (found []iceberg.ManifestFile, _ error) {
-	embedded := rawjson.Member(snapshot, "manifests")
-	if list := pathMember(snapshot, "manifest-list"); list != "" {
+	if list := snapshots.ManifestList(snapshot); list != "" {
 		limits := manifests.Limits{Size: manifests.MaxSize, Records: maxManifests, Retained: true}
 		err := decode(ctx, files, list, limits, func(plain io.Reader) (err error) {
 			found, err = iceberg.ReadManifestList(plain)
@@ -106,14 +102,7 @@ func snapshotManifests(ctx context.Context, id int64, snapshot rawjson.Value, fi
 		})
 		return found, err
 	}
-	if embedded == nil {
-		return nil, nil
-	}
-	paths, err := rawjson.ArrayOf(rawjson.AsString)(embedded)
-	for _, path := range paths {
-		found = append(found, iceberg.NewManifestFile(1, path, 0, 0, id).Build())
-	}
-	return found, err
+	return snapshots.EmbeddedManifests(id, snapshot)
 }
 
 // decode calls parse with the decompressed content of an Avro file, which it reads block by block. If the file needs much memory,
@@ -139,22 +128,23 @@ func decodeOnce(files iceio.IO, location string, limits manifests.Limits, parse 
 	return cmp.Or(plain.Err(), err)
 }
 
-// withoutSummaries returns a manifest with only the fields that reading it needs.
-func withoutSummaries(m iceberg.ManifestFile) iceberg.ManifestFile {
-	return iceberg.NewManifestFile(m.Version(), strings.Clone(m.FilePath()), m.Length(), m.PartitionSpecID(), m.SnapshotID()).
-		Content(m.ManifestContent()).SequenceNum(m.SequenceNum(), m.MinSequenceNum()).Build()
-}
-
 // allManifests returns the manifests of all snapshots without duplicates, and the locations of their manifest lists.
 // It calls skip for a list that is unreadable.
 func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO, skip func(error)) (found []iceberg.ManifestFile, lists []string, err error) {
+	for _, snapshot := range s.Snapshots.Items() {
+		if list := snapshots.ManifestList(snapshot.Text); list != "" {
+			lists = append(lists, list)
+		}
+	}
+	ahead := readahead.New(files, lists)
+	defer ahead.Close()
+
 	seen, pathBytes := map[string]bool{}, 0
 	for _, snapshot := range s.Snapshots.Items() {
 		if err := ctx.Err(); err != nil {
 			return nil, nil, err
 		}
-		lists = append(lists, pathMember(snapshot.Text, "manifest-list"))
-		some, err := snapshotManifests(ctx, snapshot.ID, snapshot.Text, files)
+		some, err := snapshotManifests(ctx, snapshot.ID, snapshot.Text, ahead)
 		if isUnreadable(err) {
 			skip(err)
 			continue
@@ -164,7 +154,7 @@ func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO, skip fun
 		}
 		for _, manifest := range some {
 			if !seen[manifest.FilePath()] {
-				manifest = withoutSummaries(manifest)
+				manifest = snapshots.WithoutSummaries(manifest)
 				seen[manifest.FilePath()] = true
 				pathBytes += len(manifest.FilePath())
 				found = append(found, manifest)

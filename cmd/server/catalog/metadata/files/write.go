@@ -39,7 +39,7 @@ func (s *Store) MakeFolder(ctx context.Context, location string) error {
 
 const (
 	// concurrentDeletions is the number of files that Delete deletes at the same time.
-	concurrentDeletions = 16
+	concurrentDeletions = 64
 	// maxOutages is the number of failures of an unavailable object store after which Delete stops. Each of them can take as
 	// long as objects.StallTimeout.
 	maxOutages = 16

@@ -1,0 +1,93 @@
+package deletions
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/internal/deletionstate"
+	"github.com/onceberg/onceberg/internal/wait"
+)
+
+// A lease only saves work. Two nodes may run the same deletion, because each attempt checks that no table uses the files.
+
+// renewalInterval is the time between two renewals of a lease.
+const renewalInterval = deletionstate.Lease / 5
+
+// The conditions for leaseDue.
+const (
+	isOldFile = "what = '" + database.DeleteFile + "'"
+	isPurge   = "what <> '" + database.DeleteFile + "'"
+)
+
+// leaseDue leases up to limit deletions that are due and meet a condition.
+func (q *Queue) leaseDue(ctx context.Context, condition string, limit int64) ([]*database.Deletion, error) {
+	for {
+		var due []*database.Deletion
+		now := q.config.Now().UnixMilli()
+		err := q.config.Pool.NewSelect().Model(&due).Where(condition).Where("due_at <= ?", now).Order("due_at", "id").Limit(limit).Scan(ctx)
+		if err != nil {
+			return nil, fmt.Errorf("read the scheduled deletions: %w", err)
+		}
+		if len(due) == 0 {
+			return nil, nil
+		}
+		isLeased, err := q.lease(ctx, due, "due_at <= ?", now)
+		if isLeased || err != nil {
+			return due, err
+		}
+	}
+}
+
+// lease counts an attempt for the deletions that still meet a condition. It returns false if others were faster for all of them.
+func (q *Queue) lease(ctx context.Context, all []*database.Deletion, condition string, value int64) (bool, error) {
+	result, err := q.update(all).Set("due_at = ?", q.endOfLease()).Set("attempts = attempts + 1").Where(condition, value).Exec(ctx)
+	if err != nil {
+		return false, fmt.Errorf("lease deletions: %w", err)
+	}
+	for _, d := range all {
+		d.Attempts++
+	}
+	count, err := result.RowsAffected()
+	return count > 0, err
+}
+
+// keepLeased renews the leases of deletions until stop is called.
+func (q *Queue) keepLeased(all ...*database.Deletion) (stop func()) {
+	running, cancel := context.WithCancel(context.Background())
+	var renewals sync.WaitGroup
+	renewals.Go(func() {
+		for wait.For(running, renewalInterval) == nil {
+			ctx, cancelRenewal := recordContext()
+			end := q.endOfLease()
+			_, _ = q.update(all).Set("due_at = ?", end).Where("due_at < ?", end).Exec(ctx) // after a failure, the next renewal may succeed
+			cancelRenewal()
+		}
+	})
+	return func() {
+		cancel()
+		renewals.Wait()
+	}
+}
+
+// recordContext returns the context for statements that record an attempt. The attempt's own context may have ended, or may have
+// the transaction of a request.
+func recordContext() (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.Background(), recordTimeout)
+}
+
+func (q *Queue) endOfLease() int64 { return q.config.Now().Add(deletionstate.Lease).UnixMilli() }
+
+func (q *Queue) update(all []*database.Deletion) *bun.UpdateQuery {
+	return q.config.Pool.NewUpdate().Table("iceberg_deletions").Where("id IN (?)", bun.List(idsOf(all)))
+}
+
+func idsOf(all []*database.Deletion) (ids []string) {
+	for _, d := range all {
+		ids = append(ids, d.ID)
+	}
+	return ids
+}

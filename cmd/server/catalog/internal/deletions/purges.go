@@ -1,0 +1,133 @@
+package deletions
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/purge"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/work"
+)
+
+// concurrentPurges is the number of purges that the queue of a node runs at the same time.
+const concurrentPurges = 4
+
+// runDuePurges runs all purges that are due. It returns only errors of the database.
+//
+// No further purge begins while a purge holds a part of the limit for work. Two such purges could wait for each other's memory.
+func (q *Queue) runDuePurges(ctx context.Context) error {
+	var running errgroup.Group
+	places := make(chan struct{}, concurrentPurges)
+	for {
+		// The place comes first. A leased purge looks begun, so a creation would wait for it and not run it.
+		places <- struct{}{}
+		due, err := q.leaseDue(ctx, isPurge, 1)
+		if err != nil || len(due) == 0 {
+			return cmp.Or(err, running.Wait())
+		}
+		mayContinue := make(chan struct{})
+		admitNext := sync.OnceFunc(func() { close(mayContinue) })
+		running.Go(func() error {
+			defer func() { <-places }()
+			defer admitNext()
+			return q.recordPurge(ctx, due[0], q.purgeTable(ctx, due[0], admitNext))
+		})
+		<-mayContinue
+	}
+}
+
+// recordPurge removes a leased purge, or schedules its next attempt after a failure.
+func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failure error) error {
+	ctx, cancel := recordContext()
+	defer cancel()
+	now := q.config.Now()
+	if failure == nil {
+		if err := q.openFolder(ctx, d); err != nil {
+			return err
+		}
+		return q.config.DB.RemoveDeletion(ctx, d)
+	}
+	if attempt.Err() != nil {
+		defer signal(q.purgesDue) // Run continues a purge that a request has begun
+		return q.config.DB.PostponeDeletion(ctx, d, now)
+	}
+
+	delay := retryDelay(d)
+	lock := maxFolderLock
+	delayInLock := delay
+	if fault.Is(failure, fault.Unavailable) {
+		lock = maxOutageLock
+		delayInLock = firstRetry
+	}
+	if rest := lock - q.ageOf(d); rest > 0 {
+		delay = min(delayInLock, rest)
+	} else if err := q.openFolder(ctx, d); err != nil {
+		return err
+	}
+	q.logFailure(attempt, d, delay, failure)
+	return q.config.DB.PostponeDeletion(ctx, d, now.Add(delay))
+}
+
+// purgeTable deletes the files that a table's last metadata file refers to, and then that file. If
+// the file is missing, an earlier attempt may have deleted everything. It calls onSmall if the metadata needs no reservation.
+func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall func()) error {
+	if d.Kind != database.DeleteTable && d.Kind != database.DeleteTableBesideDropped {
+		return fmt.Errorf("this release does not support deletions of the kind %q", d.Kind)
+	}
+	stop := q.keepLeased(d)
+	defer stop()
+
+	metadataLocation := d.Location
+	file, release, err := work.Hold(ctx, func(ctx context.Context) (entry.Content, error) {
+		content, err := entry.Read(ctx, q.config.Files, database.Table, metadataLocation)
+		if err == nil && !work.HasReserved(ctx) {
+			onSmall()
+		}
+		return content, err
+	})
+	defer release()
+	onSkip := func(reason string) {
+		q.config.Logger.WarnContext(ctx, "a purge may leave files", slog.String("location", metadataLocation), slog.String("reason", reason))
+	}
+	if fault.Is(err, fault.NotFound) {
+		onSkip("the metadata file is missing")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	identity, err := file.Table.Identity()
+	if err != nil {
+		return err
+	}
+	// The table may have been registered twice, or again after it was dropped.
+	inUse, err := q.config.DB.Read().IsMetadataUsed(ctx, identity.UUID, metadataLocation)
+	if err != nil {
+		return err
+	}
+	if inUse {
+		q.config.Logger.WarnContext(ctx, "a dropped table was not purged, because another table uses the same files",
+			slog.String("location", metadataLocation))
+		return nil
+	}
+	by := claims.Deleter{Location: identity.Location, MayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
+	return purge.Table(ctx, file.Table, q.config.Files.IO(ctx), onSkip, func(useless []string) error {
+		useless, err := q.storedLocations(ctx, identity.Location, useless)
+		if err != nil {
+			return err
+		}
+		useless, err = q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, useless)
+		if err != nil {
+			return err
+		}
+		return q.config.Files.Delete(ctx, useless...)
+	})
+}

@@ -1,0 +1,213 @@
+package outside
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strings"
+	"time"
+
+	"github.com/apache/iceberg-go"
+	iceio "github.com/apache/iceberg-go/io"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/readahead"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/snapshots"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
+)
+
+// search is one search for an uncovered file. Its methods return that file, or an empty text.
+type search struct {
+	*Finder
+	scope Scope
+	// deadline is the time after which the search begins no further manifest. It is zero for an exhaustive search.
+	deadline time.Time
+	// unread has the manifests without a known result, and queued has their locations.
+	unread []iceberg.ManifestFile
+	queued map[string]bool
+	// hasMissingFile is true if a file does not exist. Somebody may restore it, so the result for its list is not final.
+	hasMissingFile bool
+}
+
+func (f *Finder) newSearch(scope Scope) *search {
+	return &search{Finder: f, scope: scope, queued: map[string]bool{}}
+}
+
+func (s *search) keyOf(location string) [sha256.Size]byte {
+	return sha256.Sum256([]byte(s.scope.Name + "\x00\x00" + location))
+}
+
+// lookUp returns the result for a manifest or a manifest list, if it is known without reading that file.
+func (s *search) lookUp(location string) (found string, isKnown bool) {
+	place := s.scope.Place(location)
+	if place == Uncovered {
+		return location, true
+	}
+	if place == OtherStore {
+		return "", !s.exhaustive // an exhaustive search fails when it reads the file
+	}
+	return s.results.Get(s.keyOf(location))
+}
+
+func (s *search) remember(location, found string) {
+	s.results.Add(s.keyOf(location), strings.Clone(found[:min(len(found), maxLocation)]))
+}
+
+// inLists searches the manifests of several manifest lists.
+func (s *search) inLists(ctx context.Context, lists []string) (string, error) {
+	var unread []string
+	for _, list := range lists {
+		found, isKnown := s.lookUp(list)
+		if found != "" {
+			return found, nil
+		}
+		if !isKnown {
+			unread = append(unread, list)
+		}
+	}
+
+	found, err := s.queueLists(ctx, unread)
+	if found == "" && err == nil {
+		found, err = s.inQueue(ctx)
+	}
+	if err != nil || s.hasMissingFile {
+		return found, err
+	}
+
+	if found == "" || len(unread) == 1 { // otherwise it is unknown which lists have the file
+		for _, list := range unread {
+			s.remember(list, found)
+		}
+	}
+	return found, nil
+}
+
+// queueLists calls queue with the manifests of each list.
+func (s *search) queueLists(ctx context.Context, lists []string) (found string, _ error) {
+	limits := manifests.Limits{Size: maxListSize, Records: maxManifests, Retained: true}
+	if s.exhaustive {
+		limits.Records = manifests.MaxRecords
+	}
+	files := readahead.New(s.scope.Open(ctx), lists)
+	defer files.Close()
+	for _, location := range lists {
+		_, err := s.read(ctx, files, location, limits, func(plain io.Reader) error {
+			list, err := iceberg.ReadManifestList(plain)
+			found = s.queue(list)
+			return err
+		})
+		if found != "" || err != nil {
+			return found, err
+		}
+	}
+	return "", nil
+}
+
+// queue looks up the results of manifests, and leaves the others to inQueue.
+func (s *search) queue(list []iceberg.ManifestFile) string {
+	for _, manifest := range list {
+		found, isKnown := s.lookUp(manifest.FilePath())
+		if found != "" {
+			return found
+		}
+		if !isKnown && !s.queued[manifest.FilePath()] {
+			manifest = snapshots.WithoutSummaries(manifest)
+			s.queued[manifest.FilePath()] = true
+			s.unread = append(s.unread, manifest)
+		}
+	}
+	return ""
+}
+
+// inQueue searches the queued manifests. The deadline never interrupts a manifest, so each search makes progress.
+func (s *search) inQueue(ctx context.Context) (string, error) {
+	files := readahead.New(s.scope.Open(ctx), snapshots.SmallManifests(s.unread))
+	defer files.Close()
+	for i, manifest := range s.unread {
+		isLate := !s.deadline.IsZero() && time.Now().After(s.deadline)
+		if isLate && i > 0 {
+			return "", fmt.Errorf("%d manifests are still unread: %w", len(s.unread)-i, context.DeadlineExceeded)
+		}
+		found, err := s.inManifest(ctx, files, manifest)
+		if found != "" || err != nil {
+			return found, err
+		}
+	}
+	return "", nil
+}
+
+func (s *search) inManifest(ctx context.Context, files iceio.IO, manifest iceberg.ManifestFile) (string, error) {
+	found, isKnown := s.lookUp(manifest.FilePath()) // the search for another snapshot may have been faster
+	limits := manifests.Limits{Size: manifests.MaxSize, Records: manifests.MaxRecords}
+	exists, err := s.read(ctx, files, manifest.FilePath(), limits, func(plain io.Reader) (err error) {
+		if !isKnown {
+			found, err = s.inEntries(ctx, manifest, plain)
+		}
+		return err
+	})
+	if exists && err == nil {
+		s.remember(manifest.FilePath(), found)
+	}
+	return found, err
+}
+
+func (s *search) inEntries(ctx context.Context, manifest iceberg.ManifestFile, plain io.Reader) (string, error) {
+	entries, err := iceberg.NewManifestReader(manifest, plain)
+	if err != nil {
+		return "", err
+	}
+	defer entries.Close()
+	for ctx.Err() == nil {
+		entry, err := entries.ReadEntry()
+		if err == io.EOF { //nolint:errorlint // a wrapped io.EOF is an incomplete record or a broken connection
+			return "", nil
+		}
+		if err != nil {
+			return "", err
+		}
+		file := entry.DataFile().FilePath()
+		if entry.Status() != iceberg.EntryStatusDELETED && s.scope.Place(file) == Uncovered {
+			return file, nil
+		}
+	}
+	return "", ctx.Err()
+}
+
+// read calls parse with the decompressed content of a file. A file that certainly does not exist leads no client to other files,
+// so it is an error only in an exhaustive search.
+func (s *search) read(ctx context.Context, files iceio.IO, location string, limits manifests.Limits, parse func(io.Reader) error) (exists bool, err error) {
+	isLarge := false
+	defer func() {
+		if value := recover(); value != nil { // iceberg-go panics for some damaged files
+			err = fmt.Errorf("decode: %v", value)
+		}
+		if isLarge {
+			s.large.Release(1)
+		}
+		if err != nil {
+			err = fmt.Errorf("read %s: %w", location, err)
+		}
+	}()
+	file, err := files.Open(location)
+	if errors.Is(err, fs.ErrNotExist) && !s.exhaustive {
+		s.hasMissingFile = true
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	defer file.Close()
+
+	limits.BeforeLarge = func() error {
+		err := s.large.Acquire(ctx, 1)
+		isLarge = err == nil
+		return err
+	}
+	plain := manifests.NewReader(file, limits)
+	defer plain.Close()
+	err = parse(plain)
+	return true, cmp.Or(plain.Err(), err)
+}

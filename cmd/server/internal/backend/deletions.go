@@ -1,0 +1,34 @@
+package backend
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/uptrace/bun"
+	"go.opentelemetry.io/otel/metric"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/deletionstate"
+	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
+)
+
+// countTimeout keeps a silent database from delaying the other metrics.
+const countTimeout = time.Second
+
+// observeFailingDeletions adds the gauge of failing deletions. A counter would hide them, because their attempts are hours apart.
+func observeFailingDeletions(t *telemetry.Telemetry, db *bun.DB, now func() time.Time) error {
+	_, err := t.Meter().Int64ObservableGauge("onceberg.catalog.failing_deletions",
+		metric.WithDescription("Purges of tables and deletions of old metadata files that have failed, and have not succeeded since."),
+		metric.WithInt64Callback(func(ctx context.Context, o metric.Int64Observer) error {
+			ctx, cancel := context.WithTimeout(ctx, countTimeout)
+			defer cancel()
+			if count, err := deletionstate.CountFailing(ctx, db, now()); err == nil { // /readyz reports a failure of the database
+				o.Observe(count)
+			}
+			return nil
+		}))
+	if err != nil {
+		return fmt.Errorf("metrics: %w", err)
+	}
+	return nil
+}

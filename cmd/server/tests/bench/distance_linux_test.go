@@ -1,0 +1,246 @@
+package bench
+
+import (
+	"crypto/rand"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/onceberg/onceberg/cmd/server/internal/testminio"
+	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
+)
+
+var otherServer = flag.String("server", "", "absolute path of another build of the server, for BenchmarkDistance")
+
+const distance = 100 * time.Millisecond
+
+// distantStore is a proxy that counts the round trips to MinIO that follow one another. It holds all responses back until the server
+// has sent no further request for 100 ms, and then releases them together. So the count hardly depends on the speed of the machine.
+type distantStore struct {
+	endpoint            testminio.Endpoint
+	isDistant           atomic.Bool
+	roundTrips, deletes atomic.Int64
+
+	mu                  sync.Mutex
+	requests, responses int
+	release             chan struct{}
+}
+
+func startDistantStore(b *testing.B, minio *testminio.Server) *distantStore {
+	target, err := url.Parse(string(minio.Endpoint))
+	check(b, err)
+	s := &distantStore{release: make(chan struct{})}
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	proxy.Transport = s
+	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
+	listener := httptest.NewServer(proxy)
+	b.Cleanup(listener.Close)
+	s.endpoint = testminio.Endpoint(listener.URL)
+	return s
+}
+
+func (s *distantStore) RoundTrip(r *http.Request) (*http.Response, error) {
+	if !s.isDistant.Load() {
+		return client.Transport.RoundTrip(r)
+	}
+	s.mu.Lock()
+	s.requests++
+	release := s.release
+	s.mu.Unlock()
+
+	response, err := client.Transport.RoundTrip(r)
+	<-time.After(distance)
+
+	s.mu.Lock()
+	s.responses++
+	if s.responses == s.requests {
+		s.roundTrips.Add(1)
+		close(release)
+		s.release = make(chan struct{})
+	}
+	s.mu.Unlock()
+	<-release
+	if r.Method == http.MethodDelete {
+		s.deletes.Add(1)
+	}
+	return response, err
+}
+
+// distantNode is a server with its own distantStore.
+type distantNode struct {
+	server
+	store *distantStore
+	// startOther starts another node on the same database.
+	startOther func() distantNode
+}
+
+// BenchmarkDistance reports the round trips to the storage that follow one another, and the requests that fail or get a wrong result.
+// Each case prepares its tables, and returns the measured work.
+func BenchmarkDistance(b *testing.B) {
+	minio := testminio.Start(b)
+	program := *otherServer
+	if program == "" {
+		program = buildServer(b)
+	}
+	for _, c := range []struct {
+		name    string
+		prepare func(distantNode, *testing.B) func() (failures int)
+	}{
+		{"purge", distantNode.purge},
+		{"imported-file", distantNode.importedFile},
+		{"transaction", distantNode.transaction},
+		{"old-metadata", distantNode.oldMetadata},
+		{"incremental-plan", distantNode.incrementalPlan},
+	} {
+		b.Run(c.name, func(b *testing.B) {
+			var roundTrips, failures float64
+			for b.Loop() {
+				b.StopTimer()
+				n := startDistantNode(b, program, minio, minio.Bucket(b)+"/w", "sqlite:"+b.TempDir()+"/catalog.db")
+				n.send(b, "POST", n.url+"/v1/namespaces", `{"namespace":["n"]}`, plain)
+				run := c.prepare(n, b)
+				n.store.isDistant.Store(true)
+				b.StartTimer()
+				failures += float64(run())
+				roundTrips += float64(n.store.roundTrips.Load())
+			}
+			b.ReportMetric(roundTrips/float64(b.N), "round-trips/op")
+			b.ReportMetric(failures/float64(b.N), "failures/op")
+		})
+	}
+}
+
+func startDistantNode(b *testing.B, program string, minio *testminio.Server, warehouse, dsn string) distantNode {
+	store := startDistantStore(b, minio)
+	s := startProgram(b, program, newStorage(warehouse, string(minio.Endpoint)), store.endpoint.Flag(),
+		"--catalog.dsn", dsn, "--catalog.vending.role", testminio.Role, "--log.audit=false")
+	return distantNode{s, store, func() distantNode { return startDistantNode(b, program, minio, warehouse, dsn) }}
+}
+
+func (n distantNode) tables() string { return n.url + "/v1/namespaces/n/tables" }
+
+func (n distantNode) create(b *testing.B, name, properties string) (refusals int) {
+	return n.send(b, "POST", n.tables(), fmt.Sprintf(`{"name":%q,"location":"%s/%[1]s","properties":{%[3]s},`+
+		`"schema":{"type":"struct","fields":[{"id":1,"name":"id","type":"long","required":false}]}}`, name, n.storage.location, properties), plain)
+}
+
+func (n distantNode) createWith(b *testing.B, appends testtable.Appends) {
+	n.create(b, "t", "")
+	files, commit := appends.Build(b, n.storage.location+"/t")
+	var uploads errgroup.Group
+	uploads.SetLimit(8)
+	for location, content := range files {
+		uploads.Go(func() error { return n.storage.write(b.Context(), location, content) })
+	}
+	check(b, uploads.Wait())
+	n.send(b, "POST", n.tables()+"/t", commit, plain)
+}
+
+// sendOnce sends a request that asks for credentials, and reports whether it has succeeded without them.
+func sendOnce(b *testing.B, method, target, body string) bool {
+	request, err := http.NewRequestWithContext(b.Context(), method, target, strings.NewReader(body))
+	check(b, err)
+	request.Header = http.Header{"Content-Type": {"application/json"}, "X-Iceberg-Access-Delegation": {"vended-credentials"}}
+	response, err := client.Do(request)
+	check(b, err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	check(b, err)
+	return response.StatusCode < 300 && !strings.Contains(string(text), "s3.session-token")
+}
+
+func newProperty() string {
+	return `"requirements":[],"updates":[{"action":"set-properties","updates":{"p":"` + rand.Text() + `"}}]`
+}
+
+func (n distantNode) purge(b *testing.B) func() int {
+	n.createWith(b, testtable.Appends{Count: 200})
+	return func() int {
+		n.send(b, "DELETE", n.tables()+"/t?purgeRequested=true", "", plain)
+		return n.create(b, "t", "")
+	}
+}
+
+func (n distantNode) importedFile(b *testing.B) func() int {
+	n.createWith(b, testtable.Appends{Count: 500, FirstFile: n.storage.location + "/hive/1.parquet"})
+	return func() (failures int) {
+		for failures < 10 && !sendOnce(b, "GET", n.tables()+"/t", "") {
+			failures++
+		}
+		return failures
+	}
+}
+
+// transaction changes 20 tables, while another node changes one of them each second. It makes only one attempt.
+func (n distantNode) transaction(b *testing.B) func() int {
+	var changes []string
+	for i := range 20 {
+		n.create(b, fmt.Sprint("t", i), "")
+		changes = append(changes, fmt.Sprintf(`{"identifier":{"namespace":["n"],"name":"t%d"},%s}`, i, newProperty()))
+	}
+	rival := n.startOther()
+	rival.store.isDistant.Store(true)
+	return func() int {
+		var writer sync.WaitGroup
+		defer writer.Wait()
+		done := make(chan struct{})
+		defer close(done)
+		writer.Go(func() {
+			for {
+				rival.send(b, "POST", rival.tables()+"/t5", "{"+newProperty()+"}", plain)
+				select {
+				case <-done:
+					return
+				case <-time.After(time.Second):
+				}
+			}
+		})
+		if sendOnce(b, "POST", n.url+"/v1/transactions/commit", `{"table-changes":[`+strings.Join(changes, ",")+"]}") {
+			return 0
+		}
+		return 1
+	}
+}
+
+// oldMetadata sends 30 commits to each of 16 tables, and waits for the deletion of their old files.
+func (n distantNode) oldMetadata(b *testing.B) func() int {
+	const tables, commits = 16, 30
+	for i := range tables {
+		n.create(b, fmt.Sprint("t", i), `"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"1"`)
+	}
+	return func() int {
+		var failures atomic.Int64
+		var writers sync.WaitGroup
+		for i := range tables {
+			writers.Go(func() {
+				for range commits {
+					failures.Add(int64(n.send(b, "POST", fmt.Sprint(n.tables(), "/t", i), "{"+newProperty()+"}", plain)))
+				}
+			})
+		}
+		writers.Wait()
+		for n.store.deletes.Load() < tables*(commits-1) && !b.Failed() {
+			<-time.After(distance)
+		}
+		return int(failures.Load())
+	}
+}
+
+func (n distantNode) incrementalPlan(b *testing.B) func() int {
+	n.createWith(b, testtable.Appends{Count: 201})
+	n.keys = false // the time limit for an attempt would end a slow plan
+	return func() int {
+		return n.send(b, "POST", n.tables()+"/t/plan", `{"start-snapshot-id":1,"end-snapshot-id":201}`, plain)
+	}
+}
