@@ -66,15 +66,28 @@ func (l *retryLoop) sendHarmless() (*http.Response, error) {
 // recordHarmless adapts the result of an attempt to a request that changes nothing.
 func (l *retryLoop) recordHarmless(a *attempt) {
 	a.mayHaveApplied = false
-	if a.response != nil {
-		wait, _ := retryafter.Parse(a.response.Header, l.options.Clock.Now())
-		if wait > l.options.MaxBackoff || a.response.StatusCode == http.StatusTooManyRequests {
-			a.retry = false // this is no short outage, so the engine decides whether it waits
-		}
+	if a.response != nil && !l.mayBeShortOutage(a.response) {
+		a.retry = false
 	}
 	if l.op == anyRead && errors.Is(a.err, timeoutError{l.timeout}) {
 		l.timeout *= 2 // the connection may be dead, but a large table may also need more time
 	}
+}
+
+// maxServerErrors is the number of responses with the status 500 after which the caller gets one. These attempts take
+// about five seconds. Many catalogs send 500 while their database restarts, but also for a table that is damaged.
+const maxServerErrors = 7
+
+// mayBeShortOutage reports whether the loop should wait after a failure. Otherwise the engine decides that.
+func (l *retryLoop) mayBeShortOutage(response *http.Response) bool {
+	if response.StatusCode == http.StatusInternalServerError {
+		l.serverErrors++
+	}
+	if response.StatusCode == http.StatusTooManyRequests || l.serverErrors == maxServerErrors {
+		return false
+	}
+	wait, _ := retryafter.Parse(response.Header, l.options.Clock.Now())
+	return wait <= l.options.MaxBackoff
 }
 
 // readLoad reads the response to a GET or a HEAD, so that the caller never gets only a part of it. A refusal is final

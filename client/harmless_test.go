@@ -79,6 +79,7 @@ func TestFinalResponsesToHarmlessRequests(t *testing.T) {
 		"rate limit":    {"GET", orders, icebergError(429, "SlowDownException"), 1},
 		"long pause":    {"GET", orders, icebergError(503, "ServiceUnavailableException", "Retry-After", "600"), 1},
 		"long outage":   {"GET", orders, icebergError(503, "ServiceUnavailableException"), 10},
+		"damaged table": {"GET", orders, icebergError(500, "ServiceFailureException"), 7},
 		"metrics":       {"POST", orders + "/metrics", htmlPage(502), 1},
 		"unknown POST":  {"POST", orders + "/compact", htmlPage(502), 1},
 	} {

@@ -43,6 +43,7 @@ type retryLoop struct {
 	awaitsRunning bool
 	// changesNothing is true for a harmless request; see harmless.go.
 	changesNothing bool
+	serverErrors   int // the responses with the status 500 to a harmless request
 	// forDuckDB is true if ResolveCommits forwards a request of DuckDB.
 	forDuckDB  bool
 	cutSuccess []byte // of any attempt of DuckDB's commit

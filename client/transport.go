@@ -26,7 +26,7 @@ type Transport struct {
 	sentCommits recentSet // digests of commits that may have been applied
 	// declinedCommits has the sent commits whose attempts have all ended with a request to retry later.
 	declinedCommits recentSet
-	duckDBKeys      repetitionKeys
+	repetitions     repetitionKeys
 }
 
 var _ http.RoundTripper = (*Transport)(nil)
@@ -103,11 +103,17 @@ func (l *retryLoop) needsResolving() bool {
 		return false
 	}
 	effect := l.standard.Effect
-	if l.forDuckDB || effect == iceberg.Commit {
+	if l.forDuckDB || effect == iceberg.Commit || l.keepsKeyForRepetition() {
 		return true
 	}
 	mayBeHarmless := effect == iceberg.Create || effect == iceberg.Plan
 	return mayBeHarmless && !l.keyed
+}
+
+// keepsKeyForRepetition reports whether the engine may repeat the request without a key, so that the Transport must
+// give the repetition the key of this request.
+func (l *retryLoop) keepsKeyForRepetition() bool {
+	return l.keyed && !l.hasCallersKey && iceberg.EngineOf(l.request.Header).RenewsToken()
 }
 
 // configFor returns the server's configuration as it applies to a mutation. Its lifetime is 0 if the
@@ -130,11 +136,10 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 		return nil, l.newError(0, nil, fmt.Errorf("reading the request body: %w", err))
 	}
 	digest := fmt.Sprintf("%x", sha256.Sum256(append(body, l.request.URL.String()...)))
-	if l.forDuckDB && l.keyed && !l.hasCallersKey {
-		end := t.duckDBKeys.begin(l, digest)
-		defer func() {
-			end(l.request.Context().Err() != nil || l.mayHaveApplied && err == nil && response.StatusCode == http.StatusUnauthorized)
-		}()
+	keepsKey := l.keepsKeyForRepetition()
+	if keepsKey {
+		end := t.repetitions.begin(l, digest)
+		defer func() { end(l.timeForRepetition(response)) }()
 	}
 	r := &reader{options: l.options, op: l.op, standard: l.standard, mutation: l.request, separator: iceberg.Separator(config.separator)}
 	commit := parseCommit(l.standard.Rule, body)
@@ -147,6 +152,8 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 		return l.sendHarmless()
 	case l.forDuckDB:
 		response, err = l.sendForDuckDB(r, body)
+	case keepsKey:
+		response, err = l.send()
 	default:
 		return l.send()
 	}

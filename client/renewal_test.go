@@ -1,0 +1,42 @@
+package client_test
+
+import (
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// The token expires between two attempts. PyIceberg renews it only after a 401, and then repeats its request without a key.
+func TestRepetitionAfterANewTokenHasTheSameKey(t *testing.T) {
+	t.Parallel()
+	const firstAppend = `{"requirements":[],"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":1,"sequence-number":1,"manifest-list":"l"}}]}`
+	for _, c := range []struct{ method, url, body string }{
+		{"POST", namespaces, `{"namespace":["db"]}`},
+		{"DELETE", orders, ""},
+		{"POST", orders, `{"requirements":[],"updates":[{"action":"set-properties","updates":{"a":"b"}}]}`},
+		{"POST", orders, firstAppend},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			transport := newTransportWith(t, resolveCommits, reply{err: io.EOF}, icebergError(401, "NotAuthorizedException"))
+			send := func(want int) (key string) {
+				request := newRequest(t, c.method, c.url, c.body)
+				request.Header.Set("User-Agent", "PyIceberg/0.12.0")
+				transport.network.mutations = nil
+				if status, _, err := transport.send(t, request); status != want {
+					t.Fatalf("%v: got %d, %v; want %d", c, status, err, want)
+				}
+				return transport.network.mutations[0].key
+			}
+			first := send(401)
+			time.Sleep(5 * time.Second) // the identity provider is slow
+			transport.network.replies = []reply{created}
+			if key := send(200); key != first {
+				t.Errorf("%v: the repetition has the key %q instead of %q", c, key, first)
+			}
+			if c.body != firstAppend && send(200) == first {
+				t.Errorf("%v: a new request has the old key", c)
+			}
+		})
+	}
+}
