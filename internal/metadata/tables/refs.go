@@ -68,7 +68,7 @@ func (c *content) ref(name string) *ref {
 
 // checkRef returns an error unless a ref points to the expected snapshot. If expected is nil, the ref must not exist.
 func (s *state) checkRef(name string, expected *int64) error {
-	s.first.require(name)
+	s.rivals.require(name)
 	ref := s.ref(name)
 	switch {
 	case ref == nil && expected != nil:
@@ -107,14 +107,14 @@ func (s *state) setRef(name string, to *ref) error {
 	return nil
 }
 
-// checkKeepsRows returns an error if the writer has made a snapshot for an empty branch, and a rival was first.
+// checkKeepsRows returns an error if the writer has made a snapshot for an earlier state of a branch.
 func (s *state) checkKeepsRows(name string, to *ref) error {
 	from := s.ref(name)
 	if from == nil || from.kind != "branch" {
 		return nil
 	}
-	if s.first.hidesRival(name, from.snapshot, to.snapshot) {
-		return s.outdatedError("Snapshot %d was made for an empty table, but branch %s is now at snapshot %d", to.snapshot, name, from.snapshot)
+	if s.rivals.hidesRival(name, from.snapshot, to.snapshot) {
+		return s.outdatedError("Snapshot %d was made for an earlier state of branch %s, which is now at snapshot %d", to.snapshot, name, from.snapshot)
 	}
 	return nil
 }

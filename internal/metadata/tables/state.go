@@ -50,7 +50,7 @@ type state struct {
 	added map[int64]int64
 	// madeCurrent has the snapshots that main was set to, in order.
 	madeCurrent      []int64
-	first            firstSnapshots
+	rivals           rivalCheck
 	snapshotsRemoved bool
 	upgraded         bool
 	// currentChanged is true if the current schema, spec or sort order changes.

@@ -52,7 +52,7 @@ var deliberate = []struct {
 	{"Format version 4", onlyWeRefuse, regexp.MustCompile(`format version: v4`)},
 	{"Format version 4", notRegistered, regexp.MustCompile(`unsupported format-version 4`)},
 	{"Expiry of a referenced snapshot", onlyWeRefuse, regexp.MustCompile(`Cannot remove snapshot .* refers to it`)},
-	{"A late first append", onlyWeRefuse, regexp.MustCompile(`was made for an empty table`)},
+	{"An outdated append", onlyWeRefuse, regexp.MustCompile(`was made for an earlier state`)},
 	{"A new UUID", onlyWeRefuse, regexp.MustCompile(`Cannot reassign uuid|Invalid uuid`)},
 	{"Against the spec", onlyWeRefuse, regexp.MustCompile(`Cannot set main to a tag|Encryption keys are not supported|no representations|` +
 		`Invalid location: empty|too many rows|Invalid sequence number|means no snapshot|version-id must be positive|Cannot assign an ID|` +

@@ -51,6 +51,8 @@ func TestFirstAppendKeepsTheRowsOfARival(t *testing.T) {
 				t.Errorf("version %d, %s: %v", version, name, err)
 			}
 		}
+		later := apply(t, base, join(add(2, 1, 2), setRef("main", 2, "")))
+		checkRefused(t, later, join(add(3, 1, 2), setRef("main", 3, "")), fault.CommitFailed, "Validation failed, please retry")
 		checkUnchanged(t, base, join(add(1, 0, 1), setRef("main", 1, ""))) // the rival's own repetition
 	}
 }
