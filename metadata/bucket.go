@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net/url"
 	"path"
 	"regexp"
 	"strings"
@@ -173,6 +174,10 @@ func (b bucketFolder) convertError(key string, err error) error {
 		return err // the Bucket has converted the error of another SDK, whose codes may differ from those of S3
 	case code != "":
 		return objects.S3Error(err)
+	}
+	_, hasURL := errors.AsType[*url.Error](err)
+	if hasURL && !errors.Is(err, context.Canceled) { // the URL may have a signature
+		return objects.Unknown(err)
 	}
 	return err
 }

@@ -69,6 +69,9 @@ func (s *Settings) adviceForProperty(name string) string {
 	if needed != "" && s.Catalog.IO[needed] == "" {
 		return "it also needs " + needed
 	}
+	if name == iceio.ADLSManagedIdentityEnabled && !slices.Contains([]string{"true", "false"}, s.Catalog.IO[name]) {
+		return "its value must be true or false, in lower case"
+	}
 	for _, store := range objectStores {
 		if slices.Contains(store.properties, withoutAccount(name)) {
 			return ""

@@ -37,15 +37,16 @@ func TestStoragePropertiesWithoutEffect(t *testing.T) {
 		"adls.sas-token.lake.dfs.core.windows.net": "",
 		"adls.connection-string.lake":              "",
 
-		"s3.secret-key":                    "s3.secret-access-key",
-		"gcs.json-key":                     "gcs.jsonkey",
-		"GCS.keypath":                      "gcs.keypath",
-		"adls.account-key":                 "adls.auth.shared-key.account.key",
-		"adls.sas-token.lake":              "adls.sas-token.ACCOUNT.dfs",
-		"adls.connection-string":           "adls.connection-string.ACCOUNT",
-		"adls.auth.shared-key.account.key": "also needs adls.auth.shared-key.account.name",
-		"adls.client-id":                   "also needs adls.auth.managed-identity.enabled",
-		"azure.access-key":                 "begin with s3., adls. or gcs.",
+		"s3.secret-key":                      "s3.secret-access-key",
+		"gcs.json-key":                       "gcs.jsonkey",
+		"GCS.keypath":                        "gcs.keypath",
+		"adls.account-key":                   "adls.auth.shared-key.account.key",
+		"adls.sas-token.lake":                "adls.sas-token.ACCOUNT.dfs",
+		"adls.connection-string":             "adls.connection-string.ACCOUNT",
+		"adls.auth.shared-key.account.key":   "also needs adls.auth.shared-key.account.name",
+		"adls.client-id":                     "also needs adls.auth.managed-identity.enabled",
+		"adls.auth.managed-identity.enabled": "true or false",
+		"azure.access-key":                   "begin with s3., adls. or gcs.",
 	} {
 		var s settings.Settings
 		s.Catalog.IO = map[string]string{name: "s3cret"}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"net/http"
+	"regexp"
 
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
@@ -24,6 +25,11 @@ var ErrStalled = errors.New("the object store does not respond")
 func Unknown(cause error) error { return unknownError{cause} }
 
 type unknownError struct{ error }
+
+var queryOfURL = regexp.MustCompile(`(https?://[^\s"?]*)\?[^\s"]*`)
+
+// Error leaves out the query of each URL, because a SAS token of Azure is a part of that query.
+func (e unknownError) Error() string { return queryOfURL.ReplaceAllString(e.error.Error(), "$1") }
 
 // S3Code returns the error code in a response of S3, or an empty text. For a response without a code, the SDK uses the name
 // of the status, such as "NotFound".
