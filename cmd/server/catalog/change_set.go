@@ -29,6 +29,9 @@ type change struct {
 	expired []string
 }
 
+// isPlainSwap reports whether an existing entry gets a new version, and keeps its folders.
+func (ch change) isPlainSwap() bool { return ch.base != nil && ch.next != nil && ch.claims == nil }
+
 // changeSet has the changes of a request, and the entries on which they depend.
 type changeSet struct {
 	ids     []entry.Identifier // sorted, so that concurrent requests do not deadlock
@@ -61,21 +64,25 @@ func (s *changeSet) stored(id entry.Identifier) *database.Entry {
 }
 
 // readEntries returns the current entry for each ID.
-func (s *changeSet) readEntries(ctx context.Context, tx *database.Tx, lock database.Lock) ([]*database.Entry, error) {
-	if lock != database.Unlocked {
-		s.concurrentReads = 1 // locks have an order, and all later reads share the connection of the transaction
-	}
+func (s *changeSet) readEntries(ctx context.Context, tx *database.Tx) ([]*database.Entry, error) {
 	entries := make([]*database.Entry, len(s.ids))
 	err := forEach(len(s.ids), s.concurrentReads, func(i int) (err error) {
-		entries[i], err = tx.Entry(ctx, s.ids[i].Namespace, s.ids[i].Name, lock)
+		entries[i], err = entry.Find(ctx, &tx.Reader, s.ids[i])
 		return err
 	})
 	return entries, err
 }
 
-// verify restarts the transaction if an entry has changed since it was read.
-func (s *changeSet) verify(ctx context.Context, tx *database.Tx, lock database.Lock) error {
-	current, err := s.readEntries(ctx, tx, lock)
+// lockEntries locks the entries that were read, and returns their current versions. A free name needs no lock, because
+// its insertion notices a conflict.
+func (s *changeSet) lockEntries(ctx context.Context, tx *database.Tx) ([]*database.Entry, error) {
+	s.concurrentReads = 1 // all later reads share the connection of the transaction
+	return entry.LockAll(ctx, tx, s.read)
+}
+
+// verify restarts the transaction if an entry has changed since it was read. readAgain is readEntries or lockEntries.
+func (s *changeSet) verify(ctx context.Context, tx *database.Tx, readAgain func(context.Context, *database.Tx) ([]*database.Entry, error)) error {
+	current, err := readAgain(ctx, tx)
 	if err != nil {
 		return err
 	}
@@ -83,14 +90,6 @@ func (s *changeSet) verify(ctx context.Context, tx *database.Tx, lock database.L
 		return tx.Restart()
 	}
 	return nil
-}
-
-// onlySwaps reports whether each entry exists, keeps its folders, and gets exactly one new version.
-func (s *changeSet) onlySwaps() bool {
-	if len(s.changes) != len(s.ids) {
-		return false
-	}
-	return !slices.ContainsFunc(s.changes, func(ch change) bool { return ch.base == nil || ch.next == nil || ch.claims != nil })
 }
 
 // forEach calls do for each index below count, with at most limit calls at a time. After an error it begins no further

@@ -43,10 +43,9 @@ func (c *Catalog) changeEntries(ctx context.Context, ids []entry.Identifier, pre
 			}
 		}
 		set := &changeSet{ids: ids, concurrentReads: concurrentReads}
-		set.read, err = set.readEntries(ctx, tx, database.Unlocked)
-		createsEntry := slices.Contains(set.read, nil) // a creation may wait for a purge, so it must hold no lock
-		if err == nil && lostRuns >= maxLostRuns && !createsEntry {
-			set.read, err = set.readEntries(ctx, tx, database.Exclusive)
+		set.read, err = set.readEntries(ctx, tx)
+		if err == nil && lostRuns >= maxLostRuns {
+			set.read, err = set.lockEntries(ctx, tx)
 		}
 		if err != nil {
 			return err
@@ -55,7 +54,7 @@ func (c *Catalog) changeEntries(ctx context.Context, ids []entry.Identifier, pre
 			return c.storeChanges(ctx, tx, set)
 		}
 		if len(ids) > 1 { // the reads may have seen a part of a concurrent transaction, even of this one
-			return cmp.Or(set.verify(ctx, tx, database.Unlocked), err)
+			return cmp.Or(set.verify(ctx, tx, set.readEntries), err)
 		}
 		return err
 	})
@@ -77,9 +76,6 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 	if err := c.keepForeignFiles(ctx, tx, set); err != nil {
 		return err
 	}
-	if set.onlySwaps() {
-		return c.swapAtCommit(ctx, tx, set.changes)
-	}
 	plans := make([]*claims.Plan, len(set.changes))
 	for i, ch := range set.changes {
 		plans[i] = ch.claims
@@ -88,13 +84,18 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 		return err
 	}
 	isSingle := len(set.changes) == 1 && set.changes[0].next != nil // its own statement notices a conflict
+	remaining := set.changes
 	if !isSingle {
-		if err := set.verify(ctx, tx, database.Exclusive); err != nil {
+		err := set.verify(ctx, tx, set.lockEntries)
+		if err == nil {
+			remaining, err = c.swapTogether(ctx, tx, set)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	for _, ch := range set.changes {
-		stored, err := c.storeChange(ctx, tx, ch)
+	for _, ch := range remaining {
+		stored, err := c.storeChange(ctx, tx, ch, isSingle)
 		if err != nil {
 			return err
 		}
@@ -105,34 +106,36 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 	return nil
 }
 
-// swapAtCommit stores ordinary commits. The time for which it locks their entries does not depend on their number.
-func (c *Catalog) swapAtCommit(ctx context.Context, tx *database.Tx, changes []change) error {
-	slices.SortFunc(changes, func(a, b change) int { return entry.CompareIdentifiers(a.id, b.id) })
-	for _, ch := range changes {
+// swapTogether stores the ordinary commits to locked entries with one statement, and returns the other changes.
+func (c *Catalog) swapTogether(ctx context.Context, tx *database.Tx, set *changeSet) (remaining []change, _ error) {
+	if len(set.changes) > len(set.ids) { // an entry has several changes, which must keep their order
+		return set.changes, nil
+	}
+	var swapped []*database.Entry
+	for _, ch := range set.changes {
+		if !ch.isPlainSwap() {
+			remaining = append(remaining, ch)
+			continue
+		}
 		if err := c.scheduleDeletions(ctx, tx, ch.expired); err != nil {
-			return err
+			return nil, err
 		}
-		swapped, err := tx.SwapAtCommit(ctx, ch.base, ch.file.MetadataLocation, ch.file.UUID)
-		if err != nil {
-			return err
-		}
-		if !swapped {
-			return tx.Restart()
-		}
+		ch.next.UUID = ch.file.UUID
+		swapped = append(swapped, ch.next)
 		c.cacheWritten(ctx, ch.next, ch.file.Content)
 	}
-	return nil
+	return remaining, entry.SwapAll(ctx, tx, swapped)
 }
 
 // storeChange writes a change to the database. It returns false if another request has changed the entry or taken its name.
-func (c *Catalog) storeChange(ctx context.Context, tx *database.Tx, ch change) (stored bool, err error) {
+func (c *Catalog) storeChange(ctx context.Context, tx *database.Tx, ch change, isSingle bool) (stored bool, err error) {
 	switch {
 	case ch.next == nil: // the request may repeat a commit that is not durable yet
 		return true, tx.Confirm(ctx, ch.base)
 	case ch.base == nil:
 		stored, err = insertEntry(ctx, tx, ch)
 	default:
-		stored, err = c.swapEntry(ctx, tx, ch)
+		stored, err = c.swapEntry(ctx, tx, ch, isSingle)
 	}
 	if stored && err == nil && ch.claims != nil {
 		err = c.claims.Store(ctx, tx, ch.claims, ch.next)
@@ -152,8 +155,11 @@ func insertEntry(ctx context.Context, tx *database.Tx, ch change) (bool, error) 
 	return tx.Insert(ctx, ch.next)
 }
 
-func (c *Catalog) swapEntry(ctx context.Context, tx *database.Tx, ch change) (bool, error) {
+func (c *Catalog) swapEntry(ctx context.Context, tx *database.Tx, ch change, isSingle bool) (bool, error) {
 	ch.next.ID, ch.next.Version = ch.base.ID, ch.base.Version+1 // an earlier change may have created the entry
+	if isSingle && ch.claims == nil && len(ch.expired) == 0 {
+		return tx.SwapAtCommit(ctx, ch.base, ch.file.MetadataLocation, ch.file.UUID)
+	}
 	if swapped, err := tx.Swap(ctx, ch.base, ch.file.MetadataLocation, ch.file.UUID); !swapped {
 		return false, err
 	}

@@ -60,7 +60,7 @@ func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, p *claims.Pl
 	if err != nil {
 		return err
 	}
-	inserted, err := c.storeChange(ctx, tx, ch)
+	inserted, err := c.storeChange(ctx, tx, ch, true)
 	if err != nil || inserted {
 		return err
 	}
@@ -119,7 +119,7 @@ func (c *Catalog) dropEntry(
 			return err
 		}
 		set := changeSet{ids: []entry.Identifier{id}, read: []*database.Entry{e}}
-		if err := set.verify(ctx, tx, database.Exclusive); err != nil {
+		if err := set.verify(ctx, tx, set.lockEntries); err != nil {
 			return err
 		}
 		c.cache.remove(e)

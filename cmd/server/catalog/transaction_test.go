@@ -126,3 +126,42 @@ func TestWaitsOfATransactionDoNotGrowWithItsTables(t *testing.T) {
 		}
 	})
 }
+
+// A transaction of another node holds its locks while it uploads, which can take longer than the lock timeout.
+func TestCommitOutlastsALockTimeout(t *testing.T) {
+	t.Parallel()
+	for _, mode := range modes {
+		for _, names := range [][]string{{"a"}, {"a", "b"}} {
+			dsn := testdb.Postgres(t).Database(t)
+			other := postgresConfig(t, dsn)
+			config := postgresConfig(t, dsn)
+			t.Run(fmt.Sprint(mode, len(names)), func(t *testing.T) {
+				bucket, warehouse := newBucket(t)
+				config.Warehouse = warehouse
+				n := newNode(t, config, mode)
+				n.createTables(names...)
+				config.DB.SetMaxOpenConns(1)
+				if _, err := config.DB.Exec("SET lock_timeout = 50"); err != nil {
+					t.Fatal(err)
+				}
+				lock, err := other.DB.BeginTx(t.Context(), nil)
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer lock.Rollback()
+				if _, err := lock.Exec("SELECT 1 FROM iceberg_tables FOR UPDATE"); err != nil {
+					t.Fatal(err)
+				}
+				var files sync.Map
+				var runs atomic.Int32
+				bucket.onCall.Store(new(func(name string) {
+					_, isKnown := files.LoadOrStore(name, true)
+					if !isKnown && strings.Contains(name, "/ns/a") && runs.Add(1) == 2 {
+						_ = lock.Rollback()
+					}
+				}))
+				n.setInAll(names, "late")
+			})
+		}
+	}
+}

@@ -8,3 +8,15 @@ func (t *Tx) IsRepeatedAfter(err error) bool {
 
 // StaleRuns returns the number of earlier runs that have ended with ErrStale.
 func (t *Tx) StaleRuns() int { return t.staleRuns }
+
+// maxLockTimeouts limits the repetitions of RepeatAfterLockTimeout.
+const maxLockTimeouts = 3
+
+// RepeatAfterLockTimeout makes the work run again if it exceeds the lock_timeout of PostgreSQL, at most three times.
+// On the other databases, each work does that.
+func (t *Tx) RepeatAfterLockTimeout() { t.outlastsLocks.Store(true) }
+
+// waitsAgain reports whether RepeatAfterLockTimeout applies to the error of a run.
+func (t *Tx) waitsAgain(err error) bool {
+	return t.outlastsLocks.Load() && t.pool.Dialect.IsLockNotAvailable(err)
+}

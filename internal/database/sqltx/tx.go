@@ -38,6 +38,8 @@ type Tx struct {
 	// failure is the error of a statement that has ended the transaction. Nothing is committed then,
 	// even if Work.Do ignores the error.
 	failure atomic.Pointer[error]
+	// outlastsLocks is true after RepeatAfterLockTimeout.
+	outlastsLocks atomic.Bool
 	// readOnly is true if Work.Do has begun a read-only transaction on MySQL.
 	readOnly atomic.Bool
 	// user is the context of the last call of From, or nil.

@@ -167,7 +167,6 @@ type Tx struct {
 	rawAccess
 	onRollback func(undo func())
 	deletions  []*Deletion
-	swaps      []pendingSwap
 	turns      *turns
 	// managed is nil if Config.Tx returns a transaction that no store of this project manages.
 	managed  *sqltx.Tx
@@ -211,6 +210,18 @@ func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 		d.signalScheduled()
 	}
 	return err
+}
+
+// run calls do, and then sends the changes of ScheduleDeletion.
+func (tx *Tx) run(ctx context.Context, do func(tx *Tx) error) error {
+	tx.rawAccess = rawtx.NewAccess(func() (bun.IDB, error) {
+		err := tx.beginOnce()
+		return tx.writer, err
+	}, tx.wrapError)
+	if err := do(tx); err != nil {
+		return err
+	}
+	return tx.sendDeletions(ctx)
 }
 
 // runTransaction runs do in a new transaction, and converts the result to an error of this package.

@@ -44,6 +44,7 @@ func (tx *Tx) AwaitTurn(ctx context.Context, namespace []string, name string) er
 	}
 	key := EncodeNamespace(namespace) + "\x00" + name
 	if tx.managed != nil {
+		tx.managed.RepeatAfterLockTimeout() // a commit on another node may hold the entry while it writes its files
 		return tx.managed.Hold(key, func() (func(), error) { return tx.turns.await(ctx, key) })
 	}
 	release, err := tx.turns.await(ctx, key)

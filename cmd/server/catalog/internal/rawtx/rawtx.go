@@ -4,12 +4,22 @@ package rawtx
 import "github.com/uptrace/bun"
 
 // Access is embedded in a database.Tx.
-type Access struct{ beginFunc func() (bun.IDB, error) }
+type Access struct {
+	beginFunc func() (bun.IDB, error)
+	wrapFunc  func(action string, err error) error
+}
 
-// NewAccess returns the access to the transaction that begin returns.
-func NewAccess(begin func() (bun.IDB, error)) Access { return Access{begin} }
+// NewAccess returns the access to the transaction that begin returns. wrap is for [WrapError].
+func NewAccess(begin func() (bun.IDB, error), wrap func(action string, err error) error) Access {
+	return Access{begin, wrap}
+}
 
 func (a Access) access() Access { return a }
 
 // Begin begins a database.Tx if it has not begun, and returns its connection.
 func Begin(tx interface{ access() Access }) (bun.IDB, error) { return tx.access().beginFunc() }
+
+// WrapError converts the error of a statement as the methods of database.Tx do, so that an outage gets 503.
+func WrapError(tx interface{ access() Access }, action string, err error) error {
+	return tx.access().wrapFunc(action, err)
+}

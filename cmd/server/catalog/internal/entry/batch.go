@@ -1,0 +1,78 @@
+package entry
+
+import (
+	"context"
+	"strings"
+
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
+)
+
+// LockAll locks entries with one statement, and returns their current versions at the same positions. It skips the
+// entries that are nil. If one was dropped or renamed since it was read, LockAll restarts the transaction.
+func LockAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) ([]*database.Entry, error) {
+	var ids []string
+	positions := map[string]int{}
+	for i, e := range entries {
+		if e != nil {
+			ids = append(ids, e.ID)
+			positions[e.ID] = i
+		}
+	}
+	if len(ids) == 0 {
+		return entries, nil
+	}
+	db, err := rawtx.Begin(tx)
+	if err != nil {
+		return nil, err
+	}
+	var locked []*database.Entry
+	query := db.NewSelect().Model(&locked).Where("id IN (?)", bun.List(ids)).Order("id") // a common order prevents deadlocks
+	if db.Dialect().Name() != dialect.SQLite {
+		query = query.For("UPDATE")
+	}
+	if err := query.Scan(ctx); err != nil {
+		return nil, rawtx.WrapError(tx, "lock entries", err)
+	}
+	if len(locked) < len(ids) {
+		return nil, tx.Restart()
+	}
+	current := make([]*database.Entry, len(entries))
+	for _, e := range locked {
+		i := positions[e.ID]
+		if e.NamespaceID != entries[i].NamespaceID || e.Name != entries[i].Name {
+			return nil, tx.Restart()
+		}
+		current[i] = e
+	}
+	return current, nil
+}
+
+// SwapAll stores the metadata location and the UUID of entries with one statement. The caller must have locked them.
+func SwapAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) error {
+	if len(entries) == 0 {
+		return nil
+	}
+	db, err := rawtx.Begin(tx)
+	if err != nil {
+		return err
+	}
+	var ids []string
+	var locations, uuids []any
+	for _, e := range entries {
+		ids = append(ids, e.ID)
+		locations = append(locations, e.ID, e.MetadataLocation)
+		uuids = append(uuids, e.ID, e.UUID)
+	}
+	valueByID := "CASE id" + strings.Repeat(" WHEN ? THEN ?", len(ids)) + " END"
+	_, err = db.NewUpdate().Table("iceberg_tables").
+		Set("metadata_location = "+valueByID, locations...).Set("uuid = "+valueByID, uuids...).Set("version = version + 1").
+		Where("id IN (?)", bun.List(ids)).Exec(ctx)
+	if err != nil {
+		return rawtx.WrapError(tx, "replace the metadata locations", err)
+	}
+	return nil
+}
