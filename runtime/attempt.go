@@ -51,6 +51,8 @@ type exchange struct {
 	deniedReads  int
 	// lacksSeparator is true if the read of the advertised namespace-separator has failed.
 	lacksSeparator bool
+	// refusedProbe is a result that the next probe uses in place of a read; see mayBeStranger.
+	refusedProbe *reading
 	// withheldLimit is the true value of state.maxBody if admitUnchecked has lowered it, and otherwise zero.
 	withheldLimit int64
 

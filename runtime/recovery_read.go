@@ -36,7 +36,13 @@ func (r reader) engineTraits() traits {
 	}
 }
 
-func (r reader) probe() reading { return r.read(iceberg.NamespacesPath) }
+func (r reader) probe() reading {
+	if found := r.refusedProbe; found != nil {
+		r.refusedProbe = nil
+		return *found
+	}
+	return r.read(iceberg.NamespacesPath)
+}
 
 // read sends a GET request for an escaped path below the prefix. It asks for no storage credentials.
 func (r reader) read(path string) reading { return r.readFor(forState, path) }

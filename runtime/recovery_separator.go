@@ -42,6 +42,10 @@ func (r *ruleRecovery) separatorFor(paths string, read func(path string) reading
 		return r.separator
 	}
 	prefix, _, _ := r.state.pathValue("prefix")
+	if known, ok := r.g.separators.Known(prefix); !ok && r.mayBeStranger() {
+		r.lacksSeparator = known == ""
+		return known
+	}
 	separator, hasFailed := r.g.separators.Find(prefix, func(warehouse string) (int, []byte) {
 		path := configPath
 		if warehouse != "" {
@@ -67,6 +71,21 @@ func (r *ruleRecovery) separatorFor(paths string, read func(path string) reading
 		r.separator = cmp.Or(separator, iceberg.DefaultSeparator)
 	}
 	return separator
+}
+
+// mayBeStranger reports whether the server seems to refuse the caller, who must then cost no read of the configuration.
+// The guard probes such a caller anyway, so it keeps the result for that check.
+func (r reader) mayBeStranger() bool {
+	isProven := r.hasReadFirst || r.isAccepted()
+	if isProven || !r.mayPrecedeAuthentication() {
+		return false
+	}
+	found := r.probe()
+	if !r.mayBeRefused(found) {
+		return false
+	}
+	r.refusedProbe = &found
+	return true
 }
 
 // pathOf returns the path of a table that the body names.
