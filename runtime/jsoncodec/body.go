@@ -2,7 +2,6 @@ package jsoncodec
 
 import (
 	"bytes"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"maps"
@@ -12,7 +11,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"unicode/utf8"
 
 	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
@@ -204,17 +202,32 @@ func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, dept
 	for i := range t.Fields {
 		field := &t.Fields[i]
 		value := v.Field(field.Index)
-		isConst := field.Const != "" && value.IsZero()
-		if !isConst && (field.OmitEmpty && isEmpty(field.Type, value) || field.OmitNil && value.IsNil()) || hasAdditional && isReplaced(t, v, field) {
+		if hasAdditional && isReplaced(t, v, field) {
 			continue
 		}
-		switch out = append(out, field.Prefix...); {
-		case isConst:
-			out = append(out, field.Const...)
-		case field.Type.Kind == gotype.String:
-			out = appendString(out, value.String())
+		if field.Const != "" && value.IsZero() {
+			out = append(appendPrefix(out, field), field.Const...)
+			out = append(out, ',')
+			continue
+		}
+		// The most frequent kinds of fields need no call of appendValue.
+		switch field.Form {
+		case gotype.RequiredString:
+			out = appendString(appendPrefix(out, field), value.String())
+		case gotype.RequiredInt:
+			out = strconv.AppendInt(appendPrefix(out, field), value.Int(), 10)
+		case gotype.RequiredBool:
+			out = strconv.AppendBool(appendPrefix(out, field), value.Bool())
+		case gotype.OptionalString:
+			if value.IsNil() {
+				continue
+			}
+			out = appendString(appendPrefix(out, field), value.Elem().String())
 		default:
-			out = e.appendValue(out, field.Type, value, depth)
+			if isOmitted(field, value) {
+				continue
+			}
+			out = e.appendValue(appendPrefix(out, field), field.Type, value, depth)
 		}
 		out = append(out, ',')
 	}
@@ -222,6 +235,25 @@ func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, dept
 		return e.appendAdditional(out, t, v, depth)
 	}
 	return out
+}
+
+// appendPrefix appends the name of a field. A copy of a constant size is faster, because it needs no call.
+func appendPrefix(out []byte, field *gotype.Field) []byte {
+	const size = len(field.PaddedPrefix)
+	if len(field.Prefix) > size || cap(out)-len(out) < size {
+		return append(out, field.Prefix...)
+	}
+	target := (*[size]byte)(out[len(out) : len(out)+size])
+	*target = field.PaddedPrefix
+	return out[:len(out)+len(field.Prefix)]
+}
+
+// isOmitted reports whether the option of a field omits its value.
+func isOmitted(field *gotype.Field, value reflect.Value) bool {
+	if field.OmitNil {
+		return value.IsNil()
+	}
+	return field.OmitEmpty && isEmpty(field.Type, value)
 }
 
 // appendAdditional appends the additional properties of a struct, each with a comma.
@@ -263,16 +295,7 @@ func isEmpty(t *gotype.Type, v reflect.Value) bool {
 // have the same text.
 func (e *encoder) appendEntries(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
 	if t.IsStringMap {
-		entries := gotype.AsStringMap(v)
-		names := make([]string, 0, 32)
-		for name := range entries {
-			names = append(names, name)
-		}
-		slices.Sort(names)
-		for _, name := range names {
-			out = append(appendString(append(appendString(out, name), ':'), entries[name]), ',')
-		}
-		return out
+		return appendStringEntries(out, gotype.AsStringMap(v))
 	}
 	names := v.MapKeys()
 	slices.SortFunc(names, func(a, b reflect.Value) int { return strings.Compare(a.String(), b.String()) })
@@ -283,31 +306,17 @@ func (e *encoder) appendEntries(out []byte, t *gotype.Type, v reflect.Value, dep
 	return out
 }
 
-// appendString appends a string with the same escapes as Marshal.
-func appendString(out []byte, text string) []byte {
-	const hex = "0123456789abcdef"
-	out = append(out, '"')
-	copied := 0
-	for i := 0; i < len(text); {
-		if i+8 <= len(text) && jsonread.PlainBytes(binary.LittleEndian.Uint64([]byte(text[i:i+8]))) == 8 {
-			i += 8
-			continue
-		}
-		if c := text[i]; c >= ' ' && c < utf8.RuneSelf && c != '"' && c != '\\' {
-			i++
-			continue
-		}
-		char, size := utf8.DecodeRuneInString(text[i:])
-		if size == 1 || char == '\u2028' || char == '\u2029' {
-			out = append(out, text[copied:i]...)
-			copied = i + size
-			if short := strings.IndexByte("\"\\\b\f\n\r\t", text[i]); short >= 0 {
-				out = append(out, '\\', `"\bfnrt`[short])
-			} else {
-				out = append(out, '\\', 'u', hex[char>>12], hex[char>>8&15], hex[char>>4&15], hex[char&15])
-			}
-		}
-		i += size
+// appendStringEntries is appendEntries for a map of strings.
+func appendStringEntries(out []byte, entries map[string]string) []byte {
+	type entry struct{ name, value string }
+	sorted := slices.Grow(make([]entry, 0, 16), len(entries)) // a short list stays on the stack
+	for name, value := range entries {
+		sorted = append(sorted, entry{name, value})
 	}
-	return append(append(out, text[copied:]...), '"')
+	slices.SortFunc(sorted, func(a, b entry) int { return strings.Compare(a.name, b.name) })
+	for _, entry := range sorted {
+		out = append(appendString(out, entry.name), ':')
+		out = append(appendString(out, entry.value), ',')
+	}
+	return out
 }

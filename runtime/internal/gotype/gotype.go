@@ -6,12 +6,14 @@ package gotype
 import (
 	"encoding"
 	"encoding/json"
+	"math"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"unique"
 )
 
 // Kind is a group of Go types that map to JSON in the same way.
@@ -53,6 +55,10 @@ type Type struct {
 	Required uint64
 	// IsStringMap is true if a map can be converted to StringMap.
 	IsStringMap bool
+	// IsStringPointer is true for *string.
+	IsStringPointer bool
+	// MaxInt is the largest value of a type of the kind Int.
+	MaxInt int64
 	// LastLen is the length of the last decoded slice, up to a limit. The next one is often similar.
 	LastLen atomic.Int32
 }
@@ -67,6 +73,30 @@ type Field struct {
 	OmitNil   bool // the option omitzero of a slice or a map
 	// Const is the JSON that replaces the zero value, from the tag const. It may be empty.
 	Const string
+	Form  Form
+	// PaddedPrefix has the first bytes of Prefix.
+	PaddedPrefix [16]byte
+}
+
+// Form is a frequent combination of a field's type and option. It is zero for other fields.
+type Form uint8
+
+// The forms. A required field has no option, and an optional one is a pointer with the option omitempty.
+const (
+	RequiredString Form = iota + 1
+	RequiredInt
+	RequiredBool
+	OptionalString
+)
+
+func (f *Field) form() Form {
+	if !f.OmitEmpty {
+		return map[Kind]Form{String: RequiredString, Int: RequiredInt, Bool: RequiredBool}[f.Type.Kind]
+	}
+	if f.Type.IsStringPointer {
+		return OptionalString
+	}
+	return 0
 }
 
 // StringMap is the most frequent type of maps. Callers handle it without reflection.
@@ -74,10 +104,11 @@ var StringMap = reflect.TypeFor[map[string]string]()
 
 // AsStringMap returns a map for which IsStringMap is true.
 func AsStringMap(v reflect.Value) map[string]string {
-	if v.Type() != StringMap {
-		v = v.Convert(StringMap)
+	if entries, ok := reflect.TypeAssert[map[string]string](v); ok {
+		return entries
 	}
-	entries, _ := reflect.TypeAssert[map[string]string](v)
+	var entries map[string]string
+	reflect.ValueOf(&entries).Elem().Set(v) // faster than v.Convert, which compares the names of types
 	return entries
 }
 
@@ -103,6 +134,12 @@ func (t *Type) FieldIndex(name []byte) int {
 	return t.names.Index(name)
 }
 
+// FieldOf is a faster FieldIndex for a result of Names.At.
+func (t *Type) FieldOf(name unique.Handle[string]) int { return slices.Index(t.names.all, name) }
+
+// MatchField is Names.Match for t.Fields.
+func (t *Type) MatchField(text []byte) (index, size int) { return t.names.Match(text) }
+
 // AsStruct describes a union with properties next to its variants as a struct that has only these properties.
 func (t *Type) AsStruct() *Type {
 	return &Type{Kind: Struct, Go: t.Go, Fields: t.Fields, names: t.names, Additional: t.Additional}
@@ -122,6 +159,9 @@ func describe(goType reflect.Type, seen map[reflect.Type]*Type) *Type {
 	case Pointer, Nullable, Slice, Map:
 		t.Elem = describe(goType.Elem(), seen)
 		t.IsStringMap = goType.ConvertibleTo(StringMap)
+		t.IsStringPointer = goType == reflect.TypeFor[*string]()
+	case Int:
+		t.MaxInt = math.MaxInt64 >> (64 - goType.Bits())
 	case Struct:
 		if !t.addFields(seen) {
 			t.Kind = Other
@@ -216,6 +256,8 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 			} else if option == "" {
 				t.Required |= 1 << len(t.Fields)
 			}
+			f.Form = f.form()
+			copy(f.PaddedPrefix[:], f.Prefix)
 			t.Fields = append(t.Fields, f)
 			t.names.Add(name)
 		}
