@@ -171,7 +171,7 @@ func parseConfig(text []byte) catalogConfig {
 	_ = json.Unmarshal(text, &properties) // keys do not depend on them
 	config := catalogConfig{
 		prefix:    cmp.Or(properties.Overrides.Prefix, properties.Defaults.Prefix),
-		separator: unescape(cmp.Or(properties.Overrides.Separator, properties.Defaults.Separator)),
+		separator: cmp.Or(properties.Overrides.Separator, properties.Defaults.Separator),
 	}
 	var keys struct {
 		Lifetime *string `json:"idempotency-key-lifetime"`

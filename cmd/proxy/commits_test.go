@@ -174,7 +174,7 @@ func TestTransactionWithPrefixAndSeparator(t *testing.T) {
 			url := startProxy(t, catalog.start(t), "--attempts=1")
 			got, _ := send(t, "POST", url+prefix+"/transactions/commit", twoTables)
 			if _, read := catalog.requests(); got.status != status || isStateUnknown(got) != (status == 500) ||
-				read[0] != "/api"+prefix+"/namespaces/a.b%20c/tables/t%2F%2B" {
+				read[0] != "/api"+prefix+"/namespaces/a%2Eb%20c/tables/t%2F%2B" {
 				t.Errorf("%v after loading %v", got, read)
 			}
 		}

@@ -13,7 +13,7 @@ import (
 )
 
 func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*catalog.CommitTableResponse, error) {
-	table, err := s.commit(ctx, new(metadata.Transaction), entry{kindTable, in.Namespace, in.Table}, in.Body)
+	table, err := s.commit(ctx, new(metadata.Transaction), entry{kindTable, joined(in.NamespaceLevels()), in.Table}, in.Body)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,7 @@ import (
 
 const (
 	sqliteFile = "catalog.db"
-	// separator is between the levels of a namespace, in paths and in the database.
+	// separator is between the levels of a namespace in the database.
 	separator = "\x1f"
 	// maxNameBytes keeps primary keys within the limit of PostgreSQL.
 	maxNameBytes = 1024
@@ -131,6 +131,9 @@ func checkName(name string) error {
 	}
 	return nil
 }
+
+// joined returns the name of a namespace in the database. A path has another separator if GetConfig advertises one.
+func joined(levels []string) string { return strings.Join(levels, separator) }
 
 // withDots returns the name of a namespace as users write it.
 func withDots(namespace string) string { return strings.ReplaceAll(namespace, separator, ".") }

@@ -35,7 +35,7 @@ type entry struct {
 }
 
 func entryOf(k kind, id catalog.TableIdentifier) entry {
-	return entry{k, strings.Join(id.Namespace, separator), id.Name}
+	return entry{k, joined(id.Namespace), id.Name}
 }
 
 func (e entry) String() string { return withDots(e.namespace) + "." + e.name }

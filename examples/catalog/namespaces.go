@@ -28,14 +28,14 @@ func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespace
 // newNamespace returns the row for a request, or a 400. It locks the parent.
 func (s *server) newNamespace(ctx context.Context, request catalog.CreateNamespaceRequest) (*namespaceRow, error) {
 	levels := request.Namespace
-	row := &namespaceRow{Name: strings.Join(levels, separator), Properties: map[string]string{}}
+	row := &namespaceRow{Name: joined(levels), Properties: map[string]string{}}
 	if err := cmp.Or(checkName(row.Name), row.setProperties(request.Properties)); err != nil {
 		return nil, err
 	}
 	if err := s.files.CheckNamespaceLocation(row.Properties["location"]); err != nil {
 		return nil, err
 	}
-	if parent := strings.Join(levels[:len(levels)-1], separator); parent != "" {
+	if parent := joined(levels[:len(levels)-1]); parent != "" {
 		if _, err := s.findNamespace(ctx, parent); isNotFound(err) { // the spec has no 404 for this operation
 			return nil, runtime.Errorf(http.StatusBadRequest, "", "Parent namespace does not exist: %s", withDots(parent))
 		} else if err != nil {
@@ -57,7 +57,7 @@ func (s *server) insertNamespace(ctx context.Context, row *namespaceRow) error {
 }
 
 func (s *server) listNamespaces(ctx context.Context, in catalog.ListNamespacesInput) (*catalog.ListNamespacesResponse, error) {
-	names, err := s.childNamespaces(ctx, valueOf(in.Parent))
+	names, err := s.childNamespaces(ctx, joined(in.ParentLevels()))
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +83,7 @@ func (s *server) childNamespaces(ctx context.Context, parent string) (names []st
 }
 
 func (s *server) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMetadataInput) (*catalog.GetNamespaceResponse, error) {
-	row, err := s.findNamespace(ctx, in.Namespace)
+	row, err := s.findNamespace(ctx, joined(in.NamespaceLevels()))
 	if err != nil {
 		return nil, err
 	}
@@ -96,12 +96,12 @@ func (s *server) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMeta
 }
 
 func (s *server) namespaceExists(ctx context.Context, in catalog.NamespaceExistsInput) error {
-	_, err := s.findNamespace(ctx, in.Namespace)
+	_, err := s.findNamespace(ctx, joined(in.NamespaceLevels()))
 	return err
 }
 
 func (s *server) updateProperties(ctx context.Context, in catalog.UpdatePropertiesInput) (*catalog.UpdateNamespacePropertiesResponse, error) {
-	row, err := s.findNamespace(ctx, in.Namespace)
+	row, err := s.findNamespace(ctx, joined(in.NamespaceLevels()))
 	if err != nil {
 		return nil, err
 	}
@@ -139,21 +139,22 @@ func (row *namespaceRow) setProperties(properties map[string]string) error {
 }
 
 func (s *server) dropNamespace(ctx context.Context, in catalog.DropNamespaceInput) error {
-	children, err := s.childNamespaces(ctx, in.Namespace)
+	name := joined(in.NamespaceLevels())
+	children, err := s.childNamespaces(ctx, name)
 	if err != nil {
 		return err
 	}
 	for _, k := range kinds {
-		names, err := s.entryNames(ctx, k, in.Namespace)
+		names, err := s.entryNames(ctx, k, name)
 		if err != nil {
 			return err
 		}
 		children = append(children, names...)
 	}
 	if len(children) > 0 {
-		return runtime.Errorf(http.StatusConflict, "", "Namespace is not empty: %s", withDots(in.Namespace))
+		return runtime.Errorf(http.StatusConflict, "", "Namespace is not empty: %s", withDots(name))
 	}
-	return s.exec(ctx, "DELETE FROM namespaces WHERE name = ?", in.Namespace)
+	return s.exec(ctx, "DELETE FROM namespaces WHERE name = ?", name)
 }
 
 // valueOf returns the value of an optional field, or the zero value if the field is missing.

@@ -10,7 +10,7 @@ import (
 )
 
 func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
-	namespace, err := s.findNamespace(ctx, in.Namespace)
+	namespace, err := s.findNamespace(ctx, joined(in.NamespaceLevels()))
 	if err != nil {
 		return nil, err
 	}
@@ -18,7 +18,7 @@ func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (
 	if err != nil {
 		return nil, err
 	}
-	e := entry{kindTable, in.Namespace, in.Body.Name}
+	e := entry{kindTable, joined(in.NamespaceLevels()), in.Body.Name}
 	if err := s.reserveName(ctx, e, false); err != nil {
 		return nil, err
 	}
@@ -29,7 +29,7 @@ func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (
 }
 
 func (s *server) registerTable(ctx context.Context, in catalog.RegisterTableInput) (*catalog.LoadTableResult, error) {
-	e := entry{kindTable, in.Namespace, in.Body.Name}
+	e := entry{kindTable, joined(in.NamespaceLevels()), in.Body.Name}
 	if err := s.reserveName(ctx, e, valueOf(in.Body.Overwrite)); err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func tableResult(ctx context.Context, table *metadata.Table) *catalog.LoadTableR
 }
 
 func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*catalog.LoadTableResult, error) {
-	location, err := s.findFile(ctx, entry{kindTable, in.Namespace, in.Table})
+	location, err := s.findFile(ctx, entry{kindTable, joined(in.NamespaceLevels()), in.Table})
 	if err != nil {
 		return nil, err
 	}
@@ -67,11 +67,11 @@ func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cat
 }
 
 func (s *server) listTables(ctx context.Context, in catalog.ListTablesInput) (*catalog.ListTablesResponse, error) {
-	return s.list(ctx, kindTable, in.Namespace, in.PageToken, in.PageSize)
+	return s.list(ctx, kindTable, joined(in.NamespaceLevels()), in.PageToken, in.PageSize)
 }
 
 func (s *server) tableExists(ctx context.Context, in catalog.TableExistsInput) error {
-	_, err := s.findFile(ctx, entry{kindTable, in.Namespace, in.Table})
+	_, err := s.findFile(ctx, entry{kindTable, joined(in.NamespaceLevels()), in.Table})
 	return err
 }
 
@@ -80,5 +80,5 @@ func (s *server) renameTable(ctx context.Context, in catalog.RenameTableInput) e
 }
 
 func (s *server) dropTable(ctx context.Context, in catalog.DropTableInput) error {
-	return s.drop(ctx, entry{kindTable, in.Namespace, in.Table})
+	return s.drop(ctx, entry{kindTable, joined(in.NamespaceLevels()), in.Table})
 }

@@ -9,7 +9,7 @@ import (
 )
 
 func (s *server) createView(ctx context.Context, in catalog.CreateViewInput) (*catalog.LoadViewResult, error) {
-	namespace, err := s.findNamespace(ctx, in.Namespace)
+	namespace, err := s.findNamespace(ctx, joined(in.NamespaceLevels()))
 	if err != nil {
 		return nil, err
 	}
@@ -17,7 +17,7 @@ func (s *server) createView(ctx context.Context, in catalog.CreateViewInput) (*c
 	if err != nil {
 		return nil, err
 	}
-	e := entry{kindView, in.Namespace, in.Body.Name}
+	e := entry{kindView, joined(in.NamespaceLevels()), in.Body.Name}
 	if err := s.reserveName(ctx, e, false); err != nil {
 		return nil, err
 	}
@@ -25,7 +25,7 @@ func (s *server) createView(ctx context.Context, in catalog.CreateViewInput) (*c
 }
 
 func (s *server) registerView(ctx context.Context, in catalog.RegisterViewInput) (*catalog.LoadViewResult, error) {
-	e := entry{kindView, in.Namespace, in.Body.Name}
+	e := entry{kindView, joined(in.NamespaceLevels()), in.Body.Name}
 	if err := s.reserveName(ctx, e, false); err != nil {
 		return nil, err
 	}
@@ -37,7 +37,7 @@ func (s *server) registerView(ctx context.Context, in catalog.RegisterViewInput)
 }
 
 func (s *server) loadView(ctx context.Context, in catalog.LoadViewInput) (*catalog.LoadViewResult, error) {
-	view, err := s.findView(ctx, entry{kindView, in.Namespace, in.View})
+	view, err := s.findView(ctx, entry{kindView, joined(in.NamespaceLevels()), in.View})
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (s *server) loadView(ctx context.Context, in catalog.LoadViewInput) (*catal
 }
 
 func (s *server) replaceView(ctx context.Context, in catalog.ReplaceViewInput) (*catalog.LoadViewResult, error) {
-	e := entry{kindView, in.Namespace, in.View}
+	e := entry{kindView, joined(in.NamespaceLevels()), in.View}
 	current, err := s.findView(ctx, e)
 	if err != nil {
 		return nil, err
@@ -74,11 +74,11 @@ func viewResult(view *metadata.View) *catalog.LoadViewResult {
 }
 
 func (s *server) listViews(ctx context.Context, in catalog.ListViewsInput) (*catalog.ListTablesResponse, error) {
-	return s.list(ctx, kindView, in.Namespace, in.PageToken, in.PageSize)
+	return s.list(ctx, kindView, joined(in.NamespaceLevels()), in.PageToken, in.PageSize)
 }
 
 func (s *server) viewExists(ctx context.Context, in catalog.ViewExistsInput) error {
-	_, err := s.findFile(ctx, entry{kindView, in.Namespace, in.View})
+	_, err := s.findFile(ctx, entry{kindView, joined(in.NamespaceLevels()), in.View})
 	return err
 }
 
@@ -87,5 +87,5 @@ func (s *server) renameView(ctx context.Context, in catalog.RenameViewInput) err
 }
 
 func (s *server) dropView(ctx context.Context, in catalog.DropViewInput) error {
-	return s.drop(ctx, entry{kindView, in.Namespace, in.View})
+	return s.drop(ctx, entry{kindView, joined(in.NamespaceLevels()), in.View})
 }
