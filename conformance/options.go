@@ -21,6 +21,7 @@ const (
 	DefaultParallel     = 4
 	DefaultTimeout      = 30 * time.Second
 	DefaultRetryTimeout = 30 * time.Second
+	DefaultPause        = 45 * time.Second
 	DefaultSeed         = 1
 )
 
@@ -46,6 +47,9 @@ type Options struct {
 	// LifetimeWait is the time that the case lifetime-end may wait for the end of a key's lifetime. The
 	// case is skipped if the lifetime is longer. Default: 0.
 	LifetimeWait time.Duration
+	// Pause is the shortest time between a request and its retry in the case late-retry of Run. The other cases run
+	// meanwhile. A shorter pause makes the run quicker, but it misses keys that expire too early.
+	Pause time.Duration
 	// Baseline contains known problems, which do not fail the run. Optional.
 	Baseline Baseline
 	// RepeatRaces runs each case that depends on the timing five times, and reports its worst result. Set it for a run
@@ -64,6 +68,7 @@ func (o Options) withDefaults() Options {
 	o.Parallel = cmp.Or(o.Parallel, DefaultParallel)
 	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
 	o.RetryTimeout = cmp.Or(o.RetryTimeout, DefaultRetryTimeout)
+	o.Pause = cmp.Or(o.Pause, DefaultPause)
 	o.Seed = cmp.Or(o.Seed, DefaultSeed)
 	if o.OnResult == nil {
 		o.OnResult = func(Result, int, int) {}
@@ -81,7 +86,7 @@ func (o Options) validate(cases []runner.Case) error {
 	for _, limit := range []struct {
 		name     string
 		duration time.Duration
-	}{{"Timeout", o.Timeout}, {"RetryTimeout", o.RetryTimeout}, {"LifetimeWait", o.LifetimeWait}, {"WaitReady", o.WaitReady}} {
+	}{{"Timeout", o.Timeout}, {"RetryTimeout", o.RetryTimeout}, {"LifetimeWait", o.LifetimeWait}, {"WaitReady", o.WaitReady}, {"Pause", o.Pause}} {
 		if limit.duration < 0 {
 			return fmt.Errorf("%s must not be negative: %v", limit.name, limit.duration)
 		}

@@ -33,6 +33,7 @@ import (
 // namespaces and returns an incomplete report.
 func Run(ctx context.Context, target Target, options Options) (*Report, error) {
 	suite := keys.NewSuite()
+	suite.Pause = options.withDefaults().Pause
 	report := &Report{Cases: Cases()}
 	if err := report.run(ctx, target, options, suite.Cases()); err != nil {
 		return nil, runError{err}

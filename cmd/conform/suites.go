@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/durations"
 )
 
 // suite contains the functions of package conformance for a suite of cases.
@@ -43,7 +44,7 @@ func newCatalogCommand(exitCode *int) *cobra.Command {
 	command.Example = "  conform catalog http://localhost:8181\n" +
 		"  conform catalog --only updateTable --only '*/race-*' --html report.html http://localhost:8181"
 	// These flags have no effect here. They are accepted so that a script can pass the same flags to both suites.
-	for _, name := range []string{"second-token", "second-credential", "lifetime-wait"} {
+	for _, name := range []string{"second-token", "second-credential", "lifetime-wait", "pause"} {
 		command.Flag(name).Hidden = true
 	}
 	return command
@@ -69,12 +70,16 @@ func (u suite) newCommand(exitCode *int) *cobra.Command {
 			if err := s.validate(); err != nil {
 				return err
 			}
+			if s.options.Pause <= 0 {
+				return fmt.Errorf("--pause must be positive, such as 1ms for a quick run: %v", s.options.Pause)
+			}
 			var err error
 			*exitCode, err = s.testServer(c.Context(), append(args, os.Getenv("CONFORM_URL"))[0], c.OutOrStdout(), c.ErrOrStderr())
 			return err
 		},
 	}
 	s.addFlags(command.Flags())
+	command.Flags().Var(durations.NewFlag(&s.options.Pause, conformance.DefaultPause), "pause", "shortest time before the retries of the case late-retry")
 	return command
 }
 

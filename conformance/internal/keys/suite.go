@@ -2,6 +2,8 @@
 package keys
 
 import (
+	"time"
+
 	"github.com/google/uuid"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -14,6 +16,9 @@ const noLifetime = "the server does not advertise " + rest.LifetimeField + ", so
 
 // Suite contains the state that the cases of one run share.
 type Suite struct {
+	// Pause is the shortest time before a late retry. Set it before the run.
+	Pause time.Duration
+
 	probes map[string]*probe // by operationId
 }
 
