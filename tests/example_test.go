@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -45,7 +46,7 @@ func TestInit(t *testing.T) {
 			url := serveUntilInterrupt(t, testproc.Build(t, folder, "."), data)
 			checkStarter(t, folder, url, data)
 			if !testing.Short() {
-				conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true})
+				conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true, Pause: time.Millisecond})
 			}
 		})
 	}

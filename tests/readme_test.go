@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
@@ -105,7 +106,7 @@ func TestReadmeExistingServer(t *testing.T) {
 	cmd := exec.Command(binary)
 	cmd.Dir, cmd.Env = folder, append(os.Environ(), "PRINCIPALS=true")
 	url, _ := testproc.Serve(t, cmd)
-	conformance.Test(t, conformance.Target{URL: url + "/iceberg", Token: validToken, SecondToken: "token-of-second"}, conformance.Options{Strict: true})
+	conformance.Test(t, conformance.Target{URL: url + "/iceberg", Token: validToken, SecondToken: "token-of-second"}, conformance.Options{Strict: true, Pause: time.Millisecond})
 }
 
 // backendFailure is the type of the errors that the backend of the existing server returns for a fault.

@@ -48,7 +48,7 @@ var knownFailures = map[string]string{
 
 // TestApache compares the results of Apache's server with the known failures.
 func TestApache(t *testing.T) {
-	report, err := conformance.Run(t.Context(), conformance.Target{URL: startApache(t, 30*time.Second).URL}, conformance.Options{All: true})
+	report, err := conformance.Run(t.Context(), conformance.Target{URL: startApache(t, 30*time.Second).URL}, conformance.Options{All: true, Pause: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

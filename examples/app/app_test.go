@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/labstack/echo/v4"
 	"github.com/uptrace/bun"
@@ -140,7 +141,9 @@ func TestConformance(t *testing.T) {
 	listener := httptest.NewServer(e)
 	defer listener.Close()
 	target := conformance.Target{URL: listener.URL + "/api", Token: tokenOf(t, "ana"), SecondToken: tokenOf(t, "ben")}
-	t.Run("keys", func(t *testing.T) { conformance.Test(t, target, conformance.Options{Strict: true}) })
+	t.Run("keys", func(t *testing.T) {
+		conformance.Test(t, target, conformance.Options{Strict: true, Pause: time.Millisecond})
+	})
 	t.Run("catalog", func(t *testing.T) {
 		options := conformance.Options{Strict: true}
 		repeatsOthers := regexp.MustCompile(`^(v\d|omit|values|sequence)-|^sample`)

@@ -142,7 +142,7 @@ func usePrograms(t *testing.T, bin, version string) {
 	server, _ := testproc.Serve(t, shell(t, t.TempDir(), `exec "$BIN/server" --listen 127.0.0.1:0 --idempotency.enabled`))
 	proxy, _ := testproc.Serve(t, shell(t, bin, `exec ./proxy --listen 127.0.0.1:0 --catalog `+server))
 	for _, url := range []string{created, server} {
-		run(t, bin, "./conform --only 'updateTable/*' "+url)
+		run(t, bin, "CONFORM_PAUSE=1ms ./conform --only 'updateTable/*' "+url)
 	}
 	run(t, bin, `curl -fsS -H 'Content-Type: application/json' -d '{"namespace":["a"]}' `+proxy+`/v1/namespaces; curl -fsS `+server+`/v1/namespaces/a`)
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -24,7 +25,7 @@ func TestConformance(t *testing.T) {
 	handler = runtime.Middleware(guard, catalog.Operations)(handler)
 	listener := httptest.NewServer(handler)
 	defer listener.Close()
-	conformance.Test(t, conformance.Target{URL: listener.URL + "/iceberg"}, conformance.Options{Strict: true})
+	conformance.Test(t, conformance.Target{URL: listener.URL + "/iceberg"}, conformance.Options{Strict: true, Pause: time.Millisecond})
 }
 
 type object = map[string]any

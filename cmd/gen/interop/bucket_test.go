@@ -180,7 +180,7 @@ func (p *bucketProject) checkApp(t *testing.T) {
 	p.callS3(t, "PUT", "/app")
 	url, _ := testproc.Serve(t, p.command(t, r.folder+"/app", "CATALOG_BUCKET=app", "APP_SECRET=test", "APP_DSN="+testdb.Postgres(t).Database(t)))
 	r.run(`token=$(APP_SECRET=test ./app -token-for ana)
-		conform --strict --token "$token" ` + url + "/api\n")
+		conform --strict --pause 1s --token "$token" ` + url + "/api\n")
 	if list := p.callS3(t, "GET", "/app?max-keys=1"); !strings.Contains(list, ".metadata.json</Key>") {
 		t.Errorf("the application has not used the bucket: %s", list)
 	}

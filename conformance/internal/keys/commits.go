@@ -20,7 +20,7 @@ func (o object) commitBody(updates []any, requirements ...any) map[string]any {
 }
 
 func (r *caseRun) newCommit(o object, body map[string]any) mutation {
-	return mutation{rest.Post(o.path(), body), r.stateReader(o)}
+	return r.onObject(rest.Post(o.path(), body), o)
 }
 
 // needsSecondColumn is a requirement of a commit. The commit fails until addSecondColumn is committed.
@@ -56,6 +56,7 @@ func prepareCommitTransaction(r *caseRun) *preparedRequest {
 				first, second := r.stateReader(one)(), r.stateReader(two)()
 				return catalogState{first.text + "; " + second.text, first.commits}
 			},
+			one,
 		}
 	}
 	return &preparedRequest{

@@ -21,8 +21,12 @@ const (
 	noMoreEffects      = "However often a key arrives, the catalog changes at most once"
 	equivalentResponse = "After a final outcome, a retry gets that outcome and is not executed"
 	uniqueKey          = "Clients must choose a fresh key for each request; a server need not check this"
+	finalOutcomes      = "Successes are stored, and so are refusals that follow from the state of the catalog"
 	acceptRetries      = "A key is expected to work during the whole advertised lifetime"
 )
+
+// lateRetry is the ID of the case that starts first and ends last.
+const lateRetry = "late-retry"
 
 // definitions are all cases, in the order of the report.
 var definitions = []*definition{
@@ -51,6 +55,10 @@ var definitions = []*definition{
 		Sentence: acceptRetries, Source: lifetimeSchema,
 	}, testRetryAfterManyKeys},
 	{runner.Description{
+		ID: "many-commits", Title: "a retry after many commits to its table is replayed", Level: runner.Should, Server: true,
+		Sentence: acceptRetries, Source: keyParameter,
+	}, testRetryAfterManyCommits},
+	{runner.Description{
 		ID: "quick-retry", Title: "a quick retry after another client's commit is replayed", Level: runner.Must, Server: true,
 		SafeRetries: true, Sentence: equivalentResponse, Source: keyParameter,
 	}, testQuickRetry},
@@ -73,7 +81,7 @@ var definitions = []*definition{
 	{runner.Description{
 		ID: "replay", Title: "a retry gets an equivalent response and has no effect", Level: runner.Must, SafeRetries: true,
 		Sentence: equivalentResponse, Source: keyParameter,
-	}, after((*caseRun).prepareAndSend, testReplay)},
+	}, cell{change, nothing}.test},
 	{runner.Description{
 		ID: "disconnect", Title: "a retry after the client has disconnected has no second effect", Level: runner.Must, SafeRetries: true,
 		Sentence: noMoreEffects, Source: keyParameter,
@@ -112,8 +120,8 @@ var definitions = []*definition{
 	}, after((*caseRun).prepareAndSend, testUpperCaseKey)},
 	{runner.Description{
 		ID: "refusal", Title: "a final 4xx is replayed after its reason is gone", Level: runner.Must,
-		Sentence: "Successes are stored, and so are refusals that follow from the state of the catalog", Source: keyParameter,
-	}, after((*caseRun).prepare, testReplayedRefusal)},
+		Sentence: finalOutcomes, Source: keyParameter,
+	}, cell{refusal, undone}.test},
 	{runner.Description{
 		ID: "authorization", Title: "401 and 403 are not replayed, and replays need a valid token", Level: runner.Should,
 		Sentence: "A refusal that depends on the credentials is no final outcome", Source: keyParameter,
@@ -126,4 +134,36 @@ var definitions = []*definition{
 		ID: "forms", Title: "other forms, such as appends and purges, also have one effect", Level: runner.Must, SafeRetries: true,
 		Sentence: noMoreEffects, Source: keyParameter,
 	}, testForms},
+	{runner.Description{
+		ID: "no-change", Title: "a success that has changed nothing is replayed", Level: runner.Must, SafeRetries: true,
+		Sentence: finalOutcomes, Source: keyParameter,
+	}, cross([]*attemptKind{noChange, sameValue, noUpdates}, nothing, undone)},
+	{runner.Description{
+		ID: "other-refusal", Title: "other refusals, such as that of a namespace with tables, are replayed", Level: runner.Must,
+		Sentence: finalOutcomes, Source: keyParameter,
+	}, cross([]*attemptKind{otherRefusal}, nothing, undone)},
+	{runner.Description{
+		ID: "later-commit", Title: "a retry after a later commit to the object is replayed", Level: runner.Must, SafeRetries: true,
+		Sentence: equivalentResponse, Source: keyParameter,
+	}, cross(mainKinds, laterCommit)},
+	{runner.Description{
+		ID: "renamed", Title: "a retry after a rename of the object is replayed", Level: runner.Must, SafeRetries: true,
+		Sentence: equivalentResponse, Source: keyParameter,
+	}, cross(mainKinds, renamed)},
+	{runner.Description{
+		ID: "dropped", Title: "a retry after a drop of the object is replayed", Level: runner.Must, SafeRetries: true,
+		Sentence: equivalentResponse, Source: keyParameter,
+	}, cross(mainKinds, dropped)},
+	{runner.Description{
+		ID: "recreated", Title: "a retry after another object has got the name is replayed", Level: runner.Must, SafeRetries: true,
+		Sentence: equivalentResponse, Source: keyParameter,
+	}, cross(mainKinds, recreated)},
+	{runner.Description{
+		ID: "new-token", Title: "a retry with a new token of the same principal is replayed", Level: runner.Must, SafeRetries: true,
+		Sentence: equivalentResponse, Source: keyParameter,
+	}, cross(mainKinds, newToken)},
+	{runner.Description{
+		ID: lateRetry, Title: "a retry at the end of the run is replayed", Level: runner.Should, SafeRetries: true,
+		Sentence: acceptRetries, Source: keyParameter,
+	}, cross(mainKinds, timePasses)},
 }

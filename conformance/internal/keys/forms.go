@@ -114,7 +114,7 @@ func inTransaction(prepare func(*caseRun) *preparedRequest) func(*caseRun) *prep
 func prepareNestedCreation(r *caseRun) *preparedRequest {
 	name := r.TrackNamespace(r.CreateNamespace(nil) + ".child")
 	return &preparedRequest{
-		mutation: mutation{rest.CreateNamespaceRequest(name, nil), r.namespaceStateReader(name)},
+		mutation: r.onNamespace(rest.CreateNamespaceRequest(name, nil), name),
 		undo:     r.newSender(rest.DeleteRequest(rest.NamespacePath(name))),
 	}
 }
@@ -123,7 +123,7 @@ func prepareNestedDrop(r *caseRun) *preparedRequest {
 	name := r.TrackNamespace(r.CreateNamespace(nil) + ".child")
 	create := r.newSender(rest.CreateNamespaceRequest(name, nil))
 	create()
-	return &preparedRequest{mutation: mutation{rest.DeleteRequest(rest.NamespacePath(name)), r.namespaceStateReader(name)}, undo: create}
+	return &preparedRequest{mutation: r.onNamespace(rest.DeleteRequest(rest.NamespacePath(name)), name), undo: create}
 }
 
 func stageRequest(namespace string) rest.Request {
@@ -151,7 +151,7 @@ func prepareOverwrite(r *caseRun) *preparedRequest {
 	change()
 	q := rest.RegisterRequest(rest.Tables, table.namespace, table.name, table.location)
 	rest.AsObject(q.Body)["overwrite"] = true
-	return &preparedRequest{mutation: mutation{q, r.stateReader(table)}, undo: change}
+	return &preparedRequest{mutation: r.onObject(q, table), undo: change}
 }
 
 func prepareAppend(r *caseRun) *preparedRequest {

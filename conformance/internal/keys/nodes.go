@@ -94,9 +94,8 @@ func (r *caseRun) checkUndoneRetry(f undoneAttempt, when string) error {
 // undoneAttempt is a first attempt whose effect was undone, with all requests for it.
 type undoneAttempt struct {
 	*firstAttempt
-	node    *rest.Client
-	started time.Time
-	calls   []rest.Call
+	node  *rest.Client
+	calls []rest.Call
 }
 
 // sendAndUndoAll sends a first attempt of each mutation that works on a node, and undoes its effect.
@@ -108,7 +107,6 @@ func (r *caseRun) sendAndUndoAll(node *rest.Client) (attempts []undoneAttempt, e
 			continue
 		}
 		r.operation, r.Calls = op, nil
-		started := time.Now()
 		f, err := r.prepareAndSend()
 		if err == nil && f.undo == nil {
 			continue
@@ -119,7 +117,7 @@ func (r *caseRun) sendAndUndoAll(node *rest.Client) (attempts []undoneAttempt, e
 		}
 		switch err = cmp.Or(r.Err, err); {
 		case err == nil:
-			attempts = append(attempts, undoneAttempt{f, node, started, r.Calls})
+			attempts = append(attempts, undoneAttempt{f, node, r.Calls})
 		case runner.NewResult("", r.Err).Status == runner.Skipped, r.probeOperation(op.ID).err != nil:
 			r.Err = nil // the node lacks this operation, or one that prepares or undoes it
 		default:

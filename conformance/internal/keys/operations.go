@@ -14,6 +14,8 @@ type mutation struct {
 	request rest.Request
 	// state reads the objects that the request changes. Nil if the effect is not visible.
 	state func() catalogState
+	// subject is the object that events change before the retry.
+	subject subject
 }
 
 // catalogState describes objects of the catalog. Two states are equal if the objects did not change.
@@ -27,8 +29,11 @@ type catalogState struct {
 type preparedRequest struct {
 	mutation
 	// undo reverts the effect with requests of its own. The mutation can then have its effect
-	// again. Nil if the effect is not visible.
+	// again. If the mutation was refused or has changed nothing, undo removes the reason for that.
+	// Nil if the effect is not visible.
 	undo func()
+	// addsFiles is true if a client deletes data files after a refusal of the request.
+	addsFiles bool
 	// otherBody returns a request of the same operation with a different body or query, and
 	// otherResource a request with a different path. Nil if such a request is not possible.
 	otherBody, otherResource func() mutation
@@ -97,7 +102,7 @@ func (r *caseRun) newSender(requests ...rest.Request) func() {
 func prepareCreateNamespace(r *caseRun) *preparedRequest {
 	name, other := r.NewNamespaceName(), r.NewNamespaceName()
 	create := func(name string) mutation {
-		return mutation{rest.CreateNamespaceRequest(name, map[string]string{"conform.step": "1"}), r.namespaceStateReader(name)}
+		return r.onNamespace(rest.CreateNamespaceRequest(name, map[string]string{"conform.step": "1"}), name)
 	}
 	return &preparedRequest{
 		mutation:  create(name),
@@ -113,7 +118,7 @@ func prepareCreateNamespace(r *caseRun) *preparedRequest {
 func prepareDropNamespace(r *caseRun) *preparedRequest {
 	name := r.CreateNamespace(nil)
 	drop := func(name string) mutation {
-		return mutation{rest.DeleteRequest(rest.NamespacePath(name)), r.namespaceStateReader(name)}
+		return r.onNamespace(rest.DeleteRequest(rest.NamespacePath(name)), name)
 	}
 	return &preparedRequest{
 		mutation:      drop(name),
@@ -132,7 +137,7 @@ func prepareUpdateProperties(r *caseRun) *preparedRequest {
 	before := map[string]string{"conform.step": "0", "conform.removed": "not yet"}
 	update := func(name, step string) mutation {
 		body := map[string]any{"removals": []string{"conform.removed"}, "updates": map[string]string{"conform.step": step}}
-		return mutation{rest.Post(rest.NamespacePath(name)+"/properties", body), r.namespaceStateReader(name)}
+		return r.onNamespace(rest.Post(rest.NamespacePath(name)+"/properties", body), name)
 	}
 	name := r.CreateNamespace(before)
 	return &preparedRequest{
@@ -188,7 +193,7 @@ func (r *caseRun) stateReader(o object) func() catalogState {
 // prepareNewObject prepares a request that creates or registers a table or view.
 func (r *caseRun) prepareNewObject(k rest.Kind, namespace string, create func(namespace, name string) rest.Request) *preparedRequest {
 	newObject := func(namespace, name string) mutation {
-		return mutation{create(namespace, name), r.stateReader(object{kind: k, namespace: namespace, name: name})}
+		return r.onObject(create(namespace, name), object{kind: k, namespace: namespace, name: name})
 	}
 	return &preparedRequest{
 		mutation:      newObject(namespace, "new"),
@@ -219,7 +224,7 @@ func (r *caseRun) prepareRegister(k rest.Kind) *preparedRequest {
 func (r *caseRun) prepareRemoval(o object, remove func(object) rest.Request, restore rest.Request) *preparedRequest {
 	removal := func(name string) mutation {
 		target := object{kind: o.kind, namespace: o.namespace, name: name}
-		return mutation{remove(target), r.stateReader(target)}
+		return r.onObject(remove(target), target)
 	}
 	return &preparedRequest{
 		mutation: removal(o.name),
@@ -266,7 +271,9 @@ func (r *caseRun) prepareRename(k rest.Kind) *preparedRequest {
 			return rename("other", "another")
 		},
 		refused: func() (mutation, func()) {
-			return rename("missing", "found"), r.newSender(k.CreateRequest(namespace, "missing"))
+			m := rename("missing", "found")
+			m.subject = object{kind: k, namespace: namespace, name: "missing"}
+			return m, r.newSender(k.CreateRequest(namespace, "missing"))
 		},
 	}
 }
@@ -278,5 +285,6 @@ func (r *caseRun) newRename(from, to object) mutation {
 		func() catalogState {
 			return catalogState{r.stateReader(from)().text + "; " + r.stateReader(to)().text, -1}
 		},
+		to,
 	}
 }

@@ -15,7 +15,7 @@ func preparePlanTableScan(r *caseRun) *preparedRequest {
 	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "planned")
 	body := map[string]any{"select": []string{"id"}}
 	return &preparedRequest{
-		mutation: mutation{request: planScanRequest(table, body)},
+		mutation: mutation{request: planScanRequest(table, body), subject: table},
 		otherBody: func() mutation {
 			return mutation{request: planScanRequest(table, map[string]any{"select": []string{"id"}, "case-sensitive": false})}
 		},
@@ -24,7 +24,7 @@ func preparePlanTableScan(r *caseRun) *preparedRequest {
 		},
 		refused: func() (mutation, func()) {
 			missing := object{kind: rest.Tables, namespace: table.namespace, name: "missing"}
-			return mutation{request: planScanRequest(missing, body)}, r.newSender(rest.Tables.CreateRequest(table.namespace, "missing"))
+			return mutation{request: planScanRequest(missing, body), subject: missing}, r.newSender(rest.Tables.CreateRequest(table.namespace, "missing"))
 		},
 	}
 }
@@ -36,7 +36,7 @@ func prepareCancelPlanning(r *caseRun) *preparedRequest {
 		if id == "" && r.Err == nil {
 			r.Err = runner.Skipf("the server returns no plan-id, so there is no plan to cancel")
 		}
-		return mutation{request: rest.DeleteRequest(table.path() + "/plan/" + url.PathEscape(id))}
+		return mutation{request: rest.DeleteRequest(table.path() + "/plan/" + url.PathEscape(id)), subject: table}
 	}
 	return &preparedRequest{
 		mutation:      cancel(table),

@@ -14,32 +14,58 @@ import (
 // probe is the result of a test before the first case of an operation. It shows whether the operation
 // works without a key, and whether the server ignores the key.
 type probe struct {
-	once sync.Once
 	// err explains why the operation fails even without a key. It is nil if the operation works.
 	err error
 	// partialEffect describes the change if a refused request has changed the catalog. Otherwise it is "".
 	partialEffect string
 	calls         []rest.Call // that show partialEffect
+	// acceptsKey is true if the usual request of the operation succeeds with a key.
+	acceptsKey bool
 	// ignoresKey is true if the server executes a retry again.
 	ignoresKey bool
 }
 
-// probeOperation returns the probe of an operation. Only the first call sends requests.
-func (r *caseRun) probeOperation(operationID string) *probe {
-	p := r.probes[operationID]
-	p.once.Do(func() {
-		r.WithChild(operationID, func(child *runner.Session) {
-			run := &caseRun{Session: child, probes: r.probes, caseID: "probe", operation: generated.FindOperation(operationID)}
-			p.sendWithoutKey(run)
-			switch p.err = child.Conclude(p.err); {
-			case p.err == nil:
-				p.retryWithKey(run)
-			case p.problem() != "" && !r.Client.Advertises(run.operation):
-				p.err = runner.Skipf("the server does not advertise the operation, and it does not work without a key: %v", p.err)
-			}
-		})
+// maxProbes limits the probes of an operation on a server that stays busy.
+const maxProbes = 3
+
+// sharedProbe has the last probe of an operation, for all its cases.
+type sharedProbe struct {
+	mu   sync.Mutex
+	runs int
+	last probe
+}
+
+// probeOperation returns the probe of an operation. A later call sends requests only if the server was busy before.
+func (r *caseRun) probeOperation(operationID string) probe {
+	shared := r.probes[operationID]
+	shared.mu.Lock()
+	defer shared.mu.Unlock()
+	mayRepeat := isTransient(shared.last.err) && shared.runs < maxProbes
+	if shared.runs == 0 || mayRepeat {
+		shared.runs++
+		shared.last = r.runProbe(operationID, shared.runs)
+	}
+	return shared.last
+}
+
+func (r *caseRun) runProbe(operationID string, number int) (p probe) {
+	r.WithChild(fmt.Sprint(operationID, number), func(child *runner.Session) {
+		run := &caseRun{Session: child, probes: r.probes, caseID: "probe", operation: generated.FindOperation(operationID)}
+		p.sendWithoutKey(run)
+		p.err = child.Conclude(p.err)
+		switch {
+		case p.err == nil:
+			p.retryWithKey(run)
+		case p.problem() != "" && !r.Client.Advertises(run.operation):
+			p.err = runner.Skipf("the server does not advertise the operation, and it does not work without a key: %v", p.err)
+		}
 	})
 	return p
+}
+
+// isTransient reports whether the reason for an outcome can be gone in the next run.
+func isTransient(err error) bool {
+	return slices.Contains(runner.NewResult("", err).Symptoms, runner.Transient)
 }
 
 // sendWithoutKey sends a request without a key, and sets err if the operation does not work.
@@ -81,6 +107,7 @@ func (p *probe) retryWithKey(r *caseRun) {
 	if !first.OK() {
 		return
 	}
+	p.acceptsKey = true
 	if prepared.undo != nil {
 		prepared.undo()
 	}
@@ -118,7 +145,7 @@ func (r *caseRun) findHonoringOperation(operationIDs ...string) string {
 			if p.err == nil && !p.ignoresKey {
 				return id
 			}
-			if slices.Contains(runner.NewResult("", p.err).Symptoms, runner.Transient) {
+			if isTransient(p.err) {
 				r.Err = cmp.Or(r.Err, p.err)
 			}
 		}
@@ -151,7 +178,7 @@ func (r *caseRun) runDefinition(d *definition) error {
 // testPartialEffect sends an invalid request without a key, and checks that it changes nothing.
 func testPartialEffect(r *caseRun, p *preparedRequest) error {
 	if p.refused == nil {
-		return runner.Skipf("the suite has no request that is refused at first")
+		return errNoRefusal
 	}
 	m, _ := p.refused()
 	before := m.readState()

@@ -20,12 +20,20 @@ const disconnectPause = 100 * time.Millisecond
 
 var compareWithoutKey = rest.SendOptions{Note: "without a key, to compare"}
 
-// firstAttempt is a successful request with a new key, and its response.
+// firstAttempt is a request with a new key, and its response.
 type firstAttempt struct {
 	*preparedRequest
 	key      string
 	response rest.Response
-	after    catalogState
+	started  time.Time
+	// after is the state that a retry must not change.
+	after catalogState
+
+	// Events set these fields.
+	isUndone     bool
+	isOutdated   bool // the catalog has changed since the response, so a replay may have another body
+	keepsRights  bool // a 403 for the retry is a failure, even if the request also gets it without a key
+	retryOptions rest.SendOptions
 }
 
 // prepare creates the objects that the operation needs, and returns the request to test.
@@ -70,9 +78,9 @@ func after[T any](setUp func(*caseRun) (T, error), test func(*caseRun, T) error)
 }
 
 func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
-	f := &firstAttempt{preparedRequest: p, key: newKey()}
 	before := p.readState()
-	if f.response = r.Send(p.request, rest.WithKey(f.key)); !f.response.OK() {
+	f := r.sendWithNewKey(p)
+	if !f.response.OK() {
 		if r.caseID == "replay" && f.response.Status == http.StatusServiceUnavailable {
 			return nil, r.checkStored503(f)
 		}
@@ -105,14 +113,15 @@ func (r *caseRun) harmOfRefusal() runner.Harm {
 }
 
 // explainKeyFailure returns the error for a request that failed with a new key. It repeats the request
-// without a key. If that succeeds, the case replay fails, and all other cases are skipped.
+// without a key. If that succeeds, the case replay fails, and all other cases are skipped. The case no-change fails
+// if only its own requests have this problem.
 func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
 	switch plain := r.Send(q, compareWithoutKey); {
 	case q.LacksFeature(plain):
 		return runner.Skipf("the server does not support this use of %s (%d)", q.Operation().ID, plain.Status)
 	case !plain.OK():
 		return fmt.Errorf("the request fails with and without a key: %v", got)
-	case r.caseID == "replay":
+	case r.caseID == "replay", r.caseID == "no-change" && r.probeOperation(r.operation.ID).acceptsKey:
 		return runner.RefusedRequest.Failf("the request fails with a new key: %v. It succeeds without a key", got)
 	}
 	return runner.Skipf("the request fails with a new key, and succeeds without one; see the case replay: %v", got)
@@ -138,12 +147,46 @@ func describeChange(before, after catalogState) string {
 // checkRetry sends the request again with its key. It returns a failure if the retry has an effect, or
 // if the responses are not equivalent.
 func (r *caseRun) checkRetry(f *firstAttempt, label string) error {
-	got := r.Send(f.request, rest.WithKey(f.key))
-	if err := checkUnchanged(f.mutation, f.after, label, got); err != nil {
-		return err
+	_, err := r.sendRetry(f, label)
+	return err
+}
+
+// sendRetry is checkRetry that also returns the response.
+func (r *caseRun) sendRetry(f *firstAttempt, label string) (rest.Response, error) {
+	options := f.retryOptions
+	options.Keys = []string{f.key}
+	got := r.Send(f.request, options)
+	if f.response.Refused() {
+		label = fmt.Sprintf("the request was refused (%v), but %s", f.response, label)
 	}
-	if got.Status == http.StatusForbidden && r.Send(f.request, compareWithoutKey).Status == got.Status {
-		return fmt.Errorf("the principal may no longer send the request, also without a key: %v", got)
+	if err := checkUnchanged(f.mutation, f.after, label, got); err != nil {
+		return got, err
+	}
+	plain := compareWithoutKey
+	plain.Via = options.Via
+	if got.Status == http.StatusForbidden && !f.keepsRights && r.Send(f.request, plain).Status == got.Status {
+		return got, fmt.Errorf("the principal may no longer send the request, also without a key: %v", got)
+	}
+	return got, r.checkEquivalent(f, label, got)
+}
+
+// checkEquivalent compares the response to a retry with the first response.
+func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Response) error {
+	if f.response.Refused() {
+		if d := rest.Difference(f.response, got); d != "" {
+			return runner.Failf("%s gets another response: %s", label, d)
+		}
+		return nil
+	}
+	if f.isOutdated { // the specification allows a body with the newer state
+		if got.Status == f.response.Status {
+			return nil
+		}
+		harm := runner.WrongStatus
+		if f.addsFiles && got.Refused() {
+			harm = runner.LostData
+		}
+		return harm.Failf("%s gets %v; the first response was %v", label, got, f.response).At(runner.Should)
 	}
 	if d := rest.Difference(f.response, got); d != "" {
 		harm := runner.WrongDetail
@@ -164,12 +207,12 @@ func checkOneEffect(before, after catalogState, label string) error {
 }
 
 func testReplay(r *caseRun, f *firstAttempt) error {
-	return r.checkRetry(f, "the retry")
+	return nothing.test(r, f)
 }
 
 func testWithoutKey(r *caseRun, p *preparedRequest) error {
 	if p.undo == nil {
-		return runner.Skipf("the effect of the operation is not visible")
+		return errInvisible
 	}
 	before := p.readState()
 	got := r.Send(p.request, rest.SendOptions{})
@@ -215,27 +258,19 @@ func testRetryAfterDisconnect(r *caseRun, p *preparedRequest) error {
 	if err := checkOneEffect(before, after, "the request and its retry"); err != nil {
 		return err
 	}
-	return r.checkRetry(&firstAttempt{p, key, got, after}, "the second retry")
+	return r.checkRetry(&firstAttempt{preparedRequest: p, key: key, response: got, after: after}, "the second retry")
 }
 
 // testRetryAfterUndo undoes the change of a request, and checks that a retry does not repeat the change. It also
 // checks that the server executes the same request with a new key.
 func testRetryAfterUndo(r *caseRun, f *firstAttempt) error {
-	if f.undo == nil {
-		return runner.Skipf("the effect of the operation is not visible")
-	}
-	f.undo()
-	undone := f.readState()
-	got := r.Send(f.request, rest.WithKey(f.key))
-	if err := checkUnchanged(f.mutation, undone, "the retry, after the change was undone,", got); err != nil {
+	if err := undone.test(r, f); err != nil {
 		return err
 	}
-	if got.Status != f.response.Status {
-		return runner.FailAt(runner.Should, "the retry, after the change was undone, gets %v; the first response was %v", got, f.response)
-	}
-	got = r.Send(f.request, rest.WithKey(newKey()))
-	if after := f.readState(); got.OK() && after == undone {
-		return runner.Failf("the same request with a new key is not executed: %v. %s", got, describeChange(undone, after))
+	got := r.Send(f.request, rest.WithKey(newKey()))
+	after := f.readState()
+	if got.OK() && after == f.after {
+		return runner.Failf("the same request with a new key is not executed: %v. %s", got, describeChange(f.after, after))
 	}
 	if !got.OK() && r.Send(f.request, compareWithoutKey).OK() {
 		return runner.Failf("the same request with a new key fails: %v. It succeeds without a key", got)
@@ -275,7 +310,7 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 			return runner.Failf("%s get different responses: %s", label, d)
 		}
 	}
-	if err := r.checkRetry(&firstAttempt{p, key, responses[0], after}, "a later retry"); err != nil {
+	if err := r.checkRetry(&firstAttempt{preparedRequest: p, key: key, response: responses[0], after: after}, "a later retry"); err != nil {
 		return err
 	}
 	for _, call := range r.Calls {
@@ -305,35 +340,6 @@ func formatResponses(responses []rest.Response) string {
 		texts = append(texts, fmt.Sprintf("%d times %s", counts[text], text))
 	}
 	return strings.Join(texts, "; ")
-}
-
-func testReplayedRefusal(r *caseRun, p *preparedRequest) error {
-	if p.refused == nil {
-		return runner.Skipf("the suite has no request that is refused at first")
-	}
-	m, fix := p.refused()
-	key := newKey()
-	first := r.Send(m.request, rest.WithKey(key))
-	if !first.Refused() || first.IsCallerSpecific() {
-		plain := r.Send(m.request, compareWithoutKey)
-		switch {
-		case plain.Refused() && first.OK():
-			return runner.Failf("a request succeeds with a key and is refused without one: %v, %v", first, plain)
-		case plain.Refused():
-			return runner.Skipf("a request is refused without a key, but with a key the response is %v; see the case replay", first)
-		}
-		return fmt.Errorf("the server should refuse the request: %v", plain)
-	}
-	fix()
-	before := m.readState()
-	second := r.Send(m.request, rest.WithKey(key))
-	if err := checkUnchanged(m, before, fmt.Sprintf("the retry of a refused request (%v)", first), second); err != nil {
-		return err
-	}
-	if d := rest.Difference(first, second); d != "" {
-		return runner.Failf("the refusal is not replayed: %s", d)
-	}
-	return nil
 }
 
 func testReplayedETag(r *caseRun, f *firstAttempt) error {

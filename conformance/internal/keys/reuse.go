@@ -86,7 +86,7 @@ func testOtherPrincipal(r *caseRun) error {
 		return err
 	}
 	if f.undo == nil {
-		return runner.Skipf("the effect of the operation is not visible")
+		return errInvisible
 	}
 	f.undo()
 	before := f.readState()

@@ -6,13 +6,13 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/sosodev/duration"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
@@ -102,32 +102,22 @@ func testLifetimeEnd(r *caseRun) error {
 	return runner.Passf("a retry after the end of the lifetime (%v) gets %d", lifetime, late.Status)
 }
 
-// manyKeys is the number of requests that testRetryAfterManyKeys sends between a request and its retry.
-const manyKeys = 200
-
 func testRetryAfterManyKeys(r *caseRun) error {
 	if r.Client.Config.Lifetime == nil && !r.Options.All {
 		return runner.Skipf(noLifetime)
 	}
-	started := time.Now()
-	f, err := r.sendToHonoringOperation()
-	if err != nil {
+	return after((*caseRun).sendToHonoringOperation, otherKeys.test)(r)
+}
+
+func testRetryAfterManyCommits(r *caseRun) error {
+	if err := requireLifetime(r); err != nil {
 		return err
 	}
-	var workers sync.WaitGroup
-	for worker := range r.Options.Duplicates {
-		workers.Go(func() {
-			for n := worker; n < manyKeys && r.Ctx.Err() == nil; n += r.Options.Duplicates {
-				r.Send(f.request, rest.SendOptions{Keys: []string{newKey()}, Note: "one of many keys"}) // it was executed before
-			}
-		})
+	if r.findHonoringOperation("updateTable") == "" {
+		return runner.Skipf("the server ignores keys for updateTable, or the operation is missing or fails")
 	}
-	workers.Wait()
-	err = r.checkRetry(f, fmt.Sprintf("the retry after %d requests with other keys", manyKeys))
-	if lifetime := r.Client.Config.KeyLifetime(); err != nil && lifetime > 0 && time.Since(started) >= lifetime {
-		return errTooSlow
-	}
-	return err
+	r.operation = generated.FindOperation("updateTable")
+	return cross([]*attemptKind{change}, busyTable)(r)
 }
 
 // testReadsIgnoreKeys checks that reads ignore valid and invalid keys, and that a key is still unused

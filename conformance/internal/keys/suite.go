@@ -19,14 +19,14 @@ type Suite struct {
 	// Pause is the shortest time before a late retry. Set it before the run.
 	Pause time.Duration
 
-	probes map[string]*probe // by operationId
+	probes map[string]*sharedProbe // by operationId
 }
 
 // NewSuite returns a suite for one run.
 func NewSuite() *Suite {
-	s := &Suite{probes: map[string]*probe{}}
+	s := &Suite{probes: map[string]*sharedProbe{}}
 	for _, op := range generated.Operations {
-		s.probes[op.ID] = &probe{}
+		s.probes[op.ID] = &sharedProbe{}
 	}
 	return s
 }
@@ -58,9 +58,10 @@ func (s *Suite) newCase(operation string, d *definition) runner.Case {
 		if !d.Server && !session.Options.All && session.Client.Config.Lifetime == nil {
 			return runner.Skipf(noLifetime)
 		}
-		r := &caseRun{Session: session, caseID: d.ID, operation: generated.FindOperation(operation), probes: s.probes}
+		r := &caseRun{Session: session, caseID: d.ID, operation: generated.FindOperation(operation), probes: s.probes, pause: s.Pause}
 		return r.runDefinition(d)
 	}}
+	c.Pauses = d.ID == lateRetry
 	if operation == "createView" {
 		c.Level = runner.Quality // the specification does not declare the header there, but clients send it
 	}
@@ -68,17 +69,18 @@ func (s *Suite) newCase(operation string, d *definition) runner.Case {
 }
 
 // IgnoresKey reports, after the run, whether the server executes retries of the operation again.
-func (s *Suite) IgnoresKey(operation string) bool { return s.probes[operation].ignoresKey }
+func (s *Suite) IgnoresKey(operation string) bool { return s.probes[operation].last.ignoresKey }
 
 // Problem explains, after the run, why the operation fails even without a key. It returns "" if the operation works.
-func (s *Suite) Problem(operation string) string { return s.probes[operation].problem() }
+func (s *Suite) Problem(operation string) string { return s.probes[operation].last.problem() }
 
 // caseRun is the execution of a case for an operation.
 type caseRun struct {
 	*runner.Session
 	caseID    string
+	pause     time.Duration                   // before a late retry
 	operation *runtime.Operation              // nil for cases of the whole server
-	probes    map[string]*probe               // by operationId, shared by all cases
+	probes    map[string]*sharedProbe         // by operationId, shared by all cases
 	form      func(*caseRun) *preparedRequest // replaces the usual request of the operation; optional
 }
 

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/wait"
 )
 
 // OAuth contains OAuth 2 client credentials. conformance.OAuth describes the fields.
@@ -24,6 +26,10 @@ type OAuth struct {
 // principal has the bearer token of a principal, and renews it if it has OAuth credentials.
 type principal struct {
 	oauth *OAuth // optional
+	// spare has the tokens for WithNewToken. It is nil without oauth.
+	spare *principal
+	// secondRequest limits how often WithNewToken asks again after it has got the current token.
+	secondRequest sync.Once
 
 	mu      sync.Mutex
 	tokens  []string  // the last one is current; reports must hide all of them
@@ -31,13 +37,61 @@ type principal struct {
 }
 
 func newPrincipal(token string, oauth *OAuth) *principal {
-	return &principal{oauth: oauth, tokens: []string{token}}
+	p := &principal{oauth: oauth, tokens: []string{token}}
+	if oauth != nil {
+		p.spare = &principal{oauth: oauth, tokens: []string{""}}
+	}
+	return p
 }
 
-func (p *principal) allTokens() []string {
+// allTokens returns the tokens that reports must hide. The last one is current.
+func (p *principal) allTokens() (tokens []string) {
+	if p.spare != nil {
+		tokens = p.spare.allTokens()
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.Clone(p.tokens)
+	return slices.Concat(tokens, p.tokens)
+}
+
+// ErrSingleToken means that a principal cannot have two valid tokens.
+var ErrSingleToken = errors.New("the token endpoint gives the principal only one token at a time")
+
+// WithNewToken returns a client with another token of the first principal, who must have OAuth credentials. The token of s
+// stays, so other cases are not affected. All callers share the new token, because token endpoints often have a low rate limit.
+func (s *Client) WithNewToken(ctx context.Context) (*Client, error) {
+	spare := s.first.spare
+	current, err := s.token(ctx, s.first, "")
+	if err != nil {
+		return nil, err
+	}
+	token, err := s.token(ctx, spare, "")
+	if token == current {
+		// Two signed tokens can be equal if they were issued in the same second.
+		spare.secondRequest.Do(func() {
+			if wait.For(ctx, time.Second) == nil {
+				_, err = s.token(ctx, spare, current)
+			}
+		})
+		if err == nil {
+			token, err = s.token(ctx, spare, "")
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if token == current {
+		return nil, ErrSingleToken
+	}
+
+	other := *s
+	other.first = &principal{tokens: append(s.first.allTokens(), token)}
+	// An issuer may revoke a token when it issues the next one. The first request then renews the old token, which revokes the new one.
+	s.Send(ctx, s.ConfigRequest(), SendOptions{})
+	if other.Send(ctx, s.ConfigRequest(), SendOptions{}).LacksToken() {
+		return nil, ErrSingleToken
+	}
+	return &other, nil
 }
 
 // token returns the principal's token, or "". It requests a new one if the current token expires soon or equals rejected.

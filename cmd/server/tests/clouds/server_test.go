@@ -52,7 +52,7 @@ func testSuiteForKeys(t *testing.T, s *objectStore) { runSuite(t, s, "keys", con
 
 func runSuite(t *testing.T, s *objectStore, folder string, run func(context.Context, conformance.Target, conformance.Options) (*conformance.Report, error)) {
 	const patience = 5 * time.Minute // an emulator can stall on a busy machine
-	report, err := run(t.Context(), s.serve(t, folder), conformance.Options{Strict: true, Timeout: patience, RetryTimeout: patience})
+	report, err := run(t.Context(), s.serve(t, folder), conformance.Options{Strict: true, Timeout: patience, RetryTimeout: patience, Pause: time.Millisecond})
 	check(t, err)
 	t.Logf("%+v", report.Summary())
 	for _, r := range report.Results {

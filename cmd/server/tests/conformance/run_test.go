@@ -33,6 +33,7 @@ func TestMain(m *testing.M) {
 
 func run(t *testing.T, server string, options conformance.Options) *conformance.Report {
 	t.Helper()
+	options.Pause = time.Millisecond
 	report, err := conformance.Run(t.Context(), conformance.Target{URL: server, Token: faulty.Token}, options)
 	if err != nil {
 		t.Fatal(err)
@@ -167,7 +168,7 @@ func TestInterrupt(t *testing.T) {
 		send(t, r.Method, catalog+r.URL.Path, string(body))
 	})
 	report, err := conformance.Run(ctx, conformance.Target{URL: proxy.URL, Token: faulty.Token},
-		conformance.Options{Only: []string{"updateTable"}, Parallel: 1})
+		conformance.Options{Only: []string{"updateTable"}, Parallel: 1, Pause: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -77,6 +77,9 @@ func TestDeployments(t *testing.T) {
 				if r.Status != conformance.Pass && (r.Status != conformance.Skipped || !canSkip) {
 					t.Error(describe(r))
 				}
+				if strings.HasPrefix(r.Finding, "not tested with") {
+					t.Error(describe(r))
+				}
 			}
 			if len(report.Leftovers) > 0 || report.Interrupted {
 				t.Errorf("leftovers: %q, interrupted: %v", report.Leftovers, report.Interrupted)
@@ -125,6 +128,15 @@ var skipped = map[string][]string{
 	"other-resource":  {"createNamespace", "renameTable", "commitTransaction", "renameView"},
 	"other-body":      {"dropNamespace", "unregisterTable", "dropView", "cancelPlanning"},
 	"forms":           {"planTableScan", "cancelPlanning", "unregisterTable", "createView", "dropView", "registerView"},
+	"renamed":         {"createNamespace", "dropNamespace", "updateProperties"},
+	"no-change": {
+		"createNamespace", "dropNamespace", "createTable", "planTableScan", "cancelPlanning", "dropTable", "unregisterTable", "renameTable",
+		"createView", "dropView", "renameView", "registerView",
+	},
+	"other-refusal": {
+		"createNamespace", "updateProperties", "planTableScan", "cancelPlanning", "registerTable", "dropTable", "unregisterTable",
+		"replaceView", "dropView", "registerView",
+	},
 	"etag": {
 		"createNamespace", "dropNamespace", "updateProperties", "planTableScan", "cancelPlanning", "dropTable",
 		"unregisterTable", "renameTable", "commitTransaction", "createView", "replaceView", "dropView", "renameView",
@@ -135,6 +147,8 @@ var skipped = map[string][]string{
 func run(t *testing.T, url string, options conformance.Options) *conformance.Report {
 	t.Helper()
 	target := conformance.Target{URL: url, Token: token, SecondToken: otherToken}
+	target.OAuth = &conformance.OAuth{ClientID: clientID, ClientSecret: clientSecret}
+	options.Pause = time.Millisecond
 	report, err := conformance.Run(t.Context(), target, options)
 	if err != nil {
 		t.Fatal(err)

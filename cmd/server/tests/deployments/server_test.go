@@ -1,6 +1,7 @@
 package deployments
 
 import (
+	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
@@ -20,18 +21,29 @@ const (
 	// Bearer tokens of two principals.
 	token      = "token-of-alice"
 	otherToken = "token-of-bob"
+	// The credential with which the first principal gets further tokens.
+	clientID     = "client-of-alice"
+	clientSecret = "secret-of-alice"
 )
 
 var buildServer = testproc.Program("server")
 
+// writeFile writes a temporary file and returns its name.
+func writeFile(t *testing.T, content string) string {
+	t.Helper()
+	name := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(name, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return name
+}
+
 // prepare creates the databases, and returns the arguments of each server.
 func (d deployment) prepare(t *testing.T, args ...string) []string {
 	t.Helper()
-	tokens := filepath.Join(t.TempDir(), "tokens")
-	lines := fmt.Sprintf("%x alice\n%x bob\n", sha256.Sum256([]byte(token)), sha256.Sum256([]byte(otherToken)))
-	if err := os.WriteFile(tokens, []byte(lines), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	tokens := writeFile(t, fmt.Sprintf("%x alice\n%x bob\n", sha256.Sum256([]byte(token)), sha256.Sum256([]byte(otherToken))))
+	clients := writeFile(t, fmt.Sprintf("%s %x alice\n", clientID, sha256.Sum256([]byte(clientSecret))))
+	args = append(args, "--auth.clients-file", clients, "--auth.token-key-file", writeFile(t, rand.Text()+rand.Text()))
 	args = append(args, "--idempotency.enabled", "--auth.type", "tokens", "--auth.tokens-file", tokens, "--data-folder", t.TempDir(),
 		"--catalog.dsn", d.database(t), "--catalog.warehouse", "file://"+t.TempDir(), "--log.level", "warn")
 	switch d.mode {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -75,7 +76,7 @@ func changeFingerprint(f func(*request)) func(*guard) http.Handler {
 var objectNames = regexp.MustCompile(`/(namespaces|tables|views)/[^/]+`)
 
 // Faults are all faults.
-var Faults = append(otherFaults, []Fault{
+var Faults = slices.Concat(otherFaults, eventFaults, []Fault{
 	{
 		Name: "executes every retry",
 		Fails: []string{
@@ -410,7 +411,7 @@ var Faults = append(otherFaults, []Fault{
 	},
 	{
 		Name:       "keeps only the last hundred keys",
-		Fails:      []string{"many-keys"},
+		Fails:      []string{"many-keys", "many-commits"},
 		MayFail:    []string{"quick-retry", "clock-ahead"},
 		Operations: []string{conformance.ServerWide},
 		install:    changeGuard(func(g *guard) { g.maxRecords = 100 }),
@@ -441,4 +442,4 @@ var Faults = append(otherFaults, []Fault{
 		Operations: []string{conformance.ServerWide},
 		install:    refuseRepeatedAppend(func(age time.Duration) bool { return age < 0 }),
 	},
-}...)
+})

@@ -38,11 +38,15 @@ func runSuite(t *testing.T, fault *Fault, only ...string) *conformance.Report {
 func runSuiteAt(ctx context.Context, t *testing.T, server Server, fault *Fault, options conformance.Options) *conformance.Report {
 	t.Helper()
 	options.LifetimeWait = 5 * time.Second
+	if options.Pause == 0 {
+		options.Pause = time.Millisecond
+	}
 	options.Keep = fault.Golden == "" // the clean-up takes much time, and only a golden file checks its result here
 	if fault.Name == "stores a 503" { // no retry succeeds, so each case waits for the whole limit
 		options.RetryTimeout = 2 * time.Second
 	}
 	target := conformance.Target{URL: server.URL, Token: Token, SecondToken: OtherToken, ParentNamespace: fault.Parent}
+	target.OAuth = &conformance.OAuth{ClientID: "alice", ClientSecret: "secret"}
 	report, err := conformance.Run(ctx, target, options)
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +63,7 @@ func TestCorrectServers(t *testing.T) {
 		only   []string
 		passes int
 	}{
-		"fast":             {func(*guard) {}, nil, 180},
+		"fast":             {func(*guard) {}, nil, 300},
 		"slow":             {(*guard).delayTested, someOperations, 40},
 		"unavailable once": {func(g *guard) { g.catalog = unavailableOnce(g.catalog) }, someOperations, 40},
 	} {
@@ -78,17 +82,22 @@ func TestCorrectServers(t *testing.T) {
 	}
 }
 
-// selectedCases returns all cases of createTable, and for the other operations the cases that
+// eventCases send many requests, and have their own faults in eventFaults.
+var eventCases = []string{"no-change", "other-refusal", "later-commit", "renamed", "dropped", "recreated", "new-token", "late-retry"}
+
+// selectedCases returns the basic cases of createTable, and for the other operations the cases that
 // can find the fault.
 func (f *Fault) selectedCases() []string {
 	if f.Operations != nil {
 		return f.Operations
 	}
 	// The cases quick-retry and clock-ahead have their own faults, and clock-ahead waits for seconds.
-	only := []string{"server/lifetime*", "server/reads", "server/error-format", "server/many-keys", someOperations[1]}
-	for _, operation := range someOperations[2:] {
+	only := []string{"server/lifetime*", "server/reads", "server/error-format", "server/many-keys"}
+	for _, operation := range someOperations[1:] {
 		for _, c := range conformance.Cases() {
-			if !c.Server && (slices.Contains(f.Fails, c.ID) || slices.Contains(f.MayFail, c.ID)) {
+			isBasic := operation == "createTable" && !slices.Contains(eventCases, c.ID)
+			isWanted := isBasic || slices.Contains(f.Fails, c.ID) || slices.Contains(f.MayFail, c.ID)
+			if isWanted && !c.Server {
 				only = append(only, operation+"/"+c.ID)
 			}
 		}
@@ -196,6 +205,7 @@ func TestAllOperations(t *testing.T) {
 		{"compares only the key", []string{"other-operation", "other-resource", "other-body"}},
 		{"replays to other principals", []string{"other-principal"}},
 		{"accepts any text as a key", []string{"malformed-key"}},
+		{"has separate keys for each token", []string{"new-token"}},
 		{"stores a 401", []string{"authorization"}},
 		{"treats equal requests without a key as one", []string{"without-key"}},
 	} {

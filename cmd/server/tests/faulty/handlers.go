@@ -68,7 +68,7 @@ func replayToAnyone(g *guard) http.Handler {
 	var responses sync.Map
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		key := r.Header.Get("Idempotency-Key")
-		authenticated := principals[r.Header.Get("Authorization")] != ""
+		authenticated := principalOf(r) != ""
 		if a, found := responses.Load(key); found && !authenticated {
 			a.(*response).send(w)
 			return

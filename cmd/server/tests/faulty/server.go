@@ -12,6 +12,7 @@ package faulty
 import (
 	"bytes"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -42,6 +43,15 @@ const (
 )
 
 var principals = map[string]string{"Bearer " + Token: "alice", "Bearer " + OtherToken: "bob"}
+
+// tokenPath is the token endpoint. It gives each client a new token of the principal of Token.
+const tokenPath = "/v1/oauth/tokens"
+
+// principalOf returns the principal of a request, or "". A token from tokenPath is Token with a dot and a random text.
+func principalOf(r *http.Request) string {
+	token, _, _ := strings.Cut(r.Header.Get("Authorization"), ".")
+	return principals[token]
+}
 
 // waitTimeout limits how long a retry waits for the first attempt.
 const waitTimeout = 5 * time.Second
@@ -152,6 +162,7 @@ func retryLater() *response {
 // request contains the parts of a request that the guard compares.
 type request struct {
 	principal, method, path, query, body string
+	token                                string // only a faulty guard compares it
 }
 
 // readRequest reads a request. Its body can be read again afterwards.
@@ -159,8 +170,8 @@ func readRequest(r *http.Request) request {
 	body, _ := io.ReadAll(r.Body) // if the client has disconnected, the body is incomplete
 	r.Body = io.NopCloser(bytes.NewReader(body))
 	return request{
-		principal: principals[r.Header.Get("Authorization")], method: r.Method, path: r.URL.EscapedPath(),
-		query: r.URL.Query().Encode(), body: canonicalJSON(body),
+		principal: principalOf(r), method: r.Method, path: r.URL.EscapedPath(),
+		query: r.URL.Query().Encode(), body: canonicalJSON(body), token: r.Header.Get("Authorization"),
 	}
 }
 
@@ -268,7 +279,12 @@ func newGuard(catalog http.Handler) *guard {
 
 // ServeHTTP implements http.Handler.
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if principals[r.Header.Get("Authorization")] == "" {
+	if r.URL.Path == tokenPath {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"access_token":"%s.%s","token_type":"bearer"}`, Token, rand.Text())
+		return
+	}
+	if principalOf(r) == "" {
 		g.onInvalidToken(r).send(w)
 		return
 	}

@@ -19,7 +19,7 @@ import (
 // certain time. For their cases, the test enforces this, so that the speed of the machine does not decide the result.
 func runWithoutChance(t *testing.T, fault Fault) *conformance.Report {
 	t.Helper()
-	if slices.Contains(fault.Fails, "lifetime-end") {
+	if slices.Contains(fault.Fails, "lifetime-end") || slices.Contains(fault.Fails, "late-retry") {
 		return runOnFakeClock(t, fault)
 	}
 	var pending disconnects
@@ -187,7 +187,7 @@ func runOnFakeClock(t *testing.T, fault Fault) (report *conformance.Report) {
 				clock.Store(new(time.Now()))
 			}
 		}()
-		report = runSuiteAt(t.Context(), t, server, &fault, conformance.Options{Only: fault.selectedCases()})
+		report = runSuiteAt(t.Context(), t, server, &fault, conformance.Options{Only: fault.selectedCases(), Pause: conformance.DefaultPause})
 	})
 	return report
 }

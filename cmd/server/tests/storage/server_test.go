@@ -54,7 +54,7 @@ func testConformance(t *testing.T, l *lake) {
 	s := l.start(vendingFlag)
 	target := conformance.Target{URL: s.url, Token: "admin", SecondToken: "deputy"}
 	conformance.TestCatalog(t, target)
-	report, err := conformance.Run(t.Context(), target, conformance.Options{})
+	report, err := conformance.Run(t.Context(), target, conformance.Options{Pause: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,220 @@
+package faulty
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"time"
+)
+
+// commitCases select all cases of updateTable, and the cases of the server that retry a commit.
+var commitCases = []string{"updateTable", "server/quick-retry", "server/many-commits"}
+
+// eventFaults show only with a certain kind of first attempt, or after a certain event before the retry.
+var eventFaults = []Fault{
+	{
+		Name: "does not store a commit that changes nothing", Fails: []string{"no-change"}, Operations: commitCases,
+		install: addMiddleware(forgetIdleCommits),
+	},
+	{
+		Name: "does not store the refusal of a namespace with tables", Fails: []string{"other-refusal"}, Operations: []string{"dropNamespace"},
+		install: changeGuard(func(g *guard) {
+			g.isFinal = func(_ *http.Request, a *response) bool {
+				return isFinalStatus(a.status) && !strings.Contains(string(a.body), "NamespaceNotEmpty")
+			}
+		}),
+	},
+	{
+		Name: "stores no refusal, whatever happens before the retry", Fails: []string{"refusal"}, Operations: commitCases,
+		install: changeGuard(func(g *guard) {
+			g.isFinal = func(_ *http.Request, a *response) bool { return a.status < http.StatusBadRequest }
+		}),
+	},
+	{
+		Name: "keeps only the last key of each view", Fails: []string{"later-commit"}, Operations: []string{"replaceView"},
+		install: keepLastKeys("/views/", 1),
+	},
+	{
+		Name: "keeps the keys of a table in its metadata log", Fails: []string{"many-commits"}, Operations: commitCases,
+		install: keepLastKeys("/tables/", 100),
+	},
+	{
+		Name: "loses the keys of a renamed table", Fails: []string{"renamed"}, Operations: commitCases,
+		install: forgetKeysOf(renamedTable),
+	},
+	{
+		Name: "purges the keys of a table with its files", Fails: []string{"dropped"}, Operations: commitCases,
+		install: forgetKeysOf(purgedTable),
+	},
+	{
+		Name: "starts a new table without the keys of its name", Fails: []string{"recreated"}, Operations: commitCases,
+		install: forgetKeysOf(createdTable),
+	},
+	{
+		Name: "loads the table by its name for a replay", Fails: []string{"renamed", "dropped", "recreated"}, Operations: commitCases,
+		install: replayCurrentTable(func(_, _ *response) bool { return true }),
+	},
+	{
+		Name: "replays the metadata of a new table with the same name", Fails: []string{"recreated"}, Operations: commitCases, QualityOnly: true,
+		install: replayCurrentTable(func(_, current *response) bool { return current.status == http.StatusOK }),
+	},
+	{
+		// This is no fault, because the specification allows it.
+		Name: "replays the newer state of the same table", Operations: commitCases, QualityOnly: true,
+		install: replayCurrentTable(func(stored, current *response) bool { return stored.table().UUID == current.table().UUID }),
+	},
+	{
+		Name: "has separate keys for each token", Fails: []string{"new-token"}, Operations: commitCases,
+		install: changeGuard(func(g *guard) {
+			g.fingerprint = func(r request) string { return r.token + "\n" + r.fingerprint() }
+			g.recordName = func(key, fingerprint string) string {
+				token, _, _ := strings.Cut(fingerprint, "\n")
+				return key + token
+			}
+		}),
+	},
+	{
+		Name: "compares the token instead of the principal", Fails: []string{"new-token"}, Operations: []string{"dropTable"},
+		install: changeFingerprint(func(r *request) { r.principal = r.token }),
+	},
+	{
+		Name: "takes the minutes of the lifetime for seconds", Fails: []string{"late-retry"}, Operations: commitCases,
+		install: changeGuard(func(g *guard) { g.lifetime = 30 * time.Second }),
+	},
+	{
+		Name: "keeps only the last 300 keys", Fails: []string{"late-retry"},
+		MayFail:    []string{"many-keys", "many-commits"}, // if they overlap
+		Operations: []string{"dropTable/late-retry", "server/many-*"},
+		install:    changeGuard(func(g *guard) { g.maxRecords = 300 }),
+	},
+}
+
+// tableMetadata has the members of a table's metadata that the faults compare.
+type tableMetadata struct {
+	UUID       string            `json:"table-uuid"`
+	Properties map[string]string `json:"properties"`
+}
+
+// table returns the metadata in a response. It is empty for other responses.
+func (a *response) table() tableMetadata {
+	var body struct{ Metadata tableMetadata }
+	_ = json.Unmarshal(a.body, &body)
+	return body.Metadata
+}
+
+func (g *guard) load(path string) *response {
+	return serve(g.catalog, httptest.NewRequest(http.MethodGet, path, nil))
+}
+
+func (g *guard) hasRecord(r *http.Request) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.records[r.Header.Get("Idempotency-Key")] != nil
+}
+
+// forgetCommits deletes the records of the successful commits to a path, except for the newest ones.
+func (g *guard) forgetCommits(path string, keep int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, name := range slices.Backward(g.names) {
+		rec := g.records[name]
+		if rec == nil || rec.response == nil {
+			continue
+		}
+		if rec.response.status != http.StatusOK || !strings.Contains(rec.fingerprint, "\nPOST\n"+path+"\n") {
+			continue
+		}
+		if keep == 0 {
+			delete(g.records, name)
+		} else {
+			keep--
+		}
+	}
+}
+
+// forgetIdleCommits deletes the record of a commit that removes a property which the table does not have.
+func forgetIdleCommits(g *guard, w http.ResponseWriter, r *http.Request) {
+	q := readRequest(r)
+	if !strings.Contains(q.body, "remove-properties") {
+		g.ServeHTTP(w, r)
+		return
+	}
+	before := g.load(q.path)
+	a := serve(g, r)
+	if maps.Equal(before.table().Properties, a.table().Properties) {
+		g.forgetCommits(q.path, 0)
+	}
+	a.send(w)
+}
+
+// keepLastKeys returns an install function. The server keeps only the last keys of each object whose path contains the text.
+func keepLastKeys(text string, keep int) func(*guard) http.Handler {
+	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+		a := serve(g, r)
+		if r.Method == http.MethodPost && strings.Contains(r.URL.Path, text) {
+			g.forgetCommits(r.URL.EscapedPath(), keep)
+		}
+		a.send(w)
+	})
+}
+
+// forgetKeysOf returns an install function. After a request, the server loses the keys of the table whose path the function returns.
+func forgetKeysOf(table func(request) string) func(*guard) http.Handler {
+	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+		path := table(readRequest(r))
+		a := serve(g, r)
+		if path != "" && a.status < http.StatusBadRequest {
+			g.forgetCommits(path, 0)
+		}
+		a.send(w)
+	})
+}
+
+func renamedTable(q request) string {
+	var body struct {
+		Source *struct {
+			Namespace []string
+			Name      string
+		}
+	}
+	if json.Unmarshal([]byte(q.body), &body) != nil || body.Source == nil {
+		return ""
+	}
+	return "/v1/namespaces/" + strings.Join(body.Source.Namespace, "%1F") + "/tables/" + body.Source.Name
+}
+
+func purgedTable(q request) string {
+	if q.query != "purgeRequested=true" {
+		return ""
+	}
+	return q.path
+}
+
+func createdTable(q request) string {
+	var body struct{ Name string }
+	if !strings.HasSuffix(q.path, "/tables") || json.Unmarshal([]byte(q.body), &body) != nil {
+		return ""
+	}
+	return q.path + "/" + body.Name
+}
+
+// replayCurrentTable returns an install function. For the replay of a commit to an existing table, the server loads the table.
+// If it has changed and prefers returns true, the client gets the response of that load.
+func replayCurrentTable(prefers func(stored, current *response) bool) func(*guard) http.Handler {
+	return addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+		q := readRequest(r)
+		isCommit := strings.Contains(q.path, "/tables/") && !strings.Contains(q.body, "assert-create")
+		isRetry := g.hasRecord(r)
+		a := serve(g, r)
+		if isCommit && isRetry && a.status == http.StatusOK {
+			current := g.load(q.path)
+			if !maps.Equal(a.table().Properties, current.table().Properties) && prefers(a, current) {
+				a = current
+			}
+		}
+		a.send(w)
+	})
+}

@@ -1,0 +1,82 @@
+package faulty
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+// A server may delete each record at the end of the advertised lifetime, so the pause must end earlier.
+func TestPauseEndsWithinLifetime(t *testing.T) {
+	t.Parallel()
+	for lifetime, pause := range map[time.Duration]time.Duration{
+		10 * time.Second: 5 * time.Second,
+		time.Minute:      conformance.DefaultPause,
+		time.Hour:        conformance.DefaultPause,
+	} {
+		t.Run(lifetime.String(), func(t *testing.T) {
+			t.Parallel()
+			// There are more cases than workers, so the run would take longer if a pause kept its worker.
+			report := runOnFakeClock(t, Fault{Operations: []string{"*Table/late-retry"}, install: func(g *guard) http.Handler {
+				g.lifetime = lifetime
+				return changeConfig(func(config map[string]any) { config[lifetimeField] = fmt.Sprintf("PT%.0fS", lifetime.Seconds()) })(g)
+			}})
+			if report.Summary().Pass != len(report.Results) || report.Duration != pause {
+				t.Errorf("%+v in %v; want only passes in %v", report.Summary(), report.Duration, pause)
+			}
+		})
+	}
+}
+
+// An issuer may return the same token again, or revoke the older token. Neither is a fault of keys.
+func TestIssuersWithOneToken(t *testing.T) {
+	t.Parallel()
+	for name, step := range map[string]int{"repeats": 0, "revokes": 1} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var mu sync.Mutex
+			serial := 0
+			issuer := addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+				mu.Lock()
+				defer mu.Unlock()
+				switch {
+				case r.URL.Path == tokenPath:
+					serial += step
+					fmt.Fprintf(w, `{"access_token":"%s.%d"}`, Token, serial)
+				case strings.HasSuffix(r.Header.Get("Authorization"), fmt.Sprint(".", serial)), principalOf(r) == "bob":
+					g.ServeHTTP(w, r)
+				default:
+					unauthorized(r).send(w)
+				}
+			})
+			r := runSuite(t, &Fault{install: issuer}, "dropTable/new-token").Results[0]
+			if r.Status != conformance.Skipped || !strings.Contains(r.Finding, "one token at a time") {
+				t.Errorf("%s: %s", r.Status, r.Finding)
+			}
+		})
+	}
+}
+
+// A server that refuses an event has no fault of keys.
+func TestRefusedEvents(t *testing.T) {
+	t.Parallel()
+	refuse := addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+		q := readRequest(r)
+		if renamedTable(q) != "" || purgedTable(q) != "" {
+			errorResponse(http.StatusForbidden, "ForbiddenException", "Not allowed").send(w)
+			return
+		}
+		g.ServeHTTP(w, r)
+	})
+	report := runSuite(t, &Fault{install: refuse}, "updateTable/renamed", "updateTable/dropped")
+	for id, want := range map[string]conformance.Status{"renamed": conformance.Skipped, "dropped": conformance.Pass} {
+		if r := report.Result("updateTable", id); r.Status != want {
+			t.Errorf("%s: %s: %s", id, r.Status, r.Finding)
+		}
+	}
+}

@@ -1,0 +1,202 @@
+package keys
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// preparation creates the objects that a request needs, and returns the request.
+type preparation = func(*caseRun) *preparedRequest
+
+// attemptKind is a kind of first attempt.
+type attemptKind struct {
+	name string // for findings and baselines
+	// requests contains the request of each operationId that has this kind of attempt.
+	requests map[string]preparation
+	// send sends the request with a new key. It returns an error if the response is of another kind.
+	send func(*caseRun, *preparedRequest) (*firstAttempt, error)
+}
+
+// Kinds of first attempts that change something.
+var (
+	change    = &attemptKind{"change", preparations, (*caseRun).sendFirstAttempt}
+	appending = &attemptKind{"append", map[string]preparation{
+		"updateTable":       prepareAppend,
+		"commitTransaction": inTransaction(prepareAppend),
+	}, (*caseRun).sendAppend}
+)
+
+// Kinds of first attempts that succeed, but change nothing. Servers often return early from them, before they store the key.
+var (
+	noChange = &attemptKind{"no-change", map[string]preparation{
+		"updateProperties":  prepareIdleUpdate(removeAbsentProperty),
+		"updateTable":       prepareIdleCommit(rest.Tables, removeAbsentProperty),
+		"commitTransaction": inTransaction(prepareIdleCommit(rest.Tables, removeAbsentProperty)),
+		"replaceView":       prepareIdleCommit(rest.Views, removeAbsentProperty),
+	}, (*caseRun).sendIdleAttempt}
+	sameValue = &attemptKind{"same-value", map[string]preparation{
+		"updateProperties":  prepareIdleUpdate(setSameValue),
+		"updateTable":       prepareIdleCommit(rest.Tables, setSameValue),
+		"commitTransaction": inTransaction(prepareIdleCommit(rest.Tables, setSameValue)),
+		"replaceView":       prepareIdleCommit(rest.Views, setSameValue),
+		"registerTable":     prepareIdleOverwrite,
+	}, (*caseRun).sendIdleAttempt}
+	noUpdates = &attemptKind{"no-updates", map[string]preparation{
+		"updateTable":       prepareEmptyCommit,
+		"commitTransaction": inTransaction(prepareEmptyCommit),
+	}, (*caseRun).sendIdleAttempt}
+)
+
+// Kinds of first attempts that are refused. Most operations can get both 404 and 409, from different parts of a server.
+var (
+	refusal      = &attemptKind{"refusal", preparations, (*caseRun).sendRefusedVariant}
+	otherRefusal = &attemptKind{"other-refusal", map[string]preparation{
+		"dropNamespace":     prepareDropOfUsedNamespace,
+		"createTable":       prepareCreationWithoutNamespace(rest.Tables),
+		"createView":        prepareCreationWithoutNamespace(rest.Views),
+		"updateTable":       prepareCommitWithoutTable,
+		"commitTransaction": inTransaction(prepareCommitWithoutTable),
+		"renameTable":       prepareRenameToUsedName(rest.Tables),
+		"renameView":        prepareRenameToUsedName(rest.Views),
+	}, (*caseRun).sendRefusedAttempt}
+)
+
+// sendAttempt prepares a first attempt of the case's operation, and sends it.
+func (r *caseRun) sendAttempt(kind *attemptKind) (*firstAttempt, error) {
+	prepare := kind.requests[r.operation.ID]
+	if prepare == nil {
+		return nil, errNoSuchAttempt
+	}
+	p := prepare(r)
+	if r.Err != nil {
+		return nil, r.Err
+	}
+	return kind.send(r, p)
+}
+
+// sendWithNewKey sends a first attempt, whatever its response is.
+func (r *caseRun) sendWithNewKey(p *preparedRequest) *firstAttempt {
+	f := &firstAttempt{preparedRequest: p, key: newKey(), started: time.Now()}
+	f.response = r.Send(p.request, rest.WithKey(f.key))
+	return f
+}
+
+func (r *caseRun) sendAppend(p *preparedRequest) (*firstAttempt, error) {
+	p.addsFiles = true
+	return r.sendFirstAttempt(p)
+}
+
+// sendIdleAttempt sends a request that needs no change. A server may write new metadata nevertheless.
+func (r *caseRun) sendIdleAttempt(p *preparedRequest) (*firstAttempt, error) {
+	f := r.sendWithNewKey(p)
+	if !f.response.OK() {
+		return nil, r.explainKeyFailure(p.request, f.response)
+	}
+	f.after = p.readState()
+	return f, r.Err
+}
+
+func (r *caseRun) sendRefusedVariant(p *preparedRequest) (*firstAttempt, error) {
+	if p.refused == nil {
+		return nil, errNoRefusal
+	}
+	m, fix := p.refused()
+	return r.sendRefusedAttempt(&preparedRequest{mutation: m, undo: fix})
+}
+
+func (r *caseRun) sendRefusedAttempt(p *preparedRequest) (*firstAttempt, error) {
+	f := r.sendWithNewKey(p)
+	if f.response.Refused() && !f.response.IsCallerSpecific() {
+		return f, nil
+	}
+	if f.response.OK() && r.caseID != "refusal" {
+		// The request has changed the catalog, so a comparison without a key would prove nothing.
+		return nil, runner.Skipf("the server does not refuse the request: %v", f.response)
+	}
+	plain := r.Send(p.request, compareWithoutKey)
+	switch {
+	case plain.Refused() && f.response.OK():
+		return nil, runner.Failf("a request succeeds with a key and is refused without one: %v, %v", f.response, plain)
+	case plain.Refused():
+		return nil, runner.Skipf("a request is refused without a key, but with a key the response is %v; see the case replay", f.response)
+	}
+	return nil, fmt.Errorf("the server should refuse the request: %v", plain)
+}
+
+// initialProperties are the properties of a new table or view of the suite.
+var initialProperties = map[string]string{"conform.step": "0"}
+
+func removeAbsentProperty(s subject) rest.Request { return s.removeRequest(rivalProperty) }
+
+func setSameValue(s subject) rest.Request { return s.setRequest(initialProperties) }
+
+// untilRivalUpdate prepares a mutation that changes nothing until another client updates its subject.
+func (r *caseRun) untilRivalUpdate(m mutation) *preparedRequest {
+	return &preparedRequest{mutation: m, undo: r.newSender(m.subject.setRequest(rivalProperties("set")))}
+}
+
+func prepareIdleUpdate(request func(subject) rest.Request) preparation {
+	return func(r *caseRun) *preparedRequest {
+		name := r.CreateNamespace(initialProperties)
+		return r.untilRivalUpdate(r.onNamespace(request(namespaceName(name)), name))
+	}
+}
+
+func prepareIdleCommit(k rest.Kind, request func(subject) rest.Request) preparation {
+	return func(r *caseRun) *preparedRequest {
+		o := r.createObject(k, r.CreateNamespace(nil), "idle")
+		return r.untilRivalUpdate(r.onObject(request(o), o))
+	}
+}
+
+func prepareIdleOverwrite(r *caseRun) *preparedRequest {
+	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "idle")
+	q := rest.RegisterRequest(rest.Tables, table.namespace, table.name, table.location)
+	rest.AsObject(q.Body)["overwrite"] = true
+	return r.untilRivalUpdate(r.onObject(q, table))
+}
+
+// prepareEmptyCommit prepares a commit that has only requirements. A second execution fails if the table has got a column.
+func prepareEmptyCommit(r *caseRun) *preparedRequest {
+	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "idle")
+	hasOneColumn := map[string]any{"type": "assert-last-assigned-field-id", "last-assigned-field-id": 1}
+	return &preparedRequest{
+		mutation: r.newCommit(table, table.commitBody([]any{}, hasOneColumn)),
+		undo:     r.newSender(r.newCommit(table, table.commitBody(addSecondColumn)).request),
+	}
+}
+
+func prepareDropOfUsedNamespace(r *caseRun) *preparedRequest {
+	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "content")
+	drop := namespaceName(table.namespace).dropRequest()
+	return &preparedRequest{mutation: r.onNamespace(drop, table.namespace), undo: r.newSender(table.dropRequest())}
+}
+
+func prepareCreationWithoutNamespace(k rest.Kind) preparation {
+	return func(r *caseRun) *preparedRequest {
+		o := object{kind: k, namespace: r.NewNamespaceName(), name: "early"}
+		return &preparedRequest{
+			mutation: r.onObject(o.createRequest(initialProperties), o),
+			undo:     r.newSender(rest.CreateNamespaceRequest(o.namespace, nil)),
+		}
+	}
+}
+
+func prepareCommitWithoutTable(r *caseRun) *preparedRequest {
+	table := object{kind: rest.Tables, namespace: r.CreateNamespace(nil), name: "missing"}
+	return &preparedRequest{
+		mutation: r.onObject(table.setRequest(initialProperties), table),
+		undo:     r.newSender(table.createRequest(rivalProperties("created"))),
+	}
+}
+
+func prepareRenameToUsedName(k rest.Kind) preparation {
+	return func(r *caseRun) *preparedRequest {
+		from := r.createObject(k, r.CreateNamespace(nil), "old")
+		to := r.createObject(k, from.namespace, "used")
+		return &preparedRequest{mutation: r.newRename(from, to), undo: r.newSender(to.dropRequest())}
+	}
+}

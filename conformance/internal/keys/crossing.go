@@ -1,0 +1,238 @@
+package keys
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// Reasons why a kind of attempt or an event does not apply to an operation, on any server.
+var (
+	errNoSuchAttempt = runner.Skipf("the suite has no such request of the operation")
+	errNoRefusal     = runner.Skipf("the suite has no request that is refused at first")
+	errInvisible     = runner.Skipf("the effect of the operation is not visible")
+	errNoRename      = runner.Skipf("a namespace cannot be renamed")
+)
+
+// mainKinds are the kinds of first attempts that meet each event.
+var mainKinds = []*attemptKind{change, appending, noChange, refusal}
+
+// cell is a kind of first attempt with the event before its retry.
+type cell struct {
+	kind  *attemptKind
+	event *event
+}
+
+// test is a case that consists of this cell.
+func (c cell) test(r *caseRun) error {
+	f, err := r.sendAttempt(c.kind)
+	if err != nil {
+		return err
+	}
+	return c.event.test(r, f)
+}
+
+// test makes the event happen after an attempt, and checks the retry.
+func (e *event) test(r *caseRun, f *firstAttempt) error {
+	if err := e.happenTo(r, f); err != nil {
+		return err
+	}
+	return e.checkRetry(r, f)
+}
+
+func (e *event) happenTo(r *caseRun, f *firstAttempt) error {
+	if e.happen == nil {
+		return nil
+	}
+	return e.happen(r, f)
+}
+
+// checkRetry sends the retry after the event. The retry must have no effect, and must get an equivalent response.
+func (e *event) checkRetry(r *caseRun, f *firstAttempt) error {
+	label := e.retry
+	if e.wait != nil {
+		age := time.Since(f.started).Round(time.Second)
+		label += fmt.Sprintf(", after %v of the lifetime %v,", age, r.Client.Config.KeyLifetime())
+		f.retryOptions.Note = fmt.Sprint(rest.LateNote, age.Seconds())
+	}
+	if e.happen != nil || f.response.Refused() {
+		now := f.readState()
+		f.isOutdated = f.isOutdated || now != f.after
+		f.after = now
+	}
+	if e.happen != nil && f.state == nil {
+		f.isOutdated = true // a scan plan can make progress by itself
+	}
+
+	got, err := r.sendRetry(f, label)
+	if err == nil && e.checkBody != nil {
+		err = e.checkBody(f.response, got)
+	}
+	failure, isOutcome := errors.AsType[*runner.Outcome](err)
+	if !isOutcome || failure.Status != runner.Fail {
+		return err
+	}
+	lifetime := r.Client.Config.KeyLifetime()
+	if lifetime > 0 && time.Since(f.started) >= lifetime {
+		return errTooSlow
+	}
+	if e.testsExpiry {
+		return failure.At(runner.Should)
+	}
+	return failure
+}
+
+// cellRun is the execution of a cell in a case with several cells.
+type cellRun struct {
+	cell
+	attempt *firstAttempt
+	calls   []rest.Call
+	err     error
+}
+
+// cross returns a case that tests each kind of first attempt with each event.
+func cross(kinds []*attemptKind, events ...*event) func(*caseRun) error {
+	return func(r *caseRun) error {
+		if r.probeOperation(r.operation.ID).ignoresKey {
+			return runner.Repeatsf("the server ignores the key; see the cases replay and undone")
+		}
+		var all []*cellRun
+		for _, e := range events {
+			runs, err := r.runEvent(e, kinds)
+			if err != nil {
+				return err
+			}
+			all = append(all, runs...)
+		}
+		for _, run := range all {
+			r.skipRepeatedFailure(run)
+		}
+		return r.summarize(all)
+	}
+}
+
+// runEvent sends all first attempts before the first retry, so that they share the wait of the event.
+func (r *caseRun) runEvent(e *event, kinds []*attemptKind) ([]*cellRun, error) {
+	if e.require != nil {
+		if err := e.require(r); err != nil {
+			return nil, err
+		}
+	}
+	var runs, pending []*cellRun
+	for _, kind := range kinds {
+		run := &cellRun{cell: cell{kind, e}}
+		r.step(run, func() (err error) {
+			run.attempt, err = r.sendAttempt(kind)
+			if err != nil {
+				return err
+			}
+			return e.happenTo(r, run.attempt)
+		})
+		runs = append(runs, run)
+		if run.err == nil {
+			pending = append(pending, run)
+		}
+	}
+
+	if e.wait != nil && len(pending) > 0 {
+		if err := e.wait(r, pending[0].attempt.started); err != nil {
+			return nil, err
+		}
+	}
+	for _, run := range pending {
+		r.step(run, func() error { return e.checkRetry(r, run.attempt) })
+	}
+	return runs, nil
+}
+
+// step runs a part of a cell. It keeps the requests and the error apart from those of the other cells.
+func (r *caseRun) step(run *cellRun, part func() error) {
+	r.Calls = run.calls
+	err := part()
+	run.err = cmp.Or(r.Err, err)
+	run.calls = r.Calls
+	r.Err = nil
+
+	isUnanswered := slices.ContainsFunc(run.calls, func(c rest.Call) bool { return c.Response.Err != nil })
+	result := runner.NewResult("", run.err)
+	switch {
+	case result.Status != runner.Inconclusive, isUnanswered, isTransient(run.err):
+	case errors.Is(run.err, errTooSlow):
+		run.err = runner.SkipForOptions(errTooSlow.Error())
+	default:
+		// The operation works, but the server refuses this attempt or event. That is a subject of the catalog suite.
+		run.err = runner.Skipf("%s", runner.MaskNamespaces(run.err.Error()))
+	}
+}
+
+// basicCells are the simplest cells, each with the case that reports its failure, and the kinds that can fail for the same reason.
+var basicCells = []struct {
+	cell
+	caseID   string
+	explains []*attemptKind
+}{
+	{cell{change, nothing}, "replay", []*attemptKind{change, appending, noChange, sameValue, noUpdates}},
+	{cell{change, undone}, "undone", []*attemptKind{change}},
+	{cell{appending, nothing}, "forms", []*attemptKind{appending}},
+	{cell{noChange, undone}, "no-change", []*attemptKind{noChange}},
+	{cell{refusal, undone}, "refusal", []*attemptKind{refusal, otherRefusal}},
+}
+
+// skipRepeatedFailure skips a failed cell if a basic cell fails at least as badly. The event is then not the cause.
+// For example, a server that stores no refusals fails only the case refusal, and not the case of each event.
+func (r *caseRun) skipRepeatedFailure(run *cellRun) {
+	if runner.NewResult("", run.err).Status != runner.Fail {
+		return
+	}
+	for _, basic := range basicCells {
+		if basic.caseID == r.caseID || !slices.Contains(basic.explains, run.kind) {
+			continue
+		}
+		var control cellRun
+		r.step(&control, func() error { return basic.test(r) })
+		hasFailed := runner.NewResult("", control.err).Status == runner.Fail
+		if hasFailed && !runner.IsWorse(runner.Must, run.err, control.err) {
+			run.err = runner.Repeatsf("a simpler retry fails too; see the case %s", basic.caseID)
+			return
+		}
+	}
+}
+
+// summarize returns the outcome of the worst cell. The kinds that fail are its symptoms, so a baseline notices a further one.
+func (r *caseRun) summarize(runs []*cellRun) error {
+	runs = slices.DeleteFunc(runs, func(run *cellRun) bool {
+		return errors.Is(run.err, errNoSuchAttempt) || errors.Is(run.err, errNoRefusal)
+	})
+	if len(runs) == 0 {
+		return errNoSuchAttempt
+	}
+	worst := runs[0]
+	kinds := map[runner.Status][]string{}
+	for _, run := range runs {
+		status := runner.NewResult("", run.err).Status
+		if !slices.Contains(kinds[status], run.kind.name) {
+			kinds[status] = append(kinds[status], run.kind.name)
+		}
+		if runner.IsWorse(runner.Must, run.err, worst.err) {
+			worst = run
+		}
+	}
+
+	r.Calls = worst.calls
+	result := runner.NewResult("", worst.err)
+	if result.Status == runner.Fail {
+		failed := kinds[runner.Fail]
+		return result.Harm.Failf("these kinds of first attempts fail: %s. With %s, %v", strings.Join(failed, ", "), worst.kind.name, worst.err).
+			At(result.Level).With(failed...).WithSymptomsOf(result)
+	}
+	if result.Status == runner.Pass && len(kinds[runner.Skipped]) > 0 {
+		return runner.Passf("not tested with these kinds of first attempts: %s", strings.Join(kinds[runner.Skipped], ", "))
+	}
+	return worst.err
+}

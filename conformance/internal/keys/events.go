@@ -1,0 +1,237 @@
+package keys
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// event is something that happens between a first attempt and its retry. All functions are optional.
+type event struct {
+	// retry names the retry in a finding.
+	retry string
+	// require returns an error if the event is impossible in this run. It is called before the first attempts.
+	require func(*caseRun) error
+	// happen makes the event happen to one attempt.
+	happen func(*caseRun, *firstAttempt) error
+	// wait is called once before the retries of all attempts of a case. started is the time of the oldest attempt.
+	wait func(r *caseRun, started time.Time) error
+	// checkBody checks a successful retry, whose body may show a newer state.
+	checkBody func(first, retry rest.Response) error
+	// testsExpiry lowers failures to the level Should, because the specification only recommends that keys last for their lifetime.
+	testsExpiry bool
+}
+
+// The table of events. A row of definitions crosses an event with kinds of first attempts, and runs for each operation.
+var (
+	nothing     = &event{retry: "the retry"}
+	undone      = &event{retry: "the retry, after another client's change,", happen: undoAttempt}
+	laterCommit = &event{retry: "the retry after a later commit", happen: commitLater(1), checkBody: checkSameObject}
+	renamed     = &event{retry: "the retry after a rename", require: requireRename, happen: renameSubject, checkBody: checkSameObject}
+	dropped     = &event{retry: "the retry after a drop", happen: purgeSubject, checkBody: checkSameObject}
+	recreated   = &event{retry: "the retry after a drop and a new creation", happen: recreateSubject, checkBody: checkSameObject}
+	newToken    = &event{retry: "the retry with a new token of the same principal", require: requireCredential, happen: renewToken}
+	timePasses  = &event{retry: "the late retry", require: requireLifetime, happen: exposeSecondRun, wait: waitForEndOfRun, testsExpiry: true}
+	otherKeys   = &event{retry: fmt.Sprintf("the retry after %d requests with other keys", manyKeys), happen: sendOtherKeys}
+	busyTable   = &event{retry: fmt.Sprintf("the retry after %d commits with other keys", manyCommits), happen: commitLater(manyCommits), testsExpiry: true}
+)
+
+const (
+	manyKeys = 200
+	// manyCommits is more than the 100 entries that the metadata log of a table has by default.
+	manyCommits = 101
+)
+
+func undoAttempt(r *caseRun, f *firstAttempt) error {
+	if f.undo == nil {
+		return errInvisible
+	}
+	f.keepsRights = true // the principal could send the request in this state before
+	return exposeSecondRun(r, f)
+}
+
+// exposeSecondRun changes the catalog, if possible, so that a second execution of the request would be visible.
+func exposeSecondRun(r *caseRun, f *firstAttempt) error {
+	if f.undo != nil && !f.isUndone {
+		f.undo()
+		f.isUndone = true
+		f.isOutdated = true
+	}
+	return r.Err
+}
+
+// ensureSubject prepares a change of the subject. If the attempt has dropped the subject or has not found it, another client creates it.
+func (r *caseRun) ensureSubject(f *firstAttempt) error {
+	f.isOutdated = true
+	if r.Get(f.subject.path()) == nil {
+		return exposeSecondRun(r, f)
+	}
+	return r.Err
+}
+
+// sendAsRival sends a request of another client. It has a key, because a server may keep only the last key of each object.
+func (r *caseRun) sendAsRival(q rest.Request) error {
+	operation := q.Operation().ID
+	if err := r.RequireAdvertised(operation); err != nil {
+		return err
+	}
+	got := r.Send(q, rest.SendOptions{Keys: []string{newKey()}, Note: "another client"})
+	if !got.OK() {
+		return fmt.Errorf("%s of another client fails: %v", operation, got)
+	}
+	return nil
+}
+
+// commitLater returns an event that updates the subject several times with a key, and then once without a key.
+func commitLater(commits int) func(*caseRun, *firstAttempt) error {
+	return func(r *caseRun, f *firstAttempt) error {
+		if err := r.ensureSubject(f); err != nil {
+			return err
+		}
+		for n := range commits {
+			if err := r.sendAsRival(f.subject.setRequest(rivalProperties(strconv.Itoa(n)))); err != nil {
+				return err
+			}
+		}
+		r.SendOrSetError(f.subject.setRequest(rivalProperties("last")))
+		if f.response.Refused() {
+			return exposeSecondRun(r, f)
+		}
+		return r.Err
+	}
+}
+
+func requireRename(r *caseRun) error {
+	switch r.operation.ID {
+	case "createNamespace", "dropNamespace", "updateProperties":
+		return errNoRename
+	}
+	return nil
+}
+
+func renameSubject(r *caseRun, f *firstAttempt) error {
+	from, isObject := f.subject.(object)
+	if !isObject {
+		return errNoRename
+	}
+	if err := r.ensureSubject(f); err != nil {
+		return err
+	}
+	to := object{kind: from.kind, namespace: from.namespace, name: "renamed"}
+	// A server that finds objects by their UUID could apply the retry under the new name.
+	original := f.mutation
+	f.state = func() catalogState {
+		return catalogState{original.readState().text + "; " + r.stateReader(to)().text, -1}
+	}
+	return r.sendAsRival(r.newRename(from, to).request)
+}
+
+// purgeSubject drops the subject. It also deletes the files of a table if the server can, because a replay may depend on them.
+func purgeSubject(r *caseRun, f *firstAttempt) error {
+	if err := r.ensureSubject(f); err != nil {
+		return err
+	}
+	drop := f.subject.dropRequest()
+	// A purge can fail halfway after an append, because the files of the suite's snapshots do not exist.
+	if drop.Operation().ID == "dropTable" && !f.addsFiles {
+		purge := drop
+		purge.Query = rest.Purge
+		if r.sendAsRival(purge) == nil {
+			return nil
+		}
+	}
+	return r.sendAsRival(drop)
+}
+
+func recreateSubject(r *caseRun, f *firstAttempt) error {
+	if err := r.ensureSubject(f); err != nil {
+		return err
+	}
+	if err := r.sendAsRival(f.subject.dropRequest()); err != nil {
+		return err
+	}
+	return r.sendAsRival(f.subject.createRequest(rivalProperties("created")))
+}
+
+// checkSameObject checks that a replay describes the table or view of the first response.
+func checkSameObject(first, retry rest.Response) error {
+	for _, member := range []string{"table-uuid", "view-uuid"} {
+		want := first.Field("metadata", member)
+		got := retry.Field("metadata", member)
+		if want == "" || got == want {
+			continue
+		}
+		if got == "" {
+			return runner.WrongDetail.Failf("the first response has metadata, but the retry gets none: %v", retry).At(runner.Should)
+		}
+		return runner.WrongData.Failf("the retry gets the metadata of another object: its %s is %s instead of %s. "+
+			"The specification allows a newer state, but the client takes that object for its own", member, got, want).At(runner.Quality)
+	}
+	return nil
+}
+
+func requireCredential(r *caseRun) error {
+	if r.Client.Target.OAuth == nil {
+		return runner.SkipForOptions("this case needs a credential, to get a new token")
+	}
+	_, err := r.clientWithNewToken()
+	return err
+}
+
+func renewToken(r *caseRun, f *firstAttempt) error {
+	if err := exposeSecondRun(r, f); err != nil {
+		return err
+	}
+	client, err := r.clientWithNewToken()
+	f.retryOptions = rest.SendOptions{Via: client, Note: rest.NewTokenNote}
+	return err
+}
+
+func (r *caseRun) clientWithNewToken() (*rest.Client, error) {
+	client, err := r.Client.WithNewToken(r.Ctx)
+	if errors.Is(err, rest.ErrSingleToken) {
+		return nil, runner.SkipForOptions(err.Error())
+	}
+	if err != nil {
+		return nil, runner.Transientf("%v", err)
+	}
+	return client, nil
+}
+
+func requireLifetime(r *caseRun) error {
+	if r.Client.Config.KeyLifetime() <= 0 {
+		return runner.Skipf(noLifetime)
+	}
+	return nil
+}
+
+// waitForEndOfRun waits for the pause and for the other cases, whose keys fill a cache that is too small.
+// It ends early enough for the retries to arrive within the lifetime.
+func waitForEndOfRun(r *caseRun, started time.Time) error {
+	lifetime := r.Client.Config.KeyLifetime()
+	age := time.Since(started)
+	untilHalf := lifetime/2 - age
+	if lifetime <= r.pause {
+		return r.Pause(untilHalf, untilHalf)
+	}
+	least := min(r.pause, lifetime/10*9-age)
+	return r.Pause(least, max(least, untilHalf))
+}
+
+func sendOtherKeys(r *caseRun, f *firstAttempt) error {
+	var workers sync.WaitGroup
+	for worker := range r.Options.Duplicates {
+		workers.Go(func() {
+			for n := worker; n < manyKeys && r.Ctx.Err() == nil; n += r.Options.Duplicates {
+				r.Send(f.request, rest.SendOptions{Keys: []string{newKey()}, Note: "one of many keys"}) // it was executed before
+			}
+		})
+	}
+	workers.Wait()
+	return nil
+}
