@@ -18,7 +18,7 @@ import (
 // Defaults of Options.
 const (
 	DefaultDuplicates   = 8
-	DefaultParallel     = 4
+	DefaultParallel     = runner.NearParallel
 	DefaultTimeout      = 30 * time.Second
 	DefaultRetryTimeout = 30 * time.Second
 	DefaultPause        = 45 * time.Second
@@ -36,7 +36,8 @@ type Options struct {
 	Keep bool
 	// Duplicates is the number of concurrent requests in a case. In Run, they have the same key.
 	Duplicates int
-	// Parallel is the number of cases that run at the same time.
+	// Parallel is the number of cases that run at the same time. By default it starts at DefaultParallel, grows to
+	// at most 64 if the server is distant, and falls if the server throttles requests.
 	Parallel int
 	// Timeout is the time limit for a response.
 	Timeout time.Duration
@@ -65,7 +66,6 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	o.Duplicates = cmp.Or(o.Duplicates, DefaultDuplicates)
-	o.Parallel = cmp.Or(o.Parallel, DefaultParallel)
 	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
 	o.RetryTimeout = cmp.Or(o.RetryTimeout, DefaultRetryTimeout)
 	o.Pause = cmp.Or(o.Pause, DefaultPause)
@@ -80,7 +80,7 @@ func (o Options) validate(cases []runner.Case) error {
 	switch {
 	case o.Duplicates < 2:
 		return fmt.Errorf("duplicates must be at least 2: %d", o.Duplicates)
-	case o.Parallel < 1:
+	case o.Parallel < 0:
 		return fmt.Errorf("parallel must be at least 1: %d", o.Parallel)
 	}
 	for _, limit := range []struct {

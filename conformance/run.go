@@ -15,6 +15,7 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -149,7 +150,7 @@ func connect(ctx context.Context, t Target, o Options) (*rest.Client, error) {
 		URL: t.URL, Warehouse: t.Warehouse, Prefix: t.Prefix, ParentNamespace: t.ParentNamespace, Header: t.Header,
 		Token: t.Token, SecondToken: t.SecondToken, OAuth: (*rest.OAuth)(t.OAuth), SecondOAuth: (*rest.OAuth)(t.SecondOAuth),
 		SigV4: (*rest.SigV4)(t.SigV4), TLS: t.TLS, BaseLocation: t.BaseLocation,
-	}, rest.Limits{Timeout: o.Timeout, WaitReady: o.WaitReady, Connections: 2 * (o.Duplicates + o.Parallel)})
+	}, rest.Limits{Timeout: o.Timeout, WaitReady: o.WaitReady, Connections: 2 * (o.Duplicates + cmp.Or(o.Parallel, runner.MaxParallel))})
 	if err != nil {
 		client.Transport.CloseIdleConnections()
 	}

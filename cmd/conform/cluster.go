@@ -46,7 +46,7 @@ func newClusterCommand(exitCode *int) *cobra.Command {
 	f.Var(durations.NewFlag(&cluster.RestartTimeout, conformance.DefaultRestartTimeout), "restart-timeout", "time limit until a restarted node responds")
 	f.Var(durations.NewFlag(&cluster.Duration, conformance.DefaultClusterDuration), "duration", "minimum time for the concurrent clients")
 	command.Flag("duplicates").Usage = "number of concurrent clients"
-	for _, name := range []string{"second-token", "second-credential", "lifetime-wait", "parallel"} {
+	for _, name := range []string{"second-token", "second-credential", "lifetime-wait", "pause", "parallel"} {
 		command.Flag(name).Hidden = true
 	}
 	return command

@@ -121,19 +121,20 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.BoolVar(&s.list, "list", false, "list the cases with their sources in the specification")
 	f.BoolVar(&s.options.Keep, "keep", false, "do not remove the namespaces of the run")
 	f.IntVar(&s.options.Duplicates, "duplicates", conformance.DefaultDuplicates, "number of concurrent requests in a case")
-	f.IntVar(&s.options.Parallel, "parallel", conformance.DefaultParallel, "number of cases that run at the same time")
+	f.IntVar(&s.options.Parallel, "parallel", 0, "number of cases at a time (default: 4 to 64, by the round trip)")
 	f.Var(durations.NewFlag(&s.options.Timeout, conformance.DefaultTimeout), "timeout", "time limit for a response")
 	f.Var(durations.NewFlag(&s.options.RetryTimeout, conformance.DefaultRetryTimeout), "retry-timeout", "time limit for retries while the server is busy")
 	f.Var(durations.NewFlag(&s.options.LifetimeWait, 0), "lifetime-wait", "longest lifetime of keys to wait for in the case lifetime-end")
+	f.Var(durations.NewFlag(&s.options.Pause, conformance.DefaultPause), "pause", "shortest time before the retries of the case late-retry")
 	s.addReportFlags(f)
 	s.ci.addFlags(f)
 }
 
-func (s *settings) validate() error {
+func (s *settings) validate(f *pflag.FlagSet) error {
 	switch o := s.options; {
 	case o.Duplicates < 2:
 		return fmt.Errorf("--duplicates must be at least 2: %d", o.Duplicates)
-	case o.Parallel < 1:
+	case o.Parallel < 1 && f.Changed("parallel"):
 		return fmt.Errorf("--parallel must be at least 1: %d", o.Parallel)
 	case o.Timeout <= 0:
 		return fmt.Errorf("--timeout must be positive: %v", o.Timeout)
@@ -141,6 +142,8 @@ func (s *settings) validate() error {
 		return fmt.Errorf("--retry-timeout must be positive: %v", o.RetryTimeout)
 	case o.LifetimeWait < 0:
 		return fmt.Errorf("--lifetime-wait must not be negative: %v", o.LifetimeWait)
+	case o.Pause <= 0:
+		return fmt.Errorf("--pause must be positive, such as 1ms for a quick run: %v", o.Pause)
 	case s.ci.waitReady < 0:
 		return fmt.Errorf("--wait-ready must not be negative: %v", s.ci.waitReady)
 	}

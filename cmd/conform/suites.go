@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/conformance"
-	"github.com/onceberg/onceberg/internal/durations"
 )
 
 // suite contains the functions of package conformance for a suite of cases.
@@ -67,11 +66,8 @@ func (u suite) newCommand(exitCode *int) *cobra.Command {
 			if s.list {
 				return u.list(c.OutOrStdout(), s.json != "")
 			}
-			if err := s.validate(); err != nil {
+			if err := s.validate(c.Flags()); err != nil {
 				return err
-			}
-			if s.options.Pause <= 0 {
-				return fmt.Errorf("--pause must be positive, such as 1ms for a quick run: %v", s.options.Pause)
 			}
 			var err error
 			*exitCode, err = s.testServer(c.Context(), append(args, os.Getenv("CONFORM_URL"))[0], c.OutOrStdout(), c.ErrOrStderr())
@@ -79,7 +75,6 @@ func (u suite) newCommand(exitCode *int) *cobra.Command {
 		},
 	}
 	s.addFlags(command.Flags())
-	command.Flags().Var(durations.NewFlag(&s.options.Pause, conformance.DefaultPause), "pause", "shortest time before the retries of the case late-retry")
 	return command
 }
 

@@ -51,11 +51,16 @@ type Client struct {
 	CatalogURL string
 	Transport  *http.Transport
 	Config     Config
+	// RoundTrip is the time that the request for the configuration took. A server has little work with it.
+	RoundTrip time.Duration
 
 	timeout       time.Duration
 	prefix        string
 	first, second *principal
 }
+
+// Timeout returns the time limit for a response.
+func (s *Client) Timeout() time.Duration { return s.timeout }
 
 // WithOwnConnections returns a client that shares no connection with s, so a balancer can send its requests to another
 // node. The caller closes the idle connections of its Transport.
@@ -143,6 +148,9 @@ type SendOptions struct {
 	Disconnect         bool     // close the connection after sending the request
 	Note               string   // for the report
 }
+
+// IsConcurrent reports whether the request is a part of a race.
+func (o SendOptions) IsConcurrent() bool { return strings.HasPrefix(o.Note, ConcurrentNote) }
 
 // WithKey returns the options for a request with a key.
 func WithKey(key string) SendOptions { return SendOptions{Keys: []string{key}} }
@@ -244,7 +252,7 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions, t
 		return nil, err
 	}
 	httpRequest.ContentLength = int64(len(text))
-	if strings.HasPrefix(o.Note, ConcurrentNote) {
+	if o.IsConcurrent() {
 		httpRequest.Header.Set("User-Agent", "conform ("+o.Note+")") // marks the requests of a race in the server's log
 	}
 	for name, values := range s.Target.Header {

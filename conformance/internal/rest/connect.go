@@ -78,7 +78,9 @@ func (s *Client) connectOnce(ctx context.Context) error {
 	if _, err := s.token(ctx, s.second, ""); err != nil {
 		return fmt.Errorf("second principal: %w", err)
 	}
+	sent := time.Now()
 	got := s.read(ctx, s.ConfigRequest())
+	s.RoundTrip = time.Since(sent)
 	if !got.OK() {
 		return s.connectError(s.ConfigRequest(), got)
 	}

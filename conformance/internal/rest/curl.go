@@ -59,7 +59,7 @@ func Commands(calls []Call) []string {
 	return commands
 }
 
-func (c Call) isConcurrent() bool { return strings.HasPrefix(c.Options.Note, ConcurrentNote) }
+func (c Call) isConcurrent() bool { return c.Options.IsConcurrent() }
 
 // essentialCalls returns the mutations, and the last reads of the resource that was read last.
 func essentialCalls(calls []Call) (kept []Call) {

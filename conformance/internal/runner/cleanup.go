@@ -59,6 +59,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 		_ = wait.For(ctx, time.Second) // the server may still execute the request
 	}
 	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, OnResponse: extendTimeout, name: r.name, namespaces: r.namespaces}
+	c.isUrgent = true
 	c.hasNoViews = r.hasNoViews && r.Nodes == nil
 	leftovers = c.removeNamespaces(r.namespaces)
 	for _, node := range r.Nodes {

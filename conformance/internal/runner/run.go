@@ -17,7 +17,10 @@ import (
 // ServerWide is the operation of cases that run once for the whole server.
 const ServerWide = "server"
 
-const maxExchanges = 40 // in a result
+const (
+	maxExchanges = 40 // in a result
+	maxAttempts  = 4  // of a case that the server throttles because the run has started too many
+)
 
 // Options configures a run. conformance.Options describes the fields.
 type Options struct {
@@ -25,6 +28,8 @@ type Options struct {
 	Duplicates, Parallel       int
 	RetryTimeout, LifetimeWait time.Duration
 	Seed                       uint64
+
+	schedule *schedule // nil outside Run
 }
 
 // Description describes a case for reports. conformance.Case describes the fields.
@@ -46,6 +51,8 @@ type Case struct {
 	AfterOthers bool
 	// Alone is true if no other case runs at the same time.
 	Alone bool
+	// Pauses is true if the case calls Session.Pause. It starts before all other cases.
+	Pauses bool
 	// Originals are the names of cases that test the same member. If one fails with the same harm and error status, this case is skipped.
 	Originals []string
 	// IsDue reports whether the other cases have found something that this case must report, even if it is not selected. Optional.
@@ -67,28 +74,25 @@ func Run(ctx context.Context, client *rest.Client, options Options, cases []Case
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	name := newRunName()
-	slots := make(chan struct{}, options.Parallel)
+	options.schedule = &schedule{newPace(options.Parallel, client.RoundTrip, client.Timeout()), make(chan struct{})}
 	var mu sync.Mutex
-	var running sync.WaitGroup
 	var mayHaveData bool
-	for i, c := range cases {
-		if c.AfterOthers || c.Alone || i > 0 && cases[i-1].Alone {
-			running.Wait()
-		}
-		slots <- struct{}{}
-		running.Go(func() {
-			defer func() { <-slots }()
-			session := &Session{Ctx: ctx, Client: client, Options: options, name: fmt.Sprintf("%s_%d", name, i), hasNoViews: true}
-			result := session.runCase(c, stop)
-			remaining := session.CleanUp()
-			mu.Lock()
-			defer mu.Unlock()
-			leftovers = append(leftovers, remaining...)
-			mayHaveData = mayHaveData || session.mayHaveData
-			onResult(i, result)
-		})
+	runOnce := func(c Case, number int) Result {
+		session := &Session{Ctx: ctx, Client: client, Options: options, name: fmt.Sprintf("%s_%d", name, number), hasNoViews: true}
+		result := session.runCase(c, stop)
+		remaining := session.CleanUp()
+		mu.Lock()
+		defer mu.Unlock()
+		leftovers = append(leftovers, remaining...)
+		mayHaveData = mayHaveData || session.mayHaveData
+		return result
 	}
-	running.Wait()
+	options.schedule.runAll(cases, func(i int) {
+		result := options.schedule.repeatAfterOverload(func(attempt int) Result { return runOnce(cases[i], attempt*len(cases)+i) })
+		mu.Lock()
+		defer mu.Unlock()
+		onResult(i, result)
+	})
 	if unreachable, ok := errors.AsType[*unreachableError](context.Cause(ctx)); ok {
 		err = unreachable.error
 	} else if len(cases) > 0 && !options.Keep && ctx.Err() == nil {

@@ -23,6 +23,8 @@ const (
 // Send sends a request. If the server is busy and a retry is allowed, it retries for Options.RetryTimeout.
 // Without a final response the case is inconclusive, whatever it returns.
 func (r *Session) Send(q rest.Request, o rest.SendOptions) rest.Response {
+	done := r.waitForTurn(o)
+	defer done()
 	deadline, mayBeApplied := time.Now().Add(r.Options.RetryTimeout), false
 	repeatable := q.IsRead() || o.Keys != nil
 	for backoff := rest.MinPause; ; backoff = min(2*backoff, maxBackoff) {
@@ -75,8 +77,7 @@ func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
 	}
 	o.Via = cmp.Or(o.Via, r.Client)
 	q = o.Via.WithLocation(q, o)
-	// After an interrupt, the running request must end before CleanUp removes its effect.
-	call := rest.Call{Request: q, Options: o, Response: o.Via.Send(context.WithoutCancel(r.Ctx), q, o)}
+	call := rest.Call{Request: q, Options: o, Response: r.sendAndMeasure(q, o)}
 	if r.OnResponse != nil {
 		r.OnResponse(call)
 	}

@@ -27,7 +27,9 @@ type Session struct {
 	// OnResponse is called for each response, also concurrently. Optional.
 	OnResponse func(rest.Call)
 
-	name string // the beginning of the names of its namespaces
+	name     string // the beginning of the names of its namespaces
+	isUrgent bool   // its requests have a deadline, so they precede those of other sessions
+	sentKeys sync.Map
 
 	mu sync.Mutex // because Send is called concurrently
 	// Calls are the last requests, for the report. Use them only while no request is running.

@@ -1,0 +1,42 @@
+package runner
+
+import (
+	"slices"
+	"sync"
+)
+
+// gate is a semaphore whose size can change. It needs no context, because its holders leave when their context ends.
+type gate struct {
+	mu            sync.Mutex
+	size, holders int
+	waiting       []chan struct{}
+}
+
+// enter waits for a free slot. An urgent caller gets the next one.
+func (g *gate) enter(isUrgent bool) {
+	admitted := make(chan struct{})
+	g.change(func() {
+		if isUrgent {
+			g.waiting = slices.Insert(g.waiting, 0, admitted)
+		} else {
+			g.waiting = append(g.waiting, admitted)
+		}
+	})
+	<-admitted
+}
+
+func (g *gate) leave() { g.change(func() { g.holders-- }) }
+
+func (g *gate) resize(size int) { g.change(func() { g.size = size }) }
+
+// change calls f with the lock, and then gives the free slots to waiting callers.
+func (g *gate) change(f func()) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	f()
+	for len(g.waiting) > 0 && g.holders < g.size {
+		close(g.waiting[0])
+		g.waiting = g.waiting[1:]
+		g.holders++
+	}
+}
