@@ -86,7 +86,6 @@ var eventFaults = []Fault{
 	},
 	{
 		Name: "keeps only the last 300 keys", Fails: []string{"late-retry"},
-		MayFail:    []string{"many-keys", "many-commits"}, // if they overlap
 		Operations: []string{"dropTable/late-retry", "server/many-*"},
 		install:    changeGuard(func(g *guard) { g.maxRecords = 300 }),
 	},

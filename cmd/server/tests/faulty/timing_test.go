@@ -187,7 +187,7 @@ func runOnFakeClock(t *testing.T, fault Fault) (report *conformance.Report) {
 				clock.Store(new(time.Now()))
 			}
 		}()
-		report = runSuiteAt(t.Context(), t, server, &fault, conformance.Options{Only: fault.selectedCases(), Pause: conformance.DefaultPause})
+		report = runSuiteAt(t.Context(), t, server, &fault, conformance.Options{Only: fault.selectedCases(), Pause: conformance.DefaultPause, Parallel: 1})
 	})
 	return report
 }
