@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -14,10 +15,9 @@ import (
 
 // Reasons why a kind of attempt or an event does not apply to an operation, on any server.
 var (
-	errNoSuchAttempt = runner.Skipf("the suite has no such request of the operation")
+	errNoSuchAttempt = runner.Skipf("the case does not apply to the operation")
 	errNoRefusal     = runner.Skipf("the suite has no request that is refused at first")
 	errInvisible     = runner.Skipf("the effect of the operation is not visible")
-	errNoRename      = runner.Skipf("a namespace cannot be renamed")
 )
 
 // mainKinds are the kinds of first attempts that meet each event.
@@ -74,6 +74,15 @@ func (e *event) checkRetry(r *caseRun, f *firstAttempt) error {
 	if err == nil && e.checkBody != nil {
 		err = e.checkBody(f.response, got)
 	}
+	lacksMetadata := e.deletesMetadata && len(f.response.Body) > 0 && got.Status == http.StatusInternalServerError
+	if lacksMetadata && f.readState() == f.after {
+		return runner.Passf("%s is not executed, but gets 500 instead of the first response", label)
+	}
+	return e.rate(r, f, err)
+}
+
+// rate adapts the failure of a retry to the lifetime of its key. It returns other outcomes unchanged.
+func (e *event) rate(r *caseRun, f *firstAttempt, err error) error {
 	failure, isOutcome := errors.AsType[*runner.Outcome](err)
 	if !isOutcome || failure.Status != runner.Fail {
 		return err
@@ -126,6 +135,9 @@ func (r *caseRun) runEvent(e *event, kinds []*attemptKind) ([]*cellRun, error) {
 	}
 	var runs, pending []*cellRun
 	for _, kind := range kinds {
+		if e.appliesTo != nil && !e.appliesTo(r.operation.ID, kind) {
+			continue
+		}
 		run := &cellRun{cell: cell{kind, e}}
 		r.step(run, func() (err error) {
 			run.attempt, err = r.sendAttempt(kind)
@@ -213,11 +225,15 @@ func (r *caseRun) summarize(runs []*cellRun) error {
 		return errNoSuchAttempt
 	}
 	worst := runs[0]
-	kinds := map[runner.Status][]string{}
+	var failed, remarks []string
 	for _, run := range runs {
-		status := runner.NewResult("", run.err).Status
-		if !slices.Contains(kinds[status], run.kind.name) {
-			kinds[status] = append(kinds[status], run.kind.name)
+		switch result := runner.NewResult("", run.err); {
+		case result.Status == runner.Fail && !slices.Contains(failed, run.kind.name):
+			failed = append(failed, run.kind.name)
+		case result.Status == runner.Skipped:
+			remarks = append(remarks, fmt.Sprintf("not tested with %s (%s)", run.kind.name, result.Finding))
+		case result.Status == runner.Pass && result.Finding != "":
+			remarks = append(remarks, result.Finding)
 		}
 		if runner.IsWorse(runner.Must, run.err, worst.err) {
 			worst = run
@@ -227,12 +243,11 @@ func (r *caseRun) summarize(runs []*cellRun) error {
 	r.Calls = worst.calls
 	result := runner.NewResult("", worst.err)
 	if result.Status == runner.Fail {
-		failed := kinds[runner.Fail]
 		return result.Harm.Failf("these kinds of first attempts fail: %s. With %s, %v", strings.Join(failed, ", "), worst.kind.name, worst.err).
 			At(result.Level).With(failed...).WithSymptomsOf(result)
 	}
-	if result.Status == runner.Pass && len(kinds[runner.Skipped]) > 0 {
-		return runner.Passf("not tested with these kinds of first attempts: %s", strings.Join(kinds[runner.Skipped], ", "))
+	if result.Status == runner.Pass && len(remarks) > 0 {
+		return runner.Passf("%s", strings.Join(remarks, "; "))
 	}
 	return worst.err
 }

@@ -151,9 +151,9 @@ var definitions = []*definition{
 		Sentence: equivalentResponse, Source: keyParameter,
 	}, cross(mainKinds, renamed)},
 	{runner.Description{
-		ID: "dropped", Title: "a retry after a drop of the object is replayed", Level: runner.Must, SafeRetries: true,
+		ID: "dropped", Title: "a retry after a drop or purge of the object is replayed", Level: runner.Must, SafeRetries: true,
 		Sentence: equivalentResponse, Source: keyParameter,
-	}, cross(mainKinds, dropped)},
+	}, cross(mainKinds, dropped, purged)},
 	{runner.Description{
 		ID: "recreated", Title: "a retry after another object has got the name is replayed", Level: runner.Must, SafeRetries: true,
 		Sentence: equivalentResponse, Source: keyParameter,

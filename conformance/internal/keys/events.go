@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -15,6 +16,8 @@ import (
 type event struct {
 	// retry names the retry in a finding.
 	retry string
+	// appliesTo reports whether the event is tested with an operation and a kind of attempt.
+	appliesTo func(operationID string, kind *attemptKind) bool
 	// require returns an error if the event is impossible in this run. It is called before the first attempts.
 	require func(*caseRun) error
 	// happen makes the event happen to one attempt.
@@ -23,6 +26,8 @@ type event struct {
 	wait func(r *caseRun, started time.Time) error
 	// checkBody checks a successful retry, whose body may show a newer state.
 	checkBody func(first, retry rest.Response) error
+	// deletesMetadata allows a 500 instead of a response with metadata, because a client has told the server to delete that metadata.
+	deletesMetadata bool
 	// testsExpiry lowers failures to the level Should, because the specification only recommends that keys last for their lifetime.
 	testsExpiry bool
 }
@@ -32,8 +37,9 @@ var (
 	nothing     = &event{retry: "the retry"}
 	undone      = &event{retry: "the retry, after another client's change,", happen: undoAttempt}
 	laterCommit = &event{retry: "the retry after a later commit", happen: commitLater(1), checkBody: checkSameObject}
-	renamed     = &event{retry: "the retry after a rename", require: requireRename, happen: renameSubject, checkBody: checkSameObject}
-	dropped     = &event{retry: "the retry after a drop", happen: purgeSubject, checkBody: checkSameObject}
+	renamed     = &event{retry: "the retry after a rename", appliesTo: concernsObject, happen: renameSubject, checkBody: checkSameObject}
+	dropped     = &event{retry: "the retry after a drop", happen: dropSubject, checkBody: checkSameObject}
+	purged      = &event{retry: "the retry after a purge", appliesTo: changesTable, happen: purgeSubject, deletesMetadata: true}
 	recreated   = &event{retry: "the retry after a drop and a new creation", happen: recreateSubject, checkBody: checkSameObject}
 	newToken    = &event{retry: "the retry with a new token of the same principal", require: requireCredential, happen: renewToken}
 	timePasses  = &event{retry: "the late retry", require: requireLifetime, happen: exposeSecondRun, wait: waitForEndOfRun, testsExpiry: true}
@@ -106,18 +112,20 @@ func commitLater(commits int) func(*caseRun, *firstAttempt) error {
 	}
 }
 
-func requireRename(r *caseRun) error {
-	switch r.operation.ID {
-	case "createNamespace", "dropNamespace", "updateProperties":
-		return errNoRename
-	}
-	return nil
+// concernsObject selects the operations on tables and views.
+func concernsObject(operationID string, _ *attemptKind) bool {
+	return operationID != "updateProperties" && !strings.HasSuffix(operationID, "Namespace")
+}
+
+// changesTable selects the usual requests for tables. It omits appends: their files do not exist, so a purge could fail halfway.
+func changesTable(operationID string, kind *attemptKind) bool {
+	return kind == change && concernsObject(operationID, kind) && !strings.HasSuffix(operationID, "View")
 }
 
 func renameSubject(r *caseRun, f *firstAttempt) error {
 	from, isObject := f.subject.(object)
 	if !isObject {
-		return errNoRename
+		return errNoSuchAttempt
 	}
 	if err := r.ensureSubject(f); err != nil {
 		return err
@@ -131,28 +139,24 @@ func renameSubject(r *caseRun, f *firstAttempt) error {
 	return r.sendAsRival(r.newRename(from, to).request)
 }
 
-// purgeSubject drops the subject. It also deletes the files of a table if the server can, because a replay may depend on them.
+func dropSubject(r *caseRun, f *firstAttempt) error {
+	if err := r.ensureSubject(f); err != nil {
+		return err
+	}
+	return r.sendAsRival(f.subject.dropRequest())
+}
+
 func purgeSubject(r *caseRun, f *firstAttempt) error {
 	if err := r.ensureSubject(f); err != nil {
 		return err
 	}
-	drop := f.subject.dropRequest()
-	// A purge can fail halfway after an append, because the files of the suite's snapshots do not exist.
-	if drop.Operation().ID == "dropTable" && !f.addsFiles {
-		purge := drop
-		purge.Query = rest.Purge
-		if r.sendAsRival(purge) == nil {
-			return nil
-		}
-	}
-	return r.sendAsRival(drop)
+	purge := f.subject.dropRequest()
+	purge.Query = rest.Purge
+	return r.sendAsRival(purge)
 }
 
 func recreateSubject(r *caseRun, f *firstAttempt) error {
-	if err := r.ensureSubject(f); err != nil {
-		return err
-	}
-	if err := r.sendAsRival(f.subject.dropRequest()); err != nil {
+	if err := dropSubject(r, f); err != nil {
 		return err
 	}
 	return r.sendAsRival(f.subject.createRequest(rivalProperties("created")))

@@ -70,14 +70,14 @@ func TestDeployments(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			report := run(t, d.start(t), conformance.Options{Strict: true})
+			report := run(t, d.start(t), conformance.Options{Strict: true, Only: selectCases(name)})
 			t.Logf("%+v in %v", report.Summary(), report.Duration)
 			for _, r := range report.Results {
 				canSkip := r.Operation == "fetchScanTasks" || slices.Contains(skipped[r.Case], r.Operation)
 				if r.Status != conformance.Pass && (r.Status != conformance.Skipped || !canSkip) {
 					t.Error(describe(r))
 				}
-				if strings.HasPrefix(r.Finding, "not tested with") {
+				if strings.Contains(r.Finding, "not tested with") {
 					t.Error(describe(r))
 				}
 			}
@@ -86,6 +86,21 @@ func TestDeployments(t *testing.T) {
 			}
 		})
 	}
+}
+
+// selectCases returns the cases for a deployment. The events before a retry need many requests, so only one deployment of
+// each mode has them for all operations. The others have them for commits.
+func selectCases(deployment string) []string {
+	if slices.Contains([]string{"sqlite, in memory", "sqlite, transactional", "postgres, two-phase, three servers"}, deployment) {
+		return nil // all cases
+	}
+	only := []string{"updateTable"}
+	for _, c := range conformance.Cases() {
+		if !slices.Contains([]string{"many-commits", "later-commit", "renamed", "dropped", "recreated", "new-token", "late-retry"}, c.ID) {
+			only = append(only, "*/"+c.ID)
+		}
+	}
+	return only
 }
 
 // TestCatalog runs the catalog suite on each database. With three servers, concurrent requests reach different servers.

@@ -50,6 +50,13 @@ var eventFaults = []Fault{
 		install: forgetKeysOf(purgedTable),
 	},
 	{
+		Name: "responds with 500 if the table of a replay is gone", Fails: []string{"dropped"}, Operations: []string{"updateTable/dropped"},
+		install: replayCurrentTable(func(_, current *response) bool {
+			current.status = http.StatusInternalServerError
+			return true
+		}),
+	},
+	{
 		Name: "starts a new table without the keys of its name", Fails: []string{"recreated"}, Operations: commitCases,
 		install: forgetKeysOf(createdTable),
 	},
