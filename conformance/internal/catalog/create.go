@@ -218,10 +218,8 @@ func testFieldIDs(r *caseRun) {
 	r.succeed(o.createRequest(`"schema":{"type":"struct","schema-id":0,"identifier-field-ids":[7],"fields":[` +
 		`{"id":7,"name":"id","type":"long","required":true},{"id":1,"name":"text","type":"string","required":false}]},` +
 		`"partition-spec":` + partitionSpec(0, 1, "bucket[16]") + `,"write-order":` + sortOrder(7)))
-	ids := map[string]int64{}
-	for _, field := range rest.AsList(rest.AsObject(r.load(o)["current-schema"])["fields"]) {
-		ids[fmt.Sprint(rest.AsObject(field)["name"])] = asInt(rest.AsObject(field)["id"])
-	}
+	r.load(o)
+	ids := o.columnIDs()
 	r.expectContent("the metadata of the loaded table", o.metadata, fmt.Sprintf(`{"default-spec":{"fields":[{"source-id":%d}]},`+
 		`"default-sort-order":{"fields":[{"source-id":%d}]},"current-schema":{"identifier-field-ids":[%[2]d]}}`, ids["text"], ids["id"]))
 	if last := asInt(o.metadata["last-column-id"]); last < max(ids["text"], ids["id"]) {

@@ -36,6 +36,8 @@ func echo(value any, ignored ...string) any {
 		case slices.Contains(ignored, name):
 		case name == "identifier-field-ids" && slices.Contains(ignored, "id"):
 			pattern[name] = slices.Repeat(exactList{members{}}, len(rest.AsList(child))) // only their number is known
+		case name == "identifier-field-ids":
+			pattern[name] = exactSet(rest.AsList(child))
 		// A server may keep no history. The schema ID of a snapshot is optional, so only the case for the invariants reports its loss.
 		case name == "parent-snapshot-id", name == "schema-id", name == "doc" && child == "":
 			pattern[name] = ifPresent{child}
@@ -116,10 +118,14 @@ func commitEffect(before, commit members) members {
 			pattern[names[1]] = echo(update[names[0]], append([]string{"timestamp-ms"}, assignedIDs...)...)
 		}
 		if names, ok := addedElements[action]; ok {
-			pattern[names[1]] = []any{echo(update[names[0]])}
+			pattern[names[1]] = append([]any{echo(update[names[0]])}, rest.AsList(pattern[names[1]])...)
 		}
 		if names, ok := removedElements[action]; ok {
-			pattern[names[1]] = remainingElements(rest.AsList(before[names[1]]), names[2], update[names[0]])
+			list, hasRemovals := pattern[names[1]].(exactSet)
+			if !hasRemovals {
+				list = rest.AsList(before[names[1]])
+			}
+			pattern[names[1]] = remainingElements(list, names[2], update[names[0]])
 		}
 		switch name := fmt.Sprint(update["ref-name"]); action {
 		case "add-snapshot":

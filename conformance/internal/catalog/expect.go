@@ -113,6 +113,22 @@ func (r *caseRun) prepare(q rest.Request) rest.Response {
 	return got
 }
 
+// prepareAll is prepare for independent requests of one operation. A distant server gets several at a time. It may
+// refuse a request because of the others, so a failed request is sent again alone.
+func (r *caseRun) prepareAll(requests []rest.Request) {
+	r.prepare(requests[0])
+	others := requests[1:]
+	responses := make([]rest.Response, len(others))
+	if r.Width() > 1 {
+		r.Each(len(others), func(i int) { responses[i] = r.Send(others[i], rest.SendOptions{}) })
+	}
+	for i, q := range others {
+		if !responses[i].OK() {
+			r.prepare(q)
+		}
+	}
+}
+
 // succeed sends a request that must succeed. The schema cases check the exact status.
 func (r *caseRun) succeed(q rest.Request) rest.Response { return r.expectSuccess(q, r.send(q)) }
 

@@ -20,7 +20,7 @@ const columns = `{"id":1,"name":"id","type":"long","required":true},{"id":2,"nam
 
 const defaultFormat = 2
 
-// object is a table or a view. It need not exist.
+// object is a table or a view, or a namespace that has the name of one. It need not exist.
 type object struct {
 	kind            rest.Kind
 	namespace, name string
@@ -54,7 +54,12 @@ func commitOperation(k rest.Kind) string {
 	return "replaceView"
 }
 
-func (o *object) path() string { return o.kind.Path(o.namespace) + "/" + rest.EscapeName(o.name) }
+func (o *object) path() string {
+	if o.kind == namespaceKind {
+		return rest.NamespacePath(o.fullName())
+	}
+	return o.kind.Path(o.namespace) + "/" + rest.EscapeName(o.name)
+}
 
 func (o *object) identifier() members {
 	return members{"namespace": rest.SplitNamespace(o.namespace), "name": o.name}

@@ -48,9 +48,13 @@ func (r *caseRun) newNamespaceList(size int) (list rest.Request, names []string)
 // newObjectList creates tables or views. It returns the request that lists them, and their full names.
 func (r *caseRun) newObjectList(k rest.Kind, size int) (list rest.Request, names []string) {
 	o := r.newName(k)
+	var creations []rest.Request
 	for i := range size {
-		names = append(names, r.create(o.sibling(k, fmt.Sprint("n", i))).fullName())
+		entry := o.sibling(k, fmt.Sprint("n", i))
+		names = append(names, entry.fullName())
+		creations = append(creations, entry.createRequest(""))
 	}
+	r.prepareAll(creations)
 	return o.listRequest(), names
 }
 
@@ -84,9 +88,13 @@ func (r *caseRun) testWithoutPageToken(list rest.Request, want []string) {
 func (r *caseRun) testLongList(operation string, fill func(*caseRun, int) (rest.Request, []string)) {
 	list, want := listChildren(r.Client.Target.ParentNamespace), []string(nil)
 	if operation == "listNamespaces" {
+		var creations []rest.Request
 		for range longList {
-			want = append(want, r.newNamespace())
+			name := r.NewNamespaceName()
+			want = append(want, name)
+			creations = append(creations, rest.CreateNamespaceRequest(name, nil))
 		}
+		r.prepareAll(creations)
 	} else {
 		list, want = fill(r, longList)
 	}

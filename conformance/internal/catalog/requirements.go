@@ -8,20 +8,37 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
 
+// requirement contains two forms of a requirement.
+type requirement struct{ met, unmet string }
+
+func uuidRequirement(k rest.Kind) requirement {
+	return requirement{assertUUID(k, "${"+string(k)+"-uuid}"), assertUUID(k, otherUUID)}
+}
+
+// idRequirement is a requirement for a member of the metadata. The updates in change give that member a new value.
+type idRequirement struct{ name, schema, member, change string }
+
+var idRequirements = []idRequirement{
+	{"last-assigned-field-id", "AssertLastAssignedFieldId", "last-column-id", evolveSchema},
+	{"current-schema-id", "AssertCurrentSchemaId", "current-schema-id", evolveSchema},
+	{"last-assigned-partition-id", "AssertLastAssignedPartitionId", "last-partition-id", evolveSpec},
+	{"default-spec-id", "AssertDefaultSpecId", "default-spec-id", evolveSpec},
+	{"default-sort-order-id", "AssertDefaultSortOrderId", "default-sort-order-id", evolveOrder},
+}
+
+// forms returns the requirement for a table after the change.
+func (r idRequirement) forms() requirement {
+	const format = `{"type":"assert-%s",%[1]q:${%s}}`
+	return requirement{fmt.Sprintf(format, r.name, r.member), fmt.Sprintf(format, r.name, "first:"+r.member)}
+}
+
 // requirementCases returns a case in which each requirement is met, and one in which it is not. The cases of
 // assert-create are in stagedCases.
 func requirementCases() []definition {
 	var tables []commitCase
-	for _, r := range []struct{ name, schema, member, change string }{
-		{"last-assigned-field-id", "AssertLastAssignedFieldId", "last-column-id", evolveSchema},
-		{"current-schema-id", "AssertCurrentSchemaId", "current-schema-id", evolveSchema},
-		{"last-assigned-partition-id", "AssertLastAssignedPartitionId", "last-partition-id", evolveSpec},
-		{"default-spec-id", "AssertDefaultSpecId", "default-spec-id", evolveSpec},
-		{"default-sort-order-id", "AssertDefaultSortOrderId", "default-sort-order-id", evolveOrder},
-	} {
-		const format = `{"type":"assert-%s",%[1]q:${%s}}`
-		tables = append(tables, metAndUnmet(commitCase{covers: "assert-" + r.name, source: "schema " + r.schema, before: r.change},
-			fmt.Sprintf(format, r.name, r.member), fmt.Sprintf(format, r.name, "first:"+r.member))...)
+	for _, r := range idRequirements {
+		forms := r.forms()
+		tables = append(tables, metAndUnmet(commitCase{covers: "assert-" + r.name, source: "schema " + r.schema, before: r.change}, forms.met, forms.unmet)...)
 	}
 	return slices.Concat(
 		defineCommits(rest.Tables, commonRequirements(rest.Tables), tables, refRequirements()),
@@ -44,7 +61,8 @@ func assertUUID(k rest.Kind, id string) string {
 
 func commonRequirements(k rest.Kind) []commitCase {
 	c := commitCase{covers: "assert-" + string(k) + "-uuid", source: "schema Assert" + kindName(k) + "UUID"}
-	return metAndUnmet(c, assertUUID(k, "${"+string(k)+"-uuid}"), assertUUID(k, otherUUID))
+	forms := uuidRequirement(k)
+	return metAndUnmet(c, forms.met, forms.unmet)
 }
 
 func refRequirements() []commitCase {

@@ -72,13 +72,6 @@ var neighbourCases = []definition{
 			r.lostf("both tables have the location %s, so a removal of orphan files for one deletes the files of the other", location)
 		}
 	}),
-	newCase("createNamespace/named-like-table", should, "", "a namespace with the name of a table works or is refused", func(r *caseRun) {
-		o := r.newObject(rest.Tables)
-		child := r.newChild(o.namespace, o.name)
-		r.expectStored(o, o.identity())
-		r.succeed(rest.DeleteRequest(rest.NamespacePath(child)))
-		r.expectStored(o, o.identity())
-	}),
 	newCase("dropNamespace/with-staged", quality, "", "a staged table does not keep its namespace from being dropped", func(r *caseRun) {
 		o := r.stage(r.newName(rest.Tables))
 		r.succeed(rest.DeleteRequest(rest.NamespacePath(o.namespace)))

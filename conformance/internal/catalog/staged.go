@@ -47,13 +47,7 @@ var stagedCases = []definition{
 		o := r.newName(rest.Tables)
 		staging := o.createRequest(fullTable + `,"stage-create":true`)
 		o.update(r.prepare(staging))
-		q := o.stagedCommit("")
-		for _, update := range rest.AsList(rest.AsObject(q.Body)["updates"]) {
-			if part := selectedParts[fmt.Sprint(rest.AsObject(update)["action"])]; o.metadata[part[1]] != nil {
-				rest.AsObject(update)[part[0]] = o.metadata[part[1]]
-			}
-		}
-		r.expectCreated(o, staging, r.succeed(q))
+		r.expectCreated(o, staging, r.succeed(o.stagedCommitWithLayout()))
 		r.commit("", o, appendSnapshot(1))
 	}),
 }
@@ -71,4 +65,15 @@ func (o *object) stagedCommit(updates string) rest.Request {
 	body := o.commitBody(assertCreate, updates)
 	body["updates"] = append(rest.CreationUpdates(o.metadata), rest.AsList(body["updates"])...)
 	return rest.Post(o.path(), body)
+}
+
+// stagedCommitWithLayout returns the commit that creates a staged table with its partitions and its order.
+func (o *object) stagedCommitWithLayout() rest.Request {
+	q := o.stagedCommit("")
+	for _, update := range rest.AsList(rest.AsObject(q.Body)["updates"]) {
+		if part := selectedParts[fmt.Sprint(rest.AsObject(update)["action"])]; o.metadata[part[1]] != nil {
+			rest.AsObject(update)[part[0]] = o.metadata[part[1]]
+		}
+	}
+	return q
 }

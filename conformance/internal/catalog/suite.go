@@ -76,6 +76,7 @@ var definitions = sync.OnceValue(func() (sorted []definition) {
 		missingCases(), pageCases(), nameCases(), concurrencyCases, raceCases, repeatCases,
 		reuseCases(rest.Tables), reuseCases(rest.Views), neighbourCases, evolutionCases(),
 		decoyCases, locationCases, clientCases(), upgradeCases(), columnCases(),
+		listCases(), numberingCases(), sharedNameCases(),
 	)
 	for _, d := range slices.Concat(inOtherFormats(all), variantCases(spec.Document())) {
 		d.isDerived = true

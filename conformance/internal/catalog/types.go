@@ -174,7 +174,7 @@ func (r *caseRun) testColumns(o *object, inCommit bool, further []column) {
 		q := o.createRequest(join(changes...))
 		r.expectCreated(o, q, r.succeed(q))
 	case o.kind == rest.Views:
-		r.commit("", r.create(o), updates[0], `{"action":"add-view-version","view-version":`+viewVersion(2, -1, sparkSQL)+`}`, useLastVersion)
+		r.commit("", r.create(o), updates[0], addVersion(2, sparkSQL), useLastVersion)
 	default:
 		r.requireColumnIDs(r.create(o))
 		r.commit("", o, updates...)

@@ -18,6 +18,11 @@ func viewVersion(id, schemaID int, representations ...string) string {
 		`"default-catalog":"lake","default-namespace":["sales"],"representations":[%s]}`, id, schemaID, join(representations...))
 }
 
+// addVersion returns the update that adds a version with the last added schema.
+func addVersion(id int, representations ...string) string {
+	return `{"action":"add-view-version","view-version":` + viewVersion(id, -1, representations...) + `}`
+}
+
 // replaceVersion returns the updates that add a schema and a version, and make the version current.
 func replaceVersion(schemaID int, representations ...string) string {
 	return join(addSchema(columns, newColumn),

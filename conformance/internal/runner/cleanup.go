@@ -19,6 +19,7 @@ import (
 const (
 	cleanUpTimeout = 30 * time.Second // without progress
 	maxPages       = 1000
+	manyObjects    = 16
 	cleanUps       = 6 // attempts
 	busyDrops      = 3 // retries of a drop after a 503, which Send does not repeat
 )
@@ -110,15 +111,46 @@ func (r *Session) existing(namespaces []string) []string {
 func (r *Session) removeNamespaces(namespaces []string) (leftovers []string) {
 	for n := range cleanUps {
 		leftovers = nil
-		for _, namespace := range slices.Backward(namespaces) { // nested namespaces first
-			leftovers = append(leftovers, r.removeNamespace(namespace)...)
+		for _, level := range byDepth(namespaces) {
+			leftovers = append(leftovers, r.removeEach(level, r.removeNamespace)...)
 		}
 		if len(leftovers) == 0 || r.RequireAdvertised("dropNamespace", "listTables", "dropTable") != nil || wait.For(r.Ctx, rest.MinPause<<n) != nil {
 			break
 		}
+		r.removesInTurn = true
 		r.hasNoViews = false // a faulty server may have one nevertheless
 	}
 	return append(leftovers, r.orphans...)
+}
+
+// byDepth groups namespaces by their number of levels. Nested and newer namespaces come first.
+func byDepth(namespaces []string) (groups [][]string) {
+	for _, name := range slices.Backward(namespaces) {
+		depth := strings.Count(name, ".")
+		for len(groups) <= depth {
+			groups = append(groups, nil)
+		}
+		groups[depth] = append(groups[depth], name)
+	}
+	slices.Reverse(groups)
+	return groups
+}
+
+// removeEach calls remove for each name, and returns all leftovers. Only the objects of a long list are removed at the
+// same time, because the few objects of other cases can share files.
+func (r *Session) removeEach(names []string, remove func(name string) []string) []string {
+	if r.removesInTurn || len(names) < manyObjects {
+		return slices.Concat(rest.Map(names, remove)...)
+	}
+	leftovers := make([][]string, len(names))
+	r.Each(len(names), func(i int) { leftovers[i] = remove(names[i]) })
+	return slices.Concat(leftovers...)
+}
+
+func (r *Session) noteOrphansf(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.orphans = append(r.orphans, fmt.Sprintf(format, args...))
 }
 
 func (r *Session) removeNamespace(namespace string) (leftovers []string) {
@@ -131,34 +163,35 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 		if got.Status == http.StatusNotFound {
 			// A server can drop the table, and then miss a file that the purge needs.
 			if query == rest.Purge && !strings.HasPrefix(got.Field("error", "type"), "NoSuch") {
-				r.orphans = append(r.orphans, fmt.Sprintf("files of tables whose purge gets 404 (%.60s)", got.Field("error", "type")))
+				r.noteOrphansf("files of tables whose purge gets 404 (%.60s)", got.Field("error", "type"))
 			}
 			return rest.Response{Status: http.StatusNoContent}
 		}
 		return got
 	}
-	var kept []string
-	for _, name := range r.listNames(rest.Tables.Path(namespace)) {
+	tables := r.removeEach(r.listNames(rest.Tables.Path(namespace)), func(name string) (kept []string) {
 		path := rest.Tables.Path(namespace) + "/" + rest.EscapeName(name)
 		// A purge can also fail with 500, because the snapshots of the suites have no files.
 		switch got := remove(path, rest.Purge); {
 		case got.OK():
 		case got.Status != http.StatusConflict && remove(path, "").OK():
-			r.orphans = append(r.orphans, fmt.Sprintf("files of table %s.%s, which was dropped without purge: %v", namespace, name, got))
+			r.noteOrphansf("files of table %s.%s, which was dropped without purge: %v", namespace, name, got)
 		default:
 			kept = append(kept, fmt.Sprintf("table %s.%s: %v", namespace, name, got))
 		}
-	}
-	for _, name := range r.listNames(rest.Views.Path(namespace)) {
+		return kept
+	})
+	views := r.removeEach(r.listNames(rest.Views.Path(namespace)), func(name string) (kept []string) {
 		if got := remove(rest.Views.Path(namespace)+"/"+rest.EscapeName(name), ""); !got.OK() {
 			kept = append(kept, fmt.Sprintf("view %s.%s: %v", namespace, name, got))
 		}
-	}
+		return kept
+	})
 	load := rest.Get(rest.NamespacePath(namespace))
 	if got := remove(load.Path, ""); !got.OK() && !r.isAbsent(load) {
 		return []string{fmt.Sprintf("namespace %s: %v", namespace, got)}
 	}
-	return kept // some servers drop a namespace without its content
+	return append(tables, views...) // some servers drop a namespace without its content
 }
 
 // findRemaining lists the namespaces after a run. It describes those of the run that the known leftovers do not name.
@@ -200,7 +233,10 @@ func (r *Session) describeUnverified(reason string) []string {
 
 // listNames returns the names of the tables or views at a path, or nil if the request fails.
 func (r *Session) listNames(path string) (names []string) {
-	if r.hasNoViews && strings.HasSuffix(path, "/views") {
+	r.mu.Lock()
+	hasNoViews := r.hasNoViews
+	r.mu.Unlock()
+	if hasNoViews && strings.HasSuffix(path, "/views") {
 		return nil
 	}
 	var listing rest.Listing

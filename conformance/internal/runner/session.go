@@ -27,9 +27,10 @@ type Session struct {
 	// OnResponse is called for each response, also concurrently. Optional.
 	OnResponse func(rest.Call)
 
-	name     string // the beginning of the names of its namespaces
-	isUrgent bool   // its requests have a deadline, so they precede those of other sessions
-	sentKeys sync.Map
+	name          string // the beginning of the names of its namespaces
+	isUrgent      bool   // its requests have a deadline, so they precede those of other sessions
+	removesInTurn bool   // a clean-up has failed, perhaps because of its concurrent requests
+	sentKeys      sync.Map
 
 	mu sync.Mutex // because Send is called concurrently
 	// Calls are the last requests, for the report. Use them only while no request is running.

@@ -41,7 +41,10 @@ const fullCheckShare = 4
 // checkCatalog compares all objects, namespaces and lists with the model. After most commits it reads only the existing
 // objects of the sequence, because a commit changes no name.
 func (e *execution) checkCatalog(last step, c *change) {
-	if c.isCommit && last.id%fullCheckShare != 0 && e.alike == nil {
+	isFull := !c.isCommit || last.id%fullCheckShare == 0 || e.alike != nil
+	e.readAhead(last, isFull)
+	defer clear(e.ahead)
+	if !isFull {
 		e.checkEntries(false)
 		return
 	}
@@ -65,11 +68,17 @@ func (e *execution) checkCatalog(last step, c *change) {
 	}
 }
 
-// load reads an object. After some steps it reads a table as a client with a cache does.
-func (e *execution) load(q rest.Request) rest.Response {
+// withETag returns the request for a load. After some steps it reads a table as a client with a cache does.
+func (e *execution) withETag(q rest.Request) rest.Request {
 	if e.sent[len(e.sent)-1].id%3 == 0 && q.Operation().ID == "loadTable" {
 		q.IfNoneMatch = e.cached[q.Path].Header.Get("ETag")
 	}
+	return q
+}
+
+// load reads an object.
+func (e *execution) load(q rest.Request) rest.Response {
+	q = e.withETag(q)
 	got := e.send(e.reader, q)
 	if got.Status == http.StatusNotModified && q.IfNoneMatch != "" {
 		return e.cached[q.Path]
@@ -163,6 +172,20 @@ func (e *execution) checkNamespace(n int) {
 	}
 	e.expectReadable(label, got)
 	e.compareFacts(e.properties[n], propertyFacts(body.Properties), label, runner.LostData)
+	for _, l := range e.listsOf(n) {
+		e.checkList(l.request, fmt.Sprintf("the %ss in %s", l.noun, label), l.names)
+	}
+}
+
+// expectedList is a list with the full names that the model has for it.
+type expectedList struct {
+	request rest.Request
+	noun    string
+	names   []string
+}
+
+// listsOf returns the lists that a check reads for an existing namespace.
+func (e *execution) listsOf(n int) (lists []expectedList) {
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
 		var want []string
 		for name, t := range e.entries {
@@ -171,13 +194,9 @@ func (e *execution) checkNamespace(n int) {
 			}
 		}
 		if slices.ContainsFunc(e.watched, func(r resource) bool { return r.kind == k }) {
-			e.checkList(rest.Get(k.Path(e.namespace(n))), fmt.Sprintf("the %ss in %s", k, label), want)
+			lists = append(lists, expectedList{rest.Get(k.Path(e.namespace(n))), string(k), want})
 		}
 	}
-	e.checkChildren(n, label, path)
-}
-
-func (e *execution) checkChildren(n int, label, path string) {
 	if _, isNested := parents[n]; !isNested && e.works["create-namespace in a nested namespace"] {
 		var want []string
 		for child, parent := range parents {
@@ -186,9 +205,10 @@ func (e *execution) checkChildren(n int, label, path string) {
 			}
 		}
 		q := rest.Get("/namespaces")
-		q.Query = "parent=" + strings.TrimPrefix(path, "/namespaces/")
-		e.checkList(q, "the namespaces in "+label, want)
+		q.Query = "parent=" + strings.TrimPrefix(rest.NamespacePath(e.namespace(n)), "/namespaces/")
+		lists = append(lists, expectedList{q, "namespace", want})
 	}
+	return lists
 }
 
 // fullName returns the name of a namespace as checkList writes it.

@@ -20,11 +20,12 @@ type execution struct {
 	variant
 	model
 	session    *runner.Session
-	root       string                   // the beginning of the names of its namespaces
-	ignored    map[int]bool             // the namespaces that no check reads
-	hasDropped map[int]bool             // the namespaces in which a step has dropped an object
-	watched    []resource               // the tables and views that a step has named
-	cached     map[string]rest.Response // by path, for conditional reads
+	root       string                    // the beginning of the names of its namespaces
+	ignored    map[int]bool              // the namespaces that no check reads
+	hasDropped map[int]bool              // the namespaces in which a step has dropped an object
+	watched    []resource                // the tables and views that a step has named
+	cached     map[string]rest.Response  // by path, for conditional reads
+	ahead      map[readKey]rest.Response // of readAhead, during a check
 	sent       []step
 	suspects   [][]step // for confirmStaleTime
 
@@ -117,7 +118,10 @@ func (e *execution) send(via *rest.Client, q rest.Request) rest.Response {
 	if e.hasEnded() {
 		return rest.Response{}
 	}
-	got := e.session.Send(q, rest.SendOptions{Via: via})
+	got, isRead := e.ahead[keyOf(q)]
+	if !isRead {
+		got = e.session.Send(q, rest.SendOptions{Via: via})
+	}
 	e.session.Err = cmp.Or(e.session.Err, got.Err)
 	return got
 }

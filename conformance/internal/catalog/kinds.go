@@ -1,0 +1,179 @@
+package catalog
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// This file lets a namespace, a table and a view meet under one name. A server may keep both objects or refuse the
+// second one. It must not respond with 500, and must not damage the first one.
+
+// namespaceKind is the kind of an object that stands for a nested namespace.
+const namespaceKind rest.Kind = "namespace"
+
+// naming is a way in which an object gets a name.
+type naming struct {
+	// prefix begins the names of the cases.
+	prefix, title string
+	kind          rest.Kind
+	// needs409 is true if the spec demands 409 when a table meets a view. The cases exists-as-* test that.
+	needs409 bool
+	// prepare returns the request that gives the name to an object, and that object if it already has another name.
+	prepare func(r *caseRun, target *object) (q rest.Request, source *object)
+}
+
+func namings() []naming {
+	all := []naming{
+		{prefix: "createNamespace/", title: "a namespace", kind: namespaceKind, prepare: nameNamespace},
+		{prefix: stagingPrefix, title: "a staged table", kind: rest.Tables, prepare: nameByStaging},
+		{prefix: "updateTable/staged-", title: "the commit of a staged table", kind: rest.Tables, prepare: nameByCommit},
+		{prefix: "commitTransaction/staged-", title: "the commit of a staged table", kind: rest.Tables, prepare: nameByTransaction},
+		{prefix: "registerTable/overwrite-", title: "a table that is registered with overwrite", kind: rest.Tables, prepare: nameByOverwrite},
+	}
+	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
+		name := kindName(k)
+		all = append(all,
+			naming{prefix: "create" + name + "/", title: "a new " + string(k), kind: k, needs409: true, prepare: nameByCreation},
+			naming{prefix: "register" + name + "/", title: "a registered " + string(k), kind: k, needs409: true, prepare: nameByRegistration},
+			naming{prefix: "rename" + name + "/", title: "a renamed " + string(k), kind: k, needs409: true, prepare: nameByRename},
+			naming{prefix: "rename" + name + "/move-", title: "a moved " + string(k), kind: k, prepare: nameByMove})
+	}
+	return all
+}
+
+// stagingPrefix belongs to the only request whose success creates no object.
+const stagingPrefix = "createTable/staged-"
+
+func nameNamespace(r *caseRun, target *object) (rest.Request, *object) {
+	return rest.CreateNamespaceRequest(r.TrackNamespace(target.fullName()), nil), nil
+}
+
+func nameByCreation(_ *caseRun, target *object) (rest.Request, *object) {
+	return target.createRequest(""), nil
+}
+
+func nameByStaging(_ *caseRun, target *object) (rest.Request, *object) {
+	return target.stageRequest(), nil
+}
+
+func nameByCommit(r *caseRun, target *object) (rest.Request, *object) {
+	return r.stage(target).stagedCommit(""), nil
+}
+
+func nameByTransaction(r *caseRun, target *object) (rest.Request, *object) {
+	return transaction(r.stage(target).stagedCommit("").Body), nil
+}
+
+func nameByRegistration(r *caseRun, target *object) (rest.Request, *object) {
+	source := r.newRegistrable(target.kind)
+	target.namespace = source.namespace // a server can demand that the file is in the folder of the namespace
+	return target.registerRequest(source.file), nil
+}
+
+func nameByOverwrite(r *caseRun, target *object) (rest.Request, *object) {
+	q, _ := nameByRegistration(r, target)
+	rest.AsObject(q.Body)["overwrite"] = true
+	return q, nil
+}
+
+func nameByRename(r *caseRun, target *object) (rest.Request, *object) {
+	source := r.create(target.sibling(target.kind, "source"))
+	return source.renameRequest(target), source
+}
+
+func nameByMove(r *caseRun, target *object) (rest.Request, *object) {
+	source := r.newObject(target.kind)
+	return source.renameRequest(target), source
+}
+
+func sharedNameCases() (cases []definition) {
+	for _, n := range namings() {
+		for _, held := range []rest.Kind{namespaceKind, rest.Tables, rest.Views} {
+			hasOwnCase := n.needs409 && held != namespaceKind
+			if held == n.kind || hasOwnCase {
+				continue
+			}
+			title := fmt.Sprintf("%s with the name of a %s works or is refused", n.title, held)
+			cases = append(cases, newCase(n.prefix+"named-like-"+string(held), should, "", title, func(r *caseRun) { n.test(r, held) }))
+		}
+	}
+	return cases
+}
+
+func (n naming) test(r *caseRun, held rest.Kind) {
+	target := r.newName(n.kind)
+	q, source := n.prepare(r, target)
+	kept := r.occupy(target.sibling(held, target.name))
+
+	got := r.send(q)
+	r.expectKept(kept...)
+	switch {
+	case !got.OK():
+		n.judgeRefusal(r, got, target, source)
+	case n.prefix == stagingPrefix:
+	case n.kind == namespaceKind:
+		r.expectKept(target)
+		r.succeed(rest.DeleteRequest(target.path()))
+		r.expectKept(kept...)
+	default:
+		r.expectStored(target, hasColumns)
+		r.purge(target)
+		r.expectKept(kept...)
+	}
+}
+
+func (n naming) judgeRefusal(r *caseRun, got rest.Response, target, source *object) {
+	if got.Refused() && source != nil {
+		r.expectKept(source)
+	}
+	if got.Refused() && target.kind != namespaceKind { // some servers take each folder for a namespace
+		r.expectAbsent(target.path(), "although the request for it was refused")
+	}
+	if got.Status == http.StatusConflict || r.Err != nil {
+		return
+	}
+	calls := slices.Clone(r.Calls)
+	q, _ := n.prepare(r, r.newName(n.kind))
+	control := r.send(q)
+	if !control.OK() {
+		r.skipf("the request also fails for a free name (%d)", control.Status)
+	}
+	r.Calls = calls
+	if !got.Refused() {
+		r.noteFailure(got, "the server may refuse a name that another kind of object has, but should then respond with 409")
+	}
+}
+
+// occupy creates an object, and a table in it if it is a namespace. It returns the new objects.
+func (r *caseRun) occupy(o *object) []*object {
+	if o.kind != namespaceKind {
+		o.update(r.tryFeature("a "+string(o.kind)+" with this name", o.createRequest(""))) // a staged table can reserve its name
+		return []*object{o}
+	}
+	inner := &object{kind: rest.Tables, namespace: r.newChild(o.namespace, o.name), name: "inner"}
+	got := r.send(inner.createRequest(""))
+	if !got.OK() {
+		return []*object{o}
+	}
+	inner.update(got)
+	return []*object{o, inner}
+}
+
+// expectKept fails the case unless the objects exist, and the tables and views among them have their UUIDs.
+func (r *caseRun) expectKept(objects ...*object) {
+	for _, o := range objects {
+		if o.kind != namespaceKind {
+			r.expectStored(o, o.identity())
+			continue
+		}
+		q := rest.Get(o.path())
+		got := r.send(q)
+		if got.Status == http.StatusNotFound {
+			r.lostf("the namespace %q is gone: %v", o.name, got)
+		}
+		r.expectSuccess(q, got)
+	}
+}
