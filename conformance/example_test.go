@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"github.com/onceberg/onceberg/conformance"
 )
@@ -16,6 +17,7 @@ func ExampleTest() {
 		defer server.Close()
 		conformance.Test(t, conformance.Target{URL: server.URL}, conformance.Options{
 			Baseline: conformance.Baseline{"createTable/key-case": conformance.Fail}, // optional: known problems
+			Pause:    time.Second,                                                    // optional: quicker, but misses keys that expire too early
 		})
 	}
 }

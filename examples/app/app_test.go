@@ -142,7 +142,11 @@ func TestConformance(t *testing.T) {
 	defer listener.Close()
 	target := conformance.Target{URL: listener.URL + "/api", Token: tokenOf(t, "ana"), SecondToken: tokenOf(t, "ben")}
 	t.Run("keys", func(t *testing.T) {
-		conformance.Test(t, target, conformance.Options{Strict: true, Pause: time.Millisecond})
+		options := conformance.Options{Strict: true, Pause: time.Millisecond}
+		if testing.Short() {
+			options.Only = []string{"server", "*Namespace", "*Table", "*/replay", "*/undone", "*/concurrent", "*/refusal", "*/authorization", "*/other-principal"}
+		}
+		conformance.Test(t, target, options)
 	})
 	t.Run("catalog", func(t *testing.T) {
 		options := conformance.Options{Strict: true}

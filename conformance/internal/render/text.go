@@ -275,7 +275,7 @@ func (r *Report) writeTable(out *strings.Builder) {
 	}
 	fmt.Fprintf(out, "%-18s", "")
 	for i := range columns {
-		fmt.Fprintf(out, "%4d", i+1)
+		fmt.Fprintf(out, "%3d", i+1)
 	}
 	for _, op := range rows {
 		line := fmt.Sprintf("\n%-18s", op.ID)
@@ -284,7 +284,7 @@ func (r *Report) writeTable(out *strings.Builder) {
 			if result := r.Result(op.ID, c.ID); result != nil {
 				symbol = result.Symbol()
 			}
-			line += "   " + symbol
+			line += "  " + symbol
 		}
 		out.WriteString(strings.TrimRight(line, " "))
 	}

@@ -15,6 +15,14 @@ import (
 // ConcurrentNote begins the note of requests that are sent at the same time.
 const ConcurrentNote = "concurrent request"
 
+// Values of SendOptions.Note that change the command for a request.
+const (
+	// NewTokenNote marks a request with a token from WithNewToken.
+	NewTokenNote = "new token"
+	// LateNote begins the note of a late retry. A number follows.
+	LateNote = "seconds after the first attempt: "
+)
+
 // Definitions of the variables in commands. Servers refuse snapshots and keys with an old time.
 const (
 	defineNow     = `NOW=$(date +%s)000`
@@ -47,6 +55,9 @@ func Commands(calls []Call) []string {
 		commands = []string{defineNow}
 	}
 	for i, c := range calls {
+		if seconds, isLate := strings.CutPrefix(c.Options.Note, LateNote); isLate {
+			commands = append(commands, "sleep "+seconds)
+		}
 		if !c.isConcurrent() {
 			commands = append(commands, fmt.Sprintf("%s # %03d", lines[i], c.Response.Status))
 			continue
@@ -174,6 +185,8 @@ func (t Target) curlCredentials(o SendOptions) (words []string) {
 	switch {
 	case o.InvalidCredentials:
 		words = []string{`-H "Authorization: Bearer ` + invalidSecret + `"`}
+	case o.Note == NewTokenNote:
+		words = append(words, `-H "`+header+`: Bearer $NEW_TOKEN"`)
 	case o.SecondPrincipal:
 		words = append(words, `-H "`+header+`: Bearer $SECOND_TOKEN"`)
 	case t.Token != "" || t.OAuth != nil:

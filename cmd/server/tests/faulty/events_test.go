@@ -3,6 +3,7 @@ package faulty
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -78,5 +79,28 @@ func TestRefusedEvents(t *testing.T) {
 		if r := report.Result("updateTable", id); r.Status != want {
 			t.Errorf("%s: %s: %s", id, r.Status, r.Finding)
 		}
+	}
+}
+
+// The commands of a finding repeat its event, and contain no token.
+func TestFindingsOfEvents(t *testing.T) {
+	t.Parallel()
+	for id, want := range map[string]struct {
+		command string
+		level   conformance.Level
+	}{"late-retry": {"sleep 45", conformance.Should}, "new-token": {"$NEW_TOKEN", conformance.Must}} {
+		t.Run(id, func(t *testing.T) {
+			t.Parallel()
+			fault := eventFaults[slices.IndexFunc(eventFaults, func(f Fault) bool { return slices.Contains(f.Fails, id) })]
+			fault.Operations = []string{"updateTable/" + id}
+			r := runWithoutChance(t, fault).Results[0]
+			commands := strings.Join(r.Commands, "\n")
+			if !strings.Contains(commands, want.command) || strings.Contains(commands, Token) {
+				t.Errorf("want %q and no token in:\n%s", want.command, commands)
+			}
+			if r.Level != want.level || !strings.Contains(r.Finding, "change, append, no-change, refusal") {
+				t.Errorf("%s: %s", r.Level, r.Finding)
+			}
+		})
 	}
 }
