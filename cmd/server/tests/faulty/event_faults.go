@@ -61,6 +61,14 @@ var eventFaults = []Fault{
 		install: forgetKeysOf(createdTable),
 	},
 	{
+		// The catalog itself recognizes a repeated append, as long as it finds the table.
+		Name: "recognizes an append by its snapshot instead of its key", Fails: []string{"renamed", "dropped", "recreated"},
+		Operations: []string{"updateTable/re*", "updateTable/dropped", "server/quick-retry"},
+		install: changeGuard(func(g *guard) {
+			g.acceptsKey = func(r *http.Request) bool { return isMutation(r) && !strings.Contains(readRequest(r).body, "add-snapshot") }
+		}),
+	},
+	{
 		Name: "loads the table by its name for a replay", Fails: []string{"renamed", "dropped", "recreated"}, Operations: commitCases,
 		install: replayCurrentTable(func(_, _ *response) bool { return true }),
 	},

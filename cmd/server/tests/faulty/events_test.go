@@ -98,7 +98,7 @@ func TestFindingsOfEvents(t *testing.T) {
 			if !strings.Contains(commands, want.command) || strings.Contains(commands, Token) {
 				t.Errorf("want %q and no token in:\n%s", want.command, commands)
 			}
-			if r.Level != want.level || !strings.Contains(r.Finding, "change, append, no-change, refusal") {
+			if r.Level != want.level || !strings.Contains(r.Finding, "change, no-change, refusal") {
 				t.Errorf("%s: %s", r.Level, r.Finding)
 			}
 		})
