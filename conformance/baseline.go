@@ -93,13 +93,17 @@ func (b Baseline) Update(r *Report) {
 			continue
 		}
 		name := result.name()
+		hasVagueLine := b.failures(name) != nil && !b.listsFailuresOf(name)
+		if hasVagueLine && listsFailures(result.Symptoms) {
+			b.remove(name)
+		}
 		if isRace(result.Case) && b.keepsRace(result) {
 			continue
 		}
 		// A selection gives a case that judges the whole run only some of its failures.
 		isPartial := isRace(result.Case) || result.Status == Fail && len(r.Only) > 0 && catalog.JudgesWholeRun(result.Case)
 		if !isPartial || b[name] != Fail {
-			maps.DeleteFunc(b, func(key string, _ Status) bool { return key == name || strings.HasPrefix(key, name+" ") })
+			b.remove(name)
 		}
 		if result.Status != Skipped {
 			b[name] = result.Status
@@ -183,7 +187,7 @@ func (b Baseline) lostParts(r Result) (parts []string) {
 	return parts
 }
 
-// covers reports whether a result has this failure or a milder one.
+// covers reports whether a result has only the symptoms of this failure, and is no worse.
 func (f knownFailure) covers(r Result) bool {
 	level, harm := runner.Level(r.Level).Rank()-f.level.Rank(), runner.Harm(r.Harm).Rank()-f.harm.Rank()
 	isNew := func(symptom string) bool {
@@ -191,7 +195,33 @@ func (f knownFailure) covers(r Result) bool {
 			return known == symptom || isEarlierForm(known, symptom, r.Finding)
 		})
 	}
-	return level <= 0 && harm <= 0 && (level < 0 || harm < 0 || !slices.ContainsFunc(r.Symptoms, isNew))
+	if level > 0 || harm > 0 {
+		return false
+	}
+	if listsFailures(f.symptoms) || !listsFailures(r.Symptoms) {
+		// Without a symptom, only the harm identifies a failure.
+		hasSymptom := slices.ContainsFunc(r.Symptoms, func(symptom string) bool { return !describesExtent(symptom) })
+		isIdentified := hasSymptom || harm == 0
+		return isIdentified && !slices.ContainsFunc(r.Symptoms, isNew)
+	}
+	// Releases up to 0.6 wrote only the worst failure of a race, so their line also stands for the milder ones.
+	isMilder := level < 0 || harm < 0
+	return isMilder || !slices.ContainsFunc(slices.DeleteFunc(slices.Clone(r.Symptoms), isFailure), isNew)
+}
+
+func isFailure(symptom string) bool { return strings.HasPrefix(symptom, runner.Failure) }
+
+// listsFailures reports whether symptoms name the ways in which a race has failed.
+func listsFailures(symptoms []string) bool { return slices.ContainsFunc(symptoms, isFailure) }
+
+// listsFailuresOf reports whether the entries of a case name the ways in which its race has failed.
+func (b Baseline) listsFailuresOf(name string) bool {
+	return slices.ContainsFunc(b.details(name), listsFailures)
+}
+
+// remove deletes all entries of a case.
+func (b Baseline) remove(name string) {
+	maps.DeleteFunc(b, func(key string, _ Status) bool { return key == name || strings.HasPrefix(key, name+" ") })
 }
 
 // isEarlierForm reports whether an earlier release could have written the known symptom for this one. It named only the list
@@ -249,7 +279,8 @@ func (b Baseline) judge(result Result) Result {
 	case !result.counts():
 	case result.Status == Inconclusive:
 		// A server that has sent a wrong status may now close the connection.
-		result.Known = b.failures(result.name()) == nil || runner.DependsOnTiming(result.Case)
+		isVagueRace := runner.DependsOnTiming(result.Case) && !b.listsFailuresOf(result.name())
+		result.Known = b.failures(result.name()) == nil || isVagueRace
 	case result.Status == known:
 		if result.Known = b.covers(result); !result.Known {
 			result.Finding += " (the baseline has another failure of this case)"

@@ -1,6 +1,8 @@
 package conformance
 
 import (
+	"slices"
+
 	"github.com/onceberg/onceberg/conformance/internal/catalog"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
@@ -37,14 +39,21 @@ func (r *Report) repeat(cases []runner.Case, run caseRunner, selects func(Result
 	})
 }
 
-// findRareFailures repeats each race, and keeps its worst result. It also repeats the cases that see the responses of races.
+// findRareFailures repeats each race, and keeps its worst result with the symptoms of all its failures.
+// It also repeats the cases that see the responses of races.
 func (r *Report) findRareFailures(cases []runner.Case, run caseRunner) {
 	selects := func(result Result) bool {
 		return result.hasRun() && (isRace(result.Case) || catalog.JudgesWholeRun(result.Case))
 	}
 	keepWorst := func(earlier *Result, next Result) {
+		bothFail := earlier.Status == Fail && next.Status == Fail
+		symptoms := slices.Concat(earlier.Symptoms, next.Symptoms)
 		if next.content().Compare(earlier.content().Result) > 0 {
 			*earlier = next
+		}
+		if bothFail {
+			slices.Sort(symptoms)
+			earlier.Symptoms = slices.Compact(symptoms)
 		}
 	}
 	for range baselineRuns - 1 {

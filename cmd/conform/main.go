@@ -121,11 +121,11 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.BoolVar(&s.list, "list", false, "list the cases with their sources in the specification")
 	f.BoolVar(&s.options.Keep, "keep", false, "do not remove the namespaces of the run")
 	f.IntVar(&s.options.Duplicates, "duplicates", conformance.DefaultDuplicates, "number of concurrent requests in a case")
-	f.IntVar(&s.options.Parallel, "parallel", 0, "number of cases at a time (default: 4 to 64, by the round trip)")
+	f.IntVar(&s.options.Parallel, "parallel", 0, "cases at a time (default: 4 to 64, by the round trip)")
 	f.Var(durations.NewFlag(&s.options.Timeout, conformance.DefaultTimeout), "timeout", "time limit for a response")
 	f.Var(durations.NewFlag(&s.options.RetryTimeout, conformance.DefaultRetryTimeout), "retry-timeout", "time limit for retries while the server is busy")
 	f.Var(durations.NewFlag(&s.options.LifetimeWait, 0), "lifetime-wait", "longest lifetime of keys to wait for in the case lifetime-end")
-	f.Var(durations.NewFlag(&s.options.Pause, conformance.DefaultPause), "pause", "shortest time before the retries of the case late-retry")
+	f.Var(durations.NewFlag(&s.options.Pause, conformance.DefaultPause), "pause", "shortest wait in the case late-retry")
 	s.addReportFlags(f)
 	s.ci.addFlags(f)
 }
@@ -176,12 +176,15 @@ func (s *settings) testServer(ctx context.Context, url string, stdout, stderr io
 	if s.options.RepeatRaces = s.ci.writeBaseline; !s.ci.writeBaseline {
 		s.options.Baseline = baseline
 	}
-	s.options.OnResult = newProgress(stderr, isTerminal(stderr))
+	shown := &progress{w: stderr, isTerminal: isTerminal(stderr)}
+	s.options.OnStart = shown.start
+	s.options.OnResult = shown.add
 	defer context.AfterFunc(ctx, func() {
 		fmt.Fprintln(stderr, "conform: interrupted, removing the namespaces. Interrupt again to quit immediately.")
 	})()
 	s.options.WaitReady = s.ci.waitReady
 	report, err := s.suite.run(ctx, target, s.options)
+	shown.stop()
 	if err != nil {
 		return 0, err
 	}

@@ -4,16 +4,14 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
 )
 
-// progressInterval is the minimum time between two progress messages in a log.
-const progressInterval = 10 * time.Second
-
-// progressParts limits the messages in a log: each part of the cases gets at most one, and the last part none.
-const progressParts = 5
+// progressInterval is the time between two progress messages if no case ends, and in a log.
+const progressInterval = 15 * time.Second
 
 // isTerminal reports whether w is a terminal.
 func isTerminal(w io.Writer) bool {
@@ -25,23 +23,75 @@ func isTerminal(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
-// newProgress returns a function for Options.OnResult. On a terminal, it rewrites one line after each case, and erases it
-// at the end. Otherwise it writes a new line from time to time.
-func newProgress(w io.Writer, terminal bool) func(r conformance.Result, done, total int) {
-	started, next, failed, parts := time.Now(), progressInterval, 0, 0
-	return func(r conformance.Result, done, total int) {
-		if r.FailsRun() {
-			failed++
-		}
-		line := fmt.Sprintf("conform: %d of %d cases, %d failed", done, total, failed)
-		switch passed := time.Since(started); {
-		case terminal && done == total:
-			fmt.Fprintf(w, "\r%*s\r", len(line), "")
-		case terminal:
-			fmt.Fprint(w, "\r"+line)
-		case passed >= next && done < total && done*progressParts/total > parts:
-			next, parts = passed+progressInterval, done*progressParts/total
-			fmt.Fprintf(w, "%s, after %v\n", line, passed.Truncate(time.Second))
-		}
+// progress shows how far a run is. On a terminal, it rewrites one line after each case, and erases it at the end.
+// Otherwise it writes a line at the start and after each progressInterval.
+type progress struct {
+	w          io.Writer
+	isTerminal bool
+
+	mu                  sync.Mutex
+	started             time.Time
+	timer               *time.Timer // nil before the start and after the end
+	done, failed, total int
+	width               int // of the longest line on the terminal
+}
+
+// start is a function for Options.OnStart.
+func (p *progress) start(total int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.total = total
+	p.started = time.Now()
+	p.timer = time.AfterFunc(progressInterval, p.tick)
+	p.show()
+}
+
+func (p *progress) tick() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.timer != nil {
+		p.show()
+		p.timer.Reset(progressInterval)
+	}
+}
+
+// add is a function for Options.OnResult.
+func (p *progress) add(r conformance.Result, done, total int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.done = done
+	p.total = total
+	if r.FailsRun() {
+		p.failed++
+	}
+	if p.isTerminal {
+		p.show()
+	}
+}
+
+func (p *progress) show() {
+	line := fmt.Sprintf("conform: %d of %d cases, %d failed", p.done, p.total, p.failed)
+	if passed := time.Since(p.started).Truncate(time.Second); passed > 0 {
+		line += fmt.Sprint(", after ", passed)
+	}
+	if !p.isTerminal {
+		fmt.Fprintln(p.w, line)
+		return
+	}
+	p.width = max(p.width, len(line))
+	fmt.Fprintf(p.w, "\r%-*s", p.width, line)
+}
+
+// stop ends the messages.
+func (p *progress) stop() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.timer == nil {
+		return
+	}
+	p.timer.Stop()
+	p.timer = nil
+	if p.isTerminal {
+		fmt.Fprintf(p.w, "\r%*s\r", p.width, "")
 	}
 }

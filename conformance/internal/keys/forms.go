@@ -45,20 +45,26 @@ var forms = map[string][]form{
 func testForms(r *caseRun) error {
 	all := forms[r.operation.ID]
 	var unsupported, failed []string
+	var untested []string
+	failures := map[string]runner.Result{} // by FORM/CHECK
 	var worst error
 	var worstForm string
 	for i, f := range all {
 		r.WithChild(strconv.Itoa(i), func(child *runner.Session) {
-			err := (&caseRun{Session: child, caseID: "replay", operation: r.operation, probes: r.probes, form: f.prepare}).testForm()
-			switch runner.NewResult("", err).Status {
+			check, err := (&caseRun{Session: child, caseID: "replay", operation: r.operation, probes: r.probes, form: f.prepare}).testForm()
+			switch result := runner.NewResult(runner.Must, err); result.Status {
 			case runner.Skipped:
 				unsupported = append(unsupported, f.name)
 			case runner.Fail:
+				failures[f.name+"/"+check] = result
 				if failed = append(failed, f.name); len(failed) == 1 || runner.IsWorse(runner.Must, err, worst) {
 					worstForm = f.name
 					worst, r.Calls = err, child.Calls
 				}
 			case runner.Inconclusive:
+				if !slices.Contains(result.Symptoms, runner.Transient) {
+					untested = append(untested, f.name)
+				}
 				if worst == nil {
 					worst, r.Calls = fmt.Errorf("form %s: %w", f.name, err), child.Calls
 				}
@@ -67,7 +73,11 @@ func testForms(r *caseRun) error {
 	}
 	switch result := runner.NewResult("", worst); {
 	case len(failed) > 0:
-		return result.Harm.Failf("these forms fail: %s. With %s, %v", strings.Join(failed, ", "), worstForm, worst).At(result.Level).With(failed...)
+		outcome := result.Harm.Failf("these forms fail: %s. With %s, %v", strings.Join(failed, ", "), worstForm, worst).At(result.Level).With(failed...)
+		for part, failure := range failures {
+			outcome = outcome.WithFailure(failure, part)
+		}
+		return outcome.Except(slices.Concat(unsupported, untested)...)
 	case len(unsupported) == len(all):
 		return runner.Skipf("the operation has no other form that works without a key")
 	case worst == nil && len(unsupported) > 0:
@@ -76,21 +86,28 @@ func testForms(r *caseRun) error {
 	return worst
 }
 
-func (r *caseRun) testForm() error {
+// testForm returns the first problem of a form, and the name of the check that has found it. The race comes last, so that
+// it cannot hide a steady fault.
+func (r *caseRun) testForm() (string, error) {
 	var p probe
 	if p.sendWithoutKey(r); p.err != nil {
 		r.Err = nil
-		return r.Conclude(runner.Skipf("%v", p.err))
+		return "", r.Conclude(runner.Skipf("%v", p.err))
 	}
-	for _, test := range []func(*caseRun) error{
-		after((*caseRun).prepareAndSend, testReplay), after((*caseRun).prepareAndSend, testRetryAfterUndo), after((*caseRun).prepare, testConcurrent),
+	for _, check := range []struct {
+		name string
+		run  func(*caseRun) error
+	}{
+		{"replay", after((*caseRun).prepareAndSend, testReplay)},
+		{"undone", after((*caseRun).prepareAndSend, testRetryAfterUndo)},
+		{"concurrent", after((*caseRun).prepare, testConcurrent)},
 	} {
 		r.Calls = nil
-		if err := r.Conclude(test(r)); err != nil && runner.NewResult("", err).Status != runner.Skipped {
-			return err
+		if err := r.Conclude(check.run(r)); err != nil && runner.NewResult("", err).Status != runner.Skipped {
+			return check.name, err
 		}
 	}
-	return nil
+	return "", nil
 }
 
 // without returns the form of a request that lacks an optional member.

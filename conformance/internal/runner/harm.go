@@ -71,6 +71,28 @@ func (o *Outcome) WithSymptomsOf(r Result) *Outcome {
 	return o
 }
 
+// Failure begins a symptom that describes one whole failure of a race. A race can fail in another way at each run, so
+// its line in a baseline lists all known ways.
+const Failure = "failure:"
+
+// failureSymptom describes a failure by the parts of the case in which it occurs, and by its level, harm and symptoms.
+// It leaves out JSON pointers and the statuses of successes, which depend on the winner of a race.
+func (r Result) failureSymptom(parts ...string) string {
+	words := append(slices.Clone(parts), string(r.Level), string(r.Harm))
+	for _, symptom := range r.Symptoms {
+		if !strings.HasPrefix(symptom, At+"/") && !strings.HasPrefix(symptom, "2") {
+			words = append(words, symptom)
+		}
+	}
+	return Failure + strings.Join(words, ",")
+}
+
+// WithFailure adds the failure of a part of the case as one symptom. It returns o.
+func (o *Outcome) WithFailure(r Result, part string) *Outcome {
+	o.symptoms = append(o.symptoms, r.failureSymptom(part))
+	return o
+}
+
 // At begins a symptom that is the JSON pointer of a wrong member. Earlier releases wrote less exact pointers without it.
 const At = "at"
 

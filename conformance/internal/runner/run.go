@@ -122,7 +122,7 @@ func (r *Session) runCase(c Case, stop context.CancelCauseFunc) Result {
 		result.Commands = rest.Commands(r.Calls)
 	}
 	if result.Status == Fail && DependsOnTiming(c.ID) {
-		result.Symptoms = nil
+		result.Symptoms = []string{result.failureSymptom()}
 	}
 	return result
 }

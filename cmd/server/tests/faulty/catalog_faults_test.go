@@ -17,7 +17,7 @@ type catalogFault struct {
 const commits = "updateTable|replaceView"
 
 func catalogFaults() []catalogFault {
-	return slices.Concat(protocolFaults, namespaceFaults, objectFaults, commitFaults(), readFaults, trackerFaults(), relatedFaults, variantFaults)
+	return slices.Concat(protocolFaults, namespaceFaults, objectFaults, commitFaults(), readFaults, trackerFaults(), relatedFaults, variantFaults, shapeFaults())
 }
 
 var protocolFaults = []catalogFault{

@@ -111,7 +111,7 @@ var relatedFaults = []catalogFault{
 	{"replaces an object whose name differs in case", ".*/letter-case", containing(`"name":"One"`, editRequest(func(c *call) { c.send("DELETE", c.URL.Path+"/one", "") }))},
 	{"joins the levels of a namespace in lists", "list.*/nested", on("list.*", rewriteResponse(`","child"`, `.child"`))},
 	{"derives the location from the name", ".*/own-location", rewriteResponse(`"location":"[^"]*"`, `"location":"file:/one"`)},
-	{"drops a table with the namespace of its name", ".*/named-like-table", on("dropNamespace", editRequest(func(c *call) {
+	{"drops a table with the namespace of its name", "createNamespace/named-like-table", on("dropNamespace", editRequest(func(c *call) {
 		c.send("DELETE", strings.Replace(c.URL.EscapedPath(), "%1F", "/tables/", 1)+"?purgeRequested=false", "")
 	}))},
 	{"drops the tables of nested namespaces", ".*/nested-table", on("dropNamespace", editRequest(func(c *call) { c.send("DELETE", c.URL.Path+"%1Fchild/tables/one", "") }))},

@@ -85,7 +85,7 @@ func TestBaselineHidesNothing(t *testing.T) {
 		exitCode      int
 	}{
 		"ignored requirement":          {"updateTable/assert-current-schema-id-*", insteadOf(409, respond(409)), ignore("assert-current-schema-id"), 1},
-		"milder failure":               {"updateTable/assert-current-schema-id-*", ignore("assert-current-schema-id"), insteadOf(409, respond(409)), 0},
+		"milder failure":               {"updateTable/assert-current-schema-id-*", ignore("assert-current-schema-id"), insteadOf(409, respond(409)), 1},
 		"another status":               {"createTable/exists", insteadOf(409, respond(400)), insteadOf(409, respond(500)), 1},
 		"another member":               {"getConfig/schema", rewriteResponse(`"defaults"`, `"a"`), rewriteResponse(`"(defaults|overrides)"`, `"a"`), 1},
 		"refused tags":                 {"updateTable/set-snapshot-ref-*", firstOf(), containing(`"tag"`, respond(400)), 1},
