@@ -139,6 +139,7 @@ func commitEffect(before, commit members) members {
 		case "set-snapshot-ref":
 			if name == "main" { // a server without branches may omit refs
 				pattern["current-snapshot-id"] = update["snapshot-id"]
+				delete(refs, name)
 			} else {
 				refs[name] = echo(update, "action", "ref-name")
 			}

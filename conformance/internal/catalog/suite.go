@@ -76,7 +76,7 @@ var definitions = sync.OnceValue(func() (sorted []definition) {
 		missingCases(), pageCases(), nameCases(), concurrencyCases, raceCases, repeatCases,
 		reuseCases(rest.Tables), reuseCases(rest.Views), neighbourCases, evolutionCases(),
 		decoyCases, locationCases, clientCases(), upgradeCases(), columnCases(),
-		listCases(), numberingCases(), sharedNameCases(),
+		listCases(), numberingCases(), sharedNameCases(), engineCases,
 	)
 	for _, d := range slices.Concat(inOtherFormats(all), variantCases(spec.Document())) {
 		d.isDerived = true
@@ -137,7 +137,7 @@ func (d definition) originals() (names []string) {
 }
 
 // clientHabits are the quality cases whose requests the spec does not allow, although clients send them.
-var clientHabits = []string{"capital-false", "null-members", "no-properties"}
+var clientHabits = []string{"capital-false", "null-members", "no-properties", lateSchema}
 
 func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 	shared.started.Store(d.Description, true)

@@ -51,8 +51,6 @@ type Client struct {
 	CatalogURL string
 	Transport  *http.Transport
 	Config     Config
-	// RoundTrip is the time that the request for the configuration took. A server has little work with it.
-	RoundTrip time.Duration
 
 	timeout       time.Duration
 	prefix        string

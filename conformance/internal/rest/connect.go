@@ -78,9 +78,7 @@ func (s *Client) connectOnce(ctx context.Context) error {
 	if _, err := s.token(ctx, s.second, ""); err != nil {
 		return fmt.Errorf("second principal: %w", err)
 	}
-	sent := time.Now()
 	got := s.read(ctx, s.ConfigRequest())
-	s.RoundTrip = time.Since(sent)
 	if !got.OK() {
 		return s.connectError(s.ConfigRequest(), got)
 	}
@@ -167,6 +165,13 @@ func (s *Client) connectError(r Request, got Response) error {
 		return unavailableError{err}
 	}
 	return err
+}
+
+// MeasureRoundTrip returns the time of a request for the configuration, with which a server has little work.
+func (s *Client) MeasureRoundTrip(ctx context.Context) time.Duration {
+	sent := time.Now()
+	s.Send(ctx, s.ConfigRequest(), SendOptions{})
+	return time.Since(sent)
 }
 
 // WaitUntilReady lists the namespaces until the server is able to respond, at most for the given time.

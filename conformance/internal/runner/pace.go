@@ -30,10 +30,11 @@ type pace struct {
 	cases, requests gate
 	isFixed         bool
 	timeout         time.Duration // of a request
+	roundTrip       time.Duration // of the request for the configuration
 
 	mu          sync.Mutex
 	limit       int
-	roundTrip   time.Duration   // the shortest time of a response, including that for the configuration
+	keepsAlive  bool            // a request has reused a connection
 	quickest    time.Duration   // the shortest time of a response in a case
 	window      []time.Duration // the times of the responses since the last adjustment
 	goodWindows int
@@ -77,17 +78,25 @@ func (p *pace) noteThrottling(sent time.Time) {
 }
 
 // noteResponse records the time of a response, and adjusts the number of cases about once in each round trip.
-func (p *pace) noteResponse(took time.Duration) {
+// The time on a new connection includes its set-up, so it counts only if the server closes each connection.
+func (p *pace) noteResponse(took time.Duration, isReused bool) {
 	if p.isFixed {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.keepsAlive && !isReused {
+		return
+	}
+	if isReused && !p.keepsAlive {
+		p.keepsAlive = true
+		p.quickest = took
+	}
 	p.quickest = min(p.quickest, took)
-	p.roundTrip = min(p.roundTrip, took)
 	p.window = append(p.window, took)
 	if len(p.window) >= max(p.limit, minWindow) {
-		ceiling := max(NearParallel, min(MaxParallel, int(p.roundTrip/roundTripPerCase)))
+		distance := min(p.roundTrip, p.quickest)
+		ceiling := max(NearParallel, min(MaxParallel, int(distance/roundTripPerCase)))
 		p.setLimit(min(ceiling, p.nextLimit()))
 	}
 }

@@ -74,7 +74,11 @@ func Run(ctx context.Context, client *rest.Client, options Options, cases []Case
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	name := newRunName()
-	options.schedule = &schedule{newPace(options.Parallel, client.RoundTrip, client.Timeout()), make(chan struct{})}
+	var roundTrip time.Duration
+	if options.Parallel == 0 && len(cases) > 0 {
+		roundTrip = client.MeasureRoundTrip(ctx)
+	}
+	options.schedule = &schedule{newPace(options.Parallel, roundTrip, client.Timeout()), make(chan struct{})}
 	var mu sync.Mutex
 	var mayHaveData bool
 	runOnce := func(c Case, number int) Result {

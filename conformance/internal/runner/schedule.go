@@ -3,9 +3,11 @@ package runner
 import (
 	"context"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -123,9 +125,11 @@ func (r *Session) waitForTurn(o rest.SendOptions) (done func()) {
 // sendAndMeasure sends a request, and adjusts the pace of the run to the response.
 func (r *Session) sendAndMeasure(q rest.Request, o rest.SendOptions) rest.Response {
 	provokes503 := r.reusesKey(o) || o.IsConcurrent() || o.InvalidCredentials
+	var isReused atomic.Bool
+	ctx := httptrace.WithClientTrace(r.Ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { isReused.Store(c.Reused) }})
 	sent := time.Now()
 	// After an interrupt, the running request must end before CleanUp removes its effect.
-	got := o.Via.Send(context.WithoutCancel(r.Ctx), q, o)
+	got := o.Via.Send(context.WithoutCancel(ctx), q, o)
 	switch s := r.Options.schedule; {
 	case s == nil:
 	case got.Status == http.StatusTooManyRequests:
@@ -134,7 +138,7 @@ func (r *Session) sendAndMeasure(q rest.Request, o rest.SendOptions) rest.Respon
 	case got.IsThrottled():
 		s.noteThrottling(sent)
 	case got.OK(): // a gateway near the client can refuse a request without a round trip to the server
-		s.noteResponse(time.Since(sent))
+		s.noteResponse(time.Since(sent), isReused.Load())
 	}
 	return got
 }

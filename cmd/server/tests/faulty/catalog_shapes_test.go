@@ -13,7 +13,7 @@ import (
 
 // shapeFaults show only for the requests that engines send, and not for minimal ones.
 func shapeFaults() []catalogFault {
-	return slices.Concat(listFaults, numberingFaults, sharedNameFaults())
+	return slices.Concat(listFaults, numberingFaults, engineFaults, sharedNameFaults())
 }
 
 var listFaults = []catalogFault{
@@ -67,6 +67,14 @@ var numberingFaults = []catalogFault{
 		rewriteResponse(`"source-id":4`, `"source-id":9`)))},
 	{"takes a high column ID for a partition ID", ".*/.*ids-with-gaps", containing(`"id":1000,`, respond(400))},
 	{"confuses a nested field with a column", ".*/.*ids-.*", containing(`"name":"id".*"name":"id","required":false,"type":"long"`, respond(400))},
+}
+
+var engineFaults = []catalogFault{
+	{"refuses an unknown member of a spec", ".*/engine-empty-layout", containing(`"spec-id":0,"type"`, respond(400))},
+	{"finds a new schema only with -1", ".*/engine-explicit-ids", containing(`add-schema.*set-current-schema","schema-id":1.*add-spec`, respond(400))},
+	{"needs the current schema for a spec", ".*/engine-late-schema", containing(`assert-create.*add-spec.*set-current-schema`, respond(500))},
+	{"keeps main removed", ".*/engine-replace", containing(`remove-snapshot-ref","ref-name":"main"`, ignore("set-snapshot-ref"))},
+	{"fails on a schema in a transaction", ".*/engine-alter", on("commitTransaction", containing(`add-snapshot.*add-schema`, respond(500)))},
 }
 
 // editLists changes each list with a name in the request body.

@@ -1,0 +1,75 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+)
+
+// engineCases send the combinations of members and updates that engines use for ordinary statements.
+var engineCases = []definition{
+	newCase("createTable/engine-empty-layout", should, createSource, "an empty spec and order are accepted, as DuckDB sends them", func(r *caseRun) {
+		o := r.newName(rest.Tables)
+		// The schema PartitionSpec allows further members such as type.
+		q := o.createRequest(`"partition-spec":{"spec-id":0,"type":"struct","fields":[]},"write-order":{"order-id":0,"fields":[]}`)
+		r.expectApplied(o, r.succeed(q), hasColumns)
+	}),
+	newCase("updateTable/engine-explicit-ids", should, "schema SetCurrentSchemaUpdate", "a commit selects its new parts by their IDs, as DuckDB does",
+		func(r *caseRun) {
+			// The server chooses the IDs, so another table shows which ones a client can expect.
+			o, control := r.newTablePair()
+			r.requireColumnIDs(o)
+			updates := join(evolveSchema, evolveSpec, evolveOrder)
+			r.prepareFeature("", control, updates)
+			if findMismatch("", parse(`{"current-schema-id":1,"default-spec-id":1,"default-sort-order-id":1}`), control.metadata) != "" {
+				r.skipf("the server replaces the IDs that the client proposes")
+			}
+			r.commit("", o, strings.ReplaceAll(updates, ":-1", ":1"))
+		}),
+	// The spec does not say whether a partition spec can precede the current schema.
+	newCase("updateTable/"+lateSchema, quality, "schema AssertCreate", "a staged commit can select its schema last, as DuckDB does", testLateSchema),
+	newCase("updateTable/engine-replace", should, "", "one commit replaces columns, layout and data, as REPLACE TABLE does", testReplacement),
+	newCase("commitTransaction/engine-alter", should, "", "a transaction adds a column and a snapshot to a table, as DuckDB does", func(r *caseRun) {
+		o := r.newTableWithSnapshots(1)
+		r.requireColumnIDs(o)
+		requirements := join(`{"type":"assert-current-schema-id","current-schema-id":${current-schema-id}}`, uuidRequirement(rest.Tables).met, assertMain(1))
+		change := o.commitBody(requirements, join(appendSnapshot(2), evolveSchema))
+		r.succeed(transaction(change))
+		r.expectStored(o, commitEffect(o.metadata, change))
+	}),
+}
+
+const lateSchema = "engine-late-schema"
+
+func testLateSchema(r *caseRun) {
+	o := r.stage(r.newName(rest.Tables))
+	q := o.stagedCommit("")
+	body := rest.AsObject(q.Body)
+	var updates, last []any
+	for _, update := range rest.AsList(body["updates"]) {
+		switch fmt.Sprint(rest.AsObject(update)["action"]) {
+		case "set-current-schema":
+			last = append(last, parse(o.expand(`{"action":"set-current-schema","schema-id":${current-schema-id}}`)))
+		case "set-default-spec", "set-default-sort-order":
+			updates = append(updates, parse(strings.Replace(encode(update), "-1", "0", 1)))
+		default:
+			updates = append(updates, update)
+		}
+	}
+	body["updates"] = slices.Concat(updates, last)
+	r.expectApplied(o, r.succeed(q), hasColumns)
+}
+
+// testReplacement drops the columns of the old partition spec and order, and starts main again with a snapshot without a parent.
+func testReplacement(r *caseRun) {
+	const removeMain = `{"action":"remove-snapshot-ref","ref-name":"main"}`
+	r.prepareFeature("the removal of main", r.newTableWithSnapshots(1), removeMain)
+	o := commitCase{snapshots: 1, before: join(evolveSpec, evolveOrder)}.prepare(r, rest.Tables)
+	updates := join(removeMain, addSchema(newColumn), useLastSchema,
+		`{"action":"add-spec","spec":{"spec-id":2,"fields":[{"field-id":1001,"source-id":4,"name":"added_month","transform":"month"}]}}`, useLastSpec,
+		strings.Replace(addOrder(4), `"order-id":1`, `"order-id":2`, 1), useLastOrder,
+		strings.Replace(addSnapshot(2, 0, 2), `"schema-id":${current-schema-id},`, "", 1), setMain(2))
+	r.commit("", o, updates)
+}
