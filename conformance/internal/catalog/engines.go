@@ -31,6 +31,26 @@ var engineCases = []definition{
 	// The spec does not say whether a partition spec can precede the current schema.
 	newCase("updateTable/"+lateSchema, quality, "schema AssertCreate", "a staged commit can select its schema last, as DuckDB does", testLateSchema),
 	newCase("updateTable/engine-replace", should, "", "one commit replaces columns, layout and data, as REPLACE TABLE does", testReplacement),
+	newCase("updateTable/engine-replace-data", should, "", "one commit selects the current parts and replaces the data, as Spark does", func(r *caseRun) {
+		r.prepareFeature("the removal of main", r.newTableWithSnapshots(1), removeMain)
+		r.commit("", r.newTableWithSnapshots(1), `{"action":"set-current-schema","schema-id":${current-schema-id}}`,
+			`{"action":"set-default-spec","spec-id":${default-spec-id}}`, `{"action":"set-default-sort-order","sort-order-id":${default-sort-order-id}}`,
+			removeMain, setProperty, addSnapshot(2, 0, 2), setMain(2))
+	}),
+	newCase("updateTable/engine-statistics", should, "schema SetStatisticsUpdate", "one commit adds a snapshot and its statistics, as Trino does",
+		func(r *caseRun) {
+			control := r.newTableWithSnapshots(1)
+			r.prepareFeature("statistics", control, setStatistics)
+			r.commit("", r.create(control.sibling(rest.Tables, "two")), appendSnapshot(1), setStatistics)
+
+			o := r.stage(control.sibling(rest.Tables, "staged"))
+			q := o.stagedCommit(join(`{"action":"remove-properties","removals":["conform.old"]}`, appendSnapshot(1), setStatistics))
+			r.expectCommitted(o, q, r.succeed(q))
+		}),
+	newCase("reportMetrics/engine-masked-filter", should, "schema ScanReport", "a filter can have masked values, as Java sends them", func(r *caseRun) {
+		report := strings.Replace(scanReport, "true", `{"type":"eq","term":"id","value":"(1-digit-int)"}`, 1)
+		r.succeed(rest.Post(r.newTableWithSnapshots(1).path()+"/metrics", parse(report)))
+	}),
 	newCase("commitTransaction/engine-alter", should, "", "a transaction adds a column and a snapshot to a table, as DuckDB does", func(r *caseRun) {
 		o := r.newTableWithSnapshots(1)
 		r.requireColumnIDs(o)
@@ -41,7 +61,10 @@ var engineCases = []definition{
 	}),
 }
 
-const lateSchema = "engine-late-schema"
+const (
+	lateSchema = "engine-late-schema"
+	removeMain = `{"action":"remove-snapshot-ref","ref-name":"main"}`
+)
 
 func testLateSchema(r *caseRun) {
 	o := r.stage(r.newName(rest.Tables))
@@ -64,7 +87,6 @@ func testLateSchema(r *caseRun) {
 
 // testReplacement drops the columns of the old partition spec and order, and starts main again with a snapshot without a parent.
 func testReplacement(r *caseRun) {
-	const removeMain = `{"action":"remove-snapshot-ref","ref-name":"main"}`
 	r.prepareFeature("the removal of main", r.newTableWithSnapshots(1), removeMain)
 	o := commitCase{snapshots: 1, before: join(evolveSpec, evolveOrder)}.prepare(r, rest.Tables)
 	updates := join(removeMain, addSchema(newColumn), useLastSchema,

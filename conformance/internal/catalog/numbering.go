@@ -19,10 +19,10 @@ type numbering struct {
 }
 
 var numberings = []numbering{
-	{"from-zero", "from 0, as by Spark and Flink", []int{0, 1, 5, 4, 6, 2, 7, 8, 3}, 1000},
+	{"from-zero", "from 0, as by Spark", []int{0, 1, 5, 4, 6, 2, 7, 8, 3}, 1000},
 	{"by-level", "level by level, as by PyIceberg", []int{1, 2, 5, 7, 6, 3, 8, 9, 4}, 1000},
-	{"columns-first", "before their nested fields, as by Trino and ClickHouse", []int{1, 2, 5, 6, 7, 3, 8, 9, 4}, 1001},
-	{"depth-first", "together with their nested fields, as by DuckDB", []int{1, 2, 3, 4, 5, 6, 7, 8, 9}, 1000},
+	{"columns-first", "before their nested fields, with partitions from 1001", []int{1, 2, 5, 6, 7, 3, 8, 9, 4}, 1001},
+	{"depth-first", "together with their nested fields", []int{1, 2, 3, 4, 5, 6, 7, 8, 9}, 1000},
 	{"with-gaps", "with gaps, as in the copy of an old table", []int{12, 3, 40, 41, 7, 1000, 1001, 1002, 1}, 1004},
 }
 

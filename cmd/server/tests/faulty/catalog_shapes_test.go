@@ -63,8 +63,7 @@ var numberingFaults = []catalogFault{
 	{"refuses the column ID 0 in a view", ".*View/ids-from-zero", on(".*View", containing(`"fields":\[\{"id":0,`, respond(400)))},
 	{"keeps one identifier", "createTable/.*ids-.*", cutLists("identifier-field-ids", 1)},
 	{"needs the first partition ID 1000", "createTable/.*ids-columns-first", on("createTable", containing(`\[\{"field-id":1001,`, respond(400)))},
-	{"keeps source IDs when it renumbers", "createTable/.*ids-depth-first", containing(`"id":9,"name":"last"`, on("createTable",
-		rewriteResponse(`"source-id":4`, `"source-id":9`)))},
+	{"needs the lowest IDs for the columns", ".*/.*ids-depth-first", containing(`"id":9,"name":"last"`, respond(400))},
 	{"takes a high column ID for a partition ID", ".*/.*ids-with-gaps", containing(`"id":1000,`, respond(400))},
 	{"confuses a nested field with a column", ".*/.*ids-.*", containing(`"name":"id".*"name":"id","required":false,"type":"long"`, respond(400))},
 }
@@ -73,7 +72,9 @@ var engineFaults = []catalogFault{
 	{"refuses an unknown member of a spec", ".*/engine-empty-layout", containing(`"spec-id":0,"type"`, respond(400))},
 	{"finds a new schema only with -1", ".*/engine-explicit-ids", containing(`add-schema.*set-current-schema","schema-id":1.*add-spec`, respond(400))},
 	{"needs the current schema for a spec", ".*/engine-late-schema", containing(`assert-create.*add-spec.*set-current-schema`, respond(500))},
-	{"keeps main removed", ".*/engine-replace", containing(`remove-snapshot-ref","ref-name":"main"`, ignore("set-snapshot-ref"))},
+	{"keeps main removed", ".*/engine-replace.*", containing(`remove-snapshot-ref","ref-name":"main"`, ignore("set-snapshot-ref"))},
+	{"needs a stored snapshot for statistics", ".*/engine-statistics", on("updateTable", containing(`add-snapshot.*set-statistics`, respond(400)))},
+	{"binds the filter of a report", ".*/engine-masked-filter", containing(`"term":"id","type":"eq","value":"\(`, respond(400))},
 	{"fails on a schema in a transaction", ".*/engine-alter", on("commitTransaction", containing(`add-snapshot.*add-schema`, respond(500)))},
 }
 
@@ -192,7 +193,9 @@ func TestOnlyShapesFindTheirFaults(t *testing.T) {
 	t.Parallel()
 	var behaviours []behaviour
 	for _, fault := range shapeFaults() {
-		behaviours = append(behaviours, fault.behaviour)
+		if !strings.HasSuffix(fault.fails, "Table/staged-named-like-view") { // a random sequence can have this step too
+			behaviours = append(behaviours, fault.behaviour)
+		}
 	}
 	var others []string
 	for _, c := range conformance.CatalogCases() {

@@ -65,7 +65,9 @@ var eventFaults = []Fault{
 		Name: "recognizes an append by its snapshot instead of its key", Fails: []string{"renamed", "dropped", "recreated"},
 		Operations: []string{"updateTable/re*", "updateTable/dropped", "server/quick-retry"},
 		install: changeGuard(func(g *guard) {
-			g.acceptsKey = func(r *http.Request) bool { return isMutation(r) && !strings.Contains(readRequest(r).body, "add-snapshot") }
+			g.acceptsKey = func(r *http.Request) bool {
+				return isMutation(r) && !strings.Contains(readRequest(r).body, "add-snapshot")
+			}
 		}),
 	},
 	{
