@@ -183,10 +183,17 @@ func TestInterrupt(t *testing.T) {
 // If the server becomes unreachable, the run ends without failures.
 func TestUnreachableServer(t *testing.T) {
 	t.Parallel()
-	var requests atomic.Int64
+	var hasPassed atomic.Bool
 	proxy := testkit.StartHTTPProxy(t, faulty.Start(t, nil).URL)
-	proxy.SetFaultFor(func(*http.Request) bool { return requests.Add(1) > 60 }, faultproxy.DropRequest)
-	report := run(t, proxy.URL, conformance.Options{})
+	proxy.SetFaultFor(func(*http.Request) bool { return hasPassed.Load() }, faultproxy.DropRequest)
+	report := run(t, proxy.URL, conformance.Options{
+		Only: []string{"server", "createTable"},
+		OnResult: func(r conformance.Result, _, _ int) {
+			if r.Status == conformance.Pass {
+				hasPassed.Store(true)
+			}
+		},
+	})
 	s := report.Summary()
 	if report.Unreachable == "" || report.ExitCode() != conformance.ExitInconclusive || s.Fail+s.Inconclusive > 0 || s.Pass == 0 {
 		t.Errorf("unreachable: %q, exit code %d, %+v", report.Unreachable, report.ExitCode(), s)
