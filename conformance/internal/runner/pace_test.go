@@ -149,3 +149,23 @@ func TestPause(t *testing.T) {
 		})
 	})
 }
+
+// A case that runs alone does not delay the later cases.
+func TestAloneIsPostponed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		started := time.Now()
+		startsAfter := func(want time.Duration) func(*runner.Session) error {
+			return func(*runner.Session) error {
+				if got := time.Since(started).Truncate(time.Minute); got != want {
+					t.Errorf("a case starts after %v, want %v", got, want)
+				}
+				<-time.After(time.Minute)
+				return nil
+			}
+		}
+		runOn(t, near, 4, []runner.Case{
+			{Run: startsAfter(0)}, {Alone: true, Run: startsAfter(time.Minute)}, {Run: startsAfter(0)}, {AfterOthers: true, Run: startsAfter(2 * time.Minute)},
+		})
+	})
+}

@@ -36,19 +36,27 @@ func (s *schedule) runAll(cases []Case, run func(i int)) {
 			start(&pausing, i)
 		}
 	}
+	// A case that runs alone is postponed, because it would keep all later cases waiting for the longest earlier one.
+	var postponed []int
+	finishEarlier := func() {
+		others.Wait()
+		for _, i := range postponed {
+			start(&others, i)
+			others.Wait()
+		}
+		postponed = nil
+	}
 	for i, c := range cases {
-		if c.Pauses {
-			continue
+		if c.AfterOthers {
+			finishEarlier()
 		}
-		if c.AfterOthers || c.Alone {
-			others.Wait()
-		}
-		start(&others, i)
 		if c.Alone {
-			others.Wait()
+			postponed = append(postponed, i)
+		} else if !c.Pauses {
+			start(&others, i)
 		}
 	}
-	others.Wait()
+	finishEarlier()
 	close(s.othersEnded)
 	pausing.Wait()
 }
