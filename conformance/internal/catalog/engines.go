@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -15,6 +16,13 @@ var engineCases = []definition{
 		// The schema PartitionSpec allows further members such as type.
 		q := o.createRequest(`"partition-spec":{"spec-id":0,"type":"struct","fields":[]},"write-order":{"order-id":0,"fields":[]}`)
 		r.expectApplied(o, r.succeed(q), hasColumns)
+	}),
+	newCase("createTable/engine-final-slash", should, createSource, "a location can end with a slash, as ClickHouse sends it", func(r *caseRun) {
+		first, _ := r.locationSupply()
+		folder, name := path.Split(strings.TrimRight(fmt.Sprint(first.metadata["location"]), "/"))
+		o := first.sibling(rest.Tables, "two")
+		r.expectApplied(o, r.succeed(o.createRequest(`"location":`+encode(folder+"slash-"+name+"/"))), hasColumns)
+		r.commit("", o, setProperty)
 	}),
 	newCase("updateTable/engine-explicit-ids", should, "schema SetCurrentSchemaUpdate", "a commit selects its new parts by their IDs, as DuckDB does",
 		func(r *caseRun) {
@@ -30,6 +38,14 @@ var engineCases = []definition{
 		}),
 	// The spec does not say whether a partition spec can precede the current schema.
 	newCase("updateTable/"+lateSchema, quality, "schema AssertCreate", "a staged commit can select its schema last, as DuckDB does", testLateSchema),
+	// The specs demand null in the requirement, and no parent.
+	newCase("updateTable/"+firstAppend, quality, snapshotSource, "the parent -1 and a missing asserted ID are accepted, as ClickHouse sends them",
+		func(r *caseRun) {
+			o := r.newTableWithSnapshots(0)
+			r.OnResponse = nil // a server that returns this parent breaks no rule itself
+			q := o.commitRequest(`{"type":"assert-ref-snapshot-id","ref":"main"}`, join(addSnapshot(1, -1, 1), setMain(1)))
+			r.expectApplied(o, r.commitSnapshot(q), isAtSnapshot(1))
+		}),
 	newCase("updateTable/engine-replace", should, "", "one commit replaces columns, layout and data, as REPLACE TABLE does", testReplacement),
 	newCase("updateTable/engine-replace-data", should, "", "one commit selects the current parts and replaces the data, as Spark does", func(r *caseRun) {
 		r.prepareFeature("the removal of main", r.newTableWithSnapshots(1), removeMain)
@@ -62,8 +78,9 @@ var engineCases = []definition{
 }
 
 const (
-	lateSchema = "engine-late-schema"
-	removeMain = `{"action":"remove-snapshot-ref","ref-name":"main"}`
+	firstAppend = "engine-first-append"
+	lateSchema  = "engine-late-schema"
+	removeMain  = `{"action":"remove-snapshot-ref","ref-name":"main"}`
 )
 
 func testLateSchema(r *caseRun) {

@@ -137,7 +137,7 @@ func (d definition) originals() (names []string) {
 }
 
 // clientHabits are the quality cases whose requests the spec does not allow, although clients send them.
-var clientHabits = []string{"capital-false", "null-members", "no-properties", lateSchema}
+var clientHabits = []string{"capital-false", "null-members", "no-properties", lateSchema, firstAppend}
 
 func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 	shared.started.Store(d.Description, true)

@@ -70,6 +70,8 @@ var numberingFaults = []catalogFault{
 
 var engineFaults = []catalogFault{
 	{"refuses an unknown member of a spec", ".*/engine-empty-layout", containing(`"spec-id":0,"type"`, respond(400))},
+	{"refuses a final slash", ".*/engine-final-slash", containing(`"location":"[^"]*/"`, respond(400))},
+	{"refuses the parent -1", ".*/engine-first-append", containing(`"parent-snapshot-id":-1,`, respond(400))},
 	{"finds a new schema only with -1", ".*/engine-explicit-ids", containing(`add-schema.*set-current-schema","schema-id":1.*add-spec`, respond(400))},
 	{"needs the current schema for a spec", ".*/engine-late-schema", containing(`assert-create.*add-spec.*set-current-schema`, respond(500))},
 	{"keeps main removed", ".*/engine-replace.*", containing(`remove-snapshot-ref","ref-name":"main"`, ignore("set-snapshot-ref"))},
