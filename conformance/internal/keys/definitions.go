@@ -1,6 +1,10 @@
 package keys
 
-import "github.com/onceberg/onceberg/conformance/internal/runner"
+import (
+	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
 
 // definition is a case with its test function.
 type definition struct {
@@ -29,7 +33,9 @@ const (
 const lateRetry = "late-retry"
 
 // definitions are all cases, in the order of the report.
-var definitions = []*definition{
+var definitions = slices.Concat(basicDefinitions, crossedDefinitions)
+
+var basicDefinitions = []*definition{
 	{runner.Description{
 		ID: "lifetime", Title: "the configuration contains the lifetime of keys", Level: runner.Must, Server: true,
 		Sentence: "The lifetime is a duration in the notation of ISO 8601", Source: lifetimeSchema,
@@ -134,6 +140,10 @@ var definitions = []*definition{
 		ID: "forms", Title: "other forms, such as appends and purges, also have one effect", Level: runner.Must, SafeRetries: true,
 		Sentence: noMoreEffects, Source: keyParameter,
 	}, testForms},
+}
+
+// crossedDefinitions cross kinds of first attempts with events. They report only problems that the basic cases do not show.
+var crossedDefinitions = []*definition{
 	{runner.Description{
 		ID: "no-change", Title: "a success that has changed nothing is replayed", Level: runner.Must, SafeRetries: true,
 		Sentence: finalOutcomes, Source: keyParameter,

@@ -161,6 +161,10 @@ func (r *caseRun) runDefinition(d *definition) error {
 			r.Calls = p.calls
 			return runner.Failf("%s", p.partialEffect)
 		}
+		isBroken := p.problem() != "" && !isTransient(p.err)
+		if isBroken && slices.Contains(crossedDefinitions, d) {
+			return runner.Repeatsf("the operation fails even without a key; see the case replay")
+		}
 		if p.err != nil {
 			return p.err
 		}

@@ -61,8 +61,8 @@ var eventFaults = []Fault{
 		install: forgetKeysOf(createdTable),
 	},
 	{
-		// The catalog itself recognizes a repeated append, as long as it finds the table.
-		Name: "recognizes an append by its snapshot instead of its key", Fails: []string{"renamed", "dropped", "recreated"},
+		// The catalog itself recognizes a repeated append, as long as the table is unchanged.
+		Name: "recognizes an append by its snapshot instead of its key", Fails: []string{"quick-retry", "renamed", "dropped", "recreated"},
 		Operations: []string{"updateTable/re*", "updateTable/dropped", "server/quick-retry"},
 		install: changeGuard(func(g *guard) {
 			g.acceptsKey = func(r *http.Request) bool {
