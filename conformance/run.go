@@ -15,6 +15,7 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -33,6 +34,7 @@ import (
 // namespaces and returns an incomplete report.
 func Run(ctx context.Context, target Target, options Options) (*Report, error) {
 	suite := keys.NewSuite()
+	suite.Pause = options.withDefaults().Pause
 	report := &Report{Cases: Cases()}
 	if err := report.run(ctx, target, options, suite.Cases()); err != nil {
 		return nil, runError{err}
@@ -87,6 +89,7 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 	others := slices.DeleteFunc(slices.Clone(cases), options.selects)
 	cases = slices.DeleteFunc(cases, func(c runner.Case) bool { return !options.selects(c) })
 	r.Results = make([]Result, len(cases))
+	options.OnStart(len(cases))
 	done := 0
 	publish := func(result Result) {
 		done++
@@ -148,7 +151,7 @@ func connect(ctx context.Context, t Target, o Options) (*rest.Client, error) {
 		URL: t.URL, Warehouse: t.Warehouse, Prefix: t.Prefix, ParentNamespace: t.ParentNamespace, Header: t.Header,
 		Token: t.Token, SecondToken: t.SecondToken, OAuth: (*rest.OAuth)(t.OAuth), SecondOAuth: (*rest.OAuth)(t.SecondOAuth),
 		SigV4: (*rest.SigV4)(t.SigV4), TLS: t.TLS, BaseLocation: t.BaseLocation,
-	}, rest.Limits{Timeout: o.Timeout, WaitReady: o.WaitReady, Connections: 2 * (o.Duplicates + o.Parallel)})
+	}, rest.Limits{Timeout: o.Timeout, WaitReady: o.WaitReady, Connections: 2 * (o.Duplicates + cmp.Or(o.Parallel, runner.MaxParallel))})
 	if err != nil {
 		client.Transport.CloseIdleConnections()
 	}

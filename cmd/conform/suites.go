@@ -43,7 +43,7 @@ func newCatalogCommand(exitCode *int) *cobra.Command {
 	command.Example = "  conform catalog http://localhost:8181\n" +
 		"  conform catalog --only updateTable --only '*/race-*' --html report.html http://localhost:8181"
 	// These flags have no effect here. They are accepted so that a script can pass the same flags to both suites.
-	for _, name := range []string{"second-token", "second-credential", "lifetime-wait"} {
+	for _, name := range []string{"second-token", "second-credential", "lifetime-wait", "pause"} {
 		command.Flag(name).Hidden = true
 	}
 	return command
@@ -66,7 +66,7 @@ func (u suite) newCommand(exitCode *int) *cobra.Command {
 			if s.list {
 				return u.list(c.OutOrStdout(), s.json != "")
 			}
-			if err := s.validate(); err != nil {
+			if err := s.validate(c.Flags()); err != nil {
 				return err
 			}
 			var err error

@@ -70,11 +70,14 @@ func TestDeployments(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			report := run(t, d.start(t), conformance.Options{Strict: true})
+			report := run(t, d.start(t), conformance.Options{Strict: true, Only: selectCases(name)})
 			t.Logf("%+v in %v", report.Summary(), report.Duration)
 			for _, r := range report.Results {
 				canSkip := r.Operation == "fetchScanTasks" || slices.Contains(skipped[r.Case], r.Operation)
 				if r.Status != conformance.Pass && (r.Status != conformance.Skipped || !canSkip) {
+					t.Error(describe(r))
+				}
+				if strings.Contains(r.Finding, "not tested with") {
 					t.Error(describe(r))
 				}
 			}
@@ -83,6 +86,21 @@ func TestDeployments(t *testing.T) {
 			}
 		})
 	}
+}
+
+// selectCases returns the cases for a deployment. The events before a retry need many requests, so only one deployment of
+// each mode has them for all operations. The others have them for commits.
+func selectCases(deployment string) []string {
+	if slices.Contains([]string{"sqlite, in memory", "sqlite, transactional", "postgres, two-phase, three servers"}, deployment) {
+		return nil // all cases
+	}
+	only := []string{"updateTable"}
+	for _, c := range conformance.Cases() {
+		if !slices.Contains([]string{"many-commits", "later-commit", "renamed", "dropped", "recreated", "new-token", "late-retry"}, c.ID) {
+			only = append(only, "*/"+c.ID)
+		}
+	}
+	return only
 }
 
 // TestCatalog runs the catalog suite on each database. With three servers, concurrent requests reach different servers.
@@ -125,6 +143,15 @@ var skipped = map[string][]string{
 	"other-resource":  {"createNamespace", "renameTable", "commitTransaction", "renameView"},
 	"other-body":      {"dropNamespace", "unregisterTable", "dropView", "cancelPlanning"},
 	"forms":           {"planTableScan", "cancelPlanning", "unregisterTable", "createView", "dropView", "registerView"},
+	"renamed":         {"createNamespace", "dropNamespace", "updateProperties"},
+	"no-change": {
+		"createNamespace", "dropNamespace", "createTable", "planTableScan", "cancelPlanning", "dropTable", "unregisterTable", "renameTable",
+		"createView", "dropView", "renameView", "registerView",
+	},
+	"other-refusal": {
+		"createNamespace", "updateProperties", "planTableScan", "cancelPlanning", "registerTable", "dropTable", "unregisterTable",
+		"replaceView", "dropView", "registerView",
+	},
 	"etag": {
 		"createNamespace", "dropNamespace", "updateProperties", "planTableScan", "cancelPlanning", "dropTable",
 		"unregisterTable", "renameTable", "commitTransaction", "createView", "replaceView", "dropView", "renameView",
@@ -135,6 +162,8 @@ var skipped = map[string][]string{
 func run(t *testing.T, url string, options conformance.Options) *conformance.Report {
 	t.Helper()
 	target := conformance.Target{URL: url, Token: token, SecondToken: otherToken}
+	target.OAuth = &conformance.OAuth{ClientID: clientID, ClientSecret: clientSecret}
+	options.Pause = time.Millisecond
 	report, err := conformance.Run(t.Context(), target, options)
 	if err != nil {
 		t.Fatal(err)
