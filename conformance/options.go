@@ -18,9 +18,10 @@ import (
 // Defaults of Options.
 const (
 	DefaultDuplicates   = 8
-	DefaultParallel     = 4
+	DefaultParallel     = runner.NearParallel
 	DefaultTimeout      = 30 * time.Second
 	DefaultRetryTimeout = 30 * time.Second
+	DefaultPause        = 45 * time.Second
 	DefaultSeed         = 1
 )
 
@@ -35,7 +36,8 @@ type Options struct {
 	Keep bool
 	// Duplicates is the number of concurrent requests in a case. In Run, they have the same key.
 	Duplicates int
-	// Parallel is the number of cases that run at the same time.
+	// Parallel is the number of cases that run at the same time. By default it starts at DefaultParallel, grows to
+	// at most 64 if the server is distant, and falls if the server throttles requests.
 	Parallel int
 	// Timeout is the time limit for a response.
 	Timeout time.Duration
@@ -46,11 +48,16 @@ type Options struct {
 	// LifetimeWait is the time that the case lifetime-end may wait for the end of a key's lifetime. The
 	// case is skipped if the lifetime is longer. Default: 0.
 	LifetimeWait time.Duration
+	// Pause is the shortest time between a request and its retry in the case late-retry of Run. The other cases run
+	// meanwhile. A shorter pause makes the run quicker, but it misses keys that expire too early.
+	Pause time.Duration
 	// Baseline contains known problems, which do not fail the run. Optional.
 	Baseline Baseline
 	// RepeatRaces runs each case that depends on the timing five times, and reports its worst result. Set it for a run
 	// that writes a baseline, so that the baseline has the races that fail only sometimes.
 	RepeatRaces bool
+	// OnStart is called with the number of selected cases, when the server has responded and the first case starts.
+	OnStart func(total int)
 	// OnResult is called after each case, by one goroutine at a time.
 	OnResult func(r Result, done, total int)
 	// Strict makes Quality cases count like all others: their failures fail the run.
@@ -61,10 +68,13 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	o.Duplicates = cmp.Or(o.Duplicates, DefaultDuplicates)
-	o.Parallel = cmp.Or(o.Parallel, DefaultParallel)
 	o.Timeout = cmp.Or(o.Timeout, DefaultTimeout)
 	o.RetryTimeout = cmp.Or(o.RetryTimeout, DefaultRetryTimeout)
+	o.Pause = cmp.Or(o.Pause, DefaultPause)
 	o.Seed = cmp.Or(o.Seed, DefaultSeed)
+	if o.OnStart == nil {
+		o.OnStart = func(int) {}
+	}
 	if o.OnResult == nil {
 		o.OnResult = func(Result, int, int) {}
 	}
@@ -75,13 +85,13 @@ func (o Options) validate(cases []runner.Case) error {
 	switch {
 	case o.Duplicates < 2:
 		return fmt.Errorf("duplicates must be at least 2: %d", o.Duplicates)
-	case o.Parallel < 1:
+	case o.Parallel < 0:
 		return fmt.Errorf("parallel must be at least 1: %d", o.Parallel)
 	}
 	for _, limit := range []struct {
 		name     string
 		duration time.Duration
-	}{{"Timeout", o.Timeout}, {"RetryTimeout", o.RetryTimeout}, {"LifetimeWait", o.LifetimeWait}, {"WaitReady", o.WaitReady}} {
+	}{{"Timeout", o.Timeout}, {"RetryTimeout", o.RetryTimeout}, {"LifetimeWait", o.LifetimeWait}, {"WaitReady", o.WaitReady}, {"Pause", o.Pause}} {
 		if limit.duration < 0 {
 			return fmt.Errorf("%s must not be negative: %v", limit.name, limit.duration)
 		}

@@ -8,79 +8,53 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
 // A request changes tables and views in two steps, so that it holds no connection and no lock while it waits for storage.
 // First it reads the entries and prepares its changes, which includes all files. Then it stores them in a short
 // transaction. If an entry has changed in between, the request starts again.
 
-// change is a prepared change of a table or view. Its metadata file exists.
-type change struct {
-	id entry.Identifier
-	// base is the entry before the change, or nil for a new entry.
-	base *database.Entry
-	// next is the entry after the change, or nil if it stays as it is.
-	next *database.Entry
-	file entry.File
-	// claims is nil if the folders stay the same.
-	claims *claims.Plan
-	// expired has the metadata files that the table does not need any more.
-	expired []string
-}
-
-// changeSet has the changes of a request, and the entries on which they depend.
-type changeSet struct {
-	ids     []entry.Identifier // sorted, so that concurrent requests do not deadlock
-	read    []*database.Entry  // for each ID; nil if the name is free
-	changes []change
-}
-
-// entry returns an entry as it will be after the changes so far.
-func (s *changeSet) entry(id entry.Identifier) *database.Entry {
-	for _, ch := range slices.Backward(s.changes) {
-		if ch.next != nil && entry.CompareIdentifiers(ch.id, id) == 0 {
-			return ch.next
-		}
-	}
-	i, _ := slices.BinarySearchFunc(s.ids, id, entry.CompareIdentifiers)
-	return s.read[i]
-}
-
-// verify restarts the transaction if an entry has changed since it was read.
-func (s *changeSet) verify(ctx context.Context, tx *database.Tx, lock database.Lock) error {
-	for i, id := range s.ids {
-		e, err := tx.Entry(ctx, id.Namespace, id.Name, lock)
-		if err != nil {
-			return err
-		}
-		if !entry.IsSameVersion(e, s.read[i]) {
-			return tx.Restart()
-		}
-	}
-	return nil
-}
+const (
+	// maxLostRuns is the number of new starts after which a request locks its entries before it prepares the changes.
+	// Otherwise it would never win against a busy writer on another node, whose own commits take less time.
+	maxLostRuns = 2
+	// concurrentEntries is the number of connections with which a request reads its entries.
+	concurrentEntries = 4
+)
 
 // changeEntries reads the entries with some names, calls prepare, and stores the changes that it adds to the set.
 func (c *Catalog) changeEntries(ctx context.Context, ids []entry.Identifier, prepare func(*database.Tx, *changeSet) error) error {
 	ids = slices.SortedFunc(slices.Values(ids), entry.CompareIdentifiers)
 	ids = slices.CompactFunc(ids, func(a, b entry.Identifier) bool { return entry.CompareIdentifiers(a, b) == 0 })
+	lostRuns := 0
+	concurrentReads := concurrentEntries
+	if outer := sqltx.From(ctx); outer != nil { // the guard starts the whole handler again
+		lostRuns = outer.StaleRuns()
+		if outer.HasChanges() {
+			concurrentReads = 1
+		}
+	}
 	return c.inTransaction(ctx, func(tx *database.Tx) (err error) {
+		defer func() { lostRuns++ }()
 		for _, id := range ids {
 			if err := tx.AwaitTurn(ctx, id.Namespace, id.Name); err != nil {
 				return err
 			}
 		}
-		set := &changeSet{ids: ids, read: make([]*database.Entry, len(ids))}
-		for i, id := range ids {
-			if set.read[i], err = entry.Find(ctx, &tx.Reader, id); err != nil {
-				return err
-			}
+		set := &changeSet{ids: ids, concurrentReads: concurrentReads}
+		set.read, err = set.readEntries(ctx, tx)
+		if err == nil && lostRuns >= maxLostRuns {
+			set.read, err = set.lockEntries(ctx, tx)
+		}
+		if err != nil {
+			return err
 		}
 		if err = prepare(tx, set); err == nil {
 			return c.storeChanges(ctx, tx, set)
 		}
 		if len(ids) > 1 { // the reads may have seen a part of a concurrent transaction, even of this one
-			return cmp.Or(set.verify(ctx, tx, database.Unlocked), err)
+			return cmp.Or(set.verify(ctx, tx, set.readEntries), err)
 		}
 		return err
 	})
@@ -90,13 +64,18 @@ func (c *Catalog) changeEntries(ctx context.Context, ids []entry.Identifier, pre
 func (c *Catalog) changeEntry(ctx context.Context, id entry.Identifier, prepare func(*database.Tx, *database.Entry) (change, error)) error {
 	return c.changeEntries(ctx, []entry.Identifier{id}, func(tx *database.Tx, set *changeSet) error {
 		ch, err := prepare(tx, set.entry(id))
-		ch.id = id
-		set.changes = []change{ch}
+		set.add(id, ch)
 		return err
 	})
 }
 
 func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *changeSet) error {
+	if err := c.writeFiles(ctx, tx, set.changes); err != nil {
+		return err
+	}
+	if err := c.keepForeignFiles(ctx, tx, set); err != nil {
+		return err
+	}
 	plans := make([]*claims.Plan, len(set.changes))
 	for i, ch := range set.changes {
 		plans[i] = ch.claims
@@ -105,12 +84,17 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 		return err
 	}
 	isSingle := len(set.changes) == 1 && set.changes[0].next != nil // its own statement notices a conflict
+	remaining := set.changes
 	if !isSingle {
-		if err := set.verify(ctx, tx, database.Exclusive); err != nil {
+		err := set.verify(ctx, tx, set.lockEntries)
+		if err == nil {
+			remaining, err = c.swapTogether(ctx, tx, set)
+		}
+		if err != nil {
 			return err
 		}
 	}
-	for _, ch := range set.changes {
+	for _, ch := range remaining {
 		stored, err := c.storeChange(ctx, tx, ch, isSingle)
 		if err != nil {
 			return err
@@ -120,6 +104,27 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 		}
 	}
 	return nil
+}
+
+// swapTogether stores the ordinary commits to locked entries with one statement, and returns the other changes.
+func (c *Catalog) swapTogether(ctx context.Context, tx *database.Tx, set *changeSet) (remaining []change, _ error) {
+	if len(set.changes) > len(set.ids) { // an entry has several changes, which must keep their order
+		return set.changes, nil
+	}
+	var swapped []*database.Entry
+	for _, ch := range set.changes {
+		if !ch.isPlainSwap() {
+			remaining = append(remaining, ch)
+			continue
+		}
+		if err := c.scheduleDeletions(ctx, tx, ch.expired); err != nil {
+			return nil, err
+		}
+		ch.next.UUID = ch.file.UUID
+		swapped = append(swapped, ch.next)
+		c.cacheWritten(ctx, ch.next, ch.file.Content)
+	}
+	return remaining, entry.SwapAll(ctx, tx, swapped)
 }
 
 // storeChange writes a change to the database. It returns false if another request has changed the entry or taken its name.
@@ -163,5 +168,5 @@ func (c *Catalog) swapEntry(ctx context.Context, tx *database.Tx, ch change, isS
 			return false, err
 		}
 	}
-	return true, c.scheduleDeletions(ctx, tx, ch.base, ch.file.Location, ch.expired)
+	return true, c.scheduleDeletions(ctx, tx, ch.expired)
 }

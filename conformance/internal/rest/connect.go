@@ -167,6 +167,13 @@ func (s *Client) connectError(r Request, got Response) error {
 	return err
 }
 
+// MeasureRoundTrip returns the time of a request for the configuration, with which a server has little work.
+func (s *Client) MeasureRoundTrip(ctx context.Context) time.Duration {
+	sent := time.Now()
+	s.Send(ctx, s.ConfigRequest(), SendOptions{})
+	return time.Since(sent)
+}
+
 // WaitUntilReady lists the namespaces until the server is able to respond, at most for the given time.
 func (s *Client) WaitUntilReady(ctx context.Context, limit time.Duration) error {
 	s.Transport.CloseIdleConnections() // a restart has broken them

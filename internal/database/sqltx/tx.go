@@ -26,6 +26,8 @@ type Tx struct {
 	work Work
 	held *holdings
 
+	staleRuns int
+
 	// Only the goroutine of Run uses these fields.
 	result    Result
 	closed    bool
@@ -36,6 +38,8 @@ type Tx struct {
 	// failure is the error of a statement that has ended the transaction. Nothing is committed then,
 	// even if Work.Do ignores the error.
 	failure atomic.Pointer[error]
+	// outlastsLocks is true after RepeatAfterLockTimeout.
+	outlastsLocks atomic.Bool
 	// readOnly is true if Work.Do has begun a read-only transaction on MySQL.
 	readOnly atomic.Bool
 	// user is the context of the last call of From, or nil.

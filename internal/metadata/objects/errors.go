@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/http"
+	"regexp"
 
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
@@ -23,6 +25,11 @@ var ErrStalled = errors.New("the object store does not respond")
 func Unknown(cause error) error { return unknownError{cause} }
 
 type unknownError struct{ error }
+
+var queryOfURL = regexp.MustCompile(`(https?://[^\s"?]*)\?[^\s"]*`)
+
+// Error leaves out the query of each URL, because a SAS token of Azure is a part of that query.
+func (e unknownError) Error() string { return queryOfURL.ReplaceAllString(e.error.Error(), "$1") }
 
 // S3Code returns the error code in a response of S3, or an empty text. For a response without a code, the SDK uses the name
 // of the status, such as "NotFound".
@@ -52,6 +59,26 @@ func S3Error(err error) error {
 		"KMS.NotFoundException", "KMS.DisabledException",
 		"PermanentRedirect", "AuthorizationHeaderMalformed": // the last two mean a wrong region
 		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
+	case "RequestTimeout", "IncompleteBody", "BadDigest", "RequestTimeTooSkewed", "IDPCommunicationError",
+		"SlowDown", "Throttling", "ThrottlingException", "KMS.ThrottlingException": // these can have the status of a permanent refusal
+		return Unknown(err)
+	}
+	var response interface{ HTTPStatusCode() int }
+	if errors.As(err, &response) {
+		return StatusError(response.HTTPStatusCode(), err)
+	}
+	return Unknown(err)
+}
+
+// StatusError converts an error without a known code by the status of its response. A permanent refusal is no outage,
+// because clients would repeat their request for ever. A 404 may come from a gateway while the store restarts.
+func StatusError(status int, err error) error {
+	switch status {
+	case http.StatusUnauthorized, http.StatusForbidden:
+		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
+	case http.StatusMovedPermanently, http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusLengthRequired,
+		http.StatusRequestEntityTooLarge, http.StatusUnsupportedMediaType, http.StatusUnprocessableEntity, http.StatusNotImplemented:
+		return fmt.Errorf("%w: %w", storage.ErrRejected, err)
 	}
 	return Unknown(err)
 }

@@ -37,6 +37,7 @@ import (
 	"github.com/google/uuid"
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
@@ -163,13 +164,17 @@ func (r *Reader) find(ctx context.Context, model any, lock Lock, where string, a
 // and writes files. Earlier reads are not part of the transaction.
 type Tx struct {
 	Reader
-	onRollback       func(undo func())
-	schedulesDeletes bool
-	turns            *turns
+	rawAccess
+	onRollback func(undo func())
+	deletions  []*Deletion
+	turns      *turns
 	// managed is nil if Config.Tx returns a transaction that no store of this project manages.
 	managed  *sqltx.Tx
 	releases []func() // end the turns of such a transaction
 }
+
+// rawAccess keeps the name of the embedded field private.
+type rawAccess = rawtx.Access
 
 // OnRollback registers a function that undoes an effect outside of the database. The functions run in reverse
 // order if the transaction is rolled back. They do not run if the outcome of the commit is unknown.
@@ -191,20 +196,32 @@ func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 				_ = tx.beginOnce() // statements return the error
 			}
 		}
-		err = do(tx)
+		err = tx.run(ctx, do)
 	} else {
 		err = d.runTransaction(ctx, func(ctx context.Context) error {
 			t := sqltx.From(ctx)
 			t.UseReadCommitted()
 			tx = &Tx{Reader: *d.Read(), turns: d.turns, managed: t, onRollback: t.OnRollback}
 			tx.begin = func() (bun.IDB, error) { return t.Begin() }
-			return do(tx)
+			return tx.run(ctx, do)
 		})
 	}
-	if err == nil && tx.schedulesDeletes {
+	if err == nil && len(tx.deletions) > 0 {
 		d.signalScheduled()
 	}
 	return err
+}
+
+// run calls do, and then sends the changes of ScheduleDeletion.
+func (tx *Tx) run(ctx context.Context, do func(tx *Tx) error) error {
+	tx.rawAccess = rawtx.NewAccess(func() (bun.IDB, error) {
+		err := tx.beginOnce()
+		return tx.writer, err
+	}, tx.wrapError)
+	if err := do(tx); err != nil {
+		return err
+	}
+	return tx.sendDeletions(ctx)
 }
 
 // runTransaction runs do in a new transaction, and converts the result to an error of this package.

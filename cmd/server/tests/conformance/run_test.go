@@ -33,6 +33,7 @@ func TestMain(m *testing.M) {
 
 func run(t *testing.T, server string, options conformance.Options) *conformance.Report {
 	t.Helper()
+	options.Pause = time.Millisecond
 	report, err := conformance.Run(t.Context(), conformance.Target{URL: server, Token: faulty.Token}, options)
 	if err != nil {
 		t.Fatal(err)
@@ -167,7 +168,7 @@ func TestInterrupt(t *testing.T) {
 		send(t, r.Method, catalog+r.URL.Path, string(body))
 	})
 	report, err := conformance.Run(ctx, conformance.Target{URL: proxy.URL, Token: faulty.Token},
-		conformance.Options{Only: []string{"updateTable"}, Parallel: 1})
+		conformance.Options{Only: []string{"updateTable"}, Parallel: 1, Pause: time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -182,10 +183,17 @@ func TestInterrupt(t *testing.T) {
 // If the server becomes unreachable, the run ends without failures.
 func TestUnreachableServer(t *testing.T) {
 	t.Parallel()
-	var requests atomic.Int64
+	var hasPassed atomic.Bool
 	proxy := testkit.StartHTTPProxy(t, faulty.Start(t, nil).URL)
-	proxy.SetFaultFor(func(*http.Request) bool { return requests.Add(1) > 60 }, faultproxy.DropRequest)
-	report := run(t, proxy.URL, conformance.Options{})
+	proxy.SetFaultFor(func(*http.Request) bool { return hasPassed.Load() }, faultproxy.DropRequest)
+	report := run(t, proxy.URL, conformance.Options{
+		Only: []string{"server", "createTable"},
+		OnResult: func(r conformance.Result, _, _ int) {
+			if r.Status == conformance.Pass {
+				hasPassed.Store(true)
+			}
+		},
+	})
 	s := report.Summary()
 	if report.Unreachable == "" || report.ExitCode() != conformance.ExitInconclusive || s.Fail+s.Inconclusive > 0 || s.Pass == 0 {
 		t.Errorf("unreachable: %q, exit code %d, %+v", report.Unreachable, report.ExitCode(), s)
