@@ -82,6 +82,9 @@ func (t *Type) findUnsetField(v reflect.Value) (pointer string, found bool) {
 		if field.OmitEmpty && field.Type.IsUnset(value) {
 			continue
 		}
+		if t.isPartition(field) {
+			continue
+		}
 		if value.IsZero() && t.hasAdditional(v, field.Name) { // the entry replaces the field, or records its absence
 			continue
 		}
@@ -93,6 +96,12 @@ func (t *Type) findUnsetField(v reflect.Value) (pointer string, found bool) {
 		return "", false
 	}
 	return t.Additional.Type.findUnset(v.Field(t.Additional.Index))
+}
+
+// isPartition reports whether a field has the partition values of a file of Iceberg. These may be null, although the
+// spec does not declare it. No From method sets null, so programs leave such a value unset.
+func (t *Type) isPartition(field Field) bool {
+	return field.Name == "partition" && field.Type.Kind == Slice && t.FieldIndex([]byte("file-path")) >= 0
 }
 
 func (t *Type) hasAdditional(v reflect.Value, name string) bool {
