@@ -49,10 +49,7 @@ type exchange struct {
 	turn         *turn         // set while a caller who is not accepted uses the store
 	hasReadFirst bool          // the server has accepted a request of the guard before the caller's own
 	deniedReads  int
-	// lacksSeparator is true if the read of the advertised namespace-separator has failed.
-	lacksSeparator bool
-	// refusedProbe is a result that the next probe uses in place of a read; see mayBeStranger.
-	refusedProbe *reading
+	configRead   *reading // the last read of the configuration; see loadSeparator
 	// withheldLimit is the true value of state.maxBody if admitUnchecked has lowered it, and otherwise zero.
 	withheldLimit int64
 

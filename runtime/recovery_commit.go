@@ -173,7 +173,7 @@ func (r *ruleRecovery) findCommit(request *commitcheck.Request) commitState {
 func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path string) reading) commitState {
 	state := commitState{request: request, tables: map[*commitcheck.Commit][]byte{}}
 	state.Finding, _ = request.Find(func(change commitcheck.Change) ([]byte, error) {
-		path := r.pathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, read)
+		path := r.rule.PathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, iceberg.DefaultSeparator)
 		if change.Name == "" {
 			_, path = r.objectPaths()
 		}

@@ -36,13 +36,7 @@ func (r reader) engineTraits() traits {
 	}
 }
 
-func (r reader) probe() reading {
-	if found := r.refusedProbe; found != nil {
-		r.refusedProbe = nil
-		return *found
-	}
-	return r.read(iceberg.NamespacesPath)
-}
+func (r reader) probe() reading { return r.read(iceberg.NamespacesPath) }
 
 // read sends a GET request for an escaped path below the prefix. It asks for no storage credentials.
 func (r reader) read(path string) reading { return r.readFor(forState, path) }
@@ -98,27 +92,26 @@ func (r reader) readFor(purpose readPurpose, path string) reading {
 	if purpose != forAuthentication {
 		inner = p.inner
 	}
-	found := r.readVia(inner, p.entry, purpose, path)
+	found := r.readWithSeparator(inner, purpose, path)
 	switch found.result {
 	case verdict.ReadDenied:
 		r.deniedReads++
 	case verdict.ReadFound, verdict.ReadMissing:
 		r.hasReadFirst = true
 	}
-	if found.result == verdict.ReadMissing && r.lacksSeparator && !isConfigRead(path) { // the server may have looked in another namespace
-		return reading{result: verdict.ReadFailed, status: http.StatusServiceUnavailable}
-	}
 	return found
 }
 
 // readDirectly sends a read only to the guard's own position.
 func (r reader) readDirectly(path string) reading {
+	path = r.withKnownSeparator(path)
 	return r.readAt(targetAt(r.state.position.inner), &entry.Read{Layer: int(r.state.position.layer)}, forConflict, path, false)
 }
 
 // readVia sends a read to the guard's own position, and then to an entry point if it has found no route there.
 // inner may be nil. If point is nil or path is empty, it sends no read.
 func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path string) reading {
+	path = r.withKnownSeparator(path)
 	send := func(givesUp bool) reading {
 		if !r.hasLeftChain {
 			return r.readAlong(inner, point, purpose, path, givesUp)

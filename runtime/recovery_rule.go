@@ -33,8 +33,6 @@ type ruleRecovery struct {
 	commit   commitID    // set for a commit without a key
 	before   reading     // the object before this attempt; see collectEvidence
 	conflict commitState // see confirmConflict
-
-	separator iceberg.Separator // see separatorFor
 }
 
 func (r *ruleRecovery) traits() traits {
@@ -52,7 +50,7 @@ func (r *ruleRecovery) recheck() reading {
 	if point == nil { // the hooks of Config replace all other reads
 		point = pointAt(r.r)
 	}
-	_, path := r.objectPathsAt(point.Request, r.knownSeparator())
+	_, path := r.objectPathsAt(point.Request)
 	return r.readVia(nil, point, forAuthentication, path)
 }
 
@@ -62,22 +60,16 @@ func (r *ruleRecovery) objectPaths() (before, after string) {
 	if r.state.position.entry == nil {
 		return "", ""
 	}
-	received := r.state.position.entry.Request
-	before, after = r.objectPathsAt(received, iceberg.DefaultSeparator)
-	separator := r.separatorFor(before+after, r.read)
-	if separator.IsDefault() {
-		return before, after
-	}
-	return r.objectPathsAt(received, separator)
+	return r.objectPathsAt(r.state.position.entry.Request)
 }
 
 // objectPathsAt is like objectPaths, for the request as a layer of the server has received it.
-func (r *ruleRecovery) objectPathsAt(received *http.Request, separator iceberg.Separator) (before, after string) {
+func (r *ruleRecovery) objectPathsAt(received *http.Request) (before, after string) {
 	_, segments, ok := r.state.splitPath(received.URL)
 	if !ok {
 		return "", ""
 	}
-	return r.rule.ObjectPaths(segments, r.decodedBody, separator)
+	return r.rule.ObjectPaths(segments, r.decodedBody, iceberg.DefaultSeparator)
 }
 
 // decodedBody returns the request body without its content codings.

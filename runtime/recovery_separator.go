@@ -1,12 +1,12 @@
 package runtime
 
 import (
-	"cmp"
 	"net/http"
 	"net/url"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/separators"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -25,73 +25,74 @@ func (r reader) configBase(base string) string {
 	return base + "/v1"
 }
 
-// knownSeparator returns the advertised separator as far as it is known without a read.
-func (r reader) knownSeparator() iceberg.Separator {
-	prefix, _, _ := r.state.pathValue("prefix")
-	separator, _ := r.g.separators.Known(prefix)
-	return separator
+// hasJoinedLevels reports whether the guard has joined several levels from the body for a path.
+func (r reader) hasJoinedLevels(path string) bool {
+	return strings.Contains(path, "%1F") && r.state.hasRule() && r.state.standard.HasNamespaceInBody()
 }
 
-// separatorFor returns the separator for paths that were built with the default separator. It reads the
-// configuration only if a name from the body has several levels, and this node does not know the separator yet.
-func (r *ruleRecovery) separatorFor(paths string, read func(path string) reading) iceberg.Separator {
-	if !r.rule.HasNamespaceInBody() || !strings.Contains(paths, "%1F") {
-		return iceberg.DefaultSeparator
-	}
-	if r.separator != "" {
-		return r.separator
+// withKnownSeparator returns a path with the separator of the request's prefix, if this node knows that separator.
+func (r reader) withKnownSeparator(path string) string {
+	if !r.hasJoinedLevels(path) {
+		return path
 	}
 	prefix, _, _ := r.state.pathValue("prefix")
-	if known, ok := r.g.separators.Known(prefix); !ok && r.mayBeStranger() {
-		r.lacksSeparator = known == ""
-		return known
+	separator, _ := r.g.separators.Known(prefix)
+	return r.state.standard.WithSeparator(path, separator)
+}
+
+// readWithSeparator sends a read. While the advertised separator is unknown, the read has the default separator, which
+// the spec requires each server to accept. The guard loads the configuration only if that read finds no object. So a refused
+// caller costs no further read, and the read of the object comes first if a token is valid only once.
+func (r reader) readWithSeparator(inner *entry.Point, purpose readPurpose, path string) reading {
+	point := r.state.position.entry
+	sent := r.withKnownSeparator(path)
+	found := r.readVia(inner, point, purpose, sent)
+	mayBeMisread := found.result == verdict.ReadMissing || found.status == http.StatusBadRequest
+	if !mayBeMisread || !r.hasJoinedLevels(sent) || r.mayBeRefused(found) {
+		return found
 	}
-	separator, hasFailed := r.g.separators.Find(prefix, func(warehouse string) (int, []byte) {
+	if !r.loadSeparator(inner) { // the server may have looked in another namespace
+		return *r.configRead
+	}
+	advertised := r.withKnownSeparator(path)
+	if advertised == sent {
+		return found
+	}
+	return r.readVia(inner, point, purpose, advertised)
+}
+
+// loadSeparator reads the configuration if the separator is unknown. It returns false after a temporary failure. After any
+// other result, it sends no more reads for this request.
+func (r reader) loadSeparator(inner *entry.Point) bool {
+	if r.configRead != nil && !separators.IsTemporary(statusOfConfig(*r.configRead)) {
+		return true
+	}
+	prefix, _, _ := r.state.pathValue("prefix")
+	_, hasFailed := r.g.separators.Find(prefix, func(warehouse string) (int, []byte) {
 		path := configPath
 		if warehouse != "" {
 			path += "?warehouse=" + url.QueryEscape(warehouse)
 		}
-		// Many servers give their configuration to anybody, so this read must not count as a check of the caller.
-		hasReadFirst := r.hasReadFirst
-		found := read(path)
-		r.hasReadFirst = hasReadFirst
-
-		switch found.result {
-		case verdict.ReadFound:
-			return http.StatusOK, found.object.text()
-		case verdict.ReadFailed:
-			return http.StatusServiceUnavailable, nil
-		case verdict.ReadDenied:
-			return http.StatusForbidden, nil
-		}
-		return http.StatusNotFound, nil
+		found := r.readVia(inner, r.state.position.entry, forState, path)
+		r.configRead = &found
+		return statusOfConfig(found), found.object.text()
 	})
-	r.lacksSeparator = hasFailed
-	if !hasFailed {
-		r.separator = cmp.Or(separator, iceberg.DefaultSeparator)
-	}
-	return separator
+	return !hasFailed
 }
 
-// mayBeStranger reports whether the server seems to refuse the caller, who must then cost no read of the configuration.
-// The guard probes such a caller anyway, so it keeps the result for that check.
-func (r reader) mayBeStranger() bool {
-	isProven := r.hasReadFirst || r.isAccepted()
-	if isProven || !r.mayPrecedeAuthentication() {
-		return false
+// statusOfConfig returns the status that a separators.Loader reports for a read.
+func statusOfConfig(found reading) int {
+	switch {
+	case found.result == verdict.ReadFound:
+		return http.StatusOK
+	case found.result == verdict.ReadDenied, found.isStopped:
+		return http.StatusForbidden
+	case found.hasTimedOut:
+		return http.StatusGatewayTimeout
+	case found.result == verdict.ReadFailed:
+		return found.status
 	}
-	found := r.probe()
-	if !r.mayBeRefused(found) {
-		return false
-	}
-	r.refusedProbe = &found
-	return true
-}
-
-// pathOf returns the path of a table that the body names.
-func (r *ruleRecovery) pathOf(id iceberg.Identifier, read func(path string) reading) string {
-	usual := r.rule.PathOf(id, iceberg.DefaultSeparator)
-	return r.rule.PathOf(id, r.separatorFor(usual, read))
+	return http.StatusNotFound
 }
 
 func isConfigRead(path string) bool {

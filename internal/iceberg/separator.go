@@ -52,6 +52,21 @@ func (s Separator) join(levels []string) string {
 	return segment
 }
 
+// WithSeparator replaces DefaultSeparator in the namespace of a path that PathOf or ObjectPaths has returned.
+func (r Rule) WithSeparator(path string, separator Separator) string {
+	segments := strings.Split(path, "/")
+	i := slices.IndexFunc(strings.Split(r.Read, "/"), parameter.MatchString)
+	if separator.IsDefault() || i < 0 || i >= len(segments) {
+		return path
+	}
+	namespace, _ := url.QueryUnescape(segments[i])
+	levels := DefaultSeparator.Split(namespace)
+	if len(levels) > 1 {
+		segments[i] = separator.join(levels)
+	}
+	return strings.Join(segments, "/")
+}
+
 // Split returns the levels of a decoded namespace. Older clients use DefaultSeparator, whatever the server advertises.
 func (s Separator) Split(namespace string) []string {
 	if s.IsDefault() || strings.Contains(namespace, string(DefaultSeparator)) {

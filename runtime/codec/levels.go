@@ -1,14 +1,15 @@
 package codec
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net"
 	"net/http"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
-	"unicode"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime"
@@ -52,6 +53,10 @@ func (p Parameter) Levels() Levels {
 	return Levels{separator, texts[0], strings.Join(levels, string(iceberg.DefaultSeparator))}
 }
 
+// ordinaryName matches names such as my_sales, which never cost a call of the team's function. A single "_" or "-" is
+// too frequent in names to be a separator.
+var ordinaryName = regexp.MustCompile(`^[_-]?([\pL\pN]+[_-]?)*$`)
+
 // findSeparator returns the separator with which the client has joined a namespace.
 func findSeparator(ctx context.Context, namespace string) (iceberg.Separator, error) {
 	prefix, _, _ := runtime.PathValue(ctx, "prefix")
@@ -60,14 +65,15 @@ func findSeparator(ctx context.Context, namespace string) (iceberg.Separator, er
 		var separator iceberg.Separator
 		if table, ok := ctx.Value(separators.TableKey{}).(*separators.Table); ok {
 			separator, _ = table.Known(prefix)
+			separator = cmp.Or(separator, table.Common())
 		}
 		return separator, nil
 	}
 
-	separator, ok := source.table.Known(prefix)
-	isSymbol := func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) }
-	if ok || !strings.ContainsFunc(namespace, isSymbol) {
-		return separator, nil
+	separator, isCurrent := source.table.Known(prefix)
+	isKnown := isCurrent && separator != ""
+	if isKnown || ordinaryName.MatchString(namespace) {
+		return cmp.Or(separator, source.table.Common()), nil
 	}
 	return source.find(ctx, prefix)
 }
@@ -140,6 +146,7 @@ func (s *configSource) find(ctx context.Context, prefix string) (iceberg.Separat
 		cause = errors.Join(cause, err)
 		return statusOfLoad(err), config
 	})
+	separator = cmp.Or(separator, s.table.Common())
 	if separator != "" {
 		return separator, nil
 	}
@@ -180,7 +187,7 @@ func statusOfLoad(err error) int {
 	if status, _ := entry.RouterStatus(err); status != 0 {
 		return status
 	}
-	if _, ok := errors.AsType[net.Error](err); ok { // also a context's deadline
+	if _, ok := errors.AsType[net.Error](err); ok || errors.Is(err, context.Canceled) { // a context's deadline is a net.Error
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusBadRequest

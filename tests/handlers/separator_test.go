@@ -123,9 +123,10 @@ func TestGuardReadsWithAdvertisedSeparator(t *testing.T) {
 				respond(server, "POST "+base+`/namespaces {"namespace":["a.b","c"]}`, "Idempotency-Key", key)
 			}
 			guard.Close(t.Context())
-			if len(reads) == 0 {
-				t.Errorf("%s %s: no read", name, base)
+			if len(reads) < 2 {
+				t.Fatalf("%s %s: %d reads", name, base, len(reads))
 			}
+			<-reads // the first read has the default separator
 			for len(reads) > 0 {
 				if got := <-reads; got != "a.b%2Ec" {
 					t.Errorf("%s %s: the guard has read %s", name, base, got)
