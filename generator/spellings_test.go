@@ -64,7 +64,7 @@ func TestSpellings(t *testing.T) {
 		}
 		described := []string{
 			`{REF}`, `{REF, description: d}`, `{allOf: [{REF}], description: d}`, `{allOf: [{REF}, {description: d}]}`,
-			`{allOf: [{title: T}, {REF}, {}]}`, `{oneOf: [{REF}], description: d}`,
+			`{allOf: [{title: T}, {REF}, {}]}`,
 		}
 		nullable := []string{
 			`{REF, nullable: true}`, `{allOf: [{REF}], nullable: true}`, `{allOf: [{REF}, {nullable: true}]}`,
@@ -116,6 +116,7 @@ func typesAndChecks(t *testing.T, schema string) (lines []string) {
 		}
 		for _, field := range spelledField.FindAllString(string(file.Text), -1) {
 			field = strings.Replace(field, "AddResponse", result, 1)
+			field = strings.Replace(field, "Count", "int64", 1) // an alias
 			lines = append(lines, strings.Join(strings.Fields(field), " "))
 		}
 	}
@@ -137,4 +138,35 @@ func expandShape(p *plan.Plan, name string) string {
 		text += expandShape(p, part)
 	}
 	return "(" + text + ")"
+}
+
+// TestSpellingsKeepReleasedTypes checks the names that programs have used since release 0.6.
+func TestSpellingsKeepReleasedTypes(t *testing.T) {
+	t.Parallel()
+	for schema, want := range map[string]string{
+		`{allOf: [{$ref: "@Person"}, {description: d}]}`:    "type TaskNeeded = Person",
+		`{allOf: [{$ref: "@Either"}, {readOnly: true}]}`:    "type TaskListItem = Either",
+		`{allOf: [{$ref: "@State"}, {description: d}]}`:     "const TaskNeededOpen = StateOpen",
+		`{allOf: [{$ref: "@State"}, {title: T}]}`:           "type AddFilter = State",
+		`{allOf: [{$ref: "@Count"}]}`:                       "Filter *Count",
+		`{oneOf: [{$ref: "@Count"}]}`:                       "Filter *string",
+		`{oneOf: [{$ref: "@Person"}]}`:                      "TaskNeeded) AsPerson(",
+		`{anyOf: [{$ref: "@Person"}, {$ref: "@AnyValue"}]}`: "Needed json.RawMessage",
+	} {
+		c := generator.DefaultConfig()
+		c.Spec = "tasks.yaml"
+		c.Models = 2
+		spec := strings.ReplaceAll(specForSpellings, "SCHEMA", strings.ReplaceAll(schema, "@", "#/components/schemas/"))
+		_, files, err := generator.Render([]byte(spec+"    AnyValue: {nullable: true}\n"), c)
+		if err != nil {
+			t.Fatalf("%s: %v", schema, err)
+		}
+		var words []string
+		for _, file := range files {
+			words = append(words, strings.Fields(string(file.Text))...)
+		}
+		if !strings.Contains(strings.Join(words, " "), want) {
+			t.Errorf("%s: the code lacks %s", schema, want)
+		}
+	}
 }

@@ -51,11 +51,19 @@ func (t *componentNamer) claim(name, suffix string) string {
 
 // nameSchema moves a schema to the components if its Go type has methods or constants.
 func (t *componentNamer) nameSchema(n *document.Node, name string) {
-	if hasProperties(n) || isUnion(n) && !isNullableVariant(n) || n.Has(extension.Enum) {
+	if needsName(n) {
 		t.move(n, name)
 	} else if n != nil {
+		t.nameCopy(n, name)
 		t.nameParts(n, name)
 	}
+}
+
+func needsName(n *document.Node) bool {
+	if isUnion(n) && !isNullableVariant(n) {
+		return true
+	}
+	return hasProperties(n) || n.Has(extension.Enum)
 }
 
 func (t *componentNamer) move(n *document.Node, name string) {
@@ -164,6 +172,8 @@ func (t *componentNamer) nameParameterEnums() {
 	for _, key := range slices.SortedFunc(maps.Keys(schemas), func(a, b [2]string) int { return slices.Compare(a[:], b[:]) }) {
 		if schemas[key].Has(extension.Enum) {
 			t.move(schemas[key], key[0])
+		} else if schemas[key] != nil {
+			t.nameCopy(schemas[key], key[0])
 		}
 	}
 }

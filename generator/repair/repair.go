@@ -50,6 +50,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		nameInlineTypes = r.nameAllTypes
 	}
 	for _, step := range []func(){
+		ifIdiomatic(r.recordCopies),
 		func() { spelling.Simplify(d, opts.Idiomatic) },
 		r.removeExtensions,
 		ifIdiomatic(r.sortNames),
@@ -93,7 +94,8 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 type repairer struct {
 	*document.Document
 	repairs []Repair
-	err     error // the first error
+	copies  map[origin.Position]bool // see recordCopies
+	err     error                    // the first error
 
 	idiomatic  bool
 	useGoNames bool

@@ -10,6 +10,8 @@ const (
 	// Const and Default are strings with the JSON of a property's only value, and of its default.
 	Const   = "x-onceberg-const"
 	Default = "x-onceberg-default"
+	// Alias is the Go name that release 0.6 gave to an allOf of a $ref and a description.
+	Alias = "x-onceberg-alias"
 	// Union is the pointer of a union without a discriminator.
 	Union = "x-onceberg-union"
 	// Mapping lists the values of a discriminator in the order of the spec.

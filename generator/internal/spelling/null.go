@@ -39,20 +39,23 @@ func allowNull(n *document.Node) {
 // simplifyNullVariants gives each variant that stands for null the form "type: null".
 func (s schema) simplifyNullVariants() {
 	for _, variant := range allVariants(s.Node) {
-		if meansNull(s.doc.Resolve(variant)) {
+		if meansNull(s.doc.Resolve(variant)) || isOnlyNullable(variant) {
 			variant.Fields = document.NewObject("type", "null").Fields
 		}
 	}
 }
 
-// meansNull reports whether a variant stands for null. OpenAPI 3.0 has no such type, so specs also write only "nullable: true".
+// meansNull reports whether null is the only value of a schema.
 func meansNull(n *document.Node) bool {
 	if values := ListedValues(n); len(values) == 1 {
 		return values[0].Kind == document.Null
 	}
-	if n.Has("type") {
-		return hasTypeNull(n) && len(typesWithoutNull(n)) == 0
-	}
+	return hasTypeNull(n) && len(typesWithoutNull(n)) == 0
+}
+
+// isOnlyNullable reports whether a variant is only "nullable: true". Specs write that for null, because OpenAPI 3.0 has no
+// such type. A component of this form is different: it is the usual way to allow any value.
+func isOnlyNullable(n *document.Node) bool {
 	saysMore := func(f document.Field) bool { return f.Name != "nullable" && !isAnnotation(f.Name) }
 	return n.Get("nullable").True() && !slices.ContainsFunc(n.Fields, saysMore)
 }

@@ -104,7 +104,7 @@ func (s schema) simplifyOnlyVariant() {
 	nullable := DeclaresNull(s.Node)
 	switch {
 	case s.isComponent() && !nullable: // a named union, which may get more variants
-	case !nullable && wrappedRef(variants[0]) == nil && ListedValues(variants[0]) == nil: // programs use the union's Go type
+	case !nullable && ListedValues(variants[0]) == nil: // programs use the union's Go type
 	case nullable && wrappedRef(variants[0]) != nil: // the plain form of OpenAPI 3.1
 	case absorb(s.Node, variants[0], keyword) && nullable:
 		allowNull(s.Node)
@@ -195,11 +195,19 @@ func simplifyParameter(d *document.Document, parameter *document.Node, idiomatic
 		parameter.Set("allowEmptyValue", document.NewBool(true))
 	}
 	for _, n := range []*document.Node{own, own.Get("items")} {
-		if idiomatic && wrappedRef(n) != nil {
+		if idiomatic && wrappedRef(n) != nil && !keepsWrapper(d, n) {
 			unwrap(n)
 			n.Delete("nullable", "type")
 		}
 	}
+}
+
+// keepsWrapper reports whether programs may use a Go type that a parameter has only with the wrapper around its $ref.
+func keepsWrapper(d *document.Document, n *document.Node) bool {
+	if n.Has("$ref") || DeclaresNull(n) {
+		return false
+	}
+	return !n.Has("allOf") || !d.Resolve(wrappedRef(n)).HasStructure()
 }
 
 // IsInTextParameter reports whether a pointer leads into the schema of a parameter, and not into its content.
