@@ -2,39 +2,74 @@ package emit
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
-
-	"github.com/getkin/kin-openapi/openapi3"
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// renderAliases declares each extension.Alias whose target is used, with its constants, so that older programs still compile.
-func renderAliases(d *document.Document, used *openapi3.Components, enums map[string][]constant, taken map[string]bool) string {
-	var code strings.Builder
-	declare := func(keyword, alias, target string) {
-		if !taken[alias] {
-			fmt.Fprintf(&code, "\n// %[2]s is an earlier name of %[3]s.\n//\n// Deprecated: Use [%[3]s].\n%[1]s %[2]s = %[3]s\n", keyword, alias, target)
-		}
-		taken[alias] = true
+// declaredName matches the declaration of a type or a function.
+var declaredName = regexp.MustCompile(`(?m)^\s*(?:type|func) ([\pL\pN_]+)`)
+
+// aliasWriter declares the earlier names of types and constants, so that older programs still compile.
+type aliasWriter struct {
+	doc             *document.Document
+	declared, taken map[string]bool
+	code            strings.Builder
+}
+
+// renderAliases returns the declarations for each extension.Alias. It skips the types that the generated code lacks.
+func renderAliases(d *document.Document, code string) string {
+	w := &aliasWriter{doc: d, declared: map[string]bool{}, taken: takenNames(d, nil)}
+	for _, match := range declaredName.FindAllStringSubmatch(code, -1) {
+		w.declared[match[1]] = true
+		w.taken[match[1]] = true
 	}
 	d.WalkSchemas(func(_ document.Pointer, n *document.Node) {
-		alias := n.Get(extension.Alias).Str()
 		members := n.Get("allOf").Elements()
-		if alias == "" || len(members) != 1 || used == nil {
-			return
-		}
-		ref, _ := members[0].Ref()
-		if used.Schemas[ref.Last()] == nil {
-			return
-		}
-		target := oapi.TypeName(ref.Last())
-		declare("type", alias, target)
-		for _, value := range enums[target] {
-			declare("const", alias+strings.TrimPrefix(value.Name, target), value.Name)
+		if n.Has(extension.Alias) && len(members) == 1 {
+			ref, _ := members[0].Ref()
+			w.addType(n.Get(extension.Alias).Str(), ref)
 		}
 	})
-	return code.String()
+	return w.code.String()
+}
+
+// addType declares an alias of a component. The constants, the visitors and the inline types of that component have its
+// name as their prefix, so they get aliases too.
+func (w *aliasWriter) addType(alias string, ref document.Pointer) {
+	target := oapi.TypeName(ref.Last())
+	if !w.declared[target] || w.taken[alias] {
+		return
+	}
+	for _, suffix := range []string{"", "Visitor", "Funcs"} {
+		if w.declared[target+suffix] {
+			w.declare("type", alias+suffix, target+suffix)
+		}
+	}
+	schema := w.doc.Lookup(ref)
+	for name := range schema.Get(extension.Constants).Members() {
+		w.declare("const", alias+strings.TrimPrefix(name, target), name)
+	}
+	schema.WalkSchemas(ref, func(_ document.Pointer, part *document.Node) {
+		inner, isRef := part.Ref()
+		if !isRef {
+			return
+		}
+		suffix, hasPrefix := strings.CutPrefix(oapi.TypeName(inner.Last()), target)
+		if hasPrefix {
+			w.addType(alias+suffix, inner)
+		}
+	})
+}
+
+func (w *aliasWriter) declare(keyword, alias, target string) {
+	if w.taken[alias] {
+		return
+	}
+	w.taken[alias] = true
+	fmt.Fprintf(&w.code, "\n// %s is an earlier name of %s.\n//\n// Deprecated: Use [%[2]s].\n", alias, target)
+	fmt.Fprintf(&w.code, "%s %s = %s\n", keyword, alias, target)
 }

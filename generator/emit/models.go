@@ -53,7 +53,7 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 		operations[i].Successes = successesOf(d, p.Operations[i], op)
 		operations[i].ErrorFuncs = errorFuncs(op, typedErrors[p.Operations[i].ID], taken)
 	})
-	return code + renderAliases(d, spec.Components, enums, taken), operations, err
+	return code, operations, err
 }
 
 // operationNames returns the Go name of each operation. Names that differ only in their initialisms stay as they are.
