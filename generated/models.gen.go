@@ -206,7 +206,7 @@ type CommitTableRequest = json.RawMessage
 // CommitTableResponse contains a table's metadata after a commit.
 type CommitTableResponse struct {
 	// Metadata is the complete state of a table, as in its metadata file.
-	Metadata         TableMetadata `json:"metadata"`
+	Metadata         TableMetadata `json:"metadata" null:"false"`
 	MetadataLocation string        `json:"metadata-location"`
 }
 
@@ -296,7 +296,7 @@ type CreateTableRequest struct {
 	Properties    *map[string]string `json:"properties,omitempty"`
 
 	// Schema contains the columns of a table and the ids of those that identify a row.
-	Schema      Schema `json:"schema"`
+	Schema      Schema `json:"schema" null:"false"`
 	StageCreate *bool  `json:"stage-create,omitempty"`
 
 	// WriteOrder defines the order of rows within data files.
@@ -310,10 +310,10 @@ type CreateViewRequest struct {
 	Properties *map[string]string `json:"properties,omitempty"`
 
 	// Schema contains the columns of a table and the ids of those that identify a row.
-	Schema Schema `json:"schema"`
+	Schema Schema `json:"schema" null:"false"`
 
 	// ViewVersion is a version of the definition of a view.
-	ViewVersion ViewVersion `json:"view-version"`
+	ViewVersion ViewVersion `json:"view-version" null:"false"`
 }
 
 type DataFile struct {
@@ -691,7 +691,7 @@ type LoadTableResult struct {
 	Config *map[string]string `json:"config,omitempty"`
 
 	// Metadata is the complete state of a table, as in its metadata file.
-	Metadata            TableMetadata             `json:"metadata"`
+	Metadata            TableMetadata             `json:"metadata" null:"false"`
 	MetadataLocation    nullable.Nullable[string] `json:"metadata-location,omitempty"`
 	RemoteSigningConfig *RemoteSigningConfig      `json:"remote-signing-config,omitempty"`
 	StorageCredentials  *[]StorageCredential      `json:"storage-credentials,omitempty"`
@@ -702,7 +702,7 @@ type LoadViewResult struct {
 	Config *map[string]string `json:"config,omitempty"`
 
 	// Metadata is the complete state of a view, as in its metadata file.
-	Metadata         ViewMetadata `json:"metadata"`
+	Metadata         ViewMetadata `json:"metadata" null:"false"`
 	MetadataLocation string       `json:"metadata-location"`
 }
 
@@ -1041,7 +1041,7 @@ type UnaryPredicate struct {
 // UnregisterTableResult contains the last metadata of a removed table.
 type UnregisterTableResult struct {
 	// Metadata is the complete state of a table, as in its metadata file.
-	Metadata         TableMetadata `json:"metadata"`
+	Metadata         TableMetadata `json:"metadata" null:"false"`
 	MetadataLocation string        `json:"metadata-location"`
 }
 

@@ -53,7 +53,24 @@ func markValues(d *document.Document, p *plan.Plan, idiomatic bool) structs {
 			}
 		}
 	}
+	markRequiredRaw(d)
 	return structs{idiomatic}
+}
+
+// markRequiredRaw copies extension.NotNull to the required properties that refer to raw JSON.
+func markRequiredRaw(d *document.Document) {
+	d.WalkSchemas(func(_ document.Pointer, n *document.Node) {
+		for _, name := range n.Get("required").Strings() {
+			property := n.At("properties", name)
+			target := d.Resolve(property)
+			if members := target.Get("allOf").Elements(); len(members) == 1 {
+				target = d.Resolve(members[0])
+			}
+			if target.Has(extension.NotNull) {
+				property.Set(extension.NotNull, document.NewBool(true))
+			}
+		}
+	})
 }
 
 // withDefault adds the default to the description of a property. The doc comment begins with the name of the field.
@@ -95,6 +112,10 @@ func (s structs) declaration(t codegen.TypeDefinition) string {
 		p := &t.Schema.Properties[i]
 		if value, ok := p.Extensions[extension.Default].(string); ok {
 			p.Description = withDefault(p.Description, value)
+		}
+		if p.Required && p.Extensions[extension.NotNull] == true {
+			p.Extensions = maps.Clone(p.Extensions)
+			p.Extensions["x-oapi-codegen-extra-tags"] = map[string]any{"null": "false"}
 		}
 		if value, ok := p.Extensions[extension.Const].(string); ok {
 			if isString(p.Schema) {

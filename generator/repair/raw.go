@@ -8,6 +8,8 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
@@ -18,12 +20,38 @@ func makeRawJSON(n *document.Node) {
 	n.Set("x-go-type-skip-optional-pointer", document.NewBool(true))
 }
 
+// replaceByRawJSON is makeRawJSON for a schema of the spec. It records whether that schema has refused null.
+func (r *repairer) replaceByRawJSON(n *document.Node) {
+	const maxDepth = 4 // a schema may contain itself
+	refusesNull := r.refusesNull(n, maxDepth)
+	makeRawJSON(n)
+	if refusesNull {
+		n.Set(extension.NotNull, document.NewBool(true))
+	}
+}
+
+// refusesNull reports whether null is certainly invalid. Unlike allowsNull, it also handles parts that are raw JSON already.
+func (r *repairer) refusesNull(n *document.Node, depth int) bool {
+	n = r.Resolve(n)
+	switch {
+	case depth == 0, spelling.DeclaresNull(n):
+		return false
+	case n.Has(extension.NotNull):
+		return true
+	}
+	parts := slices.Concat(n.Get("allOf").Elements(), variants(n))
+	if len(parts) == 0 {
+		return n.Has("type")
+	}
+	return !slices.ContainsFunc(parts, func(part *document.Node) bool { return !r.refusesNull(part, depth-1) })
+}
+
 // noType is the reason for a schema that allows any value. Raw JSON is its exact Go type, so it needs no warning.
 const noType = "it has no type"
 
 // keepRaw makes a schema raw JSON because it has no good Go type.
 func (r *repairer) keepRaw(p document.Pointer, n *document.Node, reason string) {
-	makeRawJSON(n)
+	r.replaceByRawJSON(n)
 	if reason != noType {
 		n.RawReason = reason
 	}
@@ -94,7 +122,7 @@ func (r *repairer) applyRawOption(names []string) {
 	}
 	for _, schema := range r.listSchemas() {
 		if reason := reasons[document.SchemaPointer(schema.Name).Ref()]; reason != "" {
-			makeRawJSON(schema.Value)
+			r.replaceByRawJSON(schema.Value)
 			r.report("raw", document.SchemaPointer(schema.Name), "%s", reason)
 		}
 	}

@@ -30,14 +30,14 @@ var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
 // MarshalBody returns the body of a response for a generated model: the same JSON value as Marshal,
 // and a newline. The caller writes the parts in their order. There is at least one part.
-// Unlike Marshal, it returns an error if a required union was never set.
+// Unlike Marshal, it returns an error if a required union or required raw JSON was never set.
 //
 // A json.RawMessage must be valid JSON, because MarshalBody does not read it. If it is large, it
 // is not copied either, but becomes a part. It must not change until that part is written.
 func MarshalBody(value any) (parts [][]byte, err error) {
 	var e encoder
 	last := e.encode(value, "\n")
-	if e.err == nil && e.hasUnsetUnion {
+	if e.err == nil && e.hasUnset {
 		e.err = gotype.CheckUnions(reflect.ValueOf(value))
 	}
 	if e.err != nil {
@@ -66,8 +66,8 @@ type encoder struct {
 	err   error
 	// compactRaw checks raw JSON and removes its white space. The result is then a single part.
 	compactRaw bool
-	// hasUnsetUnion is true if the encoder has written a union that was never set.
-	hasUnsetUnion bool
+	// hasUnset is true if the encoder has written a union or required raw JSON that was never set.
+	hasUnset bool
 }
 
 //nolint:gocyclo // a flat switch with one case for each kind
@@ -96,7 +96,7 @@ func (e *encoder) appendValue(out []byte, t *gotype.Type, v reflect.Value, depth
 		return e.appendRaw(out, v.Bytes())
 	case gotype.Union:
 		text := v.Field(0).Bytes()
-		e.hasUnsetUnion = e.hasUnsetUnion || text == nil
+		e.hasUnset = e.hasUnset || text == nil
 		return e.appendRaw(out, text)
 	case gotype.Pointer:
 		if v.IsNil() {
@@ -170,7 +170,7 @@ func (e *encoder) appendOther(out []byte, v reflect.Value) []byte {
 	var text []byte
 	text, e.err = encode(v.Interface())
 	if e.err == nil && !e.compactRaw && gotype.CheckUnions(v) != nil {
-		e.hasUnsetUnion = true
+		e.hasUnset = true
 	}
 	return append(out, text...)
 }
@@ -227,6 +227,7 @@ func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, dept
 			if isOmitted(field, value) {
 				continue
 			}
+			e.noteUnsetRaw(field, value)
 			out = e.appendValue(appendPrefix(out, field), field.Type, value, depth)
 		}
 		out = append(out, ',')
@@ -235,6 +236,12 @@ func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, dept
 		return e.appendAdditional(out, t, v, depth)
 	}
 	return out
+}
+
+func (e *encoder) noteUnsetRaw(field *gotype.Field, value reflect.Value) {
+	if field.Form == gotype.RequiredRaw && value.IsNil() {
+		e.hasUnset = true
+	}
 }
 
 // appendPrefix appends the name of a field. A copy of a constant size is faster, because it needs no call.

@@ -29,7 +29,7 @@ func TestRepetitionWithoutKeyAndToken(t *testing.T) {
 				`"timestamp-ms":1,"manifest-list":"1.avro","summary":{"operation":"append"}}}]}`
 		)
 		api := generated.API{UpdateTable: func(context.Context, generated.UpdateTableInput) (*generated.CommitTableResponse, error) {
-			return &generated.CommitTableResponse{MetadataLocation: "private"}, nil
+			return &generated.CommitTableResponse{MetadataLocation: "private", Metadata: generated.TableMetadata("{}")}, nil
 		}}
 		e := echo4.New()
 		e.Use(echo4.WrapMiddleware(authenticate))

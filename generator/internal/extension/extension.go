@@ -12,6 +12,8 @@ const (
 	Default = "x-onceberg-default"
 	// Alias is the Go name that release 0.6 gave to an allOf of a $ref and a description.
 	Alias = "x-onceberg-alias"
+	// NotNull marks raw JSON that must not be null.
+	NotNull = "x-onceberg-not-null"
 	// Union is the pointer of a union without a discriminator.
 	Union = "x-onceberg-union"
 	// Mapping lists the values of a discriminator in the order of the spec.

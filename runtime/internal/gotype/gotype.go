@@ -87,10 +87,15 @@ const (
 	RequiredInt
 	RequiredBool
 	OptionalString
+	// RequiredRaw is raw JSON with the tag null:"false".
+	RequiredRaw
 )
 
-func (f *Field) form() Form {
+func (f *Field) form(tag reflect.StructTag) Form {
 	if !f.OmitEmpty {
+		if f.Type.Kind == Raw && !f.OmitNil && tag.Get("null") == "false" {
+			return RequiredRaw
+		}
 		return map[Kind]Form{String: RequiredString, Int: RequiredInt, Bool: RequiredBool}[f.Type.Kind]
 	}
 	if f.Type.IsStringPointer {
@@ -256,7 +261,7 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 			} else if option == "" {
 				t.Required |= 1 << len(t.Fields)
 			}
-			f.Form = f.form()
+			f.Form = f.form(field.Tag)
 			copy(f.PaddedPrefix[:], f.Prefix)
 			t.Fields = append(t.Fields, f)
 			t.names.Add(name)

@@ -7,7 +7,7 @@ import (
 	"strconv"
 )
 
-// CheckUnions returns an error that names the field if a value needs a union that was never set. It walks the
+// CheckUnions returns an error that names the field if a value needs a union or raw JSON that was never set. It walks the
 // whole value, which must have no cycle. So callers first encode the value, and call it only if they have a suspicion.
 func CheckUnions(v reflect.Value) error {
 	pointer, found := Of(v.Type()).findUnset(v)
@@ -17,7 +17,7 @@ func CheckUnions(v reflect.Value) error {
 	case pointer == "":
 		return errors.New("the union " + reflect.Indirect(v).Type().Name() + " is not set; call one of its From methods")
 	}
-	return fmt.Errorf("the union in the field %s is not set; call one of its From methods", pointer)
+	return fmt.Errorf("the required field %s is not set; if it is a union, call one of its From methods", pointer)
 }
 
 // IsUnset reports whether v is a union that was never set, or a pointer to such a union.
@@ -87,6 +87,9 @@ func (t *Type) findUnsetField(v reflect.Value) (pointer string, found bool) {
 		}
 		if value.IsZero() && t.hasAdditional(v, field.Name) { // the entry replaces the field, or records its absence
 			continue
+		}
+		if field.Form == RequiredRaw && value.IsNil() {
+			return "/" + field.Name, true
 		}
 		if pointer, found = field.Type.findUnset(value); found {
 			return "/" + field.Name + pointer, true

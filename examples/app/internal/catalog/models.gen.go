@@ -332,7 +332,7 @@ type CommitTableRequest struct {
 // CommitTableResponse contains a table's metadata after a commit.
 type CommitTableResponse struct {
 	// Metadata is the complete state of a table, as in its metadata file.
-	Metadata             TableMetadata              `json:"metadata"`
+	Metadata             TableMetadata              `json:"metadata" null:"false"`
 	MetadataLocation     string                     `json:"metadata-location"`
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }
@@ -933,7 +933,7 @@ type LoadTableResult struct {
 	Config map[string]string `json:"config,omitzero"`
 
 	// Metadata is the complete state of a table, as in its metadata file.
-	Metadata             TableMetadata              `json:"metadata"`
+	Metadata             TableMetadata              `json:"metadata" null:"false"`
 	MetadataLocation     nullable.Nullable[string]  `json:"metadata-location,omitempty"`
 	RemoteSigningConfig  *RemoteSigningConfig       `json:"remote-signing-config,omitempty"`
 	StorageCredentials   []StorageCredential        `json:"storage-credentials,omitzero"`
@@ -953,7 +953,7 @@ type LoadViewResult struct {
 	Config map[string]string `json:"config,omitzero"`
 
 	// Metadata is the complete state of a view, as in its metadata file.
-	Metadata             ViewMetadata               `json:"metadata"`
+	Metadata             ViewMetadata               `json:"metadata" null:"false"`
 	MetadataLocation     string                     `json:"metadata-location"`
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }
@@ -1787,7 +1787,7 @@ const (
 // UnregisterTableResult contains the last metadata of a removed table.
 type UnregisterTableResult struct {
 	// Metadata is the complete state of a table, as in its metadata file.
-	Metadata             TableMetadata              `json:"metadata"`
+	Metadata             TableMetadata              `json:"metadata" null:"false"`
 	MetadataLocation     string                     `json:"metadata-location"`
 	AdditionalProperties map[string]json.RawMessage `json:"-" models:"2"`
 }

@@ -69,6 +69,15 @@ components:
         named: {type: object, additionalProperties: *bytes}
         rows: {type: array, items: *bytes}
     Cat: {type: object, required: [lives], properties: {lives: {type: integer}}}
+    Tag: {type: object, patternProperties: {a: {type: string}}}
+    Collar:
+      type: object
+      required: [tag, spare, anything]
+      properties:
+        tag: &tag {$ref: "#/components/schemas/Tag"}
+        spare: {allOf: [*tag], nullable: true}
+        anything: {}
+        old: *tag
     Cage: {type: object, required: [pet], properties: {pet: &pet {$ref: "#/components/schemas/Pet"}}}
     Pet: {oneOf: &pets [{$ref: "#/components/schemas/Cat"}, {$ref: "#/components/schemas/Cage"}]}
     MaybePet: {nullable: true, oneOf: *pets}
@@ -80,6 +89,9 @@ components:
         pets: {type: array, items: *pet}
         named: {type: array, items: {$ref: "#/components/schemas/NamedPet"}}
         rooms: {type: object, additionalProperties: {$ref: "#/components/schemas/Cage"}}
+        collar: {$ref: "#/components/schemas/Collar"}
+        visitor: {allOf: [*pet, {description: d}]}
+        level: {allOf: [{$ref: "#/components/schemas/Level"}, {description: d}]}
         guest: *pet
         maybe: &maybe {$ref: "#/components/schemas/MaybePet"}
         maybes: {type: array, items: *maybe}

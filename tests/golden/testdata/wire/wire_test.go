@@ -112,6 +112,11 @@ func TestUnsetUnions(t *testing.T) {
 	expect(t, api, "GET /maybe", "<200 application/json null>")
 }
 
+func TestUnsetRawJSON(t *testing.T) {
+	expect(t, returning(0, &Home{Collar: &Collar{}}), "GET /any", "<500", "field /collar/tag ")
+	expect(t, returning(0, &Collar{Tag: Tag("{}")}), "GET /any", `{"anything":null,"spare":null,"tag":{}}`)
+}
+
 func addZero[T any](m *map[string]T) { *m = map[string]T{"a": *new(T)} }
 
 func TestParameters(t *testing.T) {
