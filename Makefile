@@ -15,7 +15,7 @@ export RAPID_SEED ?= 1
 # Tests have small heaps, so by default they spend a quarter of their time collecting garbage.
 # The targets that measure memory or speed are not in this list.
 test test-guard test-stores test-stores-race test-race test-long test-server test-server-race: export GOGC ?= 400
-corpus drivers conform compat test-install interop test-minio differential: export GOGC ?= 400
+corpus drivers conform compat test-install interop production test-minio differential: export GOGC ?= 400
 FUZZTIME ?= 10s
 FUZZ    ?= .
 INTEROP ?= .
@@ -28,7 +28,7 @@ HELP := Everyday: demo install build test lint generate; \
 	Code: fmt vet check report tidy deps vuln; \
 	Tests of the library: test-full test-guard test-stores test-stores-race test-race test-long corpus drivers gorm routers fuzz compat test-install test-platforms; \
 	Catalog server: demo-server test-server test-server-race conform attacks chaos oceanbase alerts test-minio test-clouds; \
-	Tests with engines and Java: interop differential conform-java; \
+	Tests with engines and Java: interop production differential conform-java; \
 	Measurements: bench bench-handlers weight; \
 	Main and releases: pin dist
 
@@ -265,6 +265,13 @@ interop: ## tests with Spark, DuckDB, and the clients of Java, Python and Go; ta
 	@scripts/deps interop
 	@scripts/deps minio
 	go test -vet=off -tags interop -v -count=1 -timeout 60m -p 1 $(INTEROP_PACKAGES) -run '$(INTEROP)' $(TESTFLAGS)
+
+.PHONY: production
+production: export TMPDIR ?= $(shell scripts/tmpdir)
+production: ## four engines with latency, expiring tokens and restarts; PROGRAMS is a folder with another server and proxy
+	@scripts/deps interop
+	@scripts/deps minio
+	go test -vet=off -tags interop -v -count=1 -timeout 1h ./cmd/gen/interop -run TestProduction $(TESTFLAGS) -programs '$(abspath $(PROGRAMS))'
 
 .PHONY: test-minio
 test-minio: export TMPDIR ?= $(shell scripts/tmpdir)

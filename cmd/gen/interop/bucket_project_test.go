@@ -29,7 +29,7 @@ type bucketProject struct {
 func buildBucketProject(t *testing.T) *bucketProject {
 	t.Helper()
 	p := &bucketProject{reader: newReader(t), minio: minioproc.Start(t)}
-	p.callS3(t, "PUT", "/lake")
+	callS3(t, "PUT", p.minio+"/lake")
 	isolateFromAWS(t)
 
 	p.reader.prepareTutorial()
@@ -72,9 +72,9 @@ func (p *bucketProject) command(t *testing.T, program string, variables ...strin
 }
 
 // callS3 sends a request without a body to MinIO, and returns the response. It uses curl, because this module has no SDK.
-func (p *bucketProject) callS3(t *testing.T, method, path string) string {
+func callS3(t *testing.T, method, url string) string {
 	t.Helper()
-	return testproc.Output(t, exec.CommandContext(t.Context(), "curl", "-fsS", "-X", method, p.minio+path,
+	return testproc.Output(t, exec.CommandContext(t.Context(), "curl", "-fsS", "-X", method, url,
 		"--aws-sigv4", "aws:amz:"+minioproc.Region+":s3", "--user", minioproc.AccessKey+":"+minioproc.SecretKey))
 }
 

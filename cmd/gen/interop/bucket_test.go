@@ -136,7 +136,7 @@ func (p *bucketProject) checkFaults(t *testing.T) {
 	expect(t, "GET "+p.reader.url+salesTables+"/faults", "", "", 200, `"n":"2"`)
 
 	testkit.Wait(t, "only the files of one creation and three commits", func() bool {
-		return strings.Count(p.callS3(t, "GET", "/lake?prefix=warehouse%2Ffaults"), "<Key>") == 4
+		return strings.Count(callS3(t, "GET", p.minio+"/lake?prefix=warehouse%2Ffaults"), "<Key>") == 4
 	})
 }
 
@@ -156,7 +156,7 @@ func (p *bucketProject) checkLocations(t *testing.T) {
 	url := p.reader.url
 	expect(t, "POST "+url+salesTables, "", tableRequest("percent", "s3a://lake/warehouse/percent%20 é+/"), 200, "")
 	expect(t, "GET "+url+salesTables+"/percent", "", "", 200, "s3a://lake/")
-	if list := p.callS3(t, "GET", "/lake?prefix=warehouse%2Fpercent"); !strings.Contains(list, "<Key>warehouse/percent%20 é+/metadata/") {
+	if list := callS3(t, "GET", p.minio+"/lake?prefix=warehouse%2Fpercent"); !strings.Contains(list, "<Key>warehouse/percent%20 é+/metadata/") {
 		t.Errorf("the key differs from the location: %s", list)
 	}
 	expect(t, "POST "+url+salesTables, "", tableRequest("long", "s3://lake/warehouse/"+strings.Repeat("x", 300)), 400, "does not accept this name")
@@ -177,11 +177,11 @@ func (p *bucketProject) checkApp(t *testing.T) {
 		app+"/catalog.go", r.folder+"/catalog.go", app+"/s3.go", p.reader.folder+"/s3.go"))
 	testproc.Output(t, interop.Command(t.Context(), app, "go", "build", "-ldflags=-s", "-overlay", r.folder+"/overlay.json", "-o", r.folder))
 
-	p.callS3(t, "PUT", "/app")
+	callS3(t, "PUT", p.minio+"/app")
 	url, _ := testproc.Serve(t, p.command(t, r.folder+"/app", "CATALOG_BUCKET=app", "APP_SECRET=test", "APP_DSN="+testdb.Postgres(t).Database(t)))
 	r.run(`token=$(APP_SECRET=test ./app -token-for ana)
 		conform --strict --token "$token" ` + url + "/api\n")
-	if list := p.callS3(t, "GET", "/app?max-keys=1"); !strings.Contains(list, ".metadata.json</Key>") {
+	if list := callS3(t, "GET", p.minio+"/app?max-keys=1"); !strings.Contains(list, ".metadata.json</Key>") {
 		t.Errorf("the application has not used the bucket: %s", list)
 	}
 }

@@ -48,16 +48,24 @@ const rules = `rules:
 // startWithTokens starts a server that accepts the tokens and secrets of the principals.
 func startWithTokens(t *testing.T, r interop.Run, principals []principal) interop.Server {
 	t.Helper()
+	return startWithRules(t, r, "known", tokenSettings(t, principals)...)
+}
+
+// tokenSettings returns the flags of a server that accepts the tokens and secrets of the principals.
+func tokenSettings(t *testing.T, principals []principal) []string {
+	t.Helper()
 	var tokens, clients strings.Builder
 	for _, c := range principals {
 		fmt.Fprintf(&tokens, "%s %s\n", digest(c.token), c.name)
 		fmt.Fprintf(&clients, "%s %s %s\n", c.id, digest(c.secret), c.name)
 	}
 	folder := t.TempDir()
-	return startWithRules(t, r, "known", "--auth.type=tokens",
-		"--auth.tokens-file="+write(t, folder, "tokens", tokens.String()),
-		"--auth.clients-file="+write(t, folder, "clients", clients.String()),
-		"--auth.token-key-file="+write(t, folder, "key", rand.Text()+rand.Text()+"\n"))
+	return []string{
+		"--auth.type=tokens",
+		"--auth.tokens-file=" + write(t, folder, "tokens", tokens.String()),
+		"--auth.clients-file=" + write(t, folder, "clients", clients.String()),
+		"--auth.token-key-file=" + write(t, folder, "key", rand.Text()+rand.Text()+"\n"),
+	}
 }
 
 // startWithRules starts another server of the run's subject, with rules.

@@ -1,0 +1,74 @@
+//go:build interop
+
+package production
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/faultproxy"
+	"github.com/onceberg/onceberg/internal/testkit/interop"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
+)
+
+// balancer is the load balancer for the requests of one engine. Like deploy/haproxy.cfg, it tries the other node
+// only if it cannot connect, and responds with 502 if a connection breaks.
+type balancer struct {
+	nodes []*node
+	// beforeCommit holds a commit that adds a snapshot before a node gets it.
+	beforeCommit trigger
+	// afterCommit holds the success of such a commit. That response is then lost.
+	afterCommit trigger
+	// failures counts the responses with 5xx.
+	failures atomic.Int64
+	token    interop.LatestToken
+	// log has a line for each request, with its body.
+	log testproc.Log
+}
+
+// handle is a faultproxy.Fault.
+func (b *balancer) handle(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+	b.token.Observe(r)
+	body := strings.ReplaceAll(string(faultproxy.ReadBody(r)), "\n", " ")
+	addsSnapshot := strings.Contains(body, `"add-snapshot"`)
+	if addsSnapshot {
+		b.beforeCommit.pass(nil)
+	}
+
+	n, response := b.forward(r, next)
+	if addsSnapshot && response.Status == http.StatusOK {
+		if b.afterCommit.pass(n) {
+			response = faultproxy.Response{Status: http.StatusBadGateway}
+		}
+	}
+	if response.Status >= http.StatusInternalServerError {
+		b.failures.Add(1)
+	}
+	fmt.Fprintln(&b.log, time.Now().Format("15:04:05.000"), n.name, response.Status, r.Method, r.URL.RequestURI(), body)
+	response.Send(w)
+}
+
+// forward sends a request to a random node. With turns, all loads could go to one node and all commits to the other.
+func (b *balancer) forward(r *http.Request, next faultproxy.Upstream) (n *node, response faultproxy.Response) {
+	// On a reused connection, net/http would repeat a request by itself, and hide the fault from the proxy.
+	next.Transport = &http.Transport{DisableCompression: true, DisableKeepAlives: true}
+	var err error
+	for _, i := range rand.Perm(len(b.nodes)) {
+		n = b.nodes[i]
+		next.URL = n.url()
+		response, err = next.Fetch(r)
+		if !errors.Is(err, syscall.ECONNREFUSED) {
+			break
+		}
+	}
+	if err != nil {
+		return n, faultproxy.Response{Status: http.StatusBadGateway}
+	}
+	return n, response
+}
