@@ -247,7 +247,7 @@ bench: deps ## measure all figures of docs/server/performance.md, on Linux; need
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) 'Commits|HotTable' -benchtime 5x ./cmd/server/tests/bench
 	$(BENCH) ManyTables -benchtime 10x ./cmd/server/tests/bench
-	$(BENCH) Planning -benchtime 1x ./cmd/server/tests/bench
+	$(BENCH) 'Planning|Distance' -benchtime 1x ./cmd/server/tests/bench
 	$(BENCH) Upgrade -benchtime 1x ./cmd/server/tests/bench
 	$(BENCH) Memory -benchtime 1x -count 3 ./cmd/server/tests/bench
 	$(BENCH) 'Keys//10-columns/10-snapshots/updateTable' -benchtime 21x ./cmd/server

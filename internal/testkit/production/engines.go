@@ -77,7 +77,7 @@ func (e *engine) runRound(ctx context.Context, shared *history) error {
 		func() error { return e.checkRows(staging) },
 		func() error { return e.run("drop", staging.name) },
 		func() error { return e.expect([]string{"orders"}, "tables", e.namespace) },
-		func() error { return shared.appendWith(e) },
+		func() error { return shared.use(e) },
 		func() error { return e.run(e.orders.planDelete()...) },
 	}
 	for _, step := range steps {

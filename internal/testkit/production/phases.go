@@ -12,7 +12,7 @@ import (
 // raceAppends lets a rival overtake the first append to a new table, and then a later append. The slower writers are
 // the engines that repeat a statement after a conflict. ClickHouse sends no requirement with a first append.
 func (d *day) raceAppends() {
-	rival := d.engine(interop.DuckDBClient)
+	rival := d.engine(interop.PyIcebergClient)
 	for _, e := range []*engine{d.engine(interop.ClickHouseClient), d.engine(interop.JavaClient)} {
 		contested := &table{name: sharedNamespace + ".race_" + e.namespace}
 		d.must(rival.run("create", contested.name))

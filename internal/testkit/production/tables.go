@@ -49,15 +49,20 @@ func (t *table) planDelete() []string {
 	return []string{"delete_below", t.name, t.ids[0]}
 }
 
-// history is the table with many snapshots. The engines take turns, because DuckDB fails after a conflict on any catalog.
+// history is the table with many snapshots. The engines take turns, so that a query has only one right result.
 type history struct {
 	mu sync.Mutex
 	table
 }
 
-func (h *history) appendWith(e *engine) error {
+// use lets an engine append rows. DuckDB reads them instead: its snapshots lack total-files-size,
+// and ClickHouse refuses to append to such a snapshot before it sends a commit.
+func (h *history) use(e *engine) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if e.session.Client == interop.DuckDBClient {
+		return e.checkRows(&h.table)
+	}
 	return e.run(h.planInsert()...)
 }
 
@@ -77,7 +82,7 @@ func (d *day) createTables() {
 	d.tables = append(d.tables, &d.history.table)
 	java := d.engine(interop.JavaClient)
 	d.must(java.run("create", d.history.name))
-	d.must(d.history.appendWith(java))
+	d.must(d.history.use(java))
 	d.lengthenHistory()
 }
 

@@ -5,7 +5,6 @@ package interop_test
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"os"
@@ -31,32 +30,9 @@ func startServer(t *testing.T, settings ...string) (address string, server *test
 	}, settings...)...))
 }
 
-// call sends a request, and returns the status and the body of its response. headers has names and values.
-func call(t *testing.T, method, address, body string, headers ...string) (status int, text string) {
-	t.Helper()
-	request, err := http.NewRequestWithContext(t.Context(), method, address, strings.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	request.Header.Set("Content-Type", "application/json")
-	for i := 0; i < len(headers); i += 2 {
-		request.Header.Set(headers[i], headers[i+1])
-	}
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	received, err := io.ReadAll(response.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return response.StatusCode, string(received)
-}
-
 func createNamespaceWithKey(t *testing.T, server, name, key string) {
 	t.Helper()
-	call(t, http.MethodPost, server+"/v1/namespaces", fmt.Sprintf(`{"namespace":[%q]}`, name), "Idempotency-Key", key)
+	testkit.Call(t, http.MethodPost, server+"/v1/namespaces", fmt.Sprintf(`{"namespace":[%q]}`, name), "Idempotency-Key", key)
 }
 
 // mayBeEmpty matches the queries whose series begin with the first failure, or exist only for the store in memory.
@@ -75,7 +51,7 @@ scrape_configs: [{job_name: catalog, static_configs: [{targets: [%q]}]}]
 	testproc.ServeAt(t, interop.ServerCommand(t, "prometheus", "--config.file="+config, "--storage.tsdb.path="+folder+"/data", "--web.listen-address="+listen),
 		"http://"+listen+"/-/ready")
 	hasResult := func(query string) bool {
-		status, text := call(t, http.MethodGet, "http://"+listen+"/api/v1/query?query="+url.QueryEscape(query), "")
+		status, text := testkit.Call(t, http.MethodGet, "http://"+listen+"/api/v1/query?query="+url.QueryEscape(query), "")
 		if status != http.StatusOK {
 			t.Fatalf("%s: %d %s", query, status, text)
 		}
@@ -102,7 +78,7 @@ scrape_configs: [{job_name: catalog, static_configs: [{targets: [%q]}]}]
 	}
 	// Prometheus 3 offers to accept names with dots. Our alerts need the names with underscores.
 	const accept = "application/openmetrics-text;version=1.0.0;escaping=allow-utf-8;q=0.5,text/plain;version=1.0.0;escaping=allow-utf-8;q=0.4"
-	if _, text := call(t, http.MethodGet, server+"/metrics", "", "Accept", accept); !strings.Contains(text, "\nonceberg_idempotency_events_total{") {
+	if _, text := testkit.Call(t, http.MethodGet, server+"/metrics", "", "Accept", accept); !strings.Contains(text, "\nonceberg_idempotency_events_total{") {
 		t.Errorf("with the header Accept of Prometheus 3:\n%.1000s", text)
 	}
 }
