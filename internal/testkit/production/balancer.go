@@ -42,7 +42,7 @@ func (b *balancer) handle(w http.ResponseWriter, r *http.Request, next faultprox
 	}
 
 	n, response := b.forward(r, next)
-	if addsSnapshot && response.Status == http.StatusOK {
+	if addsSnapshot && response.Status < http.StatusMultipleChoices { // DuckDB sends transactions, which get 204
 		if b.afterCommit.pass(n) {
 			response = faultproxy.Response{Status: http.StatusBadGateway}
 		}

@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
-// raceAppends lets a rival overtake the first append to a new table, and then a later append. The slower writers are
-// the engines that repeat a statement after a conflict. ClickHouse sends no requirement with a first append.
+// raceAppends lets a rival overtake the first append to a new table, and then a later append. The slower writer must get
+// a conflict and commit again. Java sends a requirement with a first append, but ClickHouse sends none.
 func (d *day) raceAppends() {
 	rival := d.engine(interop.PyIcebergClient)
 	for _, e := range []*engine{d.engine(interop.ClickHouseClient), d.engine(interop.JavaClient)} {

@@ -72,7 +72,7 @@ type trigger struct{ next atomic.Pointer[hold] }
 // hold stops one request at a trigger.
 type hold struct {
 	hasRequest atomic.Bool
-	// node has handled the request. It is nil at a trigger before the node's response.
+	// node has handled the request. Only the trigger afterCommit sets it.
 	node     *node
 	released <-chan struct{}
 	release  context.CancelFunc
