@@ -10,7 +10,7 @@ import (
 )
 
 // raceAppends lets a rival overtake the first append to a new table, and then a later append. The slower writer must get
-// a conflict and commit again. Java sends a requirement with a first append, but ClickHouse sends none.
+// a conflict and commit again. ClickHouse writes the requirement and the parent of a first append differently from Java.
 func (d *day) raceAppends() {
 	rival := d.engine(interop.PyIcebergClient)
 	for _, e := range []*engine{d.engine(interop.ClickHouseClient), d.engine(interop.JavaClient)} {
