@@ -4,7 +4,9 @@ package readahead
 
 import (
 	"bytes"
+	"fmt"
 	"io"
+	"runtime/debug"
 	"time"
 
 	iceio "github.com/apache/iceberg-go/io"
@@ -78,7 +80,12 @@ type download struct {
 
 func (d download) isStale() bool { return !d.pausedAt.IsZero() && time.Since(d.pausedAt) > maxPause }
 
-func startDownload(files iceio.IO, location string) download {
+func startDownload(files iceio.IO, location string) (d download) {
+	defer func() { // Open can call an authorizer, and the guard recovers only the panics of the request's own goroutine
+		if cause := recover(); cause != nil {
+			d.err = fmt.Errorf("open %s: panic: %v\n%s", location, cause, debug.Stack())
+		}
+	}()
 	file, err := files.Open(location)
 	if err != nil {
 		return download{err: err}
