@@ -19,12 +19,20 @@ const (
 	Lease = 5 * time.Second
 	// longestLease allows for a difference between the clocks of the nodes.
 	longestLease = 2 * Lease
+	// longestOldLease is the lease of release 0.6, with a minute for the difference between the clocks.
+	longestOldLease = 11 * time.Minute
 )
 
 // IsRunning reports whether a node has recently renewed the lease of a deletion.
 func IsRunning(d *database.Deletion, now time.Time) bool {
 	rest := time.UnixMilli(d.DueAt).Sub(now)
 	return d.Attempts > 0 && rest > 0 && rest <= longestLease
+}
+
+// MayBeRunning reports whether a node can be running a deletion. That node may have an earlier release or a different clock, or
+// may have failed to renew its lease.
+func MayBeRunning(d *database.Deletion, now time.Time) bool {
+	return d.Attempts > 0 && time.UnixMilli(d.DueAt).Sub(now) <= longestOldLease
 }
 
 // CountFailing returns the number of deletions that their first attempt has not completed.

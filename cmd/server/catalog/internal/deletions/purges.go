@@ -3,8 +3,11 @@ package deletions
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -13,12 +16,18 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/purge"
+	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/work"
 )
 
 // concurrentPurges is the number of purges that the queue of a node runs at the same time.
 const concurrentPurges = 4
+
+// filesPerStep is the number of files that a purge deletes after one check of the database.
+const filesPerStep = 4 * concurrentFiles
+
+var errOvertaken = errors.New("another attempt has completed the purge")
 
 // runDuePurges runs all purges that are due. It returns only errors of the database.
 //
@@ -119,15 +128,45 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 		return nil
 	}
 	by := claims.Deleter{Location: identity.Location, MayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
-	return purge.Table(ctx, file.Table, q.config.Files.IO(ctx), onSkip, func(useless []string) error {
+	err = purge.Table(ctx, file.Table, q.config.Files.IO(ctx), onSkip, func(useless []string) error {
 		useless, err := q.storedLocations(ctx, identity.Location, useless)
 		if err != nil {
 			return err
 		}
-		useless, err = q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, useless)
+		return q.deleteInSteps(ctx, d, by, useless)
+	})
+	if errors.Is(err, errOvertaken) {
+		return nil
+	}
+	return err
+}
+
+// deleteInSteps deletes the files of a purge that belong to no other table. It repeats its checks for each step, because another
+// attempt can end the purge or open its folder at any time. New files can then have the same names.
+func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by claims.Deleter, useless []string) error {
+	useless, err := q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, useless) // one warning covers all foreign files
+	if err != nil {
+		return err
+	}
+	var failure error
+	for step := range slices.Chunk(useless, filesPerStep) {
+		isScheduled, err := q.config.Pool.NewSelect().Table("iceberg_deletions").Where("id = ?", d.ID).Exists(ctx)
+		if err != nil {
+			return fmt.Errorf("read the scheduled deletion: %w", err)
+		}
+		if !isScheduled {
+			return errOvertaken
+		}
+		step, err = q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, step)
 		if err != nil {
 			return err
 		}
-		return q.config.Files.Delete(ctx, useless...)
-	})
+		err = q.config.Files.Delete(ctx, step...)
+		failure = errors.Join(failure, err)
+		mayBeOutage := !files.IsLocal(by.Location) && !errors.Is(err, fs.ErrPermission)
+		if err != nil && mayBeOutage { // a protected file must not keep the others
+			break
+		}
+	}
+	return failure
 }

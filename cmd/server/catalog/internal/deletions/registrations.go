@@ -60,11 +60,11 @@ func (q *Queue) PrepareRegistration(ctx context.Context, file entry.File, folder
 	return func(ctx context.Context, tx *database.Tx) error { return lockUnchanged(ctx, tx, sameTables, idle) }, nil
 }
 
-// blocksRegistration reports whether a deletion has begun. Between its attempts, a deletion that has failed for so long that it
-// has opened its folder blocks nobody.
+// blocksRegistration reports whether a deletion has begun. A deletion that has failed for so long that it has opened its folder
+// blocks nobody while it certainly waits for its next attempt.
 func (q *Queue) blocksRegistration(d pendingDeletion) bool {
 	if q.hasOpenedFolder(d) {
-		return deletionstate.IsRunning(&d.Deletion, q.config.Now())
+		return deletionstate.MayBeRunning(&d.Deletion, q.config.Now())
 	}
 	return d.Attempts > 0
 }
