@@ -92,6 +92,7 @@ func New(config Config) (*DB, error) {
 
 // Reader reads the database, in a transaction or without.
 type Reader struct {
+	rawBegun
 	db   bun.IDB
 	pool *sqlpool.Pool
 	// writer runs the writes of a Tx. It is nil until the transaction has begun.
@@ -113,6 +114,7 @@ func (r *Reader) beginOnce() error {
 		return err
 	}
 	r.db, r.writer = tx, tx
+	r.rawBegun = rawtx.NewBegun(tx)
 	return nil
 }
 
@@ -173,8 +175,11 @@ type Tx struct {
 	releases []func() // end the turns of such a transaction
 }
 
-// rawAccess keeps the name of the embedded field private.
-type rawAccess = rawtx.Access
+// These aliases keep the names of the embedded fields private.
+type (
+	rawAccess = rawtx.Access
+	rawBegun  = rawtx.Begun
+)
 
 // OnRollback registers a function that undoes an effect outside of the database. The functions run in reverse
 // order if the transaction is rolled back. They do not run if the outcome of the commit is unknown.

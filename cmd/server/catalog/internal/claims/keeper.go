@@ -24,9 +24,9 @@ type Config struct {
 	Warehouse   string
 	Credentials *Issuer
 	// AwaitPurges returns when a new claim on a folder would stop no purge.
-	AwaitPurges func(ctx context.Context, folder database.Claim) error
+	AwaitPurges func(ctx context.Context, r *database.Reader, folder database.Claim) error
 	// PrepareRegistration returns when no deletion is removing the files of an existing metadata file with these folders.
-	PrepareRegistration func(ctx context.Context, file entry.File, folders []database.Claim) (LockFunc, error)
+	PrepareRegistration func(ctx context.Context, r *database.Reader, file entry.File, folders []database.Claim) (LockFunc, error)
 	Logger              *slog.Logger
 	Now                 func() time.Time
 }

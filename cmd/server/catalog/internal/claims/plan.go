@@ -86,9 +86,9 @@ func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) 
 	if file.IsWritten {
 		err = k.planRegistration(ctx, r, p)
 		if err == nil {
-			p.lockDeletions, err = k.config.PrepareRegistration(ctx, file, slices.Concat(p.current, p.held[:min(len(p.held), maxEarlierWithCredentials)]))
+			p.lockDeletions, err = k.config.PrepareRegistration(ctx, r, file, slices.Concat(p.current, p.held[:min(len(p.held), maxEarlierWithCredentials)]))
 		}
-	} else if err = k.awaitPurgesInNewFolders(ctx, p); err == nil {
+	} else if err = k.awaitPurgesInNewFolders(ctx, r, p); err == nil {
 		err = k.authorizeFolders(ctx, r, p, p.current)
 	}
 	if err != nil {
@@ -99,12 +99,12 @@ func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) 
 
 // awaitPurgesInNewFolders waits for the purges that a plan would stop. A registration must not call it, because its table
 // can be the purged one, or can use the same files.
-func (k *Keeper) awaitPurgesInNewFolders(ctx context.Context, p *Plan) error {
+func (k *Keeper) awaitPurgesInNewFolders(ctx context.Context, r *database.Reader, p *Plan) error {
 	for _, f := range p.current {
 		if p.held.contains(f.Path) || p.IsRandom && f.Purpose == database.ForLocation {
 			continue
 		}
-		if err := k.config.AwaitPurges(ctx, f); err != nil {
+		if err := k.config.AwaitPurges(ctx, r, f); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/internal/deletionstate"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
@@ -54,9 +55,9 @@ func (q *Queue) openFolder(ctx context.Context, d *database.Deletion) error {
 
 // AwaitPurges returns when the purges that a new claim on a folder would stop have ended. If a purge fails or takes too long, the
 // error has the kind fault.Unavailable.
-func (q *Queue) AwaitPurges(ctx context.Context, f database.Claim) error {
+func (q *Queue) AwaitPurges(ctx context.Context, r *database.Reader, f database.Claim) error {
 	return q.await(ctx, f.Location, func(ctx context.Context) (blocking []*database.Deletion, _ error) {
-		pending, err := q.pendingPurges(ctx, f)
+		pending, err := q.pendingPurges(ctx, r, f)
 		for _, p := range pending {
 			if !q.hasOpenedFolder(p) {
 				blocking = append(blocking, &p.Deletion)
@@ -98,7 +99,7 @@ type pendingDeletion struct {
 const deletionColumns = "d.id, d.what, d.location, d.attempts, d.due_at"
 
 // pendingPurges returns the purges whose files a claim on one of the folders would protect.
-func (q *Queue) pendingPurges(ctx context.Context, folders ...database.Claim) (pending []pendingDeletion, err error) {
+func (q *Queue) pendingPurges(ctx context.Context, r *database.Reader, folders ...database.Claim) (pending []pendingDeletion, err error) {
 	mayOverlap := "f.location IS NULL" + strings.Repeat(" OR f.location IN (?) OR substr(f.location, 1, ?) = ?", len(folders))
 	var args []any
 	for _, f := range folders {
@@ -106,7 +107,8 @@ func (q *Queue) pendingPurges(ctx context.Context, folders ...database.Claim) (p
 		below := f.Path + "/"
 		args = append(args, bun.List(above), utf8.RuneCountInString(below), below)
 	}
-	err = q.config.Pool.NewSelect().TableExpr("iceberg_deletions AS d").Join("LEFT JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
+	err = rawtx.Connection(r, q.config.Pool).NewSelect().
+		TableExpr("iceberg_deletions AS d").Join("LEFT JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
 		ColumnExpr(deletionColumns+", f.location AS folder").Where(isPurge).Where(mayOverlap, args...).Scan(ctx, &pending)
 	if err != nil {
 		return nil, fmt.Errorf("read the pending purges: %w: %w", database.ErrUnreachable, err)

@@ -24,16 +24,16 @@ import (
 
 // PrepareRegistration waits for the deletions that have begun in the folders of an existing metadata file. The error has the kind
 // fault.NotFound if they have deleted the table. The transaction of the registration must call the result.
-func (q *Queue) PrepareRegistration(ctx context.Context, file entry.File, folders []database.Claim) (claims.LockFunc, error) {
+func (q *Queue) PrepareRegistration(ctx context.Context, r *database.Reader, file entry.File, folders []database.Claim) (claims.LockFunc, error) {
 	// A table is first an entry, then a pending purge, and then deleted. The reads have the same order, so one of them finds it.
-	sameTables, err := q.entriesOfSameTable(ctx, file)
+	sameTables, err := q.entriesOfSameTable(ctx, r, file)
 	if err != nil {
 		return nil, err
 	}
 	var idle []*database.Deletion
 	hasWaited := false
 	err = q.await(ctx, file.Location, func(ctx context.Context) ([]*database.Deletion, error) {
-		all, err := q.deletionsOfFiles(ctx, file, folders)
+		all, err := q.deletionsOfFiles(ctx, r, file, folders)
 		var begun []*database.Deletion
 		idle = nil
 		for _, d := range all {
@@ -70,8 +70,9 @@ func (q *Queue) blocksRegistration(d pendingDeletion) bool {
 }
 
 // entriesOfSameTable returns the IDs of the entries that have the table of a metadata file already.
-func (q *Queue) entriesOfSameTable(ctx context.Context, file entry.File) (ids []string, _ error) {
-	err := q.config.Pool.NewSelect().TableExpr("iceberg_folders AS f").Join("JOIN iceberg_tables AS e ON e.id = f.entry_id").ColumnExpr("e.id").
+func (q *Queue) entriesOfSameTable(ctx context.Context, r *database.Reader, file entry.File) (ids []string, _ error) {
+	err := rawtx.Connection(r, q.config.Pool).NewSelect().
+		TableExpr("iceberg_folders AS f").Join("JOIN iceberg_tables AS e ON e.id = f.entry_id").ColumnExpr("e.id").
 		Where("f.location = ? AND e.uuid = ?", q.config.Claims.StoredFolders(file).Location, file.UUID).OrderExpr("e.id").Scan(ctx, &ids)
 	if err != nil {
 		return nil, fmt.Errorf("look for entries of the same table: %w: %w", database.ErrUnreachable, err)
@@ -83,14 +84,15 @@ func (q *Queue) entriesOfSameTable(ctx context.Context, file entry.File) (ids []
 var unusualText = regexp.MustCompile(`[^\w.-]+`)
 
 // deletionsOfFiles returns the purges in the folders of a table, and the deletions of its metadata file.
-func (q *Queue) deletionsOfFiles(ctx context.Context, file entry.File, folders []database.Claim) ([]pendingDeletion, error) {
+func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file entry.File, folders []database.Claim) ([]pendingDeletion, error) {
 	resolved, err := q.config.Files.Resolve(file.MetadataLocation)
 	if err != nil {
 		return nil, err
 	}
 	var ofFile []pendingDeletion
 	sameName := "%" + unusualText.ReplaceAllString(path.Base(resolved), "%") // a folder can have several spellings
-	err = q.config.Pool.NewSelect().TableExpr("iceberg_deletions AS d").ColumnExpr(deletionColumns).
+	err = rawtx.Connection(r, q.config.Pool).NewSelect().
+		TableExpr("iceberg_deletions AS d").ColumnExpr(deletionColumns).
 		Where(isOldFile).Where("location LIKE ?", sameName).Scan(ctx, &ofFile)
 	if err != nil {
 		return nil, fmt.Errorf("read the scheduled deletions: %w: %w", database.ErrUnreachable, err)
@@ -99,7 +101,7 @@ func (q *Queue) deletionsOfFiles(ctx context.Context, file entry.File, folders [
 		other, err := q.config.Files.Resolve(d.Location)
 		return err != nil || other != resolved
 	})
-	purges, err := q.pendingPurges(ctx, folders...)
+	purges, err := q.pendingPurges(ctx, r, folders...)
 	return append(purges, ofFile...), err
 }
 

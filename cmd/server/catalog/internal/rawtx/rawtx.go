@@ -23,3 +23,21 @@ func Begin(tx interface{ access() Access }) (bun.IDB, error) { return tx.access(
 func WrapError(tx interface{ access() Access }, action string, err error) error {
 	return tx.access().wrapFunc(action, err)
 }
+
+// Begun is embedded in a database.Reader. It is zero until the transaction of that reader has begun.
+type Begun struct{ tx bun.IDB }
+
+// NewBegun returns the Begun for a transaction.
+func NewBegun(tx bun.IDB) Begun { return Begun{tx} }
+
+func (b Begun) transaction() bun.IDB { return b.tx }
+
+// Connection returns the transaction of a database.Reader if it has begun, and otherwise pool. A request that holds a connection
+// must not wait for a second one, because the pool may have no other.
+func Connection(reader interface{ transaction() bun.IDB }, pool bun.IDB) bun.IDB {
+	tx := reader.transaction()
+	if tx == nil {
+		return pool
+	}
+	return tx
+}
