@@ -45,6 +45,8 @@ func parse(t *testing.T, source string) *document.Document {
 
 const raw = `{"x-go-type":"json.RawMessage","x-go-type-skip-optional-pointer":true}`
 
+const rawNotNull = `{"x-go-type":"json.RawMessage","x-go-type-skip-optional-pointer":true,"x-onceberg-not-null":true}`
+
 func TestApply(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
@@ -99,9 +101,9 @@ func TestApply(t *testing.T) {
 			"/components/schemas/A", `{"type":"object","required":["a","b"],"properties":{"b":{"type":"object","properties":{"x":{"type":"integer"},"y":{"type":"string"}}},"a":{"type":"string"}}}`, "",
 		},
 		{"keeps a schema without a type as raw JSON", withSchemas("3.1.0", "A: true"), "/components/schemas/A", raw, "raw"},
-		{"keeps a schema with several types as raw JSON", withSchemas("3.1.0", "A: {type: [string, integer]}"), "/components/schemas/A", raw, "raw"},
+		{"keeps a schema with several types as raw JSON", withSchemas("3.1.0", "A: {type: [string, integer]}"), "/components/schemas/A", rawNotNull, "raw"},
 		{"keeps a union with a member that may be null as raw JSON", withSchemas("3.1.0", "A: {anyOf: [{oneOf: [{type: [string, 'null']}, {type: boolean}]}, {type: integer}]}"), "/components/schemas/A", raw, "raw"},
-		{"keeps a schema as raw JSON if encoding/json does not support a property name", withSchemas("3.1.0", "A: {type: object, properties: {'a,b': {type: string}}}"), "/components/schemas/A", raw, "raw"},
+		{"keeps a schema as raw JSON if encoding/json does not support a property name", withSchemas("3.1.0", "A: {type: object, properties: {'a,b': {type: string}}}"), "/components/schemas/A", rawNotNull, "raw"},
 		{"keeps a body that may be null as raw JSON", withOperation("responses: {}, requestBody: {content: {application/json: {schema: {type: [string, 'null']}}}}", ""), "/paths/~1a/get/requestBody/content/application~1json/schema", raw, "raw"},
 		{"converts a parameter without a type", withOperation("responses: {}, parameters: [{name: q, in: query, schema: {}}]", ""), "/paths/~1a/get/parameters/0/schema", `{"type":"string"}`, "raw text"},
 		{"converts a parameter with several types", withOperation("responses: {}, parameters: [{name: q, in: query, schema: {type: array, items: {type: [string, integer]}}}]", ""), "/paths/~1a/get/parameters/0/schema", `{"type":"array","items":{"type":"string"}}`, "raw text"},
@@ -185,7 +187,7 @@ func TestOptions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := `{"A":{"type":"object","required":["b"],"properties":{"b":{"$ref":"#/components/schemas/B"},"c":{"type":"string"}}},"B":` + raw + `,"C":` + raw + `}`
+	want := `{"A":{"type":"object","required":["b"],"properties":{"b":{"$ref":"#/components/schemas/B"},"c":{"type":"string"}}},"B":` + rawNotNull + `,"C":` + rawNotNull + `}`
 	if diff := cmp.Diff(want, string(d.Root.At("components", "schemas").JSON())); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
 	}
