@@ -35,7 +35,7 @@ func TestDependencies(t *testing.T) {
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect internal/rollback"
 		engine    = "commitcheck internal/isotime internal/metadata/... internal/paging internal/rollback internal/work "
-		catalog   = engine + "cmd/server/internal/audit cmd/server/catalog/internal/... "
+		catalog   = engine + "cmd/server/internal/audit cmd/server/internal/deletionstate cmd/server/catalog/internal/... "
 	)
 	tests := []struct {
 		packages  string // for go list
@@ -44,8 +44,8 @@ func TestDependencies(t *testing.T) {
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"generator/...", "templates internal/iceberg internal/jsonread internal/routername internal/textfile internal/yamlhint", [][]string{iceberg, clouds, databases, routers}},
-		{"cmd/gen", "cmd/gen/internal/starter internal/iceberg internal/jsonread internal/routername internal/version internal/textfile internal/yamlhint spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
+		{"generator/...", "templates internal/iceberg internal/jsonread internal/requestdiff internal/unionvariant internal/routername internal/textfile internal/yamlhint", [][]string{iceberg, clouds, databases, routers}},
+		{"cmd/gen", "cmd/gen/internal/starter internal/iceberg internal/jsonread internal/requestdiff internal/unionvariant internal/routername internal/version internal/textfile internal/yamlhint spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},
