@@ -128,6 +128,13 @@ func (b Baseline) keepsRace(r Result) bool {
 // covers reports whether the entries of a failed case accept this failure.
 func (b Baseline) covers(r Result) bool {
 	failures := b.failures(r.name())
+	// Each update can add a line to a race, and one run can fail in the ways of several lines.
+	allWays := slices.Concat(b.details(r.name())...)
+	for i, f := range failures {
+		if listsFailures(f.symptoms) {
+			failures[i].symptoms = allWays
+		}
+	}
 	return failures == nil || slices.ContainsFunc(failures, func(f knownFailure) bool { return f.covers(r) })
 }
 
@@ -205,6 +212,10 @@ func (f knownFailure) covers(r Result) bool {
 		return isIdentified && !slices.ContainsFunc(r.Symptoms, isNew)
 	}
 	// Releases up to 0.6 wrote only the worst failure of a race, so their line also stands for the milder ones.
+	// But a form with a steady fault fails in each run, so the line would name that form.
+	if slices.ContainsFunc(keys.SteadyForms(r.Symptoms), isNew) {
+		return false
+	}
 	isMilder := level < 0 || harm < 0
 	return isMilder || !slices.ContainsFunc(slices.DeleteFunc(slices.Clone(r.Symptoms), isFailure), isNew)
 }

@@ -8,7 +8,8 @@ import (
 )
 
 // A race flips the verdict only if it passes in all runs for the baseline, and later fails in all runs. With these
-// numbers, that happens in at most 0.5% of the comparisons, however often the race fails.
+// numbers, that happens in at most 0.5% of the comparisons, however often the race fails. The share is higher for a race
+// that fails in several rare ways, because the baseline can miss each of them.
 const (
 	baselineRuns   = 5
 	confirmingRuns = 3

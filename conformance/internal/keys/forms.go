@@ -86,6 +86,22 @@ func testForms(r *caseRun) error {
 	return worst
 }
 
+// raceCheck is the only check of a form that depends on the timing.
+const raceCheck = "concurrent"
+
+// SteadyForms returns the forms that fail without a race, from the symptoms of the case forms.
+func SteadyForms(symptoms []string) (names []string) {
+	for _, symptom := range symptoms {
+		failure, isFailure := strings.CutPrefix(symptom, runner.Failure)
+		part, _, _ := strings.Cut(failure, ",")
+		name, check, isForm := strings.Cut(part, "/")
+		if isFailure && isForm && check != raceCheck {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
 // testForm returns the first problem of a form, and the name of the check that has found it. The race comes last, so that
 // it cannot hide a steady fault.
 func (r *caseRun) testForm() (string, error) {
@@ -100,7 +116,7 @@ func (r *caseRun) testForm() (string, error) {
 	}{
 		{"replay", after((*caseRun).prepareAndSend, testReplay)},
 		{"undone", after((*caseRun).prepareAndSend, testRetryAfterUndo)},
-		{"concurrent", after((*caseRun).prepare, testConcurrent)},
+		{raceCheck, after((*caseRun).prepare, testConcurrent)},
 	} {
 		r.Calls = nil
 		if err := r.Conclude(check.run(r)); err != nil && runner.NewResult("", err).Status != runner.Skipped {
