@@ -56,8 +56,8 @@ type Options struct {
 	// RepeatRaces runs each case that depends on the timing five times, and reports its worst result. Set it for a run
 	// that writes a baseline, so that the baseline has the races that fail only sometimes.
 	RepeatRaces bool
-	// OnStart is called with the number of selected cases, when the server has responded and the first case starts.
-	OnStart func(total int)
+	// OnStart is called with OPERATION/CASE of each selected case, when the server has responded and the first case starts.
+	OnStart func(cases []string)
 	// OnResult is called after each case, by one goroutine at a time.
 	OnResult func(r Result, done, total int)
 	// Strict makes Quality cases count like all others: their failures fail the run.
@@ -73,7 +73,7 @@ func (o Options) withDefaults() Options {
 	o.Pause = cmp.Or(o.Pause, DefaultPause)
 	o.Seed = cmp.Or(o.Seed, DefaultSeed)
 	if o.OnStart == nil {
-		o.OnStart = func(int) {}
+		o.OnStart = func([]string) {}
 	}
 	if o.OnResult == nil {
 		o.OnResult = func(Result, int, int) {}

@@ -89,7 +89,7 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 	others := slices.DeleteFunc(slices.Clone(cases), options.selects)
 	cases = slices.DeleteFunc(cases, func(c runner.Case) bool { return !options.selects(c) })
 	r.Results = make([]Result, len(cases))
-	options.OnStart(len(cases))
+	options.OnStart(rest.Map(cases, runner.Case.Name))
 	done := 0
 	publish := func(result Result) {
 		done++

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"sync"
 	"time"
 
@@ -12,6 +13,9 @@ import (
 
 // progressInterval is the time between two progress messages if no case ends, and in a log.
 const progressInterval = 15 * time.Second
+
+// lateRetry is the case that waits for the end of the run.
+const lateRetry = "late-retry"
 
 // isTerminal reports whether w is a terminal.
 func isTerminal(w io.Writer) bool {
@@ -33,14 +37,20 @@ type progress struct {
 	started             time.Time
 	timer               *time.Timer // nil before the start and after the end
 	done, failed, total int
+	late                int // unfinished cases with late retries
 	width               int // of the longest line on the terminal
 }
 
 // start is a function for Options.OnStart.
-func (p *progress) start(total int) {
+func (p *progress) start(cases []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.total = total
+	p.total = len(cases)
+	for _, name := range cases {
+		if path.Base(name) == lateRetry {
+			p.late++
+		}
+	}
 	p.started = time.Now()
 	p.timer = time.AfterFunc(progressInterval, p.tick)
 	p.show()
@@ -61,6 +71,9 @@ func (p *progress) add(r conformance.Result, done, total int) {
 	defer p.mu.Unlock()
 	p.done = done
 	p.total = total
+	if r.Case == lateRetry {
+		p.late--
+	}
 	if r.FailsRun() {
 		p.failed++
 	}
@@ -73,6 +86,9 @@ func (p *progress) show() {
 	line := fmt.Sprintf("conform: %d of %d cases, %d failed", p.done, p.total, p.failed)
 	if passed := time.Since(p.started).Truncate(time.Second); passed > 0 {
 		line += fmt.Sprint(", after ", passed)
+	}
+	if p.late > 0 && p.done+p.late == p.total {
+		line += "; waiting for --pause"
 	}
 	if !p.isTerminal {
 		fmt.Fprintln(p.w, line)
