@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -46,6 +47,10 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	case errors.As(context.Cause(r.Ctx), &unreachable):
 		return []string{names + ": the server is unreachable"}
 	}
+	// The clean-up takes one turn for each object. Its time limit runs only during a turn, and not while it waits for other sessions.
+	done := r.Options.schedule.takeTurn(true)
+	defer func() { done() }()
+	var turn sync.Mutex
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Ctx))
 	defer cancel(nil)
 	timeout := time.AfterFunc(cleanUpTimeout, func() { cancel(fmt.Errorf("the server has removed no object for %v", cleanUpTimeout)) })
@@ -53,6 +58,11 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	// A slow server needs minutes for a case with hundreds of objects.
 	extendTimeout := func(call rest.Call) {
 		if !call.Request.IsRead() && (call.Response.OK() || call.Response.Status == http.StatusNotFound) {
+			turn.Lock()
+			defer turn.Unlock()
+			timeout.Stop()
+			done()
+			done = r.Options.schedule.takeTurn(true)
 			timeout.Reset(cleanUpTimeout)
 		}
 	}
@@ -60,12 +70,12 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 		_ = wait.For(ctx, time.Second) // the server may still execute the request
 	}
 	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, OnResponse: extendTimeout, name: r.name, namespaces: r.namespaces}
-	c.isUrgent = true
+	c.hasTurn = true
 	c.hasNoViews = r.hasNoViews && r.Nodes == nil
 	leftovers = c.removeNamespaces(r.namespaces)
 	for _, node := range r.Nodes {
 		if node != r.Client {
-			other := &Session{Ctx: ctx, Client: node, Options: r.Options, OnResponse: extendTimeout, name: r.name}
+			other := &Session{Ctx: ctx, Client: node, Options: r.Options, OnResponse: extendTimeout, name: r.name, hasTurn: true}
 			leftovers = append(leftovers, other.removeNamespaces(other.existing(r.namespaces))...)
 		}
 	}

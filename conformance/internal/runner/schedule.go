@@ -122,11 +122,18 @@ func (r *Session) Each(n int, f func(i int)) {
 
 // waitForTurn waits until the run may send a further request. The requests of a race must overlap, so they do not wait.
 func (r *Session) waitForTurn(o rest.SendOptions) (done func()) {
-	s := r.Options.schedule
-	if s == nil || o.IsConcurrent() {
+	if r.hasTurn || o.IsConcurrent() {
 		return func() {}
 	}
-	s.requests.enter(r.isUrgent)
+	return r.Options.schedule.takeTurn(r.isUrgent)
+}
+
+// takeTurn waits for a free slot for requests. A nil schedule has no limit.
+func (s *schedule) takeTurn(isUrgent bool) (done func()) {
+	if s == nil {
+		return func() {}
+	}
+	s.requests.enter(isUrgent)
 	return s.requests.leave
 }
 

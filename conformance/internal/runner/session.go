@@ -29,6 +29,7 @@ type Session struct {
 
 	name          string // the beginning of the names of its namespaces
 	isUrgent      bool   // its requests have a deadline, so they precede those of other sessions
+	hasTurn       bool   // its requests do not wait for those of other sessions
 	removesInTurn bool   // a clean-up has failed, perhaps because of its concurrent requests
 	sentKeys      sync.Map
 
