@@ -29,7 +29,7 @@ func TestRepetitionAfterANewTokenHasTheSameKey(t *testing.T) {
 				return transport.network.mutations[0].key
 			}
 			first := send(401)
-			time.Sleep(5 * time.Second) // the identity provider is slow
+			<-time.After(5 * time.Second) // the identity provider is slow
 			transport.network.replies = []reply{created}
 			if key := send(200); key != first {
 				t.Errorf("%v: the repetition has the key %q instead of %q", c, key, first)

@@ -110,7 +110,7 @@ func TestWaitsOfATransactionDoNotGrowWithItsTables(t *testing.T) {
 		var mu sync.Mutex
 		var beforeLocks int64
 		bucket.onCall.Store(new(func(string) {
-			time.Sleep(100 * time.Millisecond)
+			<-time.After(100 * time.Millisecond)
 			mu.Lock()
 			defer mu.Unlock()
 			beforeLocks = proxy.RoundTrips()

@@ -63,7 +63,7 @@ func (r *manifestReader) readEntries(ctx context.Context, m manifest, files icei
 	defer r.memory.endLargeRead()
 	var visitErr error
 	err := r.decode(ctx, "manifest", files, m.FilePath(), manifests.Limits{Size: maxManifestSize, Records: manifests.MaxRecords}, func(plain io.Reader) error {
-		entries, err := iceberg.NewManifestReader(m.ManifestFile, plain)
+		entries, err := snapshots.NewEntryReader(m.ManifestFile, plain)
 		if err != nil {
 			return err
 		}

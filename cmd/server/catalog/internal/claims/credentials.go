@@ -60,7 +60,8 @@ func (k *Keeper) OfferCredentials(
 	}
 	if fault.Is(err, fault.Forbidden) {
 		audit.NoCredentials(ctx, responseMessage(err))
-		k.config.Logger.WarnContext(ctx, "no storage credentials were issued", slog.String("table", id.String()), slog.Any("cause", err))
+		k.config.Logger.WarnContext(ctx, "no storage credentials were issued", slog.String("table", id.String()),
+			slog.Any("cause", errors.Join(err, errors.Unwrap(err))))
 		return result, nil
 	}
 	return result, err

@@ -155,7 +155,7 @@ func (s *search) inManifest(ctx context.Context, files iceio.IO, manifest iceber
 }
 
 func (s *search) inEntries(ctx context.Context, manifest iceberg.ManifestFile, plain io.Reader) (string, error) {
-	entries, err := iceberg.NewManifestReader(manifest, plain)
+	entries, err := snapshots.NewEntryReader(manifest, plain)
 	if err != nil {
 		return "", err
 	}

@@ -218,7 +218,7 @@ func (f *fileRemover) removeCollected() {
 func (f *fileRemover) addListedFiles(ctx context.Context, manifest iceberg.ManifestFile, files iceio.IO) error {
 	limits := manifests.Limits{Size: manifests.MaxSize, Records: manifests.MaxRecords}
 	err := decode(ctx, files, manifest.FilePath(), limits, func(plain io.Reader) error {
-		entries, err := iceberg.NewManifestReader(manifest, plain)
+		entries, err := snapshots.NewEntryReader(manifest, plain)
 		if err != nil {
 			return err
 		}

@@ -1,4 +1,4 @@
-// Package snapshots finds the manifests that the JSON of a snapshot names.
+// Package snapshots finds and opens the manifests of a snapshot.
 package snapshots
 
 import (
