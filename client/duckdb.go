@@ -82,6 +82,7 @@ func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error
 		subjects[i].before, subjects[i].beforeErr = r.load(ctx, subjects[i].path)
 	}
 	l.stopAt = l.options.Clock.Now().Add(duckDBPatience)
+	l.awaitsRestart = l.keyed // if DuckDB reaches its timeout meanwhile, its repetition gets the same key
 	response, err := l.send()
 	if err == nil || !l.mayHaveApplied || !l.duckDBRepeats() || !mayRunAgain && subjects == nil {
 		return response, err

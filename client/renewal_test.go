@@ -2,6 +2,7 @@ package client_test
 
 import (
 	"io"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -38,5 +39,17 @@ func TestRepetitionAfterANewTokenHasTheSameKey(t *testing.T) {
 				t.Errorf("%v: a new request has the old key", c)
 			}
 		})
+	}
+}
+
+func TestDDLOfDuckDBGetsAllAttemptsDuringARestart(t *testing.T) {
+	t.Parallel()
+	for _, outage := range []reply{{err: io.EOF}, htmlPage(502), icebergError(503, "ServiceUnavailableException", "Retry-After", "1")} {
+		transport := newTransportWith(t, resolveCommits, append(slices.Repeat([]reply{outage}, 9), created)...)
+		request := newPost(t, namespaces)
+		request.Header.Set("User-Agent", "duckdb/v1.5.0(linux_amd64)")
+		if status, _, err := transport.send(t, request); status != 200 {
+			t.Errorf("after %v: got %d, %v", outage, status, err)
+		}
 	}
 }

@@ -41,6 +41,8 @@ type retryLoop struct {
 	stopAt       time.Time // no attempt begins later; optional
 	// awaitsRunning lifts stopAt while the server still runs an earlier attempt.
 	awaitsRunning bool
+	// awaitsRestart lifts stopAt while the catalog is unavailable.
+	awaitsRestart bool
 	// changesNothing is true for a harmless request; see harmless.go.
 	changesNothing bool
 	serverErrors   int // the responses with the status 500 to a harmless request
@@ -131,13 +133,22 @@ func (l *retryLoop) nextPause(n int, a attempt) (time.Duration, error) {
 	if l.keyExpired(next) {
 		return 0, ErrLifetime
 	}
-	if !l.stopAt.IsZero() && next.After(l.stopAt) && !(l.awaitsRunning && isStillRunning(a.err)) {
+	if !l.stopAt.IsZero() && next.After(l.stopAt) && !l.outlastsStop(a) {
 		return 0, errDeadline
 	}
 	if deadline, ok := ctx.Deadline(); ok && !next.Before(deadline) {
 		return 0, errDeadline
 	}
 	return pause, nil
+}
+
+// outlastsStop reports whether the loop continues after stopAt, because of the way in which an attempt has failed.
+func (l *retryLoop) outlastsStop(a attempt) bool {
+	if l.awaitsRunning && isStillRunning(a.err) {
+		return true
+	}
+	isUnavailable := a.response == nil || a.response.StatusCode > http.StatusInternalServerError
+	return l.awaitsRestart && isUnavailable
 }
 
 // keyExpired reports whether the lifetime of the key has ended at the given time.
