@@ -16,12 +16,19 @@ type form struct {
 	prepare func(*caseRun) *preparedRequest
 }
 
+// largeForm has a body of more than 64 KiB, which a gateway may forward without its key. It is the last form of its operation.
+const largeForm = "large-body"
+
+// isRedundant reports whether the form can be omitted after these forms have failed. If a small request fails,
+// the failure of a large request says nothing about its size.
+func (f form) isRedundant(failed []string) bool { return f.name == largeForm && len(failed) > 0 }
+
 // forms contains the forms of each operationId, besides the one in preparations.
 var forms = map[string][]form{
 	"createNamespace":  {{"no-properties", without(prepareCreateNamespace, "properties")}, {"nested", prepareNestedCreation}},
 	"dropNamespace":    {{"nested", prepareNestedDrop}},
 	"updateProperties": {{"only-updates", without(prepareUpdateProperties, "removals")}, {"only-removals", without(prepareUpdateProperties, "updates")}},
-	"createTable":      {{"staged", prepareStaging}},
+	"createTable":      {{"staged", prepareStaging}, {largeForm, prepareLargeCreation}},
 	"registerTable":    {{"overwrite", prepareOverwrite}},
 	"updateTable": {
 		{"append", prepareAppend},
@@ -29,6 +36,7 @@ var forms = map[string][]form{
 		{"schema", prepareSchemaChange},
 		{"tag", prepareTag},
 		{"no-requirements", prepareBlindCommit(rest.Tables)},
+		{largeForm, prepareLargeCommit},
 	},
 	"commitTransaction": {
 		{"append", inTransaction(prepareAppend)},
@@ -50,6 +58,9 @@ func testForms(r *caseRun) error {
 	var worst error
 	var worstForm string
 	for i, f := range all {
+		if f.isRedundant(failed) {
+			break
+		}
 		r.WithChild(strconv.Itoa(i), func(child *runner.Session) {
 			check, err := (&caseRun{Session: child, caseID: "replay", operation: r.operation, probes: r.probes, form: f.prepare}).testForm()
 			switch result := runner.NewResult(runner.Must, err); result.Status {
@@ -71,19 +82,29 @@ func testForms(r *caseRun) error {
 			}
 		})
 	}
-	switch result := runner.NewResult("", worst); {
-	case len(failed) > 0:
+	if len(failed) > 0 {
+		result := runner.NewResult("", worst)
 		outcome := result.Harm.Failf("these forms fail: %s. With %s, %v", strings.Join(failed, ", "), worstForm, worst).At(result.Level).With(failed...)
 		for part, failure := range failures {
 			outcome = outcome.WithFailure(failure, part)
 		}
 		return outcome.Except(slices.Concat(unsupported, untested)...)
+	}
+	if worst != nil {
+		return worst
+	}
+	return describeUnsupported(unsupported, all)
+}
+
+// describeUnsupported returns the outcome of the case forms if no form has a problem.
+func describeUnsupported(unsupported []string, all []form) error {
+	switch {
 	case len(unsupported) == len(all):
 		return runner.Skipf("the operation has no other form that works without a key")
-	case worst == nil && len(unsupported) > 0:
+	case len(unsupported) > 0:
 		return runner.Passf("not tested, because they fail without a key: the forms %s", strings.Join(unsupported, ", "))
 	}
-	return worst
+	return nil
 }
 
 // raceCheck is the only check of a form that depends on the timing.
@@ -230,4 +251,23 @@ func prepareMove(k rest.Kind) func(*caseRun) *preparedRequest {
 		to := object{kind: k, namespace: r.CreateNamespace(nil), name: from.name}
 		return &preparedRequest{mutation: r.newRename(from, to), undo: r.newSender(r.newRename(to, from).request)}
 	}
+}
+
+// largeProperties returns the properties of largeForm. Each value is short, because some servers limit its length.
+func largeProperties() map[string]string {
+	properties := map[string]string{"conform.step": "large"}
+	for i := range 256 {
+		properties[fmt.Sprint("padding.", i)] = strings.Repeat("x", 250)
+	}
+	return properties
+}
+
+func prepareLargeCreation(r *caseRun) *preparedRequest {
+	table := object{kind: rest.Tables, namespace: r.CreateNamespace(nil), name: "large"}
+	return &preparedRequest{mutation: r.onObject(table.createRequest(largeProperties()), table), undo: r.newSender(table.dropRequest())}
+}
+
+func prepareLargeCommit(r *caseRun) *preparedRequest {
+	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "large")
+	return &preparedRequest{mutation: r.onObject(table.setRequest(largeProperties()), table), undo: r.newSender(table.setRequest(initialProperties))}
 }

@@ -1,0 +1,56 @@
+package faulty
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+func hasLargeBody(q request) bool { return len(q.body) > 64<<10 }
+
+func hasNestedPath(q request) bool { return strings.Contains(q.path, "%1F") }
+
+// The suite finds a gateway that forwards some requests without their key, and names the form of these requests.
+func TestGatewaysThatDropKeys(t *testing.T) {
+	t.Parallel()
+	for operation, test := range map[string]struct {
+		dropsKey func(request) bool
+		form     string
+	}{
+		"createTable":   {hasLargeBody, "large-body"},
+		"updateTable":   {hasLargeBody, "large-body"},
+		"dropNamespace": {hasNestedPath, "nested"},
+	} {
+		t.Run(operation, func(t *testing.T) {
+			t.Parallel()
+			gateway := addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+				if test.dropsKey(readRequest(r)) {
+					r.Header.Del("Idempotency-Key")
+				}
+				g.ServeHTTP(w, r)
+			})
+			r := runSuite(t, &Fault{install: gateway}, operation+"/forms").Results[0]
+			if r.Status != conformance.Fail || !strings.Contains(r.Finding, "these forms fail: "+test.form+".") {
+				t.Errorf("%s: %s", r.Status, r.Finding)
+			}
+		})
+	}
+}
+
+// A limit for the size of all requests is no fault of keys.
+func TestGatewayThatRefusesLargeBodies(t *testing.T) {
+	t.Parallel()
+	gateway := addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+		if hasLargeBody(readRequest(r)) {
+			w.WriteHeader(http.StatusRequestEntityTooLarge)
+			return
+		}
+		g.ServeHTTP(w, r)
+	})
+	r := runSuite(t, &Fault{install: gateway}, "createTable/forms").Results[0]
+	if r.Status != conformance.Pass || !strings.Contains(r.Finding, "without a key: the forms large-body") {
+		t.Errorf("%s: %s", r.Status, r.Finding)
+	}
+}
