@@ -52,6 +52,7 @@ func Compare(old, new *generator.Analysis) Diff {
 func operationsAndComponents(a *generator.Analysis) *document.Node {
 	spec := a.Read.Clone()
 	spec.RemoveProse()
+	spec.WalkSchemas(unwrapReference)
 	spec.WalkStructure(func(_ document.Pointer, n *document.Node) { normalizeKeywords(spec, n) })
 	operations := document.NewObject()
 	for _, op := range a.Plan.Operations {
@@ -74,6 +75,28 @@ func operationsAndComponents(a *generator.Analysis) *document.Node {
 	}
 	return all
 }
+
+// unwrapReference replaces an allOf that only wraps a $ref by that $ref. OpenAPI 3.0 needs such a wrapper for keywords
+// like nullable. A component keeps its allOf, because there it declares a subtype.
+func unwrapReference(p document.Pointer, n *document.Node) {
+	parts := n.Get("allOf").Elements()
+	if len(parts) != 1 || p == document.Pointer("/components/schemas").To(p.Last()) {
+		return
+	}
+	if len(parts[0].Fields) != 1 || !parts[0].Has("$ref") {
+		return
+	}
+	for name := range n.Members() {
+		if !slices.Contains(wrapperKeywords, name) && !strings.HasPrefix(name, "x-") {
+			return
+		}
+	}
+	n.Delete("allOf")
+	n.Set("$ref", parts[0].Get("$ref"))
+}
+
+// wrapperKeywords are the keywords that a wrapper of a $ref may have.
+var wrapperKeywords = []string{"allOf", "nullable", "deprecated", "default", "readOnly", "writeOnly", "title"}
 
 // normalizeKeywords gives keywords with the same meaning the same form, so that Compare finds no difference between
 // them. It removes false booleans, replaces an enum with one value by a const, and adds the required properties

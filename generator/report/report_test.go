@@ -276,3 +276,30 @@ paths:
 		}
 	}
 }
+
+// An allOf around a $ref is no change, so only the keywords beside it count.
+func TestCompareWrappedReference(t *testing.T) {
+	t.Parallel()
+	const ref = "{$ref: '#/components/schemas/Coupon'}"
+	const nullable = "{nullable: true, allOf: [" + ref + "]}"
+	withField := func(schema string) *generator.Analysis {
+		body := "requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/Login'}}}},"
+		spec := strings.Replace(shop, "logIn,", "logIn, "+body, 1) + "    Login: {type: object, properties: {coupon: " + schema + "}}\n"
+		return analyze(t, spec, generator.Config{Spec: "shop.yaml"})
+	}
+	const place = "schemas.Login.coupon.nullable"
+	logIn := []string{"logIn"}
+	for _, c := range []struct {
+		old, new string
+		want     []report.Change
+	}{
+		{ref, "{description: text, allOf: [" + ref + "]}", []report.Change{}},
+		{ref, nullable, []report.Change{{Place: place, New: "true", Breaks: []string{report.Servers}, Operations: logIn}}},
+		{nullable, ref, []report.Change{{Place: place, Old: "true", Breaks: []string{report.Clients}, Operations: logIn}}},
+	} {
+		got := report.Compare(withField(c.old), withField(c.new)).Changes
+		if diff := cmp.Diff(c.want, got); diff != "" {
+			t.Errorf("%s -> %s (-want +got)\n%s", c.old, c.new, diff)
+		}
+	}
+}
