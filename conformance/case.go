@@ -18,7 +18,7 @@ type Case struct {
 	Source   string `json:"source"`
 	// Server is true if the case runs once for the whole server.
 	Server bool `json:"server,omitempty"`
-	// SafeRetries is true if the case belongs to the grade "Safe retries".
+	// SafeRetries is true if the case belongs to the grade "Safe retries". Other cases count for it if they lose data.
 	SafeRetries bool `json:"safe_retries,omitempty"`
 	// Operation is the operationId of a case of RunCatalog. The ID of such a case is unique only within its operation.
 	Operation string `json:"operation,omitempty"`

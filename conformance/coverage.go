@@ -88,8 +88,12 @@ func (r *Report) keyCoverage(includes func(Result) bool) string {
 			untested = append(untested, c.ID)
 		}
 	}
+	text := operations.format("operations")
+	if len(operations) < len(r.Operations) { // the grade omits scanOperations
+		text += " that change data"
+	}
 	const maxNames = 5
-	switch text := operations.format("operations"); {
+	switch {
 	case len(untested) > maxNames:
 		return fmt.Sprintf("%s; %d kinds of cases not tested", text, len(untested))
 	case len(untested) > 0:

@@ -32,7 +32,8 @@ func (r *Report) Summary() Summary {
 	return Summary{Pass: n["pass"], Fail: n["fail"], Known: n["known"], Quality: n["quality"], Inconclusive: n["inconclusive"], Skipped: n["skipped"]}
 }
 
-// Grade is the result of a group of cases. Quality cases and the baseline do not change it.
+// Grade is the result of a group of cases. The baseline does not change it. A Quality case counts only
+// for "Safe retries", and only if its failure loses data.
 type Grade struct {
 	Name string `json:"name"`
 	// Meaning is the property of a server with the status Pass.
@@ -44,6 +45,11 @@ type Grade struct {
 	// Coverage names the tested parts, such as "5 of 18 operations; authorization not tested".
 	Coverage string `json:"coverage"`
 }
+
+const safeRetries = "Safe retries"
+
+// losesData reports whether the case has failed with the worst harm.
+func (r Result) losesData() bool { return r.Status == Fail && r.Harm == LostData }
 
 // scanOperations change no data, so their retries are safe without a key.
 var scanOperations = []string{"planTableScan", "cancelPlanning", "fetchScanTasks"}
@@ -62,7 +68,7 @@ func (r *Report) Grades() []Grade {
 		safe[c.ID] = c.SafeRetries
 	}
 	return []Grade{
-		r.grade("Safe retries", "the server applies each request once, even with retries, lost responses and concurrent duplicates",
+		r.grade(safeRetries, "the server applies each request once, even with retries, lost responses and concurrent duplicates",
 			func(result Result) bool {
 				return safe[result.Case] && !slices.Contains(scanOperations, result.Operation)
 			}),
@@ -79,7 +85,7 @@ func (r *Report) grade(name, meaning string, includes func(Result) bool) Grade {
 	g.Coverage = r.coverage(includes)
 	inconclusive := r.Interrupted || r.Unreachable != "" || r.skipsMainCases()
 	for _, result := range r.Results {
-		if result.Level == Quality || !includes(result) {
+		if !g.counts(result, includes) {
 			continue
 		}
 		switch result.Status {
@@ -101,6 +107,14 @@ func (r *Report) grade(name, meaning string, includes func(Result) bool) Grade {
 	return g
 }
 
+// counts reports whether a result is a part of the grade. Retries are unsafe if any case loses data.
+func (g Grade) counts(result Result, includes func(Result) bool) bool {
+	if g.Name == safeRetries && result.losesData() {
+		return true
+	}
+	return result.Level != Quality && includes(result)
+}
+
 // String formats the grade as a single line.
 func (g Grade) String() string { return g.format("") }
 
@@ -109,7 +123,11 @@ func (g Grade) format(note string) string {
 	text := "inconclusive"
 	switch g.Status {
 	case Fail:
-		text = fmt.Sprintf("no, %d of %d must and should cases fail%s", g.Fail, g.Total, note)
+		cases := "must and should cases"
+		if g.Name == safeRetries {
+			cases = "cases about safety"
+		}
+		text = fmt.Sprintf("no, %d of %d %s fail%s", g.Fail, g.Total, cases, note)
 	case Pass:
 		text = "yes, " + g.Meaning
 	}

@@ -188,3 +188,43 @@ func TestPairsOfFindings(t *testing.T) {
 		}
 	}
 }
+
+// A failure that loses data makes retries unsafe, whatever its case and its level are.
+func TestLostDataFailsSafeRetries(t *testing.T) {
+	t.Parallel()
+	for _, level := range []conformance.Level{conformance.Must, conformance.Quality} {
+		for harm, want := range map[conformance.Harm]conformance.Status{conformance.LostData: conformance.Fail, conformance.WrongStatus: conformance.Pass} {
+			r := &conformance.Report{Cases: conformance.Cases(), Results: []conformance.Result{
+				{Operation: "dropTable", Case: "replay", Level: conformance.Must, Status: conformance.Pass},
+				{Operation: "dropTable", Case: "refusal", Level: level, Status: conformance.Fail, Harm: harm, Known: true},
+			}}
+			if got := r.Grades()[0]; got.Status != want {
+				t.Errorf("%s, %s: %v; want %s", level, harm, got, want)
+			}
+		}
+	}
+}
+
+// The totals and the grades name the things that they count.
+func TestTotalsExplainGrades(t *testing.T) {
+	t.Parallel()
+	r := &conformance.Report{
+		Cases: conformance.Cases(), Operations: []conformance.Operation{{ID: "dropTable"}, {ID: "planTableScan"}},
+		Results: []conformance.Result{
+			{Operation: "dropTable", Case: "replay", Level: conformance.Must, Status: conformance.Fail},
+			{Operation: "dropTable", Case: "refusal", Level: conformance.Must, Status: conformance.Fail, Known: true},
+			{Operation: "dropTable", Case: "key-case", Level: conformance.Quality, Status: conformance.Fail, LostFeature: true},
+		},
+	}
+	text := strings.Join(strings.Fields(string(written(t, r.WriteText))), " ")
+	for _, want := range []string{
+		"2 failed (must and should: 1, quality or lost features: 1)",
+		"1 of 1 cases about safety fail",
+		"1 of 1 operations that change data;",
+		"2 of 2 must and should cases fail, including known failures (1 of 2 operations;",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("the text lacks %q:\n%s", want, text)
+		}
+	}
+}

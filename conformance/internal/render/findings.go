@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // maxDetailed is the number of findings whose requests a summary shows. The HTML and JSON reports have all requests.
@@ -131,8 +133,23 @@ func (r *Report) Totals() string {
 	if s.Known > 0 {
 		known = fmt.Sprintf(" %d known,", s.Known)
 	}
-	return fmt.Sprintf("%d passed, %d failed, %d failed (quality), %d inconclusive,%s %d skipped, in %v",
-		s.Pass, s.Fail, s.Quality, s.Inconclusive, known, s.Skipped, r.RoundedDuration())
+	return fmt.Sprintf("%d passed, %d failed%s, %d failed (quality), %d inconclusive,%s %d skipped, in %v",
+		s.Pass, s.Fail, r.failureNote(), s.Quality, s.Inconclusive, known, s.Skipped, r.RoundedDuration())
+}
+
+// failureNote returns the part of the totals that explains why they have more failures than a grade has.
+func (r *Report) failureNote() string {
+	others := 0
+	for _, result := range r.Results {
+		isViolation := result.Status == runner.Fail && result.Level != runner.Quality
+		if result.FailsRun && !isViolation {
+			others++
+		}
+	}
+	if others == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (must and should: %d, quality or lost features: %d)", r.Summary.Fail-others, others)
 }
 
 // Findings returns the problems with the same symptom together, in the order of Problems. So each group begins with its worst problem.
