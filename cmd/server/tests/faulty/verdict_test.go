@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -200,7 +201,9 @@ func TestFormsReportTheWorstHarm(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := report.Results[0]; r.Harm != conformance.LostData || len(r.Symptoms) != 2 {
+	r := report.Results[0]
+	want := []string{"complete", "failure:no-query/undone,must,lost-data", "failure:purge/replay,must,refused-request,400", "no-query", "purge"}
+	if r.Harm != conformance.LostData || !slices.Equal(r.Symptoms, want) {
 		t.Errorf("%s, %q: %s", r.Harm, r.Symptoms, r.Finding)
 	}
 }
