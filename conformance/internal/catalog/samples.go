@@ -35,7 +35,11 @@ func fullTableCommits() []commitCase {
 		{id: "v1-add-spec", covers: "add-spec", format: 1, updates: evolveSpec},
 		{covers: "add-sort-order", updates: evolveOrder},
 		{covers: "add-snapshot", snapshots: 1, updates: appendSnapshot(2)},
-		{id: "v1-add-snapshot", covers: "add-snapshot", format: 1, snapshots: 1, updates: inFormat1},
+		{
+			id: "v1-add-snapshot", covers: "add-snapshot", format: 1, snapshots: 1, updates: inFormat1,
+			// Without this requirement, the variant without a parent equals a late first append, which a server may refuse.
+			requirements: `{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":1}`,
+		},
 		{id: "v3-add-snapshot", covers: "add-snapshot", format: 3, snapshots: 1, updates: appendSnapshot(2)},
 		{covers: "set-snapshot-ref", feature: "branches with retention settings", snapshots: 1, updates: addBranch},
 		{id: "tag", covers: "set-snapshot-ref", feature: "tags with retention settings", snapshots: 1, updates: addTag},
