@@ -40,7 +40,7 @@ func testRequests(_ *testing.T, l *lake) {
 		l.expectRequests()
 	}
 	s.must(200, "POST", register, registration("copy", s.must(200, "GET", tables+"/t", "").File))
-	l.expectRequests("GET")
+	l.expectRequests("GET", "HEAD") // a purge may have deleted the file since the GET
 }
 
 // No node returns old metadata after a change on another node, also if a file is replaced and registered again.
