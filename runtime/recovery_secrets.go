@@ -17,6 +17,18 @@ import (
 // for a replay. Smaller responses are stored, so that a replay also works after a rename or a drop.
 const maxStoredMetadata = 32 << 10
 
+// maxStoredCreation replaces maxStoredMetadata for a creation. It happens once for each table, so it cannot fill the
+// store as commits can, and the schema of a wide table alone exceeds the lower limit.
+const maxStoredCreation = 256 << 10
+
+// storedMetadataLimit returns the size in bytes up to which the record keeps a response that a replay could load.
+func (r *ruleRecovery) storedMetadataLimit() int64 {
+	if r.rule.Effect == iceberg.Create {
+		return min(maxStoredCreation, r.g.cfg.MaxStoredBody)
+	}
+	return maxStoredMetadata
+}
+
 // allSecrets returns the secrets that the spec declares for the operation, and the other secrets in body.
 func (r reader) allSecrets(body []byte) []Secret {
 	op := r.state.op
@@ -32,7 +44,7 @@ func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Sec
 	response := splitObject(body)
 	note.uuid, note.hadSecrets = r.uuidOf(response), r.vendsCredentials() && r.hasCredentials(response)
 	canLoad := r.canLoad(response)
-	if canLoad && len(body) > maxStoredMetadata {
+	if canLoad && int64(len(body)) > r.storedMetadataLimit() {
 		return nil, true
 	}
 	secrets = r.allSecrets(body)
