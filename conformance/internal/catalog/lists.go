@@ -112,8 +112,8 @@ func commitLists() []listCommit {
 }
 
 var (
-	numberedProperties = forEach(`"conform.#":"#"`, 1, 2, 3, 4)
-	numberedRemovals   = forEach(`"conform.#"`, 4, 1, 2)
+	numberedProperties = forEach(`"conform.item#":"#"`, 1, 2, 3, 4)
+	numberedRemovals   = forEach(`"conform.item#"`, 4, 1, 2)
 )
 
 func withDefaultLevels(version string) string {
@@ -212,8 +212,8 @@ var removalLists = []definition{
 		name := r.newNamespaceWithProperties()
 		r.succeed(propertiesRequest(name, `{"removals":[],"updates":{`+numberedProperties+`}}`))
 		got := r.succeed(propertiesRequest(name, `{"removals":[`+numberedRemovals+`],"updates":{"conform.old":"2","conform.new":"1"}}`))
-		r.expectProperties(name, `{"conform.old":"2","conform.new":"1","conform.3":"3",`+forEach(`"conform.#":null`, 1, 2, 4)+`}`)
-		r.expectNames("/removed of the response", asStrings(bodyOf(got)["removed"]), "conform.1", "conform.2", "conform.4")
+		r.expectProperties(name, `{"conform.old":"2","conform.new":"1","conform.item3":"3",`+forEach(`"conform.item#":null`, 1, 2, 4)+`}`)
+		r.expectNames("/removed of the response", asStrings(bodyOf(got)["removed"]), "conform.item1", "conform.item2", "conform.item4")
 	}),
 }
 
@@ -306,7 +306,7 @@ func testLongTransaction(r *caseRun) {
 	met := join(uuidRequirement(rest.Tables).met, assertMain(0))
 	var changes []any
 	for i, o := range tables {
-		changes = append(changes, o.commitBody(met, join(setNumbered(i+1), setProperty)))
+		changes = append(changes, o.commitBody(met, join(setNumbered(10+i), setProperty)))
 	}
 	refused := slices.Clone(changes)
 	refused[2] = tables[2].commitBody(join(met, unmetRequirement), setProperty)

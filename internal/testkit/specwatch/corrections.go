@@ -92,6 +92,14 @@ var corrections = []correction{
 		},
 	},
 	{
+		reason: "ClickHouse omits the snapshot ID of a branch that must not exist",
+		apply:  func(spec object) { makeOptional(schema(spec, "AssertRefSnapshotId"), "snapshot-id") },
+		example: example{
+			operation: "POST /v1/transactions/commit", status: 204,
+			requestBody: `{"table-changes":[{"requirements":[{"type":"assert-ref-snapshot-id","ref":"main"}],"updates":[]}]}`,
+		},
+	},
+	{
 		reason:  "A partition value can be null",
 		apply:   func(spec object) { schema(spec, "PrimitiveTypeValue")["nullable"] = true },
 		example: scanPlanExample("null"),

@@ -146,6 +146,8 @@ func commitFaults() []catalogFault {
 			on("commitTransaction", editRequest(func(c *call) { c.body["table-changes"] = list(c.body["table-changes"])[:1] })),
 		},
 		{"refuses a repeated commit", ".*/repeat-.*", refuseRepeats()},
+		// In format 1, our catalog refuses this append even without its requirement. So the fault must make the requirement true.
+		{"takes null for the current snapshot", ".*/v1-assert-ref-null-unmet", containing(`"snapshot-id":2`, rewrite(`"snapshot-id":null`, `"snapshot-id":1`))},
 		{"ignores assert-ref-snapshot-id", ".*/assert-ref-.*-unmet", ignore("assert-ref-snapshot-id")},
 		{"ignores snapshots", ".*/add-snapshot(-format-1)?", ignore("add-snapshot", "set-snapshot-ref")},
 	}

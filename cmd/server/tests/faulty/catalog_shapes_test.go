@@ -26,7 +26,7 @@ var listFaults = []catalogFault{
 		}
 		return keys[:1]
 	})},
-	{"fails to replace and add properties at once", ".*/several-properties", on(commits, containing(`"conform.4":"4","conform.old"`, respond(500)))},
+	{"fails to replace and add properties at once", ".*/several-properties", on(commits, containing(`"conform.item4":"4","conform.old"`, respond(500)))},
 	{"keeps one blob", ".*/several-blobs", cutLists("blob-metadata", 1)},
 	{"fails on a blob of several fields", ".*/several-blob-fields", containing(`"fields":\[\d+,`, respond(500))},
 	{"applies one remove-snapshots", ".*/several-expiries", applyFirst("remove-snapshots", 1)},
