@@ -206,5 +206,5 @@ func (t symbolTable) isComparable(goType ast.Expr) bool {
 	case *ast.StructType:
 		return !slices.ContainsFunc(e.Fields.List, func(f *ast.Field) bool { return !t.isComparable(f.Type) })
 	}
-	return types.ExprString(goType) == "json.Number" // the other imported types are slices and maps
+	return slices.Contains([]string{"json.Number", "codec.Levels"}, types.ExprString(goType)) // the other imported types are slices and maps
 }
