@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"sort"
+	"sync"
 
 	"github.com/klauspost/compress/zstd"
 )
@@ -17,12 +18,27 @@ const (
 	blockOverhead = 128
 )
 
-// The options are valid, and neither value starts a goroutine.
+// The options of packers and unpacker are valid, and none of them starts a goroutine.
 var (
-	packer, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(64<<10),
-		zstd.WithEncoderCRC(false), zstd.WithEncoderConcurrency(8))
+	packers = sync.Pool{New: func() any {
+		packer, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(64<<10),
+			zstd.WithEncoderCRC(false), zstd.WithEncoderConcurrency(1))
+		return packer
+	}}
 	unpacker, _ = zstd.NewReader(nil)
 )
+
+// pack compresses a block. It avoids Encoder.EncodeAll, which creates a channel at its first use. If that
+// use were within synctest.Test, the next scan outside of it would end the process.
+func pack(lines []byte) []byte {
+	packer := packers.Get().(*zstd.Encoder)
+	defer packers.Put(packer)
+	var text bytes.Buffer
+	packer.ResetContentSize(&text, int64(len(lines)))
+	_, _ = packer.Write(lines) // a buffer does not fail
+	_ = packer.Close()
+	return bytes.Clone(text.Bytes()) // without spare capacity
+}
 
 // packed is a list of values as compressed lines of JSON. A file takes about 50 bytes in it, and kilobytes in the types of
 // iceberg-go. After flush, it is safe for concurrent use.
@@ -58,7 +74,7 @@ func (p *packed[T]) flush(ctx context.Context, memory *lease) error {
 	if len(p.pending) == 0 {
 		return nil
 	}
-	text := bytes.Clone(packer.EncodeAll(p.pending, nil)) // without spare capacity
+	text := pack(p.pending)
 	p.blocks, p.pending = append(p.blocks, block{text, p.count}), nil
 	return memory.reserve(ctx, cap(text)+blockOverhead)
 }
