@@ -24,7 +24,8 @@ func (c *counter[ID]) add(id ID, n int) (count int) {
 	if c.byID == nil {
 		c.byID = map[ID]int{}
 	}
-	if count = c.byID[id] + n; count == 0 {
+	count = c.byID[id] + n
+	if count == 0 {
 		delete(c.byID, id)
 	} else {
 		c.byID[id] = count
@@ -63,5 +64,8 @@ func (g *Guard) arrive(ctx context.Context, header http.Header, op *Operation) (
 func (g *Guard) hasDuplicate(r *http.Request, op *Operation) bool {
 	commit, isCounted := g.arrivalOf(r.Context(), r.Header, op)
 	count := g.arrivals.add(commit.key, 0)
-	return count > 1 || count == 1 && !isCounted
+	if isCounted { // the count includes r itself
+		count--
+	}
+	return count > 0
 }

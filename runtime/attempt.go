@@ -81,8 +81,10 @@ func (x *exchange) detachedContext(timeout time.Duration) (context.Context, cont
 // Without a key, such a handler keeps its own context in two-phase mode. No retry can ask for its result, and the
 // server may rely on the disconnect to roll back a change whose client has given up and deleted its files.
 func (x *exchange) executionContext() (context.Context, context.CancelFunc) {
-	timeout, wrapsServer := x.g.cfg.ExecutionTimeout, x.state.position.wrapsServer()
-	switch keepsContext := wrapsServer && x.keyed == nil && x.g.transactional == nil; {
+	timeout := x.g.cfg.ExecutionTimeout
+	wrapsServer := x.state.position.wrapsServer()
+	keepsContext := wrapsServer && x.keyed == nil && x.g.transactional == nil
+	switch {
 	case keepsContext && x.g.hasOwnTimeout:
 		return context.WithTimeout(x.r.Context(), timeout)
 	case keepsContext:
@@ -90,6 +92,7 @@ func (x *exchange) executionContext() (context.Context, context.CancelFunc) {
 	case x.g.hasOwnTimeout || !wrapsServer:
 		return x.detachedContext(timeout)
 	}
+
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(x.r.Context()))
 	stop := context.AfterFunc(x.r.Context(), func() {
 		if wait.For(ctx, timeout) == nil {
@@ -157,10 +160,15 @@ func (x *exchange) failedAttempt(ctx context.Context, err error) *attempt {
 
 // fail replaces the response of an attempt by an error.
 func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
-	a.state.cause, a.aborted = err, isAbort(err)
-	a.err, a.rule = toError(err), ruleOf(err)
+	a.state.cause = err
+	a.aborted = isAbort(err)
+	a.err = toError(err)
+	a.rule = ruleOf(err)
 	a.errLevel = errorLevel(ctx, a.err)
-	a.header, a.status, a.encode = x.w.Header().Clone(), 0, nil
+
+	a.header = x.w.Header().Clone()
+	a.status = 0
+	a.encode = nil
 	a.body.Reset()
 	writeError(a, x.r, x.state.op, a.err)
 }
@@ -193,7 +201,8 @@ func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
 		limited, cancel := x.detachedContext(storeTimeout)
 		defer cancel()
 		if err := x.g.durable.AwaitDurable(limited); err != nil {
-			return x.failedAttempt(ctx, stateUnknownError("not-durable", "The request was applied, but the database has not confirmed it", err))
+			const message = "The request was applied, but the database has not confirmed it"
+			return x.failedAttempt(ctx, stateUnknownError("not-durable", message, err))
 		}
 	}
 	return success
@@ -312,9 +321,12 @@ func DeferBody(w http.ResponseWriter, r *http.Request, encode func() ([]byte, er
 // returns false if the body must be written now: the guard stores it, or w is not its buffer.
 // The parts are sent without a copy. Package codec calls it for generated code.
 func DeferBodyParts(w http.ResponseWriter, r *http.Request, encode func() ([][]byte, error)) bool {
-	a, ok := w.(*attempt)
+	a, isBuffered := w.(*attempt)
+	if !isBuffered || !requestStateOf(r.Context()).response.summarized {
+		return false
+	}
 	status := ResponseStatus(r.Context())
-	if !ok || !requestStateOf(r.Context()).response.summarized || !isSuccess(status) || !bodyAllowed(status) {
+	if !isSuccess(status) || !bodyAllowed(status) {
 		return false
 	}
 	a.encode = encode
@@ -328,7 +340,8 @@ func (x *exchange) sendResponse(a *attempt) error {
 	if a.aborted {
 		panic(http.ErrAbortHandler)
 	}
-	if a.status < http.StatusInternalServerError && x.passErrorOn(a) { // a middleware might turn a 5xx into a false 4xx
+	if a.status < http.StatusInternalServerError && x.canPassErrorOn(a) { // a middleware might turn a 5xx into a false 4xx
+		x.passErrorOn()
 		return nil
 	}
 	return x.writeResponse(a)

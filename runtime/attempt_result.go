@@ -41,7 +41,10 @@ func (x *exchange) isSuccessStatus(status int) bool {
 		return isSuccess(status)
 	}
 	s := x.state
-	return !s.position.wrapsServer() || !s.op.Idempotent || isOneOf(status, s.op.Status, s.response.status, http.StatusFound, http.StatusSeeOther)
+	if !s.position.wrapsServer() || !s.op.Idempotent {
+		return true
+	}
+	return isOneOf(status, s.op.Status, s.response.status, http.StatusFound, http.StatusSeeOther)
 }
 
 // misleadingResponse returns an error to send instead of a response that would mislead the client, or nil.
@@ -49,8 +52,11 @@ func (x *exchange) isSuccessStatus(status int) bool {
 func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 	// The deadline may have caused a refusal after a change. In a transaction, the rollback makes it true.
 	isLate := isOverdue(ctx) && !isInTransaction(ctx)
+	isLateRefusal := isLate && isClientError(status)
 	switch {
-	case status == 0 && ctx.Err() != nil, x.state.op.StateUnknown && (isTimeout(status) || isLate && isClientError(status)):
+	case status == 0 && ctx.Err() != nil:
+		return timeoutError()
+	case x.state.op.StateUnknown && (isTimeout(status) || isLateRefusal): // the client would delete the commit's files
 		return timeoutError()
 	case status == 0 && x.state.position.isProtected && x.recovery.traits().needsBody:
 		return stateUnknownError("no-response", verdict.MessageNoResponse, nil)
@@ -61,7 +67,10 @@ func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 // isOverdue reports whether ctx has reached its deadline, or the end of the time after a disconnection;
 // see executionContext.
 func isOverdue(ctx context.Context) bool {
-	return ctx.Err() != nil && (errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(context.Cause(ctx), context.DeadlineExceeded))
+	if ctx.Err() == nil {
+		return false
+	}
+	return errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(context.Cause(ctx), context.DeadlineExceeded)
 }
 
 // mayBeSilence reports whether a status without a body counts as no response. Gin and Fiber send 200 for a
@@ -80,12 +89,22 @@ func (a *attempt) reportsSuccess() bool { return a.succeeded && !a.isSilent }
 // failsAfterSuccess reports whether an error has followed a success response. That is how a middleware behind
 // the guard reports that it could not commit. Echo also returns an error if a 204 gets a body, which is harmless.
 func (a *attempt) failsAfterSuccess() bool {
-	return isSuccess(a.status) && (a.hasLaterFailure || a.state.cause != nil && !errors.Is(a.state.cause, http.ErrBodyNotAllowed))
+	if !isSuccess(a.status) {
+		return false
+	}
+	hasReturnedError := a.state.cause != nil && !errors.Is(a.state.cause, http.ErrBodyNotAllowed)
+	return a.hasLaterFailure || hasReturnedError
 }
 
 // isFinal reports whether the response of the only attempt is stored.
 func (a *attempt) isFinal() bool {
-	return a.succeeded || IsFinal(a.status) && !a.timedOut && !a.isForeign
+	if a.succeeded {
+		return true
+	}
+	if a.timedOut || a.isForeign { // the retry may get another response
+		return false
+	}
+	return IsFinal(a.status)
 }
 
 // isMarkedNotApplied reports whether the handler's error rules out a change.
@@ -140,8 +159,12 @@ func (a *attempt) isFromTimeoutMiddleware(elapsed time.Duration) bool {
 	if a.state.cause != nil || !a.hasTimeoutStatus() {
 		return false
 	}
+	if elapsed >= time.Second {
+		return true
+	}
+	// A catalog's own error is a JSON object, while these middlewares send text.
 	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
-	return elapsed >= time.Second || len(body) > 0 && splitObject(body) == nil
+	return len(body) > 0 && splitObject(body) == nil
 }
 
 func (a *attempt) hasTimeoutStatus() bool {

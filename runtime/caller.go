@@ -39,11 +39,13 @@ var processSecret = rand.Text()
 func credentialsOf(r *http.Request) (credentials []string) {
 	add := func(fields map[string][]string) {
 		for name, values := range fields {
-			if name = strings.ToLower(name); !isCredential(name) {
+			name = strings.ToLower(name)
+			if !isCredential(name) {
 				continue
 			}
 			credentials = append(credentials, name+"\n"+strings.Join(values, "\n"))
-			if strings.Contains(name, "pass") || len(values) > 0 && schemeOf(values[0]) == "basic" {
+			isBasicAuth := len(values) > 0 && schemeOf(values[0]) == "basic"
+			if isBasicAuth || strings.Contains(name, "pass") {
 				credentials = append(credentials, processSecret)
 			}
 		}
@@ -61,11 +63,18 @@ func credentialsOf(r *http.Request) (credentials []string) {
 
 // isCredential judges a header or a parameter by its name in lower case.
 func isCredential(name string) bool {
-	if name == "user-agent" || strings.Contains(name, "idempot") || strings.HasPrefix(name, "content-") || strings.HasPrefix(name, "accept") {
+	if name == "user-agent" || strings.Contains(name, "idempot") { // they contain "user" and "key"
 		return false
 	}
-	isPart := func(word string) bool { return strings.Contains(name, word) }
-	return slices.ContainsFunc([]string{"auth", "user", "principal", "identity", "tenant", "email", "cert", "key"}, isPart) || secretname.Matches(name)
+	if strings.HasPrefix(name, "content-") || strings.HasPrefix(name, "accept") {
+		return false
+	}
+	for _, word := range []string{"auth", "user", "principal", "identity", "tenant", "email", "cert", "key"} {
+		if strings.Contains(name, word) {
+			return true
+		}
+	}
+	return secretname.Matches(name)
 }
 
 func schemeOf(authorization string) string {
@@ -98,7 +107,8 @@ func (x *exchange) credentials() []string {
 			credentials = append(credentials, declared)
 		}
 	}
-	x.sentCredentials, x.hasCredentials = credentials, true
+	x.sentCredentials = credentials
+	x.hasCredentials = true
 	return credentials
 }
 
@@ -114,8 +124,11 @@ func (x *exchange) declaredCredentials() (credentials []string) {
 
 // lacksRequiredAuth reports whether the spec requires authentication, and the request shows none.
 func (x *exchange) lacksRequiredAuth() bool {
+	if !x.state.op.RequiresAuth || Principal(x.r.Context()) != "" {
+		return false
+	}
 	hasCertificate := x.r.TLS != nil && len(x.r.TLS.PeerCertificates) > 0
-	return x.state.op.RequiresAuth && Principal(x.r.Context()) == "" && !hasCertificate && x.declaredCredentials() == nil
+	return !hasCertificate && x.declaredCredentials() == nil
 }
 
 func (x *exchange) entryRequest() *http.Request {

@@ -111,7 +111,10 @@ func (c *chain) end(end *chainEnd) {
 // follows reports whether all middlewares have returned after a handler with this result. The response of a timeout
 // middleware does not show that, unless it stems from that result.
 func (end *chainEnd) follows(status int, handlerErr error) bool {
-	return !end.response.hasTimeoutStatus() || end.response.status == status || handlerErr != nil && errors.Is(end.err, handlerErr)
+	if !end.response.hasTimeoutStatus() || end.response.status == status {
+		return true
+	}
+	return handlerErr != nil && errors.Is(end.err, handlerErr)
 }
 
 // rejoinChain handles a middleware that runs its transaction again, for example after a serialization failure.
@@ -134,6 +137,8 @@ func (x *exchange) rejoinChain() {
 
 // describesResponse reports whether a header must go when its response is replaced.
 func describesResponse(name string, _ []string) bool {
-	return strings.HasPrefix(name, "Content-") && name != "Content-Security-Policy" ||
-		isOneOf(name, "Www-Authenticate", "Location", "Retry-After", "ETag", "Etag", "Idempotency-Replayed")
+	if strings.HasPrefix(name, "Content-") {
+		return name != "Content-Security-Policy"
+	}
+	return isOneOf(name, "Www-Authenticate", "Location", "Retry-After", "ETag", "Etag", "Idempotency-Replayed")
 }

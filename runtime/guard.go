@@ -70,7 +70,8 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		callers:   callers{unknownLane: make(chan struct{}, 1), refusedLane: make(chan struct{}, 1)},
 	}
 	g.hasOwnTimeout = hasOwnTimeout
-	if g.durable = cfg.Durable; g.durable == nil {
+	g.durable = cfg.Durable
+	if g.durable == nil {
 		g.durable, _ = s.(store.Durable)
 	}
 	if cfg.Mode == ModeTransactional {
@@ -160,13 +161,15 @@ func (g *Guard) Waiting() int {
 func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	h = withRouterErrors(h)
 	if g == nil {
-		unguarded := &guardedHandler{endpoint: endpoint{op: op}, g: &Guard{cfg: Config{}.withDefaults()}, template: strings.Split(path, "/"), handler: h}
+		withoutStore := &Guard{cfg: Config{}.withDefaults()}
+		unguarded := &guardedHandler{endpoint: endpoint{op: op}, g: withoutStore, template: strings.Split(path, "/"), handler: h}
 		return http.HandlerFunc(unguarded.ServeHTTP)
 	}
 	if err := op.checkKey(); err != nil && op.Idempotent && g.store != nil {
 		panic(err)
 	}
-	if own := h; g.cfg.HideLifetime && isConfig(op) { // the team's function may set a lifetime
+	if g.cfg.HideLifetime && isConfig(op) { // the team's function may set a lifetime
+		own := h
 		h = func(w http.ResponseWriter, r *http.Request) (err error) {
 			g.serveConfig(w, r, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { err = own(w, r) }))
 			return err
@@ -178,7 +181,8 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 }
 
 func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	g, op := h.g, h.op
+	g := h.g
+	op := h.op
 	r = g.withErrorForm(r, op)
 	pathValues, ok := matchPath(h.template, escapedPath(r))
 	switch {
@@ -222,16 +226,20 @@ func (g *Guard) sendError(w http.ResponseWriter, r *http.Request, op *Operation,
 }
 
 func (x *exchange) serve() (err error) {
-	g, state, op := x.g, x.state, x.state.op
+	g := x.g
+	state := x.state
+	op := state.op
 	hasKey := op.Idempotent && len(state.sentKeys) > 0 && g.store != nil
 	defer func() {
 		if value := recover(); value != nil {
 			err = newPanicError(value)
-			if x.handlerErr = err; hasKey && !x.isCounted && !isAbort(err) { // the panic is not the handler's
+			x.handlerErr = err
+			if hasKey && !x.isCounted && !isAbort(err) { // the panic is not the handler's
 				err = ruled("panic", err)
 			}
 		}
 	}()
+
 	if reached, ok := x.r.Context().Value(reachedGuardKey{}).(*atomic.Bool); ok {
 		reached.Store(true)
 	}
@@ -239,6 +247,7 @@ func (x *exchange) serve() (err error) {
 	state.separators = &g.separators
 	x.recovery = newRecovery(x)
 	g.warnOfPosition(x.r, state)
+
 	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header}, x.r.Header, op)
 	defer leave()
 	x.r = x.r.WithContext(ctx)
@@ -249,12 +258,15 @@ func (x *exchange) serve() (err error) {
 }
 
 func (x *exchange) serveWithoutKey() error {
-	g, op := x.g, x.state.op
+	g := x.g
+	op := x.state.op
 	authorized, err := g.authorize(x.r, x.state)
 	if err != nil {
 		return x.recovery.refuseWithoutKey(err)
 	}
-	if x.r = authorized; g.store != nil && g.cfg.requiresKey(op) {
+	x.r = authorized
+
+	if g.store != nil && g.cfg.requiresKey(op) {
 		x.observe(EventInvalidKey)
 		return ruled("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
 	}
@@ -298,7 +310,10 @@ type responseWriter struct {
 func (w *responseWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 func (w *responseWriter) WriteHeader(status int) {
-	w.started, w.status = w.started || status >= http.StatusOK, status
+	if status >= http.StatusOK {
+		w.started = true
+	}
+	w.status = status
 	w.ResponseWriter.WriteHeader(status)
 }
 

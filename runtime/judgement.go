@@ -24,7 +24,12 @@ func (x *exchange) sendJudged(ctx context.Context, a *attempt, decide judge) err
 		return x.sendResponse(decide(ctx, a))
 	}
 	x.chain.hold()
-	isPassedOn, isIntact, handlerErr := x.passErrorOn(a), false, x.handlerErr
+	isPassedOn := x.canPassErrorOn(a)
+	if isPassedOn {
+		x.passErrorOn()
+	}
+	isIntact := false
+	handlerErr := x.handlerErr
 	x.afterChain = func(end *chainEnd) error {
 		x.hasClosedChain = end != nil && end.follows(a.status, handlerErr)
 		ctx := x.r.Context()
@@ -75,15 +80,9 @@ func (x *exchange) canPassErrorOn(a *attempt) bool {
 	return f != nil && f.Writer == http.ResponseWriter(a) && a.rule == "" && !a.succeeded && x.isWithinChain() && x.outer.IsProtected
 }
 
-// passErrorOn gives the router the handler's error in place of the response of a, if it can. A middleware
+// passErrorOn gives the router the handler's error in place of a response. A middleware
 // before the guard may log that error, roll back because of it, or turn it into a response.
-func (x *exchange) passErrorOn(a *attempt) bool {
-	if !x.canPassErrorOn(a) {
-		return false
-	}
-	x.state.failure.IsPassedOn = true
-	return true
-}
+func (x *exchange) passErrorOn() { x.state.failure.IsPassedOn = true }
 
 // passResponseOn gives the middlewares the response of a, and reports whether the client can get that copy.
 // They also get the handler's error or panic, because they might otherwise commit the half of a change. The

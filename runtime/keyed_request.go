@@ -58,7 +58,9 @@ type keyedRequest struct {
 
 // serveKeyed authorizes a request with an idempotency key and applies it once.
 func (x *exchange) serveKeyed() error {
-	g, r, state := x.g, x.r, x.state
+	g := x.g
+	r := x.r
+	state := x.state
 	if !g.startWork() {
 		return unavailableError("shutting-down", "The server is shutting down", nil)
 	}
@@ -82,8 +84,10 @@ func (x *exchange) serveKeyed() error {
 		return g.refuse(r, state.op, ruled("unreadable-request", err))
 	}
 	k.claim.Binding.Operation += g.tenantOf(x.entryRequest())
-	k.claim.Lease, k.claim.Retain = g.cfg.Lease, g.cfg.Lifetime+g.cfg.Grace
-	k.claim.Retry, k.claim.NoTakeover = k.keyAge() > retryAge, true
+	k.claim.Lease = g.cfg.Lease
+	k.claim.Retain = g.cfg.Lifetime + g.cfg.Grace
+	k.claim.Retry = k.keyAge() > retryAge
+	k.claim.NoTakeover = true
 	k.callID = callID{k.claim.Key, k.claim.Binding}
 	return k.recovery.runWithKey(k.runOrAwaitDuplicate)
 }
@@ -112,6 +116,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 			return k.replay(call.outcome)
 		}
 	}
+
 	if done, err := k.checkStaleKey(); done {
 		return err
 	}
@@ -144,16 +149,25 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 		if done, err := k.respondFromRecord(holder); done {
 			return err
 		}
-		k.claim.Retry, k.wasHeld = true, true
+
+		k.claim.Retry = true
+		k.wasHeld = true
 		if holder.LeaseExpired && !k.wasLost {
 			// The record may have another version of the hash, and stores compare only hashes.
-			k.claim.Binding, k.claim.NoTakeover, k.wasLost = holder.Binding, false, true
+			k.claim.Binding = holder.Binding
+			k.claim.NoTakeover = false
+			k.wasLost = true
 			if k.g.transactional == nil {
 				k.adoptEvidence(holder)
 			}
 			continue
 		}
-		if left := k.waitTimeLeft(); left <= 0 || !k.waitFor(min(jitter(delay), left), nil) {
+
+		left := k.waitTimeLeft()
+		if left <= 0 {
+			return k.inProgressError()
+		}
+		if !k.waitFor(min(jitter(delay), left), nil) {
 			return k.inProgressError()
 		}
 	}
@@ -194,9 +208,7 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	if err != nil {
 		return true, k.notReplayableError("a newer release has written it", err)
 	}
-	mayHaveOtherPosition := !same && (k.state.position.isBeforeAuthentication() || !record.Final() || noteOf(record.Outcome).principal != "")
-	if mayHaveOtherPosition && record.Binding.Request == k.claim.Binding.Request {
-		// While a server moves from Middleware to Protect, only some of its nodes know the principal.
+	if !same && k.mayDifferOnlyByPosition(record) {
 		return true, k.g.refuse(k.r, k.state.op, k.keyReusedError())
 	}
 	if !same || !hasSameTenant(record.Binding.Operation, k.entryRequest()) {
@@ -207,6 +219,21 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	}
 	k.shareOutcome(record.Outcome)
 	return true, k.replay(record.Outcome)
+}
+
+// mayDifferOnlyByPosition reports whether a record with another principal may still be that of this caller.
+// While a server moves from Middleware to Protect, only some of its nodes know the principal.
+func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
+	if record.Binding.Request != k.claim.Binding.Request {
+		return false
+	}
+	if k.state.position.isBeforeAuthentication() {
+		return true // this node does not know the principal
+	}
+	if !record.Final() {
+		return true // a reservation does not show where the other guard runs
+	}
+	return noteOf(record.Outcome).principal != ""
 }
 
 func (k *keyedRequest) keyReusedError() error {
@@ -220,11 +247,10 @@ func (k *keyedRequest) keyReusedError() error {
 // the files of the commit.
 func (k *keyedRequest) inProgressError() error {
 	k.observe(EventInProgress)
-	status, client := http.StatusConflict, k.recovery.traits()
-	if k.g.cfg.InProgressStatus == InProgress503 || k.g.cfg.InProgressStatus == InProgressAuto && (k.state.op.StateUnknown || client.takesConflictAsFinal) {
-		status = http.StatusServiceUnavailable
-	}
+	client := k.recovery.traits()
+	status := k.inProgressStatus(client)
 	e := Errorf(status, TypeInProgress, "The first request with this %s is still in progress", k.state.op.KeyHeader)
+
 	// The client should return before the end of the key's lifetime. The age of the key
 	// depends on the client's clock, so it may be wrong.
 	remaining := k.g.cfg.Lifetime - max(k.keyAge(), 0) - time.Second
@@ -235,6 +261,18 @@ func (k *keyedRequest) inProgressError() error {
 	}
 	e.RetryAfter = max(min(pause, remaining).Truncate(time.Second), time.Second)
 	return ruled("in-progress", e)
+}
+
+func (k *keyedRequest) inProgressStatus(client traits) int {
+	switch k.g.cfg.InProgressStatus {
+	case InProgress503:
+		return http.StatusServiceUnavailable
+	case InProgressAuto:
+		if k.state.op.StateUnknown || client.takesConflictAsFinal {
+			return http.StatusServiceUnavailable
+		}
+	}
+	return http.StatusConflict
 }
 
 // handleStoreError handles an error of the store before the handler has run. By default it returns
@@ -251,7 +289,8 @@ func (k *keyedRequest) handleStoreError(err error) error {
 	}
 	k.observe(EventStoreError)
 	if k.g.cfg.OnStoreError != StoreErrorBypass || k.wasHeld {
-		return unavailableError("store-unavailable", "The store of idempotency records does not respond; this attempt was not executed", err)
+		return unavailableError("store-unavailable",
+			"The store of idempotency records does not respond; this attempt was not executed", err)
 	}
 	k.log().Warn("store does not respond; the request runs without idempotency", slog.Any("cause", err))
 	k.observe(EventBypassed)
@@ -293,8 +332,11 @@ func (k *keyedRequest) isKeyFresh() bool { return k.keyAge() <= k.claim.Retain }
 // keyPredatesGuard reports whether an earlier process may have run the request and lost its
 // record; see Config.Volatile.
 func (k *keyedRequest) keyPredatesGuard() bool {
-	createdAt, ok := keytime.Of(k.claim.Key)
-	return ok && k.g.cfg.Volatile && k.isKeyFresh() && createdAt.Before(k.g.createdAt)
+	if !k.g.cfg.Volatile {
+		return false
+	}
+	createdAt, hasTime := keytime.Of(k.claim.Key)
+	return hasTime && k.isKeyFresh() && createdAt.Before(k.g.createdAt)
 }
 
 // waitTimeLeft returns how long the request may still wait for a concurrent duplicate.
@@ -310,8 +352,9 @@ func (k *keyedRequest) waitFor(d time.Duration, done <-chan struct{}) bool {
 		k.waited = true
 		k.observe(EventWaited)
 	}
+	waiters := k.g.waiting.Add(1)
 	defer k.g.waiting.Add(-1)
-	if int(k.g.waiting.Add(1)) > k.g.cfg.MaxWaiters {
+	if int(waiters) > k.g.cfg.MaxWaiters {
 		return false
 	}
 	timer := time.NewTimer(d)

@@ -14,19 +14,23 @@ func (x *exchange) runWithoutKey() error {
 	if x.postponed != nil {
 		return waitedTooLongError()
 	}
-	ctx, isCorrected := x.r.Context(), x.recovery.traits().isCorrectedWithoutKey
+	ctx := x.r.Context()
+	isCorrected := x.recovery.traits().isCorrectedWithoutKey
 	if !isCorrected && !x.isGuardedMutation() {
 		if x.state.body != nil { // Config.Authorize has read it
 			x.r = x.requestWithContext(ctx)
 		}
 		return x.handler(x.w, x.r)
 	}
-	isStreamed := !x.state.op.Idempotent && !x.state.position.wrapsServer() && !x.state.bodyRead && x.r.Body != nil
-	if isStreamed && !isCorrected {
+
+	isOwnRouteWithoutKeys := !x.state.op.Idempotent && !x.state.position.wrapsServer()
+	hasUnreadBody := !x.state.bodyRead && x.r.Body != nil
+	if isOwnRouteWithoutKeys && hasUnreadBody && !isCorrected { // the guard needs no copy, so the handler can stream the body
 		x.handler = withRepeatableBody(x.handler, x.r.Body, x.state.maxBody)
 	} else if _, err := x.state.readBody(x.r); err != nil {
 		return ruled("unreadable-request", err)
 	}
+
 	if x.state.op.Idempotent && x.g.store != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = x.executionContext()
@@ -41,8 +45,15 @@ func (x *exchange) runWithoutKey() error {
 // isGuardedMutation reports whether the request changes data, and would get a transaction or a deadline
 // from the guard if it had a key.
 func (x *exchange) isGuardedMutation() bool {
+	if x.g.store == nil {
+		return false
+	}
 	isRead := isOneOf(x.r.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
-	return x.g.store != nil && (x.state.op.Idempotent || x.g.exclusive != nil && !isRead) && !x.g.cfg.isReadOnly(x.state.op)
+	getsTransaction := x.g.exclusive != nil && !isRead
+	if !x.state.op.Idempotent && !getsTransaction {
+		return false
+	}
+	return !x.g.cfg.isReadOnly(x.state.op)
 }
 
 // needsTransaction reports whether the guard must begin a transaction for a mutation without a key.
@@ -66,8 +77,11 @@ func (x *exchange) runBuffered(ctx context.Context) *attempt {
 // runUnbuffered lets the handler write to the client, so that it can stream.
 func (x *exchange) runUnbuffered(ctx context.Context) error {
 	w := &lateWriter{responseWriter: responseWriter{ResponseWriter: x.w}, ctx: ctx, x: x}
-	if err := x.handler(w, x.requestWithContext(ctx)); err != nil || w.started || w.hasPassedError {
+	if err := x.handler(w, x.requestWithContext(ctx)); err != nil {
 		return err
+	}
+	if w.started || w.hasPassedError {
+		return nil
 	}
 	return x.misleadingResponse(ctx, 0)
 }
@@ -130,7 +144,8 @@ func withRepeatableBody(h Handler, body io.Reader, limit int64) Handler {
 	read := &limitedCopy{free: limit}
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if read.free < 0 {
-			return unavailableError("body-not-repeatable", "The transaction was rolled back, and the request body is too large to be read again", nil)
+			return unavailableError("body-not-repeatable",
+				"The transaction was rolled back, and the request body is too large to be read again", nil)
 		}
 		r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(read.data), io.TeeReader(body, read)))
 		return h(w, r)
@@ -145,7 +160,8 @@ type limitedCopy struct {
 
 // Write implements io.Writer.
 func (c *limitedCopy) Write(p []byte) (int, error) {
-	if c.free -= int64(len(p)); c.free < 0 {
+	c.free -= int64(len(p))
+	if c.free < 0 {
 		c.data = nil
 	} else {
 		c.data = append(c.data, p...)

@@ -40,7 +40,10 @@ func (k *keyedRequest) adoptEvidence(lost *store.Record) {
 // discardEvidence is for a takeover that the guard has not asked for, because the store ignores NoTakeover.
 // The store has then replaced the evidence of the lost attempt by that of this attempt, which proves nothing.
 func (k *keyedRequest) discardEvidence() {
-	k.claim.Audit, k.wasLost, k.wasUnobserved, k.hasFalseEvidence = "", true, true, true
+	k.claim.Audit = ""
+	k.wasLost = true
+	k.wasUnobserved = true
+	k.hasFalseEvidence = true
 }
 
 // judgeLostAttempt returns the response to a request whose earlier attempt was lost, or nil if the handler runs again.
@@ -74,7 +77,8 @@ func (k *keyedRequest) judgeRerun(ctx context.Context, a *attempt) (_ *attempt, 
 		found = k.recovery.findLostAttempt(ctx, k)
 	} else {
 		sent, stored := k.verify(ctx, a)
-		if a = sent; stored != sent { // the handler has failed after its change, and this retry gets the success at once
+		a = sent
+		if stored != sent { // the handler has failed after its change, and this retry gets the success at once
 			a = k.replaceBySuccess("failed-attempt-applied", sent, stored)
 		}
 		if !k.state.takenOver {
@@ -82,7 +86,8 @@ func (k *keyedRequest) judgeRerun(ctx context.Context, a *attempt) (_ *attempt, 
 		}
 	}
 
-	switch v := verdict.AfterRerun(verdict.RerunFacts{Succeeded: a.succeeded, Status: a.status, Evidence: found.Evidence}); v.Action {
+	v := verdict.AfterRerun(verdict.RerunFacts{Succeeded: a.succeeded, Status: a.status, Evidence: found.Evidence})
+	switch v.Action {
 	case verdict.Keep, verdict.KeepUnknown:
 		return a, v.Action == verdict.Keep
 	case verdict.Succeed:
@@ -112,7 +117,8 @@ func (x *exchange) reconcile(ctx context.Context) (found finding) {
 	case result == ReconcileNotApplied:
 		found.Trace = verdict.RuledOut
 	case result == ReconcileApplied:
-		found.Trace, found.success = verdict.ResultShown, x.whenDurable(ctx, x.reconciledResponse(ctx, body))
+		found.Trace = verdict.ResultShown
+		found.success = x.whenDurable(ctx, x.reconciledResponse(ctx, body))
 	}
 	return found
 }

@@ -71,9 +71,14 @@ func (m *middleware) wrap(next http.Handler) http.Handler {
 	}
 	h := &wrappedHandler{middleware: m, next: next}
 	if chain, isChain := next.(*entry.Chain); isChain {
-		h.reads, h.failure = chain.Reads, &chain.Failure
-	} else if h.isFiber = routers.IsFiberMiddleware(); m.layer != inProtect && routers.IsRouter(next) {
-		h.reads, h.nextIsRouter = h, true // the reads need Config.Authorize
+		h.reads = chain.Reads
+		h.failure = &chain.Failure
+		return h
+	}
+	h.isFiber = routers.IsFiberMiddleware()
+	if m.layer != inProtect && routers.IsRouter(next) {
+		h.reads = h // and not next, because the reads need Config.Authorize
+		h.nextIsRouter = true
 	}
 	return h
 }
@@ -98,13 +103,15 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.next.ServeHTTP(w, r)
 	case h.isFiber:
 		g.sendError(w, r, route.op, ruled("wrong-set-up", Errorf(http.StatusInternalServerError, "",
-			"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; serve runtime.Protect(adaptor.FiberApp(app), guard)")))
+			"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; "+
+				"serve runtime.Protect(adaptor.FiberApp(app), guard)")))
 	case h.isLeftToInner(route):
 		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() { // the later layer sends its reads to this position
 			point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
 		}
 		h.next.ServeHTTP(w, r)
-	case h.layer == inProtect || !g.endsHere(w, r):
+	case h.layer != inProtect && g.endsHere(w, r): // the read has only checked the authentication
+	default:
 		h.serveGuarded(w, r, route, pathValues)
 	}
 }
@@ -112,12 +119,17 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // isLeftToInner reports whether the layer in an adapter's router leaves an operation to a later layer, such as
 // Middleware on a group. It never does with Config.Authorize: a route without that layer would be open.
 func (m *middleware) isLeftToInner(route *endpoint) bool {
-	return m.layer == inRouter && m.g.cfg.Authorize == nil && !isConfig(route.op) && m.g.served.hasInner(*route)
+	if m.layer != inRouter || m.g.cfg.Authorize != nil {
+		return false
+	}
+	return !isConfig(route.op) && m.g.served.hasInner(*route)
 }
 
 // serveGuarded does the work for a request in this layer. If the layer can be an entry point, the request gets one.
 func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathValue) {
-	g, e, reads := h.g, h.g.served.prefer(*route), h.reads
+	g := h.g
+	e := g.served.prefer(*route)
+	reads := h.reads
 	r = g.withErrorForm(r, route.op)
 	if h.layer == inProtect {
 		r = entry.Mark(r, routerOf(h.next, r))
@@ -126,7 +138,8 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 		r = entry.Mark(r, reads)
 	}
 	state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), wrapper: g, matched: route.op}
-	state.position.layer, state.failure = h.layer, h.failure
+	state.position.layer = h.layer
+	state.failure = h.failure
 	state.separators = &g.separators
 	if e.op.isMutation() {
 		if reads != nil {
@@ -177,5 +190,8 @@ func RecordError(ctx context.Context, err error) bool {
 // through the guard would wait for the request's own key.
 func (g *Guard) isWrapping(r *http.Request, op *Operation) bool {
 	outer, _ := r.Context().Value(wrappingKey{}).(*requestState)
-	return outer != nil && outer.wrapper == g && (isSameOperation(outer.op, op) || outer.matched == op)
+	if outer == nil || outer.wrapper != g {
+		return false
+	}
+	return isSameOperation(outer.op, op) || outer.matched == op
 }

@@ -197,7 +197,8 @@ func (x *exchange) judgeStatus(status int) (isSuccess bool, err error) {
 	if isRedirect(status) { // to a login
 		status = http.StatusUnauthorized
 	}
-	if isSuccess, err = x.judgeRefusal(statusError(status)); ruleOf(err) == "" {
+	isSuccess, err = x.judgeRefusal(statusError(status))
+	if ruleOf(err) == "" {
 		return isSuccess, nil
 	}
 	return false, err
@@ -208,7 +209,8 @@ func (x *exchange) correctRefusal(status int) (isSuccess bool, err error) {
 	if !x.state.op.StateUnknown || status >= http.StatusInternalServerError {
 		return false, nil
 	}
-	if isSuccess, err = x.judgeStatus(status); isSuccess {
+	isSuccess, err = x.judgeStatus(status)
+	if isSuccess {
 		x.sendRememberedSuccess()
 	}
 	return isSuccess, err
@@ -217,24 +219,34 @@ func (x *exchange) correctRefusal(status int) (isSuccess bool, err error) {
 // judgeRefusal decides the response to a commit that a middleware or Config.Authorize has refused. That is
 // either a remembered success, or err. It may read the body of the request.
 func (x *exchange) judgeRefusal(refusal error) (isSuccess bool, err error) {
-	status, engine := toError(refusal).Status, iceberg.EngineOf(x.r.Header)
-	wantsSuccess := status == http.StatusForbidden && engine.DeletesAfterAnyError()
-	// Unlike DuckDB and PyIceberg, Java does not renew its token after a 401.
-	isFinal := status == http.StatusForbidden || isOneOf(status, http.StatusUnauthorized, statusAuthenticationTimeout) && engine.DeletesAfterExpiredToken()
+	status := toError(refusal).Status
+	engine := iceberg.EngineOf(x.r.Header)
 	hasKey := x.r.Header.Get(x.state.op.KeyHeader) != ""
-	if wantsSuccess || isFinal && !hasKey {
-		switch earlier := x.earlierAttempts(wantsSuccess); {
-		case wantsSuccess && earlier.succeeded:
+	wantsSuccess := status == http.StatusForbidden && engine.DeletesAfterAnyError()
+	isFinalWithoutKey := !hasKey && isFinalRefusal(status, engine)
+	if wantsSuccess || isFinalWithoutKey {
+		earlier := x.earlierAttempts(wantsSuccess)
+		if wantsSuccess && earlier.succeeded {
 			return true, nil
-		case !hasKey && earlier.mayBeApplied:
+		}
+		if !hasKey && earlier.mayBeApplied {
 			return false, refusedRetryError(refusal)
 		}
 	}
+
 	if x.g.store != nil && hasKey && !isInTransaction(x.r.Context()) {
 		turn, _ := takeTurn(x.r.Context(), x.g.callers.refusedLane) // if the client has left, the store is not read
 		defer turn.leaveRefused()
 	}
 	return false, x.g.refuse(x.r, x.state.op, refusal)
+}
+
+// isFinalRefusal reports whether an engine gives a commit up after a status.
+func isFinalRefusal(status int, engine iceberg.Engine) bool {
+	if isOneOf(status, http.StatusUnauthorized, statusAuthenticationTimeout) {
+		return engine.DeletesAfterExpiredToken() // unlike DuckDB and PyIceberg, Java does not renew its token
+	}
+	return status == http.StatusForbidden
 }
 
 // sendRememberedSuccess sends no data, because the caller has no rights.
@@ -257,7 +269,10 @@ func (x *exchange) earlierAttempts(waits bool) commitHistory {
 	if waits {
 		x.g.awaitOtherAttempts(x.entryRequest().Context(), id)
 	}
-	if history := x.g.commits.others(id); history.mayBeApplied && (body.free < 0 || x.mayHaveRandomIDs(body.data)) {
+
+	history := x.g.commits.others(id)
+	isTooLargeToSearch := body.free < 0
+	if history.mayBeApplied && (isTooLargeToSearch || x.mayHaveRandomIDs(body.data)) {
 		return history
 	}
 	return commitHistory{}
@@ -266,7 +281,10 @@ func (x *exchange) earlierAttempts(waits bool) commitHistory {
 // mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, so that an equal body is its
 // repetition. It neither unpacks nor parses the body, because the server has refused the caller.
 func (x *exchange) mayHaveRandomIDs(body []byte) bool {
-	return contentCoding(x.r.Header) != "" || bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
+	if contentCoding(x.r.Header) != "" {
+		return true
+	}
+	return bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
 }
 
 // searchForStranger replaces the search for a commit whose caller the server has refused. The reads would be

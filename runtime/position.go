@@ -50,7 +50,8 @@ func (p position) isBeforeAuthentication() bool { return p.layer == inProtect }
 // locate completes the position of the guard for a request that has reached it. point may be nil.
 func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState, hasRule bool) position {
 	p := state.position
-	p.isProtected, p.isInnerDirect = p.layer == inProtect || p.layer == inRouter, p.inner != nil
+	p.isProtected = isOneOf(p.layer, inProtect, inRouter)
+	p.isInnerDirect = p.inner != nil
 	if point != nil {
 		point.Claim()
 		p.isProtected = p.isProtected || point.IsProtected
@@ -58,22 +59,34 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 			p.inner = point.Inner.Load()
 		}
 	}
-	// An operation without a rule counts as a catalog's if it belongs to Iceberg's API, and either has the field Rule or runs behind Protect.
-	isCatalog := hasRule || !state.op.needsPrincipal() && (p.isProtected || state.op.Rule != nil)
-	switch {
-	case !state.op.isMutation(), isInTransaction(r.Context()), point == nil && g.hasAllHooks():
+
+	hooksReplaceReads := point == nil && g.hasAllHooks()
+	if !state.op.isMutation() || isInTransaction(r.Context()) || hooksReplaceReads {
 		return position{layer: p.layer, isProtected: p.isProtected}
-	case point == nil:
+	}
+	if point == nil {
 		point = pointAt(r)
 	}
-	if !isCatalog {
+	if !hasRule && !p.countsAsCatalog(state.op) {
 		p.statusEntry = point
 		return p
 	}
-	if p.entry, p.canRead = point, point.Server != nil || httpServerOf(r) != nil; !p.canRead {
-		p.inner, p.isInnerDirect = nil, false
+
+	p.entry = point
+	p.canRead = point.Server != nil || httpServerOf(r) != nil
+	if !p.canRead {
+		p.inner = nil
+		p.isInnerDirect = false
 	}
 	return p
+}
+
+// countsAsCatalog reports whether the guard may send the reads of a catalog for an operation that has no rule.
+func (p position) countsAsCatalog(op *Operation) bool {
+	if op.needsPrincipal() { // it does not belong to Iceberg's API
+		return false
+	}
+	return p.isProtected || op.Rule != nil
 }
 
 // hasAllHooks reports whether the team's hooks can replace all reads of the guard.
@@ -172,10 +185,19 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 
 // warnOfPosition logs once that a commit has passed an authentication whose refusals the guard cannot see.
 func (g *Guard) warnOfPosition(r *http.Request, state *requestState) {
-	if g.store == nil || state.position.isProtected || state.position.entry == nil || !state.op.StateUnknown || r.Header.Get("Authorization") == "" {
+	if g.store == nil || state.position.isProtected || state.position.entry == nil {
 		return
 	}
-	if commit, hasOuterLayer := g.arrivalOf(r.Context(), r.Header, state.op); commit.key != "" && !hasOuterLayer && !g.hasWarned.Swap(true) {
-		g.cfg.Logger.Warn("wrap the server in Protect: if your authentication refuses the retry of a commit, clients delete files of the table")
+	isCommitWithToken := state.op.StateUnknown && r.Header.Get("Authorization") != ""
+	if !isCommitWithToken {
+		return
+	}
+	commit, hasOuterLayer := g.arrivalOf(r.Context(), r.Header, state.op)
+	if commit.key == "" || hasOuterLayer {
+		return
+	}
+	if !g.hasWarned.Swap(true) {
+		g.cfg.Logger.Warn("wrap the server in Protect: if your authentication refuses the retry of a commit, " +
+			"clients delete files of the table")
 	}
 }

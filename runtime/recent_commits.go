@@ -47,9 +47,10 @@ func (c *recentCommits) start(id commitID) (finish func(commitHistory)) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		if c.newer == nil || len(c.newer) == maxRecentCommits {
-			c.newer, c.older = map[commitID]commitHistory{}, c.newer
+			c.older = c.newer
+			c.newer = map[commitID]commitHistory{}
 		}
-		c.newer[id] = commitHistory{true, result.succeeded || c.newer[id].succeeded}
+		c.newer[id] = commitHistory{mayBeApplied: true, succeeded: result.succeeded || c.newer[id].succeeded}
 	}
 }
 
@@ -58,7 +59,10 @@ func (c *recentCommits) others(id commitID) commitHistory {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	newer, older := c.newer[id], c.older[id]
-	return commitHistory{c.isRunning(id) || newer.mayBeApplied || older.mayBeApplied, newer.succeeded || older.succeeded}
+	return commitHistory{
+		mayBeApplied: c.isRunning(id) || newer.mayBeApplied || older.mayBeApplied,
+		succeeded:    newer.succeeded || older.succeeded,
+	}
 }
 
 func (c *recentCommits) isRunning(id commitID) bool { return c.running.add(id, 0) > 0 }
@@ -68,7 +72,10 @@ func (c *recentCommits) isRunning(id commitID) bool { return c.running.add(id, 0
 func (g *Guard) awaitOtherAttempts(ctx context.Context, id commitID) (hasWaited bool) {
 	ctx, cancel := context.WithTimeout(ctx, g.cfg.ExecutionTimeout)
 	defer cancel()
-	for g.commits.isRunning(id) && wait.For(ctx, 100*time.Millisecond) == nil {
+	for g.commits.isRunning(id) {
+		if wait.For(ctx, 100*time.Millisecond) != nil {
+			break
+		}
 		hasWaited = true
 	}
 	return hasWaited

@@ -22,7 +22,8 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	if ruleOf(err) == "" {
 		return refusal
 	}
-	x, e := g.newExchange(nil, r, newState(op)), toError(err)
+	e := toError(err)
+	x := g.newExchange(nil, r, newState(op))
 	x.isCounted = requestStateOf(r.Context()) != nil // the guard serves this request, and counts it at its end
 	x.report(ruleOf(err), e.Status, e, errorLevel(r.Context(), e))
 	if e.Cause != nil {
@@ -38,7 +39,11 @@ func (c loggedCause) Unwrap() error { return c.error }
 
 // refuse is like Refuse, for a caller that reports the result when it sends it.
 func (g *Guard) refuse(r *http.Request, op *Operation, refusal error) error {
-	if g == nil || g.store == nil || !op.Idempotent || !op.StateUnknown || !isClientError(toError(refusal).Status) {
+	if g == nil || g.store == nil {
+		return refusal
+	}
+	isCommit := op.Idempotent && op.StateUnknown
+	if !isCommit || !isClientError(toError(refusal).Status) {
 		return refusal
 	}
 	if r.Context().Value(attemptKey{}) != nil { // the guard runs this attempt, and judges its response
@@ -79,7 +84,8 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, 
 	if name := Principal(ctx); name != "" && !isOneOf(record.Binding.Principal, sha256.Sum256([]byte(name)), sha256.Sum256(nil)) {
 		return false, nil
 	}
-	return hasSamePath(record.Binding, r, op) && (!record.Final() || !isClientError(record.Outcome.Status)), nil
+	wasRefused := record.Final() && isClientError(record.Outcome.Status)
+	return hasSamePath(record.Binding, r, op) && !wasRefused, nil
 }
 
 // maxAnonymousBody is the size of the largest body of a refused request that the guard recognises as a repetition.

@@ -29,9 +29,13 @@ func (x *exchange) mayPrecedeAuthentication() bool {
 // If done is true, the request has ended.
 func (x *exchange) screenLargeRequest() (done bool, err error) {
 	readsBody := x.state.op.Idempotent || x.g.exclusive != nil
-	if !readsBody || x.state.bodyRead || !x.mayPrecedeAuthentication() || !x.isLarge() || x.isAccepted() {
+	if !readsBody || x.state.bodyRead {
 		return false, nil
 	}
+	if !x.mayPrecedeAuthentication() || !x.isLarge() || x.isAccepted() {
+		return false, nil
+	}
+
 	found := x.probeFirst()
 	switch {
 	case found.result == verdict.ReadFound:
@@ -98,7 +102,7 @@ func (x *exchange) denyLargeRequest(probe reading) error {
 // Otherwise its response does not depend on the body, and the caller gets it.
 func (x *exchange) tryWithoutBody(probe reading) (done bool, err error) {
 	a := x.runWithoutBody(entry.WithRead(x.r.Context(), &entry.Read{})) // a request of the guard, although it is no read
-	if !a.request.wasRead.Load() && (isRedirect(a.status) || isClientError(a.status) || isPage(a.status, a.header) && probe.isLoginPage()) {
+	if a.isRefusalBeforeBody(probe) {
 		// The team's log and rate limit may ignore the guard's requests, and must count each refusal that a caller gets.
 		a = x.runWithoutBody(x.r.Context())
 	}
@@ -107,11 +111,17 @@ func (x *exchange) tryWithoutBody(probe reading) (done bool, err error) {
 	// The authentication may have ended without a result, so its response or its silence says nothing about the caller.
 	case x.r.Context().Err() != nil:
 		return true, unavailableError("client-disconnected", "The request was not executed", nil)
-	// A handler may have failed only because it had no transaction.
-	case a.request.wasRead.Load(), a.status >= http.StatusInternalServerError && probe.result != verdict.ReadFailed:
+	case a.request.wasRead.Load():
 		return x.admitUnchecked(probe)
-	case a.status == 0 || isSuccess(a.status) && !probe.isLoginPage(): // the handler ignores its body; the response still needs a record
-		x.handler = func(w http.ResponseWriter, _ *http.Request) error { a.copyTo(w); return nil }
+	// A handler may have failed only because it had no transaction.
+	case a.status >= http.StatusInternalServerError && probe.result != verdict.ReadFailed:
+		return x.admitUnchecked(probe)
+		// The handler ignores its body. Its response still needs a record.
+	case a.status == 0, isSuccess(a.status) && !probe.isLoginPage():
+		x.handler = func(w http.ResponseWriter, _ *http.Request) error {
+			a.copyTo(w)
+			return nil
+		}
 		return false, nil
 	}
 	x.noteRefused()
@@ -119,6 +129,15 @@ func (x *exchange) tryWithoutBody(probe reading) (done bool, err error) {
 		return true, err
 	}
 	return true, x.sendResponse(a)
+}
+
+// isRefusalBeforeBody reports whether the server has refused a request without reading its body.
+func (a *attempt) isRefusalBeforeBody(probe reading) bool {
+	if a.request.wasRead.Load() {
+		return false
+	}
+	isLoginPage := isPage(a.status, a.header) && probe.isLoginPage()
+	return isLoginPage || isRedirect(a.status) || isClientError(a.status)
 }
 
 // runWithoutBody calls the handler with a body that fails.
@@ -136,12 +155,14 @@ func (x *exchange) runWithoutBody(ctx context.Context) *attempt {
 // admitUnchecked continues with a large request whose caller the server has neither accepted nor refused. Some
 // servers read the body before they authenticate, so the guard unpacks little of it until the server has responded.
 func (x *exchange) admitUnchecked(probe reading) (done bool, err error) {
-	if size := x.r.ContentLength; probe.refusesCaller() && (size < 0 || size > maxAnonymousBody) {
+	mayBeTooLarge := x.r.ContentLength < 0 || x.r.ContentLength > maxAnonymousBody
+	if mayBeTooLarge && probe.refusesCaller() {
 		return true, x.denyLargeRequest(probe)
 	}
 	if contentCoding(x.r.Header) != "" {
 		_, _ = x.state.readBody(x.r) // a later call returns the error
-		x.withheldLimit, x.state.maxBody = x.state.maxBody, min(x.state.maxBody, maxUnscreened)
+		x.withheldLimit = x.state.maxBody
+		x.state.maxBody = min(x.state.maxBody, maxUnscreened)
 	}
 	return false, nil
 }
@@ -190,7 +211,8 @@ func (x *exchange) screen(ctx context.Context, a *attempt) {
 		x.forgiveUsedToken(ctx, a)
 	case x.mayPrecedeAuthentication():
 		x.screenRefusal(ctx, a)
-	case status == http.StatusForbidden && x.callerID() != 0 && !x.isAccepted(): // a server without credentials forbids only the request
+		// A server without credentials forbids only the request, and not the caller.
+	case status == http.StatusForbidden && x.callerID() != 0 && !x.isAccepted():
 		x.noteRefused()
 	}
 	if x.withheldLimit > 0 && !a.isForeign {
@@ -245,7 +267,10 @@ func (x *exchange) isRefusalOfCaller(ctx context.Context, a *attempt, namesMissi
 		return !namesMissingObject && !a.request.wasRead.Load()
 	}
 	found := x.recovery.probe()
-	return found.refusesCaller() || found.status == a.status && !namesMissingObject
+	if found.refusesCaller() {
+		return true
+	}
+	return found.status == a.status && !namesMissingObject
 }
 
 // forgiveUsedToken replaces a 401 if the guard's own read has used up the caller's token. The retry has a new

@@ -48,7 +48,8 @@ func (s *callerSet) add(id callerID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.newer == nil || len(s.newer) == maxCallers {
-		s.newer, s.older = map[callerID]time.Time{}, s.newer
+		s.older = s.newer
+		s.newer = map[callerID]time.Time{}
 	}
 	s.newer[id] = time.Now()
 }
@@ -105,7 +106,10 @@ func isWithin(at *atomic.Pointer[time.Time], d time.Duration) bool {
 
 // isAccepted reports whether the server's authentication has recently accepted the credentials of the request.
 func (x *exchange) isAccepted() bool {
-	return Principal(x.r.Context()) != "" || x.g.callers.accepted.has(x.callerID()) && !x.g.callers.refused.has(x.callerID())
+	if Principal(x.r.Context()) != "" {
+		return true
+	}
+	return x.g.callers.accepted.has(x.callerID()) && !x.g.callers.refused.has(x.callerID())
 }
 
 func (x *exchange) noteAccepted() {
@@ -169,7 +173,8 @@ func takeTurn(ctx context.Context, lanes ...chan struct{}) (_ *turn, ok bool) {
 			return nil, false
 		}
 	}
-	t.start, t.timer = time.Now(), time.AfterFunc(maxTurn, t.end)
+	t.start = time.Now()
+	t.timer = time.AfterFunc(maxTurn, t.end)
 	return t, true
 }
 

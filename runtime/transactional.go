@@ -16,7 +16,8 @@ import (
 func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	ctx, cancel := k.executionContext()
 	defer cancel()
-	k.state.key, k.state.takenOver = k.claim.Key, k.wasLost
+	k.state.key = k.claim.Key
+	k.state.takenOver = k.wasLost
 	if k.wasLost { // the lost attempt ran in two-phase mode
 		if v := k.decideRerun(ctx, verdict.Evidence{}); v.Action != verdict.Run {
 			k.observe(EventUnknown)
@@ -27,7 +28,8 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	if k.g.exclusive == nil {
 		// Such a store may run the handler although the key has a record, and replaces the reservation of a lost
 		// attempt without a sign. So the guard reads the record itself, and the store need not read it again.
-		k.claim.Retry, k.claim.NoTakeover = false, false
+		k.claim.Retry = false
+		k.claim.NoTakeover = false
 		if holder, err = k.g.loadRecord(ctx, k.claim.Key); err != nil {
 			return nil, k.handleStoreError(err)
 		}
@@ -47,7 +49,8 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 		// A store without heartbeats holds the key until the deadline. Without a deadline it needs a lease. That
 		// lease is long, because a renewal conflicts with the transaction at the isolation level REPEATABLE READ.
 		claim.Lease = max(claim.Lease, k.g.cfg.ExecutionTimeout)
-		defer k.renewLeaseInBackground(claim.Lease)()
+		stopLease := k.renewLeaseInBackground(claim.Lease)
+		defer stopLease()
 	}
 	holder, err = k.g.transactional.Transact(ctx, claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
 		if !k.g.cfg.isReadOnly(k.state.op) {
@@ -90,7 +93,8 @@ func (x *exchange) failIfAbandoned(ctx context.Context, a *attempt) *attempt {
 	if !a.succeeded || !x.isAbandoned() {
 		return a
 	}
-	return x.failedAttempt(ctx, unavailableError("abandoned", "The request has ended before its commit; this attempt has changed nothing", nil))
+	const message = "The request has ended before its commit; this attempt has changed nothing"
+	return x.failedAttempt(ctx, unavailableError("abandoned", message, nil))
 }
 
 // isAbandoned reports whether the client may have cleaned up after the request. It looks at the context at
@@ -106,8 +110,11 @@ func (x *exchange) isAbandoned() bool {
 
 // respondAfterTransaction responds to a request whose handler has run. holder and err are the
 // results of Transact.
-func (k *keyedRequest) respondAfterTransaction(ctx context.Context, a *attempt, outcome *store.Outcome, holder *store.Record, err error) error {
-	if err == nil && holder == nil && a.looksLikeFailure() && !a.isFinal() {
+func (k *keyedRequest) respondAfterTransaction(
+	ctx context.Context, a *attempt, outcome *store.Outcome, holder *store.Record, err error,
+) error {
+	hasEndedAsAsked := err == nil && holder == nil
+	if hasEndedAsAsked && a.looksLikeFailure() && !a.isFinal() {
 		// The client may clean up after this response. Check that no other attempt was applied.
 		holder, err = k.g.loadRecord(k.r.Context(), k.claim.Key)
 	}
@@ -133,11 +140,13 @@ func (k *keyedRequest) respondAfterTransaction(ctx context.Context, a *attempt, 
 func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome *store.Outcome) error {
 	event := EventExecuted
 	if !a.isFinal() {
-		event, outcome = EventReleased, nil
+		event = EventReleased
+		outcome = nil
 	}
 	// Within the transaction, no read could test whether this 404 has refused the caller.
 	if a.isFromStranger && a.status == http.StatusNotFound && !k.isRefusalOfCaller(ctx, a, false) {
-		event, a.isFromStranger = EventExecuted, false
+		event = EventExecuted
+		a.isFromStranger = false
 		k.storeRefusal(a)
 	}
 	k.shareOutcome(outcome)
@@ -157,7 +166,8 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 func (k *keyedRequest) storeRefusal(a *attempt) {
 	ctx, cancel := k.detachedContext(storeTimeout)
 	defer cancel()
-	k.claim.Token, k.claim.NoTakeover = store.NewToken(), false
+	k.claim.Token = store.NewToken()
+	k.claim.NoTakeover = false
 	reservation, err := k.g.store.Reserve(ctx, k.claim)
 	if err == nil && reservation.Acquired {
 		err = k.g.store.Finalize(ctx, k.claim.Key, k.claim.Token, *k.outcomeOf(a), k.claim.Retain)

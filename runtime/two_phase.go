@@ -90,7 +90,8 @@ func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *at
 // reserved is the evidence that the reservation has.
 func (k *keyedRequest) storeResult(sent, stored *attempt, onlyAttempt bool, reserved string, hasLostLease bool) (isUnknown bool) {
 	var outcome *store.Outcome
-	key, token := k.claim.Key, k.claim.Token
+	key := k.claim.Key
+	token := k.claim.Token
 	var write func(context.Context) error
 	kind := stored.classify(onlyAttempt)
 	switch kind {
@@ -104,20 +105,24 @@ func (k *keyedRequest) storeResult(sent, stored *attempt, onlyAttempt bool, rese
 	case resultUnknown:
 		write = func(ctx context.Context) error { return k.endLease(ctx, reserved) }
 	}
+
 	err := store.ErrLeaseLost
 	if !hasLostLease {
 		ctx, cancel := k.detachedContext(storeTimeout)
 		err = write(ctx)
 		cancel()
 	}
-	if isUnknown = errors.Is(err, store.ErrLeaseLost); isUnknown {
+	isLeaseLost := errors.Is(err, store.ErrLeaseLost)
+	if isLeaseLost {
 		k.log().Warn("lease lost while the handler ran")
 		k.observe(EventLeaseLost)
 	} else if err != nil {
 		k.observe(EventStoreError)
 		k.retryWriteInBackground(write, outcome, err)
 	}
-	if isUnknown || !onlyAttempt && kind == resultUnknown {
+
+	isFailedRerun := !onlyAttempt && kind == resultUnknown
+	if isLeaseLost || isFailedRerun {
 		k.observe(EventUnknown)
 		return true
 	}
@@ -132,14 +137,16 @@ func (k *keyedRequest) storeResult(sent, stored *attempt, onlyAttempt bool, rese
 // endLease lets a retry take the key over, as soon as the handler has probably ended.
 func (k *keyedRequest) endLease(ctx context.Context, reserved string) error {
 	claim := k.claim
-	if k.isUnobserved && !k.wasUnobserved || k.hasFalseEvidence {
+	isFirstUnobserved := k.isUnobserved && !k.wasUnobserved
+	if isFirstUnobserved || k.hasFalseEvidence {
 		claim.Audit = unobservedMark + claim.Audit
 	}
 	if claim.Audit != reserved { // only a new reservation can change the evidence
 		if err := k.g.store.Renew(ctx, claim.Key, claim.Token, 0); err != nil {
 			return err
 		}
-		claim.Token, claim.NoTakeover = store.NewToken(), false
+		claim.Token = store.NewToken()
+		claim.NoTakeover = false
 		if reservation, err := k.g.store.Reserve(ctx, claim); err != nil || !reservation.Acquired {
 			return err
 		}
