@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
@@ -175,4 +176,22 @@ func (a *attempt) hasTimeoutStatus() bool {
 // applied. They may then delete files.
 func (a *attempt) looksLikeFailure() bool {
 	return !a.succeeded && (a.status < http.StatusInternalServerError || a.status == http.StatusNotImplemented)
+}
+
+// errorType returns the type in an error response of Iceberg's form, or an empty string.
+func (a *attempt) errorType() string {
+	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
+	return strings.Trim(string(splitObject(splitObject(body)["error"])["type"]), `"`)
+}
+
+// maxEmptyBody is more than the size of an empty body after any compression.
+const maxEmptyBody = 64
+
+// isEmpty200 reports whether a response looks like the one that servers send if nothing was written.
+func (a *attempt) isEmpty200() bool {
+	if a.status != http.StatusOK || a.encode != nil || a.body.Len() > maxEmptyBody {
+		return false
+	}
+	body, err := decodeResponse(a.header, nil, a.body.Bytes(), maxEmptyBody)
+	return err == nil && len(body) == 0
 }

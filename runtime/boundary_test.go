@@ -20,19 +20,19 @@ import (
 var icebergFiles = []string{
 	"recovery_rule.go", "recovery_partial.go", "recovery_base.go", "recovery_opaque.go", "recovery_read.go", "recovery_send.go", "recovery_separator.go", "recovery_rights.go",
 	"recovery_commit.go", "recovery_identity.go", "recovery_loss.go", "recovery_replay.go", "recovery_secrets.go", "recovery_undeclared.go",
-	"iceberg_operations.go", "iceberg_operations.gen.go", "served_operations.go", "outer_layer.go",
+	"iceberg_operations.go", "iceberg_operations.gen.go", "served_operations.go", "outer_layer.go", "refused_commit.go",
 }
 
 // gates lists the names of icebergFiles that other files may use, with these files. Apart from newRecovery,
 // they only route a request to its operation, or name an error.
 var gates = map[string][]string{
-	"newRecovery":       {"guard.go"},
+	"newRecovery":       {"exchange.go"},
 	"expectedErrorType": {"error.go"},
 
 	"endpoint":    {"guard.go", "middleware.go", "middleware_routes.go", "protect.go", "request.go"},
 	"newEndpoint": {"guard.go", "middleware_routes.go"},
 	"route":       {"protect.go"},
-	"hasRule":     {"guard.go"},
+	"hasRule":     {"exchange.go"},
 	"escapedPath": {"guard.go", "ignored_keys.go", "middleware.go", "protect.go"},
 
 	"icebergTable":        {"protect.go"},

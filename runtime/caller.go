@@ -130,10 +130,3 @@ func (x *exchange) lacksRequiredAuth() bool {
 	hasCertificate := x.r.TLS != nil && len(x.r.TLS.PeerCertificates) > 0
 	return !hasCertificate && x.declaredCredentials() == nil
 }
-
-func (x *exchange) entryRequest() *http.Request {
-	if x.state.position.entry != nil {
-		return x.state.position.entry.Request
-	}
-	return x.r
-}

@@ -203,79 +203,6 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// serveOperation serves a request whose path matches the operation in state.
-func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *requestState, h Handler) {
-	x := g.newExchange(w, r, state)
-	x.handler = h
-	x.rejoinChain()
-	defer x.leave()
-	if err := x.serve(); err != nil {
-		x.sendError(err)
-	}
-	if x.postponed != nil {
-		x.afterChain = x.postponed
-	}
-	if x.panicked != nil {
-		panic(x.panicked.value)
-	}
-}
-
-// sendError sends an error for a request that the guard does not serve itself.
-func (g *Guard) sendError(w http.ResponseWriter, r *http.Request, op *Operation, err error) {
-	g.newExchange(w, r, newState(op)).sendError(err)
-}
-
-func (x *exchange) serve() (err error) {
-	g := x.g
-	state := x.state
-	op := state.op
-	hasKey := op.Idempotent && len(state.sentKeys) > 0 && g.store != nil
-	defer func() {
-		if value := recover(); value != nil {
-			err = newPanicError(value)
-			x.handlerErr = err
-			if hasKey && !x.isCounted && !isAbort(err) { // the panic is not the handler's
-				err = ruled("panic", err)
-			}
-		}
-	}()
-
-	if reached, ok := x.r.Context().Value(reachedGuardKey{}).(*atomic.Bool); ok {
-		reached.Store(true)
-	}
-	state.position = g.locate(x.r, x.outer, state, state.hasRule())
-	state.separators = &g.separators
-	x.recovery = newRecovery(x)
-	g.warnOfPosition(x.r, state)
-
-	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header}, x.r.Header, op)
-	defer leave()
-	x.r = x.r.WithContext(ctx)
-	if hasKey {
-		return x.serveKeyed()
-	}
-	return x.serveWithoutKey()
-}
-
-func (x *exchange) serveWithoutKey() error {
-	g := x.g
-	op := x.state.op
-	authorized, err := g.authorize(x.r, x.state)
-	if err != nil {
-		return x.recovery.refuseWithoutKey(err)
-	}
-	x.r = authorized
-
-	if g.store != nil && g.cfg.requiresKey(op) {
-		x.observe(EventInvalidKey)
-		return ruled("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
-	}
-	if done, err := x.screenLargeRequest(); done {
-		return err
-	}
-	return x.runWithoutKey()
-}
-
 // authorize calls Config.Authorize. It returns the request with the values of Request.SetValue, or
 // an error if the request is refused.
 func (g *Guard) authorize(r *http.Request, state *requestState) (*http.Request, error) {
@@ -297,34 +224,4 @@ func (g *Guard) authorize(r *http.Request, state *requestState) (*http.Request, 
 
 func newRequest(r *http.Request, state *requestState) *Request {
 	return &Request{Operation: state.op, Principal: Principal(r.Context()), http: r, state: state}
-}
-
-// responseWriter records whether the response has started. http.ResponseController finds the
-// original writer through Unwrap.
-type responseWriter struct {
-	http.ResponseWriter
-	started bool
-	status  int // of the last call of WriteHeader
-}
-
-func (w *responseWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
-
-func (w *responseWriter) WriteHeader(status int) {
-	if status >= http.StatusOK {
-		w.started = true
-	}
-	w.status = status
-	w.ResponseWriter.WriteHeader(status)
-}
-
-// Flush implements http.Flusher.
-func (w *responseWriter) Flush() {
-	if http.NewResponseController(w.ResponseWriter).Flush() == nil {
-		w.started = true
-	}
-}
-
-func (w *responseWriter) Write(p []byte) (int, error) {
-	w.started = true
-	return w.ResponseWriter.Write(p)
 }

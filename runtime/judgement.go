@@ -131,18 +131,6 @@ func (end *chainEnd) lacksSuccessOf(a *attempt) bool {
 	return end.response.isSilent || (end.response.isEmpty200() && !a.isEmpty200())
 }
 
-// maxEmptyBody is more than the size of an empty body after any compression.
-const maxEmptyBody = 64
-
-// isEmpty200 reports whether a response looks like the one that servers send if nothing was written.
-func (a *attempt) isEmpty200() bool {
-	if a.status != http.StatusOK || a.encode != nil || a.body.Len() > maxEmptyBody {
-		return false
-	}
-	body, err := decodeResponse(a.header, nil, a.body.Bytes(), maxEmptyBody)
-	return err == nil && len(body) == 0
-}
-
 // failureAfterSuccess returns the result of a request in which a middleware has failed after the handler's success.
 func (x *exchange) failureAfterSuccess(end *chainEnd) *attempt {
 	failed := end.response
@@ -218,11 +206,3 @@ func (x *exchange) finish(end *chainEnd) {
 		end.replacement = replacement
 	}
 }
-
-// withLifetime is a context with the values of another one.
-type withLifetime struct {
-	context.Context
-	values context.Context
-}
-
-func (c withLifetime) Value(key any) any { return c.values.Value(key) }

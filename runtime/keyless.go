@@ -8,6 +8,26 @@ import (
 	"time"
 )
 
+// serveWithoutKey authorizes a request that has no idempotency key, and runs it.
+func (x *exchange) serveWithoutKey() error {
+	g := x.g
+	op := x.state.op
+	authorized, err := g.authorize(x.r, x.state)
+	if err != nil {
+		return x.recovery.refuseWithoutKey(err)
+	}
+	x.r = authorized
+
+	if g.store != nil && g.cfg.requiresKey(op) {
+		x.observe(EventInvalidKey)
+		return ruled("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
+	}
+	if done, err := x.screenLargeRequest(); done {
+		return err
+	}
+	return x.runWithoutKey()
+}
+
 // runWithoutKey runs the handler of a request without a record. A mutation gets the same body,
 // context and transaction as with a key.
 func (x *exchange) runWithoutKey() error {

@@ -134,3 +134,29 @@ func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
 		return writeBody(w, r, body)
 	})
 }
+
+// withUnknownOutcome returns the response to a request whose outcome is unknown. That is the response of the
+// attempt, or "commit state unknown" if that response looks like a failure.
+func (k *keyedRequest) withUnknownOutcome(ctx context.Context, a *attempt) *attempt {
+	k.observe(EventUnknown)
+	k.shareOutcome(nil)
+	v := verdict.AfterRerun(verdict.RerunFacts{Succeeded: a.succeeded, Status: a.status})
+	if v.Action == verdict.Keep || v.Action == verdict.KeepUnknown {
+		return a
+	}
+	k.logUnsentError(a)
+	return k.failedAttempt(ctx, verdictError(v, a.failure()))
+}
+
+// whenDurable returns a success that a read has shown. A change is visible before it is replicated.
+func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
+	if x.g.durable != nil {
+		limited, cancel := x.detachedContext(storeTimeout)
+		defer cancel()
+		if err := x.g.durable.AwaitDurable(limited); err != nil {
+			const message = "The request was applied, but the database has not confirmed it"
+			return x.failedAttempt(ctx, stateUnknownError("not-durable", message, err))
+		}
+	}
+	return success
+}

@@ -177,3 +177,10 @@ func loggerOf(ctx context.Context) *slog.Logger {
 	}
 	return slog.Default()
 }
+
+// logUnsentError logs the error of an attempt whose response is not sent. a may be nil.
+func (x *exchange) logUnsentError(a *attempt) {
+	if a != nil && a.err != nil {
+		logError(x.r, x.g.cfg.Logger, slog.LevelDebug, x.state, a.err)
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"maps"
 	"net/http"
 	"strings"
 	"sync/atomic"
@@ -298,21 +297,4 @@ func (x *exchange) hasCostlyReads() bool {
 
 func isUnauthenticated(status int) bool {
 	return isOneOf(status, http.StatusUnauthorized, http.StatusProxyAuthRequired, statusAuthenticationTimeout)
-}
-
-// errorType returns the type in an error response of Iceberg's form, or an empty string.
-func (a *attempt) errorType() string {
-	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
-	return strings.Trim(string(splitObject(splitObject(body)["error"])["type"]), `"`)
-}
-
-// copyTo writes the response of an attempt.
-func (a *attempt) copyTo(w http.ResponseWriter) {
-	maps.Copy(w.Header(), a.header)
-	if a.status != 0 { // otherwise a router may still write an error
-		w.WriteHeader(a.status)
-	}
-	if a.body.Len() > 0 {
-		_, _ = w.Write(a.body.Bytes()) // fails only if the client has disconnected or the status has no body
-	}
 }

@@ -1,0 +1,119 @@
+package runtime
+
+import (
+	"bytes"
+	"maps"
+	"net/http"
+
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
+)
+
+// This file writes responses.
+
+// sendResponse sends the client the response that the handler wrote into memory. It panics with
+// http.ErrAbortHandler if the handler aborted the connection.
+func (x *exchange) sendResponse(a *attempt) error {
+	x.report(a.rule, a.status, a.err, a.errLevel)
+	if a.aborted {
+		panic(http.ErrAbortHandler)
+	}
+	if a.status < http.StatusInternalServerError && x.canPassErrorOn(a) { // a middleware might turn a 5xx into a false 4xx
+		x.passErrorOn()
+		return nil
+	}
+	return x.writeResponse(a)
+}
+
+func (x *exchange) writeResponse(a *attempt) error {
+	parts := [][]byte{a.body.Bytes()}
+	if a.encode != nil {
+		body, err := a.encode()
+		if err != nil {
+			return stateUnknownError("response-lost", "The request was applied, but its response cannot be encoded", err)
+		}
+		parts = append(parts, body...)
+	}
+	clear(x.w.Header())
+	maps.Copy(x.w.Header(), a.header)
+	x.w.WriteHeader(a.status)
+	for _, part := range parts {
+		if len(part) > 0 {
+			_, _ = x.w.Write(part) // fails only if the client has disconnected
+		}
+	}
+	return nil
+}
+
+// sendError sends an error response. It panics with http.ErrAbortHandler if the handler has aborted the
+// connection, or has started another response.
+func (x *exchange) sendError(err error) {
+	if isAbort(err) {
+		panic(http.ErrAbortHandler)
+	}
+	ctx := x.r.Context()
+	if x.handlerErr != nil && x.afterChain == nil && !x.w.started { // the middlewares must get a panic as an error
+		_ = x.sendUnchecked(ctx, x.failedAttempt(ctx, err)) // it returns an error only for a success whose body cannot be encoded
+		return
+	}
+	e := toError(err)
+	x.report(ruleOf(err), e.Status, e, errorLevel(ctx, e))
+	if x.w.started {
+		panic(http.ErrAbortHandler) // close the connection, so that the client notices
+	}
+	writeError(x.w, x.r, x.state.op, e)
+}
+
+// sendError sends an error for a request that the guard does not serve itself.
+func (g *Guard) sendError(w http.ResponseWriter, r *http.Request, op *Operation, err error) {
+	g.newExchange(w, r, newState(op)).sendError(err)
+}
+
+// writeBody writes a success response with a JSON body. If body is nil, the response has no body.
+func writeBody(w http.ResponseWriter, r *http.Request, body any) error {
+	if body == nil {
+		WriteResponse(w, r, "", nil)
+		return nil
+	}
+	parts, err := jsoncodec.MarshalBody(body)
+	if err != nil {
+		return err
+	}
+	if state := requestStateOf(r.Context()); state != nil && state.op.FilterResponse != nil {
+		parts = [][]byte{state.op.FilterResponse(ResponseStatus(r.Context()), bytes.Join(parts, nil))}
+	}
+	WriteResponse(w, r, "application/json", parts[0])
+	for _, part := range parts[1:] {
+		_, _ = w.Write(part) // fails only if the client has disconnected or the status has no body
+	}
+	return nil
+}
+
+// responseWriter records whether the response has started. http.ResponseController finds the
+// original writer through Unwrap.
+type responseWriter struct {
+	http.ResponseWriter
+	started bool
+	status  int // of the last call of WriteHeader
+}
+
+func (w *responseWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (w *responseWriter) WriteHeader(status int) {
+	if status >= http.StatusOK {
+		w.started = true
+	}
+	w.status = status
+	w.ResponseWriter.WriteHeader(status)
+}
+
+// Flush implements http.Flusher.
+func (w *responseWriter) Flush() {
+	if http.NewResponseController(w.ResponseWriter).Flush() == nil {
+		w.started = true
+	}
+}
+
+func (w *responseWriter) Write(p []byte) (int, error) {
+	w.started = true
+	return w.ResponseWriter.Write(p)
+}
