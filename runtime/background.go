@@ -17,7 +17,9 @@ const storeTimeout = 5 * time.Second
 // renewLeaseInBackground keeps the key reserved. initial is the lease that the reservation begins with. stop ends
 // the renewal and reports whether another attempt has taken over the key. It may be called more than once.
 func (k *keyedRequest) renewLeaseInBackground(initial time.Duration) (stop func() (lost bool)) {
-	key, token, period := k.claim.Key, k.claim.Token, k.g.cfg.Lease/4
+	key := k.claim.Key
+	token := k.claim.Token
+	period := k.g.cfg.Lease / 4
 	stopRenewals := make(chan func() (lost bool), 1)
 	first := time.AfterFunc(initial-3*period, func() { // most handlers end before it
 		ctx, cancel := context.WithCancel(k.g.backgroundContext)
@@ -37,7 +39,8 @@ func (k *keyedRequest) renewUntilDone(ctx context.Context, key string, token sto
 		renewal, cancel := context.WithTimeout(ctx, min(storeTimeout, period))
 		failure := k.g.store.Renew(renewal, key, token, k.g.cfg.Lease)
 		cancel()
-		if lost = errors.Is(failure, store.ErrLeaseLost); failure != nil && ctx.Err() == nil {
+		lost = errors.Is(failure, store.ErrLeaseLost)
+		if failure != nil && ctx.Err() == nil {
 			k.log().Warn("lease not renewed", slog.Any("cause", failure))
 		}
 	}
@@ -48,7 +51,8 @@ func (k *keyedRequest) renewUntilDone(ctx context.Context, key string, token sto
 // has run. If the handler has an outcome, no other request may use the key until the outcome is
 // stored. So concurrent duplicates keep waiting, and the lease is renewed.
 func (k *keyedRequest) retryWriteInBackground(write func(context.Context) error, outcome *store.Outcome, cause error) {
-	limit, finish := k.claim.Lease, func(*store.Outcome) {}
+	limit := k.claim.Lease
+	finish := func(*store.Outcome) {}
 	if outcome != nil {
 		limit = k.g.cfg.Lifetime
 	}

@@ -74,7 +74,8 @@ func hashRequest(r *http.Request, state *requestState, version string, body []by
 			h.add(field.In, field.Name, strings.Join(values, ", ")) // as a proxy may join them
 		}
 	}
-	canonical, ok := []byte(nil), false
+	var canonical []byte
+	ok := false
 	if len(body) > 0 && isJSON(r.Header) {
 		canonical, ok = jsoncodec.AppendCanonical(make([]byte, 0, min(len(body), 4<<10)), body)
 	}
@@ -96,7 +97,9 @@ func hashParts(contentType string, body []byte) []byte {
 	if mediaType != "multipart/form-data" || !bytes.HasSuffix(bytes.TrimSpace(body), []byte("\n--"+parameters["boundary"]+"--")) {
 		return nil
 	}
-	h, parts := newFieldHash(), multipart.NewReader(bytes.NewReader(body), parameters["boundary"])
+
+	h := newFieldHash()
+	parts := multipart.NewReader(bytes.NewReader(body), parameters["boundary"])
 	h.add("charset", parameters["charset"])
 	for {
 		part, err := parts.NextRawPart()
@@ -132,20 +135,31 @@ func hashQuery(h *fieldHash, text string, op *Operation, version string) {
 // isSameRequest reports whether the binding of a record belongs to this request. It returns an
 // error if the record has an unknown version of the hash.
 func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
-	own, stored := k.callID.binding, record.Binding
+	own := k.callID.binding
+	stored := record.Binding
 	if stored.Principal != own.Principal && !k.isPrincipalInNote(record) {
 		return false, nil
 	}
+
 	version, form := versionOf(stored)
 	ownVersion, ownForm := versionOf(own)
-	hasFields := ownVersion == hashVersionWithFields
-	switch {
-	case stored.Request == own.Request, form != "" && form == ownForm, version == "" && stored.Request == hashV1(k.r, k.state):
+	isSameForm := form != "" && form == ownForm
+	if stored.Request == own.Request || isSameForm {
 		return hasSamePath(stored, k.r, k.state.op), nil
-	case stored.Operation != "" && (version == "" || version == hashVersion) && hasFields:
+	}
+	if version == "" && stored.Request == hashV1(k.r, k.state) {
+		return hasSamePath(stored, k.r, k.state.op), nil
+	}
+
+	hasFields := ownVersion == hashVersionWithFields
+	recordLacksFields := isOneOf(version, "", hashVersion)
+	switch {
+	case stored.Operation != "" && recordLacksFields && hasFields:
 		earlier, err := hashRequest(k.r, k.state, hashVersion, k.state.body)
 		return stored.Request == earlier && hasSamePath(stored, k.r, k.state.op), err
-	case version == "", version == hashVersion, version == hashVersionWithFields && hasFields:
+	case recordLacksFields:
+		return false, nil
+	case version == hashVersionWithFields && hasFields:
 		return false, nil
 	}
 	return false, fmt.Errorf("unknown version %q of the request hash", version)

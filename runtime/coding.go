@@ -66,7 +66,8 @@ func newDecoder(coding string, body []byte) (io.ReadCloser, error) {
 // withSupportedCodings returns a deep copy of a request, which accepts only the codings that decodeResponse
 // supports, and so not br. A handler may change its copy, and still run again after a deadlock.
 func withSupportedCodings(r *http.Request) *http.Request {
-	if r = r.Clone(r.Context()); r.Header.Get("Accept-Encoding") == "" {
+	r = r.Clone(r.Context())
+	if r.Header.Get("Accept-Encoding") == "" {
 		return r
 	}
 	offers := strings.Split(strings.Join(r.Header["Accept-Encoding"], ","), ",")

@@ -227,7 +227,10 @@ func (cfg *Config) validate(s store.Store) error {
 		{cfg.WaitTimeout >= 0, "WaitTimeout", cfg.WaitTimeout, "must not be negative"},
 		{cfg.MaxWaiters >= 0, "MaxWaiters", cfg.MaxWaiters, "must not be negative"},
 		{cfg.ExecutionTimeout >= 0, "ExecutionTimeout", cfg.ExecutionTimeout, "must not be negative"},
-		{isOneOf(cfg.InProgressStatus, InProgressAuto, InProgress409, InProgress503), "InProgressStatus", cfg.InProgressStatus, "must be auto, 409 or 503"},
+		{
+			isOneOf(cfg.InProgressStatus, InProgressAuto, InProgress409, InProgress503),
+			"InProgressStatus", cfg.InProgressStatus, "must be auto, 409 or 503",
+		},
 		{isOneOf(cfg.StaleKey, StaleKeyExecute, StaleKeyReject), "StaleKey", cfg.StaleKey, "must be execute or reject"},
 		{isOneOf(cfg.OnStoreError, StoreErrorFail, StoreErrorBypass), "OnStoreError", cfg.OnStoreError, "must be fail or bypass"},
 		{cfg.MaxStoredBody >= 0 && cfg.MaxStoredBody <= maxStoredBody, "MaxStoredBody", cfg.MaxStoredBody, "must be between 0 and 1 GiB"},
@@ -248,7 +251,8 @@ func (cfg *Config) validate(s store.Store) error {
 			if op == nil {
 				return fmt.Errorf("runtime: Config.%s[%d] is nil", list.field, i)
 			}
-			if !op.Idempotent && (list.field != "ReadOnly" || !op.isMutation()) {
+			mayLackKey := list.field == "ReadOnly" && op.isMutation()
+			if !op.Idempotent && !mayLackKey {
 				return fmt.Errorf("runtime: Config.%s has the operation %q, which accepts no idempotency key", list.field, op.ID)
 			}
 		}

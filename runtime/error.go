@@ -132,7 +132,8 @@ const statusAuthenticationTimeout = 419
 // or to slog.Default. It is for middlewares and routers; handlers return their errors. Within the
 // generated Register and Handler, it applies Config.ErrorBody.
 func WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	state, e := cmp.Or(requestStateOf(r.Context()), newState(nil)), toError(err)
+	state := cmp.Or(requestStateOf(r.Context()), newState(nil))
+	e := toError(err)
 	if _, isLogged := errors.AsType[loggedCause](e.Cause); !isLogged {
 		logError(r, loggerOf(r.Context()), errorLevel(r.Context(), e), state, e)
 	}
@@ -204,7 +205,8 @@ func errorBody(op *Operation, e *Error) []byte {
 // oauthCode returns an error code of RFC 6749, sections 5.2 and 4.1.2.1.
 func oauthCode(e *Error) string {
 	switch {
-	case isOneOf(e.Type, "invalid_request", "invalid_client", "invalid_grant", "unauthorized_client", "unsupported_grant_type", "invalid_scope"):
+	case isOneOf(e.Type, "invalid_request", "invalid_client", "invalid_grant",
+		"unauthorized_client", "unsupported_grant_type", "invalid_scope"):
 		return e.Type
 	case e.Status == http.StatusUnauthorized:
 		return "invalid_client"
@@ -233,12 +235,13 @@ func toOAuthCharacter(r rune) rune {
 // refused requests and for failures because the client has disconnected.
 func errorLevel(ctx context.Context, e *Error) slog.Level {
 	disconnected := errors.Is(ctx.Err(), context.Canceled) && errors.Is(e.Cause, context.Canceled)
-	failure := e.Status == http.StatusInternalServerError ||
-		e.Status > http.StatusInternalServerError && e.Status != http.StatusNotImplemented && e.Cause != nil
-	if failure && !disconnected {
-		return slog.LevelError
+	switch {
+	case disconnected, e.Status < http.StatusInternalServerError, e.Status == http.StatusNotImplemented:
+		return slog.LevelDebug
+	case e.Status > http.StatusInternalServerError && e.Cause == nil: // the server has chosen this response
+		return slog.LevelDebug
 	}
-	return slog.LevelDebug
+	return slog.LevelError
 }
 
 // panicError is a recovered panic of a handler or a hook.

@@ -37,10 +37,13 @@ type problem struct {
 // encodeError returns the media type and the body of an error response. op may be nil.
 func encodeError(r *http.Request, op *Operation, e *Error) (mediaType string, text []byte) {
 	form, _ := r.Context().Value(errorFormKey{}).(errorForm)
-	body, log := e.Body, loggerOf(r.Context())
+	body := e.Body
+	log := loggerOf(r.Context())
 	if form.guard != nil {
 		log = form.guard.cfg.Logger
-		if hook := form.guard.cfg.ErrorBody; body == nil && hook != nil && (op == nil || !op.OAuthErrors) {
+		hook := form.guard.cfg.ErrorBody
+		hasOAuthForm := op != nil && op.OAuthErrors
+		if body == nil && hook != nil && !hasOAuthForm {
 			complete := *e
 			complete.Type = e.typeName(op)
 			body = hook(op, &complete)

@@ -17,7 +17,9 @@ func NotModified(ctx context.Context, etag string) bool {
 	header, _ := ctx.Value(requestHeaderKey{}).(http.Header)
 	for given := range strings.SplitSeq(strings.Join(header["If-None-Match"], ","), ",") {
 		// A proxy that compresses responses may add the prefix W/.
-		if given = strings.TrimPrefix(strings.TrimSpace(given), "W/"); given == "*" || given != "" && given == strings.TrimPrefix(etag, "W/") {
+		given = strings.TrimPrefix(strings.TrimSpace(given), "W/")
+		isSameVersion := given != "" && given == strings.TrimPrefix(etag, "W/")
+		if given == "*" || isSameVersion {
 			SetStatus(ctx, http.StatusNotModified)
 			return true
 		}

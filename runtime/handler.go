@@ -59,7 +59,8 @@ func RawBody(ctx context.Context) []byte {
 // function of an operation without an HTTP request.
 func WithRawBody(ctx context.Context, body []byte) context.Context {
 	state := newState(&Operation{})
-	state.bodyRead, state.body = true, body
+	state.bodyRead = true
+	state.body = body
 	return context.WithValue(ctx, requestStateKey{}, state)
 }
 
@@ -127,7 +128,8 @@ func SetStatus(ctx context.Context, status int) {
 // a key and succeeds.
 func Summarize(ctx context.Context, summary []byte) {
 	if state := requestStateOf(ctx); state != nil {
-		state.response.summary, state.response.summarized = summary, true
+		state.response.summary = summary
+		state.response.summarized = true
 	}
 }
 

@@ -28,7 +28,8 @@ func newEndpoint(op *Operation) endpoint {
 	standard := iceberg.Identify(op.ID, op.Method, op.Path)
 	if op.Rule != nil {
 		declared, _ := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status) // an invalid rule is opaque
-		standard.Path, standard.Rule = declared.Path, declared.Rule
+		standard.Path = declared.Path
+		standard.Rule = declared.Rule
 	}
 	if standard.Effect == iceberg.NoChange { // no read can check such a request
 		standard.Rule = iceberg.Rule{}
@@ -41,7 +42,8 @@ func (e endpoint) hasRule() bool { return e.standard != nil && e.standard.Read !
 
 // splitPath splits the escaped path of a request after its prefix.
 func (e endpoint) splitPath(u *url.URL) (base string, segments []string, ok bool) {
-	template, escaped := strings.Split(e.standard.Path, "/")[1:], cmp.Or(u.RawPath, u.EscapedPath())
+	template := strings.Split(e.standard.Path, "/")[1:]
+	escaped := cmp.Or(u.RawPath, u.EscapedPath())
 	for _, variant := range pathVariants {
 		segments = strings.Split(variant(escaped), "/")
 		if _, ok := matchEnd(template, segments); ok {

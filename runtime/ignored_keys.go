@@ -17,23 +17,39 @@ func (g *Guard) warnOfIgnoredKeys(server http.Handler) http.Handler {
 		return server
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		isRead := isOneOf(r.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
-		if isRead || r.Header.Get("Idempotency-Key") == "" || g.hasIgnoredKey.Load() || r.Context().Value(reachedGuardKey{}) != nil {
+		if !g.watchesKey(r) {
 			server.ServeHTTP(w, r)
 			return
 		}
+
 		var reached atomic.Bool
-		method, path := r.Method, escapedPath(r)
+		method := r.Method
+		path := escapedPath(r)
 		server.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), reachedGuardKey{}, &reached)))
 		if reached.Load() {
 			return
 		}
+
 		// The authentication may have refused the request before it reached a generated handler.
 		if route, _ := g.served.routes().find(method, path); route == nil && !g.hasIgnoredKey.Swap(true) {
 			// The log omits the path, because the path of an unknown route may contain a secret.
 			g.cfg.Logger.Warn("Idempotency-Key ignored on a route that the guard does not know, so a retry runs again; "+
-				"declare the route with its key in your spec or an overlay, generate a package, and register it or pass its Operations to Protect (logged once)",
+				"declare the route with its key in your spec or an overlay, generate a package, "+
+				"and register it or pass its Operations to Protect (logged once)",
 				slog.String("method", method[:min(len(method), 16)]))
 		}
 	})
+}
+
+// watchesKey reports whether warnOfIgnoredKeys must find out if a guard handles the key of a request.
+func (g *Guard) watchesKey(r *http.Request) bool {
+	isRead := isOneOf(r.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
+	if isRead || r.Header.Get("Idempotency-Key") == "" {
+		return false
+	}
+	if g.hasIgnoredKey.Load() { // the warning is logged only once
+		return false
+	}
+	isWatchedAlready := r.Context().Value(reachedGuardKey{}) != nil
+	return !isWatchedAlready
 }

@@ -30,9 +30,15 @@ func newRoutes(operations []*Operation) (routes routeTable) {
 	for _, op := range operations {
 		r := route{endpoint: newEndpoint(op), tail: strings.Split(op.Path, "/")[1:]}
 		r.textLength = mixedpath.TextLength(op.Path)
-		r.variableSegments = len(slices.DeleteFunc(slices.Clone(r.tail), func(segment string) bool { return !strings.Contains(segment, "{") }))
+		for _, segment := range r.tail {
+			if strings.Contains(segment, "{") {
+				r.variableSegments++
+			}
+		}
 		if i := slices.Index(r.tail, "{prefix}"); i >= 0 {
-			r.hasPrefix, r.head, r.tail = true, r.tail[:i], r.tail[i+1:]
+			r.hasPrefix = true
+			r.head = r.tail[:i]
+			r.tail = r.tail[i+1:]
 		}
 		routes = append(routes, r)
 	}
@@ -84,7 +90,8 @@ func (r *route) match(segments []string) ([]pathValue, bool) {
 	segments = segments[:len(segments)-len(r.tail)]
 	for start := len(segments); start >= 0; start-- {
 		before, ok := matchEnd(r.head, segments[:start])
-		if !ok || len(r.head) == 0 && start > 0 {
+		isPrefixTooShort := len(r.head) == 0 && start > 0 // without a head, the prefix begins at the first segment
+		if !ok || isPrefixTooShort {
 			continue
 		}
 		if start < len(segments) {

@@ -136,11 +136,13 @@ type observedTransactional struct {
 
 // Transact reports the time before the mutation as CallReserve, and the rest as CallTransact.
 func (s observedTransactional) Transact(ctx context.Context, claim store.Claim, mutation store.Mutation) (*store.Record, error) {
-	call, start := CallReserve, time.Now()
+	call := CallReserve
+	start := time.Now()
 	record, err := s.transactional.Transact(ctx, claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
 		if call == CallReserve {
 			s.observer.ObserveStore(ctx, call, time.Since(start), nil)
-			call, start = CallTransact, time.Now()
+			call = CallTransact
+			start = time.Now()
 		}
 		return mutation(txCtx)
 	})

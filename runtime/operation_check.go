@@ -12,7 +12,8 @@ import (
 // CheckOperations returns an error if the guard would ignore keys or settings with these
 // operations. Middleware panics with this error.
 func (g *Guard) CheckOperations(operations []*Operation) error {
-	ids, routes := map[string]bool{}, map[string]string{}
+	ids := map[string]bool{}
+	routes := map[string]string{}
 	for i, op := range operations {
 		if op == nil {
 			return fmt.Errorf("runtime: operations[%d] is nil", i)
@@ -26,7 +27,8 @@ func (g *Guard) CheckOperations(operations []*Operation) error {
 		if other, taken := routes[op.routeWithoutNames()]; taken {
 			return fmt.Errorf("runtime: operations %q and %q have the same method and path", other, op.ID)
 		}
-		ids[op.ID], routes[op.routeWithoutNames()] = true, op.ID
+		ids[op.ID] = true
+		routes[op.routeWithoutNames()] = op.ID
 	}
 	if !slices.ContainsFunc(operations, func(op *Operation) bool { return op.Idempotent }) {
 		return errors.New("runtime: no operation accepts an idempotency key")

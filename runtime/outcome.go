@@ -35,7 +35,8 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	o.Header.Del("Content-Length")
 	note := k.newNote(a)
 	if a.state.summarized && a.succeeded {
-		o.Kind, o.Payload = store.KindSummary, a.state.summary
+		o.Kind = store.KindSummary
+		o.Payload = a.state.summary
 	} else if body, ok := k.bodyToStore(a, &note); ok {
 		setBody(o, body)
 	}
@@ -71,10 +72,12 @@ func (k *keyedRequest) bodyToStore(a *attempt, note *replayNote) (body []byte, o
 
 // setBody puts a copy of a body into an outcome. It compresses a large body.
 func setBody(o *store.Outcome, body []byte) {
-	o.Kind, o.Payload = store.KindBody, slices.Clone(body)
+	o.Kind = store.KindBody
+	o.Payload = slices.Clone(body)
 	if len(body) >= minCompressedBody {
 		if compressed := compress(body); len(compressed) < len(body) {
-			o.Kind, o.Payload = store.KindZstd, compressed
+			o.Kind = store.KindZstd
+			o.Payload = compressed
 		}
 	}
 	// A replay would take the handler's invalid JSON for a damaged record.
@@ -82,14 +85,16 @@ func setBody(o *store.Outcome, body []byte) {
 		if len(body) == 0 {
 			o.Header.Del("Content-Type")
 		} else {
-			o.Kind, o.Payload = store.KindZstd, compress(body)
+			o.Kind = store.KindZstd
+			o.Payload = compress(body)
 		}
 	}
 }
 
 // hasInvalidJSON reports whether an uncompressed body is not the JSON that its media type promises.
 func hasInvalidJSON(o *store.Outcome) bool {
-	return len(o.Header["Content-Type"]) > 0 && isJSON(o.Header) && bodyAllowed(o.Status) && !json.Valid(o.Payload)
+	promisesJSON := len(o.Header["Content-Type"]) > 0 && isJSON(o.Header)
+	return promisesJSON && bodyAllowed(o.Status) && !json.Valid(o.Payload)
 }
 
 // minCompressedBody is the size in bytes from which bodies are compressed.
@@ -138,7 +143,8 @@ type replayNote struct {
 func noteOf(o *store.Outcome) (n replayNote) {
 	for field := range strings.SplitSeq(o.Header.Get(noteHeader), "&") {
 		name, escaped, _ := strings.Cut(field, "=")
-		switch value, _ := url.QueryUnescape(escaped); name {
+		value, _ := url.QueryUnescape(escaped)
+		switch name {
 		case "anonymous":
 			n.wasAnonymous = true
 		case "credentials":

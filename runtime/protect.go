@@ -62,7 +62,8 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	served := g.served.list() // before middleware adds the operations
 	if pass, ok := server.(*entry.SecondPass); ok {
 		p.hasRouterLayer = true
-		pass.Inner, pass.Log = g.newMiddleware(operations, inRouter).wrap, g.cfg.Logger
+		pass.Inner = g.newMiddleware(operations, inRouter).wrap
+		pass.Log = g.cfg.Logger
 	} else {
 		g.checkOutermost(operations, served)
 	}
@@ -113,8 +114,9 @@ type protection struct {
 
 func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	route, _ := p.routes.find(r.Method, escapedPath(r))
+	isGuarded := route != nil && (route.op.isMutation() || isConfig(route.op))
 	switch {
-	case route == nil || !route.op.isMutation() && !isConfig(route.op) || p.g.isWrapping(r, route.op):
+	case !isGuarded || p.g.isWrapping(r, route.op):
 		p.server.ServeHTTP(w, r)
 	case p.runsOutermost(r, route):
 		p.outermost.ServeHTTP(w, r)
@@ -145,7 +147,8 @@ func (p *protection) runsOutermost(r *http.Request, route *endpoint) bool {
 // no record, the route lacks that layer, and Protect serves the operation from now on. If the key has a record,
 // a middleware has only replaced the context, and two layers would wait for the same key.
 func (p *protection) checkUnguardedSuccess(r *http.Request, route *endpoint) {
-	g, op := p.g, route.op
+	g := p.g
+	op := route.op
 	if _, isKnown := p.unguarded.Load(route.route); isKnown || g.store == nil || r.Header.Get(op.KeyHeader) == "" {
 		return
 	}
@@ -159,7 +162,8 @@ func (p *protection) checkUnguardedSuccess(r *http.Request, route *endpoint) {
 	if _, isKnown := p.unguarded.LoadOrStore(route.route, true); !isKnown {
 		g.cfg.Logger.Error("a mutation with a key has succeeded without the guard, so its retry may run again; "+
 			"add Middleware to all routes, before you register them (logged once for each operation)",
-			"operation", op.ID, "route", logText(r.Method+" "+r.URL.EscapedPath()), "protect-takes-over", p.outermost != nil && !op.needsPrincipal())
+			"operation", op.ID, "route", logText(r.Method+" "+r.URL.EscapedPath()),
+			"protect-takes-over", p.outermost != nil && !op.needsPrincipal())
 	}
 }
 
@@ -203,12 +207,14 @@ func (h *guardedHandler) Logger() *slog.Logger { return h.g.cfg.Logger }
 // SetSiblings implements entry.Guarded. A read goes to the GET handler with the longest template that matches its
 // path. It has a prefix only if the request of h has one.
 func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
-	if h.reads = nil; siblings == nil {
+	h.reads = nil
+	if siblings == nil {
 		return
 	}
 	h.reads = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var best *guardedHandler
-		path, hasPrefix := escapedPath(r), slices.Contains(h.template, "{prefix}")
+		path := escapedPath(r)
+		hasPrefix := slices.Contains(h.template, "{prefix}")
 		for _, sibling := range siblings {
 			s, ok := sibling.(*guardedHandler)
 			if !ok || s.op.Method != http.MethodGet {
@@ -217,7 +223,9 @@ func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
 			if slices.Contains(s.template, "{prefix}") != hasPrefix && !isConfig(s.op) {
 				continue
 			}
-			if _, matches := matchPath(s.template, path); matches && (best == nil || len(s.template) > len(best.template)) {
+			_, matches := matchPath(s.template, path)
+			isLongest := best == nil || len(s.template) > len(best.template)
+			if matches && isLongest {
 				best = s
 			}
 		}

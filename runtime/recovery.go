@@ -122,8 +122,12 @@ func (r reading) failure() error {
 
 // refusesCaller reports whether the response asks for a login.
 func (r reading) refusesCaller() bool {
-	return r.isLoginPage() || isUnauthenticated(r.status) && (r.result == verdict.ReadDenied || r.status == http.StatusProxyAuthRequired) ||
-		isOneOf(r.status, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect)
+	isRedirectToLogin := isOneOf(r.status, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect)
+	if r.isLoginPage() || isRedirectToLogin {
+		return true
+	}
+	isDenied := r.result == verdict.ReadDenied || r.status == http.StatusProxyAuthRequired
+	return isUnauthenticated(r.status) && isDenied
 }
 
 func (r reading) isLoginPage() bool { return r.object == nil && isPage(r.status, r.header) }

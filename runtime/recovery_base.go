@@ -27,7 +27,8 @@ func (r reader) baseFor(base, path string) string {
 			listed = other
 		}
 	}
-	from, to := strings.TrimSuffix(own, "/{prefix}"), strings.TrimSuffix(listed, "/{prefix}")
+	from := strings.TrimSuffix(own, "/{prefix}")
+	to := strings.TrimSuffix(listed, "/{prefix}")
 	before, after, ok := strings.Cut(base+"/", from+"/")
 	if !ok || strings.Contains(to, "{") {
 		return base

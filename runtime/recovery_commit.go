@@ -23,7 +23,9 @@ func (r *ruleRecovery) runWithKey(run func() error) error {
 	if r.isCheckedCommit() && r.engine().DeletesAfterAnyError() {
 		finish := r.g.commits.start(r.commitID(r.state.body))
 		defer r.finally(func() {
-			finish(commitHistory{mayBeApplied: isSuccess(r.w.status) || r.hasLeftChain && r.w.status >= http.StatusInternalServerError, succeeded: isSuccess(r.w.status)})
+			succeeded := isSuccess(r.w.status)
+			isUnknown := r.hasLeftChain && r.w.status >= http.StatusInternalServerError
+			finish(commitHistory{mayBeApplied: succeeded || isUnknown, succeeded: succeeded})
 		})
 	}
 	return run()
@@ -38,7 +40,11 @@ func (r *ruleRecovery) runWithoutKey(ctx context.Context) error {
 	finish := r.g.commits.start(r.commit)
 	return r.sendJudged(ctx, r.runBuffered(ctx), func(_ context.Context, a *attempt) *attempt {
 		hasLostRace := a.followsSuccess && a.status == http.StatusConflict // a middleware could not commit its transaction
-		finish(commitHistory{mayBeApplied: a.succeeded || a.classify(true) == resultUnknown && !hasLostRace, succeeded: a.reportsSuccess()})
+		mayBeApplied := a.succeeded
+		if !a.succeeded {
+			mayBeApplied = a.classify(true) == resultUnknown && !hasLostRace
+		}
+		finish(commitHistory{mayBeApplied: mayBeApplied, succeeded: a.reportsSuccess()})
 		return r.correct(a, false)
 	})
 }
@@ -135,7 +141,8 @@ func (r *ruleRecovery) searchCommit() (verdict.Search, jsonObject) {
 // A token that is valid only once looks the same, and its client needs the 409 to make a new commit. DuckDB makes no
 // new commit, so it loses nothing if the guard is wrong.
 func (r *ruleRecovery) mayHaveExpired(found reading) bool {
-	isRefused := found.refusesCaller() || (found.isStopped && found.result == verdict.ReadUnsupported)
+	isStoppedWithoutResult := found.isStopped && found.result == verdict.ReadUnsupported
+	isRefused := found.refusesCaller() || isStoppedWithoutResult
 	if !isRefused || isSigned(r.entryRequest()) {
 		return false
 	}
@@ -177,7 +184,9 @@ func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path
 		if change.Name == "" {
 			_, path = r.objectPaths()
 		}
-		switch state.last = read(path); {
+
+		state.last = read(path)
+		switch {
 		case state.last.result == verdict.ReadFailed, state.last.status == http.StatusUnauthorized:
 			return nil, errNotRead
 		case !state.last.object.isCommitted(): // the other tables of a transaction may still have a proof

@@ -29,7 +29,8 @@ const shortOutage = 2 * time.Second
 
 // isDrop reports whether the request drops a namespace, a table or a view. Clients repeat these without a key too.
 func (r *ruleRecovery) isDrop() bool {
-	return r.rule.Effect == iceberg.Drop && r.r.Method == http.MethodDelete && isOneOf(r.rule.Kind, iceberg.Namespace, iceberg.Table, iceberg.View)
+	isDelete := r.rule.Effect == iceberg.Drop && r.r.Method == http.MethodDelete
+	return isDelete && isOneOf(r.rule.Kind, iceberg.Namespace, iceberg.Table, iceberg.View)
 }
 
 // failsToLoad reports whether the server could not load an object. A 429 or a timeout says nothing about the object.
@@ -53,13 +54,17 @@ func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (fou
 	start := time.UnixMilli(first.start)
 	// A namespace has no age, but a catalog drops only an empty namespace.
 	isOld := r.rule.Kind == iceberg.Namespace || iceberg.ExistedBefore(now.object["metadata"], start)
-	switch fingerprint := r.fingerprint(k, now); {
+	fingerprint := r.fingerprint(k, now)
+	hasVanished := now.result == verdict.ReadMissing && first.file == unreadableFile
+
+	switch {
 	case fingerprint != "" && isOld:
-		if found.Trace = verdict.Unchanged; now.object.isCommitted() {
+		found.Trace = verdict.Unchanged
+		if now.object.isCommitted() {
 			found.Trace = verdict.SameFile
 		}
 		replaceFirstState(k, firstState{first.start, fingerprint, fileDigest(k, now)})
-	case fingerprint != "", now.result == verdict.ReadMissing && first.file == unreadableFile:
+	case fingerprint != "", hasVanished:
 		replaceFirstState(k, firstState{start: first.start, before: goneObject})
 	case failsToLoad(now) && first.file == unreadableFile && readAt.Sub(start) >= shortOutage:
 		found.Trace = verdict.NeverLoads
@@ -97,8 +102,11 @@ func (r *ruleRecovery) rememberTables(k *keyedRequest, request *commitcheck.Requ
 
 // hasSameTables reports whether a second run of a commit would reach the same tables as the first.
 func (r *ruleRecovery) hasSameTables(k *keyedRequest, state commitState) bool {
+	if len(unboundChanges(state.request)) == 0 {
+		return true
+	}
 	before := firstStateOf(k).before
-	return len(unboundChanges(state.request)) == 0 || before != "" && before == r.unboundTables(k, state)
+	return before != "" && before == r.unboundTables(k, state)
 }
 
 // unboundTables returns a digest of the UUIDs of the tables of unboundChanges. It is empty if one of these

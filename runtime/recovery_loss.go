@@ -81,7 +81,11 @@ func (r *ruleRecovery) fingerprint(k *keyedRequest, found reading) string {
 	if r.rule.IsPartial() {
 		return r.partialFingerprint(k, found.object)
 	}
-	object := commitcheck.Object{Location: found.object["metadata-location"], Metadata: found.object["metadata"], Properties: propertiesOf(found.object)}
+	object := commitcheck.Object{
+		Location:   found.object["metadata-location"],
+		Metadata:   found.object["metadata"],
+		Properties: propertiesOf(found.object),
+	}
 	if footprint := object.Footprint(r.rule.StandardID(), r.decodedBody()); footprint != "" {
 		return k.digest(footprint)
 	}
@@ -109,28 +113,43 @@ func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) 
 	if a.reportsSuccess() || !r.state.position.canRead || r.isHarmless() {
 		return a, a, false
 	}
-	isSlow, request := time.Since(k.handlerStart) > slowAttempt, r.parseCommit()
+
+	isSlow := time.Since(k.handlerStart) > slowAttempt
+	request := r.parseCommit()
 	if request != nil && (a.isSilent || a.classify(true) == resultUnknown) {
 		r.rememberTables(k, request)
 	}
 	if request == nil || !request.IsRecognizable() {
 		return r.verifyChange(ctx, k, a, verdict.FailureFacts{IsSlow: isSlow, IsCommit: request != nil})
 	}
+
 	a = r.correct(a, k.isKeyFresh())
 	// The history of a table shows a commit later too, but a new table may get another name.
-	return a, a, !a.succeeded && r.creates(request) && (isSlow || r.inspect(ctx, k).Read != verdict.ReadMissing)
+	if a.succeeded || !r.creates(request) {
+		return a, a, false
+	}
+	isUnobserved = isSlow || r.inspect(ctx, k).Read != verdict.ReadMissing
+	return a, a, isUnobserved
 }
 
 // verifyChange is verify for a request that has no random ID to look for.
 func (r *ruleRecovery) verifyChange(
 	ctx context.Context, k *keyedRequest, a *attempt, facts verdict.FailureFacts,
 ) (sent, stored *attempt, isUnobserved bool) {
-	if isClientError(a.status) && a.classify(true) != resultUnknown || a.isMarkedNotApplied() {
+	isRefusal := isClientError(a.status) && a.classify(true) != resultUnknown
+	if isRefusal || a.isMarkedNotApplied() {
 		return a, a, false
 	}
+
 	found := r.inspect(ctx, k)
-	facts.IsSilent, facts.MayStillRun, facts.SafeToRepeat, facts.Evidence = a.succeeded, a.mayRunFor > 0, r.isSafeToRepeat(), found.Evidence
-	facts.IsUncheckedDrop = r.isDrop() && (found.Read == verdict.ReadFailed || found.Read == verdict.ReadMissing && r.before.result == verdict.ReadMissing)
+	facts.IsSilent = a.succeeded
+	facts.MayStillRun = a.mayRunFor > 0
+	facts.SafeToRepeat = r.isSafeToRepeat()
+	facts.Evidence = found.Evidence
+	if r.isDrop() {
+		wasNeverSeen := found.Read == verdict.ReadMissing && r.before.result == verdict.ReadMissing
+		facts.IsUncheckedDrop = found.Read == verdict.ReadFailed || wasNeverSeen
+	}
 
 	switch v := verdict.AfterFailure(facts); v.Action {
 	case verdict.Succeed:
@@ -164,16 +183,28 @@ func (r *ruleRecovery) showsSuccess(a *attempt) bool {
 	if r.state.position.isInnerDirect && r.readDirectly(path).result == verdict.ReadFailed {
 		return false
 	}
-	switch now := r.readPatiently(path); {
+
+	now := r.readPatiently(path)
+	switch {
 	case r.rule.Effect == iceberg.Create || r.creates(nil):
-		body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
-		created := splitObject(body)
-		return now.result == verdict.ReadFound && (created == nil || r.uuidOf(now.object) == r.uuidOf(created)) && hasPropertiesOf(now.object, created)
+		return r.showsCreation(a, now)
 	case r.rule.Effect == iceberg.Drop: // the object may also have been renamed, so a transaction must be ruled out
 		return now.result == verdict.ReadMissing && r.state.position.isInnerDirect
 	default:
 		return r.successOfChange(k, firstStateOf(k).before, now) != nil
 	}
+}
+
+// showsCreation reports whether a read has returned the object that the handler has reported as created in a.
+func (r *ruleRecovery) showsCreation(a *attempt, now reading) bool {
+	if now.result != verdict.ReadFound {
+		return false
+	}
+
+	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
+	created := splitObject(body)
+	isOtherObject := created != nil && r.uuidOf(now.object) != r.uuidOf(created)
+	return !isOtherObject && hasPropertiesOf(now.object, created)
 }
 
 func (r *ruleRecovery) lossFacts(*keyedRequest) verdict.LossFacts {
@@ -187,7 +218,8 @@ func (r *ruleRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) fin
 		return r.inspect(ctx, k)
 	}
 	request := r.parseCommit()
-	found.Creates, found.Unobserved = r.creates(request), isLossUnobserved(k)
+	found.Creates = r.creates(request)
+	found.Unobserved = isLossUnobserved(k)
 	found.MayBeOtherTable = found.Trace == verdict.NoProof && len(unboundChanges(request)) > 0
 	return found
 }
@@ -203,7 +235,11 @@ func (r *ruleRecovery) creates(commit *commitcheck.Request) bool {
 // isLossUnobserved reports whether the lost attempt is unobserved. A store that has lost the evidence may also
 // have lost its mark. A key that is older than a volatile store has no evidence in the first place.
 func isLossUnobserved(k *keyedRequest) bool {
-	return k.wasUnobserved || k.wasLost && !k.keyPredatesGuard() && firstStateOf(k) == firstState{}
+	if k.wasUnobserved {
+		return true
+	}
+	expectsEvidence := k.wasLost && !k.keyPredatesGuard()
+	return expectsEvidence && firstStateOf(k) == firstState{}
 }
 
 // askReconcile calls Config.Reconcile if the caller may see its result. If isFinal is false, the hook has
@@ -228,7 +264,8 @@ func (r *ruleRecovery) inspect(ctx context.Context, k *keyedRequest) (found find
 		found = r.inspectCommit(ctx, k, request)
 	} else if r.creates(nil) {
 		_, path := r.objectPaths()
-		found.Creates, found.Read = true, r.readPatiently(path).result
+		found.Creates = true
+		found.Read = r.readPatiently(path).result
 	} else if first := firstStateOf(k); first.before != "" {
 		found = r.inspectObject(ctx, k, first)
 	} else if r.isDrop() && first.start != 0 {
@@ -244,19 +281,22 @@ func (r *ruleRecovery) inspectCommit(ctx context.Context, k *keyedRequest, reque
 		request.Start = time.UnixMilli(start)
 	}
 	state := r.findCommit(request)
-	found.Read, found.Creates = state.last.result, r.creates(request)
+	found.Read = state.last.result
+	found.Creates = r.creates(request)
 	// The handler of a change without a snapshot has outlived its attempt, and may still apply the change.
 	mayStillRun := strings.HasPrefix(k.claim.Audit, unobservedMark) && !request.IsRecognizable() && !found.Creates
 	switch {
 	case state.InEffect:
-		found.Trace, found.success = verdict.ResultShown, r.commitSuccess(ctx, state.last.object)
+		found.Trace = verdict.ResultShown
+		found.success = r.commitSuccess(ctx, state.last.object)
 	case state.KeepFiles:
 		found.Trace = verdict.FilesInUse
 	case state.Superseded:
 		found.Trace = verdict.RuledOut
 	case state.State == commitcheck.NotApplied && !mayStillRun:
 		isAcceptable := !state.failsRequirement()
-		found.Trace, found.MayStillApply = verdict.NotInHistory, isAcceptable && request.IsRecognizable()
+		found.Trace = verdict.NotInHistory
+		found.MayStillApply = isAcceptable && request.IsRecognizable()
 		found.MayBeOld = isAcceptable && !r.g.cfg.ConsistentReads
 	default:
 		found.MayBeOtherTable = !r.hasSameTables(k, state)
@@ -267,19 +307,29 @@ func (r *ruleRecovery) inspectCommit(ctx context.Context, k *keyedRequest, reque
 func (r *ruleRecovery) inspectObject(ctx context.Context, k *keyedRequest, first firstState) (found finding) {
 	source, _ := r.objectPaths()
 	now := r.readPatiently(source)
-	found.Read, found.MayBeOld = now.result, r.rule.Effect != iceberg.Drop && !r.g.cfg.ConsistentReads
+	found.Read = now.result
+	found.MayBeOld = r.rule.Effect != iceberg.Drop && !r.g.cfg.ConsistentReads
 	switch {
 	case now.result != verdict.ReadFound && now.result != verdict.ReadMissing:
 	case r.fingerprint(k, now) != first.before:
 		if success := r.successOfChange(k, first.before, now); success != nil {
-			found.Trace, found.success = verdict.ResultShown, r.whenDurable(ctx, success)
+			found.Trace = verdict.ResultShown
+			found.success = r.whenDurable(ctx, success)
 		}
-	case r.r.Method == http.MethodDelete && now.object.isCommitted() && (fileDigest(k, now) == first.file || isVersionBefore(now, first.start)):
+	case r.r.Method == http.MethodDelete && first.hasFileOf(k, now):
 		found.Trace = verdict.SameFile
 	default:
 		found.Trace = verdict.Unchanged
 	}
 	return found
+}
+
+// hasFileOf reports whether a read has returned the metadata file that its table or view had at the start of the first attempt.
+func (s firstState) hasFileOf(k *keyedRequest, now reading) bool {
+	if !now.object.isCommitted() {
+		return false
+	}
+	return fileDigest(k, now) == s.file || isVersionBefore(now, s.start)
 }
 
 // successOfChange returns the response to a request if the changed object shows its result, or nil.
@@ -298,7 +348,11 @@ func (r *ruleRecovery) successOfChange(k *keyedRequest, before string, now readi
 			}
 		}
 	case iceberg.Register:
-		if r.r.Header.Get(delegationHeader) == "" && slices.Equal(now.object["metadata-location"], splitObject(r.decodedBody())["metadata-location"]) {
+		if r.r.Header.Get(delegationHeader) != "" { // the client needs credentials, and the read has asked for none
+			return nil
+		}
+		requested := splitObject(r.decodedBody())["metadata-location"]
+		if slices.Equal(now.object["metadata-location"], requested) {
 			return r.loadedSuccess(now.object)
 		}
 	case iceberg.SetProperties:
@@ -314,7 +368,8 @@ func (r *ruleRecovery) successOfProperties(k *keyedRequest, now map[string]strin
 	if !(commitcheck.Object{Properties: now}).HasProperties(r.decodedBody()) {
 		return nil
 	}
-	request, before := iceberg.ParsePropertyChanges(r.decodedBody()), propertiesOf(r.before.object)
+	request := iceberg.ParsePropertyChanges(r.decodedBody())
+	before := propertiesOf(r.before.object)
 	response := map[string][]string{"updated": {}, "removed": {}}
 	response["updated"] = append(response["updated"], slices.Sorted(maps.Keys(request.Updates))...)
 	for _, name := range request.Removals {

@@ -31,10 +31,11 @@ func (o opaqueRecovery) findLostAttempt(ctx context.Context, k *keyedRequest) fi
 func (o opaqueRecovery) lossFacts(k *keyedRequest) verdict.LossFacts {
 	op := o.state.op
 	isOtherAPI := op.CheckKey != nil
+	acceptsOldKey := o.isEarlierCode() || isOtherAPI
 	return verdict.LossFacts{
 		ReadOnly:     o.g.cfg.isReadOnly(op),
 		HasReconcile: o.isEarlierCode() && o.g.cfg.Reconcile != nil,
-		MayBeFirst:   (o.isEarlierCode() || isOtherAPI) && !k.wasLost && k.keyPredatesGuard(),
+		MayBeFirst:   acceptsOldKey && !k.wasLost && k.keyPredatesGuard(),
 		ExpectsRerun: o.isEarlierCode() && !isOtherAPI && !o.state.position.isProtected,
 	}
 }
@@ -70,13 +71,18 @@ func (o opaqueRecovery) checkReplay(k *keyedRequest, outcome *store.Outcome) rep
 
 // checkReplayAfter is checkReplay if the guard has already sent the load of a rule. loaded may be the zero value.
 func (o opaqueRecovery) checkReplayAfter(loaded reading, k *keyedRequest, outcome *store.Outcome) replayCheck {
-	found, readsObject := reading{}, false
+	var found reading
+	readsObject := false
 	if !o.isAuthorized() {
 		found, readsObject = o.readRights(loaded, hasData(outcome))
 	}
+
 	facts := o.replayFacts(k, outcome, noteOf(outcome), found)
-	facts.IsOpaque, facts.ReadsObject, facts.ListsNamespaces = true, readsObject, o.listsNamespaces
-	facts.HandlerMayAuthenticate = !o.isEarlierCode() && !o.state.op.needsPrincipal() &&
-		len(o.credentials()) > 0 && Principal(o.r.Context()) == "" && found.principal == ""
+	facts.IsOpaque = true
+	facts.ReadsObject = readsObject
+	facts.ListsNamespaces = o.listsNamespaces
+	if !o.isEarlierCode() && !o.state.op.needsPrincipal() {
+		facts.HandlerMayAuthenticate = len(o.credentials()) > 0 && !o.knowsPrincipal(found)
+	}
 	return replayCheck{Verdict: verdict.OnReplay(facts), read: found}
 }

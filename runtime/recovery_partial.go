@@ -29,7 +29,8 @@ func (p partialRecovery) lossFacts(k *keyedRequest) verdict.LossFacts { return p
 // collectEvidence sends no read that could prove nothing. A creation may leave an existing object unchanged, and
 // add its own object under another name.
 func (p partialRecovery) collectEvidence(k *keyedRequest) string {
-	if isOneOf(p.rule.Effect, iceberg.Opaque, iceberg.Create) || p.rule.Kind == iceberg.Other && p.rule.UUID == "" {
+	lacksUUID := p.rule.Kind == iceberg.Other && p.rule.UUID == ""
+	if isOneOf(p.rule.Effect, iceberg.Opaque, iceberg.Create) || lacksUUID {
 		return ""
 	}
 	return p.ruleRecovery.collectEvidence(k)
@@ -65,7 +66,10 @@ func (p partialRecovery) checkReplay(k *keyedRequest, o *store.Outcome) replayCh
 // change any part of it. It is empty if equal loads would prove nothing: without a UUID the object may be a new one,
 // and without a metadata file a rival may have undone an update.
 func (r *ruleRecovery) partialFingerprint(k *keyedRequest, object jsonObject) string {
-	if r.uuidOf(object) == "" || r.rule.Effect == iceberg.Update && !object.isCommitted() {
+	if r.uuidOf(object) == "" {
+		return ""
+	}
+	if r.rule.Effect == iceberg.Update && !object.isCommitted() {
 		return ""
 	}
 	return k.digest(string(object["metadata-location"]), string(object["metadata"]))

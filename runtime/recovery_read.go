@@ -61,9 +61,21 @@ func (r reader) readPatiently(path string) reading {
 // mayBeRefused reports whether the server may have refused the caller of a read. Anybody can claim to have
 // a signature, and some authentications respond with 400 or with a redirect to their login.
 func (r reader) mayBeRefused(found reading) bool {
-	isBadRequest := found.status == http.StatusBadRequest && r.state.position.wrapsServer() && r.state.hasRule() // else it may be RouteNotFound
-	return found.result == verdict.ReadDenied || found.isUnverified ||
-		Principal(r.r.Context()) == "" && found.principal == "" && (isBadRequest || found.refusesCaller())
+	if found.result == verdict.ReadDenied || found.isUnverified {
+		return true
+	}
+	if r.knowsPrincipal(found) { // the authentication has accepted the caller
+		return false
+	}
+
+	// With generated handlers or without a rule, a 400 may be RouteNotFound.
+	isBadRequest := found.status == http.StatusBadRequest && r.state.position.wrapsServer() && r.state.hasRule()
+	return isBadRequest || found.refusesCaller()
+}
+
+// knowsPrincipal reports whether the server has called WithPrincipal for the request or for its read.
+func (r reader) knowsPrincipal(found reading) bool {
+	return Principal(r.r.Context()) != "" || found.principal != ""
 }
 
 // readPurpose selects the form of a read.
@@ -159,20 +171,35 @@ func (r reader) readObject(inner, point *entry.Point, purpose readPurpose, path 
 		if next.isBlocked {
 			return next
 		}
-		next.isStopped = !mark.HasReachedGuard.Load() && (next.refusesCaller() || isOneOf(next.status, http.StatusForbidden, http.StatusTooManyRequests))
+
+		next.isStopped = !mark.HasReachedGuard.Load() && next.isRefusedOrThrottled()
 		if last, isRefused := r.afterUselessRefusal(found, next, mark, point.Request); isRefused {
 			last.isStopped = next.isStopped
 			return last
 		}
+
 		showsMore := next.result != verdict.ReadUnsupported || next.isInconclusive
 		if showsMore || found.status == 0 || found.result == verdict.ReadFailed {
 			found = next
 		}
-		if next.refusesCaller() || found.result != verdict.ReadUnsupported && (found.result != verdict.ReadFailed || !mark.HasError.Load()) {
+		if next.refusesCaller() || !found.needsNextTarget(mark) {
 			break
 		}
 	}
 	return found
+}
+
+// isRefusedOrThrottled reports whether the response may come from an authentication, a check of rights or a rate limit.
+func (r reading) isRefusedOrThrottled() bool {
+	return r.refusesCaller() || isOneOf(r.status, http.StatusForbidden, http.StatusTooManyRequests)
+}
+
+// needsNextTarget reports whether another target may serve a read: this one lacks the route, or has ended with a Go error or a panic.
+func (r reading) needsNextTarget(mark *entry.Read) bool {
+	if r.result == verdict.ReadFailed {
+		return mark.HasError.Load()
+	}
+	return r.result == verdict.ReadUnsupported
 }
 
 // afterUselessRefusal handles a read that was refused for a reason other than the caller's rights. For example, a
@@ -191,7 +218,8 @@ func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, cal
 		return earlier, true
 	case next.result == verdict.ReadDenied && r.cannotReuseCredentials(caller, next.status):
 		next.result = verdict.ReadUnsupported
-		next.isUnverified = Principal(r.r.Context()) == "" || next.status == http.StatusForbidden && mark.HasReachedGuard.Load()
+		isForbiddenBehindGuard := next.status == http.StatusForbidden && mark.HasReachedGuard.Load()
+		next.isUnverified = Principal(r.r.Context()) == "" || isForbiddenBehindGuard
 		return next, true
 	}
 	return reading{}, false
@@ -235,7 +263,10 @@ func (r reader) isHiddenBeforeGuard(found reading, mark *entry.Read) bool {
 // isStoppedBeforeGuard reports whether a middleware before the guard has stopped a read for a reason that says nothing
 // about the caller's rights. If no read has ever reached the guard, it may wrap only the routes of mutations.
 func (r reader) isStoppedBeforeGuard(found reading, mark *entry.Read) bool {
-	if mark.EndsAtGuard || mark.HasReachedGuard.Load() || r.state.position.isBeforeAuthentication() || !r.g.seesReads.Load() {
+	if mark.EndsAtGuard { // this read tests the middlewares, so their refusal counts
+		return false
+	}
+	if mark.HasReachedGuard.Load() || r.state.position.isBeforeAuthentication() || !r.g.seesReads.Load() {
 		return false
 	}
 	if found.result == verdict.ReadDenied && isSigned(r.entryRequest()) {
@@ -248,7 +279,11 @@ func (r reader) isStoppedBeforeGuard(found reading, mark *entry.Read) bool {
 // cannotReuseCredentials reports whether a read was denied with status although its caller may have the right. A
 // signature is valid only for its request, and a middleware may have removed a token that it has checked.
 func (r reader) cannotReuseCredentials(caller *http.Request, status int) bool {
-	return isSigned(caller) || Principal(r.r.Context()) != "" && status == http.StatusUnauthorized && len(credentialsOf(caller)) == 0
+	if isSigned(caller) {
+		return true
+	}
+	isAuthenticated := Principal(r.r.Context()) != ""
+	return isAuthenticated && status == http.StatusUnauthorized && len(credentialsOf(caller)) == 0
 }
 
 // readTarget is a handler that may route a read, with the caller's request, context and URL at that handler.

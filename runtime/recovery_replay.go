@@ -14,27 +14,38 @@ import (
 
 func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check replayCheck) {
 	note := noteOf(o)
-	isIncomplete := isSuccess(o.Status) && o.Kind != store.KindSummary && (o.Kind == store.KindOmitted || r.needsSecrets(note))
+	isIncomplete := r.isRecordIncomplete(o, note)
 	_, path := r.objectPaths()
 	check.read = r.readForReplay(path, isIncomplete, func(found reading) bool { return r.isFirstCaller(k, note, found) })
 
 	facts := r.replayFacts(k, o, note, check.read)
 	facts.IsIncomplete = isIncomplete
-	facts.IsPlan, facts.IsStaged = r.rule.Effect == iceberg.Plan, r.rule.IsStaged(r.decodedBody)
+	facts.IsPlan = r.rule.Effect == iceberg.Plan
+	facts.IsStaged = r.rule.IsStaged(r.decodedBody)
 	facts.DeletesAfterAnyError = r.rule.Effect == iceberg.Commit && r.engine().DeletesAfterAnyError()
 	facts.ReadsObject = path != ""
-	facts.IsSameObject = check.read.result == verdict.ReadFound && r.uuidOf(check.read.object) == note.uuid &&
-		(note.uuid != "" || showsProperties(check.read.object, o))
+	if check.read.result == verdict.ReadFound && r.uuidOf(check.read.object) == note.uuid {
+		facts.IsSameObject = note.uuid != "" || showsProperties(check.read.object, o)
+	}
 	facts.ListsNamespaces = r.listsNamespaces
 	facts.CanRebuild = func() bool {
 		check.success = r.rebuild(o, note, path, check.read)
 		return check.success != nil
 	}
 
-	if check.Verdict = verdict.OnReplay(facts); check.Action == verdict.SucceedWithoutData {
+	check.Verdict = verdict.OnReplay(facts)
+	if check.Action == verdict.SucceedWithoutData {
 		check.success = r.commitSuccess(r.r.Context(), nil)
 	}
 	return check
+}
+
+// isRecordIncomplete reports whether a stored success lacks its body, or secrets that the client needs.
+func (r *ruleRecovery) isRecordIncomplete(o *store.Outcome, note replayNote) bool {
+	if !isSuccess(o.Status) || o.Kind == store.KindSummary { // Config.Replay completes a summary
+		return false
+	}
+	return o.Kind == store.KindOmitted || r.needsSecrets(note)
 }
 
 // showsProperties reports whether a namespace has the properties in a stored response. Without a UUID, that is the
@@ -62,10 +73,15 @@ func (r *ruleRecovery) readForReplay(path string, isIncomplete bool, isFirstCall
 	} else if !isAuthorized {
 		found = r.read(cmp.Or(path, iceberg.NamespacesPath))
 	}
-	// The first caller has already been sent the stored response, so only newer data needs a further check.
-	if isAuthorized || found.result != verdict.ReadFound || !r.mayHaveRightsOutside() || !isIncomplete && isFirstCaller(found) {
+
+	if isAuthorized || found.result != verdict.ReadFound || !r.mayHaveRightsOutside() {
 		return found
 	}
+	// The first caller has already been sent the stored response, so only newer data needs a further check.
+	if !isIncomplete && isFirstCaller(found) {
+		return found
+	}
+
 	outermost := pointAt(r.entryRequest())
 	if httpServerOf(r.r) == nil {
 		outermost = r.state.position.entry
@@ -86,9 +102,14 @@ func (r *ruleRecovery) readForReplay(path string, isIncomplete bool, isFirstCall
 // mayHaveRightsOutside reports whether a middleware that the read has skipped may allow this creation, but
 // forbid the read of its object. The replay would have new storage credentials.
 func (r *ruleRecovery) mayHaveRightsOutside() bool {
+	if !r.rule.ReturnsObject() || r.state.op.StateUnknown { // it is no creation
+		return false
+	}
+
 	p := r.state.position
-	hasSkipped := p.inner != nil || p.entry != nil && p.entry.Server != nil && httpServerOf(r.r) != nil
-	return r.rule.ReturnsObject() && !r.state.op.StateUnknown && hasSkipped && len(r.credentials()) > 0
+	hasEnteredAtRouter := p.entry != nil && p.entry.Server != nil && httpServerOf(r.r) != nil
+	hasSkipped := p.inner != nil || hasEnteredAtRouter
+	return hasSkipped && len(r.credentials()) > 0
 }
 
 // isAuthorized reports whether Config.Authorize replaces the read before a replay.
@@ -120,7 +141,8 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, 
 	facts.IsInconclusive = found.isInconclusive && (facts.HasData || r.mayBeRefused(found))
 	if found.isInconclusive && found.refusesCaller() && r.mayBeRefused(found) { // such as a redirect to a login
 		facts.IsInconclusive = false
-		facts.Read, facts.ReadStatus = verdict.ReadDenied, http.StatusUnauthorized
+		facts.Read = verdict.ReadDenied
+		facts.ReadStatus = http.StatusUnauthorized
 	}
 	return facts
 }
@@ -147,7 +169,9 @@ func (r reader) callerOf(k *keyedRequest, note replayNote, found reading) verdic
 
 // isFirstCaller reports whether the retry has the principal or the credentials of the first attempt.
 func (r reader) isFirstCaller(k *keyedRequest, note replayNote, found reading) bool {
-	if name := cmp.Or(found.principal, Principal(r.r.Context())); note.principal != "" && (name != "" || note.credentials == "") {
+	name := cmp.Or(found.principal, Principal(r.r.Context()))
+	hasOnlyCredentials := name == "" && note.credentials != ""
+	if note.principal != "" && !hasOnlyCredentials {
 		return note.principal == k.digest(name)
 	}
 	if note.credentials == "" { // also if an earlier release has written the record

@@ -18,7 +18,8 @@ import (
 // readRights returns the read that shows the caller's rights. loaded is the result of the rule's load, or the zero
 // value. If readsObject is false, the server has no such GET or its object is missing, and the result is that of probe.
 func (r reader) readRights(loaded reading, hasData bool) (found reading, readsObject bool) {
-	if found = loaded; !found.showsRights() {
+	found = loaded
+	if !found.showsRights() {
 		found = r.readNearest(hasData)
 	}
 	if found.showsRights() {
@@ -45,10 +46,15 @@ func (op *Operation) isInvalidRead(path string) bool {
 // readNearest sends the GET operations up the path, until it finds one that the server implements.
 func (r reader) readNearest(hasData bool) (found reading) {
 	p := r.state.position
-	isCatalog, point := p.entry != nil, cmp.Or(p.entry, p.statusEntry)
-	if point == nil || !isCatalog && !hasData { // other servers get a read only to protect data
+	isCatalog := p.entry != nil
+	point := cmp.Or(p.entry, p.statusEntry)
+	if point == nil {
 		return reading{}
 	}
+	if !isCatalog && !hasData { // other servers get a read only to protect data
+		return reading{}
+	}
+
 	for _, path := range r.readablePathsUp(point.Request, isCatalog) {
 		if isCatalog {
 			found = r.read(path)
@@ -147,7 +153,8 @@ func (r reader) readablePathsUp(received *http.Request, isCatalog bool) (paths [
 		values = append(values, parameter.raw)
 	}
 	// A team may serve Iceberg's loads with its own code, and give the guard only its additions.
-	base, operations := strings.TrimSuffix(r.state.op.Path, own), slices.Concat(r.g.served.list(), icebergTable)
+	base := strings.TrimSuffix(r.state.op.Path, own)
+	operations := slices.Concat(r.g.served.list(), icebergTable)
 	templates := iceberg.PathsUp(own)
 	if !isCatalog {
 		templates = iceberg.ObjectsUp(r.state.op.Method, own)

@@ -116,7 +116,9 @@ func (r *ruleRecovery) uuidOf(response jsonObject) string {
 		names = []string{r.rule.UUID}
 	}
 	for _, name := range names {
-		if m := jsonread.New(response["metadata"]); name != "" && m.Peek() == '{' && m.Find(name) && m.Peek() == '"' {
+		m := jsonread.New(response["metadata"])
+		hasMember := name != "" && m.Peek() == '{' && m.Find(name)
+		if hasMember && m.Peek() == '"' {
 			return strings.ToLower(string(m.Text()))
 		}
 	}

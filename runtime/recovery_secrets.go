@@ -42,7 +42,8 @@ func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Sec
 		return r.allSecrets(body), false
 	}
 	response := splitObject(body)
-	note.uuid, note.hadSecrets = r.uuidOf(response), r.vendsCredentials() && r.hasCredentials(response)
+	note.uuid = r.uuidOf(response)
+	note.hadSecrets = r.vendsCredentials() && r.hasCredentials(response)
 	canLoad := r.canLoad(response)
 	if canLoad && int64(len(body)) > r.storedMetadataLimit() {
 		return nil, true
@@ -65,11 +66,14 @@ func (r *ruleRecovery) canLoad(response jsonObject) bool {
 		return false
 	}
 	for name := range response {
-		if !slices.Contains(loadedMembers, name) && !isCredentialsName(name) && !slices.Contains(r.state.op.Secrets, Secret{Pointer: "/" + name}) {
+		isLoaded := slices.Contains(loadedMembers, name) || isCredentialsName(name)
+		if !isLoaded && !slices.Contains(r.state.op.Secrets, Secret{Pointer: "/" + name}) {
 			return false
 		}
 	}
-	return r.rule.ReturnsObject() && response.isCommitted() && r.uuidOf(response) != "" && r.state.position.canRead && !isSigned(r.r)
+
+	hasIdentifiableObject := r.rule.ReturnsObject() && response.isCommitted() && r.uuidOf(response) != ""
+	return hasIdentifiableObject && r.state.position.canRead && !isSigned(r.r)
 }
 
 // vendsCredentials reports whether clients take credentials from the operation's response. Some servers
@@ -116,11 +120,27 @@ func hasSecret(body []byte, secrets []Secret) bool {
 
 // needsSecrets reports whether the client cannot use the stored response, which has no secrets.
 func (r *ruleRecovery) needsSecrets(note replayNote) bool {
-	isDelegated, canRead := r.r.Header.Get(delegationHeader) != "", r.state.position.canRead
+	isDelegated := r.r.Header.Get(delegationHeader) != ""
+	canRead := r.state.position.canRead
 	if note.uuid == "" && !note.hadSecrets { // earlier releases did not record it
-		return isDelegated && canRead && r.rule.ReturnsObject() && len(r.state.op.Secrets) > 0
+		mayHaveHadSecrets := r.rule.ReturnsObject() && len(r.state.op.Secrets) > 0
+		return isDelegated && canRead && mayHaveHadSecrets
 	}
-	return note.hasReducedMetadata && canRead || note.hadSecrets && (isDelegated || canRead && (note.uuid != "" || r.isHarmless()))
+
+	if note.hasReducedMetadata && canRead {
+		return true // the record lacks a part of the metadata, and a load can restore it
+	}
+	if !note.hadSecrets {
+		return false
+	}
+	if isDelegated {
+		return true // the client has asked for credentials, so it has none of its own
+	}
+	if !canRead {
+		return false
+	}
+	// New secrets come from a load of the same object, or from a second run.
+	return note.uuid != "" || r.isHarmless()
 }
 
 // rebuild returns a stored success with the current state and new credentials of its object. found is the
@@ -133,9 +153,15 @@ func (r *ruleRecovery) rebuild(o *store.Outcome, note replayNote, path string, f
 	} else if note.uuid == "" {
 		note.uuid = r.uuidOf(response)
 	}
-	if found.result != verdict.ReadFound || !r.rule.ReturnsObject() || note.uuid == "" || r.uuidOf(found.object) != note.uuid {
+
+	if found.result != verdict.ReadFound || !r.rule.ReturnsObject() {
 		return nil
 	}
+	isSameObject := note.uuid != "" && r.uuidOf(found.object) == note.uuid
+	if !isSameObject {
+		return nil
+	}
+
 	r.copyLoadedMembers(response, found.object)
 	if note.hadSecrets && !r.hasCredentials(response) {
 		maps.Copy(response, r.readFor(forCredentials, path+"/credentials").object)

@@ -45,8 +45,10 @@ func (s *secretScan) value() {
 		}
 	case '[':
 		index := make([]byte, 0, 8) // the other elements may be ordinary data
-		for i, more := int64(0), s.json.Open(']'); more; i, more = i+1, s.json.More(']') {
+		var i int64
+		for more := s.json.Open(']'); more; more = s.json.More(']') {
 			s.child(strconv.AppendInt(index, i, 10), false)
+			i++
 		}
 	case '"':
 		if secretname.HasSignedURL(s.json.Text()) {
@@ -73,13 +75,25 @@ func (s *secretScan) child(name []byte, isSetting bool) {
 func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	next := s.json // a copy has its own position
 	isText := next.Peek() == '"'
-	if isSetting && !isOneOf(next.Peek(), 't', 'f') || isText && secretname.IsSetting(name) {
-		return secretname.Matches(string(name)) || isText && secretname.InURL(string(next.Text()))
+	// In a map of settings, each value but a boolean may be a secret. Elsewhere, only a text with the name of a setting may be.
+	mayBeSecretSetting := isSetting && !isOneOf(next.Peek(), 't', 'f')
+	if isText && !isSetting {
+		mayBeSecretSetting = secretname.IsSetting(name)
 	}
-	if s.isIceberg && isText && len(s.path) == 1 && string(name) == "config" { // its settings cannot be told apart
+	if mayBeSecretSetting {
+		if secretname.Matches(string(name)) {
+			return true
+		}
+		return isText && secretname.InURL(string(next.Text()))
+	}
+
+	if !s.isIceberg {
+		return false
+	}
+	if isText && len(s.path) == 1 && string(name) == "config" { // its settings cannot be told apart
 		return true
 	}
-	return s.isIceberg && isCredentialsName(string(name)) && !isOneOf(string(next.Value()), "null", "true", "false", "[]", "{}")
+	return isCredentialsName(string(name)) && !isOneOf(string(next.Value()), "null", "true", "false", "[]", "{}")
 }
 
 // add records the current value as a secret.

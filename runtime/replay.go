@@ -104,7 +104,11 @@ func (k *keyedRequest) replaySummary(o *store.Outcome) error {
 func (k *keyedRequest) sendReplay(a *attempt, stored http.Header) error {
 	k.observe(EventReplayed)
 	for name, values := range stored {
-		if _, exists := a.header[name]; !exists && name != noteHeader && (name != "Content-Type" || bodyAllowed(a.status)) {
+		describesNoBody := name == "Content-Type" && !bodyAllowed(a.status)
+		if name == noteHeader || describesNoBody {
+			continue
+		}
+		if _, exists := a.header[name]; !exists {
 			a.header[name] = values
 		}
 	}

@@ -147,7 +147,8 @@ func parametersIn(template, segments []string) ([]pathValue, bool) {
 	values := make([]pathValue, 0, len(template)/2) // in most paths, every second segment is a parameter
 	for i, text := range template {
 		if mixedpath.IsMixed(text) {
-			names, found := mixedpath.Names(text), mixedpath.Match(text, segments[i])
+			names := mixedpath.Names(text)
+			found := mixedpath.Match(text, segments[i])
 			if found == nil {
 				return nil, false
 			}
@@ -236,9 +237,11 @@ func readAll(r io.Reader, announced int64) ([]byte, error) {
 			body = append(make([]byte, 0, size), body...)
 		}
 		n, err := r.Read(body[len(body):cap(body)])
-		if body = body[:len(body)+n]; err == io.EOF {
+		body = body[:len(body)+n]
+		if err == io.EOF {
 			return body, nil
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -32,9 +32,14 @@ func removeSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.UseNumber()
 	var value any
-	if decoder.Decode(&value) != nil || len(bytes.TrimSpace(body[decoder.InputOffset():])) > 0 || !canLocate(secrets, value) {
+	if err := decoder.Decode(&value); err != nil {
 		return nil, false
 	}
+	hasTrailingText := len(bytes.TrimSpace(body[decoder.InputOffset():])) > 0
+	if hasTrailingText || !canLocate(secrets, value) {
+		return nil, false
+	}
+
 	removed := false
 	for _, secret := range secrets {
 		removed = removeSecret(value, secret.path(), secret.Entries) || removed
