@@ -26,7 +26,7 @@ import (
 //
 // If server has neither for an operation, Protect does their work itself, before your authentication. Replays
 // then skip your middlewares, and the guard's reads count against your rate limits. Protect panics if that
-// position is not safe: with Config.Authorize, and for the operations of other specs than Iceberg's, whose
+// is not safe: with Config.Authorize, and for the operations of other specs than Iceberg's, whose
 // keys depend on the principal. It also panics if operations has a mistake; see Guard.CheckOperations.
 //
 // Once a server uses Middleware, Protect expects it on all routes of the operations. If a request with a key succeeds
@@ -44,7 +44,7 @@ import (
 //   - It stores no response to a client whom the server refuses, and no login page.
 //   - For one minute after a refusal, clients that the server has not accepted use the store one at a time.
 //
-// In that position, the read before a drop can use up the client's quota or one-time token. The guard then logs a
+// Before the authentication, the read before a drop can use up the client's quota or one-time token. The guard then logs a
 // warning, and leaves that read out for five minutes. If a drop or a rename fails in that time, the guard has no
 // earlier state to compare with, so the retry may get "commit state unknown".
 //
@@ -120,7 +120,7 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.server.ServeHTTP(w, r)
 	case p.runsOutermost(r, route):
 		p.outermost.ServeHTTP(w, r)
-	case isOneOf(r.Method, http.MethodGet, http.MethodHead): // these get no entry point
+	case isOneOf(r.Method, http.MethodGet, http.MethodHead): // the guard sends no reads for these
 		p.server.ServeHTTP(w, r)
 	default:
 		r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))

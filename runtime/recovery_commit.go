@@ -98,7 +98,7 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 	}
 }
 
-// confirmConflict reads from the guard's own position, which uses up no quota of the caller. That read may see the
+// confirmConflict reads from the inner layer, which uses up no quota of the caller. That read may see the
 // request's own uncommitted writes. So it counts only if it shows that the tables have moved on without the commit.
 func (r *ruleRecovery) confirmConflict() {
 	if !r.isCheckedCommit() || !r.state.position.isInnerDirect || r.state.takenOver {

@@ -178,7 +178,7 @@ func (r *ruleRecovery) showsSuccess(a *attempt) bool {
 		return true
 	}
 	// These changes have no random ID, so a rival may have made a similar one after a rollback. A transaction
-	// that has ended usually shows itself: a read from the guard's position has it in its context, and fails.
+	// that has ended usually shows itself: a read from the inner layer has it in its context, and fails.
 	path, _ := r.objectPaths()
 	if r.state.position.isInnerDirect && r.readDirectly(path).result == verdict.ReadFailed {
 		return false

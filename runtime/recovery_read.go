@@ -114,22 +114,22 @@ func (r reader) readFor(purpose readPurpose, path string) reading {
 	return found
 }
 
-// readDirectly sends a read only to the guard's own position.
+// readDirectly sends a read only from the inner layer, so that it skips the middlewares before that layer.
 func (r reader) readDirectly(path string) reading {
 	path = r.withKnownSeparator(path)
 	return r.readAt(targetAt(r.state.position.inner), &entry.Read{Layer: int(r.state.position.layer)}, forConflict, path, false)
 }
 
-// readVia sends a read to the guard's own position, and then to an entry point if it has found no route there.
-// inner may be nil. If point is nil or path is empty, it sends no read.
+// readVia sends a read from the inner layer. If it finds no route there, it sends the read to the router in point, where
+// the caller's request has entered. inner may be nil. If point is nil or path is empty, it sends no read.
 func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path string) reading {
 	path = r.withKnownSeparator(path)
 	send := func(givesUp bool) reading {
 		if !r.hasLeftChain {
 			return r.readAlong(inner, point, purpose, path, givesUp)
 		}
-		// The context at the guard's position may have a transaction, so the read enters like a new request. If a rate
-		// limit or the authentication stops it, that position is the last resort, provided that the transaction has ended.
+		// The context of the inner layer may have a transaction, so the read enters like a new request. If a rate
+		// limit or the authentication stops it, the inner layer is the last resort, provided that the transaction has ended.
 		found := r.readAlong(nil, point, purpose, path, false)
 		if found.isStopped && inner != nil && r.hasClosedChain {
 			return r.readAlong(inner, point, purpose, path, false)
@@ -152,7 +152,7 @@ func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path str
 	return send(!r.state.position.isInnerDirect)
 }
 
-// readAlong tries the targets of a read in turn. For givesUp, see sendRead.
+// readAlong tries the targets of a read one after another. For givesUp, see sendRead.
 func (r reader) readAlong(inner, point *entry.Point, purpose readPurpose, path string, givesUp bool) reading {
 	if purpose == forStatus {
 		return r.readStatus(inner, point, path, givesUp)
@@ -209,7 +209,7 @@ func (r reading) needsNextTarget(mark *entry.Read) bool {
 func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, caller *http.Request) (_ reading, isRefused bool) {
 	switch {
 	case r.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request
-		if !r.hasLeftChain { // otherwise the guard's position is not the cause
+		if !r.hasLeftChain { // otherwise the order of the middlewares is not the cause
 			r.g.warnOfReads()
 		}
 		if earlier.status == 0 && next.result == verdict.ReadFailed {
@@ -298,7 +298,8 @@ func targetAt(p *entry.Point) readTarget {
 	return readTarget{routers.WithoutChiRoute(context.WithoutCancel(p.Request.Context())), p.Server, p.Request, p.Request.URL}
 }
 
-// targetsOf returns the routers of both points, and then the handler of the http.Server. Each may be only a part of the next.
+// targetsOf returns the routers of its two arguments, and then the handler of the http.Server.
+// Each may be only a part of the next.
 func (r reader) targetsOf(inner, point *entry.Point) iter.Seq[readTarget] {
 	return func(yield func(readTarget) bool) {
 		for _, p := range []*entry.Point{inner, point} {

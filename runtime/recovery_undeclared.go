@@ -73,7 +73,7 @@ func (s *secretScan) child(name []byte, isSetting bool) {
 
 // isSecret reports whether the next value is a secret as a whole. It does not read the value.
 func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
-	next := s.json // a copy has its own position
+	next := s.json // reading from a copy does not advance s.json
 	isText := next.Peek() == '"'
 	// In a map of settings, each value but a boolean may be a secret. Elsewhere, only a text with the name of a setting may be.
 	mayBeSecretSetting := isSetting && !isOneOf(next.Peek(), 't', 'f')
