@@ -61,9 +61,21 @@ func (r reader) readPatiently(path string) reading {
 // mayBeRefused reports whether the server may have refused the caller of a read. Anybody can claim to have
 // a signature, and some authentications respond with 400 or with a redirect to their login.
 func (r reader) mayBeRefused(found reading) bool {
-	isBadRequest := found.status == http.StatusBadRequest && r.state.position.wrapsServer() && r.state.hasRule() // else it may be RouteNotFound
-	return found.result == verdict.ReadDenied || found.isUnverified ||
-		Principal(r.r.Context()) == "" && found.principal == "" && (isBadRequest || found.refusesCaller())
+	if found.result == verdict.ReadDenied || found.isUnverified {
+		return true
+	}
+	if r.knowsPrincipal(found) { // the authentication has accepted the caller
+		return false
+	}
+
+	// With generated handlers or without a rule, a 400 may be RouteNotFound.
+	isBadRequest := found.status == http.StatusBadRequest && r.state.position.wrapsServer() && r.state.hasRule()
+	return isBadRequest || found.refusesCaller()
+}
+
+// knowsPrincipal reports whether the server has called WithPrincipal for the request or for its read.
+func (r reader) knowsPrincipal(found reading) bool {
+	return Principal(r.r.Context()) != "" || found.principal != ""
 }
 
 // readPurpose selects the form of a read.
@@ -102,22 +114,22 @@ func (r reader) readFor(purpose readPurpose, path string) reading {
 	return found
 }
 
-// readDirectly sends a read only to the guard's own position.
+// readDirectly sends a read only from the inner layer, so that it skips the middlewares before that layer.
 func (r reader) readDirectly(path string) reading {
 	path = r.withKnownSeparator(path)
 	return r.readAt(targetAt(r.state.position.inner), &entry.Read{Layer: int(r.state.position.layer)}, forConflict, path, false)
 }
 
-// readVia sends a read to the guard's own position, and then to an entry point if it has found no route there.
-// inner may be nil. If point is nil or path is empty, it sends no read.
+// readVia sends a read from the inner layer. If it finds no route there, it sends the read to the router in point, where
+// the caller's request has entered. inner may be nil. If point is nil or path is empty, it sends no read.
 func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path string) reading {
 	path = r.withKnownSeparator(path)
 	send := func(givesUp bool) reading {
 		if !r.hasLeftChain {
 			return r.readAlong(inner, point, purpose, path, givesUp)
 		}
-		// The context at the guard's position may have a transaction, so the read enters like a new request. If a rate
-		// limit or the authentication stops it, that position is the last resort, provided that the transaction has ended.
+		// The context of the inner layer may have a transaction, so the read enters like a new request. If a rate
+		// limit or the authentication stops it, the inner layer is the last resort, provided that the transaction has ended.
 		found := r.readAlong(nil, point, purpose, path, false)
 		if found.isStopped && inner != nil && r.hasClosedChain {
 			return r.readAlong(inner, point, purpose, path, false)
@@ -140,7 +152,7 @@ func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path str
 	return send(!r.state.position.isInnerDirect)
 }
 
-// readAlong tries the targets of a read in turn. For givesUp, see sendRead.
+// readAlong tries the targets of a read one after another. For givesUp, see sendRead.
 func (r reader) readAlong(inner, point *entry.Point, purpose readPurpose, path string, givesUp bool) reading {
 	if purpose == forStatus {
 		return r.readStatus(inner, point, path, givesUp)
@@ -159,20 +171,35 @@ func (r reader) readObject(inner, point *entry.Point, purpose readPurpose, path 
 		if next.isBlocked {
 			return next
 		}
-		next.isStopped = !mark.HasReachedGuard.Load() && (next.refusesCaller() || isOneOf(next.status, http.StatusForbidden, http.StatusTooManyRequests))
+
+		next.isStopped = !mark.HasReachedGuard.Load() && next.isRefusedOrThrottled()
 		if last, isRefused := r.afterUselessRefusal(found, next, mark, point.Request); isRefused {
 			last.isStopped = next.isStopped
 			return last
 		}
+
 		showsMore := next.result != verdict.ReadUnsupported || next.isInconclusive
 		if showsMore || found.status == 0 || found.result == verdict.ReadFailed {
 			found = next
 		}
-		if next.refusesCaller() || found.result != verdict.ReadUnsupported && (found.result != verdict.ReadFailed || !mark.HasError.Load()) {
+		if next.refusesCaller() || !found.needsNextTarget(mark) {
 			break
 		}
 	}
 	return found
+}
+
+// isRefusedOrThrottled reports whether the response may come from an authentication, a check of rights or a rate limit.
+func (r reading) isRefusedOrThrottled() bool {
+	return r.refusesCaller() || isOneOf(r.status, http.StatusForbidden, http.StatusTooManyRequests)
+}
+
+// needsNextTarget reports whether another target may serve a read: this one lacks the route, or has ended with a Go error or a panic.
+func (r reading) needsNextTarget(mark *entry.Read) bool {
+	if r.result == verdict.ReadFailed {
+		return mark.HasError.Load()
+	}
+	return r.result == verdict.ReadUnsupported
 }
 
 // afterUselessRefusal handles a read that was refused for a reason other than the caller's rights. For example, a
@@ -182,7 +209,7 @@ func (r reader) readObject(inner, point *entry.Point, purpose readPurpose, path 
 func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, caller *http.Request) (_ reading, isRefused bool) {
 	switch {
 	case r.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request
-		if !r.hasLeftChain { // otherwise the guard's position is not the cause
+		if !r.hasLeftChain { // otherwise the order of the middlewares is not the cause
 			r.g.warnOfReads()
 		}
 		if earlier.status == 0 && next.result == verdict.ReadFailed {
@@ -191,7 +218,8 @@ func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, cal
 		return earlier, true
 	case next.result == verdict.ReadDenied && r.cannotReuseCredentials(caller, next.status):
 		next.result = verdict.ReadUnsupported
-		next.isUnverified = Principal(r.r.Context()) == "" || next.status == http.StatusForbidden && mark.HasReachedGuard.Load()
+		isForbiddenBehindGuard := next.status == http.StatusForbidden && mark.HasReachedGuard.Load()
+		next.isUnverified = Principal(r.r.Context()) == "" || isForbiddenBehindGuard
 		return next, true
 	}
 	return reading{}, false
@@ -235,7 +263,10 @@ func (r reader) isHiddenBeforeGuard(found reading, mark *entry.Read) bool {
 // isStoppedBeforeGuard reports whether a middleware before the guard has stopped a read for a reason that says nothing
 // about the caller's rights. If no read has ever reached the guard, it may wrap only the routes of mutations.
 func (r reader) isStoppedBeforeGuard(found reading, mark *entry.Read) bool {
-	if mark.EndsAtGuard || mark.HasReachedGuard.Load() || r.state.position.isBeforeAuthentication() || !r.g.seesReads.Load() {
+	if mark.EndsAtGuard { // this read tests the middlewares, so their refusal counts
+		return false
+	}
+	if mark.HasReachedGuard.Load() || r.state.position.isBeforeAuthentication() || !r.g.seesReads.Load() {
 		return false
 	}
 	if found.result == verdict.ReadDenied && isSigned(r.entryRequest()) {
@@ -248,7 +279,11 @@ func (r reader) isStoppedBeforeGuard(found reading, mark *entry.Read) bool {
 // cannotReuseCredentials reports whether a read was denied with status although its caller may have the right. A
 // signature is valid only for its request, and a middleware may have removed a token that it has checked.
 func (r reader) cannotReuseCredentials(caller *http.Request, status int) bool {
-	return isSigned(caller) || Principal(r.r.Context()) != "" && status == http.StatusUnauthorized && len(credentialsOf(caller)) == 0
+	if isSigned(caller) {
+		return true
+	}
+	isAuthenticated := Principal(r.r.Context()) != ""
+	return isAuthenticated && status == http.StatusUnauthorized && len(credentialsOf(caller)) == 0
 }
 
 // readTarget is a handler that may route a read, with the caller's request, context and URL at that handler.
@@ -263,7 +298,8 @@ func targetAt(p *entry.Point) readTarget {
 	return readTarget{routers.WithoutChiRoute(context.WithoutCancel(p.Request.Context())), p.Server, p.Request, p.Request.URL}
 }
 
-// targetsOf returns the routers of both points, and then the handler of the http.Server. Each may be only a part of the next.
+// targetsOf returns the routers of its two arguments, and then the handler of the http.Server.
+// Each may be only a part of the next.
 func (r reader) targetsOf(inner, point *entry.Point) iter.Seq[readTarget] {
 	return func(yield func(readTarget) bool) {
 		for _, p := range []*entry.Point{inner, point} {
