@@ -20,26 +20,26 @@ type exchange struct {
 	handler  Handler
 	recovery recovery
 
-	startedAt time.Time
-	outer     *entry.Point // shared with the outer layer; nil if the request has passed none
-	isCounted bool         // an event has ended the request
+	startedAt  time.Time
+	entryPoint *entry.Point // shared with the outer layer; nil if the request has passed none
+	isCounted  bool         // an event has ended the request
 
-	chain          *chain                // nil if the request has passed no outer layer
-	afterChain     func(*chainEnd) error // the work that waits for the end of the chain; see sendJudged
-	cleanups       []func()              // see finally
+	handover       *handover                     // nil if the request has passed no outer layer
+	afterChain     func(*middlewareResult) error // the work that waits for the end of the chain; see sendJudged
+	cleanups       []func()                      // see finally
 	hasLeftChain   bool
 	hasClosedChain bool        // in addition, all middlewares have returned for certain
 	panicked       *panicError // of the handler, if the middlewares must get it; see passResponseOn
 	handlerErr     error       // the error or panic of an existing server's handler; see passResponseOn
 
 	// postponed sends a read that the open request has blocked; see postponedRead. The client then gets nothing of this pass.
-	postponed   func(*chainEnd) error
+	postponed   func(*middlewareResult) error
 	unusedReads []postponedRead // of chain.reads
 	hasRun      bool            // a handler has run in this pass
 
 	keyed        *keyedRequest // nil without a key
 	caller       *callerID     // see callerID
-	turn         *turn         // set while a caller who is not accepted uses the store
+	permit       *permit       // set while a caller who is not accepted uses the store
 	hasReadFirst bool          // the server has accepted a request of the guard before the caller's own
 	deniedReads  int
 	configRead   *reading // the last read of the configuration; see loadSeparator
@@ -52,9 +52,9 @@ type exchange struct {
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
 	state.sentKeys = r.Header.Values(state.op.KeyHeader)
-	x := &exchange{g: g, w: &responseWriter{ResponseWriter: w}, r: r, state: state, startedAt: time.Now(), outer: entry.Of(r.Context())}
-	if c := chainOf(r.Context()); c != nil && c.point == x.outer && c.guard == g {
-		x.chain, x.unusedReads = c, c.reads
+	x := &exchange{g: g, w: &responseWriter{ResponseWriter: w}, r: r, state: state, startedAt: time.Now(), entryPoint: entry.Of(r.Context())}
+	if c := handoverOf(r.Context()); c != nil && c.entryPoint == x.entryPoint && c.guard == g {
+		x.handover, x.unusedReads = c, c.reads
 	}
 	return x
 }
@@ -94,7 +94,7 @@ func (x *exchange) serve() (err error) {
 	if reached, ok := x.r.Context().Value(reachedGuardKey{}).(*atomic.Bool); ok {
 		reached.Store(true)
 	}
-	state.position = g.locate(x.r, x.outer, state, state.hasRule())
+	state.position = g.locate(x.r, x.entryPoint, state, state.hasRule())
 	state.separators = &g.separators
 	x.recovery = newRecovery(x)
 	g.warnOfPosition(x.r, state)

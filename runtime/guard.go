@@ -67,7 +67,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		calls:     inFlightCalls{byID: map[callID]*inFlightCall{}},
 		served:    newServedOperations(),
 		closing:   make(chan struct{}),
-		callers:   callers{unknownLane: make(chan struct{}, 1), refusedLane: make(chan struct{}, 1)},
+		callers:   callers{unknownLock: make(chan struct{}, 1), refusedLock: make(chan struct{}, 1)},
 	}
 	g.hasOwnTimeout = hasOwnTimeout
 	g.durable = cfg.Durable

@@ -20,17 +20,17 @@ type judge func(ctx context.Context, result *attempt) (sent *attempt)
 // sendJudged sends the response that a judge chooses for the attempt a. With an outer layer, it only passes a on to
 // the middlewares, and the judge runs at the end of the chain.
 func (x *exchange) sendJudged(ctx context.Context, a *attempt, decide judge) error {
-	if !x.dependsOnChain(a) {
+	if !x.dependsOnMiddlewares(a) {
 		return x.sendResponse(decide(ctx, a))
 	}
-	x.chain.hold()
+	x.handover.hold()
 	isPassedOn := x.canPassErrorOn(a)
 	if isPassedOn {
 		x.passErrorOn()
 	}
 	isIntact := false
 	handlerErr := x.handlerErr
-	x.afterChain = func(end *chainEnd) error {
+	x.afterChain = func(end *middlewareResult) error {
 		x.hasClosedChain = end != nil && end.follows(a.status, handlerErr)
 		ctx := x.r.Context()
 		if !a.reportsSuccess() {
@@ -61,8 +61,8 @@ func (x *exchange) sendUnchecked(ctx context.Context, a *attempt) error {
 	return x.sendJudged(ctx, a, func(_ context.Context, result *attempt) *attempt { return result })
 }
 
-// dependsOnChain reports whether the middlewares before the guard can still change the result of an attempt.
-func (x *exchange) dependsOnChain(a *attempt) bool {
+// dependsOnMiddlewares reports whether the middlewares before the guard can still change the result of an attempt.
+func (x *exchange) dependsOnMiddlewares(a *attempt) bool {
 	switch {
 	case !x.isWithinChain(), a.isFromStranger, x.postponed != nil:
 		return false
@@ -72,12 +72,12 @@ func (x *exchange) dependsOnChain(a *attempt) bool {
 	return x.g.store != nil || !a.reportsSuccess() // without a store, the client gets a success as it would without the guard
 }
 
-func (x *exchange) isWithinChain() bool { return x.chain != nil && !x.hasLeftChain }
+func (x *exchange) isWithinChain() bool { return x.handover != nil && !x.hasLeftChain }
 
 // canPassErrorOn reports whether a is the response of a router's error handler to the error of the handler; see entry.Failure.
 func (x *exchange) canPassErrorOn(a *attempt) bool {
 	f := x.state.failure
-	return f != nil && f.Writer == http.ResponseWriter(a) && a.rule == "" && !a.succeeded && x.isWithinChain() && x.outer.IsProtected
+	return f != nil && f.Writer == http.ResponseWriter(a) && a.rule == "" && !a.succeeded && x.isWithinChain() && x.entryPoint.IsProtected
 }
 
 // passErrorOn gives the router the handler's error in place of a response. A middleware
@@ -94,7 +94,7 @@ func (x *exchange) passResponseOn(a *attempt) (isIntact bool) {
 	if f := x.state.failure; f != nil {
 		f.Err = x.handlerErr
 	} else if errors.As(x.handlerErr, &x.panicked) {
-		x.chain.hasHandlerPanic.Store(true)
+		x.handover.hasHandlerPanic.Store(true)
 		return false
 	}
 	_ = x.writeResponse(a) // it returns an error only for a success
@@ -102,7 +102,7 @@ func (x *exchange) passResponseOn(a *attempt) (isIntact bool) {
 }
 
 // resultOf returns what the middlewares have made of the attempt a. end is nil if a timeout middleware has responded first.
-func (x *exchange) resultOf(a *attempt, isPassedOn bool, end *chainEnd) *attempt {
+func (x *exchange) resultOf(a *attempt, isPassedOn bool, end *middlewareResult) *attempt {
 	switch {
 	case end == nil && a.succeeded && !x.awaitCommit(a):
 		return x.unconfirmedSuccess(nil)
@@ -124,7 +124,7 @@ func (x *exchange) resultOf(a *attempt, isPassedOn bool, end *chainEnd) *attempt
 
 // lacksSuccessOf reports whether a middleware has dropped the successful response of a. It may do so when it rolls back
 // after the client has left. Some middlewares further out turn that silence into an empty 200.
-func (end *chainEnd) lacksSuccessOf(a *attempt) bool {
+func (end *middlewareResult) lacksSuccessOf(a *attempt) bool {
 	if !a.reportsSuccess() {
 		return false
 	}
@@ -132,7 +132,7 @@ func (end *chainEnd) lacksSuccessOf(a *attempt) bool {
 }
 
 // failureAfterSuccess returns the result of a request in which a middleware has failed after the handler's success.
-func (x *exchange) failureAfterSuccess(end *chainEnd) *attempt {
+func (x *exchange) failureAfterSuccess(end *middlewareResult) *attempt {
 	failed := end.response
 	// After any other refusal than a conflict, the client would delete the files of a commit that may be applied.
 	if isSuccess(failed.status) || x.state.op.StateUnknown && failed.looksLikeFailure() && failed.status != http.StatusConflict {
@@ -173,7 +173,7 @@ func (x *exchange) finally(f func()) {
 // leave hands the remaining work to the outer layer. If a timeout middleware has already responded, that work
 // runs in the background, because the other middlewares end their transaction only after the guard has returned.
 func (x *exchange) leave() {
-	if x.afterChain == nil || x.chain.atEnd(x.finish) {
+	if x.afterChain == nil || x.handover.atEnd(x.finish) {
 		return
 	}
 	isCounted := x.g.startWork()
@@ -188,11 +188,11 @@ func (x *exchange) leave() {
 
 // finish does the work that has waited for the end of the chain. From now on, the guard writes to a replacement
 // of the server's response, and its reads enter the server like new requests.
-func (x *exchange) finish(end *chainEnd) {
+func (x *exchange) finish(end *middlewareResult) {
 	for _, f := range slices.Backward(x.cleanups) {
 		defer f()
 	}
-	lifetime, replacement := x.chain.lifetime, &attempt{header: x.chain.header.Clone()}
+	lifetime, replacement := x.handover.lifetime, &attempt{header: x.handover.header.Clone()}
 	if end == nil {
 		lifetime = x.g.backgroundContext
 	}

@@ -8,8 +8,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// The second check of a late commit can be blocked like any other read, and the request then makes way; see
-// postponedRead. That check counts only while the key is reserved. So the request keeps its key, and its next pass
+// The second check of a late commit can be blocked like any other read, and is then postponed; see
+// postponement. That check counts only while the key is reserved. So the request keeps its key, and its next pass
 // through the authentication is the check. A 503 in its place would stop all commits while the team's pool is full.
 
 // keptKey is a reservation that a request holds between two passes through the middlewares.
@@ -22,8 +22,8 @@ type keptKey struct {
 // blockedReadMemory is how long after a blocked read a late commit makes way without trying its read.
 const blockedReadMemory = 10 * time.Second
 
-// recheckOrMakeWay is readOrMakeWay for the second check of a late commit.
-func (x *exchange) recheckOrMakeWay(send func(givesUp bool) reading) reading {
+// recheckOrPostpone is readOrPostpone for the second check of a late commit.
+func (x *exchange) recheckOrPostpone(send func(givesUp bool) reading) reading {
 	if !x.canPassAgain() {
 		return send(false)
 	}
@@ -35,18 +35,18 @@ func (x *exchange) recheckOrMakeWay(send func(givesUp bool) reading) reading {
 		}
 		x.g.noteBlockedRead()
 	}
-	if !x.chain.hold() {
+	if !x.handover.hold() {
 		return blockedRead
 	}
 
 	k := x.keyed
 	k.kept = &keptKey{owner: k, stopLease: k.renewLeaseInBackground(k.claim.Lease)}
-	x.postponed = func(end *chainEnd) error {
-		if !x.chain.allowsNextPass(end) {
+	x.postponed = func(end *middlewareResult) error {
+		if !x.handover.allowsNextPass(end) {
 			k.kept.release()
 			return nil
 		}
-		end.next = &nextPass{reads: x.chain.reads, body: x.state.body, key: k.kept}
+		end.next = &nextPass{reads: x.handover.reads, body: x.state.body, key: k.kept}
 		return nil
 	}
 	return blockedRead
@@ -56,7 +56,7 @@ func (x *exchange) recheckOrMakeWay(send func(givesUp bool) reading) reading {
 func (r *keptKey) isWaiting() bool { return r != nil && !r.isTaken.Load() }
 
 // refusalOfNextPass returns the response if a middleware has refused the next pass with a status. The first pass may
-// have used up the caller's token or quota, so the client's retry waits for its read, and does not make way.
+// have used up the caller's token or quota, so the client's retry waits for its read, and does not postpone it.
 func (r *keptKey) refusalOfNextPass(status int) error {
 	callers := &r.owner.g.callers
 	if status == http.StatusTooManyRequests {
@@ -92,8 +92,8 @@ func (r *keptKey) release() {
 
 // chooseToken sets the token for the next reservation. That is the token of the previous pass if it has kept the key.
 func (k *keyedRequest) chooseToken() {
-	if k.chain != nil {
-		k.claim.Token, k.hasKeptKey = k.chain.key.take()
+	if k.handover != nil {
+		k.claim.Token, k.hasKeptKey = k.handover.key.take()
 	}
 	if !k.hasKeptKey {
 		k.claim.Token = store.NewToken()

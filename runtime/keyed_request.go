@@ -106,7 +106,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 			defer k.finally(func() { k.shareOutcome(nil) })
 			break
 		}
-		if k.chain != nil && k.chain.key.isWaiting() { // the duplicate itself waits for the key of this request
+		if k.handover != nil && k.handover.key.isWaiting() { // the duplicate itself waits for the key of this request
 			break
 		}
 		if !k.waitFor(k.waitTimeLeft(), call.done) {
@@ -176,10 +176,10 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 // try reserves the key and runs the handler. If a record holds the key, it only returns that record.
 func (k *keyedRequest) try() (holder *store.Record, err error) {
 	var ok bool
-	if k.turn, ok = k.awaitTurn(); !ok {
+	if k.permit, ok = k.awaitPermit(); !ok {
 		return nil, unavailableError("client-disconnected", "The request was not executed", nil)
 	}
-	defer k.endTurn()
+	defer k.releasePermit()
 	if k.g.transactional != nil {
 		return k.tryTransactional()
 	}

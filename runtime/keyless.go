@@ -85,10 +85,10 @@ func (x *exchange) needsTransaction(ctx context.Context) bool {
 func (x *exchange) runBuffered(ctx context.Context) *attempt {
 	if x.needsTransaction(ctx) {
 		var ok bool
-		if x.turn, ok = x.awaitTurn(); !ok {
+		if x.permit, ok = x.awaitPermit(); !ok {
 			return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
 		}
-		defer x.endTurn()
+		defer x.releasePermit()
 		return x.runInTransaction(ctx)
 	}
 	return x.runHandler(ctx, x.handler)

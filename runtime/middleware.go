@@ -174,7 +174,7 @@ func (op *Operation) isMutation() bool {
 // empty response for a success.
 func RecordError(ctx context.Context, err error) bool {
 	state := requestStateOf(ctx)
-	if c := chainOf(ctx); c != nil && state == nil && !IsGuardRequest(ctx) {
+	if c := handoverOf(ctx); c != nil && state == nil && !IsGuardRequest(ctx) {
 		c.fail(err)
 	}
 	if state == nil || !state.position.wrapsServer() || !state.op.isMutation() {
@@ -186,8 +186,8 @@ func RecordError(ctx context.Context, err error) bool {
 	return true
 }
 
-// isWrapping reports whether the guard already serves the request in Middleware. A second pass
-// through the guard would wait for the request's own key.
+// isWrapping reports whether the guard already serves the request in Middleware. If the guard served
+// it again, it would wait for the request's own key.
 func (g *Guard) isWrapping(r *http.Request, op *Operation) bool {
 	outer, _ := r.Context().Value(wrappingKey{}).(*requestState)
 	if outer == nil || outer.wrapper != g {

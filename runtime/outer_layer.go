@@ -29,9 +29,9 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	}
 	ctx, leave := g.arrive(r.Context(), r.Header, op)
 	defer leave()
-	outer := &refusalWriter{ResponseWriter: w, op: op, r: r}
-	outer.chain = chain{guard: g, point: point, lifetime: ctx, header: w.Header().Clone(), reads: pass.reads, key: pass.key}
-	outer.ctx = context.WithValue(ctx, chainKey{}, &outer.chain)
+	outer := &outerWriter{ResponseWriter: w, op: op, r: r}
+	outer.handover = handover{guard: g, entryPoint: point, lifetime: ctx, header: w.Header().Clone(), reads: pass.reads, key: pass.key}
+	outer.ctx = context.WithValue(ctx, handoverKey{}, &outer.handover)
 	if op.StateUnknown && r.Header.Get(op.KeyHeader) == "" && iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
 		finish := g.commits.start(routeID(r))
 		outer.leave = sync.OnceFunc(func() { finish(commitHistory{}) })
@@ -39,11 +39,11 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 	}
 	hasReturned := false
 	defer func() {
-		if !hasReturned && outer.chain.hasHandlerPanic.Load() && recover() != nil {
+		if !hasReturned && outer.handover.hasHandlerPanic.Load() && recover() != nil {
 			outer.finish()
 		} else if !hasReturned {
-			outer.chain.fail(errMiddlewarePanicked)
-			outer.chain.end(&chainEnd{response: &attempt{status: http.StatusOK, header: http.Header{}}})
+			outer.handover.fail(errMiddlewarePanicked)
+			outer.handover.end(&middlewareResult{response: &attempt{status: http.StatusOK, header: http.Header{}}})
 		}
 	}()
 	entry.ServeWith(outer.ctx, server, outer, r)
@@ -55,7 +55,7 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 		again = entry.Mark(again, point.Server)
 		entry.Of(again.Context()).IsProtected = point.IsProtected
 		clear(w.Header())
-		maps.Copy(w.Header(), outer.chain.header)
+		maps.Copy(w.Header(), outer.handover.header)
 		g.serveOuterLayer(w, again, op, server, *end.next)
 	}
 	return !isGuarded && outer.showsSuccess()
@@ -64,15 +64,15 @@ func (g *Guard) serveOuterLayer(w http.ResponseWriter, r *http.Request, op *Oper
 // routeID stands for all commits to a path while they pass the server, because the outer layer reads no body.
 func routeID(r *http.Request) commitID { return commitID(maphash.String(commitSeed, r.URL.Path)) &^ 1 }
 
-// refusalWriter replaces a 4xx that a middleware writes for a commit that may have been applied.
-type refusalWriter struct {
+// outerWriter replaces a 4xx that a middleware writes for a commit that may have been applied.
+type outerWriter struct {
 	http.ResponseWriter
 	op    *Operation
 	r     *http.Request
 	ctx   context.Context // that of r, with the chain
 	leave func()          // ends the request's count under its routeID; optional
 
-	chain    chain
+	handover handover
 	response attempt // it has the body if isHeld is true
 	isHeld   bool
 
@@ -81,7 +81,7 @@ type refusalWriter struct {
 
 // showsSuccess reports whether the finished response is the success of a handler. A middleware may write nothing
 // after its client has left or its own check has timed out, and servers then send an empty 200.
-func (w *refusalWriter) showsSuccess() bool {
+func (w *outerWriter) showsSuccess() bool {
 	status := w.response.status
 	if w.ctx.Err() != nil || isPage(status, w.Header()) {
 		return false
@@ -89,29 +89,29 @@ func (w *refusalWriter) showsSuccess() bool {
 	return isSuccess(status) && !w.response.isEmpty200()
 }
 
-func (w *refusalWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w *outerWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // Flush implements http.Flusher.
-func (w *refusalWriter) Flush() {
+func (w *outerWriter) Flush() {
 	if w.start(http.StatusOK); !w.isHeld {
 		_ = http.NewResponseController(w.ResponseWriter).Flush()
 	}
 }
 
 // start begins the response, unless it has begun.
-func (w *refusalWriter) start(status int) {
+func (w *outerWriter) start(status int) {
 	if w.response.status == 0 && status >= http.StatusOK {
-		w.response.status, w.isHeld = status, w.chain.start()
+		w.response.status, w.isHeld = status, w.handover.start()
 	}
 }
 
 // finish ends the chain, and sends a response that was held back, unless the request must pass the chain again.
-func (w *refusalWriter) finish() *chainEnd {
+func (w *outerWriter) finish() *middlewareResult {
 	a := &w.response
 	a.isSilent = a.status == 0
 	a.header, a.status = w.Header(), cmp.Or(a.status, http.StatusOK)
-	end := &chainEnd{response: a}
-	switch w.chain.end(end); {
+	end := &middlewareResult{response: a}
+	switch w.handover.end(end); {
 	case end.replacement != nil:
 		w.discardResponse()
 		end.replacement.copyTo(w.ResponseWriter)
@@ -122,32 +122,32 @@ func (w *refusalWriter) finish() *chainEnd {
 	return end
 }
 
-func (w *refusalWriter) WriteHeader(status int) {
+func (w *outerWriter) WriteHeader(status int) {
 	if isSuccess(w.response.status) && status >= http.StatusBadRequest {
-		w.chain.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
+		w.handover.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
 	}
 	if w.start(status); w.isHeld || w.replaced {
 		return
 	}
 	isRefusal := isClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
-	if w.op.StateUnknown && (isTimeout(status) || isRefusal && !w.chain.point.IsClaimed()) {
+	if w.op.StateUnknown && (isTimeout(status) || isRefusal && !w.handover.entryPoint.IsClaimed()) {
 		w.correct(status)
 	} else {
 		w.ResponseWriter.WriteHeader(status)
 	}
 }
 
-func (w *refusalWriter) correct(status int) {
-	x := w.chain.guard.newExchange(w.ResponseWriter, w.chain.point.Request.WithContext(w.ctx), newState(w.op))
-	x.outer = w.chain.point
-	if w.chain.key.isWaiting() && !isTimeout(status) {
+func (w *outerWriter) correct(status int) {
+	x := w.handover.guard.newExchange(w.ResponseWriter, w.handover.entryPoint.Request.WithContext(w.ctx), newState(w.op))
+	x.entryPoint = w.handover.entryPoint
+	if w.handover.key.isWaiting() && !isTimeout(status) {
 		w.discardResponse()
-		x.sendError(w.chain.key.refusalOfNextPass(status))
+		x.sendError(w.handover.key.refusalOfNextPass(status))
 		return
 	}
 	if w.leave != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
 		w.leave()
-		w.chain.guard.awaitOtherAttempts(w.ctx, routeID(w.r))
+		w.handover.guard.awaitOtherAttempts(w.ctx, routeID(w.r))
 	}
 	err := timeoutError()
 	if !isTimeout(status) {
@@ -168,22 +168,22 @@ func (w *refusalWriter) correct(status int) {
 
 // discardResponse ignores the body of the server's response, and removes the headers that describe it. Other
 // headers stay, such as those for CORS.
-func (w *refusalWriter) discardResponse() {
+func (w *outerWriter) discardResponse() {
 	w.replaced = true
 	maps.DeleteFunc(w.Header(), describesResponse)
-	if coding := w.chain.header["Content-Encoding"]; coding != nil {
+	if coding := w.handover.header["Content-Encoding"]; coding != nil {
 		w.Header()["Content-Encoding"] = coding
 	}
 }
 
-func (w *refusalWriter) Write(p []byte) (int, error) {
+func (w *outerWriter) Write(p []byte) (int, error) {
 	switch w.start(http.StatusOK); {
 	case w.isHeld:
 		return w.response.Write(p)
 	case w.replaced:
 		return len(p), nil
 	}
-	if !w.chain.point.IsClaimed() { // showsSuccess needs the start of the body
+	if !w.handover.entryPoint.IsClaimed() { // showsSuccess needs the start of the body
 		free := max(maxEmptyBody+1-w.response.body.Len(), 0)
 		w.response.body.Write(p[:min(len(p), free)])
 	}

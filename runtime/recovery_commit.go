@@ -76,7 +76,7 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
 		Search: func() (found verdict.Search) {
 			if a.isFromStranger && (isFirst || r.state.key == "") {
-				return r.searchForStranger()
+				return r.searchForRefusedCaller()
 			}
 			found, table = r.searchCommit()
 			return found

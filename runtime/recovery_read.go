@@ -144,9 +144,9 @@ func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path str
 	case !r.isWithinChain() || r.g.transactional != nil:
 		return send(false)
 	case purpose == forAuthentication:
-		return r.recheckOrMakeWay(send)
+		return r.recheckOrPostpone(send)
 	case r.state.bodyRead && !r.hasRun:
-		return r.readOrMakeWay(strconv.Itoa(int(purpose))+strconv.FormatBool(inner == nil)+path, send)
+		return r.readOrPostpone(strconv.Itoa(int(purpose))+strconv.FormatBool(inner == nil)+path, send)
 	}
 	// The read only tests the caller. If it passes no middleware before the guard, none of them can block it.
 	return send(!r.state.position.isInnerDirect)

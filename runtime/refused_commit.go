@@ -57,8 +57,8 @@ func (x *exchange) judgeRefusal(refusal error) (isSuccess bool, err error) {
 	}
 
 	if x.g.store != nil && hasKey && !isInTransaction(x.r.Context()) {
-		turn, _ := takeTurn(x.r.Context(), x.g.callers.refusedLane) // if the client has left, the store is not read
-		defer turn.leaveRefused()
+		held, _ := takePermit(x.r.Context(), x.g.callers.refusedLock) // if the client has left, the store is not read
+		defer held.releaseAfterPause()
 	}
 	return false, x.g.refuse(x.r, x.state.op, refusal)
 }
@@ -109,9 +109,9 @@ func (x *exchange) mayHaveRandomIDs(body []byte) bool {
 	return bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
 }
 
-// searchForStranger replaces the search for a commit whose caller the server has refused. The reads would be
+// searchForRefusedCaller replaces the search for a commit whose caller the server has refused. The reads would be
 // refused too, so only this node's memory counts.
-func (r *ruleRecovery) searchForStranger() verdict.Search {
+func (r *ruleRecovery) searchForRefusedCaller() verdict.Search {
 	if !r.mayHaveRandomIDs(r.state.body) {
 		return verdict.Search{Presence: verdict.Unrecognizable}
 	}

@@ -103,7 +103,7 @@ func (x *exchange) observe(event Event) {
 		return
 	}
 	if !isOneOf(event, EventWaited, EventTakenOver, EventStoreError, EventLeaseLost, EventOmitted) {
-		isFirst := !x.isCounted && (x.outer == nil || x.outer.CountOnce())
+		isFirst := !x.isCounted && (x.entryPoint == nil || x.entryPoint.CountOnce())
 		if x.isCounted = true; !isFirst {
 			return
 		}

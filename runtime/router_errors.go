@@ -57,7 +57,7 @@ func routeError(r *http.Request, err error) error {
 	}
 
 	isWrapped := state.position.wrapsServer() && state.op.isMutation()
-	if c := chainOf(r.Context()); c != nil && c != chainOf(handler.OuterContext()) {
+	if c := handoverOf(r.Context()); c != nil && c != handoverOf(handler.OuterContext()) {
 		isWrapped = true // the team has added the outer layer as a middleware
 	}
 	handler.Record(r, err, isWrapped)

@@ -80,7 +80,7 @@ func (x *exchange) probeFirst() reading {
 	if isSigned(x.entryRequest()) && x.state.position.isBeforeAuthentication() { // the signature is not valid for a read
 		return reading{}
 	}
-	if x.g.callers.hasPublicReads.Load() { // the read would succeed for a stranger too
+	if x.g.callers.hasPublicReads.Load() { // the read would succeed for any caller
 		return reading{}
 	}
 	return x.recovery.probe()
@@ -170,12 +170,12 @@ func (x *exchange) admitUnchecked(probe reading) (done bool, err error) {
 type watchedBody struct {
 	io.Reader
 	wasRead atomic.Bool
-	turn    *turn
+	permit  *permit
 }
 
 func (b *watchedBody) Read(p []byte) (int, error) {
 	if !b.wasRead.Swap(true) {
-		b.turn.leave()
+		b.permit.release()
 	}
 	return b.Reader.Read(p)
 }
@@ -187,10 +187,10 @@ func (x *exchange) runScreened(h Handler, a *attempt, r *http.Request) error {
 	if Principal(r.Context()) != "" {
 		return callHandler(h, a, r)
 	}
-	a.request = &watchedBody{Reader: r.Body, turn: x.turn}
+	a.request = &watchedBody{Reader: r.Body, permit: x.permit}
 	r.Body = a.request
-	x.turn.endAfter(maxHandlerTurn)
-	defer x.turn.endAfter(maxTurn)
+	x.permit.endAfter(maxPermitInHandler)
+	defer x.permit.endAfter(maxPermitTime)
 	return callHandler(h, a, r)
 }
 
@@ -297,4 +297,25 @@ func (x *exchange) hasCostlyReads() bool {
 
 func isUnauthenticated(status int) bool {
 	return isOneOf(status, http.StatusUnauthorized, http.StatusProxyAuthRequired, statusAuthenticationTimeout)
+}
+
+// awaitPermit waits until the request may use the store. It returns false if the client has left.
+func (x *exchange) awaitPermit() (_ *permit, ok bool) {
+	c := &x.g.callers
+	switch {
+	case !isWithin(&c.lastRefusal, permitsNeededFor), isInTransaction(x.r.Context()), x.isAccepted():
+		return nil, true
+	case c.refused.has(x.callerID()):
+		return takePermit(x.r.Context(), c.refusedLock, c.unknownLock)
+	}
+	return takePermit(x.r.Context(), c.unknownLock)
+}
+
+// releasePermit lets the next caller begin. If the server has refused this caller, the next one must wait for a pause first.
+func (x *exchange) releasePermit() {
+	if x.permit != nil && x.g.callers.refused.has(x.callerID()) {
+		x.permit.releaseAfterPause()
+	} else {
+		x.permit.release()
+	}
 }

@@ -15,9 +15,9 @@ import (
 // transaction, which it commits or rolls back after the handler. So the guard leaves work for the end of the chain.
 //
 // Behind a timeout middleware, the guard runs in another goroutine, and the chain can end first.
-type chain struct {
-	guard *Guard
-	point *entry.Point
+type handover struct {
+	guard      *Guard
+	entryPoint *entry.Point
 	// lifetime is the context of the request at the outer layer. Middlewares cancel their own contexts when they return.
 	lifetime context.Context
 	// header has the response headers that were set before the outer layer.
@@ -32,11 +32,11 @@ type chain struct {
 	hasStarted, hasEnded bool // hasStarted is about the response
 	holds                bool
 	err                  error
-	waiting              func(*chainEnd)
+	waiting              func(*middlewareResult)
 }
 
-// chainEnd is the result of the middlewares.
-type chainEnd struct {
+// middlewareResult is the result of the middlewares.
+type middlewareResult struct {
 	// response has a body only if the outer layer has held it back.
 	response *attempt
 	// err is set if a middleware has failed in a way that the response may not show.
@@ -53,16 +53,16 @@ var (
 	errMiddlewareRepeats  = errors.New("a middleware has sent the request to the guard again")
 )
 
-type chainKey struct{}
+type handoverKey struct{}
 
-// chainOf returns nil if the request has passed no outer layer.
-func chainOf(ctx context.Context) *chain {
-	c, _ := ctx.Value(chainKey{}).(*chain)
+// handoverOf returns nil if the request has passed no outer layer.
+func handoverOf(ctx context.Context) *handover {
+	c, _ := ctx.Value(handoverKey{}).(*handover)
 	return c
 }
 
 // hold makes the outer layer keep the response in memory until the end. It returns false if it is too late for that.
-func (c *chain) hold() bool {
+func (c *handover) hold() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.holds = c.holds || !c.hasStarted && !c.hasEnded
@@ -70,7 +70,7 @@ func (c *chain) hold() bool {
 }
 
 // start records that the response begins, and reports whether the outer layer must hold it back.
-func (c *chain) start() (isHeld bool) {
+func (c *handover) start() (isHeld bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.hasStarted = true
@@ -78,7 +78,7 @@ func (c *chain) start() (isHeld bool) {
 }
 
 // fail records the error of a middleware, if some work waits for the end.
-func (c *chain) fail(err error) {
+func (c *handover) fail(err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.waiting != nil {
@@ -87,7 +87,7 @@ func (c *chain) fail(err error) {
 }
 
 // atEnd arranges that f is called when the middlewares have returned. It returns false if one of them has already responded.
-func (c *chain) atEnd(f func(*chainEnd)) bool {
+func (c *handover) atEnd(f func(*middlewareResult)) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.hasEnded || !c.holds {
@@ -98,7 +98,7 @@ func (c *chain) atEnd(f func(*chainEnd)) bool {
 }
 
 // end does the work that has waited for the middlewares.
-func (c *chain) end(end *chainEnd) {
+func (c *handover) end(end *middlewareResult) {
 	c.mu.Lock()
 	c.hasEnded, end.err = true, c.err
 	waiting := c.waiting
@@ -110,7 +110,7 @@ func (c *chain) end(end *chainEnd) {
 
 // follows reports whether all middlewares have returned after a handler with this result. The response of a timeout
 // middleware does not show that, unless it stems from that result.
-func (end *chainEnd) follows(status int, handlerErr error) bool {
+func (end *middlewareResult) follows(status int, handlerErr error) bool {
 	if !end.response.hasTimeoutStatus() || end.response.status == status {
 		return true
 	}
@@ -121,17 +121,17 @@ func (end *chainEnd) follows(status int, handlerErr error) bool {
 // It concludes the earlier attempt, which still holds the key, and lets this attempt take its place in the chain.
 func (x *exchange) rejoinChain() {
 	ctx := x.r.Context()
-	c := chainOf(ctx)
-	if x.chain != nil || c == nil || c.guard != x.g || requestStateOf(ctx) != nil ||
-		x.r.Method != c.point.Request.Method || x.r.RequestURI != c.point.Request.RequestURI {
+	c := handoverOf(ctx)
+	if x.handover != nil || c == nil || c.guard != x.g || requestStateOf(ctx) != nil ||
+		x.r.Method != c.entryPoint.Request.Method || x.r.RequestURI != c.entryPoint.Request.RequestURI {
 		return
 	}
 	c.mu.Lock()
 	waiting := c.waiting
 	c.waiting, c.err = nil, nil
 	if c.mu.Unlock(); waiting != nil {
-		waiting(&chainEnd{response: &attempt{status: http.StatusInternalServerError, header: http.Header{}}, err: errMiddlewareRepeats})
-		x.chain, x.outer = c, c.point
+		waiting(&middlewareResult{response: &attempt{status: http.StatusInternalServerError, header: http.Header{}}, err: errMiddlewareRepeats})
+		x.handover, x.entryPoint = c, c.entryPoint
 	}
 }
 

@@ -41,20 +41,20 @@ var blockedRead = reading{result: verdict.ReadFailed, status: http.StatusTooMany
 // canPassAgain reports whether the middlewares would accept the request a second time. One of them may have
 // unpacked the body, and would fail on the result.
 func (x *exchange) canPassAgain() bool {
-	sent := x.outer.Request
+	sent := x.entryPoint.Request
 	hasSameBody := sent.ContentLength == int64(len(x.state.body)) || sent.ContentLength < 0 && contentCoding(sent.Header) == ""
-	return hasSameBody && len(x.chain.reads) < maxPostponedReads && !x.hasCostlyReads()
+	return hasSameBody && len(x.handover.reads) < maxPostponedReads && !x.hasCostlyReads()
 }
 
-// readOrMakeWay returns the result of a read that must precede the handler. send sends it, and returns early if givesUp
+// readOrPostpone returns the result of a read that must precede the handler. send sends it, and returns early if givesUp
 // is true and the read is blocked. If so, this pass ends with a 503, and send runs again after it.
-func (x *exchange) readOrMakeWay(id string, send func(givesUp bool) reading) reading {
+func (x *exchange) readOrPostpone(id string, send func(givesUp bool) reading) reading {
 	if i := slices.IndexFunc(x.unusedReads, func(r postponedRead) bool { return r.id == id }); i >= 0 {
 		found := x.unusedReads[i].found
 		x.unusedReads = slices.Concat(x.unusedReads[:i], x.unusedReads[i+1:])
 		return found
 	}
-	c, callers := x.chain, &x.g.callers
+	c, callers := x.handover, &x.g.callers
 	if !x.canPassAgain() {
 		return send(false)
 	}
@@ -62,7 +62,7 @@ func (x *exchange) readOrMakeWay(id string, send func(givesUp bool) reading) rea
 		return found
 	}
 	x.g.noteBlockedRead()
-	x.postponed = func(end *chainEnd) error {
+	x.postponed = func(end *middlewareResult) error {
 		if !c.allowsNextPass(end) {
 			return nil
 		}
@@ -81,7 +81,7 @@ func (x *exchange) readOrMakeWay(id string, send func(givesUp bool) reading) rea
 }
 
 // allowsNextPass reports whether the middlewares have returned normally, and the client still waits. end may be nil.
-func (c *chain) allowsNextPass(end *chainEnd) bool {
+func (c *handover) allowsNextPass(end *middlewareResult) bool {
 	if end == nil || c.lifetime.Err() != nil {
 		return false
 	}

@@ -1,7 +1,6 @@
 package runtime
 
 import (
-	"context"
 	"hash/maphash"
 	"sync"
 	"sync/atomic"
@@ -9,7 +8,7 @@ import (
 )
 
 // If the guard runs before the authentication, anybody can make it write to the store. So this file remembers which
-// credentials the server has accepted, and lets all other callers use the store only one at a time. What it remembers
+// credentials the server has accepted, and all other callers need a permit to use the store. What it remembers
 // decides only how much work the guard does for a request. It never grants a right.
 
 // callerID is a hash of the credentials of a request. Zero means that it has none.
@@ -88,10 +87,10 @@ type callers struct {
 	// the 401 of a read means that a token has expired, and not that it was valid only once.
 	hasReusableTokens atomic.Bool
 
-	// A lane is a lock that one request holds during its turn. A caller whom the server has not seen yet needs only
-	// unknownLane. A caller whom it has refused must get refusedLane first. So a flood of refused requests waits
+	// A request holds these locks while it has a permit. A caller whom the server has not seen yet needs only
+	// unknownLock. A caller whom it has refused must get refusedLock first. So a flood of refused requests waits
 	// there, and a valid caller with a new token has at most one of them ahead of it.
-	unknownLane, refusedLane chan struct{}
+	unknownLock, refusedLock chan struct{}
 }
 
 func setNow(at *atomic.Pointer[time.Time]) {
@@ -122,88 +121,4 @@ func (x *exchange) noteAccepted() {
 func (x *exchange) noteRefused() {
 	x.g.callers.refused.add(x.callerID())
 	setNow(&x.g.callers.lastRefusal)
-}
-
-const (
-	// lanesOpenFor is how long unknown callers take turns after a refusal. A server that authenticates before
-	// the guard has no such refusals, so its requests never wait.
-	lanesOpenFor = time.Minute
-	// maxTurn is the longest turn. After it, the next caller may begin, even if a slow store or client still delays this one.
-	maxTurn = time.Second
-	// maxHandlerTurn is how long a turn continues while the authentication and the handler run, which may be slow.
-	maxHandlerTurn = 20 * time.Millisecond
-	// refusedPause is how long the lanes stay closed after the turn of a refused caller, as a multiple of that
-	// turn's duration. With 4, refused callers get at most a fifth of the store's time.
-	refusedPause = 4
-)
-
-// turn is a request's permission to use the store before the server has accepted its caller. Other such
-// requests wait until the turn ends. A request that need not wait has a nil turn, whose methods do nothing.
-type turn struct {
-	end   func()
-	timer *time.Timer
-	start time.Time
-}
-
-// awaitTurn waits until the request may use the store. It returns false if the client has left.
-func (x *exchange) awaitTurn() (_ *turn, ok bool) {
-	c := &x.g.callers
-	switch {
-	case !isWithin(&c.lastRefusal, lanesOpenFor), isInTransaction(x.r.Context()), x.isAccepted():
-		return nil, true
-	case c.refused.has(x.callerID()):
-		return takeTurn(x.r.Context(), c.refusedLane, c.unknownLane)
-	}
-	return takeTurn(x.r.Context(), c.unknownLane)
-}
-
-func takeTurn(ctx context.Context, lanes ...chan struct{}) (_ *turn, ok bool) {
-	taken := 0
-	t := &turn{end: sync.OnceFunc(func() {
-		for _, lane := range lanes[:taken] {
-			<-lane
-		}
-	})}
-	for _, lane := range lanes {
-		select {
-		case lane <- struct{}{}:
-			taken++
-		case <-ctx.Done():
-			t.end()
-			return nil, false
-		}
-	}
-	t.start = time.Now()
-	t.timer = time.AfterFunc(maxTurn, t.end)
-	return t, true
-}
-
-// endTurn lets the next caller begin. If the server has refused this caller, the next one must wait for a pause first.
-func (x *exchange) endTurn() {
-	if x.turn != nil && x.g.callers.refused.has(x.callerID()) {
-		x.turn.leaveRefused()
-	} else {
-		x.turn.leave()
-	}
-}
-
-// endAfter changes how long the turn may still last.
-func (t *turn) endAfter(d time.Duration) {
-	if t != nil {
-		t.timer.Reset(d)
-	}
-}
-
-// leaveRefused ends the turn of a refused caller after a pause, so that the store is free most of the time.
-func (t *turn) leaveRefused() {
-	if t != nil {
-		t.timer.Reset(min(refusedPause*time.Since(t.start), maxTurn))
-	}
-}
-
-func (t *turn) leave() {
-	if t != nil {
-		t.timer.Stop()
-		t.end()
-	}
 }

@@ -1,0 +1,69 @@
+package runtime
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// permit lets a request use the store before the server has accepted its caller. Other such requests wait
+// until the permit ends. A request that need not wait has a nil permit, whose methods do nothing.
+type permit struct {
+	end   func()
+	timer *time.Timer
+	start time.Time
+}
+
+const (
+	// permitsNeededFor is how long unknown callers need a permit after a refusal. A server that authenticates before
+	// the guard has no such refusals, so its requests never wait.
+	permitsNeededFor = time.Minute
+	// After maxPermitTime the next caller may begin, even if a slow store or client still delays this one.
+	maxPermitTime = time.Second
+	// maxPermitInHandler is how long a permit lasts while the authentication and the handler run, which may be slow.
+	maxPermitInHandler = 20 * time.Millisecond
+	// refusedPause is how long nobody gets a permit after a refused caller, as a multiple of the time that this
+	// caller has used. With 4, refused callers get at most a fifth of the store's time.
+	refusedPause = 4
+)
+
+// takePermit waits for the locks in their order. It returns false if ctx ends first.
+func takePermit(ctx context.Context, locks ...chan struct{}) (_ *permit, ok bool) {
+	taken := 0
+	end := sync.OnceFunc(func() {
+		for _, lock := range locks[:taken] {
+			<-lock
+		}
+	})
+	for _, lock := range locks {
+		select {
+		case lock <- struct{}{}:
+			taken++
+		case <-ctx.Done():
+			end()
+			return nil, false
+		}
+	}
+	return &permit{end: end, start: time.Now(), timer: time.AfterFunc(maxPermitTime, end)}, true
+}
+
+// endAfter changes how long the permit may still last.
+func (p *permit) endAfter(d time.Duration) {
+	if p != nil {
+		p.timer.Reset(d)
+	}
+}
+
+// releaseAfterPause ends the permit of a refused caller after a pause, so that the store is free most of the time.
+func (p *permit) releaseAfterPause() {
+	if p != nil {
+		p.timer.Reset(min(refusedPause*time.Since(p.start), maxPermitTime))
+	}
+}
+
+func (p *permit) release() {
+	if p != nil {
+		p.timer.Stop()
+		p.end()
+	}
+}
