@@ -32,10 +32,8 @@ type attempt struct {
 	// followsSuccess is true for the failure of a middleware after the handler has succeeded.
 	followsSuccess  bool
 	hasLaterFailure bool // an error status was written after the first status
-	// isForeign is true if a middleware or the router may have sent the response, and isFromStranger if the server
-	// has refused the caller before its handler. request is the body that the server has got; see exchange.screen.
-	isForeign, isFromStranger bool
-	request                   *watchedBody
+	origin          origin
+	request         *watchedBody // the body that the server has got; nil if the caller has a principal
 	// mayRunFor is how much longer the handler may run, after a timeout middleware has responded for it.
 	mayRunFor time.Duration
 
@@ -44,28 +42,97 @@ type attempt struct {
 	principal *principalWatch
 }
 
-type attemptKey struct{}
+// origin says which part of the server has sent a response, as far as the screening can tell.
+type origin int
 
-// failedAttempt returns an attempt whose response is an error of the guard.
-func (x *exchange) failedAttempt(ctx context.Context, err error) *attempt {
-	a := &attempt{}
-	x.fail(ctx, a, err)
-	return a
+const (
+	fromHandler origin = iota
+	// perhapsFromMiddleware means that a middleware or the router may have sent the response.
+	perhapsFromMiddleware
+	// fromAuthentication means that the server has refused the caller, so the handler has not run.
+	fromAuthentication
+)
+
+// isForeign reports whether the response may not be the handler's.
+func (a *attempt) isForeign() bool { return a.origin != fromHandler }
+
+// markForeign records that the response may not be the handler's. Such a response is never a success.
+func (a *attempt) markForeign(from origin) {
+	a.origin = from
+	a.succeeded = false
 }
 
-// fail replaces the response of an attempt by an error.
-func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
+type attemptKey struct{}
+
+// attachTo returns a context through which an existing server reports its error and its principal to the attempt.
+func (a *attempt) attachTo(ctx context.Context) context.Context {
+	ctx = context.WithValue(ctx, attemptKey{}, a)
+	ctx, a.principal = watchPrincipal(ctx)
+	return ctx
+}
+
+// watchBody replaces the body of r, so that the attempt shows whether the server has read it. The first read releases held.
+func (a *attempt) watchBody(r *http.Request, held *permit) {
+	a.request = &watchedBody{Reader: r.Body, permit: held}
+	r.Body = a.request
+}
+
+// endRun records what the handler has reported through ctx, and whether ctx has ended before the handler.
+func (a *attempt) endRun(ctx context.Context, state responseState) {
+	a.timedOut = ctx.Err() != nil
+	a.state = state
+	if recorded := a.recorded.Load(); recorded != nil {
+		a.state.cause = *recorded
+	}
+}
+
+// estimateOverrun sets mayRunFor if a timeout middleware has responded for the handler after the time elapsed.
+func (a *attempt) estimateOverrun(elapsed, limit time.Duration) {
+	if a.isFromTimeoutMiddleware(elapsed) {
+		a.mayRunFor = max(min(5*elapsed, limit), time.Millisecond)
+	}
+}
+
+// ignoreStatusWithoutBody lets a response that has only a status count as no response.
+func (a *attempt) ignoreStatusWithoutBody() {
+	if a.body.Len() == 0 && a.encode == nil {
+		a.status = 0
+	}
+}
+
+// endResponse completes the response with its final header. Like net/http, it takes a missing status as 200.
+func (a *attempt) endResponse(header http.Header) {
+	a.header = header
+	a.isSilent = a.status == 0
+	a.WriteHeader(http.StatusOK)
+}
+
+func (a *attempt) markSucceeded() { a.succeeded = true }
+
+func (a *attempt) markFailedAfterSuccess() { a.followsSuccess = true }
+
+func (a *attempt) markRolledBack() { a.state.cause = &Error{NotApplied: true} }
+
+// inheritPrincipal is for a success that replaces the response of the attempt original.
+func (a *attempt) inheritPrincipal(original *attempt) { a.principal = original.principal }
+
+// inheritTimeout is for a refusal into which a middleware has turned the error of the attempt original.
+func (a *attempt) inheritTimeout(original *attempt) { a.timedOut = original.timedOut }
+
+func (a *attempt) deferBody(encode func() ([][]byte, error)) { a.encode = encode }
+
+// restartWithError records an error and discards the response, so that the error can be written in its place.
+func (a *attempt) restartWithError(ctx context.Context, err error, header http.Header) {
 	a.state.cause = err
 	a.aborted = isAbort(err)
 	a.err = toError(err)
 	a.rule = ruleOf(err)
 	a.errLevel = errorLevel(ctx, a.err)
 
-	a.header = x.w.Header().Clone()
+	a.header = header
 	a.status = 0
 	a.encode = nil
 	a.body.Reset()
-	writeError(a, x.r, x.state.op, a.err)
 }
 
 // failure returns the reason why the attempt has failed, for the log of a response that replaces its own.
@@ -74,13 +141,6 @@ func (a *attempt) failure() error {
 		return a.state.cause
 	}
 	return fmt.Errorf("the handler has responded with %d", a.status)
-}
-
-// replaceBySuccess returns success, which a rule has chosen, as the response instead of that of a.
-func (x *exchange) replaceBySuccess(rule string, a, success *attempt) *attempt {
-	x.logUnsentError(a)
-	success.principal = a.principal
-	return success.byRule(rule)
 }
 
 // byRule records the rule that has chosen a success. If that success has become an error, the rule of the
@@ -147,7 +207,7 @@ func DeferBodyParts(w http.ResponseWriter, r *http.Request, encode func() ([][]b
 	if !isSuccess(status) || !bodyAllowed(status) {
 		return false
 	}
-	a.encode = encode
+	a.deferBody(encode)
 	return true
 }
 

@@ -102,7 +102,7 @@ func (a *attempt) isFinal() bool {
 	if a.succeeded {
 		return true
 	}
-	if a.timedOut || a.isForeign { // the retry may get another response
+	if a.timedOut || a.isForeign() { // the retry may get another response
 		return false
 	}
 	return IsFinal(a.status)
@@ -137,7 +137,7 @@ func (a *attempt) classify(onlyAttempt bool) attemptResult {
 		return resultUnknown
 	case a.isFinal():
 		return resultFinal
-	case a.isMarkedNotApplied(), a.isForeign:
+	case a.isMarkedNotApplied(), a.isForeign():
 		return resultNotApplied
 	case a.timedOut, isTimeout(a.status):
 		return resultUnknown

@@ -64,7 +64,7 @@ func (x *exchange) sendUnchecked(ctx context.Context, a *attempt) error {
 // dependsOnMiddlewares reports whether the middlewares before the guard can still change the result of an attempt.
 func (x *exchange) dependsOnMiddlewares(a *attempt) bool {
 	switch {
-	case !x.isWithinChain(), a.isFromStranger, x.postponed != nil:
+	case !x.isWithinChain(), a.origin == fromAuthentication, x.postponed != nil:
 		return false
 	case x.g.transactional != nil: // the guard has ended the transaction itself, but a middleware may turn an error into a 4xx
 		return a.status >= http.StatusInternalServerError && x.canPassErrorOn(a) && !x.state.takenOver
@@ -109,14 +109,14 @@ func (x *exchange) resultOf(a *attempt, isPassedOn bool, end *middlewareResult) 
 	case end == nil:
 	case errors.Is(end.err, errMiddlewareRepeats): // it has rolled this attempt back
 		x.state.position, x.isCounted = position{layer: x.state.position.layer}, true // no read and no event is needed
-		end.response.state.cause = &Error{NotApplied: true}
+		end.response.markRolledBack()
 		return end.response
 	case a.succeeded && (end.err != nil || end.response.status != a.status && !isSuccess(end.response.status)):
 		return x.failureAfterSuccess(end)
 	case end.lacksSuccessOf(a):
 		return x.unconfirmedSuccess(errMiddlewareSilent)
 	case isPassedOn && a.status >= http.StatusInternalServerError && isClientError(end.response.status) && !isTimeout(end.response.status):
-		end.response.timedOut = a.timedOut // a middleware has turned the handler's error into a refusal
+		end.response.inheritTimeout(a) // a middleware has turned the handler's error into a refusal
 		return end.response
 	}
 	return a
@@ -138,10 +138,8 @@ func (x *exchange) failureAfterSuccess(end *middlewareResult) *attempt {
 	if isSuccess(failed.status) || x.state.op.StateUnknown && failed.looksLikeFailure() && failed.status != http.StatusConflict {
 		return x.unconfirmedSuccess(end.err)
 	}
-	if elapsed := time.Since(x.startedAt); failed.isFromTimeoutMiddleware(elapsed) {
-		failed.mayRunFor = x.g.overrunAfter(elapsed)
-	}
-	failed.followsSuccess = true
+	failed.estimateOverrun(time.Since(x.startedAt), x.g.cfg.ExecutionTimeout)
+	failed.markFailedAfterSuccess()
 	return failed
 }
 
@@ -149,7 +147,7 @@ func (x *exchange) failureAfterSuccess(end *middlewareResult) *attempt {
 func (x *exchange) unconfirmedSuccess(cause error) *attempt {
 	failed := x.failedAttempt(x.r.Context(), stateUnknownError("failed-after-handler",
 		"The server has failed after the handler; it is unknown whether the request was applied", cause))
-	failed.followsSuccess = true
+	failed.markFailedAfterSuccess()
 	return failed
 }
 

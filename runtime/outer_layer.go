@@ -2,7 +2,6 @@ package runtime
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"hash/maphash"
@@ -101,15 +100,15 @@ func (w *outerWriter) Flush() {
 // start begins the response, unless it has begun.
 func (w *outerWriter) start(status int) {
 	if w.response.status == 0 && status >= http.StatusOK {
-		w.response.status, w.isHeld = status, w.handover.start()
+		w.response.WriteHeader(status)
+		w.isHeld = w.handover.start()
 	}
 }
 
 // finish ends the chain, and sends a response that was held back, unless the request must pass the chain again.
 func (w *outerWriter) finish() *middlewareResult {
 	a := &w.response
-	a.isSilent = a.status == 0
-	a.header, a.status = w.Header(), cmp.Or(a.status, http.StatusOK)
+	a.endResponse(w.Header())
 	end := &middlewareResult{response: a}
 	switch w.handover.end(end); {
 	case end.replacement != nil:

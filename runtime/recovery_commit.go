@@ -75,7 +75,7 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 		DeletesAfterAnyError:     r.engine().DeletesAfterAnyError(),
 		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
 		Search: func() (found verdict.Search) {
-			if a.isFromStranger && (isFirst || r.state.key == "") {
+			if a.origin == fromAuthentication && (isFirst || r.state.key == "") {
 				return r.searchForRefusedCaller()
 			}
 			found, table = r.searchCommit()

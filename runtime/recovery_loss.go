@@ -107,7 +107,7 @@ func propertiesOf(namespace jsonObject) (properties map[string]string) {
 
 // verify reads at once, because other requests may hide the change before the retry arrives.
 func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) (sent, stored *attempt, isUnobserved bool) {
-	if a.isFromStranger && k.isKeyFresh() { // the handler has not run
+	if a.origin == fromAuthentication && k.isKeyFresh() { // the handler has not run
 		return a, a, false
 	}
 	if a.reportsSuccess() || !r.state.position.canRead || r.isHarmless() {
@@ -155,7 +155,7 @@ func (r *ruleRecovery) verifyChange(
 	case verdict.Succeed:
 		return found.success.byRule(v.Rule), found.success, false
 	case verdict.KeepAndStoreSuccess:
-		found.success.principal = a.principal
+		found.success.inheritPrincipal(a)
 		return a, found.success, false
 	case verdict.StateUnknown:
 		a = r.failedAttempt(ctx, verdictError(v, nil))

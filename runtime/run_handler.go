@@ -12,45 +12,43 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 		return x.failedAttempt(ctx, waitedTooLongError())
 	}
 	x.hasRun = true
+
 	a := &attempt{header: x.w.Header().Clone()}
 	ctx = x.withRequestDeadline(ctx)
-	if x.state.position.wrapsServer() {
-		ctx, a.principal = watchPrincipal(context.WithValue(ctx, attemptKey{}, a))
+	wrapsServer := x.state.position.wrapsServer()
+	if wrapsServer {
+		ctx = a.attachTo(ctx)
 	}
 	x.state.response = responseState{}
+
 	start := time.Now()
 	err := x.runScreened(h, a, x.requestWithContext(ctx))
-	a.state, a.timedOut = x.state.response, ctx.Err() != nil
-	if recorded := a.recorded.Load(); recorded != nil {
-		a.state.cause = *recorded
-	}
+	a.endRun(ctx, x.state.response)
 	if err != nil {
 		x.fail(ctx, a, err)
 	}
 	x.handlerErr = a.state.cause
+
 	if a.failsAfterSuccess() {
 		return x.unconfirmedSuccess(a.state.cause)
 	}
-	if elapsed := time.Since(start); x.state.position.wrapsServer() && !a.asksForRetry() && a.isFromTimeoutMiddleware(elapsed) {
-		a.mayRunFor = x.g.overrunAfter(elapsed)
+	if wrapsServer && !a.asksForRetry() {
+		a.estimateOverrun(time.Since(start), x.g.cfg.ExecutionTimeout)
 	}
-	if x.mayBeSilence(a.status) && a.body.Len() == 0 && a.encode == nil {
-		a.status = 0
+	if x.mayBeSilence(a.status) {
+		a.ignoreStatusWithoutBody()
 	}
 	if err := x.misleadingResponse(ctx, a.status); err != nil {
 		x.fail(ctx, a, err)
 	}
-	a.isSilent = a.status == 0
-	a.WriteHeader(http.StatusOK)
-	a.succeeded = x.isSuccessStatus(a.status)
+
+	a.endResponse(a.header)
+	if x.isSuccessStatus(a.status) {
+		a.markSucceeded()
+	}
 	x.screen(ctx, a)
 	a.normalizeHeader()
 	return a
-}
-
-// overrunAfter returns how long a handler may still run, after a timeout middleware has waited for elapsed.
-func (g *Guard) overrunAfter(elapsed time.Duration) time.Duration {
-	return max(min(5*elapsed, g.cfg.ExecutionTimeout), time.Millisecond)
 }
 
 // callHandler calls a handler or a function of Config. A panic becomes an error.
@@ -61,4 +59,24 @@ func callHandler(h Handler, w http.ResponseWriter, r *http.Request) (err error) 
 		}
 	}()
 	return h(w, r)
+}
+
+// failedAttempt returns an attempt whose response is an error of the guard.
+func (x *exchange) failedAttempt(ctx context.Context, err error) *attempt {
+	a := &attempt{}
+	x.fail(ctx, a, err)
+	return a
+}
+
+// fail replaces the response of an attempt by an error.
+func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
+	a.restartWithError(ctx, err, x.w.Header().Clone())
+	writeError(a, x.r, x.state.op, a.err)
+}
+
+// replaceBySuccess returns success, which a rule has chosen, as the response instead of that of a.
+func (x *exchange) replaceBySuccess(rule string, a, success *attempt) *attempt {
+	x.logUnsentError(a)
+	success.inheritPrincipal(a)
+	return success.byRule(rule)
 }

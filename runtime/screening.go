@@ -187,8 +187,7 @@ func (x *exchange) runScreened(h Handler, a *attempt, r *http.Request) error {
 	if Principal(r.Context()) != "" {
 		return callHandler(h, a, r)
 	}
-	a.request = &watchedBody{Reader: r.Body, permit: x.permit}
-	r.Body = a.request
+	a.watchBody(r, x.permit)
 	x.permit.endAfter(maxPermitInHandler)
 	defer x.permit.endAfter(maxPermitTime)
 	return callHandler(h, a, r)
@@ -196,26 +195,36 @@ func (x *exchange) runScreened(h Handler, a *attempt, r *http.Request) error {
 
 // screen learns from a response whether the server accepts the caller, and marks the responses of middlewares.
 func (x *exchange) screen(ctx context.Context, a *attempt) {
+	x.findOrigin(ctx, a)
+	if x.withheldLimit > 0 && !a.isForeign() {
+		x.state.maxBody = x.withheldLimit
+	}
+}
+
+func (x *exchange) findOrigin(ctx context.Context, a *attempt) {
 	switch status := a.status; {
 	case a.request == nil, a.rule != "", x.g.store == nil:
 	case x.isLoginPage(ctx, a):
 		x.noteRefused()
-		a.succeeded, a.isForeign, a.isFromStranger = false, true, true
+		a.markForeign(fromAuthentication)
 	case isSuccess(status), isOneOf(status, http.StatusConflict, http.StatusUnprocessableEntity):
 		x.noteAccepted()
 	case status >= http.StatusInternalServerError, isTimeout(status), a.timedOut:
 	case isUnauthenticated(status):
 		x.noteRefused()
-		a.isForeign, a.isFromStranger = true, x.mayPrecedeAuthentication()
+		if x.mayPrecedeAuthentication() {
+			a.markForeign(fromAuthentication)
+		} else {
+			a.markForeign(perhapsFromMiddleware)
+		}
 		x.forgiveUsedToken(ctx, a)
+	case x.mayPrecedeAuthentication() && a.succeeded:
+		x.screenRedirect(ctx, a)
 	case x.mayPrecedeAuthentication():
 		x.screenRefusal(ctx, a)
 		// A server without credentials forbids only the request, and not the caller.
 	case status == http.StatusForbidden && x.callerID() != 0 && !x.isAccepted():
 		x.noteRefused()
-	}
-	if x.withheldLimit > 0 && !a.isForeign {
-		x.state.maxBody = x.withheldLimit
 	}
 }
 
@@ -243,19 +252,41 @@ func (x *exchange) screenRefusal(ctx context.Context, a *attempt) {
 		x.g.callers.throttled.add(x.callerID())
 		x.g.warnOfReads()
 	}
-	isAccepted := x.isAccepted()
-	if a.succeeded { // an operation without a rule may succeed with a redirect, unless that leads to a login
-		a.succeeded = isAccepted && a.request.wasRead.Load() || isInTransaction(ctx) || !x.recovery.probe().refusesCaller()
-		a.isForeign = !a.succeeded
+	if isRedirect(a.status) || a.status == http.StatusRequestEntityTooLarge {
+		a.markForeign(perhapsFromMiddleware)
+	}
+	if x.isAccepted() {
 		return
 	}
-	errorType, hasReadBody := a.errorType(), a.request.wasRead.Load()
+
+	errorType := a.errorType()
+	hasReadBody := a.request.wasRead.Load()
 	// If anybody may read, no read shows that the server accepts the caller, and the response may be the router's.
-	mayBeRouters := !isAccepted && !hasReadBody && errorType == "" && x.g.callers.hasPublicReads.Load()
-	a.isForeign = mayBeRouters || isRedirect(a.status) || a.status == http.StatusRequestEntityTooLarge
-	if !isAccepted && x.isRefusalOfCaller(ctx, a, strings.HasPrefix(errorType, "NoSuch")) {
-		x.noteRefused()
-		a.isForeign, a.isFromStranger = true, !hasReadBody || x.withheldLimit > 0
+	if !hasReadBody && errorType == "" && x.g.callers.hasPublicReads.Load() {
+		a.markForeign(perhapsFromMiddleware)
+	}
+	if !x.isRefusalOfCaller(ctx, a, strings.HasPrefix(errorType, "NoSuch")) {
+		return
+	}
+
+	x.noteRefused()
+	if !hasReadBody || x.withheldLimit > 0 {
+		a.markForeign(fromAuthentication)
+	} else {
+		a.markForeign(perhapsFromMiddleware)
+	}
+}
+
+// screenRedirect checks a redirect, with which an operation without a rule may succeed. It is no success if it leads to a login.
+func (x *exchange) screenRedirect(ctx context.Context, a *attempt) {
+	if x.isAccepted() && a.request.wasRead.Load() {
+		return
+	}
+	if isInTransaction(ctx) { // a read might wait for the connection of the transaction
+		return
+	}
+	if x.recovery.probe().refusesCaller() {
+		a.markForeign(perhapsFromMiddleware)
 	}
 }
 

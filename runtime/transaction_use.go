@@ -16,7 +16,7 @@ func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
 		x.g.usingTransaction.LoadOrStore(x.state.op, true)
 		return
 	}
-	if !a.succeeded || a.isForeign || !x.mustRunOnce() {
+	if !a.succeeded || a.isForeign() || !x.mustRunOnce() {
 		return
 	}
 	if _, isReported := x.g.reportedUnused.LoadOrStore(x.state.op.ID, true); isReported {

@@ -144,9 +144,9 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 		outcome = nil
 	}
 	// Within the transaction, no read could test whether this 404 has refused the caller.
-	if a.isFromStranger && a.status == http.StatusNotFound && !k.isRefusalOfCaller(ctx, a, false) {
+	if a.origin == fromAuthentication && a.status == http.StatusNotFound && !k.isRefusalOfCaller(ctx, a, false) {
 		event = EventExecuted
-		a.isFromStranger = false
+		a.markForeign(perhapsFromMiddleware)
 		k.storeRefusal(a)
 	}
 	k.shareOutcome(outcome)
