@@ -37,7 +37,7 @@ var gates = map[string][]string{
 
 	"icebergTable":        {"protect.go"},
 	"serveOuterLayer":     {"protect.go"},
-	"correctRefusal":      {"screening.go"},
+	"correctRefusal":      {"screening_body.go"},
 	"lacksFunction":       {"protect.go"},
 	"hasInner":            {"middleware.go", "protect.go"},
 	"newServedOperations": {"guard.go"},

@@ -1,121 +1,42 @@
 package runtime
 
 import (
-	"context"
-	"crypto/rand"
-	"encoding/hex"
-	"net/http"
+	"hash/maphash"
 	"slices"
 	"strings"
-	"sync/atomic"
-
-	"github.com/onceberg/onceberg/internal/secretname"
 )
 
-// This file recognises the sender of a request if WithPrincipal has not run before the guard.
+// callerIdentity describes the sender of one request, and connects it to the guard's memory of recent callers.
+// It computes its fields at their first use, because most requests need none of them.
+type callerIdentity struct {
+	x *exchange
 
-// principalWatch receives the principal of an authentication that runs after the guard.
-type principalWatch struct{ seen atomic.Pointer[string] }
-
-type principalWatchKey struct{}
-
-func watchPrincipal(ctx context.Context) (context.Context, *principalWatch) {
-	watch := &principalWatch{}
-	return context.WithValue(ctx, principalWatchKey{}, watch), watch
-}
-
-func (w *principalWatch) name() string {
-	if w != nil && w.seen.Load() != nil {
-		return *w.seen.Load()
-	}
-	return ""
-}
-
-// processSecret is a part of the digests of passwords. Without it, a copy of the records would let
-// an attacker test guesses.
-var processSecret = rand.Text()
-
-// credentialsOf returns the headers, query parameters and certificate of a request that identify its sender.
-func credentialsOf(r *http.Request) (credentials []string) {
-	add := func(fields map[string][]string) {
-		for name, values := range fields {
-			name = strings.ToLower(name)
-			if !isCredential(name) {
-				continue
-			}
-			credentials = append(credentials, name+"\n"+strings.Join(values, "\n"))
-			isBasicAuth := len(values) > 0 && schemeOf(values[0]) == "basic"
-			if isBasicAuth || strings.Contains(name, "pass") {
-				credentials = append(credentials, processSecret)
-			}
-		}
-	}
-	add(r.Header)
-	if r.URL.RawQuery != "" {
-		add(r.URL.Query())
-	}
-	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
-		credentials = append(credentials, string(r.TLS.PeerCertificates[0].Raw))
-	}
-	slices.Sort(credentials)
-	return credentials
-}
-
-// isCredential judges a header or a parameter by its name in lower case.
-func isCredential(name string) bool {
-	if name == "user-agent" || strings.Contains(name, "idempot") { // they contain "user" and "key"
-		return false
-	}
-	if strings.HasPrefix(name, "content-") || strings.HasPrefix(name, "accept") {
-		return false
-	}
-	for _, word := range []string{"auth", "user", "principal", "identity", "tenant", "email", "cert", "key"} {
-		if strings.Contains(name, word) {
-			return true
-		}
-	}
-	return secretname.Matches(name)
-}
-
-func schemeOf(authorization string) string {
-	scheme, _, _ := strings.Cut(authorization, " ")
-	return strings.ToLower(scheme)
-}
-
-// isSigned reports whether the credentials of a request are valid only for this request.
-func isSigned(r *http.Request) bool {
-	scheme := schemeOf(r.Header.Get("Authorization"))
-	return strings.HasPrefix(scheme, "aws4-") || isOneOf(scheme, "dpop", "digest", "negotiate", "signature")
-}
-
-// digest returns a hash that differs for each key, so that records cannot be linked by it.
-func (k *keyedRequest) digest(values ...string) string {
-	h := newFieldHash()
-	h.add(k.claim.Key, values...)
-	sum := h.sum()
-	return hex.EncodeToString(sum[:12])
+	sentCredentials []string
+	hash            callerID
+	hasCredentials  bool
+	hasHash         bool
 }
 
 // credentials returns the credentials that the request had when it entered the server.
-func (x *exchange) credentials() []string {
-	if x.hasCredentials {
-		return x.sentCredentials
+func (c *callerIdentity) credentials() []string {
+	if c.hasCredentials {
+		return c.sentCredentials
 	}
-	credentials := credentialsOf(x.entryRequest())
-	for _, declared := range x.declaredCredentials() {
+	credentials := credentialsOf(c.x.entryRequest())
+	for _, declared := range c.declaredCredentials() {
 		if !slices.Contains(credentials, declared) {
 			credentials = append(credentials, declared)
 		}
 	}
-	x.sentCredentials = credentials
-	x.hasCredentials = true
+	c.sentCredentials = credentials
+	c.hasCredentials = true
 	return credentials
 }
 
 // declaredCredentials returns the values for the security schemes of the spec.
-func (x *exchange) declaredCredentials() (credentials []string) {
-	for _, field := range x.state.op.Credentials {
-		if value := strings.Join(field.values(x.entryRequest()), "\n"); value != "" {
+func (c *callerIdentity) declaredCredentials() (credentials []string) {
+	for _, field := range c.x.state.op.Credentials {
+		if value := strings.Join(field.values(c.x.entryRequest()), "\n"); value != "" {
 			credentials = append(credentials, strings.ToLower(field.Name)+"\n"+value)
 		}
 	}
@@ -123,10 +44,63 @@ func (x *exchange) declaredCredentials() (credentials []string) {
 }
 
 // lacksRequiredAuth reports whether the spec requires authentication, and the request shows none.
-func (x *exchange) lacksRequiredAuth() bool {
-	if !x.state.op.RequiresAuth || Principal(x.r.Context()) != "" {
+func (c *callerIdentity) lacksRequiredAuth() bool {
+	r := c.x.r
+	if !c.x.state.op.RequiresAuth || Principal(r.Context()) != "" {
 		return false
 	}
-	hasCertificate := x.r.TLS != nil && len(x.r.TLS.PeerCertificates) > 0
-	return !hasCertificate && x.declaredCredentials() == nil
+	hasCertificate := r.TLS != nil && len(r.TLS.PeerCertificates) > 0
+	return !hasCertificate && c.declaredCredentials() == nil
+}
+
+// id returns the hash under which the guard remembers this caller.
+func (c *callerIdentity) id() callerID {
+	if c.hasHash {
+		return c.hash
+	}
+	for _, credential := range c.credentials() {
+		pair := [2]uint64{uint64(c.hash), maphash.String(callerSeed, credential)}
+		c.hash = callerID(maphash.Comparable(callerSeed, pair)) | 1 // zero means no credentials
+	}
+	if proof := c.x.entryRequest().Header.Get("Dpop"); proof != "" { // the token is valid only with its proof
+		c.hash ^= callerID(maphash.String(callerSeed, proof))
+	}
+	c.hasHash = true
+	return c.hash
+}
+
+func (c *callerIdentity) recent() *callers { return &c.x.g.callers }
+
+// isAccepted reports whether the server's authentication has recently accepted the credentials of the request.
+func (c *callerIdentity) isAccepted() bool {
+	if Principal(c.x.r.Context()) != "" {
+		return true
+	}
+	return c.recent().accepted.has(c.id()) && !c.isRefused()
+}
+
+// isRefused reports whether the server has recently refused the credentials of the request.
+func (c *callerIdentity) isRefused() bool { return c.recent().refused.has(c.id()) }
+
+func (c *callerIdentity) noteAccepted() {
+	c.recent().accepted.add(c.id())
+	if c.id() != 0 { // all callers without credentials share the ID 0, so one success must not clear the others
+		c.recent().refused.remove(c.id())
+	}
+}
+
+func (c *callerIdentity) noteRefused() {
+	c.recent().refused.add(c.id())
+	setNow(&c.recent().lastRefusal)
+}
+
+// noteThrottled records that a read of the guard has used up the quota of this caller.
+func (c *callerIdentity) noteThrottled() { c.recent().throttled.add(c.id()) }
+
+// noteUsedToken records that a read of the guard has used up a token. The server then treats the tokens of all callers so.
+func (c *callerIdentity) noteUsedToken() { setNow(&c.recent().lastUsedToken) }
+
+// hasCostlyReads reports whether a read has recently used up a token, or the quota of this caller.
+func (c *callerIdentity) hasCostlyReads() bool {
+	return isWithin(&c.recent().lastUsedToken, callerMemory) || c.recent().throttled.has(c.id())
 }

@@ -37,22 +37,18 @@ type exchange struct {
 	unusedReads []postponedRead // of chain.reads
 	hasRun      bool            // a handler has run in this pass
 
-	keyed        *keyedRequest // nil without a key
-	caller       *callerID     // see callerID
-	permit       *permit       // set while a caller who is not accepted uses the store
-	hasReadFirst bool          // the server has accepted a request of the guard before the caller's own
-	deniedReads  int
-	configRead   *reading // the last read of the configuration; see loadSeparator
-	// withheldLimit is the true value of state.maxBody if admitUnchecked has lowered it, and otherwise zero.
-	withheldLimit int64
+	keyed *keyedRequest // nil without a key
 
-	sentCredentials []string // see credentials
-	hasCredentials  bool
+	caller    callerIdentity
+	screening screening
+	reads     readHistory
 }
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
 	state.sentKeys = r.Header.Values(state.op.KeyHeader)
 	x := &exchange{g: g, w: &responseWriter{ResponseWriter: w}, r: r, state: state, startedAt: time.Now(), entryPoint: entry.Of(r.Context())}
+	x.caller = callerIdentity{x: x}
+	x.screening = screening{x: x}
 	if c := handoverOf(r.Context()); c != nil && c.entryPoint == x.entryPoint && c.guard == g {
 		x.handover, x.unusedReads = c, c.reads
 	}

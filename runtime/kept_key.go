@@ -58,11 +58,10 @@ func (r *keptKey) isWaiting() bool { return r != nil && !r.isTaken.Load() }
 // refusalOfNextPass returns the response if a middleware has refused the next pass with a status. The first pass may
 // have used up the caller's token or quota, so the client's retry waits for its read, and does not postpone it.
 func (r *keptKey) refusalOfNextPass(status int) error {
-	callers := &r.owner.g.callers
 	if status == http.StatusTooManyRequests {
-		callers.throttled.add(r.owner.callerID())
+		r.owner.caller.noteThrottled()
 	} else if isUnauthenticated(status) {
-		setNow(&callers.lastUsedToken)
+		r.owner.caller.noteUsedToken()
 	}
 	return waitedTooLongError()
 }

@@ -77,7 +77,7 @@ func (x *exchange) serveKeyed() error {
 		k.observe(EventInvalidKey)
 		return ruled("invalid-key", err)
 	}
-	if done, err := x.screenLargeRequest(); done {
+	if done, err := x.screening.checkLargeRequest(); done {
 		return err
 	}
 	if k.claim.Binding, err = newBinding(k.r, state); err != nil {
@@ -175,11 +175,10 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 
 // try reserves the key and runs the handler. If a record holds the key, it only returns that record.
 func (k *keyedRequest) try() (holder *store.Record, err error) {
-	var ok bool
-	if k.permit, ok = k.awaitPermit(); !ok {
+	if !k.screening.awaitPermit() {
 		return nil, unavailableError("client-disconnected", "The request was not executed", nil)
 	}
-	defer k.releasePermit()
+	defer k.screening.releasePermit()
 	if k.g.transactional != nil {
 		return k.tryTransactional()
 	}

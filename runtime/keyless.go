@@ -22,7 +22,7 @@ func (x *exchange) serveWithoutKey() error {
 		x.observe(EventInvalidKey)
 		return ruled("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
 	}
-	if done, err := x.screenLargeRequest(); done {
+	if done, err := x.screening.checkLargeRequest(); done {
 		return err
 	}
 	return x.runWithoutKey()
@@ -84,11 +84,10 @@ func (x *exchange) needsTransaction(ctx context.Context) bool {
 // runBuffered runs the handler of a request without a key, and keeps its response in memory.
 func (x *exchange) runBuffered(ctx context.Context) *attempt {
 	if x.needsTransaction(ctx) {
-		var ok bool
-		if x.permit, ok = x.awaitPermit(); !ok {
+		if !x.screening.awaitPermit() {
 			return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
 		}
-		defer x.releasePermit()
+		defer x.screening.releasePermit()
 		return x.runInTransaction(ctx)
 	}
 	return x.runHandler(ctx, x.handler)

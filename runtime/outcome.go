@@ -185,8 +185,8 @@ func (k *keyedRequest) newNote(a *attempt) (note replayNote) {
 	if Principal(k.r.Context()) != "" {
 		return note
 	}
-	note.wasAnonymous = k.lacksRequiredAuth()
-	if credentials := k.credentials(); len(credentials) > 0 {
+	note.wasAnonymous = k.caller.lacksRequiredAuth()
+	if credentials := k.caller.credentials(); len(credentials) > 0 {
 		note.credentials = k.digest(credentials...)
 	}
 	if name := a.principal.name(); name != "" {

@@ -43,7 +43,7 @@ var blockedRead = reading{result: verdict.ReadFailed, status: http.StatusTooMany
 func (x *exchange) canPassAgain() bool {
 	sent := x.entryPoint.Request
 	hasSameBody := sent.ContentLength == int64(len(x.state.body)) || sent.ContentLength < 0 && contentCoding(sent.Header) == ""
-	return hasSameBody && len(x.handover.reads) < maxPostponedReads && !x.hasCostlyReads()
+	return hasSameBody && len(x.handover.reads) < maxPostponedReads && !x.caller.hasCostlyReads()
 }
 
 // readOrPostpone returns the result of a read that must precede the handler. send sends it, and returns early if givesUp
@@ -54,7 +54,7 @@ func (x *exchange) readOrPostpone(id string, send func(givesUp bool) reading) re
 		x.unusedReads = slices.Concat(x.unusedReads[:i], x.unusedReads[i+1:])
 		return found
 	}
-	c, callers := x.handover, &x.g.callers
+	c := x.handover
 	if !x.canPassAgain() {
 		return send(false)
 	}
@@ -69,9 +69,9 @@ func (x *exchange) readOrPostpone(id string, send func(givesUp bool) reading) re
 		// If the middlewares refuse the read, they would refuse the second pass too. The client's retry then does not make way.
 		switch later := send(false); {
 		case later.status == http.StatusTooManyRequests:
-			callers.throttled.add(x.callerID())
+			x.caller.noteThrottled()
 		case later.status == 0 && later.result == verdict.ReadUnsupported, isUnauthenticated(later.status):
-			setNow(&callers.lastUsedToken)
+			x.caller.noteUsedToken()
 		default:
 			end.next = &nextPass{reads: append(c.reads, postponedRead{id, later}), body: x.state.body}
 		}

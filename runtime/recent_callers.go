@@ -16,20 +16,6 @@ type callerID uint64
 
 var callerSeed = maphash.MakeSeed()
 
-func (x *exchange) callerID() callerID {
-	if x.caller == nil {
-		var id callerID
-		for _, credential := range x.credentials() {
-			id = callerID(maphash.Comparable(callerSeed, [2]uint64{uint64(id), maphash.String(callerSeed, credential)})) | 1
-		}
-		if proof := x.entryRequest().Header.Get("Dpop"); proof != "" { // the token is valid only with its proof
-			id ^= callerID(maphash.String(callerSeed, proof))
-		}
-		x.caller = &id
-	}
-	return *x.caller
-}
-
 const (
 	// callerMemory is how long the guard remembers a fact about a caller.
 	callerMemory = 5 * time.Minute
@@ -101,24 +87,4 @@ func setNow(at *atomic.Pointer[time.Time]) {
 func isWithin(at *atomic.Pointer[time.Time], d time.Duration) bool {
 	t := at.Load()
 	return t != nil && time.Since(*t) < d
-}
-
-// isAccepted reports whether the server's authentication has recently accepted the credentials of the request.
-func (x *exchange) isAccepted() bool {
-	if Principal(x.r.Context()) != "" {
-		return true
-	}
-	return x.g.callers.accepted.has(x.callerID()) && !x.g.callers.refused.has(x.callerID())
-}
-
-func (x *exchange) noteAccepted() {
-	x.g.callers.accepted.add(x.callerID())
-	if x.callerID() != 0 { // all callers without credentials share the ID 0, so one success must not clear the others
-		x.g.callers.refused.remove(x.callerID())
-	}
-}
-
-func (x *exchange) noteRefused() {
-	x.g.callers.refused.add(x.callerID())
-	setNow(&x.g.callers.lastRefusal)
 }

@@ -57,7 +57,7 @@ func (r *ruleRecovery) collectEvidence(k *keyedRequest) string {
 	if !r.state.position.canRead {
 		return ""
 	}
-	if r.rule.Effect != iceberg.Commit && !r.isSafeToRepeat() && r.mayReadFirst() {
+	if r.rule.Effect != iceberg.Commit && !r.isSafeToRepeat() && r.screening.mayReadFirst() {
 		path, _ := r.objectPaths()
 		r.before = r.read(path)
 	}

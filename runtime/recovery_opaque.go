@@ -82,7 +82,7 @@ func (o opaqueRecovery) checkReplayAfter(loaded reading, k *keyedRequest, outcom
 	facts.ReadsObject = readsObject
 	facts.ListsNamespaces = o.listsNamespaces
 	if !o.isEarlierCode() && !o.state.op.needsPrincipal() {
-		facts.HandlerMayAuthenticate = len(o.credentials()) > 0 && !o.knowsPrincipal(found)
+		facts.HandlerMayAuthenticate = len(o.caller.credentials()) > 0 && !o.knowsPrincipal(found)
 	}
 	return replayCheck{Verdict: verdict.OnReplay(facts), read: found}
 }

@@ -97,7 +97,7 @@ const maxDeniedReads = 4
 
 func (r reader) readFor(purpose readPurpose, path string) reading {
 	p := r.state.position
-	if r.deniedReads >= maxDeniedReads && !r.isAccepted() {
+	if r.reads.denied >= maxDeniedReads && !r.caller.isAccepted() {
 		return reading{result: verdict.ReadDenied, status: http.StatusForbidden}
 	}
 	var inner *entry.Point
@@ -105,12 +105,7 @@ func (r reader) readFor(purpose readPurpose, path string) reading {
 		inner = p.inner
 	}
 	found := r.readWithSeparator(inner, purpose, path)
-	switch found.result {
-	case verdict.ReadDenied:
-		r.deniedReads++
-	case verdict.ReadFound, verdict.ReadMissing:
-		r.hasReadFirst = true
-	}
+	r.reads.add(found.result)
 	return found
 }
 

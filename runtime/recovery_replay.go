@@ -109,7 +109,7 @@ func (r *ruleRecovery) mayHaveRightsOutside() bool {
 	p := r.state.position
 	hasEnteredAtRouter := p.entry != nil && p.entry.Server != nil && httpServerOf(r.r) != nil
 	hasSkipped := p.inner != nil || hasEnteredAtRouter
-	return hasSkipped && len(r.credentials()) > 0
+	return hasSkipped && len(r.caller.credentials()) > 0
 }
 
 // isAuthorized reports whether Config.Authorize replaces the read before a replay.
@@ -133,7 +133,7 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, 
 		IsDelete:          r.r.Method == http.MethodDelete,
 		IsAuthorized:      r.isAuthorized(),
 		Caller:            r.callerOf(k, note, found),
-		LacksRequiredAuth: r.lacksRequiredAuth() && !note.wasAnonymous,
+		LacksRequiredAuth: r.caller.lacksRequiredAuth() && !note.wasAnonymous,
 		Read:              found.result,
 		ReadStatus:        found.status,
 	}
@@ -161,7 +161,7 @@ func (r reader) callerOf(k *keyedRequest, note replayNote, found reading) verdic
 		return verdict.FirstCaller
 	case note.principal != "" && found.principal != "":
 		return verdict.OtherPrincipal
-	case len(r.credentials()) == 0, r.lacksRequiredAuth():
+	case len(r.caller.credentials()) == 0, r.caller.lacksRequiredAuth():
 		return verdict.NoCredentials
 	}
 	return verdict.OtherCredentials
@@ -177,5 +177,5 @@ func (r reader) isFirstCaller(k *keyedRequest, note replayNote, found reading) b
 	if note.credentials == "" { // also if an earlier release has written the record
 		return Principal(r.r.Context()) != "" || !r.mayBeRefused(found)
 	}
-	return note.credentials == k.digest(r.credentials()...)
+	return note.credentials == k.digest(r.caller.credentials()...)
 }

@@ -52,7 +52,7 @@ func (r reader) readWithSeparator(inner *entry.Point, purpose readPurpose, path 
 		return found
 	}
 	if !r.loadSeparator(inner) { // the server may have looked in another namespace
-		return *r.configRead
+		return *r.reads.config
 	}
 	advertised := r.withKnownSeparator(path)
 	if advertised == sent {
@@ -64,7 +64,7 @@ func (r reader) readWithSeparator(inner *entry.Point, purpose readPurpose, path 
 // loadSeparator reads the configuration if the separator is unknown. It returns false after a temporary failure. After any
 // other result, it sends no more reads for this request.
 func (r reader) loadSeparator(inner *entry.Point) bool {
-	if r.configRead != nil && !separators.IsTemporary(statusOfConfig(*r.configRead)) {
+	if r.reads.config != nil && !separators.IsTemporary(statusOfConfig(*r.reads.config)) {
 		return true
 	}
 	prefix, _, _ := r.state.pathValue("prefix")
@@ -74,7 +74,7 @@ func (r reader) loadSeparator(inner *entry.Point) bool {
 			path += "?warehouse=" + url.QueryEscape(warehouse)
 		}
 		found := r.readVia(inner, r.state.position.entry, forState, path)
-		r.configRead = &found
+		r.reads.addConfig(found)
 		return statusOfConfig(found), found.object.text()
 	})
 	return !hasFailed

@@ -144,7 +144,7 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 		outcome = nil
 	}
 	// Within the transaction, no read could test whether this 404 has refused the caller.
-	if a.origin == fromAuthentication && a.status == http.StatusNotFound && !k.isRefusalOfCaller(ctx, a, false) {
+	if a.origin == fromAuthentication && a.status == http.StatusNotFound && !k.screening.isRefusalOfCaller(ctx, a, false) {
 		event = EventExecuted
 		a.markForeign(perhapsFromMiddleware)
 		k.storeRefusal(a)
