@@ -20,7 +20,8 @@ import (
 var icebergFiles = []string{
 	"recovery_rule.go", "recovery_partial.go", "recovery_base.go", "recovery_opaque.go", "recovery_read.go", "recovery_send.go", "recovery_separator.go", "recovery_rights.go",
 	"recovery_commit.go", "recovery_identity.go", "recovery_loss.go", "recovery_replay.go", "recovery_secrets.go", "recovery_undeclared.go",
-	"iceberg_operations.go", "iceberg_operations.gen.go", "served_operations.go", "outer_layer.go", "refused_commit.go",
+	"iceberg_operations.go", "iceberg_operations.gen.go", "served_operations.go",
+	"outer_layer.go", "outer_writer.go", "refused_commit.go",
 }
 
 // gates lists the names of icebergFiles that other files may use, with these files. Apart from newRecovery,

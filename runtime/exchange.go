@@ -11,64 +11,84 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// exchange is a request with its handler and the writer of its response.
+// exchange is one pass of a request through the inner layer. Only this file changes its fields. The
+// fields of its parts are changed only by the methods of each part.
 type exchange struct {
-	g        *Guard
-	w        *responseWriter
-	r        *http.Request
-	state    *requestState
-	handler  Handler
-	recovery recovery
-
+	g          *Guard
+	w          *responseWriter
+	r          *http.Request
+	state      *requestState
+	entryPoint *entry.Point // shared with the outer layer; nil if the request has none
 	startedAt  time.Time
-	entryPoint *entry.Point // shared with the outer layer; nil if the request has passed none
-	isCounted  bool         // an event has ended the request
 
-	handover       *handover                     // nil if the request has passed no outer layer
-	afterChain     func(*middlewareResult) error // the work that waits for the end of the chain; see sendJudged
-	cleanups       []func()                      // see finally
-	hasLeftChain   bool
-	hasClosedChain bool        // in addition, all middlewares have returned for certain
-	panicked       *panicError // of the handler, if the middlewares must get it; see passResponseOn
-	handlerErr     error       // the error or panic of an existing server's handler; see passResponseOn
+	handler    Handler
+	handlerErr error // the error or panic of the handler; see judgement.passResponseOn
+	recovery   recovery
+	isCounted  bool
 
-	// postponed sends a read that the open request has blocked; see postponedRead. The client then gets nothing of this pass.
-	postponed   func(*middlewareResult) error
-	unusedReads []postponedRead // of chain.reads
-	hasRun      bool            // a handler has run in this pass
-
-	keyed *keyedRequest // nil without a key
-
-	caller    callerIdentity
-	screening screening
-	reads     readHistory
+	// These are the parts.
+	keyed        *keyedRequest // nil without a key
+	caller       callerIdentity
+	screening    screening
+	reads        readHistory
+	postponement postponement
+	progress     progress
+	judgement    *judgement // nil until an attempt waits for the middlewares
 }
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
 	state.sentKeys = r.Header.Values(state.op.KeyHeader)
-	x := &exchange{g: g, w: &responseWriter{ResponseWriter: w}, r: r, state: state, startedAt: time.Now(), entryPoint: entry.Of(r.Context())}
+	x := &exchange{
+		g:          g,
+		w:          &responseWriter{ResponseWriter: w},
+		r:          r,
+		state:      state,
+		entryPoint: entry.Of(r.Context()),
+		startedAt:  time.Now(),
+	}
 	x.caller = callerIdentity{x: x}
 	x.screening = screening{x: x}
-	if c := handoverOf(r.Context()); c != nil && c.entryPoint == x.entryPoint && c.guard == g {
-		x.handover, x.unusedReads = c, c.reads
+
+	var postponed []postponedRead
+	if h := handoverOf(r.Context()); h != nil && h.entryPoint == x.entryPoint && h.guard == g {
+		x.progress.join(h)
+		postponed = h.reads
 	}
+	x.postponement = postponement{x: x, unused: postponed}
 	return x
 }
 
-// serveOperation serves a request whose path matches the operation in state.
+// serveOperation is the inner layer. It serves a request whose path matches the operation in state.
 func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *requestState, h Handler) {
 	x := g.newExchange(w, r, state)
 	x.handler = h
-	x.rejoinChain()
-	defer x.leave()
+	x.replaceRolledBack()
+	defer x.handOver()
+
 	if err := x.serve(); err != nil {
 		x.sendError(err)
 	}
-	if x.postponed != nil {
-		x.afterChain = x.postponed
+	if x.postponement.isActive() {
+		x.progress.advanceTo(awaitingMiddlewares)
 	}
-	if x.panicked != nil {
-		panic(x.panicked.value)
+	if x.judgement != nil && x.judgement.panicked != nil {
+		panic(x.judgement.panicked.value)
+	}
+}
+
+// replaceRolledBack handles a middleware that runs its transaction again, for example after a serialization failure.
+// It finishes the earlier exchange, which still holds the key, and lets this one take its place at the outer layer.
+func (x *exchange) replaceRolledBack() {
+	if x.progress.stage != noOuterLayer { // this is the first exchange of the pass
+		return
+	}
+	h := handoverOf(x.r.Context())
+	if h == nil || h.guard != x.g || !h.isFor(x.r) {
+		return
+	}
+	if hasEnded := h.endRolledBack(); hasEnded {
+		x.progress.join(h)
+		x.entryPoint = h.entryPoint
 	}
 }
 
@@ -117,3 +137,19 @@ func (x *exchange) requestWithContext(ctx context.Context) *http.Request {
 	r.Body = io.NopCloser(bytes.NewReader(x.state.body))
 	return r
 }
+
+// judgeLater leaves a judgement for finish.
+func (x *exchange) judgeLater(j *judgement) {
+	x.judgement = j
+	x.progress.advanceTo(awaitingMiddlewares)
+}
+
+// leaveMiddlewares replaces the writer and the context of the middlewares, which have ended with their return.
+func (x *exchange) leaveMiddlewares(lifetime context.Context, w http.ResponseWriter) {
+	x.w = &responseWriter{ResponseWriter: w}
+	x.r = x.r.WithContext(withLifetime{lifetime, x.r.Context()})
+	x.handlerErr = nil
+	x.progress.advanceTo(finishing)
+}
+
+func (x *exchange) setEntryPoint(p *entry.Point) { x.entryPoint = p }

@@ -4,17 +4,17 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// chain stands for the middlewares between the outer layer and the guard, for one request. One of them may hold a
-// transaction, which it commits or rolls back after the handler. So the guard leaves work for the end of the chain.
+// handover connects the outer layer with the inner layer, for one pass of a request. A middleware between them may hold a
+// transaction, which it commits or rolls back after the handler. So the inner layer leaves its unfinished exchange here,
+// and the outer layer finishes it when the middlewares have returned.
 //
-// Behind a timeout middleware, the guard runs in another goroutine, and the chain can end first.
+// Behind a timeout middleware, the inner layer runs in another goroutine, and the outer layer can end first.
 type handover struct {
 	guard      *Guard
 	entryPoint *entry.Point
@@ -22,29 +22,45 @@ type handover struct {
 	lifetime context.Context
 	// header has the response headers that were set before the outer layer.
 	header http.Header
-	// reads and key come from the previous pass, if the request passes the middlewares again; see postponedRead.
+	// reads and key come from the previous pass, if there was one; see postponement.
 	reads []postponedRead
 	key   *keptKey
-	// hasHandlerPanic is true if the guard has passed a panic of the handler on to the middlewares.
+	// hasHandlerPanic is true if the inner layer has given the middlewares a panic of the handler.
 	hasHandlerPanic atomic.Bool
 
-	mu                   sync.Mutex
-	hasStarted, hasEnded bool // hasStarted is about the response
-	holds                bool
-	err                  error
-	waiting              func(*middlewareResult)
+	mu      sync.Mutex
+	state   holdState
+	waiting *exchange
+	err     error // of a middleware, since the exchange waits
 }
 
-// middlewareResult is the result of the middlewares.
+// holdState says whether the outer layer holds the response back.
+//
+//	undecided -- hold -->                 holding -- end --> holdEnded
+//	undecided -- startResponse or end --> tooLateToHold
+type holdState int
+
+const (
+	undecided holdState = iota
+	holding
+	holdEnded
+	tooLateToHold
+)
+
+// middlewareResult is what the middlewares have returned to the outer layer.
 type middlewareResult struct {
 	// response has a body only if the outer layer has held it back.
 	response *attempt
 	// err is set if a middleware has failed in a way that the response may not show.
 	err error
-	// replacement is sent instead of a response that was held back.
+}
+
+// nextStep tells the outer layer what to do after exchange.finish. With the zero value, it sends the response of the middlewares.
+type nextStep struct {
+	// replacement is sent instead of that response.
 	replacement *attempt
-	// If next is set, the request passes the middlewares again.
-	next *nextPass
+	// If pass is set, the client gets no response yet, and the request enters the server again.
+	pass *nextPass
 }
 
 var (
@@ -57,88 +73,101 @@ type handoverKey struct{}
 
 // handoverOf returns nil if the request has passed no outer layer.
 func handoverOf(ctx context.Context) *handover {
-	c, _ := ctx.Value(handoverKey{}).(*handover)
-	return c
+	h, _ := ctx.Value(handoverKey{}).(*handover)
+	return h
 }
 
-// hold makes the outer layer keep the response in memory until the end. It returns false if it is too late for that.
-func (c *handover) hold() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.holds = c.holds || !c.hasStarted && !c.hasEnded
-	return c.holds
+// hold makes the outer layer keep the response in memory until the middlewares have returned.
+// It returns false if it is too late for that.
+func (h *handover) hold() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.state == undecided {
+		h.state = holding
+	}
+	return h.state != tooLateToHold
 }
 
-// start records that the response begins, and reports whether the outer layer must hold it back.
-func (c *handover) start() (isHeld bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.hasStarted = true
-	return c.holds
+// startResponse records that the response begins, and reports whether the outer layer must hold it back.
+func (h *handover) startResponse() (isHeld bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.state == undecided {
+		h.state = tooLateToHold
+	}
+	return h.state != tooLateToHold
 }
 
-// fail records the error of a middleware, if some work waits for the end.
-func (c *handover) fail(err error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.waiting != nil {
-		c.err = err
+// fail records the error of a middleware, if an exchange waits.
+func (h *handover) fail(err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.waiting != nil {
+		h.err = err
 	}
 }
 
-// atEnd arranges that f is called when the middlewares have returned. It returns false if one of them has already responded.
-func (c *handover) atEnd(f func(*middlewareResult)) bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.hasEnded || !c.holds {
+// accept keeps an exchange until the outer layer calls end. It returns false if a middleware has already responded.
+func (h *handover) accept(x *exchange) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.state != holding {
 		return false
 	}
-	c.waiting = f
+	h.waiting = x
 	return true
 }
 
-// end does the work that has waited for the middlewares.
-func (c *handover) end(end *middlewareResult) {
-	c.mu.Lock()
-	c.hasEnded, end.err = true, c.err
-	waiting := c.waiting
-	c.waiting = nil
-	if c.mu.Unlock(); waiting != nil {
-		waiting(end)
+// end finishes the waiting exchange, if there is one. The outer layer calls it with the response of the middlewares.
+func (h *handover) end(response *attempt) nextStep {
+	h.mu.Lock()
+	switch h.state {
+	case undecided:
+		h.state = tooLateToHold
+	case holding:
+		h.state = holdEnded
 	}
+	err := h.err
+	waiting := h.waiting
+	h.waiting = nil
+	h.mu.Unlock()
+
+	if waiting == nil {
+		return nextStep{}
+	}
+	return waiting.finish(&middlewareResult{response: response, err: err})
 }
 
-// follows reports whether all middlewares have returned after a handler with this result. The response of a timeout
-// middleware does not show that, unless it stems from that result.
-func (end *middlewareResult) follows(status int, handlerErr error) bool {
-	if !end.response.hasTimeoutStatus() || end.response.status == status {
-		return true
+// endRolledBack finishes the waiting exchange as rolled back, because a middleware repeats its request.
+// It returns false if no exchange waits.
+func (h *handover) endRolledBack() bool {
+	h.mu.Lock()
+	waiting := h.waiting
+	h.waiting = nil
+	h.err = nil
+	h.mu.Unlock()
+
+	if waiting == nil {
+		return false
 	}
-	return handlerErr != nil && errors.Is(end.err, handlerErr)
+	response := &attempt{status: http.StatusInternalServerError, header: http.Header{}}
+	waiting.finish(&middlewareResult{response: response, err: errMiddlewareRepeats})
+	return true
 }
 
-// rejoinChain handles a middleware that runs its transaction again, for example after a serialization failure.
-// It concludes the earlier attempt, which still holds the key, and lets this attempt take its place in the chain.
-func (x *exchange) rejoinChain() {
-	ctx := x.r.Context()
-	c := handoverOf(ctx)
-	if x.handover != nil || c == nil || c.guard != x.g || requestStateOf(ctx) != nil ||
-		x.r.Method != c.entryPoint.Request.Method || x.r.RequestURI != c.entryPoint.Request.RequestURI {
-		return
+// isFor reports whether r is the request of this handover, and not another one that a handler or a middleware has sent.
+func (h *handover) isFor(r *http.Request) bool {
+	if requestStateOf(r.Context()) != nil {
+		return false
 	}
-	c.mu.Lock()
-	waiting := c.waiting
-	c.waiting, c.err = nil, nil
-	if c.mu.Unlock(); waiting != nil {
-		waiting(&middlewareResult{response: &attempt{status: http.StatusInternalServerError, header: http.Header{}}, err: errMiddlewareRepeats})
-		x.handover, x.entryPoint = c, c.entryPoint
-	}
+	entered := h.entryPoint.Request
+	return r.Method == entered.Method && r.RequestURI == entered.RequestURI
 }
 
-// describesResponse reports whether a header must go when its response is replaced.
-func describesResponse(name string, _ []string) bool {
-	if strings.HasPrefix(name, "Content-") {
-		return name != "Content-Security-Policy"
+// allowsNextPass reports whether the middlewares have returned normally, and the client still waits. result may be nil.
+func (h *handover) allowsNextPass(result *middlewareResult) bool {
+	if result == nil || h.lifetime.Err() != nil {
+		return false
 	}
-	return isOneOf(name, "Www-Authenticate", "Location", "Retry-After", "ETag", "Etag", "Idempotency-Replayed")
+	return !errors.Is(result.err, errMiddlewarePanicked) && !errors.Is(result.err, errMiddlewareRepeats)
 }

@@ -3,7 +3,6 @@ package runtime
 import (
 	"net/http"
 	"sync/atomic"
-	"time"
 
 	"github.com/onceberg/onceberg/store"
 )
@@ -17,39 +16,6 @@ type keptKey struct {
 	owner     *keyedRequest
 	stopLease func() (lost bool)
 	isTaken   atomic.Bool
-}
-
-// blockedReadMemory is how long after a blocked read a late commit makes way without trying its read.
-const blockedReadMemory = 10 * time.Second
-
-// recheckOrPostpone is readOrPostpone for the second check of a late commit.
-func (x *exchange) recheckOrPostpone(send func(givesUp bool) reading) reading {
-	if !x.canPassAgain() {
-		return send(false)
-	}
-	// Each blocked read holds a connection for seconds, and so makes the next commits late too. A signature may be
-	// valid only once, so a signed request passes again only if it must.
-	if !isWithin(&x.g.lastBlockedRead, blockedReadMemory) || isSigned(x.entryRequest()) {
-		if found := send(true); !found.isBlocked {
-			return found
-		}
-		x.g.noteBlockedRead()
-	}
-	if !x.handover.hold() {
-		return blockedRead
-	}
-
-	k := x.keyed
-	k.kept = &keptKey{owner: k, stopLease: k.renewLeaseInBackground(k.claim.Lease)}
-	x.postponed = func(end *middlewareResult) error {
-		if !x.handover.allowsNextPass(end) {
-			k.kept.release()
-			return nil
-		}
-		end.next = &nextPass{reads: x.handover.reads, body: x.state.body, key: k.kept}
-		return nil
-	}
-	return blockedRead
 }
 
 // isWaiting reports whether the reservation exists, and the next pass has not taken it.
@@ -91,8 +57,8 @@ func (r *keptKey) release() {
 
 // chooseToken sets the token for the next reservation. That is the token of the previous pass if it has kept the key.
 func (k *keyedRequest) chooseToken() {
-	if k.handover != nil {
-		k.claim.Token, k.hasKeptKey = k.handover.key.take()
+	if k.progress.handover != nil {
+		k.claim.Token, k.hasKeptKey = k.progress.handover.key.take()
 	}
 	if !k.hasKeptKey {
 		k.claim.Token = store.NewToken()

@@ -17,11 +17,14 @@ import (
 //	serveKeyed            authorize the request, read the key, hash the request
 //	runOrAwaitDuplicate   wait if a concurrent duplicate is running in this process
 //	runOrAwaitOtherNode   wait if another node holds the key
-//	tryTwoPhase           two-phase mode: reserve the key, run the handler, store the outcome
-//	tryTransactional      transactional mode: the same, with the changes and the outcome in one transaction
-//	sendJudged            wait until the server's middlewares have returned
-//	recovery              after a failure, find the true outcome
-//	sendResponse          send the response, or replay the response of an earlier attempt
+//	tryTwoPhase           two-phase mode: reserve the key, and run the handler
+//	tryTransactional      transactional mode: the same, and commit the changes together with the outcome
+//	sendJudged            give the handler's response to the middlewares
+//
+// In two-phase mode, the outer layer continues when the middlewares have returned:
+//
+//	exchange.finish       let the recovery check a failure, and store the outcome (twoPhaseRun.storeResult)
+//	sendHeldResponse      send the response to the client
 //
 // The record of a key has these states. In transactional mode a lost attempt was rolled back.
 //
@@ -52,7 +55,6 @@ type keyedRequest struct {
 
 	evidenceTime time.Duration // how long collectEvidence has taken
 	handlerStart time.Time     // set in two-phase mode
-	kept         *keptKey      // set if this pass leaves its reservation to the next one
 	hasKeptKey   bool          // the previous pass has made the reservation
 }
 
@@ -64,7 +66,7 @@ func (x *exchange) serveKeyed() error {
 	if !g.startWork() {
 		return unavailableError("shutting-down", "The server is shutting down", nil)
 	}
-	defer x.finally(g.endWork)
+	defer x.progress.finally(g.endWork)
 	authorized, err := g.authorize(r, state)
 	if err != nil {
 		return g.refuse(r, state.op, ruled("not-authorized", err))
@@ -103,10 +105,10 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 		call, first := k.g.calls.join(k.callID)
 		if first {
 			k.call = call
-			defer k.finally(func() { k.shareOutcome(nil) })
+			defer k.progress.finally(func() { k.shareOutcome(nil) })
 			break
 		}
-		if k.handover != nil && k.handover.key.isWaiting() { // the duplicate itself waits for the key of this request
+		if h := k.progress.handover; h != nil && h.key.isWaiting() { // the duplicate itself waits for the key of this request
 			break
 		}
 		if !k.waitFor(k.waitTimeLeft(), call.done) {

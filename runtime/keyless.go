@@ -31,7 +31,7 @@ func (x *exchange) serveWithoutKey() error {
 // runWithoutKey runs the handler of a request without a record. A mutation gets the same body,
 // context and transaction as with a key.
 func (x *exchange) runWithoutKey() error {
-	if x.postponed != nil {
+	if x.postponement.isActive() {
 		return waitedTooLongError()
 	}
 	ctx := x.r.Context()

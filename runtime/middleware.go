@@ -174,8 +174,8 @@ func (op *Operation) isMutation() bool {
 // empty response for a success.
 func RecordError(ctx context.Context, err error) bool {
 	state := requestStateOf(ctx)
-	if c := handoverOf(ctx); c != nil && state == nil && !IsGuardRequest(ctx) {
-		c.fail(err)
+	if h := handoverOf(ctx); h != nil && state == nil && !IsGuardRequest(ctx) {
+		h.fail(err)
 	}
 	if state == nil || !state.position.wrapsServer() || !state.op.isMutation() {
 		return false

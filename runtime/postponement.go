@@ -1,7 +1,6 @@
 package runtime
 
 import (
-	"errors"
 	"net/http"
 	"slices"
 	"time"
@@ -9,9 +8,39 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// A read of the guard may need a connection or a lock that the caller's own request holds, above all on a group of
-// routes, where it passes the group's middlewares again. If that happens before the handler, the request makes way:
-// it returns through the middlewares with a 503, the guard sends the read, and the request enters the server again.
+// postponement handles a read that is blocked before the handler. A read may need a connection or a lock that the caller's
+// own request holds, above all on a group of routes, where it goes through the group's middlewares again. The request then
+// returns through the middlewares with a 503, which the client does not get. The guard sends the read, and the request
+// enters the server again for its next pass.
+type postponement struct {
+	x     *exchange
+	state postponementState
+	// unused has the results of reads that earlier passes have postponed, and that this pass has not needed yet.
+	unused  []postponedRead
+	pending *pendingRead // set in the state readPostponed
+	kept    *keptKey     // set in the state recheckPostponed
+}
+
+type postponementState int
+
+const (
+	beforeHandler postponementState = iota
+	// afterHandler means that a handler has started, so no read is postponed any more.
+	afterHandler
+	// readPostponed means that the guard sends a blocked read after this pass.
+	readPostponed
+	// recheckPostponed means that the next pass is itself the second check of a late commit; see keptKey.
+	recheckPostponed
+)
+
+// readSender sends a read. If givesUp is true, it returns as soon as the read counts as blocked.
+type readSender func(givesUp bool) reading
+
+// pendingRead is a postponed read that is not sent yet.
+type pendingRead struct {
+	id   string
+	send readSender
+}
 
 // postponedRead is a read that the guard has sent between two passes of a request through the middlewares.
 type postponedRead struct {
@@ -33,59 +62,105 @@ const (
 	blockedAfter             = 3 * time.Second
 	// maxPostponedReads bounds the passes of a request. A transaction needs a read for each of its tables.
 	maxPostponedReads = 64
+	// blockedReadMemory is how long after a blocked read a late commit postpones its second check without trying it.
+	blockedReadMemory = 10 * time.Second
 )
 
 // blockedRead is like a read that a rate limit has stopped: it shows nothing about its object.
 var blockedRead = reading{result: verdict.ReadFailed, status: http.StatusTooManyRequests, isBlocked: true}
 
-// canPassAgain reports whether the middlewares would accept the request a second time. One of them may have
-// unpacked the body, and would fail on the result.
-func (x *exchange) canPassAgain() bool {
-	sent := x.entryPoint.Request
-	hasSameBody := sent.ContentLength == int64(len(x.state.body)) || sent.ContentLength < 0 && contentCoding(sent.Header) == ""
-	return hasSameBody && len(x.handover.reads) < maxPostponedReads && !x.caller.hasCostlyReads()
+// isActive reports whether this pass ends without a handler, an event or a response for the client.
+func (p *postponement) isActive() bool {
+	return p.state == readPostponed || p.state == recheckPostponed
 }
 
-// readOrPostpone returns the result of a read that must precede the handler. send sends it, and returns early if givesUp
-// is true and the read is blocked. If so, this pass ends with a 503, and send runs again after it.
-func (x *exchange) readOrPostpone(id string, send func(givesUp bool) reading) reading {
-	if i := slices.IndexFunc(x.unusedReads, func(r postponedRead) bool { return r.id == id }); i >= 0 {
-		found := x.unusedReads[i].found
-		x.unusedReads = slices.Concat(x.unusedReads[:i], x.unusedReads[i+1:])
+func (p *postponement) noteHandlerStart() { p.state = afterHandler }
+
+// canPassAgain reports whether the middlewares would accept the request a second time.
+func (p *postponement) canPassAgain() bool {
+	x := p.x
+	// A middleware may have unpacked the body, and would fail on the result.
+	sent := x.entryPoint.Request
+	hasSameBody := sent.ContentLength == int64(len(x.state.body))
+	if sent.ContentLength < 0 {
+		hasSameBody = contentCoding(sent.Header) == ""
+	}
+	return hasSameBody && len(x.progress.handover.reads) < maxPostponedReads && !x.caller.hasCostlyReads()
+}
+
+// readOrPostpone returns the result of a read that must precede the handler. If the read is blocked, this pass
+// ends with a 503, and prepareNextPass sends the read again.
+func (p *postponement) readOrPostpone(id string, send readSender) reading {
+	if i := slices.IndexFunc(p.unused, func(r postponedRead) bool { return r.id == id }); i >= 0 {
+		found := p.unused[i].found
+		p.unused = slices.Concat(p.unused[:i], p.unused[i+1:])
 		return found
 	}
-	c := x.handover
-	if !x.canPassAgain() {
+	if !p.canPassAgain() {
 		return send(false)
 	}
-	if found := send(true); !found.isBlocked || !c.hold() {
+	found := send(true)
+	if !found.isBlocked {
 		return found
 	}
-	x.g.noteBlockedRead()
-	x.postponed = func(end *middlewareResult) error {
-		if !c.allowsNextPass(end) {
-			return nil
-		}
-		// If the middlewares refuse the read, they would refuse the second pass too. The client's retry then does not make way.
-		switch later := send(false); {
-		case later.status == http.StatusTooManyRequests:
-			x.caller.noteThrottled()
-		case later.status == 0 && later.result == verdict.ReadUnsupported, isUnauthenticated(later.status):
-			x.caller.noteUsedToken()
-		default:
-			end.next = &nextPass{reads: append(c.reads, postponedRead{id, later}), body: x.state.body}
-		}
-		return nil
+	if isHeld := p.x.progress.handover.hold(); !isHeld {
+		return found
 	}
+
+	p.x.g.noteBlockedRead()
+	p.pending = &pendingRead{id: id, send: send}
+	p.state = readPostponed
 	return blockedRead
 }
 
-// allowsNextPass reports whether the middlewares have returned normally, and the client still waits. end may be nil.
-func (c *handover) allowsNextPass(end *middlewareResult) bool {
-	if end == nil || c.lifetime.Err() != nil {
-		return false
+// recheckOrPostpone is readOrPostpone for the second check of a late commit.
+func (p *postponement) recheckOrPostpone(send readSender) reading {
+	x := p.x
+	if !p.canPassAgain() {
+		return send(false)
 	}
-	return !errors.Is(end.err, errMiddlewarePanicked) && !errors.Is(end.err, errMiddlewareRepeats)
+	// Each blocked read holds a connection for seconds, and so makes the next commits late too. A signature may be
+	// valid only once, so a signed request passes again only if it must.
+	if !isWithin(&x.g.lastBlockedRead, blockedReadMemory) || isSigned(x.entryRequest()) {
+		if found := send(true); !found.isBlocked {
+			return found
+		}
+		x.g.noteBlockedRead()
+	}
+	if isHeld := x.progress.handover.hold(); !isHeld {
+		return blockedRead
+	}
+
+	k := x.keyed
+	p.kept = &keptKey{owner: k, stopLease: k.renewLeaseInBackground(k.claim.Lease)}
+	p.state = recheckPostponed
+	return blockedRead
+}
+
+// prepareNextPass runs when the middlewares have returned, and sends the postponed read. It returns nil if
+// there is no next pass, so that the client gets the 503. result may be nil.
+func (p *postponement) prepareNextPass(result *middlewareResult) *nextPass {
+	h := p.x.progress.handover
+	if !h.allowsNextPass(result) {
+		p.kept.release()
+		return nil
+	}
+	if p.state == recheckPostponed {
+		return &nextPass{reads: h.reads, body: p.x.state.body, key: p.kept}
+	}
+
+	// If the middlewares refuse the read, they would refuse the next pass too. The client's retry then postpones no read.
+	found := p.pending.send(false)
+	if found.status == http.StatusTooManyRequests {
+		p.x.caller.noteThrottled()
+		return nil
+	}
+	hasNoResult := found.status == 0 && found.result == verdict.ReadUnsupported
+	if hasNoResult || isUnauthenticated(found.status) {
+		p.x.caller.noteUsedToken()
+		return nil
+	}
+	return &nextPass{reads: append(h.reads, postponedRead{p.pending.id, found}), body: p.x.state.body}
 }
 
 // noteBlockedRead records the time of a blocked read, and warns of the first one.

@@ -100,7 +100,7 @@ type reading struct {
 	// isUnverified is true if the server has denied the read behind the guard, although the caller's own request
 	// might pass. For example, its signature is valid only for that request.
 	isUnverified bool
-	// isStopped is true if a middleware before the guard has refused the read. For isBlocked, see postponedRead.
+	// isStopped is true if a middleware before the guard has refused the read. For isBlocked, see postponement.
 	isStopped, isBlocked bool
 	// hasTimedOut is true if the read has failed because it was slow.
 	hasTimedOut bool

@@ -22,9 +22,9 @@ func (r *ruleRecovery) isCheckedCommit() bool {
 func (r *ruleRecovery) runWithKey(run func() error) error {
 	if r.isCheckedCommit() && r.engine().DeletesAfterAnyError() {
 		finish := r.g.commits.start(r.commitID(r.state.body))
-		defer r.finally(func() {
+		defer r.progress.finally(func() {
 			succeeded := isSuccess(r.w.status)
-			isUnknown := r.hasLeftChain && r.w.status >= http.StatusInternalServerError
+			isUnknown := r.progress.isFinishing() && r.w.status >= http.StatusInternalServerError
 			finish(commitHistory{mayBeApplied: succeeded || isUnknown, succeeded: succeeded})
 		})
 	}
@@ -34,19 +34,29 @@ func (r *ruleRecovery) runWithKey(run func() error) error {
 // runWithoutKey remembers each commit, because no record shows that a later request repeats it.
 func (r *ruleRecovery) runWithoutKey(ctx context.Context) error {
 	if !r.isCheckedCommit() {
-		return r.sendUnchecked(ctx, r.runBuffered(ctx))
+		return r.sendJudged(ctx, r.runBuffered(ctx), keepResult)
 	}
 	r.commit = r.commitID(r.state.body)
-	finish := r.g.commits.start(r.commit)
-	return r.sendJudged(ctx, r.runBuffered(ctx), func(_ context.Context, a *attempt) *attempt {
-		hasLostRace := a.followsSuccess && a.status == http.StatusConflict // a middleware could not commit its transaction
-		mayBeApplied := a.succeeded
-		if !a.succeeded {
-			mayBeApplied = a.classify(true) == resultUnknown && !hasLostRace
-		}
-		finish(commitHistory{mayBeApplied: mayBeApplied, succeeded: a.reportsSuccess()})
-		return r.correct(a, false)
-	})
+	commit := keylessCommit{recovery: r, remember: r.g.commits.start(r.commit)}
+	a := r.runBuffered(ctx)
+	return r.sendJudged(ctx, a, commit.correct)
+}
+
+// keylessCommit is a running commit without a key.
+type keylessCommit struct {
+	recovery *ruleRecovery
+	remember func(commitHistory) // see recentCommits.start
+}
+
+// correct is the judge of a commit without a key.
+func (c keylessCommit) correct(_ context.Context, a *attempt) *attempt {
+	hasLostRace := a.followsSuccess && a.status == http.StatusConflict // a middleware could not commit its transaction
+	mayBeApplied := a.succeeded
+	if !a.succeeded {
+		mayBeApplied = a.classify(true) == resultUnknown && !hasLostRace
+	}
+	c.remember(commitHistory{mayBeApplied: mayBeApplied, succeeded: a.reportsSuccess()})
+	return c.recovery.correct(a, false)
 }
 
 func (r *ruleRecovery) refuseWithoutKey(refusal error) error {

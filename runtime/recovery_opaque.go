@@ -47,7 +47,7 @@ func (o opaqueRecovery) isEarlierCode() bool { return o.state.op.Rule == nil }
 func (opaqueRecovery) runWithKey(run func() error) error { return run() }
 
 func (o opaqueRecovery) runWithoutKey(ctx context.Context) error {
-	return o.sendUnchecked(ctx, o.runBuffered(ctx))
+	return o.sendJudged(ctx, o.runBuffered(ctx), keepResult)
 }
 
 func (opaqueRecovery) refuseWithoutKey(refusal error) error { return refusal }

@@ -120,13 +120,13 @@ func (r reader) readDirectly(path string) reading {
 func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path string) reading {
 	path = r.withKnownSeparator(path)
 	send := func(givesUp bool) reading {
-		if !r.hasLeftChain {
+		if !r.progress.isFinishing() {
 			return r.readAlong(inner, point, purpose, path, givesUp)
 		}
 		// The context of the inner layer may have a transaction, so the read enters like a new request. If a rate
 		// limit or the authentication stops it, the inner layer is the last resort, provided that the transaction has ended.
 		found := r.readAlong(nil, point, purpose, path, false)
-		if found.isStopped && inner != nil && r.hasClosedChain {
+		if found.isStopped && inner != nil && r.progress.stage == finishingAlone {
 			return r.readAlong(inner, point, purpose, path, false)
 		}
 		return found
@@ -134,14 +134,14 @@ func (r reader) readVia(inner, point *entry.Point, purpose readPurpose, path str
 	switch {
 	case point == nil || path == "":
 		return reading{}
-	case r.postponed != nil:
+	case r.postponement.isActive():
 		return blockedRead
-	case !r.isWithinChain() || r.g.transactional != nil:
+	case !r.progress.isInMiddlewares() || r.g.transactional != nil:
 		return send(false)
 	case purpose == forAuthentication:
-		return r.recheckOrPostpone(send)
-	case r.state.bodyRead && !r.hasRun:
-		return r.readOrPostpone(strconv.Itoa(int(purpose))+strconv.FormatBool(inner == nil)+path, send)
+		return r.postponement.recheckOrPostpone(send)
+	case r.state.bodyRead && r.postponement.state == beforeHandler:
+		return r.postponement.readOrPostpone(strconv.Itoa(int(purpose))+strconv.FormatBool(inner == nil)+path, send)
 	}
 	// The read only tests the caller. If it passes no middleware before the guard, none of them can block it.
 	return send(!r.state.position.isInnerDirect)
@@ -204,7 +204,7 @@ func (r reading) needsNextTarget(mark *entry.Read) bool {
 func (r reader) afterUselessRefusal(earlier, next reading, mark *entry.Read, caller *http.Request) (_ reading, isRefused bool) {
 	switch {
 	case r.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request
-		if !r.hasLeftChain { // otherwise the order of the middlewares is not the cause
+		if !r.progress.isFinishing() { // otherwise the order of the middlewares is not the cause
 			r.g.warnOfReads()
 		}
 		if earlier.status == 0 && next.result == verdict.ReadFailed {

@@ -72,7 +72,7 @@ func verdictError(v verdict.Verdict, cause error) *ruledError {
 // If rule is empty, the response is the handler's, and report only logs its error.
 func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
 	switch {
-	case rule == "" && e == nil, x.postponed != nil:
+	case rule == "" && e == nil, x.postponement.isActive():
 	case rule == "":
 		logError(x.r, x.g.cfg.Logger, level, x.state, e)
 	case e == nil:
@@ -99,7 +99,7 @@ func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
 // protocol can report a precise event before report adds a general one. The outer layer shares this count: if it
 // has responded to a timeout, the later outcome of the handler is no further event.
 func (x *exchange) observe(event Event) {
-	if x.postponed != nil {
+	if x.postponement.isActive() {
 		return
 	}
 	if !isOneOf(event, EventWaited, EventTakenOver, EventStoreError, EventLeaseLost, EventOmitted) {

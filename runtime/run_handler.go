@@ -8,10 +8,10 @@ import (
 
 // runHandler runs a handler. An error or a panic becomes the response of the attempt.
 func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
-	if x.postponed != nil {
+	if x.postponement.isActive() {
 		return x.failedAttempt(ctx, waitedTooLongError())
 	}
-	x.hasRun = true
+	x.postponement.noteHandlerStart()
 
 	a := &attempt{header: x.w.Header().Clone()}
 	ctx = x.withRequestDeadline(ctx)
@@ -79,4 +79,12 @@ func (x *exchange) replaceBySuccess(rule string, a, success *attempt) *attempt {
 	x.logUnsentError(a)
 	success.inheritPrincipal(a)
 	return success.byRule(rule)
+}
+
+// unconfirmedSuccess returns the result in place of a success that a middleware may have rolled back.
+func (x *exchange) unconfirmedSuccess(cause error) *attempt {
+	failed := x.failedAttempt(x.r.Context(), stateUnknownError("failed-after-handler",
+		"The server has failed after the handler; it is unknown whether the request was applied", cause))
+	failed.markFailedAfterSuccess()
+	return failed
 }

@@ -10,8 +10,8 @@ import (
 
 // This file writes responses.
 
-// sendResponse sends the client the response that the handler wrote into memory. It panics with
-// http.ErrAbortHandler if the handler aborted the connection.
+// sendResponse reports a response from memory, and writes it to the middlewares, or to the replacement within finish.
+// It panics with http.ErrAbortHandler if the handler aborted the connection.
 func (x *exchange) sendResponse(a *attempt) error {
 	x.report(a.rule, a.status, a.err, a.errLevel)
 	if a.aborted {
@@ -23,6 +23,22 @@ func (x *exchange) sendResponse(a *attempt) error {
 	}
 	return x.writeResponse(a)
 }
+
+// canPassErrorOn reports whether a is the response of a router's error handler to the error of the handler; see entry.Failure.
+func (x *exchange) canPassErrorOn(a *attempt) bool {
+	failure := x.state.failure
+	if failure == nil || failure.Writer != http.ResponseWriter(a) {
+		return false
+	}
+	if a.rule != "" || a.succeeded { // the response no longer stands for that error
+		return false
+	}
+	return x.progress.isInMiddlewares() && x.entryPoint.IsProtected
+}
+
+// passErrorOn gives the router the handler's error in place of a response. A middleware
+// before the guard may log that error, roll back because of it, or turn it into a response.
+func (x *exchange) passErrorOn() { x.state.failure.IsPassedOn = true }
 
 func (x *exchange) writeResponse(a *attempt) error {
 	parts := [][]byte{a.body.Bytes()}
@@ -51,8 +67,8 @@ func (x *exchange) sendError(err error) {
 		panic(http.ErrAbortHandler)
 	}
 	ctx := x.r.Context()
-	if x.handlerErr != nil && x.afterChain == nil && !x.w.started { // the middlewares must get a panic as an error
-		_ = x.sendUnchecked(ctx, x.failedAttempt(ctx, err)) // it returns an error only for a success whose body cannot be encoded
+	if x.handlerErr != nil && !x.progress.endsInFinish() && !x.w.started { // the middlewares must get a panic as an error
+		_ = x.sendJudged(ctx, x.failedAttempt(ctx, err), keepResult) // it returns an error only for a success
 		return
 	}
 	e := toError(err)
@@ -105,6 +121,9 @@ func (w *responseWriter) WriteHeader(status int) {
 	w.status = status
 	w.ResponseWriter.WriteHeader(status)
 }
+
+// noteStatus records the status of a response that reaches the client through another writer.
+func (w *responseWriter) noteStatus(status int) { w.status = status }
 
 // Flush implements http.Flusher.
 func (w *responseWriter) Flush() {

@@ -150,16 +150,32 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 		k.storeRefusal(a)
 	}
 	k.shareOutcome(outcome)
-	return k.sendJudged(ctx, a, func(_ context.Context, result *attempt) *attempt {
-		sent := k.recovery.correct(result, result == a && k.isKeyFresh())
-		if sent != result && !sent.succeeded { // the transaction is rolled back, but an earlier attempt may have been applied
-			event = EventUnknown
-		} else if sent == result && result != a && result.isFinal() {
-			k.storeRefusal(result)
-		}
-		k.observe(event)
+	ended := endedTransaction{k: k, attempt: a, event: event}
+	return k.sendJudged(ctx, a, ended.correct)
+}
+
+// endedTransaction is an attempt whose transaction is committed or rolled back, and whose event is not reported yet.
+type endedTransaction struct {
+	k       *keyedRequest
+	attempt *attempt
+	event   Event
+}
+
+// correct is the judge in transactional mode.
+func (t endedTransaction) correct(_ context.Context, result *attempt) *attempt {
+	k := t.k
+	isFromHandler := result == t.attempt // otherwise a middleware has replaced the response
+	sent := k.recovery.correct(result, isFromHandler && k.isKeyFresh())
+	isCorrected := sent != result
+	if isCorrected && !sent.succeeded { // the transaction is rolled back, but an earlier attempt may have been applied
+		k.observe(EventUnknown)
 		return sent
-	})
+	}
+	if !isCorrected && !isFromHandler && result.isFinal() {
+		k.storeRefusal(result)
+	}
+	k.observe(t.event)
+	return sent
 }
 
 // storeRefusal stores a 4xx that has turned out to be final after the rollback. If that fails, a retry runs the handler again.

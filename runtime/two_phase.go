@@ -38,17 +38,11 @@ func (k *keyedRequest) reserve() (store.Reservation, error) {
 
 // runWithReservation runs the handler while this request holds the key.
 func (k *keyedRequest) runWithReservation(takenOver bool) error {
-	stopLease, reserved := k.renewLeaseInBackground(k.claim.Lease), k.claim.Audit
-	defer k.finally(func() { stopLease() })
+	run := &twoPhaseRun{k: k, reserved: k.claim.Audit, stopLease: k.renewLeaseInBackground(k.claim.Lease)}
+	defer k.progress.finally(func() { run.stopLease() })
 	ctx, cancel := k.executionContext()
 	defer cancel()
 	k.state.key = k.claim.Key
-	conclude := func(ctx context.Context, sent, stored *attempt, onlyAttempt bool) *attempt {
-		if k.storeResult(sent, stored, onlyAttempt, reserved, stopLease()) {
-			return k.withUnknownOutcome(ctx, sent)
-		}
-		return sent
-	}
 
 	if takenOver {
 		k.observe(EventTakenOver)
@@ -56,25 +50,31 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 			k.discardEvidence()
 		}
 	}
-	if !takenOver && !k.keyPredatesGuard() {
-		handler := k.unlessAbandoned()
-		if k.kept != nil {
-			return waitedTooLongError() // only the middlewares get this response
-		}
-		k.handlerStart = time.Now()
-		return k.sendJudged(ctx, k.runHandler(ctx, handler), func(ctx context.Context, a *attempt) *attempt {
-			sent, stored := k.verify(ctx, a)
-			return conclude(ctx, sent, stored, true)
-		})
+	if takenOver || k.keyPredatesGuard() {
+		return k.runAfterLostAttempt(ctx, run)
 	}
-	if a := k.judgeLostAttempt(ctx); a != nil {
-		return k.sendResponse(conclude(ctx, a, a, false))
+	return k.runFirstAttempt(ctx, run)
+}
+
+func (k *keyedRequest) runFirstAttempt(ctx context.Context, run *twoPhaseRun) error {
+	handler := k.unlessAbandoned()
+	if k.postponement.state == recheckPostponed { // the next pass takes the reservation over
+		return waitedTooLongError() // only the middlewares get this response
 	}
 	k.handlerStart = time.Now()
-	return k.sendJudged(ctx, k.runHandler(ctx, k.handler), func(ctx context.Context, a *attempt) *attempt {
-		a, onlyAttempt := k.judgeRerun(ctx, a)
-		return conclude(ctx, a, a, onlyAttempt)
-	})
+	a := k.runHandler(ctx, handler)
+	return k.sendJudged(ctx, a, run.storeFirstAttempt)
+}
+
+// runAfterLostAttempt runs the handler again if that is safe. Otherwise it sends the outcome that the recovery has found.
+func (k *keyedRequest) runAfterLostAttempt(ctx context.Context, run *twoPhaseRun) error {
+	if found := k.judgeLostAttempt(ctx); found != nil {
+		sent := run.storeResult(ctx, found, found, false)
+		return k.sendResponse(sent)
+	}
+	k.handlerStart = time.Now()
+	a := k.runHandler(ctx, k.handler)
+	return k.sendJudged(ctx, a, run.storeRerun)
 }
 
 // verify checks an attempt right after its end. It returns the response to send, and the attempt to store
@@ -85,10 +85,32 @@ func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *at
 	return sent, stored
 }
 
-// storeResult stores the result for retries, and reports whether another attempt may have been applied.
-// sent and stored are usually the same attempt. onlyAttempt is true if no earlier attempt can have been applied.
-// reserved is the evidence that the reservation has.
-func (k *keyedRequest) storeResult(sent, stored *attempt, onlyAttempt bool, reserved string, hasLostLease bool) (isUnknown bool) {
+// twoPhaseRun is a reservation whose outcome is not stored yet.
+type twoPhaseRun struct {
+	k         *keyedRequest
+	reserved  string // the evidence that the reservation has
+	stopLease func() (isLost bool)
+}
+
+// storeFirstAttempt is the judge of the first attempt with a key.
+func (run *twoPhaseRun) storeFirstAttempt(ctx context.Context, a *attempt) *attempt {
+	sent, stored := run.k.verify(ctx, a)
+	return run.storeResult(ctx, sent, stored, true)
+}
+
+// storeRerun is the judge of an attempt that follows a lost one.
+func (run *twoPhaseRun) storeRerun(ctx context.Context, a *attempt) *attempt {
+	sent, onlyAttempt := run.k.judgeRerun(ctx, a)
+	return run.storeResult(ctx, sent, sent, onlyAttempt)
+}
+
+// storeResult stores the attempt stored for retries, and returns the response for this request. That is sent, unless
+// it is a failure and another attempt may have been applied. sent and stored are usually the same attempt.
+// onlyAttempt is true if no earlier attempt can have been applied.
+func (run *twoPhaseRun) storeResult(ctx context.Context, sent, stored *attempt, onlyAttempt bool) *attempt {
+	k := run.k
+	hasLostLease := run.stopLease()
+
 	var outcome *store.Outcome
 	key := k.claim.Key
 	token := k.claim.Token
@@ -103,13 +125,13 @@ func (k *keyedRequest) storeResult(sent, stored *attempt, onlyAttempt bool, rese
 	case resultNotApplied:
 		write = func(ctx context.Context) error { return k.g.store.Release(ctx, key, token) }
 	case resultUnknown:
-		write = func(ctx context.Context) error { return k.endLease(ctx, reserved) }
+		write = func(ctx context.Context) error { return k.endLease(ctx, run.reserved) }
 	}
 
 	err := store.ErrLeaseLost
 	if !hasLostLease {
-		ctx, cancel := k.detachedContext(storeTimeout)
-		err = write(ctx)
+		detached, cancel := k.detachedContext(storeTimeout)
+		err = write(detached)
 		cancel()
 	}
 	isLeaseLost := errors.Is(err, store.ErrLeaseLost)
@@ -124,14 +146,14 @@ func (k *keyedRequest) storeResult(sent, stored *attempt, onlyAttempt bool, rese
 	isFailedRerun := !onlyAttempt && kind == resultUnknown
 	if isLeaseLost || isFailedRerun {
 		k.observe(EventUnknown)
-		return true
+		return k.withUnknownOutcome(ctx, sent)
 	}
 	if kind == resultUnknown && sent.err == nil { // the handler has written its own failure, which sendResponse does not log
 		k.log().Warn("outcome unknown", slog.Int("status", sent.status), slog.Any("cause", sent.failure()))
 	}
 	k.observe([]Event{resultFinal: EventExecuted, resultNotApplied: EventReleased, resultUnknown: EventUnknown}[kind])
 	k.shareOutcome(outcome)
-	return false
+	return sent
 }
 
 // endLease lets a retry take the key over, as soon as the handler has probably ended.

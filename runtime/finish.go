@@ -1,0 +1,75 @@
+package runtime
+
+import (
+	"slices"
+
+	"github.com/onceberg/onceberg/internal/wait"
+)
+
+// This file has the second half of a request, which runs when the middlewares have returned to the outer layer.
+
+// handOver leaves the exchange with the outer layer if work is left. handover.end then calls finish.
+func (x *exchange) handOver() {
+	if !x.progress.endsInFinish() {
+		return
+	}
+	isAccepted := x.progress.handover.accept(x)
+	if !isAccepted {
+		x.finishInBackground()
+	}
+}
+
+// finishInBackground is for a request to which a timeout middleware has already responded. The work cannot run
+// at once, because the other middlewares end their transaction only after the inner layer has returned.
+func (x *exchange) finishInBackground() {
+	isCounted := x.g.startWork()
+	go func() {
+		if isCounted {
+			defer x.g.endWork()
+		}
+		_ = wait.For(x.g.backgroundContext, commitDelay) // the key must be freed also if the guard is closed
+		x.finish(nil)
+	}()
+}
+
+// finish does the work that has waited for the middlewares: usually it judges and stores the response. From now on, the
+// exchange writes to a replacement of the server's response, and its reads enter the server like new requests.
+// result is nil if a timeout middleware has responded first.
+func (x *exchange) finish(result *middlewareResult) nextStep {
+	for _, cleanup := range slices.Backward(x.progress.cleanups) {
+		defer cleanup()
+	}
+	isInBackground := result == nil
+	lifetime := x.progress.handover.lifetime
+	if isInBackground {
+		lifetime = x.g.backgroundContext
+	}
+	replacement := &attempt{header: x.progress.handover.header.Clone()}
+	x.leaveMiddlewares(lifetime, replacement)
+
+	pass, err := x.runRemainingWork(result)
+	switch {
+	case err == nil:
+	case isInBackground && isAbort(err): // no connection is left to close, and the panic would end the process
+	default:
+		x.sendError(err)
+	}
+
+	if replacement.status == 0 {
+		return nextStep{pass: pass}
+	}
+	return nextStep{pass: pass, replacement: replacement}
+}
+
+// runRemainingWork concludes the judgement of the attempt, or prepares the next pass. A panic becomes an error.
+func (x *exchange) runRemainingWork(result *middlewareResult) (pass *nextPass, err error) {
+	defer func() {
+		if value := recover(); value != nil {
+			err = newPanicError(value)
+		}
+	}()
+	if x.postponement.isActive() {
+		return x.postponement.prepareNextPass(result), nil
+	}
+	return nil, x.judgement.conclude(result)
+}

@@ -1,0 +1,199 @@
+package runtime
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+)
+
+// outerWriter is the writer that the outer layer gives the middlewares. It holds a response back if the inner layer asks
+// for that, and replaces a 4xx that a middleware writes for a commit that may have been applied.
+type outerWriter struct {
+	http.ResponseWriter // the client's
+	op                  *Operation
+	r                   *http.Request
+	ctx                 context.Context // that of r, with the handover
+	uncount             func()          // optional; see countKeylessCommit
+
+	handover handover
+	target   writeTarget
+	response attempt // it has the whole body only with the target toMemory
+}
+
+// writeTarget says where an outerWriter puts the response of the middlewares.
+type writeTarget int
+
+const (
+	toClient  writeTarget = iota
+	toMemory              // until the exchange is finished
+	toNowhere             // the client gets another response
+)
+
+// runMiddlewares lets the server handle the request. If the middlewares let a panic of the handler through, it sends
+// the response and returns false. Any other panic continues, after the exchange is finished.
+func (w *outerWriter) runMiddlewares(server http.Handler) (hasReturned bool) {
+	w.ctx = context.WithValue(w.handover.lifetime, handoverKey{}, &w.handover)
+	defer func() {
+		if hasReturned {
+			return
+		}
+		if w.handover.hasHandlerPanic.Load() {
+			if value := recover(); value != nil {
+				w.finish()
+				return
+			}
+		}
+		w.handover.fail(errMiddlewarePanicked)
+		w.handover.end(&attempt{status: http.StatusOK, header: http.Header{}})
+	}()
+	entry.ServeWith(w.ctx, server, w, w.r)
+	return true
+}
+
+// finish runs when the middlewares have returned. It lets the waiting exchange store its outcome, and then
+// sends the response. If it returns a next pass, the client has got no response yet.
+func (w *outerWriter) finish() *nextPass {
+	w.response.endResponse(w.Header())
+	step := w.handover.end(&w.response)
+	switch {
+	case step.replacement != nil:
+		w.discardResponse()
+		step.replacement.copyTo(w.ResponseWriter)
+	case step.pass == nil && w.target == toMemory:
+		w.sendHeldResponse()
+	}
+	return step.pass
+}
+
+// sendHeldResponse sends the client the response that the middlewares have written.
+func (w *outerWriter) sendHeldResponse() {
+	w.target = toClient
+	w.response.copyTo(w)
+}
+
+// discardResponse ignores the body of the server's response, and removes the headers that describe it. Other
+// headers stay, such as those for CORS.
+func (w *outerWriter) discardResponse() {
+	if w.target == toClient {
+		w.target = toNowhere
+	}
+	maps.DeleteFunc(w.Header(), describesResponse)
+	if coding := w.handover.header["Content-Encoding"]; coding != nil {
+		w.Header()["Content-Encoding"] = coding
+	}
+}
+
+// describesResponse reports whether a header must go when its response is replaced.
+func describesResponse(name string, _ []string) bool {
+	if strings.HasPrefix(name, "Content-") {
+		return name != "Content-Security-Policy"
+	}
+	return isOneOf(name, "Www-Authenticate", "Location", "Retry-After", "ETag", "Etag", "Idempotency-Replayed")
+}
+
+// showsSuccess reports whether the finished response is the success of a handler. A middleware may write nothing
+// after its client has left or its own check has timed out, and servers then send an empty 200.
+func (w *outerWriter) showsSuccess() bool {
+	status := w.response.status
+	if w.ctx.Err() != nil || isPage(status, w.Header()) {
+		return false
+	}
+	return isSuccess(status) && !w.response.isEmpty200()
+}
+
+func (w *outerWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// start begins the response, unless it has begun.
+func (w *outerWriter) start(status int) {
+	if w.response.status != 0 || status < http.StatusOK {
+		return
+	}
+	w.response.WriteHeader(status)
+	if isHeld := w.handover.startResponse(); isHeld {
+		w.target = toMemory
+	}
+}
+
+// Flush implements http.Flusher.
+func (w *outerWriter) Flush() {
+	w.start(http.StatusOK)
+	if w.target != toMemory {
+		_ = http.NewResponseController(w.ResponseWriter).Flush()
+	}
+}
+
+func (w *outerWriter) Write(p []byte) (int, error) {
+	w.start(http.StatusOK)
+	switch w.target {
+	case toMemory:
+		return w.response.Write(p)
+	case toNowhere:
+		return len(p), nil
+	}
+	if !w.handover.entryPoint.IsClaimed() { // showsSuccess needs the start of the body
+		free := max(maxEmptyBody+1-w.response.body.Len(), 0)
+		w.response.body.Write(p[:min(len(p), free)])
+	}
+	return w.ResponseWriter.Write(p)
+}
+
+func (w *outerWriter) WriteHeader(status int) {
+	if isSuccess(w.response.status) && status >= http.StatusBadRequest {
+		w.handover.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
+	}
+	w.start(status)
+	if w.target != toClient {
+		return
+	}
+
+	isCommit := w.op.StateUnknown
+	isRefusal := isClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
+	switch {
+	case isCommit && isTimeout(status):
+		x := w.newExchange()
+		w.discardResponse()
+		x.sendError(timeoutError())
+	case isCommit && isRefusal && !w.handover.entryPoint.IsClaimed():
+		w.sendRefusal(status)
+	default:
+		w.ResponseWriter.WriteHeader(status)
+	}
+}
+
+// sendRefusal sends the status with which a middleware has refused a commit, or another response if the commit may be applied.
+func (w *outerWriter) sendRefusal(status int) {
+	x := w.newExchange()
+	if w.handover.key.isWaiting() {
+		w.discardResponse()
+		x.sendError(w.handover.key.refusalOfNextPass(status))
+		return
+	}
+	if w.uncount != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
+		w.uncount()
+		w.handover.guard.awaitOtherAttempts(w.ctx, routeID(w.r))
+	}
+
+	isSuccess, err := x.judgeStatus(status)
+	switch {
+	case isSuccess:
+		w.discardResponse()
+		x.sendRememberedSuccess()
+	case err != nil:
+		w.discardResponse()
+		x.sendError(err)
+	default:
+		w.ResponseWriter.WriteHeader(status)
+	}
+}
+
+// newExchange returns an exchange without a handler, with which the outer layer responds to the client itself.
+func (w *outerWriter) newExchange() *exchange {
+	entryPoint := w.handover.entryPoint
+	x := w.handover.guard.newExchange(w.ResponseWriter, entryPoint.Request.WithContext(w.ctx), newState(w.op))
+	x.setEntryPoint(entryPoint)
+	return x
+}
