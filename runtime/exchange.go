@@ -24,7 +24,6 @@ type exchange struct {
 	handler    Handler
 	handlerErr error // the error or panic of the handler; see judgement.passResponseOn
 	recovery   recovery
-	isCounted  bool
 
 	// These are the parts.
 	keyed        *keyedRequest // nil without a key
@@ -33,11 +32,12 @@ type exchange struct {
 	reads        readHistory
 	postponement postponement
 	progress     progress
+	lastEvent    lastEvent
 	judgement    *judgement // nil until an attempt waits for the middlewares
 }
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
-	state.sentKeys = r.Header.Values(state.op.KeyHeader)
+	state.copyKeys(r.Header)
 	x := &exchange{
 		g:          g,
 		w:          &responseWriter{ResponseWriter: w},
@@ -101,7 +101,7 @@ func (x *exchange) serve() (err error) {
 		if value := recover(); value != nil {
 			err = newPanicError(value)
 			x.handlerErr = err
-			if hasKey && !x.isCounted && !isAbort(err) { // the panic is not the handler's
+			if hasKey && !x.lastEvent.isReported && !isAbort(err) { // the panic is not the handler's
 				err = ruled("panic", err)
 			}
 		}
@@ -110,8 +110,7 @@ func (x *exchange) serve() (err error) {
 	if reached, ok := x.r.Context().Value(reachedGuardKey{}).(*atomic.Bool); ok {
 		reached.Store(true)
 	}
-	state.position = g.locate(x.r, x.entryPoint, state, state.hasRule())
-	state.separators = &g.separators
+	state.setPosition(g.locate(x.r, x.entryPoint, state, state.hasRule()))
 	x.recovery = newRecovery(x)
 	g.warnOfPosition(x.r, state)
 
@@ -119,7 +118,8 @@ func (x *exchange) serve() (err error) {
 	defer leave()
 	x.r = x.r.WithContext(ctx)
 	if hasKey {
-		return x.serveKeyed()
+		x.keyed = &keyedRequest{exchange: x}
+		return x.keyed.serveKeyed()
 	}
 	return x.serveWithoutKey()
 }
@@ -153,3 +153,10 @@ func (x *exchange) leaveMiddlewares(lifetime context.Context, w http.ResponseWri
 }
 
 func (x *exchange) setEntryPoint(p *entry.Point) { x.entryPoint = p }
+
+// setRequest continues with a copy of the request that has further context values, or an unread body.
+func (x *exchange) setRequest(r *http.Request) { x.r = r }
+
+func (x *exchange) setHandler(h Handler) { x.handler = h }
+
+func (x *exchange) setHandlerError(err error) { x.handlerErr = err }

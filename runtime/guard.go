@@ -10,7 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 	"github.com/onceberg/onceberg/store"
 )
@@ -195,9 +194,9 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			g.sendError(w, r, op, err)
 		}
 	default:
-		state := &requestState{endpoint: h.endpoint, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op)}
+		state := &requestState{endpoint: h.endpoint, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op), separators: &g.separators}
 		if h.reads != nil && op.Idempotent {
-			state.position.inner = &entry.Point{Server: h.reads, Request: r}
+			state.routeReadsTo(h.reads, r)
 		}
 		g.serveOperation(w, r, state, h.handler)
 	}

@@ -59,8 +59,7 @@ func RawBody(ctx context.Context) []byte {
 // function of an operation without an HTTP request.
 func WithRawBody(ctx context.Context, body []byte) context.Context {
 	state := newState(&Operation{})
-	state.bodyRead = true
-	state.body = body
+	state.setBody(body)
 	return context.WithValue(ctx, requestStateKey{}, state)
 }
 

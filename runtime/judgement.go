@@ -158,8 +158,8 @@ func (j *judgement) attemptAfter(result *middlewareResult) *attempt {
 	case result == nil:
 		return j.attemptAfterTimeout()
 	case errors.Is(result.err, errMiddlewareRepeats): // the attempt is rolled back, so it needs no read and no event
-		j.x.state.position = position{layer: j.x.state.position.layer}
-		j.x.isCounted = true
+		j.x.state.setPosition(position{layer: j.x.state.position.layer})
+		j.x.lastEvent.skip()
 		result.response.markRolledBack()
 		return result.response
 	case j.isSuccessOverruled(result):

@@ -42,8 +42,7 @@ type keyedRequest struct {
 	call    *inFlightCall // set while other requests wait for this request
 	callID  callID
 	waited  bool
-	wasHeld bool // the request has seen the reservation of another attempt
-	wasLost bool // the lease of that reservation had expired
+	earlier earlierAttempt
 	// wasUnobserved is true if no read right after that attempt has shown that it changed nothing.
 	// Other requests may have undone its change since, so an unchanged catalog is no proof.
 	wasUnobserved bool
@@ -58,34 +57,44 @@ type keyedRequest struct {
 	hasKeptKey   bool          // the previous pass has made the reservation
 }
 
+// earlierAttempt says what a request has seen of another attempt with its key. It only moves forward.
+type earlierAttempt int
+
+const (
+	noEarlierAttempt earlierAttempt = iota
+	earlierAttemptHeldKey
+	earlierAttemptLost // its lease has expired
+)
+
+func (k *keyedRequest) wasLost() bool { return k.earlier == earlierAttemptLost }
+
 // serveKeyed authorizes a request with an idempotency key and applies it once.
-func (x *exchange) serveKeyed() error {
-	g := x.g
-	r := x.r
-	state := x.state
+func (k *keyedRequest) serveKeyed() error {
+	g := k.g
+	r := k.r
+	state := k.state
 	if !g.startWork() {
 		return unavailableError("shutting-down", "The server is shutting down", nil)
 	}
-	defer x.progress.finally(g.endWork)
+	defer k.progress.finally(g.endWork)
 	authorized, err := g.authorize(r, state)
 	if err != nil {
 		return g.refuse(r, state.op, ruled("not-authorized", err))
 	}
-	x.r = authorized
-	k := &keyedRequest{exchange: x}
-	x.keyed = k
+	k.setRequest(authorized)
+
 	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.recovery.traits().acceptsAnyUUID
 	if k.claim.Key, err = recordKey(k.r, state.op, state.sentKeys, anyVersion); err != nil {
 		k.observe(EventInvalidKey)
 		return ruled("invalid-key", err)
 	}
-	if done, err := x.screening.checkLargeRequest(); done {
+	if done, err := k.screening.checkLargeRequest(); done {
 		return err
 	}
 	if k.claim.Binding, err = newBinding(k.r, state); err != nil {
 		return g.refuse(r, state.op, ruled("unreadable-request", err))
 	}
-	k.claim.Binding.Operation += g.tenantOf(x.entryRequest())
+	k.claim.Binding.Operation += g.tenantOf(k.entryRequest())
 	k.claim.Lease = g.cfg.Lease
 	k.claim.Retain = g.cfg.Lifetime + g.cfg.Grace
 	k.claim.Retry = k.keyAge() > retryAge
@@ -153,12 +162,12 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 		}
 
 		k.claim.Retry = true
-		k.wasHeld = true
-		if holder.LeaseExpired && !k.wasLost {
+		k.earlier = max(k.earlier, earlierAttemptHeldKey)
+		if holder.LeaseExpired && !k.wasLost() {
 			// The record may have another version of the hash, and stores compare only hashes.
 			k.claim.Binding = holder.Binding
 			k.claim.NoTakeover = false
-			k.wasLost = true
+			k.earlier = earlierAttemptLost
 			if k.g.transactional == nil {
 				k.adoptEvidence(holder)
 			}
@@ -289,14 +298,14 @@ func (k *keyedRequest) handleStoreError(err error) error {
 		return unavailableError("store-full", "The store of idempotency records is full; this attempt was not executed", err)
 	}
 	k.observe(EventStoreError)
-	if k.g.cfg.OnStoreError != StoreErrorBypass || k.wasHeld {
+	if k.g.cfg.OnStoreError != StoreErrorBypass || k.earlier != noEarlierAttempt {
 		return unavailableError("store-unavailable",
 			"The store of idempotency records does not respond; this attempt was not executed", err)
 	}
 	k.log().Warn("store does not respond; the request runs without idempotency", slog.Any("cause", err))
 	k.observe(EventBypassed)
 	k.shareOutcome(nil)
-	k.state.key = ""
+	k.state.setKey("")
 	return k.runWithoutKey()
 }
 

@@ -16,7 +16,7 @@ func (x *exchange) serveWithoutKey() error {
 	if err != nil {
 		return x.recovery.refuseWithoutKey(err)
 	}
-	x.r = authorized
+	x.setRequest(authorized)
 
 	if g.store != nil && g.cfg.requiresKey(op) {
 		x.observe(EventInvalidKey)
@@ -38,7 +38,7 @@ func (x *exchange) runWithoutKey() error {
 	isCorrected := x.recovery.traits().isCorrectedWithoutKey
 	if !isCorrected && !x.isGuardedMutation() {
 		if x.state.body != nil { // Config.Authorize has read it
-			x.r = x.requestWithContext(ctx)
+			x.setRequest(x.requestWithContext(ctx))
 		}
 		return x.handler(x.w, x.r)
 	}
@@ -46,7 +46,7 @@ func (x *exchange) runWithoutKey() error {
 	isOwnRouteWithoutKeys := !x.state.op.Idempotent && !x.state.position.wrapsServer()
 	hasUnreadBody := !x.state.bodyRead && x.r.Body != nil
 	if isOwnRouteWithoutKeys && hasUnreadBody && !isCorrected { // the guard needs no copy, so the handler can stream the body
-		x.handler = withRepeatableBody(x.handler, x.r.Body, x.state.maxBody)
+		x.setHandler(withRepeatableBody(x.handler, x.r.Body, x.state.maxBody))
 	} else if _, err := x.state.readBody(x.r); err != nil {
 		return ruled("unreadable-request", err)
 	}

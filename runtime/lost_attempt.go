@@ -41,7 +41,7 @@ func (k *keyedRequest) adoptEvidence(lost *store.Record) {
 // The store has then replaced the evidence of the lost attempt by that of this attempt, which proves nothing.
 func (k *keyedRequest) discardEvidence() {
 	k.claim.Audit = ""
-	k.wasLost = true
+	k.earlier = earlierAttemptLost
 	k.wasUnobserved = true
 	k.hasFalseEvidence = true
 }
@@ -53,7 +53,7 @@ func (k *keyedRequest) judgeLostAttempt(ctx context.Context) *attempt {
 	case verdict.Succeed:
 		return found.success.byRule(v.Rule)
 	case verdict.Run, verdict.RunAsFirst:
-		k.state.takenOver = v.Action == verdict.Run
+		k.state.setTakenOver(v.Action == verdict.Run)
 		return nil
 	default:
 		return k.failedAttempt(ctx, verdictError(v, nil))
@@ -104,7 +104,7 @@ func (x *exchange) reconcile(ctx context.Context) (found finding) {
 	if x.g.cfg.Reconcile == nil {
 		return found
 	}
-	x.state.response = responseState{}
+	x.state.setResponse(responseState{})
 	var result ReconcileResult
 	var body any
 	err := callHandler(func(http.ResponseWriter, *http.Request) (err error) {
@@ -127,7 +127,7 @@ func (x *exchange) reconcile(ctx context.Context) (found finding) {
 func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
 	response := x.state.response
 	return x.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
-		x.state.response = response
+		x.state.setResponse(response)
 		if body == nil && (x.state.op.Status == 0 || bodyAllowed(x.state.op.Status)) {
 			return stateUnknownError("response-lost", "An earlier attempt of this request was applied, but its response is lost", nil)
 		}

@@ -137,13 +137,19 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 		reads = routerOf(h, r)
 		r = entry.Mark(r, reads)
 	}
-	state := &requestState{endpoint: e, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(e.op), wrapper: g, matched: route.op}
-	state.position.layer = h.layer
-	state.failure = h.failure
-	state.separators = &g.separators
+	state := &requestState{
+		endpoint:   e,
+		pathValues: pathValues,
+		maxBody:    g.cfg.maxRequestBody(e.op),
+		position:   position{layer: h.layer},
+		separators: &g.separators,
+		wrapper:    g,
+		matched:    route.op,
+		failure:    h.failure,
+	}
 	if e.op.isMutation() {
 		if reads != nil {
-			state.position.inner = &entry.Point{Server: reads, Request: r}
+			state.routeReadsTo(reads, r)
 		}
 		outer, handler := detectBypass(w, func(w http.ResponseWriter, r *http.Request) error {
 			h.next.ServeHTTP(w, withSupportedCodings(r))

@@ -64,7 +64,7 @@ func (r *ruleRecovery) refuseWithoutKey(refusal error) error {
 		return refusal
 	}
 	if r.state.bodyRead { // by Config.Authorize
-		r.r = r.requestWithContext(r.r.Context())
+		r.setRequest(r.requestWithContext(r.r.Context()))
 	}
 	isSuccess, err := r.judgeRefusal(refusal)
 	if isSuccess {

@@ -63,9 +63,9 @@ func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (fou
 		if now.object.isCommitted() {
 			found.Trace = verdict.SameFile
 		}
-		replaceFirstState(k, firstState{first.start, fingerprint, fileDigest(k, now)})
+		k.replaceFirstState(firstState{first.start, fingerprint, fileDigest(k, now)})
 	case fingerprint != "", hasVanished:
-		replaceFirstState(k, firstState{start: first.start, before: goneObject})
+		k.replaceFirstState(firstState{start: first.start, before: goneObject})
 	case failsToLoad(now) && first.file == unreadableFile && readAt.Sub(start) >= shortOutage:
 		found.Trace = verdict.NeverLoads
 	}
@@ -91,13 +91,13 @@ func unboundChanges(request *commitcheck.Request) (unbound []commitcheck.Change)
 // supply them, because any table may have got the name in the meantime.
 func (r *ruleRecovery) rememberTables(k *keyedRequest, request *commitcheck.Request) {
 	first := firstStateOf(k)
-	if first.start == 0 || k.wasLost || len(unboundChanges(request)) == 0 {
+	if first.start == 0 || k.wasLost() || len(unboundChanges(request)) == 0 {
 		return
 	}
 	dated := *request
 	dated.Start = time.UnixMilli(first.start) // otherwise a commit without a snapshot loads no table
 	first.before = r.unboundTables(k, r.findCommit(&dated))
-	replaceFirstState(k, first)
+	k.replaceFirstState(first)
 }
 
 // hasSameTables reports whether a second run of a commit would reach the same tables as the first.

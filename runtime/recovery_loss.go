@@ -45,7 +45,7 @@ func firstStateOf(k *keyedRequest) (s firstState) {
 func (s firstState) String() string { return fmt.Sprintf(evidenceFormat, s.start, s.before, s.file) }
 
 // replaceFirstState changes the evidence that the attempt leaves for its retry.
-func replaceFirstState(k *keyedRequest, s firstState) {
+func (k *keyedRequest) replaceFirstState(s firstState) {
 	if strings.HasPrefix(k.claim.Audit, unobservedMark) {
 		k.claim.Audit = unobservedMark + s.String()
 	} else {
@@ -238,7 +238,7 @@ func isLossUnobserved(k *keyedRequest) bool {
 	if k.wasUnobserved {
 		return true
 	}
-	expectsEvidence := k.wasLost && !k.keyPredatesGuard()
+	expectsEvidence := k.wasLost() && !k.keyPredatesGuard()
 	return expectsEvidence && firstStateOf(k) == firstState{}
 }
 
@@ -374,7 +374,7 @@ func (r *ruleRecovery) successOfProperties(k *keyedRequest, now map[string]strin
 	response["updated"] = append(response["updated"], slices.Sorted(maps.Keys(request.Updates))...)
 	for _, name := range request.Removals {
 		list := "missing"
-		if _, existed := before[name]; existed || k.wasLost { // a retry has not seen the earlier properties
+		if _, existed := before[name]; existed || k.wasLost() { // a retry has not seen the earlier properties
 			list = "removed"
 		}
 		response[list] = append(response[list], name)

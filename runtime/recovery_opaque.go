@@ -35,7 +35,7 @@ func (o opaqueRecovery) lossFacts(k *keyedRequest) verdict.LossFacts {
 	return verdict.LossFacts{
 		ReadOnly:     o.g.cfg.isReadOnly(op),
 		HasReconcile: o.isEarlierCode() && o.g.cfg.Reconcile != nil,
-		MayBeFirst:   acceptsOldKey && !k.wasLost && k.keyPredatesGuard(),
+		MayBeFirst:   acceptsOldKey && !k.wasLost() && k.keyPredatesGuard(),
 		ExpectsRerun: o.isEarlierCode() && !isOtherAPI && !o.state.position.isProtected,
 	}
 }

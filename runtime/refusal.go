@@ -24,7 +24,9 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	}
 	e := toError(err)
 	x := g.newExchange(nil, r, newState(op))
-	x.isCounted = requestStateOf(r.Context()) != nil // the guard serves this request, and counts it at its end
+	if requestStateOf(r.Context()) != nil { // the guard serves this request, and counts it at its end
+		x.lastEvent.skip()
+	}
 	x.report(ruleOf(err), e.Status, e, errorLevel(r.Context(), e))
 	if e.Cause != nil {
 		e.Cause = loggedCause{e.Cause}

@@ -15,7 +15,7 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 	switch check.Action {
 	case verdict.Replay:
 		if name := check.read.principal; name != "" && Principal(k.r.Context()) == "" { // for Config.Replay
-			k.r = k.r.WithContext(WithPrincipal(k.r.Context(), name))
+			k.setRequest(k.r.WithContext(WithPrincipal(k.r.Context(), name)))
 		}
 		return k.replayStored(o)
 	case verdict.Rebuild:
@@ -26,7 +26,7 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 		return k.sendReplay(check.success.byRule(check.Rule), nil)
 	case verdict.Run:
 		k.observe(EventExecuted)
-		k.state.key = k.claim.Key
+		k.state.setKey(k.claim.Key)
 		return k.runWithoutKey()
 	case verdict.KeyReused:
 		return ruled(check.Rule, k.keyReusedError())

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/onceberg/onceberg/internal/logkey"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -103,8 +104,7 @@ func (x *exchange) observe(event Event) {
 		return
 	}
 	if !isOneOf(event, EventWaited, EventTakenOver, EventStoreError, EventLeaseLost, EventOmitted) {
-		isFirst := !x.isCounted && (x.entryPoint == nil || x.entryPoint.CountOnce())
-		if x.isCounted = true; !isFirst {
+		if isFirst := x.lastEvent.claim(x.entryPoint); !isFirst {
 			return
 		}
 	}
@@ -112,6 +112,21 @@ func (x *exchange) observe(event Event) {
 		o.Observe(x.r.Context(), x.state.op, event, time.Since(x.startedAt))
 	}
 }
+
+// lastEvent makes sure that only one event ends a request.
+type lastEvent struct{ isReported bool }
+
+// claim reports whether the caller may report that event. All layers of a request share entryPoint, which may be nil.
+func (e *lastEvent) claim(entryPoint *entry.Point) bool {
+	if e.isReported {
+		return false
+	}
+	e.isReported = true
+	return entryPoint == nil || entryPoint.CountOnce()
+}
+
+// skip leaves that event to another exchange.
+func (e *lastEvent) skip() { e.isReported = true }
 
 // log returns a logger whose lines name the operation and the key of the request.
 func (x *exchange) log() *slog.Logger {

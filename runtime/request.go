@@ -51,30 +51,6 @@ func (r *Request) SetValue(key, value any) {
 	r.http = r.http.WithContext(context.WithValue(r.http.Context(), key, value))
 }
 
-// requestState is shared by the guard, the codecs and the handler of a request. It is in
-// the request's context.
-type requestState struct {
-	endpoint
-	pathValues []pathValue
-	maxBody    int64
-	position   position
-	separators *separators.Table // of the guard
-	// wrapper is set if Middleware serves the request. matched differs from op after servedOperations.prefer.
-	wrapper *Guard
-	matched *Operation
-	failure *entry.Failure // nil if the router's handlers return no errors
-
-	bodyRead bool
-	body     []byte
-	bodyErr  error
-
-	sentKeys  []string // the values of Operation.KeyHeader, which a handler may remove from the request
-	key       string   // set if the handler runs under a key
-	takenOver bool
-
-	response responseState // set by the handler, and cleared before it runs again
-}
-
 // responseState has the values that SetHeader, AddHeader, SetStatus and Summarize have set.
 type responseState struct {
 	header     http.Header
@@ -176,15 +152,6 @@ func (s *requestState) pathValue(name string) (value string, ok bool, err error)
 		return "", true, Errorf(http.StatusBadRequest, "", "Path parameter %s is not validly encoded: %q", name, found.raw)
 	}
 	return value, found != pathValue{}, nil
-}
-
-// readBody reads the body at the first call. Later calls return the same result.
-func (s *requestState) readBody(r *http.Request) ([]byte, error) {
-	if !s.bodyRead {
-		s.bodyRead = true
-		s.body, s.bodyErr = readLimited(r, s.maxBody, s.position.wrapsServer())
-	}
-	return s.body, s.bodyErr
 }
 
 func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error) {

@@ -19,7 +19,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if wrapsServer {
 		ctx = a.attachTo(ctx)
 	}
-	x.state.response = responseState{}
+	x.state.setResponse(responseState{})
 
 	start := time.Now()
 	err := x.screening.callWatched(h, a, x.requestWithContext(ctx))
@@ -27,7 +27,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if err != nil {
 		x.fail(ctx, a, err)
 	}
-	x.handlerErr = a.state.cause
+	x.setHandlerError(a.state.cause)
 
 	if a.failsAfterSuccess() {
 		return x.unconfirmedSuccess(a.state.cause)

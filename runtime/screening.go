@@ -58,7 +58,7 @@ func (s *screening) callWatched(h Handler, a *attempt, r *http.Request) error {
 func (s *screening) checkResponse(ctx context.Context, a *attempt) {
 	s.findOrigin(ctx, a)
 	if s.withheldLimit > 0 && !a.isForeign() {
-		s.x.state.maxBody = s.withheldLimit
+		s.x.state.setMaxBody(s.withheldLimit)
 	}
 }
 

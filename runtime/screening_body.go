@@ -38,7 +38,7 @@ func (s *screening) checkLargeRequest() (done bool, err error) {
 	case found.refusesCaller():
 		return true, s.denyLargeRequest(found)
 	case x.recovery.traits().hasPlainSuccess && x.r.ContentLength != 0: // Iceberg's operation has no body
-		x.state.maxBody = min(x.state.maxBody, maxUnscreened)
+		x.state.setMaxBody(min(x.state.maxBody, maxUnscreened))
 	}
 	return false, nil
 }
@@ -114,10 +114,10 @@ func (s *screening) tryWithoutBody(probe reading) (done bool, err error) {
 		return s.admitUnchecked(probe)
 		// The handler ignores its body. Its response still needs a record.
 	case a.status == 0, isSuccess(a.status) && !probe.isLoginPage():
-		x.handler = func(w http.ResponseWriter, _ *http.Request) error {
+		x.setHandler(func(w http.ResponseWriter, _ *http.Request) error {
 			a.copyTo(w)
 			return nil
-		}
+		})
 		return false, nil
 	}
 	x.caller.noteRefused()
@@ -145,7 +145,7 @@ func (s *screening) runWithoutBody(ctx context.Context) *attempt {
 	if err := callHandler(x.handler, a, r); err != nil {
 		x.fail(ctx, a, err)
 	}
-	x.state.bodyRead, x.state.body, x.state.bodyErr = false, nil, nil // a generated handler has read the failing body
+	x.state.forgetBody() // a generated handler has read the failing body
 	return a
 }
 
@@ -160,7 +160,7 @@ func (s *screening) admitUnchecked(probe reading) (done bool, err error) {
 	if contentCoding(x.r.Header) != "" {
 		_, _ = x.state.readBody(x.r) // a later call returns the error
 		s.withheldLimit = x.state.maxBody
-		x.state.maxBody = min(x.state.maxBody, maxUnscreened)
+		x.state.setMaxBody(min(x.state.maxBody, maxUnscreened))
 	}
 	return false, nil
 }

@@ -16,9 +16,9 @@ import (
 func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	ctx, cancel := k.executionContext()
 	defer cancel()
-	k.state.key = k.claim.Key
-	k.state.takenOver = k.wasLost
-	if k.wasLost { // the lost attempt ran in two-phase mode
+	k.state.setKey(k.claim.Key)
+	k.state.setTakenOver(k.wasLost())
+	if k.wasLost() { // the lost attempt ran in two-phase mode
 		if v := k.decideRerun(ctx, verdict.Evidence{}); v.Action != verdict.Run {
 			k.observe(EventUnknown)
 			return nil, verdictError(v, nil)
@@ -33,7 +33,7 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 		if holder, err = k.g.loadRecord(ctx, k.claim.Key); err != nil {
 			return nil, k.handleStoreError(err)
 		}
-		if holder != nil && !(k.wasLost && holder.LeaseExpired) {
+		if holder != nil && !(k.wasLost() && holder.LeaseExpired) {
 			return holder, nil
 		}
 	}

@@ -42,11 +42,11 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	defer k.progress.finally(func() { run.stopLease() })
 	ctx, cancel := k.executionContext()
 	defer cancel()
-	k.state.key = k.claim.Key
+	k.state.setKey(k.claim.Key)
 
 	if takenOver {
 		k.observe(EventTakenOver)
-		if !k.wasLost {
+		if !k.wasLost() {
 			k.discardEvidence()
 		}
 	}
