@@ -11,7 +11,10 @@ import (
 var configOperation = &Operation{ID: "getConfig", Method: http.MethodGet, Path: "/v1/config"}
 
 func isConfig(op *Operation) bool {
-	return op.Method == http.MethodGet && (op.ID == configOperation.ID || op.Path == configOperation.Path)
+	if op.Method != http.MethodGet {
+		return false
+	}
+	return op.ID == configOperation.ID || op.Path == configOperation.Path
 }
 
 // serveConfig sends the wrapped server's response to GET /v1/config, with the lifetime of keys unless it is hidden.

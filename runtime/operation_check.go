@@ -46,10 +46,12 @@ func (g *Guard) CheckOperations(operations []*Operation) error {
 
 // checkKey returns an error if the fields about the idempotency key contradict each other.
 func (op *Operation) checkKey() error {
+	lacksHeaderName := op.KeyHeader == "" || strings.ContainsAny(op.KeyHeader, ": \t")
+	describesKey := op.KeyHeader != "" || op.KeyRequired
 	switch {
-	case op.Idempotent && (op.KeyHeader == "" || strings.ContainsAny(op.KeyHeader, ": \t")):
+	case op.Idempotent && lacksHeaderName:
 		return fmt.Errorf("runtime: operation %q: KeyHeader must be a header name such as Idempotency-Key, not %q", op.ID, op.KeyHeader)
-	case !op.Idempotent && (op.KeyHeader != "" || op.KeyRequired):
+	case !op.Idempotent && describesKey:
 		return fmt.Errorf("runtime: operation %q has KeyHeader or KeyRequired, but Idempotent is false", op.ID)
 	}
 	return nil

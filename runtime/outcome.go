@@ -26,8 +26,11 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	o := &store.Outcome{Status: a.status, Header: http.Header{}, Kind: store.KindOmitted}
 	for name, values := range a.header {
 		isReplayed := slices.Contains(replayedHeaders, name) || slices.Contains(k.state.op.Headers, http.CanonicalHeaderKey(name))
+		if !isReplayed {
+			continue
+		}
 		isSigned := func(value string) bool { return secretname.HasSignedURL([]byte(value)) }
-		if isReplayed && (!slices.ContainsFunc(values, isSigned) || k.state.op.isStoredField(name)) {
+		if !slices.ContainsFunc(values, isSigned) || k.state.op.isStoredField(name) {
 			o.Header[name] = slices.Clone(values)
 		}
 	}

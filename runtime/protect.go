@@ -114,7 +114,12 @@ type protection struct {
 
 func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	route, _ := p.routes.find(r.Method, escapedPath(r))
-	isGuarded := route != nil && (route.op.isMutation() || isConfig(route.op))
+	if route == nil {
+		p.server.ServeHTTP(w, r)
+		return
+	}
+
+	isGuarded := route.op.isMutation() || isConfig(route.op)
 	switch {
 	case !isGuarded || p.g.isWrapping(r, route.op):
 		p.server.ServeHTTP(w, r)

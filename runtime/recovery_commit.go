@@ -75,7 +75,8 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 		DeletesAfterAnyError:     r.engine().DeletesAfterAnyError(),
 		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
 		Search: func() (found verdict.Search) {
-			if a.isFromStranger && (isFirst || r.state.key == "") {
+			mayFollowKeyedAttempt := !isFirst && r.state.key != ""
+			if a.isFromStranger && !mayFollowKeyedAttempt {
 				return r.searchForStranger()
 			}
 			found, table = r.searchCommit()

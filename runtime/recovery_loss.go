@@ -116,8 +116,11 @@ func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) 
 
 	isSlow := time.Since(k.handlerStart) > slowAttempt
 	request := r.parseCommit()
-	if request != nil && (a.isSilent || a.classify(true) == resultUnknown) {
-		r.rememberTables(k, request)
+	if request != nil {
+		isUnknown := a.isSilent || a.classify(true) == resultUnknown
+		if isUnknown {
+			r.rememberTables(k, request)
+		}
 	}
 	if request == nil || !request.IsRecognizable() {
 		return r.verifyChange(ctx, k, a, verdict.FailureFacts{IsSlow: isSlow, IsCommit: request != nil})

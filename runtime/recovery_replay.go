@@ -114,7 +114,10 @@ func (r *ruleRecovery) mayHaveRightsOutside() bool {
 
 // isAuthorized reports whether Config.Authorize replaces the read before a replay.
 func (r reader) isAuthorized() bool {
-	return r.g.cfg.Authorize != nil && (Principal(r.r.Context()) != "" || !r.state.position.canRead)
+	if r.g.cfg.Authorize == nil {
+		return false
+	}
+	return Principal(r.r.Context()) != "" || !r.state.position.canRead
 }
 
 func (r reader) listsNamespaces() bool { return r.probe().result == verdict.ReadFound }
@@ -123,7 +126,8 @@ func (r reader) listsNamespaces() bool { return r.probe().result == verdict.Read
 func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, found reading) verdict.ReplayFacts {
 	// A caller may have the right to an unknown operation without the right to the read. It would take a 403 or a 404 for a failure.
 	isHidden := found.status == http.StatusNotFound && found.result == verdict.ReadDenied
-	mayHaveRight := !r.state.standard.IsKnown() && (found.status == http.StatusForbidden || isHidden)
+	lacksRightToRead := found.status == http.StatusForbidden || isHidden
+	mayHaveRight := !r.state.standard.IsKnown() && lacksRightToRead
 	facts := verdict.ReplayFacts{
 		Status:            o.Status,
 		HasData:           hasData(o),
@@ -138,7 +142,9 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, 
 		ReadStatus:        found.status,
 	}
 	// A response without data needs no right to its object, but the server must still accept the caller.
-	facts.IsInconclusive = found.isInconclusive && (facts.HasData || r.mayBeRefused(found))
+	if found.isInconclusive {
+		facts.IsInconclusive = facts.HasData || r.mayBeRefused(found)
+	}
 	if found.isInconclusive && found.refusesCaller() && r.mayBeRefused(found) { // such as a redirect to a login
 		facts.IsInconclusive = false
 		facts.Read = verdict.ReadDenied
@@ -149,7 +155,8 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, 
 
 // hasData reports whether a stored response is a success with a body.
 func hasData(o *store.Outcome) bool {
-	return isSuccess(o.Status) && (len(o.Payload) > 0 || o.Kind == store.KindOmitted)
+	hasBody := len(o.Payload) > 0 || o.Kind == store.KindOmitted
+	return isSuccess(o.Status) && hasBody
 }
 
 // callerOf compares the sender of a retry with that of the first attempt.

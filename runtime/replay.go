@@ -46,7 +46,8 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 // replayStored sends a recorded response. If the record is damaged, the client gets an error: the
 // request must not run again.
 func (k *keyedRequest) replayStored(o *store.Outcome) error {
-	if !IsFinal(o.Status) && (!isRedirect(o.Status) || k.recovery.traits().hasPlainSuccess) {
+	isValidRedirect := isRedirect(o.Status) && !k.recovery.traits().hasPlainSuccess
+	if !IsFinal(o.Status) && !isValidRedirect {
 		return k.notReplayableError("its status is invalid", fmt.Errorf("status %d", o.Status))
 	}
 	if o.Kind == store.KindSummary {
