@@ -68,14 +68,19 @@ func (b *bundler) registerComponents() {
 			b.taken[p] = true
 			original, _ := b.find(b.spec.File, p, 0)
 			b.components[componentKey{valueType, original}] = p
-			if !hasRef(n) || slices.ContainsFunc(n.Fields, func(f Field) bool { return f.Name != "$ref" && !f.isUpdate() }) {
+
+			isOwnField := func(f Field) bool { return f.Name != "$ref" && !f.isUpdate() }
+			if !hasRef(n) || slices.ContainsFunc(n.Fields, isOwnField) {
 				continue
 			}
 			target, at := b.resolve(n.Get("$ref"), 0)
 			if slices.ContainsFunc(n.Fields, Field.isUpdate) && !b.sharesUpdate(valueType, name, target, at) {
 				continue
 			}
-			if key := (componentKey{valueType, target}); target != nil && target.File != n.File && target.File != b.spec.File && b.components[key] == "" {
+
+			key := componentKey{valueType, target}
+			isInOtherFile := target != nil && target.File != n.File && target.File != b.spec.File
+			if isInOtherFile && b.components[key] == "" {
 				b.components[key] = p
 				update := n.takeUpdate()
 				*n = *target.Clone()
@@ -97,7 +102,10 @@ func (b *bundler) sharesUpdate(valueType, name string, target *Node, at Pointer)
 			return false
 		}
 	}
-	return target != nil && strings.EqualFold(name, nameFor(target, at)) && hasEffectiveUpdate(valueType, b.spec.Root.At("components", sections[valueType], name))
+	if target == nil || !strings.EqualFold(name, nameFor(target, at)) {
+		return false
+	}
+	return hasEffectiveUpdate(valueType, b.spec.Root.At("components", sections[valueType], name))
 }
 
 func hasRef(n *Node) bool { return n.Has("$ref") && n.Get("$ref").Kind == String }
@@ -108,7 +116,8 @@ func (b *bundler) rewrite(valueType string, n *Node, depth int) {
 		return
 	}
 	if depth > maxDepth { // a callback contains its own path item
-		n.Fields, n.Items = nil, nil
+		n.Fields = nil
+		n.Items = nil
 		n.setFault("the spec is nested deeper than %d levels", maxDepth)
 	}
 	if sections[valueType] == "" || hidesUpdate(valueType, n) {
@@ -119,6 +128,7 @@ func (b *bundler) rewrite(valueType string, n *Node, depth int) {
 	if valueType == "schema" && n.Has("discriminator") {
 		b.rewriteMapping(n)
 	}
+
 	for name, value := range n.Members() {
 		b.rewrite(childType(valueType, name), value, depth+1)
 	}
@@ -132,10 +142,12 @@ func (b *bundler) rewrite(valueType string, n *Node, depth int) {
 func (b *bundler) inline(n *Node) {
 	const maxInlined = 20_000
 	for hops := 0; hasRef(n); hops++ {
-		ref, update := n.Get("$ref"), n.takeUpdate()
+		ref := n.Get("$ref")
+		update := n.takeUpdate()
 		n.Delete("$ref")
 		target, _ := b.resolve(ref, 0)
-		if b.inlined++; hops == maxRefs || b.inlined > maxInlined {
+		b.inlined++
+		if hops == maxRefs || b.inlined > maxInlined {
 			ref.setFault("circular $ref %q", ref.Text)
 		}
 		switch {
@@ -168,13 +180,16 @@ func (b *bundler) rewriteRef(valueType string, ref *Node) {
 	if target == nil {
 		return
 	}
+
 	found := typeAt(at)
+	hasOtherType := at != "" && found != "" && found != valueType
+	isWholeSpec := target.Has("openapi")
 	switch {
 	case valueType == "header" && found == "parameter": // Iceberg's spec has this; package repair corrects it
 		valueType = found
 	case valueType == "schema" && slices.ContainsFunc([]string{"type", "properties", "allOf", "oneOf", "anyOf"}, target.Has):
 		// Gravitino's spec has schemas in the section for responses.
-	case target.Has("openapi") || at != "" && found != "" && found != valueType:
+	case isWholeSpec || hasOtherType:
 		ref.setFault("$ref %q does not lead to a %s", ref.Text, valueType)
 		return
 	}
@@ -196,15 +211,18 @@ func (b *bundler) componentFor(valueType string, target *Node, at Pointer) Point
 	if p := b.components[key]; p != "" {
 		return p
 	}
-	section, name := Pointer("/components").To(sections[valueType]), nameFor(target, at)
+	section := Pointer("/components").To(sections[valueType])
+	name := nameFor(target, at)
 	if b.taken[section.To(name)] && at != "" && target.File != b.spec.File {
 		name = nameFor(target, "") + "_" + name
 	}
+
 	p := section.To(name)
 	for n := 2; b.taken[p]; n++ {
 		p = section.To(fmt.Sprint(name, n))
 	}
-	b.components[key], b.taken[p] = p, true
+	b.components[key] = p
+	b.taken[p] = true
 	b.added = append(b.added, addedComponent{valueType, p.Last(), target.Clone()})
 	if valueType == "schema" && target.Has("discriminator") && !target.Get("discriminator").Has("mapping") {
 		b.addSubtypes(target)
@@ -236,8 +254,10 @@ func nameFor(target *Node, at Pointer) string {
 	}
 	var words []string
 	for i, token := range tokens {
-		switch isLast := i == len(tokens)-1; {
-		case !isLast && (token == "$defs" || token == "definitions" || token == "schemas"):
+		isLast := i == len(tokens)-1
+		holdsDefinitions := token == "$defs" || token == "definitions" || token == "schemas"
+		switch {
+		case holdsDefinitions && !isLast:
 			words = nil
 		case isLast || !slices.Contains([]string{"paths", "properties", "content", "application/json", "schema"}, token):
 			words = append(words, token)
@@ -266,14 +286,20 @@ func (b *bundler) rewriteMapping(schema *Node) {
 		}
 		mapped[target.Text] = true
 	}
+
 	for _, variant := range schema.variants() {
 		if !hasRef(variant) {
 			continue
 		}
-		if target, at := b.resolve(variant.Get("$ref"), 0); target != nil && at != "" {
-			if p := b.componentFor("schema", target, at); !mapped[p.Ref()] && p.Last() != at.Last() && !discriminator.Get("mapping").Has(at.Last()) {
-				discriminator.object("mapping").Set(at.Last(), NewString(p.Ref()))
-			}
+		target, at := b.resolve(variant.Get("$ref"), 0)
+		if target == nil || at == "" {
+			continue
+		}
+		p := b.componentFor("schema", target, at)
+		originalName := at.Last()
+		isMapped := mapped[p.Ref()] || discriminator.Get("mapping").Has(originalName)
+		if !isMapped && p.Last() != originalName {
+			discriminator.object("mapping").Set(originalName, NewString(p.Ref()))
 		}
 	}
 }

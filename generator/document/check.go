@@ -105,14 +105,16 @@ func (c *checker) addFaults(faults ...*Error) {
 // checkSubtree checks that a node, and each node below it, has the type that OpenAPI requires. valueType is the
 // required type of the first node, as in the table objects. It ignores extensions, examples and descriptions.
 func (c *checker) checkSubtree(valueType string, n *Node, p Pointer) {
-	if valueType == "" || valueType == "schema" && n.Kind == Bool {
+	isBooleanSchema := valueType == "schema" && n.Kind == Bool
+	if valueType == "" || isBooleanSchema {
 		return
 	}
 	_, isCollection := elementType(valueType)
-	switch want := kindOf(valueType); {
+	want := kindOf(valueType)
+	switch {
 	case n.fault != nil && n.Kind != Object:
 		c.addFaults(n.fault.at(p))
-	case want == String && (n.Kind == Number || n.Kind == Bool):
+	case want == String && n.isNumberOrBool():
 		c.fail(p, "expected a string, got %s; put it in quotes", n.Kind.WithArticle())
 	case want != 0 && n.Kind != want:
 		c.fail(p, "expected %s, got %s", want.WithArticle(), n.Kind.WithArticle())
@@ -145,7 +147,9 @@ func (c *checker) checkValue(valueType string, n *Node, p Pointer) {
 	case "type":
 		types := []string{"array", "boolean", "integer", "null", "number", "object", "string"}
 		names := n.Strings()
-		if len(names) != max(1, len(n.Items)) || slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(types, name) }) {
+		hasOnlyStrings := len(names) == max(1, len(n.Items))
+		hasUnknownName := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(types, name) })
+		if !hasOnlyStrings || hasUnknownName {
 			c.fail(p, "%s is not a type; types are %s", n.JSON(), strings.Join(types, ", "))
 		}
 	}
@@ -255,5 +259,8 @@ func kindOf(valueType string) Kind {
 // canRefer reports whether a $ref in an object, such as a response, may refer to a section of #/components. A
 // header may refer to a parameter because Iceberg's spec does so; package repair corrects it.
 func canRefer(object, section string) bool {
-	return fieldType("components", section) == "{"+object+"}" && object != "path item" || object == "header" && section == "parameters"
+	if object == "header" && section == "parameters" {
+		return true
+	}
+	return object != "path item" && fieldType("components", section) == "{"+object+"}"
 }

@@ -34,7 +34,11 @@ func (c *converter) convert(y *yaml.Node, depth int) *Node {
 	if c.aliases > 0 {
 		c.copies += 1 + len(y.Value)/bytesPerValue
 	}
-	switch tag := y.ShortTag(); {
+
+	tag := y.ShortTag()
+	hasNumberTag := tag == "!!int" || tag == "!!float"
+	hasTextTag := tag == "!!str" || tag == "!!timestamp" || tag == "!!merge"
+	switch {
 	case depth > maxDepth:
 		n.setFault("the spec is nested deeper than %d levels", maxDepth)
 	case y.Kind == yaml.AliasNode:
@@ -47,13 +51,16 @@ func (c *converter) convert(y *yaml.Node, depth int) *Node {
 			n.Items = append(n.Items, c.convert(item, depth+1))
 		}
 	case tag == "!!null":
-	case tag == "!!bool" && (strings.EqualFold(y.Value, "true") || strings.EqualFold(y.Value, "false")):
-		n.Kind, n.Text = Bool, strings.ToLower(y.Value)
-	case (tag == "!!int" || tag == "!!float") && isJSONNumber(y.Value):
-		n.Kind, n.Text = Number, y.Value
-	case tag == "!!str" || tag == "!!timestamp" || tag == "!!merge" || tag == "!!int" || tag == "!!float":
+	case tag == "!!bool" && isTrueOrFalse(y.Value):
+		n.Kind = Bool
+		n.Text = strings.ToLower(y.Value)
+	case hasNumberTag && isJSONNumber(y.Value):
+		n.Kind = Number
+		n.Text = y.Value
+	case hasTextTag || hasNumberTag:
 		// JSON has no dates, and no numbers such as 089. normalize converts them where OpenAPI requires a number.
-		n.Kind, n.Text = String, strings.ReplaceAll(y.Value, string(unreadable), "\ufffd")
+		n.Kind = String
+		n.Text = strings.ReplaceAll(y.Value, string(unreadable), "\ufffd")
 		if n.Text != y.Value {
 			n.setFault("the text is not UTF-8, or has a control character")
 		}
@@ -62,6 +69,10 @@ func (c *converter) convert(y *yaml.Node, depth int) *Node {
 		n.setFault("the YAML tag %s is not supported", tag)
 	}
 	return n
+}
+
+func isTrueOrFalse(text string) bool {
+	return strings.EqualFold(text, "true") || strings.EqualFold(text, "false")
 }
 
 func isJSONNumber(text string) bool {
@@ -95,7 +106,8 @@ func (c *converter) addFields(n *Node, y *yaml.Node, depth int) {
 	var merged []*Node
 	for i := 0; i < len(y.Content); i += 2 {
 		// Status codes may be numbers: 200 and '200' are the same key.
-		key, value := c.convert(y.Content[i], depth), c.convert(y.Content[i+1], depth+1)
+		key := c.convert(y.Content[i], depth)
+		value := c.convert(y.Content[i+1], depth+1)
 		if key.Kind == Bool && y.Content[i].Kind == yaml.ScalarNode {
 			key.Text = y.Content[i].Value // keeps the letter case
 		}
@@ -117,6 +129,7 @@ func (c *converter) addFields(n *Node, y *yaml.Node, depth int) {
 		}
 		n.fault = cmp.Or(n.fault, key.fault)
 	}
+
 	for _, other := range merged {
 		if other.Kind != Object {
 			other.setFault("the merge key << requires an object, got %s", other.Kind.WithArticle())

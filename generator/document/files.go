@@ -43,10 +43,12 @@ func realPath(path string) string {
 func (f *files) read(path string) (*Node, error) {
 	file, known := f.byName[path]
 	if !known {
-		if file, known = f.byName[realPath(path)]; !known {
+		file, known = f.byName[realPath(path)]
+		if !known {
 			file.root, file.err = readFile(path)
 		}
-		f.byName[path], f.byName[realPath(path)] = file, file
+		f.byName[path] = file
+		f.byName[realPath(path)] = file
 	}
 	return file.root, file.err
 }
@@ -75,7 +77,8 @@ func (f *files) resolve(ref *Node, hops int) (*Node, Pointer) {
 		return nil, ""
 	}
 	path, fragment, _ := strings.Cut(ref.Text, "#")
-	switch path = decodePercent(path); {
+	path = decodePercent(path)
+	switch {
 	case urlStart.MatchString(path):
 		ref.setFault("$ref to a URL is not supported; download the file, and refer to it by its path")
 		return nil, ""
@@ -84,6 +87,7 @@ func (f *files) resolve(ref *Node, hops int) (*Node, Pointer) {
 	case !filepath.IsAbs(path):
 		path = filepath.Join(filepath.Dir(ref.File), filepath.FromSlash(path))
 	}
+
 	at := Pointer(decodePercent(fragment))
 	if root, _ := f.read(path); root != nil && at != "" && at[0] != '/' {
 		// Some specs omit the first slash of a pointer.

@@ -45,7 +45,10 @@ func (d *Document) completeMappings() {
 
 func (n *Node) hasMapping() bool {
 	mapping := n.At("discriminator", "mapping")
-	return mapping != nil && (len(mapping.Fields) > 0 || mapping.Kind != Object) // Check reports the wrong type
+	if mapping == nil {
+		return false
+	}
+	return len(mapping.Fields) > 0 || mapping.Kind != Object // Check reports the wrong type
 }
 
 // addImplicitMapping adds a base schema, and all schemas that extend it, to its mapping. The value for a schema is its name,
@@ -81,14 +84,21 @@ func statedValue(schema *Node, property string) string {
 // discriminator. OpenAPI's default, the name of the variant, would be invalid for such a variant.
 func (d *Document) addStatedValues(union *Node) {
 	discriminator := union.Get("discriminator")
-	if mapping := discriminator.Get("mapping"); !discriminator.Has("propertyName") || mapping != nil && mapping.Kind != Object {
+	if !discriminator.Has("propertyName") {
 		return
 	}
-	mapped, claims, stated := map[string]bool{}, map[string]int{}, map[*Node][]string{}
+	if mapping := discriminator.Get("mapping"); mapping != nil && mapping.Kind != Object {
+		return // Check reports the wrong type
+	}
+
+	mapped := map[string]bool{}    // by the name of the variant
+	claims := map[string]int{}     // how many variants have each value
+	stated := map[*Node][]string{} // the values of each missing variant
 	for value, target := range discriminator.Get("mapping").Members() {
 		mapped[SchemaName(target.Str())] = true
 		claims[value]++
 	}
+
 	for _, variant := range union.variants() {
 		if ref, ok := variant.Ref(); ok && !mapped[ref.Last()] {
 			values := d.allowedStrings(d.Resolve(variant), discriminator.Get("propertyName").Str())
@@ -100,6 +110,7 @@ func (d *Document) addStatedValues(union *Node) {
 			}
 		}
 	}
+
 	for _, variant := range union.variants() {
 		for _, value := range stated[variant] {
 			if claims[value] == 1 {
@@ -125,7 +136,8 @@ func (d *Document) allowedStrings(schema *Node, name string) []string {
 // joinNestedMappings completes the mappings where a variant of a schema is a base schema with the same discriminator. A value
 // must then be in both mappings.
 func (d *Document) joinNestedMappings(outer *Node) {
-	mapping, property := outer.At("discriminator", "mapping"), outer.At("discriminator", "propertyName").Str()
+	mapping := outer.At("discriminator", "mapping")
+	property := outer.At("discriminator", "propertyName").Str()
 	for i := 0; mapping != nil && i < len(mapping.Fields); i++ { // the loop appends fields
 		entry := mapping.Fields[i]
 		inner := d.Lookup(SchemaPointer(SchemaName(entry.Value.Str())))

@@ -14,8 +14,7 @@ var unreadFields = strings.Fields("externalDocs examples id $comment additionalI
 func (d *Document) findMisspelledFields() (warnings []*Error) {
 	walkObjects("spec", "", d.Root, func(object string, p Pointer, n *Node) {
 		for name := range n.Members() {
-			if fieldType(object, name) != "" || isProse(name) || strings.HasPrefix(name, "x-") || slices.Contains(unreadFields, name) ||
-				slices.Contains(strings.Fields(unsupportedFields[object]), name) {
+			if isKnownField(object, name) {
 				continue
 			}
 			known := slices.Sorted(maps.Keys(fieldTypes[object]))
@@ -29,11 +28,22 @@ func (d *Document) findMisspelledFields() (warnings []*Error) {
 	return warnings
 }
 
+// isKnownField reports whether a key of an object is an extension or belongs to OpenAPI, even if the generator does not read it.
+func isKnownField(object, name string) bool {
+	if fieldType(object, name) != "" || strings.HasPrefix(name, "x-") {
+		return true
+	}
+	isIgnored := isProse(name) || slices.Contains(unreadFields, name)
+	return isIgnored || slices.Contains(strings.Fields(unsupportedFields[object]), name)
+}
+
 // isTypoOf reports whether two names differ only in their case, and in one character or in the order of two neighbours.
 func isTypoOf(a, b string) bool {
 	if len(b) < 3 { // too many words are that close to "in" or "if"
 		return strings.EqualFold(a, b)
 	}
+
+	// Without their common start and their common end, only the difference of the names remains.
 	a, b = strings.ToLower(a), strings.ToLower(b)
 	for a != "" && b != "" && a[0] == b[0] {
 		a, b = a[1:], b[1:]
@@ -41,5 +51,9 @@ func isTypoOf(a, b string) bool {
 	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
 		a, b = a[:len(a)-1], b[:len(b)-1]
 	}
-	return len(a) <= 1 && len(b) <= 1 || len(a) == 2 && len(b) == 2 && a[0] == b[1] && a[1] == b[0]
+
+	if len(a) == 2 && len(b) == 2 {
+		return a[0] == b[1] && a[1] == b[0]
+	}
+	return len(a) <= 1 && len(b) <= 1
 }

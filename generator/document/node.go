@@ -146,6 +146,8 @@ func (n *Node) Str() string {
 // True reports whether the node is the boolean true.
 func (n *Node) True() bool { return n != nil && n.Kind == Bool && n.Text == "true" }
 
+func (n *Node) isNumberOrBool() bool { return n.Kind == Number || n.Kind == Bool }
+
 // IsRawJSON reports whether the Go type of a schema is json.RawMessage. Its values can then be any JSON.
 func (n *Node) IsRawJSON() bool { return n.Get("x-go-type").Str() == "json.RawMessage" }
 
@@ -180,7 +182,10 @@ func (n *Node) Source() string { return cmp.Or(n.overlay, n.File) }
 
 // SetPosition gives the node the file, the line and the column of another node.
 func (n *Node) SetPosition(other *Node) {
-	n.File, n.overlay, n.Line, n.Column = other.File, other.overlay, other.Line, other.Column
+	n.File = other.File
+	n.overlay = other.overlay
+	n.Line = other.Line
+	n.Column = other.Column
 }
 
 // object returns the object in a field. It adds an empty object if the field is missing or null.

@@ -23,12 +23,17 @@ func (d *Document) normalize() {
 	walkObjects("spec", "", d.Root, func(object string, _ Pointer, n *Node) {
 		n.Fields = slices.DeleteFunc(n.Fields, func(f Field) bool {
 			valueType := fieldType(object, f.Name)
-			if isProse(f.Name) && f.Name != "example" && (valueType == "" || valueType == "string") {
+			isComment := isProse(f.Name) && f.Name != "example"
+			canBeText := valueType == "" || valueType == "string"
+			if isComment && canBeText {
 				*f.Value = Node{Kind: String, Text: strings.Map(printable, f.Value.Text)}
 			}
 			normalizeValue(valueType, f.Value)
+
 			// A key without a value, such as "properties:", is the same as a missing key.
-			return f.Value.Kind == Null && f.Value.fault == nil && kindOf(valueType) != 0 && f.Name != "$ref"
+			lacksValue := f.Value.Kind == Null && f.Value.fault == nil
+			refusesNull := kindOf(valueType) != 0
+			return lacksValue && refusesNull && f.Name != "$ref"
 		})
 		switch object {
 		case "schema":
@@ -49,7 +54,9 @@ func (d *Document) normalize() {
 
 // printable removes a character that Go does not allow in a comment.
 func printable(r rune) rune {
-	if r == '\ufeff' || unicode.IsControl(r) && !unicode.IsSpace(r) {
+	const byteOrderMark = '\ufeff'
+	isUnprintable := unicode.IsControl(r) && !unicode.IsSpace(r)
+	if isUnprintable || r == byteOrderMark {
 		return -1
 	}
 	return r
@@ -58,7 +65,7 @@ func printable(r rune) rune {
 // normalizeValue converts a value to the JSON type that OpenAPI requires, if YAML gave it another type.
 func normalizeValue(valueType string, n *Node) {
 	switch {
-	case valueType == "string" && (n.Kind == Number || n.Kind == Bool):
+	case valueType == "string" && n.isNumberOrBool():
 		n.Kind = String
 	case valueType == "number" || valueType == "count":
 		convertToNumber(n)
@@ -66,7 +73,8 @@ func normalizeValue(valueType string, n *Node) {
 			n.Text = strings.TrimSuffix(n.Text, ".0")
 		}
 	case n.Kind == Null && valueType == "type":
-		n.Kind, n.Text = String, "null"
+		n.Kind = String
+		n.Text = "null"
 	case n.Kind == Null && slices.Contains([]string{"schema", "media type", "response"}, valueType):
 		n.Kind = Object
 	case valueType == "type":
@@ -91,15 +99,20 @@ var decimal = regexp.MustCompile(`^(?:\+|(-))?0*([0-9]*)(?:(\.[0-9]+)|\.)?([eE][
 func convertToNumber(n *Node) {
 	text := strings.ReplaceAll(n.Str(), "_", "")
 	if parts := decimal.FindStringSubmatch(text); parts != nil && strings.ContainsAny(strings.TrimSuffix(text, parts[4]), "0123456789") {
-		n.Kind, n.Text = Number, parts[1]+cmp.Or(parts[2], "0")+parts[3]+parts[4]
+		n.Kind = Number
+		n.Text = parts[1] + cmp.Or(parts[2], "0") + parts[3] + parts[4]
 	} else if integer, ok := new(big.Int).SetString(text, 0); ok {
-		n.Kind, n.Text = Number, integer.String()
+		n.Kind = Number
+		n.Text = integer.String()
 	}
 }
 
 func normalizeSchema(n *Node) {
-	if types := n.Get("type").Strings(); !slices.Contains(types, "string") && (slices.Contains(types, "integer") || slices.Contains(types, "number")) {
-		for _, value := range slices.Concat(n.Get("enum").Elements(), []*Node{n.Get("const"), n.Get("exclusiveMinimum"), n.Get("exclusiveMaximum")}) {
+	types := n.Get("type").Strings()
+	allowsNumbers := slices.Contains(types, "integer") || slices.Contains(types, "number")
+	if allowsNumbers && !slices.Contains(types, "string") {
+		singleValues := []*Node{n.Get("const"), n.Get("exclusiveMinimum"), n.Get("exclusiveMaximum")}
+		for _, value := range slices.Concat(n.Get("enum").Elements(), singleValues) {
 			convertToNumber(value)
 		}
 	}
@@ -112,6 +125,7 @@ func normalizeSchema(n *Node) {
 	if items := n.Get("items"); items != nil && items.Kind == Array && !n.Has("prefixItems") { // a tuple in older JSON Schema
 		n.Rename("items", "prefixItems")
 	}
+
 	// Resolve skips the keywords beside a $ref, so further properties need an allOf.
 	if ref := n.Get("$ref"); ref != nil && n.HasStructure() {
 		n.Delete("$ref")

@@ -16,17 +16,25 @@ func (d *Document) nameOperations() []*Error {
 	owners := map[string]Pointer{} // by Go name
 	for p, op := range d.Operations() {
 		id := op.Get("operationId").Str()
-		if name := oapi.TypeName(id); id != "" && token.IsExported(name) && owners[name] == "" && !strings.ContainsFunc(id, unicode.IsControl) {
+		name := oapi.TypeName(id)
+		hasGoName := id != "" && token.IsExported(name) && !strings.ContainsFunc(id, unicode.IsControl)
+		if hasGoName && owners[name] == "" {
 			owners[name] = p
 		}
 	}
+
 	var warnings []*Error
 	for p, op := range d.Operations() {
 		old := op.Get("operationId")
 		owner := owners[oapi.TypeName(old.Str())]
-		if owner == p || old != nil && (old.Kind != String || old.fault != nil) { // Check reports an invalid value
+		if owner == p {
 			continue
 		}
+		isValid := old == nil || isReadableString(old)
+		if !isValid {
+			continue // Check reports it
+		}
+
 		derived := deriveID(p.Last(), p.Tokens()[1])
 		id := derived
 		for n := 2; owners[oapi.TypeName(id)] != ""; n++ {
@@ -39,13 +47,16 @@ func (d *Document) nameOperations() []*Error {
 		}
 		reason := fmt.Sprintf("the operationId %q has no Go name", old.Text)
 		if owner != "" {
-			reason = fmt.Sprintf("the operationId %q has the same Go name as that of %s %s", old.Text, strings.ToUpper(owner.Last()), owner.Tokens()[1])
+			route := strings.ToUpper(owner.Last()) + " " + owner.Tokens()[1]
+			reason = fmt.Sprintf("the operationId %q has the same Go name as that of %s", old.Text, route)
 		}
 		old.Text = id
 		warnings = append(warnings, d.Errorf(p.To("operationId"), "%s; the code and the configuration call this operation %s", reason, id))
 	}
 	return warnings
 }
+
+func isReadableString(n *Node) bool { return n.Kind == String && n.fault == nil }
 
 var pathWord = regexp.MustCompile(`[A-Za-z0-9]+`)
 

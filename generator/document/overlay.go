@@ -26,17 +26,20 @@ func (d *Document) applyOverlay(path string) error {
 	} else if err != nil {
 		return fmt.Errorf("overlay: %w", err)
 	}
+
 	root.adopt(d.File)
 	if err := root.checkKeys("an overlay", "overlay", "info", "extends", "actions"); err != nil {
 		return err
 	}
-	version, actions := root.Get("overlay"), root.Get("actions")
+	version := root.Get("overlay")
+	actions := root.Get("actions")
 	switch {
 	case version == nil || !overlayVersion.MatchString(version.Text):
 		return cmp.Or(version, root).errorf("overlay must be the version of OpenAPI Overlay: 1.0.0 or 1.1.0")
 	case actions == nil || actions.Kind != Array:
 		return cmp.Or(actions, root).errorf("actions must be a list")
 	}
+
 	for _, action := range actions.Items {
 		if err := d.applyAction(action); err != nil {
 			return err
@@ -48,7 +51,8 @@ func (d *Document) applyOverlay(path string) error {
 // adopt makes the nodes of an overlay a part of the spec's main file, so that their references start there.
 // Errors still name the overlay.
 func (n *Node) adopt(main string) {
-	n.overlay, n.File = n.File, main
+	n.overlay = n.File
+	n.File = main
 	for _, value := range n.Members() {
 		value.adopt(main)
 	}
@@ -79,7 +83,8 @@ func checkAction(action *Node) *Error {
 	if err := action.checkKeys("an action", "target", "description", "update", "copy", "remove"); err != nil {
 		return err
 	}
-	update, remove := action.Get("update"), action.Get("remove")
+	update := action.Get("update")
+	remove := action.Get("remove")
 	changes := slices.DeleteFunc([]bool{update != nil, action.Has("copy"), remove.True()}, func(isSet bool) bool { return !isSet })
 	switch {
 	case !action.Has("target"):
@@ -112,6 +117,7 @@ func (d *Document) applyAction(action *Node) *Error {
 		d.Root.removeAll(targets)
 		return nil
 	}
+
 	update := action.Get("update")
 	if query := action.Get("copy"); query != nil {
 		sources, err := d.selectNodes(query)
@@ -124,14 +130,15 @@ func (d *Document) applyAction(action *Node) *Error {
 		update = sources[0].Clone()
 		update.markAsCopy()
 	}
+
 	for _, c := range d.withCopies(targets, update) {
-		switch target, update := c.target, c.update; {
-		case target.Kind == Array && update.Kind != Array:
-			target.Items = append(target.Items, update.Clone())
-		case target.Kind == Object && update.Kind != Object:
-			return action.errorf("the target is an object, so its update must be an object, got %s", update.Kind.WithArticle())
+		switch {
+		case c.target.Kind == Array && c.update.Kind != Array:
+			c.target.Items = append(c.target.Items, c.update.Clone())
+		case c.target.Kind == Object && c.update.Kind != Object:
+			return action.errorf("the target is an object, so its update must be an object, got %s", c.update.Kind.WithArticle())
 		default:
-			target.merge(update.Clone())
+			c.target.merge(c.update.Clone())
 		}
 	}
 	// A later action must see the whole path item. The bundler applies the updates beside other references.
@@ -152,6 +159,7 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 		}
 		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as %s: %v", query.Text, example, err)
 	}
+
 	// JSONPath does not follow a $ref. But a spec in several files may have all its operations behind one.
 	whole := d.withPathItems()
 	matches := whole.match(path)
@@ -160,6 +168,7 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 			d.inlinePathItems(func(item *Node) bool { return item == d.Root.At("paths", match.Tokens()[1]) })
 		}
 	}
+
 	var nodes []*Node
 	for _, match := range matches {
 		if n := d.Lookup(match); n != nil { // an inlined path item has lost its $ref
@@ -169,7 +178,10 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 	if len(nodes) > 0 {
 		return nodes, nil
 	}
-	if problem := whole.explainNoMatch(query); d.UnmatchedTargets == nil || !strings.Contains(d.UnmatchedTargets.Error(), problem.Error()) {
+
+	problem := whole.explainNoMatch(query)
+	isListed := d.UnmatchedTargets != nil && strings.Contains(d.UnmatchedTargets.Error(), problem.Error())
+	if !isListed {
 		d.UnmatchedTargets = errors.Join(d.UnmatchedTargets, problem)
 	}
 	return nil, nil
@@ -243,7 +255,8 @@ func (n *Node) plain() any {
 
 // merge merges an object into an object, and appends a list to a list. Any other update replaces n.
 func (n *Node) merge(update *Node) {
-	if n.Kind != update.Kind || n.Kind != Object && n.Kind != Array {
+	isContainer := n.Kind == Object || n.Kind == Array
+	if !isContainer || n.Kind != update.Kind {
 		*n = *update
 		return
 	}

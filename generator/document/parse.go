@@ -113,9 +113,11 @@ var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 func parseYAML(data []byte) (root *yaml.Node, fault *Error) {
 	defer func() { // the library panics on some malformed inputs
 		if p := recover(); p != nil {
-			root, fault = nil, &Error{Problem: fmt.Sprintf("invalid YAML: %v", p)}
+			root = nil
+			fault = &Error{Problem: fmt.Sprintf("invalid YAML: %v", p)}
 		}
 	}()
+
 	decoded, err := textfile.Decode(data)
 	if err != nil {
 		return nil, &Error{Problem: err.Error()}
@@ -131,12 +133,15 @@ func parseYAML(data []byte) (root *yaml.Node, fault *Error) {
 			return []byte(strconv.Quote(text))
 		})
 	}
+
 	data = bytes.Map(replaceControl, data)
 	if root, fault = decodeYAML(data); fault != nil {
 		if spaced, err := decodeYAML(tightKey.ReplaceAll(data, []byte("${1}"+spacedColon+"${2}"))); err == nil {
 			return spaced, nil
 		}
-		if syntax, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(data, new(json.RawMessage))); ok && bytes.HasPrefix(data, []byte("{")) {
+		jsonErr := json.Unmarshal(data, new(json.RawMessage))
+		looksLikeJSON := bytes.HasPrefix(data, []byte("{"))
+		if syntax, ok := errors.AsType[*json.SyntaxError](jsonErr); ok && looksLikeJSON {
 			fault = &Error{Line: 1 + bytes.Count(data[:syntax.Offset-1], []byte("\n")), Problem: "invalid JSON: " + syntax.Error()}
 		}
 		fault.Problem += yamlhint.For(decoded)
@@ -191,7 +196,10 @@ const unreadable = '\ufdd0'
 
 // replaceControl replaces a control character that YAML does not allow.
 func replaceControl(r rune) rune {
-	if unicode.IsControl(r) && r != '\n' && r != '\t' && r != '\u0085' || r == 0xfffe || r == 0xffff {
+	if r == '\n' || r == '\t' || r == '\u0085' { // YAML allows these control characters
+		return r
+	}
+	if unicode.IsControl(r) || r == 0xfffe || r == 0xffff {
 		return unreadable
 	}
 	return r

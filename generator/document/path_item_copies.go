@@ -18,9 +18,13 @@ func (d *Document) inlinePathItems(isSelected func(item *Node) bool) {
 		if b == nil { // it copies the spec
 			b = newBundler(d)
 		}
-		for n, hops := item, 0; hasRef(n) && hops < maxRefs; hops++ {
+
+		n := item
+		for hops := 0; hasRef(n) && hops < maxRefs; hops++ {
 			var at Pointer
-			if n, at = b.resolve(n.Get("$ref"), 0); n != nil && n.File == d.File && d.Lookup(at) != nil {
+			n, at = b.resolve(n.Get("$ref"), 0)
+			isInMainFile := n != nil && n.File == d.File
+			if isInMainFile && d.Lookup(at) != nil {
 				*d.copies = append(*d.copies, pathItemCopy{d.Lookup(at), item})
 			}
 		}
@@ -56,7 +60,8 @@ func (d *Document) withCopies(targets []*Node, update *Node) (changes []change) 
 			}
 			same := change{counterpart(copied.source, copied.item, c.target), c.update}
 			if same.target == nil { // the target may contain the source
-				if same = (change{copied.item, counterpart(c.target, c.update, copied.source)}); same.update == nil {
+				same = change{copied.item, counterpart(c.target, c.update, copied.source)}
+				if same.update == nil {
 					continue
 				}
 			}

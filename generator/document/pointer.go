@@ -98,7 +98,8 @@ func (d *Document) followRefs(p Pointer, n *Node) (Pointer, *Node) {
 		if !ok {
 			return p, n
 		}
-		p, n = target, d.Lookup(target)
+		p = target
+		n = d.Lookup(target)
 	}
 	return p, nil
 }
@@ -170,12 +171,21 @@ func (e *Error) at(p Pointer) *Error {
 // no line. The error then has the line of the nearest parent with a line.
 func (d *Document) Errorf(p Pointer, format string, args ...any) *Error {
 	e := &Error{
-		File: d.File, Line: d.Root.Line, Column: d.Root.Column, Pointer: p, Operation: d.operationUsing(p), Problem: fmt.Sprintf(format, args...),
+		File:      d.File,
+		Line:      d.Root.Line,
+		Column:    d.Root.Column,
+		Pointer:   p,
+		Operation: d.operationUsing(p),
+		Problem:   fmt.Sprintf(format, args...),
 	}
+
 	n := d.Root
 	for _, token := range p.Tokens() {
-		if n = n.child(token); n != nil && n.Line > 0 {
-			e.File, e.Line, e.Column = cmp.Or(n.Source(), d.File), n.Line, n.Column
+		n = n.child(token)
+		if n != nil && n.Line > 0 {
+			e.File = cmp.Or(n.Source(), d.File)
+			e.Line = n.Line
+			e.Column = n.Column
 		}
 	}
 	return e

@@ -16,9 +16,11 @@ var unusedFields = map[string][]string{
 // UnusedField returns the pointer to the field that contains the node at p, if the generator writes no code for this field.
 // Examples are webhooks and servers. Otherwise it returns "".
 func (p Pointer) UnusedField() Pointer {
-	valueType, field := "spec", Pointer("")
+	valueType := "spec"
+	field := Pointer("")
 	for _, token := range p.Tokens() {
-		if field = field.To(token); slices.Contains(unusedFields[valueType], token) {
+		field = field.To(token)
+		if slices.Contains(unusedFields[valueType], token) {
 			return field
 		}
 		valueType = childType(valueType, token)
@@ -31,8 +33,12 @@ func (p Pointer) UnusedField() Pointer {
 func (d *Document) RemoveUnusedFields() {
 	walkObjects("spec", "", d.Root, func(object string, _ Pointer, n *Node) {
 		n.Delete(unusedFields[object]...)
+		if object == "schema" {
+			return
+		}
 		n.Fields = slices.DeleteFunc(n.Fields, func(f Field) bool {
-			return fieldType(object, f.Name) == "" && f.Name != "description" && f.Name != "summary" && f.Name != "x-go-name" && object != "schema"
+			appearsInCode := f.Name == "description" || f.Name == "summary" || f.Name == "x-go-name"
+			return fieldType(object, f.Name) == "" && !appearsInCode
 		})
 	})
 }
@@ -40,12 +46,20 @@ func (d *Document) RemoveUnusedFields() {
 // UsedComponents returns the components that the paths refer to, directly or through other components. It ignores the
 // references in the objects for which skip returns true. skip is optional.
 func (d *Document) UsedComponents(skip func(Pointer) bool) map[Pointer]bool {
-	used, queue := map[Pointer]bool{}, []Pointer{"/paths"}
+	used := map[Pointer]bool{}
+	queue := []Pointer{"/paths"}
 	add := func(from, to Pointer) {
-		if !used[to] && to != "" && to == to.Component() && from.UnusedField() == "" && (skip == nil || !skip(from)) {
-			used[to], queue = true, append(queue, to)
+		isNewComponent := !used[to] && to != "" && to == to.Component()
+		if !isNewComponent || from.UnusedField() != "" {
+			return
 		}
+		if skip != nil && skip(from) {
+			return
+		}
+		used[to] = true
+		queue = append(queue, to)
 	}
+
 	for i := 0; i < len(queue); i++ {
 		start := d.Lookup(queue[i])
 		if start == nil {
