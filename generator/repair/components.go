@@ -83,15 +83,18 @@ func (t *componentNamer) nameParts(n *document.Node, prefix string) {
 		t.nameSchema(variants(n)[0], prefix)
 		return
 	}
+
 	inline := slices.DeleteFunc(variants(n), func(variant *document.Node) bool { return variant.Has("$ref") })
 	slices.SortFunc(inline, func(a, b *document.Node) int { return bytes.Compare(sortKey(a), sortKey(b)) })
-	candidates, count := make([][]string, len(inline)), map[string]int{}
+	candidates := make([][]string, len(inline))
+	count := map[string]int{}
 	for i, variant := range inline {
 		candidates[i] = t.variantNames(variant, prefix)
 		for _, name := range slices.Compact(slices.Sorted(slices.Values(candidates[i]))) {
 			count[name]++
 		}
 	}
+
 	for i, variant := range inline {
 		unique := slices.IndexFunc(candidates[i], func(name string) bool { return count[name] == 1 })
 		t.move(variant, prefix+candidates[i][max(0, unique)])

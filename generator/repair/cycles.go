@@ -90,17 +90,26 @@ func (r *repairer) breakEndlessValues() {
 		list := r.allOfMembers(n)
 		for _, name := range n.Get("required").Strings() {
 			property := n.At("properties", name)
-			if schema := r.Resolve(property); schema != nil && !schema.Get("readOnly").True() && !schema.Get("writeOnly").True() && !r.allowsNull(schema) {
+			schema := r.Resolve(property)
+			if schema != nil && !isReadOrWriteOnly(schema) && !r.allowsNull(schema) {
 				list = append(list, property) // the other fields are pointers or maps
 			}
 		}
 		return list
 	}
+
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		for _, name := range n.Get("required").Strings() {
-			if property := n.At("properties", name); (property.Has("$ref") || property.Has("allOf")) && reachable(property, embedded)[property] {
+			property := n.At("properties", name)
+			refersToSchema := property.Has("$ref") || property.Has("allOf")
+			if refersToSchema && reachable(property, embedded)[property] {
 				r.keepRaw(p.To("properties", name), property, "it is required and contains itself, which a Go struct cannot do")
 			}
 		}
 	})
+}
+
+// isReadOrWriteOnly reports whether only responses or only requests have a property. Its field is optional even if it is required.
+func isReadOrWriteOnly(schema *document.Node) bool {
+	return schema.Get("readOnly").True() || schema.Get("writeOnly").True()
 }

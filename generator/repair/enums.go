@@ -21,7 +21,13 @@ func isScalar(n *document.Node) bool {
 func (r *repairer) convertToEnums() {
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
 		ref, _ := unwrap(n)
-		if target := r.Resolve(ref); target != ref && spelling.ListedValues(n) != nil && spelling.ListedValues(target) == nil && isScalar(target) {
+		target := r.Resolve(ref)
+		if target == ref { // the schema has no $ref
+			return
+		}
+
+		addsValues := spelling.ListedValues(n) != nil && spelling.ListedValues(target) == nil
+		if addsValues && isScalar(target) {
 			n.Delete("$ref", "allOf")
 			for _, keyword := range []string{"type", "format", "nullable"} {
 				if target.Has(keyword) && !n.Has(keyword) {
@@ -55,7 +61,8 @@ func (t *componentNamer) nameEnumValues(enum document.Field) {
 	values := slices.Clone(enum.Value.Get(extension.Enum).Elements())
 	slices.SortFunc(values, func(a, b *document.Node) int { return strings.Compare(a.Text, b.Text) })
 	values = slices.CompactFunc(values, func(a, b *document.Node) bool { return a.Text == b.Text })
-	count, constants := map[string]int{}, document.NewObject()
+	count := map[string]int{}
+	constants := document.NewObject()
 	for _, value := range values {
 		count[valueName(value.Text, false)]++
 	}
@@ -83,7 +90,8 @@ func valueName(value string, exact bool) string {
 	var name strings.Builder
 	for rest := value; rest != ""; {
 		end := strings.IndexFunc(rest+" ", isSymbol)
-		if word := []rune(rest[:end]); end > 0 {
+		if end > 0 {
+			word := []rune(rest[:end])
 			word[0] = unicode.ToUpper(word[0])
 			if idiomatic := oapi.IdiomaticName(string(word)); strings.EqualFold(idiomatic, string(word)) {
 				word = []rune(idiomatic)
@@ -92,7 +100,9 @@ func valueName(value string, exact bool) string {
 		}
 		next := strings.TrimLeftFunc(rest[end:], isSymbol)
 		symbols := rest[end : len(rest)-len(next)]
-		if exact || end == 0 || next == "" || symbols == "." && unicode.IsDigit(rune(next[0])) {
+		isBetweenWords := end > 0 && next != ""
+		isDecimalPoint := isBetweenWords && symbols == "." && unicode.IsDigit(rune(next[0]))
+		if exact || !isBetweenWords || isDecimalPoint {
 			for _, symbol := range symbols {
 				name.WriteString(cmp.Or(symbolNames[symbol], fmt.Sprintf("U%04X", symbol)))
 			}

@@ -49,7 +49,8 @@ func reservedFieldNames(n *document.Node) []string {
 // nameParameters gives a Go name to each parameter that has none, and applies x-go-name. Package emit resolves collisions.
 func (r *repairer) nameParameters() {
 	r.WalkStructure(func(p document.Pointer, n *document.Node) {
-		if n.Has("in") && (n.Has("schema") || n.Has("content")) {
+		hasType := n.Has("schema") || n.Has("content")
+		if n.Has("in") && hasType {
 			r.assignGoNames([]field{{n.Get("name").Str(), n, p}}, nil)
 		}
 	})
@@ -58,24 +59,33 @@ func (r *repairer) nameParameters() {
 // assignGoNames sets x-go-name on the fields of a struct that cannot have their usual Go names. If fields collide, they get the
 // x-go-name of the spec. Without it, the first field keeps its name and the others get a number.
 func (r *repairer) assignGoNames(fields []field, reserved []string) {
-	count, taken := map[string]int{}, map[string]bool{}
+	count := map[string]int{}
+	taken := map[string]bool{}
 	for _, name := range reserved {
-		count[name], taken[name] = 1, true
+		count[name] = 1
+		taken[name] = true
 	}
+
 	wanted := make([]string, len(fields))
 	for i, f := range fields {
 		wanted[i] = r.goName(f.name)
 		count[wanted[i]]++
 	}
 	for i, f := range fields {
-		if name := r.goNameOf(f.node); name != "" && (r.useGoNames || count[wanted[i]] > 1 || !token.IsExported(wanted[i])) {
+		needsOtherName := count[wanted[i]] > 1 || !token.IsExported(wanted[i])
+		usesGoName := r.useGoNames || needsOtherName
+		if name := r.goNameOf(f.node); name != "" && usesGoName {
 			wanted[i] = name
 		} else if !token.IsExported(wanted[i]) {
 			wanted[i] = "Field" + wanted[i]
 		}
 	}
+
 	for i, f := range fields {
-		name := uniqueName(wanted[i], func(name string) bool { return taken[name] || name != wanted[i] && slices.Contains(wanted, name) })
+		name := uniqueName(wanted[i], func(name string) bool {
+			isWantedByOther := name != wanted[i] && slices.Contains(wanted, name)
+			return taken[name] || isWantedByOther
+		})
 		taken[name] = true
 		if name != oapi.TypeName(f.name) {
 			f.node.Set("x-go-name", document.NewString(name))

@@ -37,7 +37,8 @@ func sortFields(object *document.Node) {
 func (r *repairer) addInitialisms(renames map[string]string) {
 	chosen := slices.Collect(maps.Values(renames))
 	for _, schema := range r.listSchemas() {
-		isChosen := slices.Contains(chosen, schema.Name) || r.useGoNames && r.goNameOf(schema.Value) != ""
+		usesGoName := r.useGoNames && r.goNameOf(schema.Value) != ""
+		isChosen := usesGoName || slices.Contains(chosen, schema.Name)
 		if name := r.goName(schema.Name); name != oapi.TypeName(schema.Name) && !isChosen && !r.schemas().Has(name) {
 			r.renameSchema(schema.Name, name)
 		}
@@ -54,11 +55,11 @@ func (r *repairer) completeStructs() {
 		}
 		for name, property := range n.Get("properties").Members() {
 			schema := r.Resolve(property)
-			isOptional := !slices.Contains(n.Get("required").Strings(), name) || schema.Get("readOnly").True() || schema.Get("writeOnly").True()
+			isOptional := !slices.Contains(n.Get("required").Strings(), name) || isReadOrWriteOnly(schema)
 			for isWrappedRef(schema) {
 				schema = r.allOfMembers(schema)[0]
 			}
-			isContainer := typeOf(schema) == "array" || typeOf(schema) == "object" && !hasProperties(schema) && !isUnion(schema)
+			isContainer := typeOf(schema) == "array" || isMap(schema)
 			if isOptional && isContainer && !r.allowsNull(property) {
 				property.Set("x-go-type-skip-optional-pointer", document.NewBool(true))
 				property.Set("x-omitempty", document.NewBool(false))

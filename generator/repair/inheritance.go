@@ -23,15 +23,24 @@ func isNull(n *document.Node) bool { return n.Get("type").Str() == "null" }
 // description to a $ref.
 func isWrappedRef(n *document.Node) bool {
 	all := n.Get("allOf").Elements()
-	return len(all) == 1 && all[0].Has("$ref") && !n.Has("properties") && !n.Has("required") && !n.Has("items") && !isUnion(n) &&
-		!allowsMoreProperties(n) && !slices.Contains(n.Get("type").Strings(), "null")
+	if len(all) != 1 || !all[0].Has("$ref") {
+		return false
+	}
+	describesParts := n.Has("properties") || n.Has("required") || n.Has("items")
+	if describesParts || isUnion(n) || allowsMoreProperties(n) {
+		return false
+	}
+	return !slices.Contains(n.Get("type").Strings(), "null")
 }
 
 // allowsMoreProperties reports whether a schema has additionalProperties other than false.
 func allowsMoreProperties(n *document.Node) bool {
 	extra := n.Get("additionalProperties")
-	return extra.True() || extra != nil && extra.Kind == document.Object
+	return extra.True() || isObject(extra)
 }
+
+// isObject reports whether a node exists and is a JSON object. The schemas true and false are not objects.
+func isObject(n *document.Node) bool { return n != nil && n.Kind == document.Object }
 
 // replaceBaseSchemas replaces each base schema by the union of its subtypes. A base schema has a discriminator
 // with a mapping, but no oneOf. Where the spec refers to the base schema, the value is one of the subtypes, and
@@ -41,17 +50,22 @@ func (r *repairer) replaceBaseSchemas() {
 	fields := map[string]string{} // $ref of each base to the $ref of its fields
 	var bases []*document.Node
 	for _, component := range r.listSchemas() {
-		name, base := component.Name, component.Value
+		name := component.Name
+		base := component.Value
 		if !isBase(base) {
 			continue
 		}
-		own, ownName := base.Clone(), uniqueName(name+"Base", r.schemas().Has)
+		own := base.Clone()
+		ownName := uniqueName(name+"Base", r.schemas().Has)
 		own.Delete("discriminator")
 		r.schemas().Set(ownName, own)
 		fields[document.SchemaPointer(name).Ref()] = document.SchemaPointer(ownName).Ref()
-		base.Fields = slices.DeleteFunc(base.Fields, func(f document.Field) bool { return f.Name != "description" && f.Name != "discriminator" })
+		base.Fields = slices.DeleteFunc(base.Fields, func(f document.Field) bool {
+			return f.Name != "description" && f.Name != "discriminator"
+		})
 		bases = append(bases, base)
 	}
+
 	subtypes := map[*document.Node]bool{}
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		if !isBase(n) {
@@ -67,10 +81,13 @@ func (r *repairer) replaceBaseSchemas() {
 			r.report("base", p, "it is the union of its %d subtypes now; %s has its own fields", len(variants(n)), own)
 		}
 	})
+
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		// An inline allOf that adds no properties is no subtype. Its values are still those of all subtypes.
 		isInline := strings.Contains(string(p), "/properties/") || p.Last() == "items" || p.Last() == "schema"
-		if (isWrappedRef(n) || isInline && !addsProperties(n)) && !subtypes[n] {
+		onlyDescribes := isInline && !addsProperties(n)
+		standsForBase := isWrappedRef(n) || onlyDescribes
+		if standsForBase && !subtypes[n] {
 			return
 		}
 		for _, member := range n.Get("allOf").Elements() {
@@ -85,7 +102,9 @@ func (r *repairer) replaceBaseSchemas() {
 func addsProperties(n *document.Node) bool {
 	sources := 0
 	for _, part := range slices.Concat(n.Get("allOf").Elements(), []*document.Node{n}) {
-		if part.Has("$ref") || part.Has("properties") || isUnion(part) || part != n && part.Has("allOf") {
+		mayHaveProperties := part.Has("$ref") || part.Has("properties") || isUnion(part)
+		isNestedAllOf := part != n && part.Has("allOf")
+		if mayHaveProperties || isNestedAllOf {
 			sources++
 		}
 	}
@@ -96,12 +115,14 @@ func isBase(n *document.Node) bool { return n.Get("discriminator").Has("mapping"
 
 // addUnionOfSubtypes adds a oneOf with the targets of its mapping to a base schema. fields is as in replaceBaseSchemas.
 func (r *repairer) addUnionOfSubtypes(base *document.Node, fields map[string]string) {
-	discriminator, union := base.Get("discriminator"), document.NewArray()
+	discriminator := base.Get("discriminator")
+	union := document.NewArray()
+	property := discriminator.Get("propertyName").Str()
 	for _, target := range discriminator.Get("mapping").Members() {
 		p := document.SchemaPointer(document.SchemaName(target.Text))
 		target.Text = p.Ref()
 		// If the target is a base schema with the same discriminator, the value selects none of its subtypes.
-		if own := fields[p.Ref()]; own != "" && r.Lookup(p).At("discriminator", "propertyName").Str() == discriminator.Get("propertyName").Str() {
+		if own := fields[p.Ref()]; own != "" && r.Lookup(p).At("discriminator", "propertyName").Str() == property {
 			target.Text = own
 		}
 		if !slices.ContainsFunc(union.Items, func(variant *document.Node) bool { return variant.Get("$ref").Str() == target.Text }) {
@@ -126,7 +147,8 @@ func (r *repairer) removeUnsupportedDiscriminators() {
 			return
 		}
 		// oapi-codegen also refuses a variant that is listed twice.
-		list, seen := cmp.Or(n.Get("oneOf"), n.Get("anyOf")), map[string]int{}
+		list := cmp.Or(n.Get("oneOf"), n.Get("anyOf"))
+		seen := map[string]int{}
 		list.Items = slices.DeleteFunc(list.Items, func(variant *document.Node) bool {
 			seen[variant.Get("$ref").Str()]++
 			return seen[variant.Get("$ref").Str()] > 1
@@ -143,7 +165,12 @@ func (r *repairer) removeDiscriminatorFields() {
 		for isWrappedRef(property) {
 			property = r.allOfMembers(property)[0]
 		}
-		if name != "" && property != nil && !slices.Equal(property.Get("type").Strings(), []string{"string"}) && hasOneValuePerVariant(n) {
+		if name == "" || property == nil {
+			return
+		}
+
+		isPlainString := slices.Equal(property.Get("type").Strings(), []string{"string"})
+		if !isPlainString && hasOneValuePerVariant(n) {
 			n.Get("properties").Delete(name)
 			r.report("discriminator", p, "%s is not always a string; only the variants have a field for it", name)
 		}
@@ -187,12 +214,14 @@ func (r *repairer) addDiscriminators() {
 			inUnion[variant.Get("$ref").Str()] = inUnion[variant.Get("$ref").Str()] || !n.Has("discriminator")
 		}
 	})
+
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		if !isUnion(n) || n.Has("discriminator") {
 			return
 		}
 		for _, base := range r.schemas().Members() {
-			mapping, covered := document.NewObject(), 0
+			mapping := document.NewObject()
+			covered := 0
 			for _, variant := range variants(n) {
 				before := len(mapping.Fields)
 				for value, target := range base.At("discriminator", "mapping").Members() {
@@ -232,6 +261,7 @@ func (r *repairer) addMissingSubtypes(p document.Pointer, union, base, mapping *
 		}
 		list.Items = append(list.Items, document.NewObject("$ref", target))
 		mapping.Set(value, target)
-		r.report("subtype", p, "the discriminator maps %s to %s, which was in no union; this union contains it now", value, document.SchemaName(target.Str()))
+		subtype := document.SchemaName(target.Str())
+		r.report("subtype", p, "the discriminator maps %s to %s, which was in no union; this union contains it now", value, subtype)
 	}
 }

@@ -28,8 +28,10 @@ func (r *repairer) nameConflictingTypes() {
 	}
 	for _, op := range r.Operations() {
 		id := oapi.TypeName(op.Get("operationId").Str())
-		t.owners["Operation"+id], t.owners[id+"Input"] = op, op
+		t.owners["Operation"+id] = op
+		t.owners[id+"Input"] = op
 	}
+
 	// The types of parameters are copies without a name, unless they are JSON.
 	used := r.UsedComponents(func(p document.Pointer) bool { return hasNoGoType(p) || spelling.IsInTextParameter(p) })
 	for _, schema := range r.listSchemas() {
@@ -38,8 +40,10 @@ func (r *repairer) nameConflictingTypes() {
 			t.pending = append(t.pending, schema)
 		}
 	}
+
 	for i := 0; i < len(t.pending); i++ { // claim adds components
-		name, schema := t.pending[i].Name, t.pending[i].Value
+		name := t.pending[i].Name
+		schema := t.pending[i].Value
 		if isEnum(schema) {
 			t.enums = append(t.enums, field{oapi.TypeName(name), schema, document.SchemaPointer(name)})
 		}
@@ -75,7 +79,8 @@ func (t *typeNamer) searchParts(p document.Pointer, n *document.Node, path []str
 	t.search(p.To("additionalProperties"), n.Get("additionalProperties"), path, with("AdditionalProperties"), inVariant)
 	for _, keyword := range []string{"oneOf", "anyOf"} {
 		for i, variant := range n.Get(keyword).Elements() {
-			at, numbered := p.To(keyword).Index(i), with(strconv.Itoa(i))
+			at := p.To(keyword).Index(i)
+			numbered := with(strconv.Itoa(i))
 			switch {
 			case variant.Has("$ref") || isNull(variant):
 			case isNullableVariant(n):
@@ -89,7 +94,9 @@ func (t *typeNamer) searchParts(p document.Pointer, n *document.Node, path []str
 
 // search claims the names of an inline schema and its parts. Elements share path with their array, but have a longer ownPath.
 func (t *typeNamer) search(p document.Pointer, n *document.Node, path, ownPath []string, inVariant bool) {
-	hasMethods := isUnion(n) && !isNullableVariant(n) || hasProperties(n) && allowsMoreProperties(n)
+	hasUnionMethods := isUnion(n) && !isNullableVariant(n)
+	hasJSONMethods := hasProperties(n) && allowsMoreProperties(n)
+	hasMethods := hasUnionMethods || hasJSONMethods
 	switch {
 	case n == nil:
 	case isEnum(n) && inVariant:
@@ -125,13 +132,16 @@ func (t *typeNamer) isTaken(name string) bool { return t.owners[name] != nil }
 
 // nameConstants adds the suffix Value to the constants of an enum whose names are taken.
 func (t *typeNamer) nameConstants(enum field) {
-	names, changed := document.NewArray(), false
+	names := document.NewArray()
+	changed := false
 	for _, value := range enumValues(enum.node) {
 		name := enum.name + oapi.TypeName(value)
 		if t.isTaken(name) && t.owners[name] != enum.node { // oapi-codegen numbers the constants of one enum
 			unique := uniqueName(name+"Value", t.isTaken)
 			t.report("name", enum.at, "the Go name %s is taken; the constant for %q is %s", name, value, unique)
-			name, value, changed = unique, unique[len(enum.name):], true
+			name = unique
+			value = unique[len(enum.name):]
+			changed = true
 		}
 		t.owners[name] = enum.node
 		names.Items = append(names.Items, document.NewString(value))

@@ -52,6 +52,7 @@ func (r *repairer) removeRequiredUnions() {
 		schema   *document.Node
 		required []string
 	}
+
 	var unions []union // found before the first change, because a union can be a variant of another one
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		for _, keyword := range []string{"oneOf", "anyOf"} {
@@ -63,10 +64,11 @@ func (r *repairer) removeRequiredUnions() {
 			}
 		}
 	})
+
 	for _, u := range unions {
 		u.schema.Delete(u.at.Last())
 		r.report("required", u.at, "its variants only list required properties; the object has a single Go type")
-		if extra := u.schema.Get("additionalProperties"); extra != nil && extra.Kind == document.Object || isUnion(u.schema) {
+		if isObject(u.schema.Get("additionalProperties")) || isUnion(u.schema) {
 			continue // the Go type keeps undeclared properties
 		}
 		if !u.schema.Has("properties") && !u.schema.Has("allOf") && !strings.Contains(string(u.at), "/allOf/") {
@@ -86,7 +88,8 @@ func (r *repairer) removeRequiredUnions() {
 // onlyRequired returns the properties that schemas require. ok is false if a schema also describes values.
 func (r *repairer) onlyRequired(schemas []*document.Node, seen map[*document.Node]bool) (required []string, ok bool) {
 	for _, schema := range schemas {
-		if schema = r.Resolve(schema); seen[schema] {
+		schema = r.Resolve(schema)
+		if seen[schema] {
 			continue
 		}
 		seen[schema] = true
@@ -100,7 +103,8 @@ func (r *repairer) onlyRequired(schemas []*document.Node, seen map[*document.Nod
 					return nil, false
 				}
 				required = append(required, nested...)
-			case keyword == "type" && value.Str() == "object", slices.Contains(spelling.Annotations, keyword), slices.Contains(unusedKeywords, keyword):
+			case keyword == "type" && value.Str() == "object":
+			case slices.Contains(spelling.Annotations, keyword), slices.Contains(unusedKeywords, keyword):
 			default:
 				return nil, false
 			}
@@ -118,7 +122,7 @@ func (r *repairer) addImpliedTypes() {
 		case len(types) > 0:
 			n.Set("type", newTypeNode(types))
 		case n.Has("allOf") || isUnion(n):
-		case n.Has("properties") || n.Get("additionalProperties") != nil && n.Get("additionalProperties").Kind == document.Object:
+		case n.Has("properties") || isObject(n.Get("additionalProperties")):
 			n.Set("type", document.NewString("object"))
 		case n.Has("items"):
 			n.Set("type", document.NewString("array"))
@@ -150,8 +154,11 @@ func (r *repairer) convertNullable() {
 				r.report("nullable", p, "OpenAPI 3.1 has no keyword nullable; the schema has the type null now")
 			}
 		}
+
 		// A union of null and one inline schema is that schema with the type null. oapi-codegen supports only a $ref there.
-		if list := variants(n); len(list) == 1 && len(n.Fields) == 1 && r.allowsNull(n) && !list[0].Has("$ref") && !list[0].Has("allOf") {
+		list := variants(n)
+		hasOneInlineVariant := len(list) == 1 && !list[0].Has("$ref") && !list[0].Has("allOf")
+		if hasOneInlineVariant && len(n.Fields) == 1 && r.allowsNull(n) {
 			n.Fields = list[0].Fields
 			addNull(n)
 		}

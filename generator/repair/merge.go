@@ -27,7 +27,12 @@ type merger struct {
 // them, but it drops a property that two members describe. Where members contradict each other, the schema becomes raw JSON.
 func (r *repairer) mergeAllOf() {
 	r.breakAllOfCycles()
-	m := &merger{repairer: r, extends: map[*document.Node][]*document.Node{}, lastAt: map[string]document.Pointer{}, named: map[string]string{}}
+	m := &merger{
+		repairer: r,
+		extends:  map[*document.Node][]*document.Node{},
+		lastAt:   map[string]document.Pointer{},
+		named:    map[string]string{},
+	}
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) { m.extends[n] = r.allOfMembers(n) })
 	r.WalkSchemas(m.replaceAllOf)
 }
@@ -60,18 +65,21 @@ func (m *merger) replaceAllOf(p document.Pointer, n *document.Node) {
 // merge adds the fields of the schema n, and of all schemas in its allOf, to the schema into. The error is the reason
 // why no Go type fits both.
 func (m *merger) merge(into, n *document.Node, p document.Pointer) error {
-	if m.merges++; m.merges > maxMerges || len(p) > maxPointerLength {
+	m.merges++
+	if m.merges > maxMerges || len(p) > maxPointerLength {
 		return errors.New("the spec has too many nested allOf")
 	}
 	if n.IsRawJSON() {
 		return errors.New("it extends a schema that is raw JSON")
 	}
+
 	for _, member := range m.allOfMembers(n) {
 		if err := m.merge(into, member, p); err != nil {
 			return err
 		}
 		into.Delete(spelling.Annotations...)
 	}
+
 	for keyword, value := range n.Members() {
 		switch old := into.Get(keyword); {
 		case keyword == "allOf":
@@ -116,9 +124,10 @@ func (m *merger) mergeKeyword(into *document.Node, keyword string, value *docume
 			}
 		}
 	case "items", "additionalProperties":
+		allowsValues := value.Kind == document.Object || value.True()
 		if old.Kind == document.Object && value.Kind == document.Object {
 			m.narrow(old, value, p)
-		} else if old.Kind == document.Bool && (value.Kind == document.Object || value.True()) {
+		} else if old.Kind == document.Bool && allowsValues {
 			into.Set(keyword, value.Clone())
 		}
 	case "oneOf", "anyOf", "discriminator":
@@ -129,7 +138,8 @@ func (m *merger) mergeKeyword(into *document.Node, keyword string, value *docume
 
 // typeConflict returns the error for two values of the keyword type that have no type in common.
 func typeConflict(first, second *document.Node) error {
-	return fmt.Errorf("the schemas of an allOf require the types %s and %s at once", strings.Join(first.Strings(), " or "), strings.Join(second.Strings(), " or "))
+	return fmt.Errorf("the schemas of an allOf require the types %s and %s at once",
+		strings.Join(first.Strings(), " or "), strings.Join(second.Strings(), " or "))
 }
 
 // commonTypes returns the types that a base schema and its subtype both allow. The subtype alone decides about null, because
@@ -145,7 +155,8 @@ func commonTypes(base, subtype []string) []string {
 			types = append(types, "integer")
 		}
 	}
-	if slices.Contains(subtype, "null") && (len(types) > 0 || slices.Contains(base, "null")) {
+	hasCommonValues := len(types) > 0 || slices.Contains(base, "null")
+	if slices.Contains(subtype, "null") && hasCommonValues {
 		types = append(types, "null")
 	}
 	return types
@@ -159,15 +170,19 @@ func (m *merger) narrow(into, other *document.Node, p document.Pointer) {
 	var err error
 	first, _ := unwrap(into)
 	second, nullable := unwrap(other)
+	hasDirectRef := into.Has("$ref") || other.Has("$ref")
+	bothLeadToRefs := first.Has("$ref") && second.Has("$ref")
+	changesType := second.Has("$ref") || describesValues(second) || nullable
 	switch {
-	case !into.Has("$ref") && !other.Has("$ref") && !(first.Has("$ref") && second.Has("$ref")):
+	case !hasDirectRef && !bothLeadToRefs:
 		err = m.merge(into, other, p)
-	case !second.Has("$ref") && !second.Has("type") && !second.HasStructure() && !nullable: // such as a description
+	case !changesType: // such as a description
 	default:
 		var chosen *document.Node
 		if chosen, err = m.narrowRef(first, second); err == nil {
 			into.Fields = chosen.Clone().Fields
-			if (nullable || spelling.DeclaresNull(second)) && !m.allowsNull(into) {
+			needsNull := nullable || spelling.DeclaresNull(second)
+			if needsNull && !m.allowsNull(into) {
 				addNull(into)
 			}
 		}
@@ -178,10 +193,14 @@ func (m *merger) narrow(into, other *document.Node, p document.Pointer) {
 	}
 }
 
+// describesValues reports whether a schema has a type, or keywords for the parts of a value.
+func describesValues(n *document.Node) bool { return n.Has("type") || n.HasStructure() }
+
 // unwrap returns the only schema in an allOf or in a union with null. It returns other schemas as they are.
 func unwrap(n *document.Node) (schema *document.Node, nullable bool) {
 	if list := variants(n); len(list) == 1 && spelling.DeclaresNull(n) && !n.Has("properties") {
-		n, nullable = list[0], true
+		n = list[0]
+		nullable = true
 	}
 	if isWrappedRef(n) {
 		n = n.Get("allOf").Items[0]
@@ -192,7 +211,8 @@ func unwrap(n *document.Node) (schema *document.Node, nullable bool) {
 // narrowRef returns a schema for the values that match two schemas, of which at least one is a $ref. If possible it returns the
 // $ref, because its Go type has a name.
 func (m *merger) narrowRef(first, second *document.Node) (*document.Node, error) {
-	a, b := m.Resolve(first), m.Resolve(second)
+	a := m.Resolve(first)
+	b := m.Resolve(second)
 	switch {
 	case a == b || a.IsRawJSON():
 		return first, nil
@@ -200,9 +220,11 @@ func (m *merger) narrowRef(first, second *document.Node) (*document.Node, error)
 		return second, nil
 	case a.Has("type") && b.Has("type") && len(commonTypes(a.Get("type").Strings(), b.Get("type").Strings())) == 0:
 		return nil, typeConflict(a.Get("type"), b.Get("type"))
-	case second.Has("$ref") && !a.HasStructure() && (b.Has("type") || b.HasStructure()):
+	case second.Has("$ref") && !a.HasStructure() && describesValues(b):
 		return second, nil
-	case !b.HasStructure() && (a.Has("type") || a.HasStructure()), m.isSubtype(a, b), isUnion(a): // a union keeps all data
+	case !b.HasStructure() && describesValues(a):
+		return first, nil
+	case m.isSubtype(a, b), isUnion(a): // a union keeps all data
 		return first, nil
 	case isUnion(b):
 		return second, nil

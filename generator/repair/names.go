@@ -31,8 +31,10 @@ func (r *repairer) nameInlineSchemas() {
 				r.moveToComponents(parameter, id+oapi.TypeName(r.Resolve(parameter).Get("name").Str()))
 			}
 			for status, response := range op.Get("responses").Members() {
+				hasErrorStatus := status >= "4" && status < "6"
+				isError := hasErrorStatus || response.IsErrorResponse()
 				switch {
-				case r.idiomatic && (response.IsErrorResponse() || status >= "4" && status < "6"):
+				case r.idiomatic && isError:
 					r.moveToComponents(response, id+"Error"+strings.ToUpper(status[:1])+status[1:]+"Body")
 				case strings.HasPrefix(status, "2") || status == "default":
 					r.moveToComponents(response, id+"Response")
@@ -50,7 +52,8 @@ func (r *repairer) moveToComponents(holder *document.Node, name string) {
 	}
 	for mediaType, media := range r.Resolve(holder).Get("content").Members() {
 		schema := media.Get("schema")
-		hasType := typeOf(schema) == "object" || typeOf(schema) == "array" || isUnion(schema) || schema.Has("allOf")
+		isContainer := typeOf(schema) == "object" || typeOf(schema) == "array"
+		hasType := isContainer || isUnion(schema) || schema.Has("allOf")
 		if hasType && !schema.Has("x-go-type") && hasSchemaType(mediaType) {
 			r.moveToComponent(schema, name)
 		}
@@ -65,14 +68,17 @@ func (r *repairer) renameConflictingSchemas() {
 		taken[name] = true
 	}
 	for _, schema := range r.listSchemas() {
-		name, goName := schema.Name, oapi.TypeName(schema.Name)
+		name := schema.Name
+		goName := oapi.TypeName(schema.Name)
 		if strings.ContainsAny(name, "/~%#?\"`\\") || strings.ContainsFunc(name, unicode.IsControl) { // oapi-codegen cannot follow the $ref
 			name = goName
 		}
 		if !token.IsExported(goName) {
 			name = ""
 		}
-		if name == "" || taken[goName] || name != schema.Name && r.schemas().Has(name) {
+
+		namesOtherSchema := name != schema.Name && r.schemas().Has(name)
+		if name == "" || taken[goName] || namesOtherSchema {
 			name = uniqueName(name+"Schema", func(name string) bool { return taken[oapi.TypeName(name)] || r.schemas().Has(name) })
 			problem := "the Go name " + goName + " is taken"
 			if !token.IsExported(goName) {
@@ -91,7 +97,9 @@ func (r *repairer) renameConflictingSchemas() {
 func (r *repairer) applySchemaGoNames() {
 	done := map[origin.Position]bool{} // the fields of a base schema have the position of the base schema
 	for _, schema := range r.listSchemas() {
-		if name := r.goNameOf(schema.Value); r.useGoNames && name != "" && name != schema.Name && !done[origin.Of(schema.Value)] {
+		name := r.goNameOf(schema.Value)
+		hasOtherName := name != "" && name != schema.Name
+		if r.useGoNames && hasOtherName && !done[origin.Of(schema.Value)] {
 			name = uniqueName(name, r.schemas().Has)
 			r.report("name", document.SchemaPointer(schema.Name), "its Go name is %s, by x-go-name", name)
 			r.renameSchema(schema.Name, name)
@@ -118,11 +126,15 @@ func (r *repairer) operationGoNames() map[string]bool {
 				continue
 			}
 			id := oapi.TypeName(op.Get("operationId").Str())
-			taken["Operation"+id], taken[id+"Input"], taken[id+"Params"] = true, true, true
-			taken["Operation"+r.goName(id)], taken[r.goName(id)+"Input"] = true, true
+			taken["Operation"+id] = true
+			taken[id+"Input"] = true
+			taken[id+"Params"] = true
+			taken["Operation"+r.goName(id)] = true
+			taken[r.goName(id)+"Input"] = true
 			for mediaType := range r.Resolve(op.Get("requestBody")).Get("content").Members() {
 				tag := goNameSuffix(mediaType)
-				taken[id+tag+"Body"], taken[id+tag+"RequestBody"] = true, true
+				taken[id+tag+"Body"] = true
+				taken[id+tag+"RequestBody"] = true
 			}
 		}
 	}
@@ -147,7 +159,8 @@ func goNameSuffix(mediaType string) string {
 // renameSchema renames a component schema and all references to it.
 func (r *repairer) renameSchema(from, to string) {
 	r.schemas().Rename(from, to)
-	oldRef, newRef := document.SchemaPointer(from).Ref(), document.NewString(document.SchemaPointer(to).Ref())
+	oldRef := document.SchemaPointer(from).Ref()
+	newRef := document.NewString(document.SchemaPointer(to).Ref())
 	r.WalkStructure(func(_ document.Pointer, n *document.Node) {
 		keepDiscriminatorValue(n, from)
 		if n.Get("$ref").Str() == oldRef {
@@ -164,7 +177,8 @@ func (r *repairer) renameSchema(from, to string) {
 // keepDiscriminatorValue adds a variant to the mapping of a union, if it is missing there. Otherwise a new name of the variant
 // would change its value of the discriminator.
 func keepDiscriminatorValue(union *document.Node, variant string) {
-	discriminator, ref := union.Get("discriminator"), document.SchemaPointer(variant).Ref()
+	discriminator := union.Get("discriminator")
+	ref := document.SchemaPointer(variant).Ref()
 	if discriminator == nil || !slices.ContainsFunc(variants(union), func(n *document.Node) bool { return n.Get("$ref").Str() == ref }) {
 		return
 	}

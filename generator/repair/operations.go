@@ -35,14 +35,17 @@ func (r *repairer) addTextTypes() {
 		schema := r.Resolve(n.Get("schema"))
 		items := r.Resolve(schema.Get("items"))
 		tokens := p.Tokens()
-		isParameter := n.Has("in") || len(tokens) > 1 && tokens[len(tokens)-2] == "headers"
+		isHeader := len(tokens) > 1 && tokens[len(tokens)-2] == "headers"
+		isParameter := n.Has("in") || isHeader
 		text := document.NewObject("type", "string")
 		switch {
 		case schema == nil:
 			return
-		case isParameter && (items.IsRawJSON() || isUnion(items)):
+		case isParameter && lacksSingleType(items):
 			n.Set("schema", document.NewObject("type", "array", "items", text))
-		case isParameter && (schema.IsRawJSON() || isUnion(schema)), p.Last() == "text/plain" && typeOf(schema) != "string":
+		case isParameter && lacksSingleType(schema):
+			n.Set("schema", text)
+		case p.Last() == "text/plain" && typeOf(schema) != "string":
 			n.Set("schema", text)
 		default:
 			return
@@ -50,6 +53,8 @@ func (r *repairer) addTextTypes() {
 		r.report("text", p, "its schema has no single type; it is text now")
 	})
 }
+
+func lacksSingleType(schema *document.Node) bool { return schema.IsRawJSON() || isUnion(schema) }
 
 // removeDefaultErrors marks each default response that describes errors, so that it does not become the result of the operation's
 // function. This is the case if the operation has a success response, or if other error responses of the spec have the same schema.
@@ -62,7 +67,9 @@ func (r *repairer) removeDefaultErrors() {
 		}
 		return ""
 	}
-	inErrors, inResults := map[string]bool{}, map[string]bool{"": true} // by $ref
+
+	inErrors := map[string]bool{}          // by $ref
+	inResults := map[string]bool{"": true} // by $ref
 	for _, op := range r.Operations() {
 		for status, response := range op.Get("responses").Members() {
 			if isSuccess(status) {
@@ -72,9 +79,15 @@ func (r *repairer) removeDefaultErrors() {
 			}
 		}
 	}
+
 	for _, op := range r.Operations() {
 		response := r.Resolve(op.At("responses", "default")).Clone()
-		if ref := schemaRef(response); response.Has("content") && (declaresSuccess(op) || inErrors[ref] && !inResults[ref]) {
+		if !response.Has("content") {
+			continue
+		}
+		ref := schemaRef(response)
+		isErrorSchema := inErrors[ref] && !inResults[ref]
+		if declaresSuccess(op) || isErrorSchema {
 			content := response.Get("content")
 			content.Fields = slices.DeleteFunc(content.Fields, func(media document.Field) bool {
 				return !r.idiomatic && !media.Value.Get("schema").Has("$ref")
@@ -104,12 +117,16 @@ var pathParameter = regexp.MustCompile(`\{([^{}]+)\}`)
 func (r *repairer) matchParameters() {
 	for p, op := range r.Operations() {
 		path := p.Tokens()[1]
-		declared := slices.Concat(r.removeNeedlessParameters(document.Pointer("/paths").To(path), path), r.removeNeedlessParameters(p, path))
+		shared := r.removeNeedlessParameters(document.Pointer("/paths").To(path), path)
+		own := r.removeNeedlessParameters(p, path)
+		declared := slices.Concat(shared, own)
+
 		for _, match := range pathParameter.FindAllStringSubmatch(path, -1) {
 			if slices.Contains(declared, "path "+match[1]) {
 				continue
 			}
-			parameter := document.NewObject("name", match[1], "in", "path", "required", document.NewBool(true), "schema", document.NewObject("type", "string"))
+			text := document.NewObject("type", "string")
+			parameter := document.NewObject("name", match[1], "in", "path", "required", document.NewBool(true), "schema", text)
 			op.Set("parameters", &document.Node{Kind: document.Array, Items: append(op.Get("parameters").Elements(), parameter)})
 			r.report("parameter", p, "it does not declare the path parameter %s; it is a string now", match[1])
 		}
@@ -124,7 +141,8 @@ func (r *repairer) removeNeedlessParameters(holder document.Pointer, path string
 		return nil
 	}
 	list.Items = slices.DeleteFunc(list.Items, func(parameter *document.Node) bool {
-		in, name := r.Resolve(parameter).Get("in").Str(), r.Resolve(parameter).Get("name").Str()
+		in := r.Resolve(parameter).Get("in").Str()
+		name := r.Resolve(parameter).Get("name").Str()
 		switch {
 		case slices.Contains(kept, in+" "+name):
 			r.report("parameter", holder, "it declares the parameter %s twice; the first declaration is used", name)

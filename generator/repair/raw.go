@@ -70,7 +70,9 @@ func KeepRaw(d *document.Document, p document.Pointer, reason string) Repair {
 func WalkTyped(d *document.Document, visit func(document.Pointer, *document.Node)) {
 	used := d.UsedComponents(hasNoGoType)
 	d.WalkSchemas(func(p document.Pointer, n *document.Node) {
-		if component := p.Component(); (component == "" || used[component]) && !hasNoGoType(p) && p.UnusedField() == "" {
+		component := p.Component()
+		isUsed := component == "" || used[component]
+		if isUsed && !hasNoGoType(p) && p.UnusedField() == "" {
 			visit(p, n)
 		}
 	})
@@ -141,53 +143,69 @@ func (r *repairer) keepUntypedAsRaw() {
 			return
 		}
 		removeUnsupportedEnum(n)
-		extra, items := n.Get("additionalProperties"), n.Get("items")
+
+		items := n.Get("items")
+		extra := n.Get("additionalProperties")
+		lacksExtraSchema := extra == nil || extra.Kind == document.Bool
 		raw := document.NewObject()
 		makeRawJSON(raw)
+
+		isStruct := hasProperties(n) && !isUnion(n)
 		for _, name := range n.Get("required").Strings() {
-			if hasProperties(n) && !n.Get("properties").Has(name) && !isUnion(n) && (extra == nil || extra.Kind == document.Bool) {
+			if isStruct && lacksExtraSchema && !n.Get("properties").Has(name) {
 				n.Get("properties").Set(name, raw.Clone())
 				r.report("raw", p, "it requires the property %s without a schema; the property is raw JSON now", name)
 			}
 		}
+
+		hasUntypedItems := items == nil || len(items.Fields) == 0
+		hasEmptyExtraSchema := isObject(extra) && len(extra.Fields) == 0
+		isUntypedMap := lacksExtraSchema && isMap(n)
 		switch {
 		case typeOf(n) == "number" && !slices.Contains([]string{"float", "double"}, n.Get("format").Str()):
 			n.Set("x-go-type", document.NewString("json.Number")) // a float64 would lose digits
 			n.Delete("enum", "const")
-		case typeOf(n) == "array" && (items == nil || len(items.Fields) == 0):
+		case typeOf(n) == "array" && hasUntypedItems:
 			n.Set("items", raw)
 			r.report("raw", p, "its elements have no type; each is raw JSON now")
-		case extra.True() || extra != nil && extra.Kind == document.Object && len(extra.Fields) == 0,
-			typeOf(n) == "object" && !isUnion(n) && !hasProperties(n) && (extra == nil || extra.Kind == document.Bool):
+		case extra.True() || hasEmptyExtraSchema || isUntypedMap:
 			n.Set("additionalProperties", raw)
 			r.report("raw", p, "its fields have no type; each is raw JSON now")
 		}
 	})
 }
 
+// rawKeywords are the schema keywords that no generated Go type can express.
+var rawKeywords = []string{"patternProperties", "prefixItems", "if", "then", "else", "dependentSchemas", "$dynamicRef", "unevaluatedItems"}
+
 // reasonForRawJSON returns the reason why a schema must be raw JSON: no generated Go type can hold all its
 // values. It returns "" if a type can.
 func (r *repairer) reasonForRawJSON(p document.Pointer, n *document.Node) string {
-	for _, keyword := range []string{"patternProperties", "prefixItems", "if", "then", "else", "dependentSchemas", "$dynamicRef", "unevaluatedItems"} {
+	for _, keyword := range rawKeywords {
 		if n.Has(keyword) {
 			return "it has the keyword " + keyword
 		}
 	}
+
 	for name := range n.Get("properties").Members() {
 		if name == "" || name == "-" || strings.ContainsFunc(name, isInvalidInTagName) {
 			return fmt.Sprintf("encoding/json does not support the property name %q", name)
 		}
 	}
 	for _, value := range append(n.Get("enum").Elements(), n.Get("const")) {
-		if value != nil && value.Kind == document.Number && typeOf(n) == "integer" && !fitsIntegerFormat(value.Text, n.Get("format").Str()) {
+		isNumber := value != nil && value.Kind == document.Number
+		if isNumber && typeOf(n) == "integer" && !fitsIntegerFormat(value.Text, n.Get("format").Str()) {
 			return "its type cannot hold the value " + value.Text
 		}
 	}
+
 	tokens := append([]string{"", "", ""}, p.Tokens()...)
 	parent := tokens[len(tokens)-2]
 	types := n.Get("type").Strings()
+	isVariant := parent == "oneOf" || parent == "anyOf"
+	isNullVariant := isVariant && isNull(n)
 	switch {
-	case n.Has("$ref") || isNull(n) && (parent == "oneOf" || parent == "anyOf"):
+	case n.Has("$ref") || isNullVariant:
 		return ""
 	case len(types) == 0 && !n.Has("allOf") && !isUnion(n):
 		return noType
@@ -231,6 +249,11 @@ func fitsIntegerFormat(value, format string) bool {
 	return err == nil
 }
 
+// isMap reports whether the Go type of a schema is a map.
+func isMap(n *document.Node) bool {
+	return typeOf(n) == "object" && !hasProperties(n) && !isUnion(n)
+}
+
 func hasProperties(n *document.Node) bool {
 	properties := n.Get("properties")
 	return properties != nil && len(properties.Fields) > 0
@@ -260,8 +283,13 @@ func removeUnsupportedEnum(n *document.Node) {
 		enum.Items = slices.DeleteFunc(enum.Items, func(v *document.Node) bool { return v.Kind == document.Null })
 	}
 	for _, value := range append(enum.Elements(), n.Get("const")) {
-		if value != nil && (value.Kind != document.String || oapi.TypeName(value.Text) == "" || strings.ContainsFunc(value.Text, unicode.IsControl)) {
+		if value != nil && !canBeConstant(value) {
 			n.Delete("enum", "const")
 		}
 	}
+}
+
+// canBeConstant reports whether oapi-codegen can declare a Go constant for a value of an enum.
+func canBeConstant(value *document.Node) bool {
+	return value.Kind == document.String && oapi.TypeName(value.Text) != "" && !strings.ContainsFunc(value.Text, unicode.IsControl)
 }

@@ -45,6 +45,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		}
 		return func() {}
 	}
+
 	nameInlineTypes := r.nameConflictingTypes
 	if opts.Idiomatic {
 		nameInlineTypes = r.nameAllTypes
@@ -83,7 +84,8 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		r.nameFields,
 		r.nameParameters,
 	} {
-		if step(); r.err != nil {
+		step()
+		if r.err != nil {
 			return nil, r.err
 		}
 	}
@@ -157,7 +159,9 @@ func (r *repairer) moveToComponent(schema *document.Node, name string) document.
 	if r.schemas() == nil {
 		r.Root.Get("components").Set("schemas", document.NewObject())
 	}
-	name, moved := uniqueName(name, r.schemas().Has), *schema
+
+	name = uniqueName(name, r.schemas().Has)
+	moved := *schema
 	r.schemas().Set(name, &moved)
 	schema.Fields = document.NewObject("$ref", document.SchemaPointer(name).Ref()).Fields
 	return document.Field{Name: name, Value: &moved}
