@@ -20,6 +20,23 @@ type usage struct {
 	response   bool     // servers send the value
 }
 
+// add records that an operation uses the value in a response or in its request. It reports whether the usage has changed.
+func (u *usage) add(id string, response bool) (added bool) {
+	if !slices.Contains(u.operations, id) {
+		u.operations = append(u.operations, id)
+		added = true
+	}
+	if response && !u.response {
+		u.response = true
+		added = true
+	}
+	if !response && !u.request {
+		u.request = true
+		added = true
+	}
+	return added
+}
+
 // addUsages sets d.usages for each operation, and for each component that an operation needs.
 func (d *Diff) addUsages(spec *document.Node) {
 	var follow func(n *document.Node, id string, response bool)
@@ -29,19 +46,16 @@ func (d *Diff) addUsages(spec *document.Node) {
 			u = &usage{operations: []string{}}
 			d.usages[place] = u
 		}
-		added = !slices.Contains(u.operations, id) || response && !u.response || !response && !u.request
-		if !slices.Contains(u.operations, id) {
-			u.operations = append(u.operations, id)
-		}
-		u.request, u.response = u.request || !response, u.response || response
-		return added
+		return u.add(id, response)
 	}
+
 	refer := func(ref document.Pointer, id string, response bool) {
 		tokens := ref.Tokens() // "components", the section, the name
 		if len(tokens) == 3 && add(tokens[1]+"."+tokens[2], id, response) {
 			follow(spec.At(tokens[1], tokens[2]), id, response)
 		}
 	}
+
 	follow = func(n *document.Node, id string, response bool) {
 		if ref, ok := n.Ref(); ok {
 			refer(ref, id, response)
@@ -56,6 +70,7 @@ func (d *Diff) addUsages(spec *document.Node) {
 			follow(item, id, response)
 		}
 	}
+
 	for id, operation := range spec.Get("operations").Members() {
 		add("operations."+id, id, false)
 		add("operations."+id+".responses", id, true)
@@ -67,11 +82,14 @@ func (d *Diff) addUsages(spec *document.Node) {
 
 // usageOf returns the usage of the operation or component that contains a place, as in Change.Place.
 func (d *Diff) usageOf(place string) usage {
-	found, longest := usage{operations: []string{}}, 0
+	found := usage{operations: []string{}}
+	longest := 0
 	for prefix, u := range d.usages {
 		rest, ok := strings.CutPrefix(place, prefix)
-		if ok && len(prefix) > longest && (rest == "" || rest[0] == '.' || rest[0] == '[') {
-			found, longest = *u, len(prefix)
+		endsAfterName := rest == "" || rest[0] == '.' || rest[0] == '['
+		if ok && endsAfterName && len(prefix) > longest {
+			found = *u
+			longest = len(prefix)
 		}
 	}
 	return found
@@ -101,6 +119,7 @@ func effectOf(keyword string, old, new *document.Node) effect {
 		}
 		return different
 	}
+
 	contains := func(n, part *document.Node) bool {
 		return !slices.ContainsFunc(part.Strings(), func(name string) bool { return !slices.Contains(n.Strings(), name) })
 	}
@@ -121,7 +140,8 @@ func effectOf(keyword string, old, new *document.Node) effect {
 		return missing
 	case "enum[]", "oneOf[]", "anyOf[]", "type[]", "nullable", "allowEmptyValue", "content{}", "responses{}", "mapping{}":
 		return ifAdded(wider, narrower)
-	case "required", "required[]", "enum", "const", "additionalProperties", "pattern", "minimum", "maximum", "minLength", "maxLength", "minItems", "maxItems":
+	case "required", "required[]", "enum", "const", "additionalProperties", "pattern",
+		"minimum", "maximum", "minLength", "maxLength", "minItems", "maxItems":
 		return ifAdded(narrower, wider)
 	case "type":
 		switch {
@@ -141,16 +161,20 @@ func (u usage) affectedSides(e effect) []string {
 	var clients, servers bool
 	switch e {
 	case wider:
-		clients, servers = u.response, u.request
+		clients = u.response
+		servers = u.request
 	case narrower:
-		clients, servers = u.request, u.response
+		clients = u.request
+		servers = u.response
 	case missing:
 		clients = true
 	case unnamed:
 		servers = true
 	case different:
-		clients, servers = true, true
+		clients = true
+		servers = true
 	}
+
 	breaks := []string{}
 	if clients && len(u.operations) > 0 {
 		breaks = append(breaks, Clients)

@@ -58,10 +58,12 @@ func compareKeys(old, new *plan.Plan) []KeyChange {
 		}
 		return "none"
 	}
+
 	changes := []KeyChange{}
 	for _, op := range slices.Concat(new.Operations, old.Operations) {
 		c := KeyChange{op.ID, describe(old.Find(op.ID)), describe(new.Find(op.ID))}
-		if c.Old != c.New && (c.Old != "none" || c.New != "") && !slices.Contains(changes, c) {
+		isRemovedWithoutKey := c.Old == "none" && c.New == ""
+		if c.Old != c.New && !isRemovedWithoutKey && !slices.Contains(changes, c) {
 			changes = append(changes, c)
 		}
 	}
@@ -95,18 +97,22 @@ func compareSymbols(before, after map[string]symbol) []GoChange {
 		case old.kind != new.kind:
 			c.New = new.kind + " " + new.String()
 		case old.resolved != new.resolved && old.declared == new.declared:
-			c.Old, c.New = old.resolved, new.resolved
+			c.Old = old.resolved
+			c.New = new.resolved
 		case old.resolved != new.resolved:
 			c.New = new.String()
 		case old.value != new.value:
-			c.Old, c.New = old.value, new.value
+			c.Old = old.value
+			c.New = new.value
 		case old.comparable && !new.comparable:
-			c.Old, c.New = "comparable with ==", "not comparable"
+			c.Old = "comparable with =="
+			c.New = "not comparable"
 		default:
 			continue
 		}
 		changes = append(changes, c)
 	}
+
 	for name, new := range after {
 		if _, existed := before[name]; !existed {
 			c := GoChange{Symbol: name, Kind: new.kind, New: new.String(), Breaks: []string{}}
@@ -116,6 +122,7 @@ func compareSymbols(before, after map[string]symbol) []GoChange {
 			changes = append(changes, c)
 		}
 	}
+
 	slices.SortFunc(changes, func(a, b GoChange) int {
 		return cmp.Or(len(b.Breaks)-len(a.Breaks), strings.Compare(a.Symbol, b.Symbol))
 	})
@@ -195,9 +202,11 @@ func goLines(changes []GoChange) []string {
 		case isMember:
 			lines = append(lines, indent+"with "+member)
 		case c.Old == "":
-			lines, whole = append(lines, fmt.Sprintf("added    %s %s %s", c.Kind, c.Symbol, c.New)), c.Symbol
+			lines = append(lines, fmt.Sprintf("added    %s %s %s", c.Kind, c.Symbol, c.New))
+			whole = c.Symbol
 		case c.New == "":
-			lines, whole = append(lines, fmt.Sprintf("removed  %s %s %s", c.Kind, c.Symbol, c.Old)), c.Symbol
+			lines = append(lines, fmt.Sprintf("removed  %s %s %s", c.Kind, c.Symbol, c.Old))
+			whole = c.Symbol
 		default:
 			lines = append(lines, fmt.Sprintf("changed  %s %s: %s -> %s", c.Kind, c.Symbol, c.Old, c.New))
 		}

@@ -38,8 +38,16 @@ type Change struct {
 // Compare lists the differences between the interfaces that two specs define. It ignores descriptions,
 // examples, extensions, and the order of fields, parameters and values. It also lists the schemas that become raw JSON in Go.
 func Compare(old, new *generator.Analysis) Diff {
-	d := Diff{Old: Describe(old), New: Describe(new), Keys: compareKeys(old.Plan, new.Plan), Rules: compareRules(old.Plan, new.Plan), Changes: []Change{}}
-	oldInterface, newInterface := operationsAndComponents(old), operationsAndComponents(new)
+	d := Diff{
+		Old:     Describe(old),
+		New:     Describe(new),
+		Keys:    compareKeys(old.Plan, new.Plan),
+		Rules:   compareRules(old.Plan, new.Plan),
+		Changes: []Change{},
+	}
+
+	oldInterface := operationsAndComponents(old)
+	newInterface := operationsAndComponents(new)
 	d.usages = map[string]*usage{}
 	d.addUsages(oldInterface)
 	d.addUsages(newInterface)
@@ -135,12 +143,15 @@ func normalizeKeywords(spec *document.Document, n *document.Node) {
 // addChanges adds the differences between old and new to d.Changes. They are the values of the same field or array
 // element in the two specs, and nil if a spec does not have it. place and keyword describe it as in the fields of child.
 func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
-	oldText, newText := jsonOf(old), jsonOf(new)
+	oldText := jsonOf(old)
+	newText := jsonOf(new)
+	haveSameKind := old != nil && new != nil && old.Kind == new.Kind
 	switch {
 	case oldText == newText:
-	case old != nil && new != nil && old.Kind == new.Kind && old.Kind <= document.Array:
+	case haveSameKind && old.Kind <= document.Array: // two objects or two arrays
 		old, new = withEnumLike(old, new), withEnumLike(new, old)
-		before, after := children(place, keyword, old), children(place, keyword, new)
+		before := children(place, keyword, old)
+		after := children(place, keyword, new)
 		for _, child := range after {
 			d.addChanges(child.place, child.keyword, findChild(before, child.key), child.value)
 		}

@@ -15,14 +15,21 @@ func (d *Diff) addRawChanges(old, new *generator.Analysis) {
 	describe := map[bool]string{false: `"a Go type"`, true: `"raw JSON"`}
 	repair.WalkTyped(new.Repaired, func(p document.Pointer, after *document.Node) {
 		before := old.Repaired.Lookup(p)
-		if before == nil || before.Kind != document.Object || after.Has("$ref") && before.Get("$ref").Str() == after.Get("$ref").Str() {
+		if before == nil || before.Kind != document.Object {
 			return
 		}
-		wasRaw, isRaw := old.Repaired.Resolve(before).IsRawJSON(), new.Repaired.Resolve(after).IsRawJSON()
+		if after.Has("$ref") && before.Get("$ref").Str() == after.Get("$ref").Str() {
+			return // the change is listed for the target of the $ref
+		}
+
+		wasRaw := old.Repaired.Resolve(before).IsRawJSON()
+		isRaw := new.Repaired.Resolve(after).IsRawJSON()
 		if wasRaw == isRaw {
 			return
 		}
-		operation, tokens := new.Repaired.Errorf(p, "").Operation, p.Tokens()[1:]
+
+		operation := new.Repaired.Errorf(p, "").Operation
+		tokens := p.Tokens()[1:]
 		if p.Component() == "" && operation != "" {
 			tokens = slices.Concat([]string{"operations", operation}, tokens[2:])
 		}

@@ -20,7 +20,8 @@ func (op Operation) resolve() iceberg.Rule {
 	case r.IsByID:
 		return iceberg.Identify(op.ID, op.Method, op.Path).Rule
 	default:
-		resolved, _ := iceberg.Declared{Effect: r.Effect, Name: r.Name, Load: r.Load, UUID: r.UUID}.Resolve(op.Method, op.Path, 0) // an invalid rule is opaque
+		declared := iceberg.Declared{Effect: r.Effect, Name: r.Name, Load: r.Load, UUID: r.UUID}
+		resolved, _ := declared.Resolve(op.Method, op.Path, 0) // an invalid rule is opaque
 		return resolved.Rule
 	}
 }
@@ -40,6 +41,7 @@ func (op Operation) describeRetry() string {
 	case rule.IsPartial():
 		return op.describePartialRetry(rule)
 	}
+
 	load := op.loadName()
 	switch rule.Effect {
 	case iceberg.Plan:
@@ -47,7 +49,8 @@ func (op Operation) describeRetry() string {
 	case iceberg.Create:
 		return "runs again if " + load + " shows that the name is still free" + otherwise
 	case iceberg.Register:
-		return "runs again if " + load + " shows that the name is still free; with overwrite, succeeds if it shows the registered file" + otherwise
+		return "runs again if " + load + " shows that the name is still free; " +
+			"with overwrite, succeeds if it shows the registered file" + otherwise
 	case iceberg.Drop:
 		return "runs again if " + load + " shows the same object as before" + otherwise
 	case iceberg.Rename:
@@ -60,15 +63,18 @@ func (op Operation) describeRetry() string {
 
 func (op Operation) describePartialRetry(rule iceberg.Rule) string {
 	const unknown = `gets "state unknown"`
-	switch load := op.loadName(); {
+	load := op.loadName()
+	switch {
 	case rule.Effect == iceberg.Create:
 		return unknown + ", because a second creation of this kind of object may succeed"
 	case rule.Kind == iceberg.Namespace, rule.Kind == iceberg.Other && rule.UUID == "":
 		return unknown + ", because " + load + " returns no UUID of the object"
 	case rule.Effect == iceberg.Rename:
-		return "succeeds if " + load + " shows the object under its new name; with ConsistentReads, runs again if it is unchanged; otherwise " + unknown
+		return "succeeds if " + load + " shows the object under its new name; " +
+			"with ConsistentReads, runs again if it is unchanged; otherwise " + unknown
 	case rule.Effect == iceberg.Update:
-		return unknown + "; with ConsistentReads, runs again if " + load + " returns a metadata-location, and the same UUID and metadata as before"
+		return unknown + "; with ConsistentReads, runs again if " + load +
+			" returns a metadata-location, and the same UUID and metadata as before"
 	default:
 		return unknown + "; with ConsistentReads, runs again if " + load + " returns the same UUID and metadata as before"
 	}
@@ -86,14 +92,18 @@ func (r Report) describeRights(op Operation) string {
 			return op.describeInvalidRead() + unchecked
 		}
 	}
+
 	base, own := iceberg.SplitBase(op.Path)
-	templates, prefix := iceberg.PathsUp(own), checked
+	templates := iceberg.PathsUp(own)
+	prefix := checked
 	if op.isOtherAPI {
 		if op.status == http.StatusNoContent {
 			return "a 204 has no body to protect" + unchecked
 		}
-		templates, prefix = iceberg.ObjectsUp(op.Method, own), "checked before the replay of a body with "
+		templates = iceberg.ObjectsUp(op.Method, own)
+		prefix = "checked before the replay of a body with "
 	}
+
 	skipped := ""
 	if op.resolve().Read != "" {
 		skipped = op.describeInvalidRead() + ", so they are "
@@ -109,6 +119,7 @@ func (r Report) describeRights(op Operation) string {
 			skipped = op.describeInvalidRead() + ", so they are "
 		}
 	}
+
 	switch {
 	case skipped != "":
 		return op.describeInvalidRead() + unchecked

@@ -27,11 +27,16 @@ func compareRules(old, new *plan.Plan) []RuleChange {
 	changes := []RuleChange{}
 	for _, op := range new.Operations {
 		c := RuleChange{Operation: op.ID, New: describeRule(ruleOf(op))}
-		if before, ok := old.Find(op.ID); ok && (before.Idempotent || !op.Idempotent) {
+		before, existed := old.Find(op.ID)
+		gainsKey := op.Idempotent && !before.Idempotent
+		if existed && !gainsKey {
 			c.Old = describeRule(ruleOf(before))
 		}
+
 		// The operations of other APIs have no rules. The setting "also" may give a key to a mutation with a load.
-		isRelevant := op.Idempotent && (op.KeyShape == "" || c.Old != "") || op.Rule.Load != ""
+		isNewInOtherAPI := op.KeyShape != "" && c.Old == ""
+		needsRule := op.Idempotent && !isNewInOtherAPI
+		isRelevant := needsRule || op.Rule.Load != ""
 		if isRelevant && c.Old != c.New {
 			changes = append(changes, c)
 		}

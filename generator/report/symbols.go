@@ -83,16 +83,24 @@ func (t symbolTable) add(kind, owner string, name *ast.Ident, goType ast.Expr, v
 
 func (t symbolTable) addType(spec *ast.TypeSpec) {
 	name := spec.Name.Name
-	s := symbol{kind: "type", declared: t.format(spec.Type, false), resolved: t.format(spec.Type, true), comparable: t.isComparable(spec.Type)}
+	s := symbol{
+		kind:       "type",
+		declared:   t.format(spec.Type, false),
+		resolved:   t.format(spec.Type, true),
+		comparable: t.isComparable(spec.Type),
+	}
 	if spec.Assign.IsValid() {
-		s.declared, s.resolved = "= "+s.declared, "= "+s.resolved
+		s.declared = "= " + s.declared
+		s.resolved = "= " + s.resolved
 	} else if structType, ok := spec.Type.(*ast.StructType); ok {
-		s.declared, s.resolved = "struct", "struct"
+		s.declared = "struct"
+		s.resolved = "struct"
 		for _, field := range structType.Fields.List {
 			t.add("field", name, field.Names[0], field.Type, describeTag(field.Tag))
 		}
 	} else if interfaceType, ok := spec.Type.(*ast.InterfaceType); ok {
-		s.declared, s.resolved = "interface", "interface"
+		s.declared = "interface"
+		s.resolved = "interface"
 		for _, method := range interfaceType.Methods.List {
 			t.add("method", name, method.Names[0], method.Type, "")
 		}
@@ -118,10 +126,12 @@ func describeTag(literal *ast.BasicLit) string {
 // addValue adds a constant or a variable.
 func (t symbolTable) addValue(spec *ast.ValueSpec) {
 	value := spec.Values[0]
-	address, isAddress := value.(*ast.UnaryExpr)
-	if isAddress = isAddress && address.Op == token.AND; isAddress {
-		value = address.X
+	unary, isUnary := value.(*ast.UnaryExpr)
+	isAddress := isUnary && unary.Op == token.AND
+	if isAddress {
+		value = unary.X
 	}
+
 	composite, isVariable := value.(*ast.CompositeLit)
 	switch {
 	case !isVariable:
@@ -131,7 +141,8 @@ func (t symbolTable) addValue(spec *ast.ValueSpec) {
 	default:
 		var route []string
 		for _, element := range composite.Elts {
-			if field, ok := element.(*ast.KeyValueExpr); ok && slices.Contains([]string{"ID", "Method", "Path", "Status"}, types.ExprString(field.Key)) {
+			field, isField := element.(*ast.KeyValueExpr)
+			if isField && slices.Contains([]string{"ID", "Method", "Path", "Status"}, types.ExprString(field.Key)) {
 				route = append(route, strings.Trim(types.ExprString(field.Value), `"`))
 			}
 		}
@@ -206,5 +217,6 @@ func (t symbolTable) isComparable(goType ast.Expr) bool {
 	case *ast.StructType:
 		return !slices.ContainsFunc(e.Fields.List, func(f *ast.Field) bool { return !t.isComparable(f.Type) })
 	}
-	return slices.Contains([]string{"json.Number", "codec.Levels"}, types.ExprString(goType)) // the other imported types are slices and maps
+	// The other imported types are slices and maps.
+	return slices.Contains([]string{"json.Number", "codec.Levels"}, types.ExprString(goType))
 }
