@@ -68,7 +68,7 @@ func (j *judgement) respondToMiddlewares() {
 	x := j.x
 	j.hasPassedError = x.canPassErrorOn(j.attempt)
 	if j.hasPassedError {
-		x.passErrorOn()
+		x.state.passErrorOn()
 	}
 	if j.hasPassedError || j.attempt.status == http.StatusConflict {
 		x.recovery.confirmConflict()
@@ -94,8 +94,8 @@ func (j *judgement) passResponseOn() (isIntact bool) {
 		err := x.writeResponse(j.attempt)
 		return err == nil
 	}
-	if failure := x.state.failure; failure != nil {
-		failure.Err = j.handlerErr
+	if x.state.failure != nil {
+		x.state.returnToRouter(j.handlerErr)
 	} else if errors.As(j.handlerErr, &j.panicked) {
 		x.progress.handover.hasHandlerPanic.Store(true)
 		return false

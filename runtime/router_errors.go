@@ -62,7 +62,7 @@ func routeError(r *http.Request, err error) error {
 	}
 	handler.Record(r, err, isWrapped)
 	if isWrapped && state.failure != nil {
-		state.failure.Err = err
+		state.returnToRouter(err)
 	}
 	if _, isOwn := errors.AsType[*Error](err); err == nil || isOwn || isAbort(err) {
 		return err

@@ -18,7 +18,7 @@ func (x *exchange) sendResponse(a *attempt) error {
 		panic(http.ErrAbortHandler)
 	}
 	if a.status < http.StatusInternalServerError && x.canPassErrorOn(a) { // a middleware might turn a 5xx into a false 4xx
-		x.passErrorOn()
+		x.state.passErrorOn()
 		return nil
 	}
 	return x.writeResponse(a)
@@ -35,10 +35,6 @@ func (x *exchange) canPassErrorOn(a *attempt) bool {
 	}
 	return x.progress.isInMiddlewares() && x.entryPoint.IsProtected
 }
-
-// passErrorOn gives the router the handler's error in place of a response. A middleware
-// before the guard may log that error, roll back because of it, or turn it into a response.
-func (x *exchange) passErrorOn() { x.state.failure.IsPassedOn = true }
 
 func (x *exchange) writeResponse(a *attempt) error {
 	parts := [][]byte{a.body.Bytes()}
