@@ -50,4 +50,21 @@
 // only runs the handler, or sends the handler's response or a replay. A line without "rule" reports an
 // error of a handler or a middleware. If Config.Authorize refuses a request with 403, its error appears
 // only at level debug, because the text may quote a token.
+//
+// # Terms
+//
+// The comments in the source use these terms. docs/architecture.md follows a request through the code.
+//
+//   - The outer layer is the part of the guard that runs before the server's own middlewares, and sees the response
+//     that leaves the server. The inner layer runs around the handler, and applies the key. "Before the guard" and
+//     "behind the guard" refer to the inner layer, and the position is its place in the server.
+//   - A pass is one trip of a request through the middlewares. Most requests need only one.
+//   - The caller is the sender of a request, also if the server has not authenticated it yet.
+//   - An attempt is one run of the handler. It is lost if it has ended without a stored outcome.
+//   - A record is the store's entry for a key. It is a reservation at first, and then has the outcome.
+//   - A read is a GET request that the guard sends to its own server, with the caller's headers.
+//     The entry point is the handler at which the caller's request has entered that server.
+//   - The recovery is the code that knows Iceberg. It gathers facts with reads, and a verdict is the decision from these facts.
+//   - The rule of a verdict is its name in the log. The rule of an operation says what that operation changes.
+//   - Screening limits the work for a caller until the server has accepted that caller.
 package runtime
