@@ -30,7 +30,7 @@ var gates = map[string][]string{
 	"newRecovery":       {"exchange.go"},
 	"expectedErrorType": {"error.go"},
 
-	"endpoint":    {"guard.go", "middleware.go", "middleware_routes.go", "protect.go", "request.go"},
+	"endpoint":    {"guard.go", "middleware.go", "middleware_routes.go", "protect.go", "request.go", "request_state.go"},
 	"newEndpoint": {"guard.go", "middleware_routes.go"},
 	"route":       {"protect.go"},
 	"hasRule":     {"exchange.go"},

@@ -160,3 +160,6 @@ func (x *exchange) setRequest(r *http.Request) { x.r = r }
 func (x *exchange) setHandler(h Handler) { x.handler = h }
 
 func (x *exchange) setHandlerError(err error) { x.handlerErr = err }
+
+// setBodyReader replaces a body of which the guard has read the start.
+func (x *exchange) setBodyReader(body io.Reader) { x.r.Body = io.NopCloser(body) }

@@ -61,7 +61,7 @@ func (s *screening) isLarge() bool {
 	if err != nil {
 		rest = failingReader{err}
 	}
-	x.r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(start), rest))
+	x.setBodyReader(io.MultiReader(bytes.NewReader(start), rest))
 	return err != nil || int64(len(start)) > free
 }
 
