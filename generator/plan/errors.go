@@ -23,7 +23,8 @@ func (b *builder) setErrorResponses(op *Operation, node *document.Node) {
 		return
 	}
 	for status, response := range node.Get("responses").Members() {
-		if (status < "4" || status >= "6") && !response.IsErrorResponse() {
+		hasErrorStatus := status >= "4" && status < "6"
+		if !hasErrorStatus && !response.IsErrorResponse() {
 			continue
 		}
 		for mediaType, media := range b.doc.Resolve(response).Get("content").Members() {

@@ -29,7 +29,9 @@ type exactBuilder struct {
 func (b *shapeBuilder) newExactBuilder() *exactBuilder {
 	e := &exactBuilder{shapeBuilder: *b}
 	e.flattener = &flattener{doc: b.doc, opts: Options{Validate: true, Optional: b.opts.Optional}, discriminated: b.discriminated}
-	e.byName, e.names, e.warned = map[string]Shape{}, map[string]string{}, map[document.Pointer]bool{}
+	e.byName = map[string]Shape{}
+	e.names = map[string]string{}
+	e.warned = map[document.Pointer]bool{}
 	e.warn = func(at document.Pointer, format string, args ...any) {
 		if at == schemasPointer { // the other warnings are about the setting validate
 			b.warn(at, format, args...)
@@ -50,24 +52,28 @@ func (e *exactBuilder) addAnyOf(at document.Pointer, shapes []string) string {
 
 // overlaps returns the value of Plan.Overlaps.
 func (e *exactBuilder) overlaps(unions map[document.Pointer][][]Variant) map[document.Pointer]Overlap {
-	overlaps, used := map[document.Pointer]Overlap{}, e.repaired.doc.UsedComponents(nil)
+	overlaps := map[document.Pointer]Overlap{}
+	used := e.repaired.doc.UsedComponents(nil)
 	for _, at := range slices.Sorted(maps.Keys(unions)) {
 		var o Overlap
 		var shapes []string
 		for i, variant := range typedVariants(schemaAt{e.repaired.doc.Lookup(at), at}) {
 			others := slices.Concat(slices.Concat(unions[at][:i], unions[at][i+1:])...)
-			if !used[at.Component()] || !slices.ContainsFunc(unions[at][i], func(v Variant) bool { return slices.ContainsFunc(others, v.overlaps) }) {
+			overlapsOthers := func(v Variant) bool { return slices.ContainsFunc(others, v.overlaps) }
+			if !used[at.Component()] || !slices.ContainsFunc(unions[at][i], overlapsOthers) {
 				continue
 			}
 			shape := ""
 			if original, ok := e.originalVariant(variant); ok {
 				shape = e.addShape(e.flatten(original))
 			}
-			o.Variants, shapes = append(o.Variants, i), append(shapes, shape)
+			o.Variants = append(o.Variants, i)
+			shapes = append(shapes, shape)
 		}
 		if shapes != nil {
 			o.Shape = e.addAnyOf(at, shapes)
-			overlaps[at], e.roots = o, append(e.roots, o.Shape)
+			overlaps[at] = o
+			e.roots = append(e.roots, o.Shape)
 		}
 	}
 	return overlaps
@@ -91,7 +97,8 @@ func (e *exactBuilder) responseShapes(responses document.Pointer) map[string]str
 	if !e.hasWriteOnly {
 		return nil
 	}
-	byStatus, roots := map[string]string{}, len(e.roots)
+	byStatus := map[string]string{}
+	roots := len(e.roots)
 	for status := range e.doc.Lookup(responses).Members() {
 		at, response := e.doc.ResolveAt(responses.To(status))
 		var shapes []string
@@ -102,7 +109,8 @@ func (e *exactBuilder) responseShapes(responses document.Pointer) map[string]str
 		}
 		name := ""
 		if slices.ContainsFunc(e.reachable(shapes...), func(s Shape) bool { return s.WriteOnly != nil }) {
-			if name = shapes[0]; len(shapes) > 1 {
+			name = shapes[0]
+			if len(shapes) > 1 {
 				name = e.addAnyOf(at, shapes)
 			}
 			e.roots = append(e.roots, name)

@@ -82,7 +82,8 @@ func (f *flattener) simplify(flat flatSchema) flatSchema {
 		return flat
 	}
 	chosen := f.choose(flat, flat.unions[0].variants[0])
-	chosen.null, chosen.unchecked = chosen.null || flat.null, chosen.unchecked || flat.unchecked
+	chosen.null = chosen.null || flat.null
+	chosen.unchecked = chosen.unchecked || flat.unchecked
 	return chosen
 }
 
@@ -104,7 +105,8 @@ func (f *flattener) add(flat *flatSchema, at document.Pointer, asBase bool) {
 	if s.Node == nil || flat.includes(s.Node) {
 		return
 	}
-	if f.count++; f.count > maxFlattened || s.IsRawJSON() || slices.Contains(f.opts.Raw, componentName(at)) {
+	f.count++
+	if f.count > maxFlattened || s.IsRawJSON() || slices.Contains(f.opts.Raw, componentName(at)) {
 		flat.unchecked = true
 		return
 	}
@@ -113,7 +115,9 @@ func (f *flattener) add(flat *flatSchema, at document.Pointer, asBase bool) {
 	members := s.Get("allOf").Elements()
 	extends := s.Has("properties") || s.Has("required") || countFunc(members, hasStructure) > 1
 	ref, isRef := s.Ref()
-	if flat.at == "" && (extends || !isRef && len(members) == 0) {
+	refersToOthers := isRef || len(members) > 0
+	isOwnType := extends || !refersToOthers
+	if flat.at == "" && isOwnType {
 		flat.at = at
 	}
 	if isRef {
@@ -145,7 +149,9 @@ func (f *flattener) addUnions(flat *flatSchema, s schemaAt, asBase bool) {
 			unions = append(unions, u)
 		}
 	}
-	if len(unions) > 0 || s.Has("discriminator") && !asBase {
+
+	selectsSubtype := s.Has("discriminator") && !asBase
+	if len(unions) > 0 || selectsSubtype {
 		if u, ok := f.discriminated(s); ok {
 			unions = []union{u}
 		}

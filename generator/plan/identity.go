@@ -34,7 +34,8 @@ func (b *builder) setKeyRules(p *Plan) {
 	common := ""
 	for i, op := range p.Operations {
 		if op.Idempotent && op.DeclaresKey() {
-			at, _ := b.read.ResolveAt(findKeyParameter(b.read, b.header, document.Pointer("/paths").To(op.Path), strings.ToLower(op.Method)))
+			parameter := findKeyParameter(b.read, b.header, document.Pointer("/paths").To(op.Path), strings.ToLower(op.Method))
+			at, _ := b.read.ResolveAt(parameter)
 			p.Operations[i].KeyShape = b.exact.addShape(b.exact.flatten(at.To("schema")))
 			common = cmp.Or(common, p.Operations[i].KeyShape)
 		}
@@ -45,7 +46,8 @@ func (b *builder) setKeyRules(p *Plan) {
 				op.KeyShape = common
 			}
 			if op.KeyShape == "" {
-				op.KeyShape, b.exact.byName["=string"] = "=string", Shape{Name: "=string", Types: []string{"string"}}
+				op.KeyShape = "=string"
+				b.exact.byName["=string"] = Shape{Name: "=string", Types: []string{"string"}}
 			}
 			b.exact.roots = append(b.exact.roots, op.KeyShape)
 		}
@@ -60,11 +62,17 @@ func (b *builder) setCredentials(op *Operation, at document.Pointer) {
 	for _, alternative := range alternatives {
 		op.RequiresAuth = op.RequiresAuth && len(alternative.Fields) > 0
 		for name := range alternative.Members() {
-			scheme, field := b.read.Resolve(b.read.Root.At("components", "securitySchemes", name)), authorization
-			if scheme.Get("type").Str() == "apiKey" {
+			scheme := b.read.Resolve(b.read.Root.At("components", "securitySchemes", name))
+			field := authorization
+			switch scheme.Get("type").Str() {
+			case "mutualTLS":
+				continue // the certificate is not a field of the request
+			case "apiKey":
 				field = newRequestField(scheme.Get("in").Str(), scheme.Get("name").Str())
 			}
-			if scheme.Get("type").Str() != "mutualTLS" && !slices.Contains(op.Credentials, field) && (!b.isIceberg || field != authorization) {
+
+			isIcebergDefault := b.isIceberg && field == authorization
+			if !isIcebergDefault && !slices.Contains(op.Credentials, field) {
 				op.Credentials = append(op.Credentials, field)
 			}
 		}
@@ -86,9 +94,11 @@ var perAttemptName = regexp.MustCompile(strings.Join([]string{
 	`(^x?|access|auth|api|bearer|id|refresh|security|session|user|csrf|xsrf)token$`, `^x?(cookie|dpop|otp|sid|j?session(id)?|csrf|xsrf)$`,
 	// tracing
 	`^x?(b3|datadog|sentry|forwarded|stainless)`, `(trace(id|parent|state|context)?|spanid|correlationid|interactionid|baggage)$`,
-	`^x?(ms|amzn?)?(client)?requestid$`, `^x?(amz|ms|request|signature)?(date|timestamp|timeout)$`, `^x?(retry|attempt)(count|number|attempt)?$`,
+	`^x?(ms|amzn?)?(client)?requestid$`, `^x?(amz|ms|request|signature)?(date|timestamp|timeout)$`,
+	`^x?(retry|attempt)(count|number|attempt)?$`,
 	// transport, and the form of the response
-	`^(accept(charset|encoding|language)?|content(type|length|encoding|md5|digest)|digest|useragent|referer|via|xrealip|xicebergaccessdelegation)$`,
+	`^(accept(charset|encoding|language)?|content(type|length|encoding|md5|digest))$`,
+	`^(digest|useragent|referer|via|xrealip|xicebergaccessdelegation)$`,
 }, "|"))
 
 // setSelectors sets op.Selectors to the declared headers and cookies, without those that may differ in a retry.
@@ -99,10 +109,12 @@ func (b *builder) setSelectors(op *Operation) {
 			continue
 		}
 		b.headerNames[strings.ToLower(name)] = true
-		field, hasName := newRequestField(in, name), func(listed string) bool { return strings.EqualFold(listed, name) }
+		field := newRequestField(in, name)
+		hasName := func(listed string) bool { return strings.EqualFold(listed, name) }
 		isIgnored := slices.ContainsFunc(b.opts.IgnoredHeaders, hasName) || slices.Contains(op.Credentials, field) ||
 			perAttemptName.MatchString(strings.NewReplacer("-", "", "_", "", ".", "").Replace(strings.ToLower(name)))
-		if op.Idempotent && (!isIgnored || slices.ContainsFunc(b.opts.ComparedHeaders, hasName)) {
+		isCompared := !isIgnored || slices.ContainsFunc(b.opts.ComparedHeaders, hasName)
+		if op.Idempotent && isCompared {
 			op.Selectors = append(op.Selectors, field)
 		}
 	}
@@ -113,7 +125,8 @@ func (b *builder) checkHeaderOptions() error {
 	for i, names := range [][]string{b.opts.ComparedHeaders, b.opts.IgnoredHeaders} {
 		for _, name := range names {
 			if !b.headerNames[strings.ToLower(name)] {
-				return fmt.Errorf("%s: no operation declares the header or cookie %q", []string{"compared-headers", "ignored-headers"}[i], name)
+				setting := []string{"compared-headers", "ignored-headers"}[i]
+				return fmt.Errorf("%s: no operation declares the header or cookie %q", setting, name)
 			}
 		}
 	}

@@ -44,7 +44,8 @@ func (b *shapeBuilder) limits(s flatSchema) []Limit {
 
 // limit returns the limit for a keyword in a part of s. It returns false if the keyword is not a limit.
 func (b *shapeBuilder) limit(s flatSchema, part schemaAt, keyword string) (Limit, bool) {
-	switch value := part.Get(keyword); {
+	value := part.Get(keyword)
+	switch {
 	case keyword == "enum" || keyword == "const":
 		values := document.NewArray()
 		for _, allowed := range allowedValues(part.Node) {
@@ -64,7 +65,9 @@ func (b *shapeBuilder) limit(s flatSchema, part schemaAt, keyword string) (Limit
 		return Limit{Keyword: keyword}, value.True()
 	case slices.Contains(numericKeywords, keyword) && value.Kind != document.Bool:
 		number, err := strconv.ParseFloat(value.Text, 64)
-		if value.Kind != document.Number || err != nil || keyword == "multipleOf" && number <= 0 {
+		isNumber := value.Kind == document.Number && err == nil
+		isInvalidDivisor := keyword == "multipleOf" && number <= 0
+		if !isNumber || isInvalidDivisor {
 			b.warnOnce(part.at.To(keyword), "validate does not enforce "+keyword+", because its value is invalid")
 			break
 		}

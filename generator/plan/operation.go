@@ -127,7 +127,8 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 	op.DeclaredAt = string(parameter)
 	op.Idempotent = op.DeclaresKey()
 	if !op.Idempotent && slices.Contains(b.opts.Also, op.ID) {
-		op.Idempotent, op.DeclaredAt = true, DeclaredByConfig
+		op.Idempotent = true
+		op.DeclaredAt = DeclaredByConfig
 	}
 	if slices.Contains(b.opts.Except, op.ID) {
 		op.Idempotent = false
@@ -169,7 +170,8 @@ func (b *builder) setStatuses(op *Operation, node *document.Node) {
 		op.Statuses = append(op.Statuses, strings.ToUpper(status))
 	}
 	slices.Sort(op.Statuses)
-	op.FinalStatuses, op.ReleasedStatuses = []string{}, []string{}
+	op.FinalStatuses = []string{}
+	op.ReleasedStatuses = []string{}
 	op.Status = successStatus(op.Statuses)
 	for _, status := range op.Statuses {
 		if status == "500" || status == "502" || status == "504" {

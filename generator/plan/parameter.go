@@ -45,7 +45,8 @@ func (b *builder) setParameters(op *Operation, itemAt document.Pointer, method s
 	for _, list := range []document.Pointer{itemAt.To("parameters"), itemAt.To(method, "parameters")} {
 		for i := range b.read.Lookup(list).Elements() {
 			at, p := b.read.ResolveAt(list.Index(i))
-			name, in := p.Get("name").Str(), p.Get("in").Str()
+			name := p.Get("name").Str()
+			in := p.Get("in").Str()
 			switch {
 			case strings.ContainsAny(name, "\"`") || strings.ContainsFunc(name, unicode.IsControl):
 				return b.read.Errorf(list.Index(i), "the parameter %s has a name that cannot be written into Go code", name)
@@ -77,7 +78,9 @@ func (b *builder) setParameters(op *Operation, itemAt document.Pointer, method s
 var separators = map[string]string{"spaceDelimited": " ", "pipeDelimited": "|"}
 
 func (b *builder) newParameter(node *document.Node) Parameter {
-	in, style, schema := node.Get("in").Str(), cmp.Or(node.Get("style").Str(), "form"), node.Get("schema")
+	in := node.Get("in").Str()
+	style := cmp.Or(node.Get("style").Str(), "form")
+	schema := node.Get("schema")
 	p := Parameter{AllowReserved: in == "query" && node.Get("allowReserved").True()}
 	for mediaType := range node.Get("content").Members() {
 		if !IsJSON(mediaType) {
@@ -85,19 +88,35 @@ func (b *builder) newParameter(node *document.Node) Parameter {
 		}
 	}
 	types := b.possibleTypes(schema, 0)
-	isObject, isArray := slices.Contains(types, "object"), slices.Contains(types, "array")
-	isNested := isObject || isArray && b.hasCompositeItems(schema, 0)
-	explode := node.Get("explode").True() || !node.Has("explode") && style == "form"
+	isObject := slices.Contains(types, "object")
+	isArray := slices.Contains(types, "array")
+	hasParts := isObject || isArray
+	isNestedList := isArray && b.hasCompositeItems(schema, 0)
+	isNested := isObject || isNestedList
+
+	explode := style == "form" // OpenAPI's default
+	if node.Has("explode") {
+		explode = node.Get("explode").True()
+	}
 	separator := cmp.Or(separators[style], ",")
+	hasPrefix := style == "label" || style == "matrix"
+	needsOwnParser := isNested || hasPrefix
+	isDeepObject := in == "query" && hasParts && style == "deepObject"
+	isExplodedObject := isObject && explode
+
 	switch {
-	case in != "query" && (isNested || style == "label" || style == "matrix"):
-		p.Type, p.Exploded = AsString, in == "cookie" && explode
-	case isArray && b.hasCompositeItems(schema, 0), in == "query" && (isObject || isArray) && style == "deepObject", isObject && explode:
-		p.Type, p.Exploded = AsValues, isObject && explode && style != "deepObject"
+	case in != "query" && needsOwnParser:
+		p.Type = AsString
+		p.Exploded = in == "cookie" && explode
+	case isNestedList, isDeepObject, isExplodedObject:
+		p.Type = AsValues
+		p.Exploded = isExplodedObject && style != "deepObject"
 	case isObject && len(types) == 1:
-		p.Type, p.Separator = AsValues, separator
-	case isArray || isObject:
-		if p.Exploded = in == "cookie" && explode; in == "query" && !explode {
+		p.Type = AsValues
+		p.Separator = separator
+	case hasParts:
+		p.Exploded = in == "cookie" && explode
+		if in == "query" && !explode {
 			p.Separator = separator
 		}
 		if !b.isList(schema) {
@@ -117,8 +136,9 @@ func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
 	}
 	schema := b.shapes.flatten(p.at.To("schema"))
 	isRestricted := func(s flatSchema) bool { return b.shapes.limits(s) != nil || s.has("oneOf", "anyOf") }
+	hasOneType := len(schema.unions) == 0 && len(schema.declaredTypes()) == 1
 	switch {
-	case goType == AsStrings && (len(schema.unions) > 0 || len(schema.declaredTypes()) != 1): // a list with one element and a single value look the same
+	case goType == AsStrings && !hasOneType: // a list with one element and a single value look the same
 	case p.Get("name").Str() == "X-Iceberg-Access-Delegation": // an offer, in which a newer client may list unknown mechanisms
 	case goType != AsSchema || isRestricted(schema) || isRestricted(b.shapes.child(schema, "items")):
 		return b.shapes.addShape(schema)
@@ -131,9 +151,7 @@ func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
 func (b *builder) isFlatForm(media *document.Node) bool {
 	for _, encoding := range media.Get("encoding").Members() {
 		for keyword, value := range encoding.Members() {
-			isDefault := keyword == "explode" && value.True() || keyword == "style" && value.Str() == "form" ||
-				keyword == "contentType" && value.Str() == TextType
-			if !isDefault && !strings.HasPrefix(keyword, "x-") {
+			if !isDefaultEncoding(keyword, value) && !strings.HasPrefix(keyword, "x-") {
 				return false
 			}
 		}
@@ -141,21 +159,38 @@ func (b *builder) isFlatForm(media *document.Node) bool {
 	return b.hasFlatFields(media.Get("schema"), false, 0)
 }
 
+// isDefaultEncoding reports whether a keyword in the encoding of a form's field has OpenAPI's default value.
+func isDefaultEncoding(keyword string, value *document.Node) bool {
+	switch keyword {
+	case "explode":
+		return value.True()
+	case "style":
+		return value.Str() == "form"
+	case "contentType":
+		return value.Str() == TextType
+	}
+	return false
+}
+
 // hasFlatFields is isFlatForm for a schema of the form. In a union, all fields must be strings, because the
 // handler does not know which variant describes a field.
 func (b *builder) hasFlatFields(schema *document.Node, inUnion bool, depth int) bool {
 	schema = b.read.Resolve(schema)
-	extra, types := schema.Get("additionalProperties"), b.possibleTypes(schema, 0)
-	switch {
-	case schema == nil || depth > maxDepth:
+	if schema == nil || depth > maxDepth {
 		return true
-	case extra != nil && (extra.Kind != document.Bool || extra.True()), len(types) > 0 && !slices.Equal(types, []string{"object"}):
+	}
+	if extra := schema.Get("additionalProperties"); extra != nil {
+		isClosed := extra.Kind == document.Bool && !extra.True()
+		if !isClosed {
+			return false
+		}
+	}
+	if types := b.possibleTypes(schema, 0); len(types) > 0 && !slices.Equal(types, []string{"object"}) {
 		return false
 	}
+
 	for _, field := range schema.Get("properties").Members() {
-		types = b.possibleTypes(field, 0)
-		if slices.ContainsFunc(types, isComposite) && (!b.isList(field) || b.hasCompositeItems(field, 0)) ||
-			inUnion && !slices.Equal(types, []string{"string"}) {
+		if !b.isFlatField(field, inUnion) {
 			return false
 		}
 	}
@@ -169,12 +204,30 @@ func (b *builder) hasFlatFields(schema *document.Node, inUnion bool, depth int) 
 	return true
 }
 
+// isFlatField is hasFlatFields for one field.
+func (b *builder) isFlatField(field *document.Node, inUnion bool) bool {
+	types := b.possibleTypes(field, 0)
+	if inUnion {
+		return slices.Equal(types, []string{"string"})
+	}
+	if slices.ContainsFunc(types, isComposite) {
+		return b.isList(field) && !b.hasCompositeItems(field, 0)
+	}
+	return true
+}
+
 // hasCompositeItems reports whether a value of a schema can be a list of lists or objects.
 func (b *builder) hasCompositeItems(schema *document.Node, depth int) bool {
 	schema = b.read.Resolve(schema)
+	if slices.ContainsFunc(b.possibleTypes(schema.Get("items"), 0), isComposite) {
+		return true
+	}
+	if depth >= maxDepth {
+		return false
+	}
+
 	members := slices.Concat(schema.Get("allOf").Elements(), schema.Get("anyOf").Elements(), schema.Get("oneOf").Elements())
-	return slices.ContainsFunc(b.possibleTypes(schema.Get("items"), 0), isComposite) ||
-		depth < maxDepth && slices.ContainsFunc(members, func(member *document.Node) bool { return b.hasCompositeItems(member, depth+1) })
+	return slices.ContainsFunc(members, func(member *document.Node) bool { return b.hasCompositeItems(member, depth+1) })
 }
 
 func isComposite(name string) bool { return name == "array" || name == "object" }
@@ -182,7 +235,8 @@ func isComposite(name string) bool { return name == "array" || name == "object" 
 // isList reports whether a schema is an array, and not a union or an allOf.
 func (b *builder) isList(schema *document.Node) bool {
 	schema = b.read.Resolve(schema)
-	return slices.Equal(b.possibleTypes(schema, 0), []string{"array"}) && !schema.Has("allOf") && !schema.Has("oneOf") && !schema.Has("anyOf")
+	combinesSchemas := schema.Has("allOf") || schema.Has("oneOf") || schema.Has("anyOf")
+	return !combinesSchemas && slices.Equal(b.possibleTypes(schema, 0), []string{"array"})
 }
 
 // possibleTypes returns the JSON types that a schema allows, except null. It derives missing types from the values of
@@ -195,7 +249,9 @@ func (b *builder) possibleTypes(schema *document.Node, depth int) []string {
 			types = append(types, value.Kind.String())
 		}
 	}
-	if !schema.Has("type") && (schema.Has("properties") || schema.Has("additionalProperties")) {
+
+	describesMembers := schema.Has("properties") || schema.Has("additionalProperties")
+	if !schema.Has("type") && describesMembers {
 		types = append(types, "object")
 	}
 	if !schema.Has("type") && schema.Has("items") {

@@ -71,8 +71,15 @@ const DefaultHeader = "Idempotency-Key"
 // repairs remove the properties of some schemas. It returns an error if an option names an
 // operation or a property that the spec does not have, or if a router cannot match a path.
 func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
-	b := &builder{read: original, doc: repaired, opts: opts, header: cmp.Or(opts.Header, DefaultHeader), index: newSecretIndex(original, opts)}
-	b.isIceberg, b.headerNames = isIceberg(original), map[string]bool{}
+	b := &builder{
+		read:        original,
+		doc:         repaired,
+		opts:        opts,
+		header:      cmp.Or(opts.Header, DefaultHeader),
+		index:       newSecretIndex(original, opts),
+		isIceberg:   isIceberg(original),
+		headerNames: map[string]bool{},
+	}
 	b.shapes = b.newShapeBuilder()
 	b.exact = b.shapes.newExactBuilder()
 	p := &Plan{
@@ -105,8 +112,10 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	b.setKeyRules(p)
 	setErrorMediaTypes(p)
 	p.Warnings = b.warnings
-	p.Shapes, p.Unions = sortShapes(b.shapes.byName), b.shapes.plainUnions()
-	p.Overlaps, p.Values = b.exact.overlaps(p.Unions), b.shapes.propertyValues()
+	p.Shapes = sortShapes(b.shapes.byName)
+	p.Unions = b.shapes.plainUnions()
+	p.Overlaps = b.exact.overlaps(p.Unions)
+	p.Values = b.shapes.propertyValues()
 	p.ExactShapes = b.exact.reachable(b.exact.roots...)
 	return p, nil
 }

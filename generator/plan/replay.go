@@ -13,7 +13,8 @@ func (b *builder) warnAboutRequiredSecrets(p *Plan) {
 	for _, op := range p.Operations {
 		at := document.Pointer("/paths").To(op.Path, strings.ToLower(op.Method))
 		if level := b.index.coarseLevels[at]; level > 0 && op.Idempotent {
-			b.warn(at.To("responses"), "the response has too many places for secrets, so a replay omits each value at depth %d that may contain one; "+
+			b.warn(at.To("responses"), "the response has too many places for secrets, "+
+				"so a replay omits each value at depth %d that may contain one; "+
 				"list the names that are no secrets under stored-fields", level)
 		}
 		b.warnAboutUnstoredBody(op)
@@ -39,7 +40,8 @@ func (b *builder) warnAboutUnstoredBody(op Operation) {
 	for status, response := range b.read.Lookup(at).Members() {
 		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
 			isText := b.read.Resolve(media.Get("schema")).Get("type").Str() == "string"
-			if strings.HasPrefix(status, "2") && (!IsJSON(mediaType) || isText) {
+			canRemoveSecrets := IsJSON(mediaType) && !isText
+			if strings.HasPrefix(status, "2") && !canRemoveSecrets {
 				b.warn(at, "the response in %s is not stored, so its retry gets a 500, because the guard cannot remove a secret from it; "+
 					"if a property is no secret, list its name under stored-fields", mediaType)
 				return
@@ -52,7 +54,8 @@ func (b *builder) warnAboutUnstoredBody(op Operation) {
 func (b *builder) successSchemas(op document.Pointer) []*document.Node {
 	var schemas []*document.Node
 	for status, response := range b.read.Lookup(op.To("responses")).Members() {
-		isSuccess := strings.HasPrefix(status, "2") || status == "default" && !b.doc.Lookup(op.To("responses", status)).IsErrorResponse()
+		isDefaultSuccess := status == "default" && !b.doc.Lookup(op.To("responses", status)).IsErrorResponse()
+		isSuccess := strings.HasPrefix(status, "2") || isDefaultSuccess
 		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
 			if isSuccess && IsJSON(mediaType) {
 				schemas = append(schemas, b.read.Resolve(media.Get("schema")))

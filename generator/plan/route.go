@@ -17,8 +17,10 @@ func RouteProblems(d *document.Document) []*document.Error {
 	var problems []*document.Error
 	first := map[string]string{}
 	for p := range d.Operations() {
-		path, method := p.Tokens()[1], strings.ToUpper(p.Last())
-		at, route := document.Pointer("/paths").To(path), method+" "+pathParameter.ReplaceAllString(path, "{}")
+		path := p.Tokens()[1]
+		method := strings.ToUpper(p.Last())
+		at := document.Pointer("/paths").To(path)
+		route := method + " " + pathParameter.ReplaceAllString(path, "{}")
 		if problem := pathProblem(path); problem != "" {
 			problems = append(problems, d.Errorf(at, "%s", problem))
 		} else if other, taken := first[route]; taken { // OpenAPI forbids this

@@ -76,7 +76,8 @@ func (b *builder) setRules(p *Plan) error {
 				problems = append(problems, fmt.Errorf("rules: %s: %w", op.ID, err))
 			}
 		}
-		if b.setRule(&p.Operations[i], rule); rule.Effect == "" && op.Idempotent && b.isIceberg {
+		b.setRule(&p.Operations[i], rule)
+		if rule.Effect == "" && op.Idempotent && b.isIceberg {
 			b.warn(operationPointer(op), "%s has no rule, because %s. A transactional server needs none: add \"%[1]s: {effect: unknown}\" "+
 				"under rules in onceberg.yaml. For other servers, see docs/generator/rules.md", op.ID, reason)
 		}
@@ -86,7 +87,8 @@ func (b *builder) setRules(p *Plan) error {
 
 // setRule sets the rule of an operation, and the fields that follow from it.
 func (b *builder) setRule(op *Operation, rule Rule) {
-	if op.Rule = rule; !op.Idempotent {
+	op.Rule = rule
+	if !op.Idempotent {
 		return
 	}
 	// The guard sends no 4xx for an applied commit only if the operation has StateUnknown.
@@ -105,14 +107,18 @@ func operationPointer(op Operation) document.Pointer {
 // state returns the rule for an entry of Options.Rules. The error begins with the key that is wrong.
 func (f ruleFinder) state(op Operation, stated StatedRule) (Rule, error) {
 	effect, err := iceberg.ParseEffect(stated.Effect)
-	switch {
-	case err != nil:
+	if err != nil {
 		return Rule{}, err
+	}
+
+	statesOnlyEffect := stated == StatedRule{Effect: stated.Effect}
+	needsNoLoad := effect == iceberg.Opaque || effect == iceberg.NoChange
+	switch {
 	case !op.Mutates():
 		return Rule{}, fmt.Errorf("it is a %s, and reads need no rule", op.Method)
 	case effect == iceberg.NoChange && op.Idempotent:
 		return Rule{}, errors.New("effect: none is for operations without a key; also list the operation under except")
-	case stated == StatedRule{Effect: stated.Effect} && (effect == iceberg.Opaque || effect == iceberg.NoChange):
+	case statesOnlyEffect && needsNoLoad:
 		return Rule{Effect: stated.Effect, Source: sourceStated}, nil
 	case effect == iceberg.NoChange:
 		return Rule{}, errors.New("effect: none allows no load, name or uuid")
@@ -124,20 +130,24 @@ func (f ruleFinder) stateWithLoad(op Operation, effect iceberg.Effect, stated St
 	load, exists := f.plan.Find(stated.Load)
 	switch {
 	case !f.isIceberg:
-		return Rule{}, errors.New("effect: only Iceberg's spec and its extensions have rules with a load; set runtime.Config.Reconcile instead")
+		return Rule{}, errors.New("effect: only Iceberg's spec and its extensions have rules with a load; " +
+			"set runtime.Config.Reconcile instead")
 	case stated.Load == "":
 		return Rule{}, errors.New("load: missing; name the GET operation that returns the object")
 	case !exists:
-		return Rule{}, fmt.Errorf("load: the spec has no operation %q, or the setting only omits it; %s", stated.Load, f.plan.suggestOperation(stated.Load))
+		return Rule{}, fmt.Errorf("load: the spec has no operation %q, or the setting only omits it; %s",
+			stated.Load, f.plan.suggestOperation(stated.Load))
 	case load.Method != http.MethodGet:
 		return Rule{}, fmt.Errorf("load: %s is a %s, not a GET", load.ID, load.Method)
 	}
 	rule := f.newRule(op, effect, f.usualNaming(op, effect), load)
-	if rule.Source = sourceStated; stated.Name != "" {
+	rule.Source = sourceStated
+	if stated.Name != "" {
 		rule.Name = stated.Name
 	}
 	if stated.UUID != "" {
-		if rule.UUID = stated.UUID; !slices.Contains(f.metadataMembers(load), stated.UUID) {
+		rule.UUID = stated.UUID
+		if !slices.Contains(f.metadataMembers(load), stated.UUID) {
 			return Rule{}, fmt.Errorf("uuid: the response of %s has no member %q in \"metadata\"", load.ID, stated.UUID)
 		}
 	}

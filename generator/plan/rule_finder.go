@@ -106,7 +106,8 @@ func (f ruleFinder) derive(op Operation) (Rule, error) {
 // the last word, as "table" in "generic-tables".
 func isNamedAfter(collection, kind string) bool {
 	plain := strings.NewReplacer("-", "", "_", "")
-	collection, kind = plain.Replace(strings.ToLower(collection)), plain.Replace(kind)
+	collection = plain.Replace(strings.ToLower(collection))
+	kind = plain.Replace(kind)
 	return slices.ContainsFunc([]string{kind + "s", kind + "es", strings.TrimSuffix(kind, "y") + "ies"}, func(plural string) bool {
 		return strings.HasSuffix(collection, plural)
 	})
@@ -130,7 +131,8 @@ func (f ruleFinder) newRule(op Operation, effect iceberg.Effect, name iceberg.Na
 	if kind == iceberg.Other {
 		rule.UUID = f.uuidMember(load)
 	}
-	returned, loaded := f.success(op).propertyNames(), f.success(load).propertyNames()
+	returned := f.success(op).propertyNames()
+	loaded := f.success(load).propertyNames()
 	shared := slices.DeleteFunc(slices.Clone(returned), func(member string) bool { return !slices.Contains(loaded, member) })
 	switch {
 	case effect == iceberg.Drop, effect == iceberg.Plan, !slices.Contains(shared, "metadata"):
@@ -145,9 +147,15 @@ func (f ruleFinder) newRule(op Operation, effect iceberg.Effect, name iceberg.Na
 // uuidMember returns the member of a load's metadata that is "uuid", or is named after the object, as "function-uuid" for
 // /functions/{function}. Other UUIDs may belong to a parent, and stay the same if the object is created again.
 func (f ruleFinder) uuidMember(load Operation) string {
+	if !strings.HasSuffix(load.Path, "}") {
+		return ""
+	}
+
+	collection := path.Base(path.Dir(load.Path))
 	for _, member := range f.metadataMembers(load) {
 		kind, hasKind := strings.CutSuffix(member, "-uuid")
-		if strings.HasSuffix(load.Path, "}") && (member == "uuid" || hasKind && isNamedAfter(path.Base(path.Dir(load.Path)), kind)) {
+		namesObject := hasKind && isNamedAfter(collection, kind)
+		if member == "uuid" || namesObject {
 			return member
 		}
 	}

@@ -41,9 +41,14 @@ func (b *builder) findSecrets(op document.Pointer) []Secret {
 
 // unnamedSecrets returns the secret of a response that is a secret string, or a list or map of such strings.
 func (x *secretIndex) unnamedSecrets(schema *document.Node) []Secret {
-	leaf, pointer := schema, ""
-	for i := 0; i < maxDepth && (leaf.Has("items") || isMap(leaf)); i++ {
-		leaf, pointer = x.spec.Resolve(cmp.Or(leaf.Get("items"), leaf.Get("additionalProperties"))), pointer+"/*"
+	leaf := schema
+	pointer := ""
+	for range maxDepth {
+		if !leaf.Has("items") && !isMap(leaf) {
+			break
+		}
+		leaf = x.spec.Resolve(cmp.Or(leaf.Get("items"), leaf.Get("additionalProperties")))
+		pointer += "/*"
 	}
 	if leaf.Get("type").Str() != "string" || !x.describesCredentials(schema, maxDepth) {
 		return nil
@@ -57,7 +62,9 @@ func (b *builder) otherStoredSchemas(op document.Pointer) []*document.Node {
 	var schemas []*document.Node
 	for status, response := range b.read.Lookup(op.To("responses")).Members() {
 		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
-			if strings.HasPrefix(status, "3") || strings.HasPrefix(status, "2") && !IsJSON(mediaType) {
+			isRedirect := strings.HasPrefix(status, "3")
+			isOtherSuccess := strings.HasPrefix(status, "2") && !IsJSON(mediaType)
+			if isRedirect || isOtherSuccess {
 				schemas = append(schemas, b.read.Resolve(media.Get("schema")))
 			}
 		}
@@ -85,7 +92,8 @@ func (x *secretIndex) search(schemas []*document.Node, level, budget int) (found
 	s := secretSearch{secretIndex: x, level: level, budget: budget, depths: map[secretPart]int{}}
 	for _, schema := range schemas {
 		s.found = append(s.found, x.unnamedSecrets(schema)...)
-		if x.addSchema(schema); x.hasSecret[schema] {
+		x.addSchema(schema)
+		if x.hasSecret[schema] {
 			s.visit("", schema, nil)
 		}
 	}

@@ -27,15 +27,30 @@ func (x *secretIndex) isSecretName(name string) bool {
 	if known, ok := x.secretNames[name]; ok {
 		return known
 	}
+
+	isSecret := containsFold(x.opts.SecretFields, name)
+	if !isSecret && !containsFold(x.opts.StoredFields, name) {
+		isSecret = looksSecret(name)
+	}
+	x.secretNames[name] = isSecret
+	return isSecret
+}
+
+// looksSecret reports whether a name is usual for a secret.
+func looksSecret(name string) bool {
 	letters := lettersOf(name)
-	x.secretNames[name] = containsFold(x.opts.SecretFields, name) ||
-		(secretName.MatchString(letters) && !harmlessName.MatchString(letters) || isCredentialName(name)) && !containsFold(x.opts.StoredFields, name)
-	return x.secretNames[name]
+	if secretName.MatchString(letters) && !harmlessName.MatchString(letters) {
+		return true
+	}
+	return isCredentialName(name)
 }
 
 // isSecretProperty reports whether a response property must not be stored, because of its name or its schema.
 func (x *secretIndex) isSecretProperty(name string, schema *document.Node) bool {
-	return x.isSecretName(name) || x.describesCredentials(schema, maxDepth) && !containsFold(x.opts.StoredFields, name)
+	if x.isSecretName(name) {
+		return true
+	}
+	return x.describesCredentials(schema, maxDepth) && !containsFold(x.opts.StoredFields, name)
 }
 
 // describesCredentials reports whether the values of a schema are credentials, or lists or maps of them. depth
@@ -81,11 +96,16 @@ func containsFold(names []string, name string) bool {
 // response. A misspelled name would cause the secret to be stored.
 func (b *builder) checkSecretFields() error {
 	for i, name := range slices.Concat(b.opts.SecretFields, b.opts.StoredFields) {
-		if b.index.properties[name] || i >= len(b.opts.SecretFields) && name == "Location" { // the guard stores it also if it is undeclared
+		if b.index.properties[name] {
 			continue
 		}
+		isStoredField := i >= len(b.opts.SecretFields)
+		if isStoredField && name == "Location" {
+			continue // the guard stores it also if it is undeclared
+		}
+
 		key := "secret-fields"
-		if i >= len(b.opts.SecretFields) {
+		if isStoredField {
 			key = "stored-fields"
 		}
 		hint := ""
@@ -185,7 +205,8 @@ func (x *secretIndex) containedSchemas(schema *document.Node) iter.Seq2[document
 				return
 			}
 		}
-		elements := append([]*document.Node{schema.Get("items"), schema.Get("additionalProperties")}, schema.Get("prefixItems").Elements()...)
+		elements := []*document.Node{schema.Get("items"), schema.Get("additionalProperties")}
+		elements = append(elements, schema.Get("prefixItems").Elements()...)
 		for _, part := range schema.Get("patternProperties").Members() {
 			elements = append(elements, part)
 		}

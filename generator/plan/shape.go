@@ -94,7 +94,9 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 		if op.OAuthErrors && mediaType == FormType {
 			schema.unions = slices.DeleteFunc(schema.unions, func(u union) bool { return u.discriminator == "" })
 		}
-		if IsJSON(mediaType) || mediaType == FormType || mediaType == TextType && b.shapes.limits(schema) != nil {
+
+		isLimitedText := mediaType == TextType && b.shapes.limits(schema) != nil
+		if IsJSON(mediaType) || mediaType == FormType || isLimitedText {
 			op.Shapes[mediaType] = b.shapes.addShape(schema)
 		}
 	}
@@ -141,10 +143,16 @@ func (b *shapeBuilder) addShape(schema flatSchema) string {
 	if s.Name = b.sharedName(s, schema); s.Name == "" {
 		s.Name = b.ownName(schema)
 	}
-	b.names[key], b.byName[s.Name] = s.Name, s // first, because the schema may contain itself
+
+	// The shape gets its entries first, because the schema may contain itself.
+	b.names[key] = s.Name
+	b.byName[s.Name] = s
+
 	switch {
 	case isNullableObject(s, schema) && strings.HasPrefix(s.Name, "?"):
-		s.Types, s.Limits, s.NullOr = nil, nil, strings.TrimPrefix(s.Name, "?")
+		s.Types = nil
+		s.Limits = nil
+		s.NullOr = strings.TrimPrefix(s.Name, "?")
 	case len(schema.unions) > 0:
 		b.setUnion(&s, schema)
 	default:
@@ -162,7 +170,10 @@ func (b *shapeBuilder) addShape(schema flatSchema) string {
 // in the form of an object.
 func (b *shapeBuilder) isIncompleteInIceberg(schema flatSchema) bool {
 	name := componentName(schema.at)
-	return (name == "Expression" || name == "Term") && b.doc.Lookup(schemasPointer.To("TransformTerm")) != nil
+	if name != "Expression" && name != "Term" {
+		return false
+	}
+	return b.doc.Lookup(schemasPointer.To("TransformTerm")) != nil
 }
 
 func isNullableObject(s Shape, schema flatSchema) bool {
@@ -179,9 +190,11 @@ func (b *shapeBuilder) sharedName(s Shape, schema flatSchema) string {
 		}
 		return "?" + b.addShape(schema)
 	}
-	types, null := s.Types, ""
+	types := s.Types
+	null := ""
 	if len(types) > 1 && types[0] == "null" {
-		types, null = types[1:], "?"
+		types = types[1:]
+		null = "?"
 	}
 	switch {
 	case len(types) != 1 || len(schema.unions) > 0:
@@ -235,7 +248,8 @@ func (b *shapeBuilder) setMembers(s *Shape, schema flatSchema) {
 		}
 	}
 	s.Closed = b.opts.Validate && schema.isClosed()
-	s.Open = s.Members == nil || schema.has("additionalProperties", "patternProperties") && !schema.isClosed()
+	declaresOtherMembers := schema.has("additionalProperties", "patternProperties") && !schema.isClosed()
+	s.Open = s.Members == nil || declaresOtherMembers
 	if s.Open && !schema.has("patternProperties") {
 		s.Values = b.addShape(b.child(schema, "additionalProperties"))
 	}
@@ -248,10 +262,12 @@ func (b *shapeBuilder) setUnion(s *Shape, schema flatSchema) {
 	var outlines [][]outline
 	for i, at := range u.variants {
 		variant := b.choose(schema, at)
-		if name := b.addShape(variant); u.discriminator != "" {
+		name := b.addShape(variant)
+		if u.discriminator != "" {
 			s.Variants = append(s.Variants, Member{u.values[i], name})
 		} else if !slices.Contains(s.AnyOf, name) {
-			s.AnyOf, outlines = append(s.AnyOf, name), append(outlines, b.outlines(variant))
+			s.AnyOf = append(s.AnyOf, name)
+			outlines = append(outlines, b.outlines(variant))
 		}
 	}
 	all := slices.Concat(outlines...)

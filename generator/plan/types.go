@@ -20,7 +20,8 @@ func (f *flattener) types(s flatSchema) []string {
 	}
 	types := s.declaredTypes()
 	if len(s.unions) > 0 {
-		if ofVariants := f.variantTypes(s); types == nil {
+		ofVariants := f.variantTypes(s)
+		if types == nil {
 			types = ofVariants
 		} else if slices.Contains(ofVariants, "null") {
 			s.null = true
@@ -35,7 +36,10 @@ func (f *flattener) types(s flatSchema) []string {
 		types[i] = "number"
 	}
 	return slices.DeleteFunc(slices.Clone(jsonTypes), func(name string) bool {
-		return !slices.Contains(types, name) && (name != "null" || !s.null)
+		if name == "null" && s.null {
+			return false
+		}
+		return !slices.Contains(types, name)
 	})
 }
 
@@ -124,7 +128,9 @@ func allowedValues(n *document.Node) []*document.Node {
 func (s flatSchema) allowedStrings() []string {
 	var shortest []*document.Node
 	for _, part := range s.parts {
-		if values := allowedValues(part.Node); len(values) > 0 && (shortest == nil || len(values) < len(shortest)) {
+		values := allowedValues(part.Node)
+		isShortest := shortest == nil || len(values) < len(shortest)
+		if len(values) > 0 && isShortest {
 			shortest = values
 		}
 	}
@@ -143,7 +149,8 @@ func (s flatSchema) allowedStrings() []string {
 // asDeclared converts a number or a boolean in the enum of a string to a string. The author has forgotten
 // the quotes in YAML.
 func (s flatSchema) asDeclared(value *document.Node) *document.Node {
-	if (value.Kind == document.Number || value.Kind == document.Bool) && slices.Equal(s.declaredTypes(), []string{"string"}) {
+	isUnquoted := value.Kind == document.Number || value.Kind == document.Bool
+	if isUnquoted && slices.Equal(s.declaredTypes(), []string{"string"}) {
 		return document.NewString(value.Text)
 	}
 	return value

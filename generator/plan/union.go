@@ -44,11 +44,13 @@ func (b *shapeBuilder) originalOf(at document.Pointer) (document.Pointer, bool) 
 func declaredDiscriminator(s schemaAt) (union, bool) {
 	u := union{owner: s, discriminator: s.At("discriminator", "propertyName").Str()}
 	for value, target := range s.At("discriminator", "mapping").Members() {
-		u.values, u.variants = append(u.values, value), append(u.variants, schemasPointer.To(document.SchemaName(target.Str())))
+		u.values = append(u.values, value)
+		u.variants = append(u.variants, schemasPointer.To(document.SchemaName(target.Str())))
 	}
 	for _, variant := range slices.Concat(s.Get("oneOf").Elements(), s.Get("anyOf").Elements()) {
 		if target, ok := variant.Ref(); ok && !slices.Contains(u.variants, target) {
-			u.values, u.variants = append(u.values, target.Last()), append(u.variants, target)
+			u.values = append(u.values, target.Last())
+			u.variants = append(u.variants, target)
 		}
 	}
 	return u, u.discriminator != "" && len(u.variants) > 0
@@ -62,7 +64,8 @@ func (b *shapeBuilder) repairedDiscriminator(s schemaAt) (union, bool) {
 		for i := 0; ok && i < len(u.variants); i++ {
 			u.variants[i], ok = b.originalOf(u.variants[i])
 		}
-		if u.owner = s; ok {
+		u.owner = s
+		if ok {
 			return u, true
 		}
 	}
@@ -114,7 +117,10 @@ func (f *flattener) outline(s flatSchema) outline {
 
 // admits reports whether the variant may be an object in which the member tag has a value.
 func (o outline) admits(tag, value string) bool {
-	return allows(o.types, "object") && (o.memberStrings[tag] == nil || slices.Contains(o.memberStrings[tag], value))
+	if !allows(o.types, "object") {
+		return false
+	}
+	return o.memberStrings[tag] == nil || slices.Contains(o.memberStrings[tag], value)
 }
 
 // findTag returns the member that acts as a discriminator, such as "type" in Iceberg's column types, or "".
@@ -132,8 +138,15 @@ func findTag(outlines []outline) string {
 	}
 	for _, o := range outlines {
 		for name, values := range o.memberStrings {
-			count, best := len(lists[name]), len(lists[tag])
-			if (count > 1 || len(values) == 1) && (count > best || count == best && name < tag) {
+			count := len(lists[name])
+			canBeTag := count > 1 || len(values) == 1
+			if !canBeTag {
+				continue
+			}
+
+			best := len(lists[tag])
+			winsTie := count == best && name < tag // the result must not depend on the order of the map
+			if count > best || winsTie {
 				tag = name
 			}
 		}
@@ -176,7 +189,8 @@ func (b *shapeBuilder) variantOutlines(s schemaAt) [][]outline {
 	for _, at := range typedVariants(s) {
 		f := b.repaired
 		if original, ok := b.originalOf(at); ok {
-			f, at = b.flattener, original
+			f = b.flattener
+			at = original
 		}
 		flat := f.flatten(at)
 		outlines := f.outlines(flat)
@@ -228,7 +242,8 @@ func typedVariants(s schemaAt) []document.Pointer {
 func (o outline) distinguish(others []outline, tag string) Variant {
 	v := Variant{Types: o.types, Required: o.required}
 	if values := o.memberStrings[tag]; tag != "" && values != nil {
-		v.Tag, v.Values = tag, values
+		v.Tag = tag
+		v.Values = values
 		shared := slices.ContainsFunc(others, func(other outline) bool {
 			return slices.ContainsFunc(values, func(value string) bool { return other.admits(tag, value) })
 		})

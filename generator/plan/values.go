@@ -28,7 +28,8 @@ func (b *shapeBuilder) propertyValues() map[document.Pointer]Values {
 		}
 		for name := range n.Get("properties").Members() {
 			repaired := b.repaired.flatten(at.To("properties", name))
-			before, after := b.values(b.child(original, "properties", name)), b.repaired.values(repaired)
+			before := b.values(b.child(original, "properties", name))
+			after := b.repaired.values(repaired)
 			v := Values{Default: cmp.Or(before.Default, after.Default)}
 			if slices.Contains(n.Get("required").Strings(), name) && !repaired.null {
 				v.Const = cmp.Or(after.Const, before.Const)
@@ -51,8 +52,10 @@ func (f *flattener) values(s flatSchema) Values {
 		}
 		// A subtype's part of an allOf follows the schema that it extends, and replaces its default.
 		overrides := strings.Contains(string(part.at), "/allOf/") && strings.Contains(string(part.at), "/properties/")
-		if part.Has("default") && (defaultAt == "" || overrides) {
-			v.Default, defaultAt = f.valueJSON(s, part.Get("default")), part.at
+		maySetDefault := defaultAt == "" || overrides
+		if part.Has("default") && maySetDefault {
+			v.Default = f.valueJSON(s, part.Get("default"))
+			defaultAt = part.at
 		}
 	}
 	return v
@@ -61,7 +64,8 @@ func (f *flattener) values(s flatSchema) Values {
 // valueJSON returns the JSON of a value of a schema. It corrects missing and needless quotes. It returns "" for null, and for
 // a value of the wrong type.
 func (f *flattener) valueJSON(s flatSchema, value *document.Node) string {
-	types, text := f.types(s), s.asDeclared(value).JSON()
+	types := f.types(s)
+	text := s.asDeclared(value).JSON()
 	if value.Kind == document.String && !allows(types, "string") {
 		text = []byte(strings.TrimSpace(value.Text))
 	}
@@ -70,7 +74,9 @@ func (f *flattener) valueJSON(s flatSchema, value *document.Node) string {
 	}
 	name := map[byte]string{'"': "string", '[': "array", '{': "object", 't': "boolean", 'f': "boolean", 'n': "null"}[text[0]]
 	if name == "" {
-		if text, name = []byte(strings.TrimSuffix(string(text), ".0")), "integer"; strings.ContainsAny(string(text), ".eE") {
+		text = []byte(strings.TrimSuffix(string(text), ".0"))
+		name = "integer"
+		if strings.ContainsAny(string(text), ".eE") {
 			name = "number"
 		}
 	}
