@@ -71,7 +71,8 @@ type templateData struct {
 }
 
 func executeTemplate(name string, data templateData) (string, error) {
-	t, err := template.New(name).Funcs(functions).Parse(templates.Text(name) + templates.Text("getters.tmpl") + templates.Text("operation.tmpl"))
+	source := templates.Text(name) + templates.Text("getters.tmpl") + templates.Text("operation.tmpl")
+	t, err := template.New(name).Funcs(functions).Parse(source)
 	if err != nil {
 		return "", err
 	}

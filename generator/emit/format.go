@@ -25,9 +25,11 @@ func possibleImports(opts Options) map[string]string {
 	}
 	switch opts.Router {
 	case "echo":
-		paths["echo"], paths["adapter"] = "github.com/labstack/echo/v4", opts.RuntimeImport+"/echov4"
+		paths["echo"] = "github.com/labstack/echo/v4"
+		paths["adapter"] = opts.RuntimeImport + "/echov4"
 	case "echo5":
-		paths["echo"], paths["adapter"] = "github.com/labstack/echo/v5", opts.RuntimeImport+"/echov5"
+		paths["echo"] = "github.com/labstack/echo/v5"
+		paths["adapter"] = opts.RuntimeImport + "/echov5"
 	}
 	return paths
 }
@@ -88,7 +90,8 @@ func usedImports(name, body string, candidates map[string]string) (map[string]st
 
 // writeImports writes the import declaration, with the standard library first.
 func writeImports(out *bytes.Buffer, used map[string]string) {
-	standard, others := map[string]string{}, map[string]string{}
+	standard := map[string]string{}
+	others := map[string]string{}
 	for name, importPath := range used {
 		if first, _, _ := strings.Cut(importPath, "/"); strings.Contains(first, ".") {
 			others[importPath] = name

@@ -49,29 +49,39 @@ func removeUntypedInputs(d *document.Document, p *plan.Plan) {
 // option for each difference from OpenAPI's defaults.
 func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 	f := field{Name: p.GoName(), Type: p.TypeDef(), Description: p.Spec.Description}
-	tag, source := p.ParamName, parameterSource(p, style)
+	tag := p.ParamName
+	source := parameterSource(p, style)
+	isPercentEncoded := p.In == "path" || p.In == "cookie"
 	switch {
 	case style.Type == plan.AsStrings:
 		f.Type = "[]string"
 	case style.Type == plan.AsString && style.Exploded:
-		f.Comment, source = "all cookies, because each member is a cookie", `request.Header("Cookie")`
-	case style.Type == plan.AsString && (p.In == "path" || p.In == "cookie"):
-		f.Comment, source = "as sent, with percent-encoding", source+".Encoded()"
+		f.Comment = "all cookies, because each member is a cookie"
+		source = `request.Header("Cookie")`
+	case style.Type == plan.AsString && isPercentEncoded:
+		f.Comment = "as sent, with percent-encoding"
+		source += ".Encoded()"
 	}
+
 	var function string
-	switch element, isList := strings.CutPrefix(f.Type, "[]"); {
+	element, isList := strings.CutPrefix(f.Type, "[]")
+	switch {
 	case style.Type == plan.AsValues && p.Required:
-		f.Type, function = "url.Values", "RequiredValues"
+		f.Type = "url.Values"
+		function = "RequiredValues"
 	case style.Type == plan.AsValues:
-		f.Type, function = "url.Values", "Values"
+		f.Type = "url.Values"
+		function = "Values"
 	case p.Required:
-		if function = "Required[" + f.Type + "]"; isList && p.In != "path" {
+		function = "Required[" + f.Type + "]"
+		if isList && p.In != "path" {
 			tag += ",required"
 		}
 	case isList:
 		function = "OptionalList[" + element + "]"
 	default:
-		f.Type, function = "*"+f.Type, "Optional["+f.Type+"]"
+		function = "Optional[" + f.Type + "]"
+		f.Type = "*" + f.Type
 	}
 	if p.IsJson() {
 		tag += ",json"
@@ -81,10 +91,12 @@ func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 	if style.Default != "" && !p.Required {
 		f.Comment = strings.TrimPrefix(f.Comment+"; "+withDefault("", style.Default), "; ")
 		if style.Type == plan.AsSchema || style.Type == plan.AsStrings { // the other types have the text as it was sent
-			f.Default, f.IsString = style.Default, isString(p.Schema)
+			f.Default = style.Default
+			f.IsString = isString(p.Schema)
 		}
 	}
-	f.Tag, f.Read = fmt.Sprintf("%s:%q", p.In, tag), fmt.Sprintf("codec.%s(%s)", function, source)
+	f.Tag = fmt.Sprintf("%s:%q", p.In, tag)
+	f.Read = fmt.Sprintf("codec.%s(%s)", function, source)
 	return f
 }
 
@@ -125,7 +137,9 @@ type bodyGroup struct {
 func groupBodies(p plan.Operation, op codegen.OperationDefinition) []*bodyGroup {
 	var groups []*bodyGroup
 	for _, body := range op.Bodies {
-		goType, shape, isText := bodyType(body.ContentType, body.Schema), p.Shapes[body.ContentType], body.ContentType == plan.TextType
+		goType := bodyType(body.ContentType, body.Schema)
+		shape := p.Shapes[body.ContentType]
+		isText := body.ContentType == plan.TextType
 		if body.ContentType == plan.FormType && p.FormAsValues {
 			goType = "url.Values"
 		}
@@ -148,7 +162,8 @@ func bodyFields(groups []*bodyGroup, required bool) []field {
 	var fields []field
 	needsType := false // the function cannot know the media type from the field, or needs its parameters
 	for _, g := range groups {
-		mediaTypes, arguments := strings.Join(g.mediaTypes, " "), []string{g.shape}
+		mediaTypes := strings.Join(g.mediaTypes, " ")
+		arguments := []string{g.shape}
 		var tags []string
 		if mediaTypes != "application/json" {
 			tags = append(tags, fmt.Sprintf("body:%q", mediaTypes))
@@ -159,19 +174,30 @@ func bodyFields(groups []*bodyGroup, required bool) []field {
 		if mediaTypes != "application/json" || len(groups) > 1 {
 			arguments = append(arguments, g.mediaTypes...)
 		}
-		f, call := field{Name: "Body", Type: "*" + g.goType, Tag: strings.Join(tags, " ")}, "codec.OptionalBody[%s](request, %s)"
+		f := field{Name: "Body", Type: "*" + g.goType, Tag: strings.Join(tags, " ")}
+		call := "codec.OptionalBody[%s](request, %s)"
 		if len(groups) > 1 {
-			f.Name, call = g.name, "codec.BodyAs[%s](content, %s)"
+			f.Name = g.name
+			call = "codec.BodyAs[%s](content, %s)"
 		} else if required {
-			f.Type, call = g.goType, "codec.Body[%s](request, %s)"
+			f.Type = g.goType
+			call = "codec.Body[%s](request, %s)"
 		}
 		f.Read = fmt.Sprintf(call, g.goType, quoteList(arguments))
 		fields = append(fields, f)
-		needsType = needsType || len(g.mediaTypes) > 1 || strings.Contains(mediaTypes, "*") || strings.Contains(mediaTypes, "multipart/")
+
+		hasSeveralTypes := len(g.mediaTypes) > 1 || strings.Contains(mediaTypes, "*")
+		hasBoundary := strings.Contains(mediaTypes, "multipart/")
+		if hasSeveralTypes || hasBoundary {
+			needsType = true
+		}
 	}
 	if needsType {
 		fields = append(fields, field{
-			Name: "ContentType", Type: "*string", Tag: `header:"Content-Type"`, Read: `codec.Optional[string](request.Header("Content-Type"))`,
+			Name: "ContentType",
+			Type: "*string",
+			Tag:  `header:"Content-Type"`,
+			Read: `codec.Optional[string](request.Header("Content-Type"))`,
 		})
 	}
 	return fields

@@ -18,8 +18,13 @@ func (o operation) Levels() (methods []levelsMethod) {
 	for _, f := range o.Input {
 		isNamespace := f.Tag == `path:"namespace"` && f.Type == "string" && iceberg.HasNamespace(o.Path)
 		isParent := f.Tag == `query:"parent"` && f.Type == "*string" && contract.HasParent
+		if !isNamespace && !isParent {
+			continue
+		}
+
 		name := f.Name + "Levels"
-		if (isNamespace || isParent) && !slices.ContainsFunc(o.Input, func(other field) bool { return other.Name == name }) {
+		isTaken := slices.ContainsFunc(o.Input, func(other field) bool { return other.Name == name })
+		if !isTaken {
 			methods = append(methods, levelsMethod{name, f.Name, isParent})
 		}
 	}

@@ -58,8 +58,11 @@ func keepTypeKeywords(schema *document.Node) {
 	schema.Fields = slices.DeleteFunc(schema.Fields, func(f document.Field) bool {
 		switch f.Name {
 		case "example", "examples":
+			if f.Name == "examples" && f.Value.Kind != document.Array {
+				return true
+			}
 			text := f.Value.JSON()
-			return f.Name == "examples" && f.Value.Kind != document.Array || json.Unmarshal(text, new(any)) != nil || unprintable.Match(text)
+			return json.Unmarshal(text, new(any)) != nil || unprintable.Match(text)
 		case "format":
 			return strings.ContainsAny(f.Value.Text, "\"`\n\t")
 		}
@@ -78,7 +81,8 @@ func simplifyParameters(spec *document.Document, holder *document.Node, keyHeade
 	list.Items = slices.DeleteFunc(list.Items, func(p *document.Node) bool { return spec.IsHeader(p, keyHeader) })
 	for i, parameter := range list.Items {
 		list.Items[i] = spec.Resolve(parameter).Clone()
-		for n, name := list.Items[i], "schema"; n.Has(name); name = "items" {
+		n := list.Items[i]
+		for name := "schema"; n.Has(name); name = "items" {
 			if spec.Resolve(n.Get(name)).Has(extension.Constants) {
 				break
 			}

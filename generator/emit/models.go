@@ -19,7 +19,9 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 	d = d.Clone()
 	goNames := operationNames(p, idiomatic)
 	taken := takenNames(d, goNames)
-	unions, structs, enums := markUnions(d, p, taken), markValues(d, p, idiomatic), extractEnums(d)
+	unions := markUnions(d, p, taken)
+	structs := markValues(d, p, idiomatic)
+	enums := extractEnums(d)
 	removeUntypedInputs(d, p)
 	typedErrors := map[string][]plan.ErrorResponse{}
 	if idiomatic { // otherwise their types could take the names of released types
@@ -58,7 +60,8 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 
 // operationNames returns the Go name of each operation. Names that differ only in their initialisms stay as they are.
 func operationNames(p *plan.Plan, idiomatic bool) []string {
-	names, count := make([]string, len(p.Operations)), map[string]int{}
+	names := make([]string, len(p.Operations))
+	count := map[string]int{}
 	for i, op := range p.Operations {
 		names[i] = oapi.TypeName(op.ID)
 		count[strings.ToLower(names[i])]++
@@ -75,7 +78,8 @@ func operationNames(p *plan.Plan, idiomatic bool) []string {
 func takenNames(d *document.Document, operations []string) map[string]bool {
 	taken := map[string]bool{}
 	for name, schema := range d.Root.At("components", "schemas").Members() {
-		taken[oapi.TypeName(name)], taken[schema.Get("x-go-name").Str()] = true, true
+		taken[oapi.TypeName(name)] = true
+		taken[schema.Get("x-go-name").Str()] = true
 		for constant := range schema.Get(extension.Constants).Members() {
 			taken[constant] = true
 		}

@@ -63,8 +63,10 @@ func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsErr
 	}
 	o.Input = append(o.Input, bodies...)
 	for _, response := range op.Responses {
+		isDefaultError := defaultIsError && response.StatusCode == "default"
+		hasErrorStatus := response.StatusCode >= "4" && response.StatusCode < "6"
 		for _, content := range response.Contents {
-			if defaultIsError && response.StatusCode == "default" || response.StatusCode >= "4" && response.StatusCode < "6" {
+			if isDefaultError || hasErrorStatus {
 				o.Errors = append(o.Errors, bodyType(content.ContentType, content.Schema))
 				continue
 			}
@@ -92,7 +94,8 @@ func errorFuncs(op codegen.OperationDefinition, responses []plan.ErrorResponse, 
 			if !slices.Contains(responses, f.ErrorResponse) {
 				continue
 			}
-			f.Name, f.Type = op.OperationId+"Error"+capitalize(f.Status), content.Schema.TypeDecl()
+			f.Name = op.OperationId + "Error" + capitalize(f.Status)
+			f.Type = content.Schema.TypeDecl()
 			for taken[f.Name] {
 				f.Name += "Response"
 			}
@@ -137,7 +140,11 @@ func (o operation) ResultType() string {
 
 // IsConfig reports whether the operation may be Iceberg's GET /v1/config, under any ID or base path.
 func (o operation) IsConfig() bool {
-	return (o.ID == "getConfig" || o.Method == http.MethodGet && o.Path == "/v1/config") && strings.HasPrefix(o.ResultType(), "*")
+	hasConfigRoute := o.Method == http.MethodGet && o.Path == "/v1/config"
+	if o.ID != "getConfig" && !hasConfigRoute {
+		return false
+	}
+	return strings.HasPrefix(o.ResultType(), "*")
 }
 
 // StructTag returns the struct tag of the operation's field in API. The tag lists the media types of the success

@@ -2,7 +2,6 @@ package emit
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,11 +13,12 @@ const RuntimeTableFile = "iceberg_operations.gen.go"
 
 // RenderRuntimeTable returns the file of onceberg's package runtime that has the result of runtime.IcebergOperations.
 func RenderRuntimeTable(p *plan.Plan) (File, error) {
-	if i := slices.IndexFunc(p.Operations, func(op plan.Operation) bool { return op.KeyShape != "" || len(op.ResponseShapes) > 0 }); i >= 0 {
-		return File{}, fmt.Errorf("%s: %s has rules for its key or writeOnly properties, which package runtime cannot check", RuntimeTableFile, p.Operations[i].ID)
-	}
 	data := templateData{Plan: p, Options: Options{Package: "runtime"}}
 	for _, op := range p.Operations {
+		if op.KeyShape != "" || len(op.ResponseShapes) > 0 {
+			return File{}, fmt.Errorf("%s: %s has rules for its key or writeOnly properties, which package runtime cannot check",
+				RuntimeTableFile, op.ID)
+		}
 		data.Operations = append(data.Operations, operation{Operation: op})
 	}
 	body, err := executeTemplate("runtime_table.tmpl", data)
@@ -26,7 +26,12 @@ func RenderRuntimeTable(p *plan.Plan) (File, error) {
 		return File{}, fmt.Errorf("rendering %s: %w", RuntimeTableFile, err)
 	}
 	// The template of an operation is written for a generated package.
-	body = strings.NewReplacer("&runtime.Operation{", "{", "&runtime.", "&", "[]runtime.", "[]", ": KeyHeader", ": "+strconv.Quote(p.KeyHeader)).Replace(body)
+	body = strings.NewReplacer(
+		"&runtime.Operation{", "{",
+		"&runtime.", "&",
+		"[]runtime.", "[]",
+		": KeyHeader", ": "+strconv.Quote(p.KeyHeader),
+	).Replace(body)
 	text, err := buildFile(RuntimeTableFile, body, data)
 	return File{Name: RuntimeTableFile, Text: text}, err
 }

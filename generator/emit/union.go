@@ -68,13 +68,16 @@ func (all unions) describe(t codegen.TypeDefinition) union {
 	}
 	at, _ := extensions[extension.Union].(string)
 	order, _ := extensions[extension.Mapping].([]any)
-	planned, overlap := all.plan.Unions[document.Pointer(at)], all.plan.Overlaps[document.Pointer(at)]
+	planned := all.plan.Unions[document.Pointer(at)]
+	overlap := all.plan.Overlaps[document.Pointer(at)]
 	for i, element := range t.Schema.UnionElements {
 		v := variant{UnionElement: element, Label: element.Method(), Overlap: -1}
 		if t.Schema.Discriminator != nil {
 			v.setDiscriminator(t.Schema, order)
 		} else if len(planned) == len(t.Schema.UnionElements) {
-			v.Descriptions, v.Overlap, u.Shape = formatDescriptions(planned[i]...), slices.Index(overlap.Variants, i), overlap.Shape
+			v.Descriptions = formatDescriptions(planned[i]...)
+			v.Overlap = slices.Index(overlap.Variants, i)
+			u.Shape = overlap.Shape
 			if only := planned[i]; len(only) == 1 && only[0].Tag != "" && len(only[0].Values) == 1 {
 				v.setTag(only[0].Tag, only[0].Values)
 			}
@@ -102,7 +105,9 @@ func (v *variant) setDiscriminator(union codegen.Schema, order []any) {
 }
 
 func (v *variant) setTag(tag string, values []string) {
-	v.Tag, v.Values, v.Label = fmt.Sprintf(", %q, %s", tag, quoteList(values)), values, strings.Join(values, " or ")
+	v.Tag = fmt.Sprintf(", %q, %s", tag, quoteList(values))
+	v.Values = values
+	v.Label = strings.Join(values, " or ")
 }
 
 // setNames sets names such as TableUpdateVisitor and Visit. If the spec needs such a name, it chooses a longer one.
@@ -120,11 +125,13 @@ func (u *union) setNames(taken map[string]bool) {
 	inFuncs := func(name string) bool {
 		return slices.ContainsFunc(u.Variants, func(v variant) bool { return v.Func == name || "Visit"+v.Method() == name })
 	}
-	u.Visitor, u.Funcs = u.TypeName+lengthen("Visitor", "Interface", hasType), u.TypeName+lengthen("Funcs", "Struct", hasType)
+	u.Visitor = u.TypeName + lengthen("Visitor", "Interface", hasType)
+	u.Funcs = u.TypeName + lengthen("Funcs", "Struct", hasType)
 	for i, v := range u.Variants {
 		u.Variants[i].Func = lengthen(v.Method(), "Func", inFuncs)
 	}
-	u.Visit, u.Other = lengthen("Visit", "Variant", hasField), lengthen("Other", "Variant", inFuncs)
+	u.Visit = lengthen("Visit", "Variant", hasField)
+	u.Other = lengthen("Other", "Variant", inFuncs)
 }
 
 // formatDescriptions returns a codec.Variant for each description, each after a comma.

@@ -27,7 +27,8 @@ func removeUnusedTypes(models, api string) (string, error) {
 		grown = false
 		for _, decl := range parsed.Decls {
 			if !keep[decl] && used[declaredType(decl)] {
-				keep[decl], grown = true, true
+				keep[decl] = true
+				grown = true
 				addReferences(decl, used)
 			}
 		}
@@ -35,7 +36,8 @@ func removeUnusedTypes(models, api string) (string, error) {
 	var out strings.Builder
 	for _, decl := range parsed.Decls {
 		if keep[decl] {
-			start, end := files.Position(startWithComment(decl)).Offset, files.Position(decl.End()).Offset
+			start := files.Position(startWithComment(decl)).Offset
+			end := files.Position(decl.End()).Offset
 			out.WriteString(models[start:end] + "\n\n")
 		}
 	}

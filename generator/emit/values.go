@@ -94,11 +94,15 @@ func isStruct(t codegen.TypeDefinition) bool {
 
 // isString reports whether the Go type of a schema is string, or is defined as string.
 func isString(s codegen.Schema) bool {
+	if s.TypeDecl() == "string" {
+		return true
+	}
+
 	schema := s.OAPISchema
 	for schema != nil && len(schema.AllOf) == 1 {
 		schema = schema.AllOf[0].Value
 	}
-	return s.TypeDecl() == "string" || schema != nil && schema.Type.Is("string")
+	return schema != nil && schema.Type.Is("string")
 }
 
 // declaration returns the Go type in a type declaration. It adds the tags that package gotype of the runtime reads. Nested
@@ -139,8 +143,12 @@ func (s structs) declaration(t codegen.TypeDefinition) string {
 // onlyValue returns the Go literal of the only value of a string type, if the type must fill it in. Otherwise it returns "".
 // Without Options.Idiomatic, structs have no method MarshalJSON, because it would change the structs that embed them.
 func (s structs) onlyValue(t codegen.TypeDefinition) string {
+	if s.idiomatic || t.IsAlias() {
+		return ""
+	}
+
 	values := slices.Collect(maps.Values(t.Schema.EnumValues))
-	if s.idiomatic || t.IsAlias() || len(values) != 1 || t.Schema.TypeDecl() != "string" {
+	if len(values) != 1 || t.Schema.TypeDecl() != "string" {
 		return ""
 	}
 	return strconv.Quote(values[0])
@@ -168,13 +176,10 @@ func newGetter(receiver string, f field, fields []string) getter {
 		g.Name += "OrDefault"
 	}
 	g.Type, g.Dereference = strings.CutPrefix(f.Type, "*")
-	_, notInt32 := strconv.ParseInt(f.Default, 10, 32)
-	_, notFloat := strconv.ParseFloat(f.Default, 64)
 	switch {
 	case g.Dereference && f.IsString:
 		g.Default = strconv.Quote(unquote(f.Default))
-	case g.Type == "bool" && (f.Default == "true" || f.Default == "false"):
-	case (g.Type == "int64" || g.Type == "int32") && notInt32 == nil, g.Type == "float64" && notFloat == nil:
+	case isGoLiteral(f.Default, g.Type): // the default needs no conversion
 	case g.Type == "[]string":
 		elements := []json.RawMessage{[]byte(f.Default)} // a parameter may be a list or a single value of any type
 		_ = json.Unmarshal([]byte(f.Default), &elements)
@@ -189,6 +194,21 @@ func newGetter(receiver string, f field, fields []string) getter {
 	return g
 }
 
+// isGoLiteral reports whether a JSON text can serve as a Go literal of a boolean or numeric type.
+func isGoLiteral(text, goType string) bool {
+	switch goType {
+	case "bool":
+		return text == "true" || text == "false"
+	case "int32", "int64":
+		_, err := strconv.ParseInt(text, 10, 32)
+		return err == nil
+	case "float64":
+		_, err := strconv.ParseFloat(text, 64)
+		return err == nil
+	}
+	return false
+}
+
 // getters returns the getters for the fields that have a default.
 func getters(receiver string, fields []field) []getter {
 	var names []string
@@ -199,7 +219,8 @@ func getters(receiver string, fields []field) []getter {
 	for _, f := range fields {
 		if f.Default != "" {
 			g := newGetter(receiver, f, names)
-			list, names = append(list, g), append(names, g.Name)
+			list = append(list, g)
+			names = append(names, g.Name)
 		}
 	}
 	return list

@@ -95,7 +95,8 @@ func FindStale(dir string, files []File) ([]StaleFile, error) {
 	for _, entry := range entries {
 		name := entry.Name()
 		isLeftover := strings.HasPrefix(name, ".") && strings.Contains(name, ".gen.go.")
-		if !isLeftover && !strings.HasSuffix(name, ".go") || slices.ContainsFunc(files, func(f File) bool { return f.Name == name }) {
+		mayBeGo := isLeftover || strings.HasSuffix(name, ".go")
+		if !mayBeGo || slices.ContainsFunc(files, func(f File) bool { return f.Name == name }) {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(dir, name))
@@ -106,14 +107,26 @@ func FindStale(dir string, files []File) ([]StaleFile, error) {
 		case strings.HasSuffix(name, ".gen.go") && isGenerated(text):
 			stale = append(stale, StaleFile{name, Superfluous})
 		case !isGenerated(text) && !strings.HasSuffix(name, "_test.go"):
-			compiled, _ := build.Default.MatchFile(dir, name)
-			if other, want := packageOf(text), packageOf(files[0].Text); compiled && other != "" && want != "" && other != want {
-				return nil, fmt.Errorf("output folder: %s belongs to package %s, not %s; choose another folder or package", filepath.Join(dir, name), other, want)
+			if err := checkPackage(dir, name, packageOf(text), packageOf(files[0].Text)); err != nil {
+				return nil, err
 			}
 		}
 	}
 	slices.SortFunc(stale, func(a, b StaleFile) int { return strings.Compare(a.Name, b.Name) })
 	return stale, nil
+}
+
+// checkPackage returns an error if Go compiles a file of the output folder, and its package is not the wanted one.
+// An empty name of a package means that it is unknown.
+func checkPackage(dir, name, got, want string) error {
+	if got == "" || want == "" || got == want {
+		return nil
+	}
+	if compiled, _ := build.Default.MatchFile(dir, name); !compiled {
+		return nil
+	}
+	return fmt.Errorf("output folder: %s belongs to package %s, not %s; choose another folder or package",
+		filepath.Join(dir, name), got, want)
 }
 
 // packageOf returns the name in the package clause of a Go file, or "".
