@@ -23,8 +23,10 @@ func (a *Analysis) warnAboutExtensions() {
 			return
 		}
 		for name := range n.Members() {
-			if isGoExtension(name) && !(name == "x-go-name" && a.config.GoNames) && !slices.Contains(names, name) {
-				if names = append(names, name); first == "" {
+			hasEffect := name == "x-go-name" && a.config.GoNames
+			if isGoExtension(name) && !hasEffect && !slices.Contains(names, name) {
+				names = append(names, name)
+				if first == "" {
 					first = p.To(name)
 				}
 			}
@@ -37,6 +39,7 @@ func (a *Analysis) warnAboutExtensions() {
 	if slices.Contains(names, "x-go-name") {
 		hint = "without \"go-names: true\", x-go-name applies only to names that collide; "
 	}
-	a.warn(a.Read.Errorf(first, "these extensions of oapi-codegen are ignored: %s; %sto keep the code of oapi-codegen, set \"router: none\"",
+	a.warn(a.Read.Errorf(first,
+		"these extensions of oapi-codegen are ignored: %s; %sto keep the code of oapi-codegen, set \"router: none\"",
 		strings.Join(names, ", "), hint))
 }

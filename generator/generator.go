@@ -70,12 +70,21 @@ func ParseSpec(file string, spec []byte) (*document.Document, error) {
 func Analyze(spec []byte, c Config) (*Analysis, error) { return analyze(spec, c, false) }
 
 // AnalyzeForComparison is like Analyze, for one of two versions of a spec. It uses only the settings that select operations and
-// Go types, the checks, the keys, the rules and the overlays. The version need not have all operations in c.Only, nor all targets of the overlays.
+// Go types, the checks, the keys, the rules and the overlays. The version need not have all operations in c.Only, nor all
+// targets of the overlays.
 func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 	used := DefaultConfig()
-	used.Spec, used.Header, used.Only, used.Raw, used.Optional = c.Spec, c.Header, c.Only, c.Raw, c.Optional
-	used.Rules, used.Also, used.Except = c.Rules, c.Also, c.Except
-	used.Models, used.GoNames, used.Renames = c.Models, c.GoNames, maps.Clone(c.Renames)
+	used.Spec = c.Spec
+	used.Header = c.Header
+	used.Only = c.Only
+	used.Raw = c.Raw
+	used.Optional = c.Optional
+	used.Rules = c.Rules
+	used.Also = c.Also
+	used.Except = c.Except
+	used.Models = c.Models
+	used.GoNames = c.GoNames
+	used.Renames = maps.Clone(c.Renames)
 	used.Overlays = c.Overlays
 	used.ValidateRequests = c.ValidateRequests
 	if c.Router == routername.None {
@@ -114,7 +123,8 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	if err := c.replaceDescriptions(read); err != nil {
 		return nil, err
 	}
-	if err = a.check(); missing != nil {
+	err = a.check()
+	if missing != nil {
 		err = errors.Join(missing, err)
 	}
 	if err != nil {
@@ -274,7 +284,8 @@ func listKeys(messages []string, t reflect.Type) {
 
 // settingOf names the key of a value with the wrong type, because the YAML decoder names only its line.
 func settingOf(err error, text string) string {
-	lines, number := strings.Split(text, "\n"), 0
+	lines := strings.Split(text, "\n")
+	number := 0
 	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok && len(wrong.Errors) > 0 {
 		_, failed := fmt.Sscanf(wrong.Errors[len(wrong.Errors)-1], "line %d: cannot unmarshal", &number)
 		if failed == nil && number >= 1 && number <= len(lines) {

@@ -71,7 +71,8 @@ func (a *Analysis) removeUnlistedOperations() error {
 	}
 	isUnlisted := func(id string) bool { return !slices.Contains(c.Only, id) }
 	a.warnAboutUnlistedKeys()
-	c.Also, c.Except = slices.DeleteFunc(c.Also, isUnlisted), slices.DeleteFunc(c.Except, isUnlisted)
+	c.Also = slices.DeleteFunc(c.Also, isUnlisted)
+	c.Except = slices.DeleteFunc(c.Except, isUnlisted)
 	missing := slices.Clone(c.Only)
 	for p, op := range a.Read.Operations() {
 		id := op.Get("operationId").Str()
@@ -84,7 +85,8 @@ func (a *Analysis) removeUnlistedOperations() error {
 	for path, item := range a.Read.PathItems() {
 		item.Delete("query", "additionalOperations") // operations of OpenAPI 3.2
 		if !slices.ContainsFunc(document.Methods, item.Has) {
-			item.Fields, unused = nil, append(unused, path)
+			item.Fields = nil
+			unused = append(unused, path)
 		}
 	}
 	if len(missing) > 0 { // the empty path items remain, because a broken $ref of one may be the cause
@@ -102,10 +104,12 @@ func (a *Analysis) warnAboutUnlistedKeys() {
 	isKey := func(parameter *document.Node) bool { return a.Read.IsHeader(parameter, header) }
 	var unlisted []string
 	for p, op := range a.Read.Operations() {
-		id, item := op.Get("operationId").Str(), a.Read.Root.At("paths", p.Tokens()[1])
+		id := op.Get("operationId").Str()
+		item := a.Read.Root.At("paths", p.Tokens()[1])
 		isMutation := plan.Operation{Method: strings.ToUpper(p.Last())}.Mutates()
 		declaresKey := slices.ContainsFunc(slices.Concat(op.Get("parameters").Elements(), item.Get("parameters").Elements()), isKey)
-		if isMutation && declaresKey && !slices.Contains(c.Only, id) && !slices.Contains(c.Except, id) {
+		isListed := slices.Contains(c.Only, id) || slices.Contains(c.Except, id)
+		if isMutation && declaresKey && !isListed {
 			unlisted = append(unlisted, id)
 		}
 	}
@@ -122,14 +126,17 @@ func (a *Analysis) check() error {
 	isRaw := func(p document.Pointer) bool {
 		return slices.ContainsFunc(a.config.Raw, func(name string) bool { return p.Component() == document.SchemaPointer(name) })
 	}
-	used, typed := a.Read.UsedComponents(nil), a.Read.UsedComponents(isRaw)
+	used := a.Read.UsedComponents(nil)
+	typed := a.Read.UsedComponents(isRaw)
 	var fatal, ignored []*document.Error
 	for _, problem := range a.Read.Problems() {
 		component := problem.Pointer.Component()
-		switch field := problem.Pointer.UnusedField(); {
+		field := problem.Pointer.UnusedField()
+		needsType := typed[component] && !isRaw(component)
+		switch {
 		case field != "":
 			a.Repaired.Remove(field)
-		case component != "" && (!typed[component] || isRaw(component)):
+		case component != "" && !needsType:
 			if n := a.Repaired.Lookup(component); n != nil {
 				*n = *document.NewObject() // other components may refer to it
 			}
@@ -143,8 +150,12 @@ func (a *Analysis) check() error {
 		}
 	}
 	a.warn(ignored...)
-	a.config.Optional = slices.DeleteFunc(a.config.Optional, func(entry string) bool { return repair.CheckOptional(a.Repaired, entry) != nil })
-	if fatal = append(fatal, plan.RouteProblems(a.Read)...); len(fatal) > 0 || len(a.config.Only) > 0 {
+	a.config.Optional = slices.DeleteFunc(a.config.Optional, func(entry string) bool {
+		return repair.CheckOptional(a.Repaired, entry) != nil
+	})
+
+	fatal = append(fatal, plan.RouteProblems(a.Read)...)
+	if len(fatal) > 0 || len(a.config.Only) > 0 {
 		return document.Join(fatal)
 	}
 	return a.Read.RequireOperations()

@@ -102,16 +102,17 @@ func (i nullableImporter) Import(path string) (*types.Package, error) {
 
 // typeAt returns the name of the type whose declaration, method or constant is at a position of the generated code, or "".
 func typeAt(files []*ast.File, pos token.Pos) string {
+	containsPos := func(n ast.Node) bool { return n.Pos() <= pos && pos <= n.End() }
 	declared := ""
 	for _, file := range files {
 		ast.Inspect(file, func(n ast.Node) bool {
-			if spec, ok := n.(*ast.TypeSpec); ok && spec.Pos() <= pos && pos <= spec.End() {
+			if spec, ok := n.(*ast.TypeSpec); ok && containsPos(spec) {
 				declared = spec.Name.Name
 			}
-			if method, ok := n.(*ast.FuncDecl); ok && method.Recv != nil && method.Pos() <= pos && pos <= method.End() {
+			if method, ok := n.(*ast.FuncDecl); ok && method.Recv != nil && containsPos(method) {
 				declared = strings.TrimPrefix(types.ExprString(method.Recv.List[0].Type), "*")
 			}
-			if constant, ok := n.(*ast.ValueSpec); ok && constant.Type != nil && constant.Pos() <= pos && pos <= constant.End() {
+			if constant, ok := n.(*ast.ValueSpec); ok && constant.Type != nil && containsPos(constant) {
 				declared = types.ExprString(constant.Type)
 			}
 			return true
@@ -122,10 +123,12 @@ func typeAt(files []*ast.File, pos token.Pos) string {
 
 // schemaOf returns the pointer to the component schema from which a Go type was generated, or "". It ignores raw JSON.
 func schemaOf(d *document.Document, goType string) document.Pointer {
-	longest, p := "", document.Pointer("")
+	var longest string
+	var p document.Pointer
 	for name, schema := range d.Root.At("components", "schemas").Members() {
 		if goName := oapi.TypeName(name); strings.HasPrefix(goType, goName) && len(goName) > len(longest) && !schema.IsRawJSON() {
-			longest, p = goName, document.SchemaPointer(name)
+			longest = goName
+			p = document.SchemaPointer(name)
 		}
 	}
 	return p

@@ -66,7 +66,9 @@ func PathName(path []string) string {
 // Generate returns the Go types for the schemas of a spec, and calls visit for each operation. Templates may
 // call the given functions. The functions and visit must not call this package, because it is locked. Generate
 // removes unused components from the spec.
-func Generate(spec *openapi3.T, functions template.FuncMap, c codegen.Configuration, visit func(codegen.OperationDefinition)) (string, error) {
+func Generate(
+	spec *openapi3.T, functions template.FuncMap, c codegen.Configuration, visit func(codegen.OperationDefinition),
+) (string, error) {
 	lock.Lock()
 	defer lock.Unlock()
 	maps.Copy(codegen.TemplateFunctions, functions)

@@ -69,7 +69,8 @@ func requiredFields(d *document.Document, p *plan.Plan, op plan.Operation) (requ
 		if in == "header" {
 			name = http.CanonicalHeaderKey(name)
 		}
-		isIgnored := in == "path" || (in == "header" && slices.Contains(ignoredHeaders, name))
+		isIgnoredHeader := in == "header" && slices.Contains(ignoredHeaders, name)
+		isIgnored := in == "path" || isIgnoredHeader
 		if declared[key].Get("required").True() && !isIgnored {
 			required = append(required, plan.RequestField{In: in, Name: name})
 		}
