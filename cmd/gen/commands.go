@@ -85,7 +85,8 @@ func newCheckCommand(c *config) *cobra.Command {
 				fmt.Fprintf(cmd.OutOrStdout(), "%s/%s: %s\n", settings.Out, file.Name, file.Why)
 			}
 			if len(stale) > 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), `gen: the generated code is stale; run "go generate ./..." (or "gen generate", if no file has a go:generate line for gen)`)
+				fmt.Fprintln(cmd.ErrOrStderr(), `gen: the generated code is stale; run "go generate ./..." `+
+					`(or "gen generate", if no file has a go:generate line for gen)`)
 				return errFindings
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s is up to date\n", settings.Out)
@@ -168,7 +169,8 @@ func newDiffCommand(c *config) *cobra.Command {
 		},
 	}
 	cmd.Flags().StringVar(&format, "format", "text", "text or json")
-	showOnlySharedFlags(cmd, "config", "overlays", "rules", "header", "router", "models", "go-names", "only", "raw", "optional", "also", "except", "validate")
+	showOnlySharedFlags(cmd,
+		"config", "overlays", "rules", "header", "router", "models", "go-names", "only", "raw", "optional", "also", "except", "validate")
 	cmd.Flags().BoolVar(&exitCode, "exit-code", false, "exit with 1 if the specs differ")
 	return cmd
 }
@@ -239,9 +241,11 @@ func warnAboutKeys(w io.Writer, p *plan.Plan, c generator.Config) {
 		}
 	}
 	if len(mutations) > 0 && !idempotent {
-		fmt.Fprintf(w, "gen: warning: no operation declares %s, so none is idempotent; list operations under also, or set header to the name in the spec\n", p.KeyHeader)
+		fmt.Fprintf(w, "gen: warning: no operation declares %s, so none is idempotent; "+
+			"list operations under also, or set header to the name in the spec\n", p.KeyHeader)
 	} else if len(mutations) > 0 {
-		fmt.Fprintf(w, "gen: warning: these operations accept no %s, so a retry runs them again: %s; list each under also or except\n", p.KeyHeader, strings.Join(mutations, ", "))
+		fmt.Fprintf(w, "gen: warning: these operations accept no %s, so a retry runs them again: %s; list each under also or except\n",
+			p.KeyHeader, strings.Join(mutations, ", "))
 	}
 	if len(reads) > 0 {
 		fmt.Fprintf(w, "gen: warning: reads ignore %s, although the spec declares it on %s\n", p.KeyHeader, strings.Join(reads, ", "))
@@ -260,7 +264,8 @@ func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Config) {
 		}
 	}
 	if len(hidden) > 0 {
-		fmt.Fprintf(w, "gen: warning: except hides the %s that the spec declares, so a retry runs these operations again: %s; remove each from except\n",
+		fmt.Fprintf(w, "gen: warning: except hides the %s that the spec declares, so a retry runs these operations again: %s; "+
+			"remove each from except\n",
 			p.KeyHeader, strings.Join(hidden, ", "))
 	}
 }
@@ -273,7 +278,8 @@ func warnAboutJavaClient(w io.Writer, a *generator.Analysis, c generator.Config)
 		return
 	}
 	if !op.Idempotent && a.Plan.CountMutationsWithKey() > 0 && !slices.Contains(c.Except, op.ID) {
-		fmt.Fprintf(w, "gen: warning: Iceberg's Java client sends a key with createView, and retries it; add \"also: [createView]\" to %s\n", generator.ConfigFile)
+		fmt.Fprintf(w, "gen: warning: Iceberg's Java client sends a key with createView, and retries it; "+
+			"add \"also: [createView]\" to %s\n", generator.ConfigFile)
 	}
 }
 
@@ -317,7 +323,10 @@ func warnAboutNeedlessAlso(w io.Writer, p *plan.Plan, c generator.Config) {
 func warnAboutNewMutations(w io.Writer, old, new *plan.Plan, c generator.Config) {
 	for _, op := range new.Operations {
 		before, exists := old.Find(op.ID)
-		if op.Mutates() && !op.Idempotent && (!exists || before.Idempotent) && !slices.Contains(slices.Concat(c.Also, c.Except), op.ID) {
+		lacksKey := op.Mutates() && !op.Idempotent
+		lackedKeyBefore := exists && !before.Idempotent
+		isListed := slices.Contains(c.Also, op.ID) || slices.Contains(c.Except, op.ID)
+		if lacksKey && !lackedKeyBefore && !isListed {
 			fmt.Fprintf(w, "gen: warning: the new spec has no %s for %s, so a retry runs it again\n", new.KeyHeader, op.ID)
 		}
 	}

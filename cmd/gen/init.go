@@ -40,7 +40,8 @@ func newInitCommand() *cobra.Command {
 	cmd.Flags().StringVar(&options.Router, "router", "",
 		"echo, echo5, or http for net/http (default: the router of "+generator.ConfigFile+" or of the existing code, or else echo)")
 	cmd.Flags().StringVar(&options.Spec, "spec", "", "spec of Iceberg 1.11.0 or later (default: the spec that gen contains)")
-	cmd.Flags().BoolVar(&options.Generate, "generate", false, "write the generated package without a server, in an empty folder or beside existing code")
+	cmd.Flags().BoolVar(&options.Generate, "generate", false,
+		"write the generated package without a server, in an empty folder or beside existing code")
 	showOnlySharedFlags(cmd)
 	return cmd
 }
@@ -73,6 +74,7 @@ func generateHandlers(ctx context.Context, configFile string, stdout, stderr io.
 	generate.SetArgs([]string{})
 	generate.SetOut(stdout)
 	generate.SetErr(stderr)
-	generate.SilenceErrors, generate.SilenceUsage = true, true
+	generate.SilenceErrors = true
+	generate.SilenceUsage = true
 	return generate.ExecuteContext(ctx)
 }

@@ -49,8 +49,8 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	}
 	root.CompletionOptions.DisableDefaultCmd = true
 	c.addFlags(root)
-	root.AddCommand(generate, newCheckCommand(c), newReportCommand(c), newDiffCommand(c), newCopyWithoutDescriptionsCommand(), newInitCommand())
-	root.AddCommand(newVendorCommand(), newSpecCommand())
+	root.AddCommand(generate, newCheckCommand(c), newReportCommand(c), newDiffCommand(c))
+	root.AddCommand(newCopyWithoutDescriptionsCommand(), newInitCommand(), newVendorCommand(), newSpecCommand())
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
@@ -80,43 +80,56 @@ func (c *config) addFlags(cmd *cobra.Command) {
 	f.StringVar(&c.flags.Out, "out", "", "folder for the generated code (default generated)")
 	f.StringVar(&c.flags.Package, "package", "", "name of the generated package (default generated)")
 	f.StringVar(&c.flags.Runtime, "runtime", "", "import path of onceberg's runtime")
-	f.StringVar(&c.flags.Router, "router", "", "router of the generated code: echo, echo5, http, or none for only the table of operations (default echo)")
+	f.StringVar(&c.flags.Router, "router", "",
+		"router of the generated code: echo, echo5, http, or none for only the table of operations (default echo)")
 	f.StringVar(&c.flags.Header, "header", "", "request header that carries the key (default Idempotency-Key)")
 	f.StringSliceVar(&c.flags.Only, "only", nil, "generate only these operations; '' selects all")
 	f.StringSliceVar(&c.flags.Also, "also", nil, "operations that accept a key although the spec does not declare it; '' empties the list")
 	f.StringSliceVar(&c.flags.Except, "except", nil, "operations that ignore the key; '' empties the list")
 	f.StringSliceVar(&c.flags.SecretFields, "secret-fields", nil, "more names of response properties that are never stored")
 	f.StringSliceVar(&c.flags.StoredFields, "stored-fields", nil, "names that are stored although they look like those of secrets")
-	f.StringSliceVar(&c.flags.ComparedHeaders, "compared-headers", nil, "declared headers that a retry must repeat although they look like credentials or tracing")
+	f.StringSliceVar(&c.flags.ComparedHeaders, "compared-headers", nil,
+		"declared headers that a retry must repeat although they look like credentials or tracing")
 	f.StringSliceVar(&c.flags.IgnoredHeaders, "ignored-headers", nil, "more declared headers that may differ in a retry")
 	f.Var((*rulesFlag)(&c.flags.Rules), "rules", "what operations do, such as 'purge: {effect: drop, load: loadTable}'")
 	f.StringSliceVar(&c.flags.Raw, "raw", nil, "schemas that become raw JSON in Go; '' empties the list")
 	f.StringSliceVar(&c.flags.Optional, "optional", nil, "properties (Schema.property) that are optional although the spec requires them")
-	f.IntVar(&c.flags.Models, "models", 0, "version of the Go types: 2 keeps unknown members and has Go's usual names (default 1, for existing code)")
+	f.IntVar(&c.flags.Models, "models", 0,
+		"version of the Go types: 2 keeps unknown members and has Go's usual names (default 1, for existing code)")
 	f.BoolVar(&c.flags.ValidateRequests, "validate", false, "handlers enforce enum, const, pattern, lengths, ranges and formats")
 	f.BoolVar(&c.flags.GoNames, "go-names", false, "use the x-go-name of schemas, properties and parameters")
 	f.StringVar((*string)(&c.flags.DocComments), "doc-comments", "", "source of doc comments: spec, summaries or none (default spec)")
-	f.StringVar(&c.flags.Summaries, "summaries", "", "YAML file with one-line summaries, for --doc-comments summaries; its keys operations and schemas map names to text")
-	f.StringToStringVar(&c.flags.Renames, "renames", nil, "other Go names for schemas: Old=New") //nolint:staticcheck // the flag of the deprecated setting
+	f.StringVar(&c.flags.Summaries, "summaries", "",
+		"YAML file with one-line summaries, for --doc-comments summaries; its keys operations and schemas map names to text")
+	//nolint:staticcheck // the flag of the deprecated setting
+	f.StringToStringVar(&c.flags.Renames, "renames", nil, "other Go names for schemas: Old=New")
 	f.Lookup("renames").Hidden = true
 }
 
 // readConfig returns the settings of the configuration file, after the flags have replaced some. It does not check
 // them. Each flag has the name of its setting in the file.
 func (c *config) readConfig(cmd *cobra.Command) (generator.Config, error) {
-	merged, err := generator.DefaultConfig(), error(nil)
-	if _, missing := os.Stat(generator.ConfigFile); c.file != "" {
-		merged, err = generator.ReadConfig(c.file)
-	} else if !errors.Is(missing, fs.ErrNotExist) {
-		merged, err = generator.ReadConfig(generator.ConfigFile)
-	}
-	into, from := reflect.ValueOf(&merged).Elem(), reflect.ValueOf(c.flags)
+	merged, err := c.readFile()
+
+	into := reflect.ValueOf(&merged).Elem()
+	from := reflect.ValueOf(c.flags)
 	for i := range into.NumField() {
 		if cmd.Flags().Changed(into.Type().Field(i).Tag.Get("yaml")) {
 			into.Field(i).Set(from.Field(i))
 		}
 	}
 	return merged, err
+}
+
+// readFile returns the settings of the configuration file. Without the flag --config, that file is optional.
+func (c *config) readFile() (generator.Config, error) {
+	if c.file != "" {
+		return generator.ReadConfig(c.file)
+	}
+	if _, err := os.Stat(generator.ConfigFile); errors.Is(err, fs.ErrNotExist) {
+		return generator.DefaultConfig(), nil
+	}
+	return generator.ReadConfig(generator.ConfigFile)
 }
 
 // readConfigAndSpec returns the checked configuration, and the text of the spec that it names.

@@ -111,7 +111,12 @@ func (a *adoption) joinImports() []string {
 }
 
 // ownDrivers has the packages that sqlguard links. A program may import them too.
-var ownDrivers = []string{"modernc.org/sqlite", "github.com/jackc/pgx/v5/stdlib", bunModule + "/driver/pgdriver", "github.com/go-sql-driver/mysql"}
+var ownDrivers = []string{
+	"modernc.org/sqlite",
+	"github.com/jackc/pgx/v5/stdlib",
+	bunModule + "/driver/pgdriver",
+	"github.com/go-sql-driver/mysql",
+}
 
 // conflictingDriver returns a name that one of ownDrivers registers with database/sql, if the module
 // links another package that registers it too. It looks at the source, because drivers have many forks.
@@ -133,12 +138,21 @@ func (m *module) conflictingDriver(ctx context.Context) (string, error) {
 			return "", err
 		}
 		for _, name := range []string{"sqlite", "pgx", "pg", "mysql"} {
-			quoted := strconv.Quote(name)
-			if bytes.Contains(source, []byte("sql.Register("+quoted)) ||
-				bytes.Contains(source, []byte("sql.Register(")) && bytes.Contains(source, []byte(" = "+quoted)) {
+			if registersDriver(source, name) {
 				return name, nil
 			}
 		}
 	}
 	return "", nil
+}
+
+// registersDriver reports whether Go source seems to register a driver with this name.
+func registersDriver(source []byte, name string) bool {
+	quoted := strconv.Quote(name)
+	if bytes.Contains(source, []byte("sql.Register("+quoted)) {
+		return true
+	}
+
+	// The name may be in a constant or a variable.
+	return bytes.Contains(source, []byte("sql.Register(")) && bytes.Contains(source, []byte(" = "+quoted))
 }

@@ -87,11 +87,13 @@ func describeRequirements(file string, before, after *modfile.File) string {
 			versions["toolchain"] = file.Toolchain.Name
 		}
 		for _, r := range file.Require {
-			versions[r.Mod.Path], isDirect[r.Mod.Path] = r.Mod.Version, isDirect[r.Mod.Path] || !r.Indirect
+			versions[r.Mod.Path] = r.Mod.Version
+			isDirect[r.Mod.Path] = isDirect[r.Mod.Path] || !r.Indirect
 		}
 		return versions
 	}
-	old, now := versionsIn(before), versionsIn(after)
+	old := versionsIn(before)
+	now := versionsIn(after)
 	var lines strings.Builder
 	for _, name := range slices.Sorted(maps.Keys(isDirect)) {
 		if isDirect[name] && old[name] != now[name] {

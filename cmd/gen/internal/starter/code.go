@@ -36,17 +36,29 @@ func scanCode(folder string) (existingCode, error) {
 		if relative == "." {
 			return err
 		}
-		file, name := filepath.Join(folder, relative), entry.Name()
-		ignored := err != nil || name[0] == '.' || name[0] == '_' || name == "vendor" || name == "testdata"
-		switch {
-		case entry.IsDir() && (ignored || exists(filepath.Join(file, "go.mod")) || isGenerated(file)):
-			return fs.SkipDir
-		case entry.IsDir() || ignored || filepath.Ext(name) != ".go":
+
+		name := entry.Name()
+		file := filepath.Join(folder, relative)
+		ignored := err != nil || isIgnoredByGo(name)
+		if entry.IsDir() {
+			if ignored || exists(filepath.Join(file, "go.mod")) || isGenerated(file) {
+				return fs.SkipDir
+			}
+			return nil
+		}
+
+		if ignored || filepath.Ext(name) != ".go" {
 			return nil
 		}
 		return code.addFile(file)
 	})
 	return code, err
+}
+
+// isIgnoredByGo reports whether the pattern ./... omits a file or folder with this name.
+func isIgnoredByGo(name string) bool {
+	isHidden := name[0] == '.' || name[0] == '_'
+	return isHidden || name == "vendor" || name == "testdata"
 }
 
 // addFile reads a Go file.

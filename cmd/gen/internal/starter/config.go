@@ -24,7 +24,9 @@ func newConfig(v values) ([]byte, error) {
 	if v.Summaries == "" { // the last paragraph is about summaries
 		text = text[:bytes.LastIndex(text, []byte("\n\n"))+1]
 	}
-	for key, value := range map[string]string{"spec": v.Spec, "out": v.Package, "package": v.Package, "router": v.Router, "summaries": v.Summaries} {
+
+	settings := map[string]string{"spec": v.Spec, "out": v.Package, "package": v.Package, "router": v.Router, "summaries": v.Summaries}
+	for key, value := range settings {
 		line, err := yaml.Marshal(map[string]string{key: value})
 		if err != nil {
 			return nil, err
@@ -92,7 +94,8 @@ func mergeSettings(text, settings string) ([]byte, error) {
 		found := false
 		for pair := range slices.Chunk(mapping.Content, 2) {
 			if pair[0].Value == change[0].Value {
-				pair[1], found = change[1], true
+				pair[1] = change[1]
+				found = true
 			}
 		}
 		if !found {

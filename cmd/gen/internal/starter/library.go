@@ -44,7 +44,8 @@ func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) 
 	names := []string{"go.mod", ".gitattributes", "LICENSE", "NOTICE"}
 	for i := 0; i < len(needed); i++ { // the loop appends the imports
 		p := packages[needed[i]]
-		sources := slices.DeleteFunc(slices.Concat(p.GoFiles, p.IgnoredGoFiles), func(name string) bool { return strings.HasSuffix(name, "_test.go") })
+		isTest := func(name string) bool { return strings.HasSuffix(name, "_test.go") }
+		sources := slices.DeleteFunc(slices.Concat(p.GoFiles, p.IgnoredGoFiles), isTest)
 		for _, name := range slices.Concat(sources, p.EmbedFiles) {
 			names = append(names, filepath.Join(needed[i], name))
 		}
@@ -65,7 +66,8 @@ func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) 
 
 // listPackages returns the packages of a clone by their paths below its root.
 func listPackages(ctx context.Context, clone string) (map[string]listedPackage, error) {
-	listed, err := runGo(ctx, clone, []string{"GOWORK=off"}, "list", "-mod=readonly", "-e", "-find", "-json=ImportPath,Dir,GoFiles,IgnoredGoFiles,EmbedFiles", "./...")
+	listed, err := runGo(ctx, clone, []string{"GOWORK=off"},
+		"list", "-mod=readonly", "-e", "-find", "-json=ImportPath,Dir,GoFiles,IgnoredGoFiles,EmbedFiles", "./...")
 	if err != nil {
 		return nil, err
 	}

@@ -177,7 +177,8 @@ func (m *module) requireOnceberg(ctx context.Context) error {
 func findCheckout(ctx context.Context) (string, error) {
 	// Without an argument, the command lists only the main modules, so it downloads nothing and does not write go.work.sum.
 	listed, err := runGo(ctx, "", nil, "list", "-m", "-f", `{{if eq .Path "`+onceberg+`"}}{{.Dir}}{{end}}`)
-	around, source := strings.TrimSpace(listed), version.Checkout()
+	around := strings.TrimSpace(listed)
+	source := version.Checkout()
 	switch {
 	case err == nil && around != "":
 		return around, nil
@@ -187,7 +188,8 @@ func findCheckout(ctx context.Context) (string, error) {
 		return "", errors.New(`gen was built with -trimpath, so it cannot find its clone of onceberg; run "make install" in the clone`)
 	}
 	if !isOnceberg(source) {
-		return "", fmt.Errorf(`gen was built from a clone of onceberg in %s, which is no longer there; run "make install" in your clone`, source)
+		return "", fmt.Errorf("gen was built from a clone of onceberg in %s, which is no longer there; "+
+			`run "make install" in your clone`, source)
 	}
 	return source, nil
 }

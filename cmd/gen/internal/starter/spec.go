@@ -59,15 +59,19 @@ func (p *Project) addConfiguredSpec(source, target string) error {
 	if err != nil {
 		return err
 	}
+
+	current, err := os.ReadFile(target)
+	hasTarget := err == nil
+	asksForOtherSpec := source != "" && !bytes.Equal(text, current)
 	isCopy := filepath.Dir(target) == p.folder && strings.ReplaceAll(filepath.Base(target), "onceberg-", "") == specFile
-	switch current, missing := os.ReadFile(target); {
-	case missing == nil && (source == "" || bytes.Equal(text, current)):
+	switch {
+	case hasTarget && !asksForOtherSpec:
 		return nil
-	case missing == nil && !isCopy:
+	case hasTarget && !isCopy:
 		return fmt.Errorf("--spec does not replace %s; change spec in %s", target, p.ConfigFile)
 	case !declaresKeys(text):
 		return noKeysError(source)
-	case missing == nil && !bytes.Equal(current, spec.Document()):
+	case hasTarget && !bytes.Equal(current, spec.Document()):
 		backup := target + ".old"
 		for exists(backup) {
 			backup += ".old"

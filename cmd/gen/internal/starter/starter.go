@@ -73,24 +73,36 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	if v.GeneratedPath, err = p.module.importPath(config.Out); err != nil {
 		return nil, fmt.Errorf("folder for the generated code: %w", err)
 	}
-	if p.hasCode = code.found; !code.found && o.Generate {
+
+	p.hasCode = code.found
+	switch {
+	case code.found:
+		return p, p.addToExistingCode(o, config, v, code)
+	case o.Generate:
 		return p, p.addStubs(o, config, v, code)
-	} else if !code.found {
+	default:
 		return p, p.addServer(o.Spec, config, v)
 	}
+}
+
+// addToExistingCode plans the instructions for a folder that has Go code, and the generated package if the team wants it.
+func (p *Project) addToExistingCode(o Options, config generator.Config, v values, code existingCode) error {
 	if code.imports[v.GeneratedPath] || code.imports[onceberg+"/runtime"] {
 		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg, and is unchanged.\n", p.folder)
 	} else {
 		p.adoption = newAdoption(cmp.Or(o.Router, code.framework()), p.module.findDatabase(code), o.Generate)
 	}
-	if !o.Generate && o.Spec == "" && !exists(p.ConfigFile) && !code.imports[v.GeneratedPath] {
+
+	asksForPackage := o.Generate || o.Spec != ""
+	if !asksForPackage && !exists(p.ConfigFile) && !code.imports[v.GeneratedPath] {
 		p.ConfigFile = ""
-		return p, nil
+		return nil
 	}
+
 	if p.adoption != nil {
 		p.adoption.Generated = &v
 	}
-	return p, p.addStubs(o, config, v, code)
+	return p.addStubs(o, config, v, code)
 }
 
 // addGenerator adds the generator to go.mod, and the files that it needs. source is the flag --spec.

@@ -67,7 +67,8 @@ func (p *Project) addGenerateLine(config generator.Config) error {
 	for name := generateFile; ; name = "onceberg_" + name {
 		file := filepath.Join(config.Out, name)
 		if !exists(file) {
-			p.files[file] = fmt.Appendf(nil, "%s\npackage %s\n\n//go:generate go tool gen --config %s\n", generateFileStart, config.Package, settings)
+			p.files[file] = fmt.Appendf(nil, "%s\npackage %s\n\n//go:generate go tool gen --config %s\n",
+				generateFileStart, config.Package, settings)
 			return nil
 		}
 		if text, err := os.ReadFile(file); err != nil || generateLine.Match(text) {

@@ -17,7 +17,8 @@ import (
 const copyFolder = "third_party/onceberg"
 
 // copyNotice begins the README of the copy. Vendor replaces only a folder that has it.
-const copyNotice = "# A copy of onceberg\n\n`gen vendor` has written this folder, and replaces it when it runs again. Do not change its files.\n"
+const copyNotice = "# A copy of onceberg\n\n" +
+	"`gen vendor` has written this folder, and replaces it when it runs again. Do not change its files.\n"
 
 // Vendor copies onceberg from a clone into the module of the working folder, and points go.mod to the copy. clone may
 // be empty. The result is the text for the user. If a step fails, or if ctx ends, Vendor restores all files.
@@ -40,8 +41,10 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	earlier, commit := commitOfCopy(filepath.Join(m.folder(), copyFolder)), commitOf(ctx, clone)
-	if files["README.md"] = []byte(copyNotice); commit != "" {
+	earlier := commitOfCopy(filepath.Join(m.folder(), copyFolder))
+	commit := commitOf(ctx, clone)
+	files["README.md"] = []byte(copyNotice)
+	if commit != "" {
 		files["README.md"] = []byte(copyNotice + commitLabel + commit + "`.\n")
 	}
 	files[".gitignore"] = []byte("# The copy needs all its files, whatever the repository ignores.\n!*\n")
@@ -52,7 +55,8 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 	for _, text := range files {
 		size += len(text)
 	}
-	text := fmt.Sprintf("Copied %d files (%.1f MB) from %s to %s. Commit that folder with go.mod and go.sum.\n", len(files), float64(size)/1e6, clone, copyFolder)
+	text := fmt.Sprintf("Copied %d files (%.1f MB) from %s to %s. Commit that folder with go.mod and go.sum.\n",
+		len(files), float64(size)/1e6, clone, copyFolder)
 	if earlier != "" && earlier != commit {
 		text += fmt.Sprintf("The commit of the copy has changed: %s -> %s\n", earlier, cmp.Or(commit, "unknown"))
 	}
@@ -78,7 +82,8 @@ func (m *module) chooseClone(ctx context.Context, named string) (clone string, e
 	}
 	switch {
 	case clone == "":
-		return "", errors.New("this gen is a published version, which Go downloads on each machine; to use a clone instead, name it: gen vendor ../onceberg")
+		return "", errors.New("this gen is a published version, which Go downloads on each machine; " +
+			"to use a clone instead, name it: gen vendor ../onceberg")
 	case !exists(clone):
 		return "", fmt.Errorf("the folder %s does not exist", clone)
 	case !isOnceberg(clone):

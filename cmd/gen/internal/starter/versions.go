@@ -33,7 +33,8 @@ func (m *module) runGoAlone(ctx context.Context, args ...string) (string, error)
 func runGo(ctx context.Context, folder string, env []string, args ...string) (string, error) {
 	var problems strings.Builder
 	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir, cmd.Stderr = folder, &problems
+	cmd.Dir = folder
+	cmd.Stderr = &problems
 	cmd.Env = append(cmd.Environ(), env...)
 	out, err := cmd.Output()
 	if errors.Is(err, exec.ErrNotFound) {
