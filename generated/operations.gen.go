@@ -16,94 +16,404 @@ const KeyHeader = "Idempotency-Key"
 
 // The operations of the spec.
 var (
-	OperationGetConfig = &runtime.Operation{ID: "getConfig", Method: "GET", Path: "/v1/config", Status: 200}
-	OperationGetToken  = &runtime.Operation{ID: "getToken", Method: "POST", Path: "/v1/oauth/tokens", Status: 200, OAuthErrors: true,
-		Rule: &runtime.Rule{Effect: "none"}, Secrets: []runtime.Secret{
+	OperationGetConfig = &runtime.Operation{
+		ID:     "getConfig",
+		Method: "GET",
+		Path:   "/v1/config",
+		Status: 200,
+	}
+	OperationGetToken = &runtime.Operation{
+		ID:          "getToken",
+		Method:      "POST",
+		Path:        "/v1/oauth/tokens",
+		Status:      200,
+		OAuthErrors: true,
+		Rule: &runtime.Rule{
+			Effect: "none",
+		},
+		Secrets: []runtime.Secret{
 			{Pointer: "/access_token"},
 			{Pointer: "/refresh_token"},
-		}}
-	OperationListNamespaces  = &runtime.Operation{ID: "listNamespaces", Method: "GET", Path: "/v1/{prefix}/namespaces", Status: 200}
-	OperationCreateNamespace = &runtime.Operation{ID: "createNamespace", Method: "POST", Path: "/v1/{prefix}/namespaces", Status: 200, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "create", Name: "body", Load: "/v1/{prefix}/namespaces/{namespace}"}}
-	OperationLoadNamespaceMetadata = &runtime.Operation{ID: "loadNamespaceMetadata", Method: "GET", Path: "/v1/{prefix}/namespaces/{namespace}", Status: 200}
-	OperationDropNamespace         = &runtime.Operation{ID: "dropNamespace", Method: "DELETE", Path: "/v1/{prefix}/namespaces/{namespace}", Status: 204, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "drop", Name: "path", Load: "/v1/{prefix}/namespaces/{namespace}"}}
-	OperationNamespaceExists  = &runtime.Operation{ID: "namespaceExists", Method: "HEAD", Path: "/v1/{prefix}/namespaces/{namespace}", Status: 204}
-	OperationUpdateProperties = &runtime.Operation{ID: "updateProperties", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/properties", Status: 200, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "set-properties", Name: "path", Load: "/v1/{prefix}/namespaces/{namespace}"}}
-	OperationListTables  = &runtime.Operation{ID: "listTables", Method: "GET", Path: "/v1/{prefix}/namespaces/{namespace}/tables", Status: 200}
-	OperationCreateTable = &runtime.Operation{ID: "createTable", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/tables", Status: 200, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "create", Name: "body", Load: "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Returns: []string{"*"}}, Secrets: []runtime.Secret{
+		},
+	}
+	OperationListNamespaces = &runtime.Operation{
+		ID:     "listNamespaces",
+		Method: "GET",
+		Path:   "/v1/{prefix}/namespaces",
+		Status: 200,
+	}
+	OperationCreateNamespace = &runtime.Operation{
+		ID:         "createNamespace",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/namespaces",
+		Status:     200,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "create",
+			Name:   "body",
+			Load:   "/v1/{prefix}/namespaces/{namespace}",
+		},
+	}
+	OperationLoadNamespaceMetadata = &runtime.Operation{
+		ID:     "loadNamespaceMetadata",
+		Method: "GET",
+		Path:   "/v1/{prefix}/namespaces/{namespace}",
+		Status: 200,
+	}
+	OperationDropNamespace = &runtime.Operation{
+		ID:         "dropNamespace",
+		Method:     "DELETE",
+		Path:       "/v1/{prefix}/namespaces/{namespace}",
+		Status:     204,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "drop",
+			Name:   "path",
+			Load:   "/v1/{prefix}/namespaces/{namespace}",
+		},
+	}
+	OperationNamespaceExists = &runtime.Operation{
+		ID:     "namespaceExists",
+		Method: "HEAD",
+		Path:   "/v1/{prefix}/namespaces/{namespace}",
+		Status: 204,
+	}
+	OperationUpdateProperties = &runtime.Operation{
+		ID:         "updateProperties",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/properties",
+		Status:     200,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "set-properties",
+			Name:   "path",
+			Load:   "/v1/{prefix}/namespaces/{namespace}",
+		},
+	}
+	OperationListTables = &runtime.Operation{
+		ID:     "listTables",
+		Method: "GET",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/tables",
+		Status: 200,
+	}
+	OperationCreateTable = &runtime.Operation{
+		ID:         "createTable",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/tables",
+		Status:     200,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect:  "create",
+			Name:    "body",
+			Load:    "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+			Returns: []string{"*"},
+		},
+		Secrets: []runtime.Secret{
 			{Pointer: "/config", Entries: true},
 			{Pointer: "/remote-signing-config/headers", Entries: true},
 			{Pointer: "/remote-signing-config/properties", Entries: true},
 			{Pointer: "/storage-credentials"},
-		}}
-	OperationListFunctions = &runtime.Operation{ID: "listFunctions", Method: "GET", Path: "/v1/{prefix}/namespaces/{namespace}/functions", Status: 200}
-	OperationLoadFunction  = &runtime.Operation{ID: "loadFunction", Method: "GET", Path: "/v1/{prefix}/namespaces/{namespace}/functions/{function}", Status: 200}
-	OperationPlanTableScan = &runtime.Operation{ID: "planTableScan", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan", Status: 200, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "plan", Name: "path", Load: "/v1/{prefix}/namespaces/{namespace}/tables/{table}"}, Secrets: []runtime.Secret{
+		},
+	}
+	OperationListFunctions = &runtime.Operation{
+		ID:     "listFunctions",
+		Method: "GET",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/functions",
+		Status: 200,
+	}
+	OperationLoadFunction = &runtime.Operation{
+		ID:     "loadFunction",
+		Method: "GET",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/functions/{function}",
+		Status: 200,
+	}
+	OperationPlanTableScan = &runtime.Operation{
+		ID:         "planTableScan",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan",
+		Status:     200,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "plan",
+			Name:   "path",
+			Load:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		},
+		Secrets: []runtime.Secret{
 			{Pointer: "/storage-credentials"},
-		}}
-	OperationFetchPlanningResult = &runtime.Operation{ID: "fetchPlanningResult", Method: "GET", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}", Status: 200, Secrets: []runtime.Secret{
-		{Pointer: "/storage-credentials"},
-	}}
-	OperationCancelPlanning = &runtime.Operation{ID: "cancelPlanning", Method: "DELETE", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}", Status: 204, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "plan", Name: "path", Load: "/v1/{prefix}/namespaces/{namespace}/tables/{table}"}}
-	OperationFetchScanTasks = &runtime.Operation{ID: "fetchScanTasks", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}/tasks", Status: 200, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "plan", Name: "path", Load: "/v1/{prefix}/namespaces/{namespace}/tables/{table}"}}
-	OperationRegisterTable = &runtime.Operation{ID: "registerTable", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/register", Status: 200, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "register", Name: "body", Load: "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Returns: []string{"*"}}, Secrets: []runtime.Secret{
+		},
+	}
+	OperationFetchPlanningResult = &runtime.Operation{
+		ID:     "fetchPlanningResult",
+		Method: "GET",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}",
+		Status: 200,
+		Secrets: []runtime.Secret{
+			{Pointer: "/storage-credentials"},
+		},
+	}
+	OperationCancelPlanning = &runtime.Operation{
+		ID:         "cancelPlanning",
+		Method:     "DELETE",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/tables/{table}/plan/{plan-id}",
+		Status:     204,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "plan",
+			Name:   "path",
+			Load:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		},
+	}
+	OperationFetchScanTasks = &runtime.Operation{
+		ID:         "fetchScanTasks",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/tables/{table}/tasks",
+		Status:     200,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "plan",
+			Name:   "path",
+			Load:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		},
+	}
+	OperationRegisterTable = &runtime.Operation{
+		ID:         "registerTable",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/register",
+		Status:     200,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect:  "register",
+			Name:    "body",
+			Load:    "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+			Returns: []string{"*"},
+		},
+		Secrets: []runtime.Secret{
 			{Pointer: "/config", Entries: true},
 			{Pointer: "/remote-signing-config/headers", Entries: true},
 			{Pointer: "/remote-signing-config/properties", Entries: true},
 			{Pointer: "/storage-credentials"},
-		}}
-	OperationLoadTable = &runtime.Operation{ID: "loadTable", Method: "GET", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Status: 200, Secrets: []runtime.Secret{
-		{Pointer: "/config", Entries: true},
-		{Pointer: "/remote-signing-config/headers", Entries: true},
-		{Pointer: "/remote-signing-config/properties", Entries: true},
-		{Pointer: "/storage-credentials"},
-	}}
-	OperationUpdateTable = &runtime.Operation{ID: "updateTable", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Status: 200, Idempotent: true, KeyHeader: KeyHeader, StateUnknown: true,
-		Rule: &runtime.Rule{Effect: "commit", Name: "path", Load: "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Returns: []string{"metadata", "metadata-location"}}}
-	OperationDropTable = &runtime.Operation{ID: "dropTable", Method: "DELETE", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Status: 204, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "drop", Name: "path", Load: "/v1/{prefix}/namespaces/{namespace}/tables/{table}"}}
-	OperationTableExists     = &runtime.Operation{ID: "tableExists", Method: "HEAD", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}", Status: 204}
-	OperationUnregisterTable = &runtime.Operation{ID: "unregisterTable", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}/unregister", Status: 200, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "drop", Name: "path", Load: "/v1/{prefix}/namespaces/{namespace}/tables/{table}"}}
-	OperationLoadCredentials = &runtime.Operation{ID: "loadCredentials", Method: "GET", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials", Status: 200, Secrets: []runtime.Secret{
-		{Pointer: "/storage-credentials"},
-	}}
-	OperationSignRequest = &runtime.Operation{ID: "signRequest", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}/sign", Status: 200,
-		Rule: &runtime.Rule{Effect: "none"}}
-	OperationRenameTable = &runtime.Operation{ID: "renameTable", Method: "POST", Path: "/v1/{prefix}/tables/rename", Status: 204, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "rename", Name: "source-and-destination", Load: "/v1/{prefix}/namespaces/{namespace}/tables/{table}"}}
-	OperationReportMetrics = &runtime.Operation{ID: "reportMetrics", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/tables/{table}/metrics", Status: 204,
-		Rule: &runtime.Rule{Effect: "none"}}
-	OperationCommitTransaction = &runtime.Operation{ID: "commitTransaction", Method: "POST", Path: "/v1/{prefix}/transactions/commit", Status: 204, Idempotent: true, KeyHeader: KeyHeader, StateUnknown: true,
-		Rule: &runtime.Rule{Effect: "commit", Name: "table-changes", Load: "/v1/{prefix}/namespaces/{namespace}/tables/{table}"}}
-	OperationListViews  = &runtime.Operation{ID: "listViews", Method: "GET", Path: "/v1/{prefix}/namespaces/{namespace}/views", Status: 200}
-	OperationCreateView = &runtime.Operation{ID: "createView", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/views", Status: 200, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "create", Name: "body", Load: "/v1/{prefix}/namespaces/{namespace}/views/{view}", Returns: []string{"*"}}, Secrets: []runtime.Secret{
+		},
+	}
+	OperationLoadTable = &runtime.Operation{
+		ID:     "loadTable",
+		Method: "GET",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		Status: 200,
+		Secrets: []runtime.Secret{
 			{Pointer: "/config", Entries: true},
-		}}
-	OperationLoadView = &runtime.Operation{ID: "loadView", Method: "GET", Path: "/v1/{prefix}/namespaces/{namespace}/views/{view}", Status: 200, Secrets: []runtime.Secret{
-		{Pointer: "/config", Entries: true},
-	}}
-	OperationReplaceView = &runtime.Operation{ID: "replaceView", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/views/{view}", Status: 200, Idempotent: true, KeyHeader: KeyHeader, StateUnknown: true,
-		Rule: &runtime.Rule{Effect: "replace", Name: "path", Load: "/v1/{prefix}/namespaces/{namespace}/views/{view}", Returns: []string{"*"}}, Secrets: []runtime.Secret{
+			{Pointer: "/remote-signing-config/headers", Entries: true},
+			{Pointer: "/remote-signing-config/properties", Entries: true},
+			{Pointer: "/storage-credentials"},
+		},
+	}
+	OperationUpdateTable = &runtime.Operation{
+		ID:           "updateTable",
+		Method:       "POST",
+		Path:         "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		Status:       200,
+		Idempotent:   true,
+		KeyHeader:    KeyHeader,
+		StateUnknown: true,
+		Rule: &runtime.Rule{
+			Effect:  "commit",
+			Name:    "path",
+			Load:    "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+			Returns: []string{"metadata", "metadata-location"},
+		},
+	}
+	OperationDropTable = &runtime.Operation{
+		ID:         "dropTable",
+		Method:     "DELETE",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		Status:     204,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "drop",
+			Name:   "path",
+			Load:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		},
+	}
+	OperationTableExists = &runtime.Operation{
+		ID:     "tableExists",
+		Method: "HEAD",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		Status: 204,
+	}
+	OperationUnregisterTable = &runtime.Operation{
+		ID:         "unregisterTable",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/tables/{table}/unregister",
+		Status:     200,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "drop",
+			Name:   "path",
+			Load:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		},
+	}
+	OperationLoadCredentials = &runtime.Operation{
+		ID:     "loadCredentials",
+		Method: "GET",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}/credentials",
+		Status: 200,
+		Secrets: []runtime.Secret{
+			{Pointer: "/storage-credentials"},
+		},
+	}
+	OperationSignRequest = &runtime.Operation{
+		ID:     "signRequest",
+		Method: "POST",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}/sign",
+		Status: 200,
+		Rule: &runtime.Rule{
+			Effect: "none",
+		},
+	}
+	OperationRenameTable = &runtime.Operation{
+		ID:         "renameTable",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/tables/rename",
+		Status:     204,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "rename",
+			Name:   "source-and-destination",
+			Load:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		},
+	}
+	OperationReportMetrics = &runtime.Operation{
+		ID:     "reportMetrics",
+		Method: "POST",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}/metrics",
+		Status: 204,
+		Rule: &runtime.Rule{
+			Effect: "none",
+		},
+	}
+	OperationCommitTransaction = &runtime.Operation{
+		ID:           "commitTransaction",
+		Method:       "POST",
+		Path:         "/v1/{prefix}/transactions/commit",
+		Status:       204,
+		Idempotent:   true,
+		KeyHeader:    KeyHeader,
+		StateUnknown: true,
+		Rule: &runtime.Rule{
+			Effect: "commit",
+			Name:   "table-changes",
+			Load:   "/v1/{prefix}/namespaces/{namespace}/tables/{table}",
+		},
+	}
+	OperationListViews = &runtime.Operation{
+		ID:     "listViews",
+		Method: "GET",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/views",
+		Status: 200,
+	}
+	OperationCreateView = &runtime.Operation{
+		ID:         "createView",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/views",
+		Status:     200,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect:  "create",
+			Name:    "body",
+			Load:    "/v1/{prefix}/namespaces/{namespace}/views/{view}",
+			Returns: []string{"*"},
+		},
+		Secrets: []runtime.Secret{
 			{Pointer: "/config", Entries: true},
-		}}
-	OperationDropView = &runtime.Operation{ID: "dropView", Method: "DELETE", Path: "/v1/{prefix}/namespaces/{namespace}/views/{view}", Status: 204, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "drop", Name: "path", Load: "/v1/{prefix}/namespaces/{namespace}/views/{view}"}}
-	OperationViewExists = &runtime.Operation{ID: "viewExists", Method: "HEAD", Path: "/v1/{prefix}/namespaces/{namespace}/views/{view}", Status: 204}
-	OperationRenameView = &runtime.Operation{ID: "renameView", Method: "POST", Path: "/v1/{prefix}/views/rename", Status: 204, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "rename", Name: "source-and-destination", Load: "/v1/{prefix}/namespaces/{namespace}/views/{view}"}}
-	OperationRegisterView = &runtime.Operation{ID: "registerView", Method: "POST", Path: "/v1/{prefix}/namespaces/{namespace}/register-view", Status: 200, Idempotent: true, KeyHeader: KeyHeader,
-		Rule: &runtime.Rule{Effect: "register", Name: "body", Load: "/v1/{prefix}/namespaces/{namespace}/views/{view}", Returns: []string{"*"}}, Secrets: []runtime.Secret{
+		},
+	}
+	OperationLoadView = &runtime.Operation{
+		ID:     "loadView",
+		Method: "GET",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/views/{view}",
+		Status: 200,
+		Secrets: []runtime.Secret{
 			{Pointer: "/config", Entries: true},
-		}}
+		},
+	}
+	OperationReplaceView = &runtime.Operation{
+		ID:           "replaceView",
+		Method:       "POST",
+		Path:         "/v1/{prefix}/namespaces/{namespace}/views/{view}",
+		Status:       200,
+		Idempotent:   true,
+		KeyHeader:    KeyHeader,
+		StateUnknown: true,
+		Rule: &runtime.Rule{
+			Effect:  "replace",
+			Name:    "path",
+			Load:    "/v1/{prefix}/namespaces/{namespace}/views/{view}",
+			Returns: []string{"*"},
+		},
+		Secrets: []runtime.Secret{
+			{Pointer: "/config", Entries: true},
+		},
+	}
+	OperationDropView = &runtime.Operation{
+		ID:         "dropView",
+		Method:     "DELETE",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/views/{view}",
+		Status:     204,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "drop",
+			Name:   "path",
+			Load:   "/v1/{prefix}/namespaces/{namespace}/views/{view}",
+		},
+	}
+	OperationViewExists = &runtime.Operation{
+		ID:     "viewExists",
+		Method: "HEAD",
+		Path:   "/v1/{prefix}/namespaces/{namespace}/views/{view}",
+		Status: 204,
+	}
+	OperationRenameView = &runtime.Operation{
+		ID:         "renameView",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/views/rename",
+		Status:     204,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect: "rename",
+			Name:   "source-and-destination",
+			Load:   "/v1/{prefix}/namespaces/{namespace}/views/{view}",
+		},
+	}
+	OperationRegisterView = &runtime.Operation{
+		ID:         "registerView",
+		Method:     "POST",
+		Path:       "/v1/{prefix}/namespaces/{namespace}/register-view",
+		Status:     200,
+		Idempotent: true,
+		KeyHeader:  KeyHeader,
+		Rule: &runtime.Rule{
+			Effect:  "register",
+			Name:    "body",
+			Load:    "/v1/{prefix}/namespaces/{namespace}/views/{view}",
+			Returns: []string{"*"},
+		},
+		Secrets: []runtime.Secret{
+			{Pointer: "/config", Entries: true},
+		},
+	}
 )
 
 // Operations lists the operations in the order of the functions in API.

@@ -122,5 +122,5 @@ paths: {/a: {post: {operationId: send, responses: {200: {description: d, content
 	c.Also = []string{"send"}
 	expectCode(t, spec, c, `"/token"`, "the response in application/xml is not stored, so its retry gets a 500")
 	c.StoredFields = []string{"token"}
-	expectCode(t, spec, c, `StoredFields: []string{"token"}}`)
+	expectCode(t, spec, c, `StoredFields: []string{"token"}, }`)
 }

@@ -29,7 +29,7 @@ func TestIcebergIDWithSegmentsAfterThePrefix(t *testing.T) {
 	spec := catalogSpec("/{prefix}/namespaces", "/{prefix}/main/namespaces", "operationId: commit", "operationId: updateTable",
 		"components:\n  schemas:", "components:\n  schemas:\n    IcebergErrorResponse: {type: object}")
 	code := generateCode(t, spec, catalogConfig(t, "only: [updateTable, getTable]"))
-	if !strings.Contains(code, `{ID: "updateTable"`) || strings.Contains(code, "runtime.Rule{") {
+	if !strings.Contains(singleSpaced(code), `ID: "updateTable"`) || strings.Contains(code, "runtime.Rule{") {
 		t.Errorf("want updateTable without a rule in\n%s", code)
 	}
 }

@@ -182,6 +182,9 @@ func TestReportDescribesRetries(t *testing.T) {
 	}
 }
 
+// singleSpaced returns code on one line, without the alignment of gofmt.
+func singleSpaced(code string) string { return strings.Join(strings.Fields(code), " ") }
+
 func TestGeneratedCodeHasTheRules(t *testing.T) {
 	t.Parallel()
 	_, files, err := generator.Render(catalogSpec(), catalogConfig(t, ""))
@@ -190,11 +193,11 @@ func TestGeneratedCodeHasTheRules(t *testing.T) {
 	}
 	code := string(files[slices.IndexFunc(files, func(f emit.File) bool { return f.Name == "operations.gen.go" })].Text)
 	for _, want := range []string{
-		`{Effect: "commit", Name: "path", Load: "/v2/{prefix}/namespaces/{ns}/tables/{name}", Returns: []string{"metadata", "table-location"}}`,
-		`{Effect: "unknown", Name: "body", Load: "/v2/{prefix}/namespaces/{ns}/indexes/{name}", UUID: "index-uuid", Returns: []string{"*"}}`,
-		`{Effect: "unknown"}`,
+		`{ Effect: "commit", Name: "path", Load: "/v2/{prefix}/namespaces/{ns}/tables/{name}", Returns: []string{"metadata", "table-location"}, }`,
+		`{ Effect: "unknown", Name: "body", Load: "/v2/{prefix}/namespaces/{ns}/indexes/{name}", UUID: "index-uuid", Returns: []string{"*"}, }`,
+		`{ Effect: "unknown", }`,
 	} {
-		if !strings.Contains(code, "Rule: &runtime.Rule"+want) {
+		if !strings.Contains(singleSpaced(code), "Rule: &runtime.Rule"+want) {
 			t.Errorf("the code lacks the rule %s:\n%s", want, code)
 		}
 	}
@@ -278,7 +281,7 @@ func TestRuntimeTableFollowsThePackageGenerated(t *testing.T) {
 		}
 		text, err := os.ReadFile(table)
 		isStale := slices.Contains(stale, emit.StaleFile{Name: filepath.Join("..", "runtime", emit.RuntimeTableFile), Why: emit.Differs})
-		if isOwn := out == "generated"; err != nil || isStale != isOwn || strings.Contains(string(text), `{ID: "dropIndex"`) != isOwn {
+		if isOwn := out == "generated"; err != nil || isStale != isOwn || strings.Contains(singleSpaced(string(text)), `ID: "dropIndex"`) != isOwn {
 			t.Errorf("%s: stale files %v, error %v, table:\n%s", out, stale, err, text)
 		}
 	}

@@ -43,7 +43,7 @@ func expectCode(t *testing.T, spec string, c generator.Config, want string, warn
 	}
 	var code string
 	for _, f := range files {
-		code += strings.Join(strings.Fields(string(f.Text)), " ") + "\n"
+		code += singleSpaced(string(f.Text)) + "\n"
 	}
 	for part := range strings.SplitSeq(want, "|") {
 		if !strings.Contains(code, part) {

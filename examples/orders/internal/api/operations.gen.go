@@ -16,18 +16,60 @@ const KeyHeader = "Idempotency-Key"
 
 // The operations of the spec.
 var (
-	OperationCreateOrder = &runtime.Operation{ID: "createOrder", Method: "POST", Path: "/orders", Status: 201, Idempotent: true, KeyHeader: KeyHeader, KeyRequired: true, RequiresAuth: true, ErrorMediaType: "application/json",
-		Rule:           &runtime.Rule{Effect: "unknown"},
-		CheckKey:       exactChecker.KeyCheck("=string maxLength 64"),
-		Selectors:      []runtime.RequestField{{In: "header", Name: "X-Shop"}},
-		Credentials:    []runtime.RequestField{{In: "header", Name: "Authorization"}, {In: "header", Name: "X-Badge"}, {In: "query", Name: "link"}, {In: "cookie", Name: "visit"}},
-		FilterResponse: exactChecker.WriteOnlyFilter(map[string]string{"201": "Order", "409": "", "DEFAULT": ""})}
-	OperationGetOrder = &runtime.Operation{ID: "getOrder", Method: "GET", Path: "/orders/{id}", Status: 200, ErrorMediaType: "application/json",
-		FilterResponse: exactChecker.WriteOnlyFilter(map[string]string{"200": "Order", "DEFAULT": ""})}
-	OperationRepeatOrder = &runtime.Operation{ID: "repeatOrder", Method: "POST", Path: "/orders/{id}/repeat", Status: 303, Idempotent: true, KeyHeader: KeyHeader, KeyRequired: true, RequiresAuth: true, ErrorMediaType: "application/json",
-		Rule:        &runtime.Rule{Effect: "unknown"},
-		CheckKey:    exactChecker.KeyCheck("=string maxLength 64"),
-		Credentials: []runtime.RequestField{{In: "header", Name: "Authorization"}, {In: "header", Name: "X-Badge"}, {In: "query", Name: "link"}, {In: "cookie", Name: "visit"}}}
+	OperationCreateOrder = &runtime.Operation{
+		ID:             "createOrder",
+		Method:         "POST",
+		Path:           "/orders",
+		Status:         201,
+		Idempotent:     true,
+		KeyHeader:      KeyHeader,
+		KeyRequired:    true,
+		RequiresAuth:   true,
+		ErrorMediaType: "application/json",
+		Rule: &runtime.Rule{
+			Effect: "unknown",
+		},
+		CheckKey: exactChecker.KeyCheck("=string maxLength 64"),
+		Selectors: []runtime.RequestField{
+			{In: "header", Name: "X-Shop"},
+		},
+		Credentials: []runtime.RequestField{
+			{In: "header", Name: "Authorization"},
+			{In: "header", Name: "X-Badge"},
+			{In: "query", Name: "link"},
+			{In: "cookie", Name: "visit"},
+		},
+		FilterResponse: exactChecker.WriteOnlyFilter(map[string]string{"201": "Order", "409": "", "DEFAULT": ""}),
+	}
+	OperationGetOrder = &runtime.Operation{
+		ID:             "getOrder",
+		Method:         "GET",
+		Path:           "/orders/{id}",
+		Status:         200,
+		ErrorMediaType: "application/json",
+		FilterResponse: exactChecker.WriteOnlyFilter(map[string]string{"200": "Order", "DEFAULT": ""}),
+	}
+	OperationRepeatOrder = &runtime.Operation{
+		ID:             "repeatOrder",
+		Method:         "POST",
+		Path:           "/orders/{id}/repeat",
+		Status:         303,
+		Idempotent:     true,
+		KeyHeader:      KeyHeader,
+		KeyRequired:    true,
+		RequiresAuth:   true,
+		ErrorMediaType: "application/json",
+		Rule: &runtime.Rule{
+			Effect: "unknown",
+		},
+		CheckKey: exactChecker.KeyCheck("=string maxLength 64"),
+		Credentials: []runtime.RequestField{
+			{In: "header", Name: "Authorization"},
+			{In: "header", Name: "X-Badge"},
+			{In: "query", Name: "link"},
+			{In: "cookie", Name: "visit"},
+		},
+	}
 )
 
 // Operations lists the operations in the order of the functions in API.
