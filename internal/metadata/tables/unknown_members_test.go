@@ -3,6 +3,7 @@ package tables_test
 import (
 	"encoding/json"
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -92,7 +93,7 @@ func TestRandomUpdates(t *testing.T) {
 		sequence, next := int64(0), int64(0)
 		var snapshots []int64
 		for i := range rapid.IntRange(1, 12).Draw(t, "commits") {
-			update := drawUpdate(t, i, version, &sequence, &next, &snapshots)
+			update := drawUpdate(t, base, i, version, &sequence, &next, &snapshots)
 			result, err := tryApply(base, `{"updates":[`+update+`]}`)
 			if err != nil {
 				continue
@@ -139,7 +140,7 @@ func createWithUnknownMember(t *rapid.T, version int) *tables.Table {
 }
 
 // drawUpdate returns random updates for a table of a format version. It appends the IDs of new snapshots to snapshots.
-func drawUpdate(t *rapid.T, i, version int, sequence, next *int64, snapshots *[]int64) string {
+func drawUpdate(t *rapid.T, base *tables.Table, i, version int, sequence, next *int64, snapshots *[]int64) string {
 	column := rapid.IntRange(1, 9).Draw(t, "column")
 	pick := func() int64 {
 		if len(*snapshots) == 0 {
@@ -176,7 +177,9 @@ func drawUpdate(t *rapid.T, i, version int, sequence, next *int64, snapshots *[]
 	id := int64(1)<<62 + int64(i)
 	*snapshots = append(*snapshots, id)
 	if version == 1 {
-		return join(snapshot(id, 0, 0, start+int64(i)), setRef("main", id, ""))
+		// Without sequence numbers, only the parent shows that the snapshot replaces no rows of a rival.
+		current, _ := strconv.ParseInt(decodeMember(t, base, "current-snapshot-id"), 10, 64)
+		return join(snapshot(id, max(current, 0), 0, start+int64(i)), setRef("main", id, ""))
 	}
 	*sequence++
 	first := *next
