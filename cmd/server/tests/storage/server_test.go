@@ -14,6 +14,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -116,8 +117,13 @@ func (l *lake) start(flags ...string) server {
 		"--listen=127.0.0.1:0", "--idempotency.enabled", "--idempotency.store-type=sql", "--data-folder", l.folder,
 		"--catalog.warehouse", l.warehouse, l.proxy.Flag(), "--auth.type=tokens", "--auth.tokens-file=tokens", "--auth.rules-file=rules",
 	}, flags...)...)
-	// Retries of the SDK would only make the tests slow.
-	cmd.Dir, cmd.Env = home, []string{"HOME=" + home, "AWS_EC2_METADATA_DISABLED=true", "AWS_MAX_ATTEMPTS=1"}
+	cmd.Dir = home
+	cmd.Env = []string{"HOME=" + home, "AWS_EC2_METADATA_DISABLED=true"}
+	// Retries of the SDK would make the tests of faults slow. But calls of STS need them, as in production:
+	// if a response arrives before the SDK has finished its request, the SDK can close its own connection.
+	if !slices.Contains(flags, vendingFlag) {
+		cmd.Env = append(cmd.Env, "AWS_MAX_ATTEMPTS=1")
+	}
 	url, process := testproc.Serve(t, cmd)
 	s := server{t: t, url: url, process: process, log: &process.Log}
 	t.Cleanup(func() {
