@@ -40,9 +40,11 @@ func newApp(db *bun.DB, secret []byte) (*echo.Echo, *echo.Group) {
 	group.GET("/v1/reports/:id", func(c echo.Context) error {
 		var r report
 		id, _ := strconv.ParseInt(c.Param("id"), 10, 64) // no report has the ID 0
-		if err := db.NewSelect().Model(&r).Where("id = ?", id).Scan(c.Request().Context()); errors.Is(err, sql.ErrNoRows) {
+		err := db.NewSelect().Model(&r).Where("id = ?", id).Scan(c.Request().Context())
+		if errors.Is(err, sql.ErrNoRows) {
 			return echo.NewHTTPError(http.StatusNotFound, "no such report")
-		} else if err != nil {
+		}
+		if err != nil {
 			return err
 		}
 		return c.JSON(http.StatusOK, r)

@@ -39,8 +39,9 @@ func newToken(secret []byte, user string) (string, error) {
 
 func printToken(secret []byte, user string) error {
 	token, err := newToken(secret, user)
-	if err == nil {
-		fmt.Println(token)
+	if err != nil {
+		return err
 	}
-	return err
+	fmt.Println(token)
+	return nil
 }

@@ -96,7 +96,9 @@ func checkNames(names ...string) error {
 		return runtime.Errorf(http.StatusBadRequest, "", "A namespace needs at least one level")
 	}
 	for _, name := range names {
-		if name == "" || name == "." || name == ".." || len(name) > 255 || strings.ContainsAny(name, "\x00\x1f") || !utf8.ValidString(name) {
+		breaksPath := name == "" || name == "." || name == ".."
+		hasBadCharacter := strings.ContainsAny(name, "\x00\x1f") || !utf8.ValidString(name)
+		if breaksPath || hasBadCharacter || len(name) > 255 {
 			return runtime.Errorf(http.StatusBadRequest, "", "Invalid name: %.100q", name)
 		}
 	}

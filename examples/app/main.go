@@ -25,8 +25,10 @@ func main() {
 	folder := flag.String("folder", "data", "folder for the tables")
 	user := flag.String("token-for", "", "print a token for this user, and exit")
 	flag.Parse()
+	secret := []byte(os.Getenv("APP_SECRET"))
+
 	var err error
-	switch secret := []byte(os.Getenv("APP_SECRET")); {
+	switch {
 	case len(secret) == 0:
 		err = errors.New("set APP_SECRET to the key that signs tokens")
 	case *user != "":
@@ -60,7 +62,8 @@ func run(ctx context.Context, listen, folder, dsn string, secret []byte) (err er
 		return err
 	}
 	fmt.Println("http://" + listener.Addr().String())
-	return (&http.Server{Handler: e, ReadHeaderTimeout: 10 * time.Second}).Serve(listener)
+	server := &http.Server{Handler: e, ReadHeaderTimeout: 10 * time.Second}
+	return server.Serve(listener)
 }
 
 const schema = `

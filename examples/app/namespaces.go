@@ -25,7 +25,8 @@ type namespace struct {
 // findNamespace returns a namespace or a 404.
 func (s *store) findNamespace(ctx context.Context, levels []string, lock string) (*namespace, error) {
 	row := &namespace{Levels: levels}
-	return row, orNotFound(s.find(ctx, row, levels, lock), "Namespace", strings.Join(levels, "."))
+	err := s.find(ctx, row, levels, lock)
+	return row, orNotFound(err, "Namespace", strings.Join(levels, "."))
 }
 
 func (s *store) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
@@ -40,7 +41,9 @@ func (s *store) createNamespace(ctx context.Context, in catalog.CreateNamespaceI
 	if len(row.Levels) > 1 {
 		row.Parent = row.Levels[:len(row.Levels)-1]
 	}
-	switch _, err := s.conn(ctx).NewInsert().Model(row).Exec(ctx); {
+
+	_, err := s.conn(ctx).NewInsert().Model(row).Exec(ctx)
+	switch {
 	case hasCode(err, uniqueViolation):
 		return nil, echo.NewHTTPError(http.StatusConflict, "Namespace already exists: "+strings.Join(row.Levels, "."))
 	case hasCode(err, foreignKeyViolation):
@@ -64,16 +67,23 @@ func (s *store) listNamespaces(ctx context.Context, in catalog.ListNamespacesInp
 		return nil, err
 	}
 	page, next, err := metadata.SelectPage(names, in.PageToken, in.PageSize)
+	if err != nil {
+		return nil, err
+	}
+
 	response := &catalog.ListNamespacesResponse{NextPageToken: next}
 	for _, name := range page {
 		response.Namespaces = append(response.Namespaces, slices.Concat(parent, []string{name}))
 	}
-	return response, err
+	return response, nil
 }
 
 func (s *store) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMetadataInput) (*catalog.GetNamespaceResponse, error) {
 	row, err := s.findNamespace(ctx, in.NamespaceLevels(), "")
-	return &catalog.GetNamespaceResponse{Namespace: row.Levels, Properties: nullable.NewNullableWithValue(row.Properties)}, err
+	if err != nil {
+		return nil, err
+	}
+	return &catalog.GetNamespaceResponse{Namespace: row.Levels, Properties: nullable.NewNullableWithValue(row.Properties)}, nil
 }
 
 func (s *store) namespaceExists(ctx context.Context, in catalog.NamespaceExistsInput) error {
@@ -81,7 +91,9 @@ func (s *store) namespaceExists(ctx context.Context, in catalog.NamespaceExistsI
 	return err
 }
 
-func (s *store) updateProperties(ctx context.Context, in catalog.UpdatePropertiesInput) (*catalog.UpdateNamespacePropertiesResponse, error) {
+func (s *store) updateProperties(
+	ctx context.Context, in catalog.UpdatePropertiesInput,
+) (*catalog.UpdateNamespacePropertiesResponse, error) {
 	row, err := s.findNamespace(ctx, in.NamespaceLevels(), "NO KEY UPDATE")
 	if err != nil {
 		return nil, err
@@ -91,6 +103,7 @@ func (s *store) updateProperties(ctx context.Context, in catalog.UpdatePropertie
 			return nil, err
 		}
 	}
+
 	var removed, missing []string
 	for _, name := range in.Body.Removals {
 		if _, ok := row.Properties[name]; ok {
@@ -101,10 +114,16 @@ func (s *store) updateProperties(ctx context.Context, in catalog.UpdatePropertie
 		delete(row.Properties, name)
 	}
 	maps.Copy(row.Properties, in.Body.Updates)
+
 	_, err = s.conn(ctx).NewUpdate().Model(row).Column("properties").WherePK().Exec(ctx)
+	if err != nil {
+		return nil, err
+	}
 	return &catalog.UpdateNamespacePropertiesResponse{
-		Updated: slices.Sorted(maps.Keys(in.Body.Updates)), Removed: removed, Missing: nullable.NewNullableWithValue(missing),
-	}, err
+		Updated: slices.Sorted(maps.Keys(in.Body.Updates)),
+		Removed: removed,
+		Missing: nullable.NewNullableWithValue(missing),
+	}, nil
 }
 
 func (s *store) dropNamespace(ctx context.Context, in catalog.DropNamespaceInput) error {
@@ -112,7 +131,9 @@ func (s *store) dropNamespace(ctx context.Context, in catalog.DropNamespaceInput
 	if err != nil {
 		return err
 	}
-	if _, err = s.conn(ctx).NewDelete().Model(row).WherePK().Exec(ctx); hasCode(err, foreignKeyViolation) {
+
+	_, err = s.conn(ctx).NewDelete().Model(row).WherePK().Exec(ctx)
+	if hasCode(err, foreignKeyViolation) {
 		return echo.NewHTTPError(http.StatusConflict, "Namespace is not empty: "+strings.Join(row.Levels, "."))
 	}
 	return err

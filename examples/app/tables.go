@@ -31,7 +31,8 @@ func (t *table) String() string { return strings.Join(t.names(), ".") }
 // findTable returns a table or a 404.
 func (s *store) findTable(ctx context.Context, levels []string, name string) (*table, error) {
 	row := &table{Namespace: levels, Name: name}
-	return row, orNotFound(s.find(ctx, row, row.names(), ""), "Table", row.String())
+	err := s.find(ctx, row, row.names(), "")
+	return row, orNotFound(err, "Table", row.String())
 }
 
 // lockTable loads a row, and locks it until the request ends. So the changes of a table run one after another.
@@ -59,8 +60,13 @@ func (s *store) save(ctx context.Context, row *table, next *metadata.Table) erro
 	if err := s.files.Write(ctx, &next.File); err != nil {
 		return err
 	}
-	row.MetadataLocation, row.CreatedBy = next.FileLocation(), userOf(ctx)
-	_, err := s.conn(ctx).NewInsert().Model(row).On("CONFLICT (namespace, name) DO UPDATE").Set("metadata_location = EXCLUDED.metadata_location").Exec(ctx)
+
+	row.MetadataLocation = next.FileLocation()
+	row.CreatedBy = userOf(ctx)
+	_, err := s.conn(ctx).NewInsert().Model(row).
+		On("CONFLICT (namespace, name) DO UPDATE").
+		Set("metadata_location = EXCLUDED.metadata_location").
+		Exec(ctx)
 	runtime.SetHeader(ctx, "ETag", next.ETag())
 	return err
 }
@@ -78,12 +84,20 @@ func (s *store) createTable(ctx context.Context, in catalog.CreateTableInput) (*
 	if err := s.reserveName(ctx, row); err != nil {
 		return nil, err
 	}
+
 	result := &catalog.LoadTableResult{Metadata: created.JSON()}
 	if created.FileLocation() == "" { // a staged table gets only its folders, and a later commit creates it
-		return result, s.files.Write(ctx, &created.File)
+		if err := s.files.Write(ctx, &created.File); err != nil {
+			return nil, err
+		}
+		return result, nil
 	}
+
 	result.MetadataLocation.Set(created.FileLocation())
-	return result, s.save(ctx, row, created)
+	if err := s.save(ctx, row, created); err != nil {
+		return nil, err
+	}
+	return result, nil
 }
 
 func (s *store) loadTable(ctx context.Context, in catalog.LoadTableInput) (*catalog.LoadTableResult, error) {
@@ -100,9 +114,13 @@ func (s *store) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cata
 		snapshots = string(*in.Snapshots)
 	}
 	text, etag, err := current.SelectSnapshots(snapshots)
-	if err != nil || runtime.NotModified(ctx, etag) {
+	if err != nil {
 		return nil, err
 	}
+	if runtime.NotModified(ctx, etag) { // the client has this version, and gets 304
+		return nil, nil
+	}
+
 	result := &catalog.LoadTableResult{Metadata: text}
 	result.MetadataLocation.Set(row.MetadataLocation)
 	return result, nil
@@ -119,8 +137,10 @@ func (s *store) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*
 			return nil, err
 		}
 	}
+
 	var current *metadata.Table
-	switch err = s.lockTable(ctx, row); {
+	err = s.lockTable(ctx, row)
+	switch {
 	case err == nil:
 		current, err = s.files.LoadTableForCommit(ctx, row.MetadataLocation)
 	case commit.Creates() && errors.Is(err, sql.ErrNoRows):
@@ -129,6 +149,7 @@ func (s *store) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*
 	if err != nil {
 		return nil, orNotFound(err, "Table", row.String())
 	}
+
 	next, err := commit.Apply(ctx, current)
 	if err != nil {
 		return nil, err

@@ -15,7 +15,8 @@ var users = map[string]string{}
 // principal that used it first.
 func authenticate(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		user, known := users[strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")]
+		token := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+		user, known := users[token]
 		if !known && len(users) > 0 {
 			runtime.WriteError(w, r, runtime.Errorf(http.StatusUnauthorized, "", "Unknown token"))
 			return

@@ -13,7 +13,8 @@ import (
 )
 
 func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*catalog.CommitTableResponse, error) {
-	table, err := s.commit(ctx, new(metadata.Transaction), entry{kindTable, joined(in.NamespaceLevels()), in.Table}, in.Body)
+	e := entry{kindTable, joined(in.NamespaceLevels()), in.Table}
+	table, err := s.commit(ctx, new(metadata.Transaction), e, in.Body)
 	if err != nil {
 		return nil, err
 	}
@@ -24,12 +25,15 @@ func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (
 // commitTransaction changes all tables or none, because an error rolls back the request's rows and files.
 func (s *server) commitTransaction(ctx context.Context, in catalog.CommitTransactionInput) error {
 	changes := in.Body.TableChanges
-	if len(changes) == 0 || slices.ContainsFunc(changes, func(c catalog.CommitTableRequest) bool { return c.Identifier == nil }) {
+	lacksIdentifier := func(c catalog.CommitTableRequest) bool { return c.Identifier == nil }
+	if len(changes) == 0 || slices.ContainsFunc(changes, lacksIdentifier) {
 		return runtime.Errorf(http.StatusBadRequest, "", "Field /table-changes needs at least one change, and an identifier in each")
 	}
+
 	slices.SortStableFunc(changes, func(a, b catalog.CommitTableRequest) int { // all requests lock in the same order
 		return strings.Compare(entryOf(kindTable, *a.Identifier).String(), entryOf(kindTable, *b.Identifier).String())
 	})
+
 	var tx metadata.Transaction
 	for _, change := range changes {
 		if _, err := s.commit(ctx, &tx, entryOf(kindTable, *change.Identifier), change); err != nil {
@@ -40,8 +44,8 @@ func (s *server) commitTransaction(ctx context.Context, in catalog.CommitTransac
 }
 
 // commit changes or creates a table. The table is locked meanwhile, so its commits run one after another.
-func (s *server) commit(ctx context.Context, tx *metadata.Transaction, e entry, request catalog.CommitTableRequest) (*metadata.Table, error) {
-	commit, err := metadata.ParseCommit(request)
+func (s *server) commit(ctx context.Context, tx *metadata.Transaction, e entry, body catalog.CommitTableRequest) (*metadata.Table, error) {
+	commit, err := metadata.ParseCommit(body)
 	if err != nil {
 		return nil, err
 	}
@@ -49,10 +53,15 @@ func (s *server) commit(ctx context.Context, tx *metadata.Transaction, e entry, 
 	if err != nil {
 		return nil, err
 	}
+
 	next, err := tx.Apply(ctx, commit, current)
-	if err != nil || next == current {
-		return next, err
+	if err != nil {
+		return nil, err
 	}
+	if next == current { // the commit changes nothing
+		return current, nil
+	}
+
 	if err := s.save(ctx, e, &next.File); err != nil {
 		return nil, err
 	}
@@ -67,12 +76,13 @@ func (s *server) lockTable(ctx context.Context, e entry, mayCreate bool) (*metad
 			return nil, err
 		}
 	}
-	switch location, err := s.findFile(ctx, e); {
-	case mayCreate && isNotFound(err):
+
+	location, err := s.findFile(ctx, e)
+	if mayCreate && isNotFound(err) {
 		return nil, nil
-	case err != nil:
-		return nil, err
-	default:
-		return s.files.LoadTableForCommit(ctx, location)
 	}
+	if err != nil {
+		return nil, err
+	}
+	return s.files.LoadTableForCommit(ctx, location)
 }

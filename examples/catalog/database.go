@@ -70,8 +70,9 @@ func createTables(ctx context.Context, db bun.IDB) error {
 		return err
 	}
 	for _, k := range kinds {
-		if _, err := db.ExecContext(ctx, `CREATE TABLE IF NOT EXISTS ? (namespace VARCHAR NOT NULL REFERENCES namespaces (name),
-			name VARCHAR NOT NULL, metadata_location VARCHAR, PRIMARY KEY (namespace, name))`, k.sqlTable()); err != nil {
+		_, err := db.ExecContext(ctx, `CREATE TABLE IF NOT EXISTS ? (namespace VARCHAR NOT NULL REFERENCES namespaces (name),
+			name VARCHAR NOT NULL, metadata_location VARCHAR, PRIMARY KEY (namespace, name))`, k.sqlTable())
+		if err != nil {
 			return err
 		}
 	}
@@ -89,8 +90,13 @@ func timeoutAs503(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() == nil {
 		return err
 	}
-	const message = "The catalog is busy; nothing was changed"
-	return &runtime.Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, NotApplied: true, Cause: err}
+	return &runtime.Error{
+		Status:     http.StatusServiceUnavailable,
+		Message:    "The catalog is busy; nothing was changed",
+		RetryAfter: time.Second,
+		NotApplied: true,
+		Cause:      err,
+	}
 }
 
 // selectLocked begins a query. In a transaction, the query locks its rows until the request ends.
@@ -107,8 +113,9 @@ func (s *server) selectLocked(ctx context.Context) *bun.SelectQuery {
 // findNamespace returns a namespace or a 404. In a transaction, it locks the namespace.
 func (s *server) findNamespace(ctx context.Context, name string) (*namespaceRow, error) {
 	row := &namespaceRow{Name: name}
-	if checkName(name) == nil {
-		if err := s.selectLocked(ctx).Model(row).WherePK().Scan(ctx); !errors.Is(err, sql.ErrNoRows) {
+	if checkName(name) == nil { // an invalid name cannot exist
+		err := s.selectLocked(ctx).Model(row).WherePK().Scan(ctx)
+		if !errors.Is(err, sql.ErrNoRows) {
 			return row, timeoutAs503(ctx, err)
 		}
 	}
@@ -126,7 +133,9 @@ func isNotFound(err error) bool {
 
 // checkName returns an error for a name that paths or the database cannot contain.
 func checkName(name string) error {
-	if name == "" || name == "." || name == ".." || len(name) > maxNameBytes || strings.Contains(name, "\x00") || !utf8.ValidString(name) {
+	breaksPath := name == "" || name == "." || name == ".."
+	breaksDatabase := len(name) > maxNameBytes || strings.Contains(name, "\x00") || !utf8.ValidString(name)
+	if breaksPath || breaksDatabase {
 		return runtime.Errorf(http.StatusBadRequest, "", "Invalid name: %.100q", name)
 	}
 	return nil

@@ -58,9 +58,11 @@ func (s *server) lockName(ctx context.Context, e entry) (kind, error) {
 	if _, err := s.findNamespace(ctx, e.namespace); err != nil {
 		return "", err
 	}
-	for _, e.kind = range kinds {
-		if _, err := s.findFile(ctx, e); !isNotFound(err) {
-			return e.kind, err
+
+	for _, k := range kinds {
+		_, err := s.findFile(ctx, entry{k, e.namespace, e.name})
+		if !isNotFound(err) {
+			return k, err
 		}
 	}
 	return "", checkName(e.name)
@@ -68,13 +70,20 @@ func (s *server) lockName(ctx context.Context, e entry) (kind, error) {
 
 // reserveName locks a name, and returns a 409 if it is in use. With mayExist, it accepts an entry of the same kind.
 func (s *server) reserveName(ctx context.Context, e entry, mayExist bool) error {
-	switch existing, err := s.lockName(ctx, e); {
-	case err != nil, existing == "", existing == e.kind && mayExist:
+	existing, err := s.lockName(ctx, e)
+	if err != nil {
 		return err
-	case existing == e.kind:
-		return alreadyExists("%s already exists: %s", existing, e)
-	default:
+	}
+
+	switch {
+	case existing == "": // the name is free
+		return nil
+	case existing != e.kind:
 		return alreadyExists("%s with same name already exists: %s", existing, e)
+	case mayExist:
+		return nil
+	default:
+		return alreadyExists("%s already exists: %s", existing, e)
 	}
 }
 
@@ -107,21 +116,30 @@ func (s *server) list(ctx context.Context, k kind, namespace string, token *stri
 		return nil, err
 	}
 	page, next, err := metadata.SelectPage(names, token, size)
+	if err != nil {
+		return nil, err
+	}
+
 	var identifiers []catalog.TableIdentifier
 	for _, name := range page {
 		identifiers = append(identifiers, catalog.TableIdentifier{Namespace: strings.Split(namespace, separator), Name: name})
 	}
-	return &catalog.ListTablesResponse{Identifiers: identifiers, NextPageToken: next}, err
+	return &catalog.ListTablesResponse{Identifiers: identifiers, NextPageToken: next}, nil
 }
 
 func (s *server) rename(ctx context.Context, k kind, request catalog.RenameTableRequest) error {
-	from, to := entryOf(k, request.Source), entryOf(k, request.Destination)
+	from := entryOf(k, request.Source)
+	to := entryOf(k, request.Destination)
 	existing, err := s.lockName(ctx, to)
 	if err != nil {
 		return err
 	}
-	if _, err := s.findFile(ctx, from); err != nil || from == to {
+	if _, err := s.findFile(ctx, from); err != nil {
 		return err
+	}
+
+	if from == to {
+		return nil
 	}
 	if existing != "" {
 		return alreadyExists("Cannot rename %s to %s. %s already exists", from, to, existing)

@@ -29,11 +29,14 @@ func main() {
 	dsn := flag.String("dsn", "", "database, such as postgres://user@host/catalog (default $CATALOG_DSN, or SQLite in the folder)")
 	maxWork := flag.Int64("limits.work", 128, "MiB of request bodies and metadata in progress; the default suits a process with 1 GiB")
 	flag.Parse()
-	err := errors.New("the server takes only flags; -help lists them")
-	if flag.NArg() == 0 {
-		err = run(*listen, cmp.Or(*dsn, os.Getenv("CATALOG_DSN")), *maxWork<<20, append([]string{*folder}, filepath.SplitList(*locations)...))
+	if flag.NArg() > 0 {
+		fmt.Fprintln(os.Stderr, "the server takes only flags; -help lists them")
+		os.Exit(1)
 	}
-	if err != nil {
+
+	database := cmp.Or(*dsn, os.Getenv("CATALOG_DSN"))
+	folders := append([]string{*folder}, filepath.SplitList(*locations)...)
+	if err := run(*listen, database, *maxWork<<20, folders); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -46,6 +49,7 @@ func run(listen, dsn string, maxWork int64, folders []string) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
+
 	s, err := openServer(ctx, dsn, folders...)
 	if err != nil {
 		return err
@@ -62,6 +66,7 @@ func run(listen, dsn string, maxWork int64, folders []string) error {
 		ReadHeaderTimeout: 10 * time.Second,
 		ReadTimeout:       time.Minute, // for the whole request
 	}
+
 	failed := make(chan error, 1)
 	go func() { failed <- httpServer.Serve(listener) }()
 	select {
@@ -78,10 +83,14 @@ func run(listen, dsn string, maxWork int64, folders []string) error {
 // withHealth adds two probes that need no token. /healthz shows that the process runs, and /readyz also checks the database.
 func (s *server) withHealth(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		switch {
-		case r.URL.Path == "/readyz" && s.exec(r.Context(), "SELECT 1 FROM namespaces LIMIT 1") != nil:
-			http.Error(w, "the database is unavailable", http.StatusServiceUnavailable)
-		case r.URL.Path == "/readyz", r.URL.Path == "/healthz":
+		switch r.URL.Path {
+		case "/healthz":
+			fmt.Fprintln(w, "ok")
+		case "/readyz":
+			if err := s.exec(r.Context(), "SELECT 1 FROM namespaces LIMIT 1"); err != nil {
+				http.Error(w, "the database is unavailable", http.StatusServiceUnavailable)
+				return
+			}
 			fmt.Fprintln(w, "ok")
 		default:
 			next.ServeHTTP(w, r)

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"net/http"
@@ -29,16 +28,22 @@ func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespace
 func (s *server) newNamespace(ctx context.Context, request catalog.CreateNamespaceRequest) (*namespaceRow, error) {
 	levels := request.Namespace
 	row := &namespaceRow{Name: joined(levels), Properties: map[string]string{}}
-	if err := cmp.Or(checkName(row.Name), row.setProperties(request.Properties)); err != nil {
+	if err := checkName(row.Name); err != nil {
+		return nil, err
+	}
+	if err := row.setProperties(request.Properties); err != nil {
 		return nil, err
 	}
 	if err := s.files.CheckNamespaceLocation(row.Properties["location"]); err != nil {
 		return nil, err
 	}
+
 	if parent := joined(levels[:len(levels)-1]); parent != "" {
-		if _, err := s.findNamespace(ctx, parent); isNotFound(err) { // the spec has no 404 for this operation
+		_, err := s.findNamespace(ctx, parent)
+		if isNotFound(err) { // the spec has no 404 for this operation
 			return nil, runtime.Errorf(http.StatusBadRequest, "", "Parent namespace does not exist: %s", withDots(parent))
-		} else if err != nil {
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -62,11 +67,15 @@ func (s *server) listNamespaces(ctx context.Context, in catalog.ListNamespacesIn
 		return nil, err
 	}
 	page, next, err := metadata.SelectPage(names, in.PageToken, in.PageSize)
+	if err != nil {
+		return nil, err
+	}
+
 	var namespaces []catalog.Namespace
 	for _, name := range page {
 		namespaces = append(namespaces, strings.Split(name, separator))
 	}
-	return &catalog.ListNamespacesResponse{Namespaces: namespaces, NextPageToken: next}, err
+	return &catalog.ListNamespacesResponse{Namespaces: namespaces, NextPageToken: next}, nil
 }
 
 // childNamespaces returns the namespaces directly below a parent. An empty parent is the top level.
@@ -78,8 +87,14 @@ func (s *server) childNamespaces(ctx context.Context, parent string) (names []st
 		}
 		prefix = parent + separator
 	}
+
 	err = s.conn(ctx).NewSelect().Table("namespaces").Column("name").Where("substr(name, 1, length(?0)) = ?0", prefix).Scan(ctx, &names)
-	return slices.DeleteFunc(names, func(name string) bool { return strings.Contains(name[len(prefix):], separator) }), timeoutAs503(ctx, err)
+	if err != nil {
+		return nil, timeoutAs503(ctx, err)
+	}
+
+	isDeeper := func(name string) bool { return strings.Contains(name[len(prefix):], separator) }
+	return slices.DeleteFunc(names, isDeeper), nil
 }
 
 func (s *server) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMetadataInput) (*catalog.GetNamespaceResponse, error) {
@@ -100,7 +115,9 @@ func (s *server) namespaceExists(ctx context.Context, in catalog.NamespaceExists
 	return err
 }
 
-func (s *server) updateProperties(ctx context.Context, in catalog.UpdatePropertiesInput) (*catalog.UpdateNamespacePropertiesResponse, error) {
+func (s *server) updateProperties(
+	ctx context.Context, in catalog.UpdatePropertiesInput,
+) (*catalog.UpdateNamespacePropertiesResponse, error) {
 	row, err := s.findNamespace(ctx, joined(in.NamespaceLevels()))
 	if err != nil {
 		return nil, err
@@ -110,6 +127,7 @@ func (s *server) updateProperties(ctx context.Context, in catalog.UpdateProperti
 			return nil, err
 		}
 	}
+
 	var removed, missing []string
 	for _, name := range in.Body.Removals {
 		if _, ok := row.Properties[name]; ok {
@@ -122,10 +140,16 @@ func (s *server) updateProperties(ctx context.Context, in catalog.UpdateProperti
 	if err := row.setProperties(in.Body.Updates); err != nil {
 		return nil, err
 	}
+
 	_, err = s.conn(ctx).NewUpdate().Model(row).WherePK().Exec(ctx)
+	if err != nil {
+		return nil, timeoutAs503(ctx, err)
+	}
 	return &catalog.UpdateNamespacePropertiesResponse{
-		Updated: slices.Sorted(maps.Keys(in.Body.Updates)), Removed: removed, Missing: nullable.NewNullableWithValue(missing),
-	}, timeoutAs503(ctx, err)
+		Updated: slices.Sorted(maps.Keys(in.Body.Updates)),
+		Removed: removed,
+		Missing: nullable.NewNullableWithValue(missing),
+	}, nil
 }
 
 func (row *namespaceRow) setProperties(properties map[string]string) error {
@@ -158,4 +182,10 @@ func (s *server) dropNamespace(ctx context.Context, in catalog.DropNamespaceInpu
 }
 
 // valueOf returns the value of an optional field, or the zero value if the field is missing.
-func valueOf[T any](optional *T) T { return *cmp.Or(optional, new(T)) }
+func valueOf[T any](optional *T) T {
+	if optional == nil {
+		var zero T
+		return zero
+	}
+	return *optional
+}

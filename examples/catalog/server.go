@@ -33,13 +33,15 @@ type server struct {
 func openServer(ctx context.Context, dsn string, folders ...string) (s *server, err error) {
 	s = &server{}
 	file := filepath.Join(folders[0], sqliteFile)
-	if s.files, err = metadata.OpenWarehouse(folders, file); err != nil { // no client may choose the database as a location
+	s.files, err = metadata.OpenWarehouse(folders, file) // no client may choose the database as a location
+	if err != nil {
 		return nil, err
 	}
 	db, err := openDatabase(ctx, file, dsn)
 	if err != nil {
 		return nil, err
 	}
+
 	// The handlers need transactional mode: each change of the catalog runs in a transaction, which
 	// also stores the response for retries.
 	config := runtime.Config{Mode: runtime.ModeTransactional}
@@ -48,6 +50,7 @@ func openServer(ctx context.Context, dsn string, folders ...string) (s *server, 
 		db.Close()
 		return nil, err
 	}
+
 	s.guard = guard
 	s.conn = func(ctx context.Context) bun.IDB { return sqlstore.DB(ctx, db) }
 	s.closeDB = func() error { return errors.Join(closeGuard(), db.Close()) }

@@ -68,7 +68,8 @@ func catalogCases() []string {
 
 // TestStagedTable calls handlers without HTTP.
 func TestStagedTable(t *testing.T) {
-	s, ctx := newTestServer(t, ""), t.Context()
+	s := newTestServer(t, "")
+	ctx := t.Context()
 	sales := catalog.CreateNamespaceRequest{Namespace: []string{"sales"}}
 	if _, err := s.createNamespace(ctx, catalog.CreateNamespaceInput{Body: sales}); err != nil {
 		t.Fatal(err)

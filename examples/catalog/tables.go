@@ -18,14 +18,23 @@ func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (
 	if err != nil {
 		return nil, err
 	}
+
 	e := entry{kindTable, joined(in.NamespaceLevels()), in.Body.Name}
 	if err := s.reserveName(ctx, e, false); err != nil {
 		return nil, err
 	}
 	if valueOf(in.Body.StageCreate) { // the client writes its files, and creates the table with a commit
-		return &catalog.LoadTableResult{Metadata: table.JSON()}, s.files.Write(ctx, &table.File)
+		if err := s.files.Write(ctx, &table.File); err != nil {
+			return nil, err
+		}
+		return &catalog.LoadTableResult{Metadata: table.JSON()}, nil
 	}
-	return tableResult(ctx, table), s.save(ctx, e, &table.File)
+
+	result := tableResult(ctx, table)
+	if err := s.save(ctx, e, &table.File); err != nil {
+		return nil, err
+	}
+	return result, nil
 }
 
 func (s *server) registerTable(ctx context.Context, in catalog.RegisterTableInput) (*catalog.LoadTableResult, error) {
@@ -37,7 +46,12 @@ func (s *server) registerTable(ctx context.Context, in catalog.RegisterTableInpu
 	if err != nil {
 		return nil, err
 	}
-	return tableResult(ctx, table), s.setFile(ctx, e, &table.File)
+
+	result := tableResult(ctx, table)
+	if err := s.setFile(ctx, e, &table.File); err != nil {
+		return nil, err
+	}
+	return result, nil
 }
 
 // tableResult returns the response with a table, and sets the header ETag.
@@ -58,9 +72,13 @@ func (s *server) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cat
 		return nil, err
 	}
 	text, etag, err := table.SelectSnapshots(string(valueOf(in.Snapshots)))
-	if err != nil || runtime.NotModified(ctx, etag) {
+	if err != nil {
 		return nil, err
 	}
+	if runtime.NotModified(ctx, etag) { // the client has this version, and gets 304
+		return nil, nil
+	}
+
 	result := &catalog.LoadTableResult{Metadata: text}
 	result.MetadataLocation.Set(location)
 	return result, nil

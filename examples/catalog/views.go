@@ -21,7 +21,11 @@ func (s *server) createView(ctx context.Context, in catalog.CreateViewInput) (*c
 	if err := s.reserveName(ctx, e, false); err != nil {
 		return nil, err
 	}
-	return viewResult(view), s.save(ctx, e, &view.File)
+
+	if err := s.save(ctx, e, &view.File); err != nil {
+		return nil, err
+	}
+	return viewResult(view), nil
 }
 
 func (s *server) registerView(ctx context.Context, in catalog.RegisterViewInput) (*catalog.LoadViewResult, error) {
@@ -33,7 +37,11 @@ func (s *server) registerView(ctx context.Context, in catalog.RegisterViewInput)
 	if err != nil {
 		return nil, err
 	}
-	return viewResult(view), s.setFile(ctx, e, &view.File)
+
+	if err := s.setFile(ctx, e, &view.File); err != nil {
+		return nil, err
+	}
+	return viewResult(view), nil
 }
 
 func (s *server) loadView(ctx context.Context, in catalog.LoadViewInput) (*catalog.LoadViewResult, error) {
@@ -54,10 +62,13 @@ func (s *server) replaceView(ctx context.Context, in catalog.ReplaceViewInput) (
 	if err != nil {
 		return nil, err
 	}
+
 	if next != current {
-		err = s.save(ctx, e, &next.File)
+		if err := s.save(ctx, e, &next.File); err != nil {
+			return nil, err
+		}
 	}
-	return viewResult(next), err
+	return viewResult(next), nil
 }
 
 // findView returns a view or a 404. In a transaction, it locks the view.

@@ -46,7 +46,8 @@ func serve(address, token string) error {
 		return err
 	}
 	handler := newRouter(&shop{}, guard, customers{token: "customer"})
-	return (&http.Server{Addr: address, Handler: handler, ReadHeaderTimeout: time.Minute}).ListenAndServe()
+	server := &http.Server{Addr: address, Handler: handler, ReadHeaderTimeout: time.Minute}
+	return server.ListenAndServe()
 }
 
 func newGuard(records store.Store) (*runtime.Guard, error) {
@@ -69,7 +70,8 @@ type customers map[string]string
 func (known customers) authenticate(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		r := c.Request()
-		token := cmp.Or(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "), r.Header.Get("X-Badge"), c.QueryParam("link"))
+		bearer := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+		token := cmp.Or(bearer, r.Header.Get("X-Badge"), c.QueryParam("link"))
 		if cookie, err := r.Cookie("visit"); err == nil {
 			token = cmp.Or(token, cookie.Value)
 		}

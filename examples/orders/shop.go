@@ -40,7 +40,10 @@ func (s *shop) createOrder(ctx context.Context, in api.CreateOrderInput) (*api.O
 	if in.Body.GetQuantity() > left {
 		return nil, api.CreateOrderError409(api.Failure{Reason: "Too few items", InStock: &left})
 	}
-	in.Body.ID, in.Body.Shop = new(int64(len(s.orders)+1)), &in.XShop
+
+	id := int64(len(s.orders) + 1)
+	in.Body.ID = &id
+	in.Body.Shop = &in.XShop
 	s.orders = append(s.orders, order{runtime.Principal(ctx), in.Body})
 	return &in.Body, nil
 }
@@ -48,7 +51,9 @@ func (s *shop) createOrder(ctx context.Context, in api.CreateOrderInput) (*api.O
 func (s *shop) getOrder(ctx context.Context, in api.GetOrderInput) (*api.Order, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if in.ID < 1 || in.ID > int64(len(s.orders)) || s.orders[in.ID-1].customer != runtime.Principal(ctx) {
+
+	exists := in.ID >= 1 && in.ID <= int64(len(s.orders))
+	if !exists || s.orders[in.ID-1].customer != runtime.Principal(ctx) {
 		return nil, api.GetOrderErrorDefault(http.StatusNotFound, api.Failure{Reason: "No such order"})
 	}
 	return new(s.orders[in.ID-1].body), nil
