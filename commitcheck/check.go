@@ -98,13 +98,19 @@ func (c *Commit) check(t *table) Result {
 // checkAbsent returns the result for a commit whose snapshots the table does not mention. A commit
 // is atomic, so a proof for one of its snapshots is enough.
 func (c *Commit) checkAbsent(t *table) Result {
-	isSameTable, isAbsent, isSuperseded := c.assertedUUID != "", false, false
+	isSameTable := c.assertedUUID != ""
+	var isAbsent, isSuperseded bool
 	for _, added := range c.snapshots {
-		isSameTable = isSameTable || added.hasParent() && t.mentions(*added.Parent)
 		isAbsent = isAbsent || t.neverHad(added)
-		// Iceberg accepts a used sequence number from a snapshot without a parent.
-		isSuperseded = isSuperseded || added.Sequence > 0 && added.hasParent() && t.hasSequence(added.Sequence)
+		if !added.hasParent() {
+			continue // Iceberg accepts a used sequence number from such a snapshot
+		}
+		isSameTable = isSameTable || t.mentions(*added.Parent)
+		if added.Sequence > 0 {
+			isSuperseded = isSuperseded || t.hasSequence(added.Sequence)
+		}
 	}
+
 	switch {
 	case !isAbsent:
 		return Result{KeepFiles: len(t.Snapshots) > 0}

@@ -104,13 +104,15 @@ func (c *Commit) add(commit []byte) error {
 // IsRecognizable reports whether the commit adds a snapshot, or creates a table with a UUID. For
 // other commits, [Commit.Check] always returns [Unknown].
 func (c *Commit) IsRecognizable() bool {
-	return len(c.snapshots) > 0 || c.creates && c.assignedUUID != ""
+	createsWithUUID := c.creates && c.assignedUUID != ""
+	return len(c.snapshots) > 0 || createsWithUUID
 }
 
 // FitsAnyTable reports whether the commit has updates, but requires neither a UUID, nor a snapshot of a ref, nor
 // that its table does not exist. A new table of the same name would then accept it too.
 func (c *Commit) FitsAnyTable() bool {
-	return len(c.actions) > 0 && c.assertedUUID == "" && len(c.assertedRefs) == 0 && !c.creates
+	identifiesTable := c.assertedUUID != "" || len(c.assertedRefs) > 0 || c.creates
+	return len(c.actions) > 0 && !identifiesTable
 }
 
 // Creates reports whether the commit requires that its table does not exist.

@@ -41,8 +41,13 @@ func (c *Commit) compare(t *table) (inEffect, isKnown bool) {
 		id := strconv.FormatInt(*added.ID, 10)
 		found, exists := t.byID()[*added.ID]
 		e.added[id] = added
-		e.set("snapshots", id, exists && found.ManifestList == added.ManifestList || !exists && !t.neverHad(added))
+		if exists {
+			e.set("snapshots", id, found.ManifestList == added.ManifestList)
+		} else { // the snapshot may have expired
+			e.set("snapshots", id, !t.neverHad(added))
+		}
 	}
+
 	for _, text := range c.texts {
 		for _, update := range decodeValue([]byte(text)).get("updates").elements() {
 			if !e.compareUpdate(update) {
@@ -127,15 +132,20 @@ func (e *effects) hasProperty(name, want string) bool {
 
 // hasRef reports whether the update set-snapshot-ref is in effect.
 func (e *effects) hasRef(u value) bool {
-	name, id := u.get("ref-name").text(), u.get("snapshot-id").text()
+	name := u.get("ref-name").text()
+	id := u.get("snapshot-id").text()
 	ref := e.table.member("refs").get(name)
 	added, isAdded := e.added[id]
 	for _, setting := range []string{"max-ref-age-ms", "max-snapshot-age-ms", "min-snapshots-to-keep"} {
-		// Some catalogs keep the settings of a branch if an append omits them.
-		if want := u.get(setting); want.text() != ref.get(setting).text() && !(isAdded && want.isNull()) {
+		want := u.get(setting)
+		if isAdded && want.isNull() {
+			continue // some catalogs keep the settings of a branch if an append omits them
+		}
+		if want.text() != ref.get(setting).text() {
 			return false
 		}
 	}
+
 	isTag := strings.EqualFold(u.get("type").text(), "tag")
 	if isTag != strings.EqualFold(ref.get("type").text(), "tag") {
 		return false

@@ -9,13 +9,43 @@ type list struct {
 }
 
 var lists = []list{
-	{"schemas", "schema-id", "current-schema-id", "add-schema", "schema", "set-current-schema", "schema-id", "remove-schemas", "schema-ids"},
-	{"partition-specs", "spec-id", "default-spec-id", "add-spec", "spec", "set-default-spec", "spec-id", "remove-partition-specs", "spec-ids"},
-	{"sort-orders", "order-id", "default-sort-order-id", "add-sort-order", "sort-order", "set-default-sort-order", "sort-order-id", "", ""},
-	{"versions", "version-id", "current-version-id", "add-view-version", "view-version", "set-current-view-version", "view-version-id", "", ""},
-	{"statistics", "snapshot-id", "", "set-statistics", "statistics", "", "", "remove-statistics", "snapshot-id"},
-	{"partition-statistics", "snapshot-id", "", "set-partition-statistics", "partition-statistics", "", "", "remove-partition-statistics", "snapshot-id"},
-	{"encryption-keys", "key-id", "", "add-encryption-key", "encryption-key", "", "", "remove-encryption-key", "key-id"},
+	{
+		member: "schemas", id: "schema-id", current: "current-schema-id",
+		add: "add-schema", added: "schema",
+		choose: "set-current-schema", chosen: "schema-id",
+		remove: "remove-schemas", removed: "schema-ids",
+	},
+	{
+		member: "partition-specs", id: "spec-id", current: "default-spec-id",
+		add: "add-spec", added: "spec",
+		choose: "set-default-spec", chosen: "spec-id",
+		remove: "remove-partition-specs", removed: "spec-ids",
+	},
+	{
+		member: "sort-orders", id: "order-id", current: "default-sort-order-id",
+		add: "add-sort-order", added: "sort-order",
+		choose: "set-default-sort-order", chosen: "sort-order-id",
+	},
+	{
+		member: "versions", id: "version-id", current: "current-version-id",
+		add: "add-view-version", added: "view-version",
+		choose: "set-current-view-version", chosen: "view-version-id",
+	},
+	{
+		member: "statistics", id: "snapshot-id",
+		add: "set-statistics", added: "statistics",
+		remove: "remove-statistics", removed: "snapshot-id",
+	},
+	{
+		member: "partition-statistics", id: "snapshot-id",
+		add: "set-partition-statistics", added: "partition-statistics",
+		remove: "remove-partition-statistics", removed: "snapshot-id",
+	},
+	{
+		member: "encryption-keys", id: "key-id",
+		add: "add-encryption-key", added: "encryption-key",
+		remove: "remove-encryption-key", removed: "key-id",
+	},
 }
 
 // listState has the definitions of the elements of a list.
@@ -31,7 +61,8 @@ func (e *effects) stateOf(l list) *listState {
 		s := &listState{byID: map[string]string{}, has: map[string]bool{}}
 		for _, element := range e.table.member(l.member).elements() {
 			definition := element.definition()
-			s.byID[element.get(l.id).text()], s.has[definition] = definition, true
+			s.byID[element.get(l.id).text()] = definition
+			s.has[definition] = true
 		}
 		e.lists[l.member] = s
 	}
@@ -72,7 +103,10 @@ func (e *effects) compareList(l list, action string, u value) {
 	case action == l.add:
 		e.set(l.member, s.lastAdded, s.has[s.lastAdded])
 	default:
-		want, current := u.get(l.chosen).text(), e.table.member(l.current).text()
-		e.set(l.current, "", current != "" && (want == current || want == "-1" && s.byID[current] == s.lastAdded))
+		want := u.get(l.chosen).text()
+		current := e.table.member(l.current).text()
+		choosesLastAdded := want == "-1" && s.byID[current] == s.lastAdded
+		isChosen := want == current || choosesLastAdded
+		e.set(l.current, "", current != "" && isChosen)
 	}
 }

@@ -16,7 +16,8 @@ func (c *Commit) isBehindBase(t *table) bool {
 		return false
 	}
 	first := c.snapshots[0]
-	return first.hasParent() && !t.mentions(*first.Parent) || t.lastSequence() < first.Sequence-1
+	lacksParent := first.hasParent() && !t.mentions(*first.Parent)
+	return lacksParent || t.lastSequence() < first.Sequence-1
 }
 
 // mayBeOlderThanBase reports whether a version of the commit's table may be older than the base. A version
@@ -26,5 +27,6 @@ func (c *Commit) mayBeOlderThanBase(t *table) bool {
 	if len(c.snapshots) == 0 || t.hasUsedSequence(c.snapshots[0]) {
 		return false
 	}
-	return c.isBehindBase(t) || t.Updated != 0 && t.Updated < c.snapshots[0].Time
+	isOlderThanSnapshot := t.Updated != 0 && t.Updated < c.snapshots[0].Time
+	return c.isBehindBase(t) || isOlderThanSnapshot
 }

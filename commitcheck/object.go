@@ -29,7 +29,8 @@ func (o Object) Footprint(operation string, body []byte) string {
 	case rule.Effect == iceberg.Drop && rule.Kind == iceberg.Namespace:
 		return fmt.Sprintf("%q", o.Properties)
 	case rule.Effect == iceberg.SetProperties:
-		request, touched := iceberg.ParsePropertyChanges(body), maps.Clone(o.Properties)
+		request := iceberg.ParsePropertyChanges(body)
+		touched := maps.Clone(o.Properties)
 		maps.DeleteFunc(touched, func(name, _ string) bool {
 			_, isUpdated := request.Updates[name]
 			return !isUpdated && !slices.Contains(request.Removals, name)
@@ -70,7 +71,8 @@ func uuidOf(metadata []byte) string {
 
 // HasProperties reports whether a namespace has the result of the body of an updateProperties request.
 func (o Object) HasProperties(body []byte) bool {
-	request, updated := iceberg.ParsePropertyChanges(body), maps.Collect(maps.All(o.Properties))
+	request := iceberg.ParsePropertyChanges(body)
+	updated := maps.Collect(maps.All(o.Properties))
 	maps.Copy(updated, request.Updates)
 	for _, name := range request.Removals {
 		delete(updated, name)

@@ -92,8 +92,11 @@ func (c *Commit) isAbsent(t *table, attempts Attempts) bool {
 // Nessie. Only a later snapshot can have inherited the files.
 func (c *Commit) mayBeInGap(t *table, attempts Attempts) bool {
 	return slices.ContainsFunc(c.snapshots, func(added snapshot) bool {
+		if t.mentions(*added.ID) {
+			return true
+		}
 		isLater := func(s snapshot) bool { return s.Time >= added.Time }
-		return t.mentions(*added.ID) || !attempts.AreKnown && slices.ContainsFunc(t.Snapshots, isLater)
+		return !attempts.AreKnown && slices.ContainsFunc(t.Snapshots, isLater)
 	})
 }
 
@@ -117,7 +120,8 @@ func (c *Commit) isOutdated(t *table) bool {
 	return slices.ContainsFunc(decodeValue([]byte(c.texts[0])).get("requirements").elements(), func(requirement value) bool {
 		kind := strings.ToLower(requirement.get("type").text())
 		if kind == "assert-ref-snapshot-id" {
-			have, want := t.head(requirement.get("ref").text()), requirement.get("snapshot-id").text()
+			have := t.head(requirement.get("ref").text())
+			want := requirement.get("snapshot-id").text()
 			id, err := strconv.ParseInt(want, 10, 64)
 			knowsBase := len(c.snapshots) > 0 || err != nil || t.mentions(id)
 			return have != "" && have != want && knowsBase

@@ -41,7 +41,8 @@ func ParseTransaction(body []byte) (*Request, error) {
 	if err := json.Unmarshal(body, &transaction); err != nil {
 		return nil, fmt.Errorf("commitcheck: invalid transaction: %w", err)
 	}
-	request, byName := &Request{}, map[string]*Commit{}
+	request := &Request{}
+	byName := map[string]*Commit{}
 	for i, text := range transaction.Changes {
 		var change struct {
 			Identifier struct {
@@ -96,7 +97,8 @@ func (r *Request) Resolve(load func(Change) (metadata []byte, err error)) (Resol
 
 func (r *Request) resolve(load tableLoader) (Resolution, error) {
 	deciding, others := r.splitChanges()
-	tables, inEffect := tally{states: map[State]bool{}}, true
+	tables := tally{states: map[State]bool{}}
+	inEffect := true
 	for _, change := range deciding {
 		t, err := load(change)
 		if err != nil {

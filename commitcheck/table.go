@@ -57,7 +57,8 @@ func (t *table) head(ref string) string {
 // mentions reports whether the table has a snapshot, or names it as a parent or in the log.
 func (t *table) mentions(id int64) bool {
 	return slices.Contains(t.Log, logEntry{id}) || slices.ContainsFunc(t.Snapshots, func(s snapshot) bool {
-		return *s.ID == id || s.hasParent() && *s.Parent == id
+		isChild := s.hasParent() && *s.Parent == id
+		return *s.ID == id || isChild
 	})
 }
 
@@ -109,10 +110,12 @@ func (t *table) descendsFrom(head int64, added snapshot) bool {
 		switch {
 		case head == *added.ID:
 			return true
-		case added.hasParent() && head == *added.Parent, exists && (!s.hasParent() || s.Sequence < added.Sequence):
+		case added.hasParent() && head == *added.Parent:
 			return false
 		case !exists:
 			return slices.Contains(t.Log, logEntry{*added.ID})
+		case !s.hasParent() || s.Sequence < added.Sequence: // no ancestor of s can be the added snapshot
+			return false
 		}
 		head = *s.Parent
 	}

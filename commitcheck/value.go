@@ -75,7 +75,8 @@ func (v value) appendDefinition(out []byte, member string) []byte {
 		}
 		return append(out, '}')
 	}
-	elements, text := v.elements(), v.text()
+	elements := v.elements()
+	text := v.text()
 	switch member {
 	case "identifier-field-ids":
 		slices.SortFunc(elements, func(a, b value) int { return strings.Compare(a.text(), b.text()) })
