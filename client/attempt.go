@@ -31,7 +31,10 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	if refusal, ok := errors.AsType[*StatusError](a.err); ok && !l.unprotected {
 		// Iceberg's clients have their own errors for a 5xx of the catalog.
 		isCatalogFailure := refusal.Status >= 500 && refusal.Type+refusal.Message != "" && !l.options.ResolveCommits
-		if isCatalogFailure || !l.mayHaveApplied || l.options.ResolveCommits && isDeclined(a.response) {
+		if isCatalogFailure || !l.mayHaveApplied {
+			return a.response, nil
+		}
+		if l.options.ResolveCommits && isDeclined(a.response) { // the caller may retry without a key
 			return a.response, nil
 		}
 	}
@@ -77,11 +80,14 @@ func (l *retryLoop) record(a *attempt) {
 	if l.changesNothing {
 		l.recordHarmless(a)
 	}
-	l.lastResponse, l.mayHaveApplied = a.response, l.mayHaveApplied || a.mayHaveApplied
+	l.lastResponse = a.response
+	l.mayHaveApplied = l.mayHaveApplied || a.mayHaveApplied
 	if l.attempts == 1 {
 		l.first = *a
 	}
-	if l.forDuckDB && l.standard.Effect == iceberg.Commit && l.standard.ReturnsObject() && a.cutSuccess != nil {
+
+	commitsOneObject := l.standard.Effect == iceberg.Commit && l.standard.ReturnsObject()
+	if l.forDuckDB && commitsOneObject && a.cutSuccess != nil {
 		l.cutSuccess = a.cutSuccess
 	} else if l.cutSuccess != nil { // further retries could outlast DuckDB's timeout
 		a.retry = false
@@ -110,7 +116,8 @@ func preventResend(r *http.Request) {
 	if !hasKey && !hasOldKey {
 		return
 	}
-	if r.GetBody = nil; r.Body == nil || r.Body == http.NoBody {
+	r.GetBody = nil
+	if r.Body == nil || r.Body == http.NoBody {
 		r.Body = io.NopCloser(strings.NewReader(""))
 	}
 }
@@ -128,11 +135,15 @@ func (l *retryLoop) read(response *http.Response, repeated bool) attempt {
 	}
 	a := readResponse(response, l.options.MaxBuffer, func(a *attempt, text []byte) {
 		a.classify(text, l.mayHaveApplied || repeated)
-		if a.err == nil && l.unprotected && !isSuccess(response.StatusCode) && !isReplayed(response) {
+		if a.err != nil || isSuccess(response.StatusCode) {
+			return
+		}
+		if l.unprotected && !isReplayed(response) {
 			a.err = newStatusError(response, text) // the earlier request may be the reason for this refusal
 		}
 	})
-	a.mayHaveApplied, a.wasResent = a.mayHaveApplied || repeated, repeated
+	a.mayHaveApplied = a.mayHaveApplied || repeated
+	a.wasResent = repeated
 	return a
 }
 

@@ -63,7 +63,9 @@ func (c *commitLoop) recallEarlierRequests() (hasSameKey bool) {
 	c.isRepeated = c.transport.sentCommits.add(c.digest)
 	c.mayHaveApplied = c.mayHaveApplied || c.isRepeated
 	wasDeclined := c.transport.declinedCommits.remove(c.digest)
-	hasSameKey = c.keyed && !c.unprotected && (c.hasCallersKey || !c.isRepeated)
+
+	isRepeatedWithNewKey := c.isRepeated && !c.hasCallersKey
+	hasSameKey = c.keyed && !c.unprotected && !isRepeatedWithNewKey
 	c.history = commitcheck.Attempts{MayHaveApplied: c.mayHaveApplied && !wasDeclined, AreKnown: hasSameKey || wasDeclined}
 	return hasSameKey
 }
@@ -71,7 +73,10 @@ func (c *commitLoop) recallEarlierRequests() (hasSameKey bool) {
 // needsNoLoad reports whether a failed commit was not applied, and no load can tell more. The commit has
 // not reached the catalog, or the loads would be denied or redirected too.
 func (c *commitLoop) needsNoLoad() bool {
-	return !c.mayHaveApplied && (c.pending == nil || isDenied(c.cause) || isForwarded(c.pending))
+	if c.mayHaveApplied {
+		return false
+	}
+	return c.pending == nil || isDenied(c.cause) || isForwarded(c.pending)
 }
 
 // forget removes a commit that was not applied from the sent commits. It returns false if the caller
@@ -90,11 +95,16 @@ func (c *commitLoop) sendCommit() *http.Response {
 	if err == nil && isSuccess(response.StatusCode) {
 		return response
 	}
-	if c.pending, c.cause = response, err; err == nil {
+
+	c.pending = response
+	c.cause = err
+	if err == nil {
 		defer response.Body.Close()
 		text, _ := io.ReadAll(io.LimitReader(response.Body, max(c.options.MaxBuffer, maxErrorSize)))
-		response.Body, c.cause = io.NopCloser(bytes.NewReader(text)), newStatusError(response, text)
+		response.Body = io.NopCloser(bytes.NewReader(text))
+		c.cause = newStatusError(response, text)
 	}
+
 	switch {
 	case err == nil && isReplayed(response) && c.history.AreKnown: // the outcome of all attempts
 		c.history.MayHaveApplied = false
@@ -119,7 +129,8 @@ func (c *commitLoop) lookUntilProven() (*http.Response, error) {
 			return nil, c.unresolved(found.err, c.cause)
 		}
 		pause, stop := c.nextPause(n, attempt{retry: true, response: c.lastResponse})
-		if c.lastResponse = nil; stop == nil {
+		c.lastResponse = nil
+		if stop == nil {
 			stop = c.options.Clock.Wait(ctx, pause)
 		}
 		if stop != nil {
@@ -142,7 +153,8 @@ func (c *commitLoop) isLastLook(found finding, maySend bool) bool {
 		return true
 	}
 	// The tables may use the files, and no attempt is going to complete the proof.
-	return found.KeepFiles && found.err == nil && !maySend && !c.mayBeHalfway(found)
+	mayUseFiles := found.KeepFiles && found.err == nil
+	return mayUseFiles && !maySend && !c.mayBeHalfway(found)
 }
 
 // giveUp returns the result for the caller if a limit ends the loop after look number n.
@@ -165,19 +177,25 @@ func (c *commitLoop) isDeclined() bool { return c.pending != nil && isDeclined(c
 
 // conclude returns the response for the caller after look number n, or nil without proof.
 func (c *commitLoop) conclude(found finding, n int) *http.Response {
+	isRefused := c.pending != nil && !c.isDeclined()
 	switch {
-	case found.InEffect, found.Superseded && (c.pending == nil || c.isDeclined()):
+	case found.InEffect:
+		return c.respond(found)
+	case found.Superseded && !isRefused:
 		return c.respond(found)
 	case c.pending == nil || found.hasPart():
 		return nil
 	case c.isDeclined():
 		return c.concludeDeclined(found, n)
 	}
+
 	c.history.IsConflict = c.pending.StatusCode == http.StatusConflict
 	history := c.history
 	// A gateway may have declined an attempt that was applied, and a load that lags hides this. The conflict of
 	// the loop's own repetition must not delete files that a direct connection would have kept.
-	history.MayHaveApplied = history.MayHaveApplied || history.IsConflict && !c.keyed && c.attempts > 1
+	if history.IsConflict && !c.keyed && c.attempts > 1 {
+		history.MayHaveApplied = true
+	}
 	if found.allowsRefusal(history) && c.forget() {
 		return c.pending
 	}
@@ -193,7 +211,8 @@ func (c *commitLoop) concludeDeclined(found finding, n int) *http.Response {
 		return nil // after the first 503, the loop itself may send the commit again
 	}
 	// The caller decides about a retry, as on a direct connection.
-	if isSameTable := found.State == commitcheck.NotApplied || found.KeepFiles; isSameTable && !c.history.MayHaveApplied {
+	isSameTable := found.State == commitcheck.NotApplied || found.KeepFiles
+	if isSameTable && !c.history.MayHaveApplied {
 		c.transport.declinedCommits.add(c.digest)
 	}
 	return c.pending
@@ -202,20 +221,28 @@ func (c *commitLoop) concludeDeclined(found finding, n int) *http.Response {
 // maySend reports whether the commit may be sent again after look number n.
 func (c *commitLoop) maySend(found finding, n int) bool {
 	isAbsent := found.State == commitcheck.NotApplied
-	failure, hasStatus := errors.AsType[*StatusError](c.cause)
 	switch {
 	case found.hasPart(), found.err != nil && n < looksBeforeBlindSend:
 		return false
 	case c.attempts == 0: // on a direct connection, the catalog would get the caller's repetition
 		return !found.KeepFiles || c.history.AreKnown
-	case c.keyed, hasStatus && !isTemporary(failure.Status) && !failure.Unrecognized: // retries with a key are used up
+	case c.keyed: // retries with a key are used up
+		return false
+	case isFinalFailure(c.cause):
 		return false
 	case c.pending != nil:
 		return isAbsent && c.isDeclined()
 	case c.forDuckDB && c.attempts == 1 && !c.isRepeated: // it would repeat the commit after the last look
 		return !found.KeepFiles
 	}
-	return c.lookup.commit.IsSafeToRepeat() && (isAbsent || found.err != nil)
+	mayBeAbsent := isAbsent || found.err != nil
+	return c.lookup.commit.IsSafeToRepeat() && mayBeAbsent
+}
+
+// isFinalFailure reports whether err is an error response of the catalog that a retry would get again.
+func isFinalFailure(err error) bool {
+	failure, hasStatus := errors.AsType[*StatusError](err)
+	return hasStatus && !isTemporary(failure.Status) && !failure.Unrecognized
 }
 
 // unresolved returns the error for a request without proof. limit may be nil.
@@ -256,7 +283,8 @@ func (c *commitLoop) sendAndWatch() (*http.Response, error) {
 		if err == nil {
 			response.Body.Close()
 		}
-		response, err = c.respond(found), nil
+		response = c.respond(found)
+		err = nil
 	}
 	cancelAfterBody(response, stopSending)
 	return response, err

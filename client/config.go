@@ -114,9 +114,11 @@ func newRead(ctx context.Context, mutation *http.Request, op *runtime.Operation,
 // cacheConfig caches the configuration in the response to a caller's request. The caller
 // can still read the complete body.
 func (t *Transport) cacheConfig(r *http.Request, response *http.Response) {
-	if r.Method != http.MethodGet && r.Method != "" || response.StatusCode != http.StatusOK {
+	isGet := r.Method == http.MethodGet || r.Method == ""
+	if !isGet || response.StatusCode != http.StatusOK {
 		return
 	}
+
 	var servers []string
 	// After a redirect, mutations go to the URL of the first request.
 	for first := r; first != nil && first.URL != nil; first = previousRequest(first) {
@@ -127,6 +129,7 @@ func (t *Transport) cacheConfig(r *http.Request, response *http.Response) {
 	if len(servers) == 0 {
 		return
 	}
+
 	body := response.Body
 	text, err := io.ReadAll(io.LimitReader(body, maxConfigSize))
 	response.Body = streamedBody{io.MultiReader(bytes.NewReader(text), body), body.Close}

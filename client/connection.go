@@ -20,19 +20,25 @@ func (o *Options) roundTrip(r *http.Request) (*http.Response, error) {
 	// The connections must be gone before the next check or attempt, but not much earlier: a healthy catalog can need
 	// two seconds to check a token and load a large table.
 	patience := min(o.CheckInterval, o.AttemptTimeout, firstLoadTimeout) * 3 / 4
-	server, host := origin(r), r.Host
+	server := origin(r)
+	host := r.Host
 	timer := time.AfterFunc(patience, func() {
-		if o.closeIdleConnections(); isHTTP2.Load() {
+		o.closeIdleConnections()
+		if isHTTP2.Load() {
 			o.retireHTTP2Connection(server, host, patience)
 		}
 	})
+
 	response, err := o.Base.RoundTrip(r.WithContext(ctx))
 	if err != nil {
 		timer.Stop()
 		return nil, err
 	}
 	body := response.Body
-	response.Body = streamedBody{body, func() error { timer.Stop(); return body.Close() }}
+	response.Body = streamedBody{body, func() error {
+		timer.Stop()
+		return body.Close()
+	}}
 	return response, nil
 }
 
@@ -51,7 +57,8 @@ func (o *Options) retireHTTP2Connection(server, host string, timeout time.Durati
 	if err != nil {
 		return
 	}
-	request.Host, request.Close = host, true
+	request.Host = host
+	request.Close = true
 	if response, err := o.Base.RoundTrip(request); err == nil {
 		response.Body.Close()
 	}

@@ -52,7 +52,8 @@ func (l *retryLoop) askForNewToken(err error) (*http.Response, error) {
 // the files. So if the key brings none, the server gets the commit as on a direct connection.
 func (c *commitLoop) repeatForDuckDB(hasSameKey bool) (*http.Response, error) {
 	if hasSameKey {
-		c.stopAt, c.awaitsRunning = c.options.Clock.Now(), true
+		c.stopAt = c.options.Clock.Now()
+		c.awaitsRunning = true
 		if response := c.sendCommit(); response != nil {
 			return response, nil
 		}
@@ -60,7 +61,10 @@ func (c *commitLoop) repeatForDuckDB(hasSameKey bool) (*http.Response, error) {
 	if found := c.lookup.look(c.request.Context()); found.InEffect {
 		return c.respond(found), nil
 	}
-	c.keyed, c.stopAt, c.history = false, time.Time{}, commitcheck.Attempts{MayHaveApplied: true}
+
+	c.keyed = false
+	c.stopAt = time.Time{}
+	c.history = commitcheck.Attempts{MayHaveApplied: true}
 	c.request.Header.Del(c.op.KeyHeader)
 	if response := c.sendCommit(); response != nil {
 		return response, nil
@@ -81,10 +85,14 @@ func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error
 	for i := range subjects {
 		subjects[i].before, subjects[i].beforeErr = r.load(ctx, subjects[i].path)
 	}
+
 	l.stopAt = l.options.Clock.Now().Add(duckDBPatience)
 	l.awaitsRestart = l.keyed // if DuckDB reaches its timeout meanwhile, its repetition gets the same key
 	response, err := l.send()
-	if err == nil || !l.mayHaveApplied || !l.duckDBRepeats() || !mayRunAgain && subjects == nil {
+	if err == nil || !l.mayHaveApplied || !l.duckDBRepeats() {
+		return response, err
+	}
+	if !mayRunAgain && subjects == nil { // no load can show that a repetition is harmless
 		return response, err
 	}
 	return nil, l.checkRepetition(r, subjects, start, body, err)
@@ -127,7 +135,10 @@ func (s subject) mayBeAsBefore(now loadedObject, start time.Time) bool {
 	if !now.exists() {
 		return !s.before.exists() && s.beforeErr == nil
 	}
-	return !s.before.exists() && (now.Namespace != nil || iceberg.ExistedBefore(now.Metadata, start))
+	if s.before.exists() {
+		return false
+	}
+	return now.Namespace != nil || iceberg.ExistedBefore(now.Metadata, start)
 }
 
 func (o loadedObject) exists() bool { return o.Location != nil || o.Namespace != nil }

@@ -86,7 +86,10 @@ func (e *Error) Unwrap() []error {
 
 // Timeout reports whether a deadline ended the request. url.Error.Timeout calls it.
 func (e *Error) Timeout() bool {
-	return errors.Is(e, context.DeadlineExceeded) || e.Reason == nil && os.IsTimeout(e.Cause)
+	if errors.Is(e, context.DeadlineExceeded) {
+		return true
+	}
+	return e.Reason == nil && os.IsTimeout(e.Cause)
 }
 
 // IsStateUnknown reports whether the error of a mutation leaves open whether it was applied.

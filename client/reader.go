@@ -114,7 +114,17 @@ func (r *reader) loadPatiently(ctx context.Context, path string) (loadedObject, 
 	for n := 1; ; n++ {
 		object, err := r.load(ctx, path)
 		pause := backoff(r.options, n)
-		if err == nil || isDenied(err) || n == patientLoads || n > 1 && clock.Now().After(end) || clock.Wait(ctx, min(pause, loadPatience)) != nil {
+		if err == nil || isDenied(err) {
+			return object, err
+		}
+
+		if n == patientLoads {
+			return object, err
+		}
+		if n > 1 && clock.Now().After(end) {
+			return object, err
+		}
+		if stop := clock.Wait(ctx, min(pause, loadPatience)); stop != nil {
 			return object, err
 		}
 	}

@@ -20,7 +20,8 @@ func (s *recentSet) add(text string) bool {
 	delete(s.newer, text)
 	delete(s.older, text)
 	if s.newer == nil || len(s.newer) >= recentLimit {
-		s.newer, s.older = map[string]int{}, s.newer
+		s.older = s.newer
+		s.newer = map[string]int{}
 	}
 	s.newer[text] = count + 1
 	return count > 0

@@ -40,10 +40,13 @@ type keyedCall struct {
 
 // begin registers a request with a key. The caller must call end, with the result of timeForRepetition.
 func (k *repetitionKeys) begin(l *retryLoop, digest string) (end func(window time.Duration)) {
-	if earlier, ok := k.byDigest.Load(digest); ok && earlier.(*keyedCall).ended.Err() != nil && k.byDigest.CompareAndDelete(digest, earlier) {
-		l.key, l.hasCallersKey, l.mayHaveApplied = earlier.(*keyedCall).key, true, true
+	if earlier := k.takeEnded(digest); earlier != nil {
+		l.key = earlier.key
+		l.hasCallersKey = true
+		l.mayHaveApplied = true
 		l.request.Header.Set(l.op.KeyHeader, l.key)
 	}
+
 	ended, cancel := context.WithCancel(l.request.Context())
 	call := &keyedCall{l.key, ended}
 	k.byDigest.Store(digest, call)
@@ -56,4 +59,22 @@ func (k *repetitionKeys) begin(l *retryLoop, digest string) (end func(window tim
 			forget()
 		}
 	}
+}
+
+// takeEnded removes and returns the call with a digest, if that call has ended. Otherwise it returns nil.
+func (k *repetitionKeys) takeEnded(digest string) *keyedCall {
+	stored, ok := k.byDigest.Load(digest)
+	if !ok {
+		return nil
+	}
+	call := stored.(*keyedCall)
+	if call.ended.Err() == nil {
+		return nil
+	}
+
+	isTaken := k.byDigest.CompareAndDelete(digest, call)
+	if !isTaken { // a concurrent request has taken the call, or it has expired
+		return nil
+	}
+	return call
 }

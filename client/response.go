@@ -43,15 +43,18 @@ type attempt struct {
 // final response stays readable; it is a streamedBody if it is larger than limit.
 func readResponse(response *http.Response, limit int64, classify func(a *attempt, text []byte)) attempt {
 	a := attempt{response: response}
-	status, body := response.StatusCode, response.Body
+	status := response.StatusCode
+	body := response.Body
 	if isTemporary(status) {
 		defer body.Close()
 		text, _ := io.ReadAll(io.LimitReader(body, maxErrorSize))
 		response.Body = io.NopCloser(bytes.NewReader(text))
-		a.err, a.retry = newStatusError(response, text), true
+		a.err = newStatusError(response, text)
+		a.retry = true
 		a.mayHaveApplied = status != http.StatusTooEarly && status != http.StatusTooManyRequests
 		return a
 	}
+
 	if !isSuccess(status) {
 		limit = max(limit, maxErrorSize)
 	}
@@ -70,7 +73,9 @@ func readResponse(response *http.Response, limit int64, classify func(a *attempt
 	} else {
 		response.Body = streamedBody{io.MultiReader(bytes.NewReader(text), body), body.Close}
 	}
-	if classify(&a, text); a.err != nil {
+
+	classify(&a, text)
+	if a.err != nil {
 		_ = response.Body.Close()
 	}
 	return a
@@ -83,20 +88,26 @@ func (a *attempt) classify(text []byte, mayHaveApplied bool) {
 	status := a.response.StatusCode
 	if isSuccess(status) {
 		if _, large := a.response.Body.(streamedBody); !large && !isCatalogBody(a.response, text) {
-			a.err, a.retry, a.mayHaveApplied = &StatusError{Status: status, Unrecognized: true}, true, true
+			a.err = &StatusError{Status: status, Unrecognized: true}
+			a.retry = true
+			a.mayHaveApplied = true
 		}
 		return
 	}
 	refusal := newStatusError(a.response, text)
 	switch {
 	case isInProgress(a.response, refusal.Type):
-		a.err, a.retry, a.mayHaveApplied = refusal, true, true
+		a.err = refusal
+		a.retry = true
+		a.mayHaveApplied = true
 	case !mayHaveApplied:
-	case status < 400 || status >= 500 || isCallerSpecific(status),
-		refusal.Type == keyReusedType, refusal.Type == gravitinoConflictType:
+	case status < 400 || status >= 500 || isCallerSpecific(status): // says nothing about the earlier attempt
+		a.err = refusal
+	case refusal.Type == keyReusedType, refusal.Type == gravitinoConflictType: // refuses the key, not the mutation
 		a.err = refusal
 	case refusal.Unrecognized && !isReplayed(a.response):
-		a.err, a.retry = refusal, true
+		a.err = refusal
+		a.retry = true
 	}
 }
 
@@ -129,9 +140,13 @@ func isTemporary(status int) bool {
 
 // isDeclined reports whether a response allows a retry without a key, by Iceberg's spec or by HTTP.
 func isDeclined(response *http.Response) bool {
-	status := response.StatusCode
-	return status == http.StatusTooEarly || status == http.StatusTooManyRequests ||
-		status == http.StatusServiceUnavailable && response.Header.Get("Retry-After") != ""
+	switch response.StatusCode {
+	case http.StatusTooEarly, http.StatusTooManyRequests:
+		return true
+	case http.StatusServiceUnavailable:
+		return response.Header.Get("Retry-After") != ""
+	}
+	return false
 }
 
 // isForwarded reports whether a response asks the caller to send the same request to another URL.
@@ -188,8 +203,8 @@ func isCatalogBody(response *http.Response, text []byte) bool {
 		return response.Header.Get("Content-Encoding") != "" || jsonread.ValidStandard(text)
 	}
 	// If the end of the connection is the end of the body, empty JSON was cut off.
-	untilClose := response.ProtoMajor == 1 && response.ContentLength < 0 &&
-		len(response.TransferEncoding) == 0 && !response.Uncompressed
+	hasMarkedEnd := response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || response.Uncompressed
+	untilClose := response.ProtoMajor == 1 && !hasMarkedEnd
 	return !untilClose || !strings.Contains(response.Header.Get("Content-Type"), "json")
 }
 
@@ -208,7 +223,8 @@ func newStatusError(response *http.Response, text []byte) *StatusError {
 	if json.Unmarshal(text, &body) != nil {
 		return e
 	}
-	e.Type, e.Message = body.Error.Type, body.Error.Message
+	e.Type = body.Error.Type
+	e.Message = body.Error.Message
 	code := strings.Trim(string(body.Error.Code), `"`)
 	if code == "" || code == "null" {
 		e.Unrecognized = !strings.HasSuffix(e.Type, "Exception")
@@ -226,5 +242,6 @@ func networkFailure(err error, connected bool) attempt {
 	isTLSError := errors.As(err, &certificate) || errors.As(err, &record) || errors.Is(err, http.ErrSchemeMismatch)
 	var op *net.OpError
 	isDialError := errors.As(err, &op) && op.Op == "dial"
-	return attempt{err: err, retry: !isTLSError, mayHaveApplied: connected || !isDialError && !isTLSError}
+	failedToConnect := isDialError || isTLSError
+	return attempt{err: err, retry: !isTLSError, mayHaveApplied: connected || !failedToConnect}
 }

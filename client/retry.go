@@ -65,13 +65,15 @@ func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetim
 		l.timeout = t.options.AttemptTimeout
 	}
 	if keys := r.Header.Values(op.KeyHeader); len(keys) > 0 {
-		l.key, l.hasCallersKey = keys[0], true
+		l.key = keys[0]
+		l.hasCallersKey = true
 		created := keyTime(l.key)
 		if created.Before(now) {
 			l.expires = created.Add(lifetime)
 		}
 		// A key that is older than the Transport may be from an earlier process.
-		l.mayHaveApplied = t.unknownKeys.has(l.key) || l.keyed && created.UnixMilli() < t.created.UnixMilli()
+		mayBeFromEarlierProcess := l.keyed && created.UnixMilli() < t.created.UnixMilli()
+		l.mayHaveApplied = t.unknownKeys.has(l.key) || mayBeFromEarlierProcess
 		l.unprotected = l.mayHaveApplied && !now.Before(l.expires)
 	}
 	return l
@@ -167,8 +169,10 @@ func (l *retryLoop) reportAttempt(n int, a attempt, pause time.Duration) {
 }
 
 func (l *retryLoop) newError(attempts int, reason, cause error) *Error {
+	isMutation := l.op != getConfig && !l.changesNothing
+	mayHaveArrived := l.mayHaveApplied || l.hasCallersKey
 	return &Error{
-		Operation: l.op.ID, Key: l.key, Attempts: attempts, StateUnknown: (l.mayHaveApplied || l.hasCallersKey) && l.op != getConfig && !l.changesNothing,
+		Operation: l.op.ID, Key: l.key, Attempts: attempts, StateUnknown: isMutation && mayHaveArrived,
 		Reason: reason, Cause: cause,
 	}
 }
@@ -178,7 +182,9 @@ func (l *retryLoop) newError(attempts int, reason, cause error) *Error {
 func bufferBody(r *http.Request, limit int64) error {
 	defer closeBody(r)
 	if r.Body == nil || r.Body == http.NoBody {
-		r.Body, r.GetBody, r.ContentLength = nil, nil, 0
+		r.Body = nil
+		r.GetBody = nil
+		r.ContentLength = 0
 		return nil
 	}
 	if r.GetBody != nil {
@@ -193,7 +199,8 @@ func bufferBody(r *http.Request, limit int64) error {
 	case r.ContentLength > 0 && r.ContentLength != size:
 		return fmt.Errorf("the request body has %d bytes, but ContentLength is %d", size, r.ContentLength)
 	case size == 0:
-		r.Body, r.ContentLength = nil, 0
+		r.Body = nil
+		r.ContentLength = 0
 		return nil
 	}
 	r.ContentLength = int64(len(text))
@@ -204,7 +211,8 @@ func bufferBody(r *http.Request, limit int64) error {
 // newKey returns a new UUIDv7 that contains the time now.
 func newKey(now time.Time) string {
 	id := uuid.New()
-	for i, millis := 5, now.UnixMilli(); i >= 0; i-- {
+	millis := now.UnixMilli()
+	for i := 5; i >= 0; i-- {
 		id[i] = byte(millis)
 		millis >>= 8
 	}

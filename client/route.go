@@ -72,13 +72,15 @@ func compareSegments(a, b string) int {
 //  3. the {prefix} with the fewest segments
 //  4. the shortest server URL
 func (t *Transport) findMutation(r *http.Request) (best match, ok bool) {
-	if isRead(r.Method) || r.URL == nil || r.URL.Opaque != "" || r.URL.Host == "" {
+	hasServerURL := r.URL != nil && r.URL.Opaque == "" && r.URL.Host != ""
+	if isRead(r.Method) || !hasServerURL {
 		return match{}, false
 	}
 	path := r.URL.EscapedPath()
 	if !strings.HasPrefix(path, "/") {
 		return match{}, false
 	}
+
 	bestRank := 0
 	for i := range len(path) {
 		if path[i] != '/' {
@@ -95,7 +97,8 @@ func (t *Transport) findMutation(r *http.Request) (best match, ok bool) {
 			}
 			found := match{route.op, server, strings.Join(groups[1:], "")}
 			if rank := t.rank(found, len(path)); best.op == nil || rank > bestRank {
-				best, bestRank = found, rank
+				best = found
+				bestRank = rank
 			}
 		}
 	}

@@ -76,12 +76,15 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 	if l.keyed {
 		l.addKey()
 	}
+
 	send := l.send
 	if isResolved {
 		send = func() (*http.Response, error) { return t.sendAndResolve(l, config) }
 	}
 	response, err := send()
-	if l.mayHaveApplied && (err != nil || isTemporary(response.StatusCode)) && l.key != "" {
+
+	lacksOutcome := err != nil || isTemporary(response.StatusCode)
+	if l.mayHaveApplied && lacksOutcome && l.key != "" {
 		t.unknownKeys.add(l.key)
 	}
 	return response, err
@@ -124,7 +127,8 @@ func (t *Transport) configFor(r *http.Request, m match) (catalogConfig, error) {
 	}
 	config, err := t.loadConfig(r, m)
 	if t.options.DisableKeys { // an invalid lifetime does not matter then
-		config.lifetime, config.err = 0, nil
+		config.lifetime = 0
+		config.err = nil
 	}
 	return config, cmp.Or(err, config.err)
 }

@@ -95,12 +95,14 @@ func NewProxy(target string, choose func(*http.Request) Fault) (*Proxy, error) {
 	if choose == nil {
 		choose = func(*http.Request) Fault { return Fault{} }
 	}
-	proxy, err := faultproxy.Start(faultproxy.Upstream{URL: target}, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
+	serve := func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 		body := faultproxy.ReadBody(r)
 		fault := choose(r)
 		r.Body = io.NopCloser(bytes.NewReader(body))
 		fault.handler()(w, r, next)
-	})
+	}
+
+	proxy, err := faultproxy.Start(faultproxy.Upstream{URL: target}, serve)
 	if err != nil {
 		return nil, fmt.Errorf("clienttest: %w", err)
 	}
