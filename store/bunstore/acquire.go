@@ -67,7 +67,9 @@ func (s *Store) replace(ctx context.Context, at attempt, remove string, old *row
 
 // takeOver replaces the reservation of a lost attempt by the one in a.
 func (s *Store) takeOver(ctx context.Context, a *arguments, lost *store.Record) error {
-	a.Owner, a.NewOwner, a.OldLeaseEnd = string(lost.Token), a.Owner, lost.LeaseExpiresAt.UnixMilli()
+	a.NewOwner = a.Owner
+	a.Owner = string(lost.Token)
+	a.OldLeaseEnd = lost.LeaseExpiresAt.UnixMilli()
 	return s.changeOrUnstable(ctx, takeOverRow, a)
 }
 

@@ -49,8 +49,12 @@ func (a *arguments) setOutcome(outcome store.Outcome, retain time.Duration) (err
 	if err := outcome.Validate(); err != nil {
 		return err
 	}
-	a.Status, a.Encoding, a.Retain = int64(outcome.Status), string(outcome.Kind), retain.Milliseconds()
-	if a.Payload = outcome.Payload; a.Payload == nil {
+
+	a.Status = int64(outcome.Status)
+	a.Encoding = string(outcome.Kind)
+	a.Retain = retain.Milliseconds()
+	a.Payload = outcome.Payload
+	if a.Payload == nil {
 		a.Payload = []byte{} // an empty payload is not NULL
 	}
 	a.Header, err = encodeHeader(outcome.Header)

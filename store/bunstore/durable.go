@@ -35,7 +35,8 @@ func (c *confirmations) covers(r *row) bool {
 	}
 	horizon := c.horizon.Load()
 	// The IDs in rows wrap around, so they can be compared only with a recent horizon.
-	return horizon > 0 && horizon <= r.Horizon && r.Horizon-horizon < 1<<30 && int32(horizon-r.Writer) > 0
+	isRecent := horizon > 0 && horizon <= r.Horizon && r.Horizon-horizon < 1<<30
+	return isRecent && int32(horizon-r.Writer) > 0
 }
 
 // AwaitDurable implements store.Durable. It commits a row that has already expired.
@@ -73,12 +74,16 @@ func (s *Store) confirm(ctx context.Context, r *row) error {
 	if isConfirmed, err := s.awaitConfirmation(ctx, r); isConfirmed || err != nil {
 		return err
 	}
+
 	// The write was for another record, and a failover may have lost this one before it.
 	again, err := s.find(ctx, r.Key)
-	if err == nil && (again == nil || again.Owner != r.Owner || again.Status == nil) {
+	if err != nil {
+		return err
+	}
+	if again == nil || again.Owner != r.Owner || again.Status == nil {
 		return errUnstableKey
 	}
-	return err
+	return nil
 }
 
 // awaitConfirmation waits for the success of a write that has begun after this call. If no other call has
@@ -122,7 +127,9 @@ func (s *Store) recordOf(ctx context.Context, r *row) (*store.Record, error) {
 	}
 	if err := s.confirm(ctx, r); err != nil {
 		s.logger.WarnContext(ctx, "a response is not replayed until the database confirms that it is durable", "error", err)
-		record.Outcome, record.FinalizedAt, record.LeaseExpiresAt = nil, time.Time{}, record.ExpiresAt
+		record.Outcome = nil
+		record.FinalizedAt = time.Time{}
+		record.LeaseExpiresAt = record.ExpiresAt
 	}
 	return record, nil
 }

@@ -55,7 +55,8 @@ func (h *heartbeats) add(ctx context.Context, r *reservation) (remove func()) {
 	return func() {
 		h.mu.Lock()
 		delete(h.running, r)
-		isLast, stop := len(h.running) == 0, h.stop
+		isLast := len(h.running) == 0
+		stop := h.stop
 		h.mu.Unlock()
 		if isLast {
 			stop()
@@ -91,7 +92,8 @@ func (h *heartbeats) start() (stop func()) {
 		})
 	})
 	return func() {
-		if cancel(); !first.Stop() {
+		cancel()
+		if !first.Stop() {
 			<-done
 		}
 	}

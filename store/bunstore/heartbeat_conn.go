@@ -113,8 +113,10 @@ func (c *heartbeatConn) release() {
 	}
 	c.mu.Lock()
 	var conn *sql.Conn
-	if c.users--; c.users == 0 {
-		conn, c.borrowed = c.borrowed, nil
+	c.users--
+	if c.users == 0 {
+		conn = c.borrowed
+		c.borrowed = nil
 		lenders.CompareAndDelete(c.pool.DB.DB, c)
 	}
 	c.mu.Unlock()
@@ -178,7 +180,8 @@ func (c *heartbeatConn) use(ctx context.Context, send sendFunc) error {
 		deadline := time.Now().Add(timeout)
 		limited, cancel := context.WithDeadline(ctx, deadline)
 		err := c.try(ctx, limited, send)
-		if cancel(); err == nil || ctx.Err() != nil || time.Now().Before(deadline) {
+		cancel()
+		if err == nil || ctx.Err() != nil || time.Now().Before(deadline) {
 			return err
 		}
 	}

@@ -33,7 +33,8 @@ func (k *knownRecords) add(records ...recordID) {
 	defer k.mu.Unlock()
 	for _, id := range records {
 		if k.newer == nil || len(k.newer) >= maxKnownRecords {
-			k.newer, k.older = map[recordID]bool{}, k.newer
+			k.older = k.newer
+			k.newer = map[recordID]bool{}
 		}
 		k.newer[id] = true
 	}
@@ -46,7 +47,10 @@ func (k *knownRecords) has(r *row) bool {
 		id := recordID{r.Key, r.Owner, finalizedAt}
 		return k.newer[id] || k.older[id]
 	}
-	return has(0) || r.FinalizedAt != nil && has(*r.FinalizedAt)
+	if has(0) {
+		return true
+	}
+	return r.FinalizedAt != nil && has(*r.FinalizedAt)
 }
 
 // noteDurable remembers a record whose commit the database has confirmed to this node.

@@ -33,10 +33,15 @@ func (s *Store) isAlive(ctx context.Context, reserved *row) bool {
 	case !monitored && !reserved.leaseExpired():
 		return true
 	}
+
 	before, alive := s.lastHeartbeat(ctx, node, reserved)
-	if alive || !reserved.leaseExpired() && s.isWriterBusy(ctx) {
+	if alive {
 		return true
 	}
+	if !reserved.leaseExpired() && s.isWriterBusy(ctx) { // the writer may hold up the heartbeats
+		return true
+	}
+
 	// The database or a pooler may have held up all nodes until now.
 	if wait.For(ctx, heartbeatPeriod+heartbeatPeriod/10) != nil {
 		return true

@@ -35,7 +35,10 @@ func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *se
 	read := func(expression string) string {
 		var value sql.NullString
 		_, failure := s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: "SELECT " + expression + " LIMIT 1"}, &value)
-		if failure != nil && (ctx.Err() != nil || s.dialect.IsUnavailable(failure)) {
+		if failure == nil {
+			return value.String
+		}
+		if ctx.Err() != nil || s.dialect.IsUnavailable(failure) {
 			err = failure
 		}
 		return value.String
@@ -55,7 +58,8 @@ func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *se
 		ses.allowWrites = []string{"SET SESSION TRANSACTION READ WRITE"}
 	}
 	// A replica repeats a logged statement with the original timestamp. If it lags, the check would stop its replication.
-	if ses.stoppedClock = isClockStopped; read("@@binlog_format") == "STATEMENT" {
+	ses.stoppedClock = isClockStopped
+	if read("@@binlog_format") == "STATEMENT" {
 		ses.stoppedClock = "FALSE"
 	}
 	ses.cleanRead = "TRUE"

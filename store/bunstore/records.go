@@ -20,14 +20,18 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 	if s.closed.Load() {
 		return store.Reservation{}, store.ErrClosed
 	}
+
 	var reservation store.Reservation
-	if conn := s.heartbeats.conn; s.pool.Heartbeats == nil && claim.Lease <= maxLendingLease && !conn.isUnlimited() && conn.acquire(ctx) {
+	conn := s.heartbeats.conn
+	shouldBorrow := s.pool.Heartbeats == nil && claim.Lease <= maxLendingLease && !conn.isUnlimited()
+	if shouldBorrow && conn.acquire(ctx) {
 		defer func() {
 			if !reservation.Acquired || !s.leases.add(claim.Token, claim.Lease) {
 				conn.release()
 			}
 		}()
 	}
+
 	err := s.acquire(ctx, &leaseAttempt{s, claim, &reservation}, claim)
 	if err != nil {
 		reservation = store.Reservation{}
@@ -92,7 +96,9 @@ func (s *Store) Finalize(ctx context.Context, key string, token store.Token, out
 	if err := a.setOutcome(outcome, retain); err != nil {
 		return fmt.Errorf("store: finalize: %w", err)
 	}
-	err := s.changeReservation(ctx, s.usePool, "finalize", s.statements.finalize, a, func(r *row) bool { return r.Status != nil && *r.Status == a.Status })
+
+	hasOutcome := func(r *row) bool { return r.Status != nil && *r.Status == a.Status }
+	err := s.changeReservation(ctx, s.usePool, "finalize", s.statements.finalize, a, hasOutcome)
 	s.leases.update(token, 0, err)
 	return err
 }
@@ -100,7 +106,7 @@ func (s *Store) Finalize(ctx context.Context, key string, token store.Token, out
 // Renew implements store.Store.
 func (s *Store) Renew(ctx context.Context, key string, token store.Token, lease time.Duration) error {
 	use := s.usePool
-	if s.leases.has(token) || s.pool.Heartbeats != nil && s.pool.IsFull() {
+	if s.renewsOnHeartbeatConn(token) {
 		use = s.heartbeats.conn.use
 	}
 	a := &arguments{Key: key, Owner: string(token), Lease: max(lease, 0).Milliseconds()}
@@ -108,6 +114,14 @@ func (s *Store) Renew(ctx context.Context, key string, token store.Token, lease 
 	err := s.changeReservation(ctx, use, "renew", renewRow, a, func(r *row) bool { return r.Status == nil })
 	s.leases.update(token, lease, err)
 	return err
+}
+
+// renewsOnHeartbeatConn reports whether a lease is renewed on the connection for heartbeats instead of the pool.
+func (s *Store) renewsOnHeartbeatConn(token store.Token) bool {
+	if s.leases.has(token) { // Reserve has borrowed the connection for this lease
+		return true
+	}
+	return s.pool.Heartbeats != nil && s.pool.IsFull()
 }
 
 // Release implements store.Store.
@@ -203,7 +217,8 @@ func (s *Store) PurgeExpired(ctx context.Context, limit int) (int, error) {
 func (s *Store) purge(ctx context.Context, limit int) (found, deleted int, err error) {
 	var keys []string
 	err = sqldialect.Retry(ctx, s.isRetryable, func() error {
-		return s.send(ctx, s.writer, purgeableKeysSQL, &arguments{Limit: int64(limit)}, func(conn sqlpool.Conn, st sqlpool.Statement) error {
+		a := &arguments{Limit: int64(limit)}
+		return s.send(ctx, s.writer, purgeableKeysSQL, a, func(conn sqlpool.Conn, st sqlpool.Statement) error {
 			keys = nil
 			return s.pool.Query(ctx, conn, st, func(rows *sql.Rows) error {
 				keys = append(keys, "")

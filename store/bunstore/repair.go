@@ -18,7 +18,8 @@ const checkWritable = `SAVEPOINT onceberg_writable; SET LOCAL transaction_read_o
 // repair implements sqltx.Work.Repair. A handler that succeeds without a key must also succeed with one, even if it has
 // left settings in its transaction with which the record cannot be written.
 func (r *reservation) repair(ctx context.Context, tx *sql.Tx, cause error) (hasCommitted bool, err error) {
-	d, ses := r.s.dialect, r.s.firstSession.Load()
+	d := r.s.dialect
+	ses := r.s.firstSession.Load()
 	r.isRepaired = true
 	switch {
 	case d.IsTooLateToSet(cause):
@@ -26,7 +27,8 @@ func (r *reservation) repair(ctx context.Context, tx *sql.Tx, cause error) (hasC
 	case d != sqldialect.MySQL:
 		return false, cause
 	case d.IsReadOnlyTransaction(cause): // on MySQL, such a transaction has been read-only from its start
-		return false, r.s.execAll(ctx, tx, slices.Concat(commitEachStatement, ses.restore, ses.allowWrites, []string{"START TRANSACTION"})...)
+		restart := slices.Concat(commitEachStatement, ses.restore, ses.allowWrites, []string{"START TRANSACTION"})
+		return false, r.s.execAll(ctx, tx, restart...)
 	case d.IsDenied(cause) || d.IsOutOfRange(cause): // these errors end only the statement
 		return false, r.s.execAll(ctx, tx, ses.restore...)
 	}
@@ -46,7 +48,8 @@ func (r *reservation) leaveReadOnly(ctx context.Context, tx *sql.Tx, ses *sessio
 	}
 	if hasWritten {
 		if err := r.becomeTwoPhase(ctx); err != nil {
-			return false, fmt.Errorf("the handler has turned transaction_read_only on after a change, so the key needs a second connection: %w", err)
+			return false, fmt.Errorf(
+				"the handler has turned transaction_read_only on after a change, so the key needs a second connection: %w", err)
 		}
 	}
 	err = r.s.execAll(ctx, tx, "COMMIT; BEGIN")

@@ -76,13 +76,17 @@ func (r *reservation) meet(ctx context.Context, old *row, record *store.Record) 
 	if old.Status == nil {
 		record.LeaseExpired = !r.s.isAlive(ctx, old)
 	}
+
+	isLostAttempt := record.LeaseExpired && record.Binding.Same(r.claim.Binding)
+	isTakeoverForbidden := old.Attempt > 0 && r.claim.NoTakeover
 	switch {
-	case !record.LeaseExpired || !record.Binding.Same(r.claim.Binding), old.Attempt > 0 && r.claim.NoTakeover:
+	case !isLostAttempt || isTakeoverForbidden:
 		r.holder = record
 		return nil
 	case old.Attempt == 0:
 		return r.s.replace(ctx, r, deleteLostRow, old)
 	}
+
 	// The lost attempt may have been applied. Its row stays, so that later attempts know about it.
 	var background sync.WaitGroup
 	defer background.Wait()
@@ -96,10 +100,13 @@ func (r *reservation) meet(ctx context.Context, old *row, record *store.Record) 
 // checkHeld returns store.ErrLeaseLost if the key no longer belongs to this attempt.
 func (r *reservation) checkHeld(ctx context.Context) error {
 	current, err := r.s.find(ctx, r.claim.Key)
-	if err == nil && (current == nil || !current.ownedBy(r.claim.Token)) {
+	if err != nil {
+		return err
+	}
+	if current == nil || !current.ownedBy(r.claim.Token) {
 		return store.ErrLeaseLost
 	}
-	return err
+	return nil
 }
 
 // finalChange returns the change that stores the outcome in the transaction of the mutation.
@@ -109,7 +116,9 @@ func (r *reservation) finalChange(outcome store.Outcome) (sqlpool.Change, error)
 	ses := r.s.firstSession.Load() // the reservation has read it
 	change := sqlpool.Change{Statement: r.s.bind(ses, r.s.statements.commit, a), ErrNoRow: store.ErrLeaseLost}
 	if r.s.dialect == sqldialect.Postgres {
-		change.Returning, change.Enter, change.Leave = failIfInserted+", "+raiseSync, replaceTimeout, leaveSession
+		change.Returning = failIfInserted + ", " + raiseSync
+		change.Enter = replaceTimeout
+		change.Leave = leaveSession
 		if !r.isRepaired {
 			change.Enter += checkWritable
 		}
@@ -132,9 +141,12 @@ func (r *reservation) recordRejection(ctx context.Context, outcome store.Outcome
 func (r *reservation) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.s.resolveTimeout)
 	defer cancel()
-	st, a := releaseRow+"?quickly", r.row()
+	st := releaseRow + "?quickly"
+	a := r.row()
 	if r.lost != nil {
-		st, a.NewOwner, a.Audit = restoreRow, string(r.lost.Token), r.lost.Audit
+		st = restoreRow
+		a.NewOwner = string(r.lost.Token)
+		a.Audit = r.lost.Audit
 	}
 	err := sqldialect.Retry(ctx, r.s.isRetryable, func() error {
 		_, err := r.s.change(ctx, r.s.writer, st, a)

@@ -92,7 +92,8 @@ func (r *row) decodeReservation(rec *store.Record) error {
 	case r.LeaseExpiresAt == nil:
 		return corruptError("lease_expires_at", "missing in a reservation")
 	}
-	rec.LeaseExpiresAt, rec.LeaseExpired = time.UnixMilli(*r.LeaseExpiresAt).UTC(), r.leaseExpired()
+	rec.LeaseExpiresAt = time.UnixMilli(*r.LeaseExpiresAt).UTC()
+	rec.LeaseExpired = r.leaseExpired()
 	return nil
 }
 

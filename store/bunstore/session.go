@@ -64,19 +64,25 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 	if known := s.firstSession.Load(); known != nil {
 		return known, nil
 	}
+
 	ses := new(session)
 	var schema string
 	var err error
-	name, byKey, checked, durably, quickly := table, `idempotency_key = ?key`, `TRUE`, "", ""
+	var durably, quickly string
+	name := table
+	byKey := `idempotency_key = ?key`
+	checked := `TRUE`
 	switch s.dialect {
 	case sqldialect.Postgres:
 		var user, role, path string
 		var isReadOnly bool
 		_, err = s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: readSession}, &schema, &user, &role, &path, &isReadOnly)
-		if ses.enter = fmt.Sprintf(enterSession, user, role, path); !isReadOnly {
+		ses.enter = fmt.Sprintf(enterSession, user, role, path)
+		if !isReadOnly {
 			ses.allowWrites = []string{allowWritesOnPostgres}
 		}
-		durably, quickly = ` RETURNING `+raiseSync, ` RETURNING set_config('synchronous_commit', 'off', true)`
+		durably = ` RETURNING ` + raiseSync
+		quickly = ` RETURNING set_config('synchronous_commit', 'off', true)`
 		if s.pool.UsesPgx {
 			byKey += planEachTime
 		}
@@ -88,6 +94,7 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 	if err != nil {
 		return nil, err
 	}
+
 	if schema != "" {
 		name = strings.ReplaceAll(schema, "?", sqlpool.EscapedQuestionMark) + "." + table
 	}
@@ -114,7 +121,9 @@ func (s *Store) bind(ses *session, text string, a *arguments) sqlpool.Statement 
 
 // send calls run with a connection and a statement. If an earlier handler has left settings on the connection that make the
 // statement fail, send calls run again with the right ones.
-func (s *Store) send(ctx context.Context, conn sqlpool.Conn, text string, a *arguments, run func(sqlpool.Conn, sqlpool.Statement) error) error {
+func (s *Store) send(
+	ctx context.Context, conn sqlpool.Conn, text string, a *arguments, run func(sqlpool.Conn, sqlpool.Statement) error,
+) error {
 	ses, err := s.session(ctx, conn)
 	if err != nil {
 		return err
@@ -123,6 +132,7 @@ func (s *Store) send(ctx context.Context, conn sqlpool.Conn, text string, a *arg
 	if !s.dialect.IsDenied(err) && !s.dialect.IsOutOfRange(err) && !s.dialect.IsReadOnlyTransaction(err) {
 		return err
 	}
+
 	single, ok := conn.(*sql.Conn)
 	if !ok {
 		if single, err = s.writer.Conn(ctx); err != nil {
@@ -131,13 +141,15 @@ func (s *Store) send(ctx context.Context, conn sqlpool.Conn, text string, a *arg
 		defer single.Close()
 	}
 	if s.dialect == sqldialect.MySQL {
-		if err := s.execAll(ctx, single, slices.Concat(commitEachStatement, ses.restore, ses.allowWrites, []string{isolateNextStatement})...); err != nil {
+		reset := slices.Concat(commitEachStatement, ses.restore, ses.allowWrites, []string{isolateNextStatement})
+		if err := s.execAll(ctx, single, reset...); err != nil {
 			return err
 		}
 		repaired := *a
 		repaired.IsRepaired = true
 		return run(single, s.bind(ses, text, &repaired))
 	}
+
 	if err := s.execAll(ctx, single, ses.allowWrites...); err != nil {
 		return err
 	}
@@ -194,7 +206,8 @@ func (s *Store) change(ctx context.Context, conn sqlpool.Conn, text string, a *a
 
 // find returns the row of a key, expired or not. It returns nil if the key has no row.
 func (s *Store) find(ctx context.Context, key string) (*row, error) {
-	r, found := new(row), false
+	r := new(row)
+	found := false
 	var payload sql.Null[[]byte]
 	err := s.send(ctx, s.pool.Reader(), s.statements.find, &arguments{Key: key}, func(conn sqlpool.Conn, st sqlpool.Statement) (err error) {
 		found, err = s.pool.QueryRow(ctx, conn, st, &r.Key, &r.Operation, &r.Principal, &r.Request, &r.Owner,
@@ -205,7 +218,8 @@ func (s *Store) find(ctx context.Context, key string) (*row, error) {
 	if !found || err != nil {
 		return nil, err
 	}
-	if r.Payload = payload.V; payload.Valid && payload.V == nil { // some drivers return nil for no bytes
+	r.Payload = payload.V
+	if payload.Valid && payload.V == nil { // some drivers return nil for no bytes
 		r.Payload = []byte{}
 	}
 	return r, nil

@@ -56,7 +56,8 @@ const (
 
 	// takeOverRow gives an expired reservation to another attempt, unless its lease was renewed since it was read.
 	takeOverRow = `UPDATE ?table SET operation_binding = ?operation, attempt = attempt + ?attempt, lease_expires_at = ?now + ?lease,
-		audit_info = ?audit, owner = ?new_owner, expires_at = ` + expiry + ` WHERE lease_expires_at = ?old_lease_end AND ` + ownReservation + `?durably`
+		audit_info = ?audit, owner = ?new_owner, expires_at = ` + expiry +
+		` WHERE lease_expires_at = ?old_lease_end AND ` + ownReservation + `?durably`
 	// restoreRow gives a reservation back to the lost attempt.
 	restoreRow = `UPDATE ?table SET owner = ?new_owner, lease_expires_at = ?now, audit_info = ?audit WHERE ` + ownReservation + `?durably`
 	// markTwoPhase notes that an attempt can be applied without its record. The new lease makes a takeOverRow fail

@@ -54,12 +54,14 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 	result, err := sqltx.Run(held, r.s.pool, sqltx.Work{
 		Do: func(ctx context.Context) error {
 			r.isRepaired = false
-			if runs++; runs > 1 {
+			runs++
+			if runs > 1 {
 				if err := r.checkHeld(ctx); err != nil {
 					return err
 				}
 			}
-			if outcome, decision, own = mutation(ctx); own == nil && decision != store.Commit {
+			outcome, decision, own = mutation(ctx)
+			if own == nil && decision != store.Commit {
 				return errNoCommit
 			}
 			return own

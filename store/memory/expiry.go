@@ -14,7 +14,8 @@ func (h *expiryHeap) Less(i, j int) bool { return (*h)[i].ExpiresAt.Before((*h)[
 func (h *expiryHeap) Swap(i, j int) {
 	entries := *h
 	entries[i], entries[j] = entries[j], entries[i]
-	entries[i].heapIndex, entries[j].heapIndex = i, j
+	entries[i].heapIndex = i
+	entries[j].heapIndex = j
 }
 
 func (h *expiryHeap) Push(value any) {
@@ -24,9 +25,11 @@ func (h *expiryHeap) Push(value any) {
 }
 
 func (h *expiryHeap) Pop() any {
-	entries, last := *h, len(*h)-1
+	entries := *h
+	last := len(*h) - 1
 	e := entries[last]
-	entries[last], *h = nil, entries[:last]
+	entries[last] = nil
+	*h = entries[:last]
 	return e
 }
 

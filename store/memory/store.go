@@ -145,7 +145,11 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 	default:
 		e.takenOver = true
 	}
-	e.Binding, e.Token, e.Audit, e.retain = claim.Binding, claim.Token, claim.Audit, claim.Retain
+
+	e.Binding = claim.Binding
+	e.Token = claim.Token
+	e.Audit = claim.Audit
+	e.retain = claim.Retain
 	s.startLease(e, now, claim.Lease)
 	return store.Reservation{Acquired: true, TakenOver: e.takenOver}, nil
 }
@@ -162,20 +166,27 @@ func (s *Store) Finalize(ctx context.Context, key string, token store.Token, out
 	if err := outcome.Validate(); err != nil {
 		return fmt.Errorf("memory: finalize %s: %w", key, err)
 	}
-	outcome.Header, outcome.Payload = outcome.Header.Clone(), bytes.Clone(outcome.Payload)
+	outcome.Header = outcome.Header.Clone()
+	outcome.Payload = bytes.Clone(outcome.Payload)
 	now, err := s.lock(ctx)
 	if err != nil {
 		return err
 	}
 	defer s.mu.Unlock()
+
 	e := s.entries[key]
-	if e == nil || e.Token != token || e.Final() && e.Outcome.Status != outcome.Status {
+	isOwn := e != nil && e.Token == token
+	hasOtherOutcome := isOwn && e.Final() && e.Outcome.Status != outcome.Status
+	if !isOwn || hasOtherOutcome {
 		return fmt.Errorf("memory: finalize %s: %w", key, store.ErrLeaseLost)
 	}
 	if e.Final() { // the caller repeats the call
 		return nil
 	}
-	e.Outcome, e.LeaseExpiresAt, e.FinalizedAt = &outcome, time.Time{}, now
+
+	e.Outcome = &outcome
+	e.LeaseExpiresAt = time.Time{}
+	e.FinalizedAt = now
 	s.setExpiry(e, now.Add(retain))
 	s.addUsage(e.Binding.Principal, 0, len(outcome.Payload))
 	return nil

@@ -36,7 +36,8 @@ func openMySQL(ctx context.Context, dsn string, options Options) (*bun.DB, error
 		return nil, dsnSyntaxError("MySQL")
 	}
 	// The server's timeout applies to all idle connections, so the pool closes them earlier.
-	sqldb := openPool(sqldialect.MySQL, mysqlConnector{connector, config, options}, options.MaxPoolSize, options.frozenSessionTimeout()*2/3, sqlpool.Extras{})
+	idleTime := options.frozenSessionTimeout() * 2 / 3
+	sqldb := openPool(sqldialect.MySQL, mysqlConnector{connector, config, options}, options.MaxPoolSize, idleTime, sqlpool.Extras{})
 	if err := sqldb.PingContext(ctx); err != nil { // before the dialect reads the version
 		sqldb.Close()
 		return nil, err
@@ -58,7 +59,7 @@ func openMySQL(ctx context.Context, dsn string, options Options) (*bun.DB, error
 func mysqlConfig(dsn string) (*mysql.Config, error) {
 	var config *mysql.Config
 	var err error
-	if scheme, _, ok := strings.Cut(dsn, "://"); ok && (scheme == "mysql" || scheme == "mariadb") {
+	if strings.HasPrefix(dsn, "mysql://") || strings.HasPrefix(dsn, "mariadb://") {
 		config, err = parseMySQLURL(dsn)
 	} else {
 		config, err = mysql.ParseDSN(dsn)

@@ -74,7 +74,8 @@ func (c mysqlConnector) sessionStatements(sqlMode string, charsets []string) []s
 	// Shorter than the read timeout, so that a lock gives an error instead of breaking the connection.
 	limits := map[string]time.Duration{"innodb_lock_wait_timeout": 10 * time.Second, "wait_timeout": c.options.frozenSessionTimeout()}
 	if c.options.ShortTransactions {
-		limits["innodb_lock_wait_timeout"], limits["lock_wait_timeout"] = shortLockTimeout, shortLockTimeout
+		limits["innodb_lock_wait_timeout"] = shortLockTimeout
+		limits["lock_wait_timeout"] = shortLockTimeout
 	}
 	for name, limit := range limits {
 		if c.config.Params[name] == "" {

@@ -106,7 +106,9 @@ func DatabaseOf(dsn string) (string, error) {
 			return sqldialect.MySQL.Name, nil
 		}
 	}
-	return "", &DSNError{"unknown form of DSN; use postgres://, mysql://, user:password@tcp(host:port)/database, sqlite:, file: or :memory:"}
+	return "", &DSNError{
+		"unknown form of DSN; use postgres://, mysql://, user:password@tcp(host:port)/database, sqlite:, file: or :memory:",
+	}
 }
 
 // DSNError is the error of an invalid DSN.
@@ -135,7 +137,8 @@ func (e hiddenError) Unwrap() error { return e.cause }
 // Connections are replaced after a while, so that they follow a database that moves to another machine.
 func openPool(d *sqldialect.Dialect, connector driver.Connector, size int, idleTime time.Duration, extras sqlpool.Extras) *sql.DB {
 	connector = outageConnector{connector}
-	extras.Heartbeats, extras.Probes = withSize(sql.OpenDB(connector), 1), withSize(sql.OpenDB(connector), 1)
+	extras.Heartbeats = withSize(sql.OpenDB(connector), 1)
+	extras.Probes = withSize(sql.OpenDB(connector), 1)
 	pool := withSize(sqlpool.Open(d, connector, extras), size)
 	for _, db := range []*sql.DB{pool, extras.Heartbeats, extras.Probes} {
 		db.SetConnMaxLifetime(30 * time.Minute)

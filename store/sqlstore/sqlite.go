@@ -69,7 +69,9 @@ func (c probeConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := conn.(driver.ExecerContext).ExecContext(ctx, "PRAGMA busy_timeout = 100; PRAGMA cache_size = 1; PRAGMA cache_spill = 1", nil); err != nil {
+
+	const pragmas = "PRAGMA busy_timeout = 100; PRAGMA cache_size = 1; PRAGMA cache_spill = 1"
+	if _, err := conn.(driver.ExecerContext).ExecContext(ctx, pragmas, nil); err != nil {
 		return nil, errors.Join(err, conn.Close())
 	}
 	return conn, nil

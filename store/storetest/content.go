@@ -53,7 +53,8 @@ var contentTests = []test{
 			t.wantStoredUnchanged(outcome)
 		}
 		omitted := successOutcome()
-		omitted.Kind, omitted.Payload = store.KindOmitted, nil
+		omitted.Kind = store.KindOmitted
+		omitted.Payload = nil
 		t.wantStoredUnchanged(omitted)
 		for _, status := range []int{100, 204, 304, 404, 409, 422, 599} {
 			outcome := successOutcome()
@@ -92,7 +93,8 @@ var contentTests = []test{
 		for _, b := range []byte{0x00, 0x1f, 0x7f, 0x80, 0xff} {
 			claim := newClaim()
 			for i := range claim.Binding.Request {
-				claim.Binding.Request[i], claim.Binding.Principal[i] = b, ^b
+				claim.Binding.Request[i] = b
+				claim.Binding.Principal[i] = ^b
 			}
 			t.acquire(claim)
 			if diff := cmp.Diff(claim.Binding, t.existingRecord(newAttempt(claim)).Binding); diff != "" {
@@ -117,7 +119,8 @@ var contentTests = []test{
 		t.acquire(claim)
 		for _, record := range []*store.Record{t.load(claim.Key), t.existingRecord(newAttempt(claim))} {
 			record.Outcome = &store.Outcome{Status: 500}
-			record.Token, record.Audit = "", "changed"
+			record.Token = ""
+			record.Audit = "changed"
 			t.wantReserved(claim)
 		}
 		t.finalize(claim, successOutcome())
@@ -134,7 +137,8 @@ var contentTests = []test{
 		t.wantTimes(claim, times{created: first, lease: first.add(long), expires: first.add(3 * long)})
 		t.wait(short)
 		renewed := t.measure(func() { t.renew(claim, 4*long) })
-		t.wantTimes(claim, times{created: first, lease: renewed.add(4 * long), expires: renewed.add(4 * long).extendTo(renewed.add(7 * long))})
+		lease := renewed.add(4 * long)
+		t.wantTimes(claim, times{created: first, lease: lease, expires: lease.extendTo(renewed.add(7 * long))})
 	}},
 	{"times of a takeover", func(t *tester) {
 		lost := newClaim()
@@ -161,6 +165,16 @@ type period struct{ from, until time.Time }
 
 func (p period) add(d time.Duration) period { return period{p.from.Add(d), p.until.Add(d)} }
 func (p period) extendTo(end period) period { return period{p.from, end.until} }
+
+// contains reports whether a time is in the period. The zero period contains only the zero time.
+func (p period) contains(at time.Time, precision time.Duration) bool {
+	if p == (period{}) {
+		return at.IsZero()
+	}
+	isTooEarly := at.Before(p.from.Add(-precision))
+	isTooLate := at.After(p.until.Add(precision))
+	return !at.IsZero() && !isTooEarly && !isTooLate
+}
 
 // measure runs f and returns when it ran, by the clock of the store.
 func (t *tester) measure(f func()) period {
@@ -200,9 +214,7 @@ func (t *tester) checkTimes(want times, record *store.Record) {
 		{"LeaseExpiresAt", record.LeaseExpiresAt, want.lease},
 		{"ExpiresAt", record.ExpiresAt, want.expires},
 	} {
-		isZero := check.want == period{}
-		if check.got.IsZero() != isZero || !isZero &&
-			(check.got.Before(check.want.from.Add(-precision)) || check.got.After(check.want.until.Add(precision))) {
+		if !check.want.contains(check.got, precision) {
 			t.Errorf("%s is %v, want %v to %v", check.name, check.got, check.want.from, check.want.until)
 		}
 	}

@@ -15,12 +15,14 @@ func (t *tester) forbiddenMutation(context.Context) (store.Outcome, store.Decisi
 
 var exclusiveTests = []test{
 	{"no other mutation runs during or after an attempt", func(t *tester) {
-		claim, stores := newClaim(), t.stores()
+		claim := newClaim()
+		stores := t.stores()
 		wantHeld := func(final bool) {
 			for _, s := range stores {
 				for _, other := range []store.Claim{newAttempt(claim), claimOfOtherRequest(claim)} {
 					record, err := s.(store.Transactional).Transact(t.ctx, other, t.forbiddenMutation)
-					if err != nil || record == nil || record.Token != claim.Token || record.Final() != final {
+					isFirstAttempt := record != nil && record.Token == claim.Token
+					if err != nil || !isFirstAttempt || record.Final() != final {
 						t.Errorf("Transact: record %+v, error %v, want the record of the first attempt", record, err)
 					}
 				}

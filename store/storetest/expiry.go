@@ -70,7 +70,8 @@ var purgeTests = []test{
 		t.purge(0, 3)
 	}},
 	{"records that have not expired stay", func(t *tester) {
-		final, running := newClaim(), newClaim()
+		final := newClaim()
+		running := newClaim()
 		t.acquire(final)
 		t.finalize(final, successOutcome())
 		running.Retain = short
@@ -84,7 +85,8 @@ var purgeTests = []test{
 	}},
 	{"a reservation is deleted after lease and retention", func(t *tester) {
 		claim := newClaim()
-		claim.Lease, claim.Retain = short, short
+		claim.Lease = short
+		claim.Retain = short
 		t.acquire(claim)
 		t.wait(short)
 		t.purge(1, 10)
@@ -98,12 +100,14 @@ var purgeTests = []test{
 		const records, limit = 500, 25
 		var inFlight, final []store.Claim
 		for range 10 {
-			running, done := newClaim(), newClaim()
+			running := newClaim()
+			done := newClaim()
 			running.Lease = short
 			t.acquire(running)
 			t.acquire(done)
 			t.finalize(done, successOutcome())
-			inFlight, final = append(inFlight, running), append(final, done)
+			inFlight = append(inFlight, running)
+			final = append(final, done)
 		}
 		t.addExpiredRecords(records)
 		stores := t.stores()

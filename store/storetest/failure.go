@@ -224,7 +224,8 @@ func (c *watchedContext) Err() error {
 var outageTests = []test{
 	// With an error of package store, a caller could run the request again or give up its key.
 	{"calls fail with an unknown error, and records survive", func(t *tester) {
-		final, running := newClaim(), newClaim()
+		final := newClaim()
+		running := newClaim()
 		t.acquire(final)
 		t.finalize(final, successOutcome())
 		t.acquire(running)
@@ -263,7 +264,8 @@ var outageTests = []test{
 			ctx, cancel := context.WithTimeout(t.ctx, 200*time.Millisecond)
 			watched := &watchedContext{Context: ctx}
 			err := c.run(watched, t.Store)
-			if err == nil || watched.endSeen.Load() && !errors.Is(err, context.DeadlineExceeded) {
+			hidesDeadline := watched.endSeen.Load() && !errors.Is(err, context.DeadlineExceeded)
+			if err == nil || hidesDeadline {
 				t.Errorf("%s: error %v, context %v", c.name, err, ctx.Err())
 			}
 			cancel()

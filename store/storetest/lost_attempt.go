@@ -30,7 +30,8 @@ var lostAttemptTests = []test{
 		lost := t.claimWithExpiredLease()
 		before := t.load(lost.Key)
 		retry := newAttempt(lost)
-		retry.Audit, retry.NoTakeover = "node b", true
+		retry.Audit = "node b"
+		retry.NoTakeover = true
 		switch got := t.reserve(retry); {
 		case !got.Acquired:
 			t.checkLostAttempt(lost, before, got.Existing)

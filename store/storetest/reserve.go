@@ -106,7 +106,8 @@ var leaseTests = []test{
 	}},
 	{"the key is free after lease and retention", func(t *tester) {
 		claim := newClaim()
-		claim.Lease, claim.Retain = short, short
+		claim.Lease = short
+		claim.Retain = short
 		t.acquire(claim)
 		t.wait(short)
 		t.wantAbsent(claim.Key)

@@ -96,7 +96,9 @@ func (t *tester) reserve(claim store.Claim) store.Reservation {
 	if err != nil {
 		t.Fatalf("Reserve: %v", err)
 	}
-	if got.Acquired != (got.Existing == nil) || got.TakenOver && !got.Acquired {
+	hasOneResult := got.Acquired == (got.Existing == nil)
+	isFalseTakeover := got.TakenOver && !got.Acquired
+	if !hasOneResult || isFalseTakeover {
 		t.Fatalf("Reserve: contradictory result %+v", got)
 	}
 	return got
@@ -210,7 +212,8 @@ func (t *tester) checkFinal(claim store.Claim, outcome store.Outcome, record *st
 	t.checkClaim(claim, record)
 	// A diff of large payloads would take minutes.
 	if !bytes.Equal(outcome.Payload, record.Outcome.Payload) {
-		t.Fatalf("got a payload of %d bytes that differs from the stored payload of %d bytes", len(record.Outcome.Payload), len(outcome.Payload))
+		t.Fatalf("got a payload of %d bytes that differs from the stored payload of %d bytes",
+			len(record.Outcome.Payload), len(outcome.Payload))
 	}
 	got := *record.Outcome
 	got.Payload, outcome.Payload = nil, nil

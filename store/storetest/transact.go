@@ -106,7 +106,8 @@ var transactTests = []test{
 			})
 			applied := -1
 			for i := range claims {
-				if errs[i] != nil || records[i] == nil && applied >= 0 {
+				isAppliedTwice := records[i] == nil && applied >= 0
+				if errs[i] != nil || isAppliedTwice {
 					t.Fatalf("Transact: error %v, or a second request was applied", errs[i])
 				}
 				if records[i] == nil {
@@ -122,8 +123,11 @@ var transactTests = []test{
 					continue
 				}
 				t.wantRows(claims[i], 0)
+				if i == applied {
+					continue
+				}
 				// An Exclusive store returns the reservation while the first attempt runs.
-				if i != applied && (records[i].Final() || records[i].Token != claims[applied].Token) {
+				if records[i].Final() || records[i].Token != claims[applied].Token {
 					t.checkFinal(claims[applied], outcome, records[i])
 				}
 			}
@@ -138,7 +142,8 @@ var transactTests = []test{
 		}
 		runConcurrently(16, func(i int) {
 			for _, claim := range claims[i*5 : (i+1)*5] {
-				record, err := t.Store.(store.Transactional).Transact(t.ctx, claim, t.mutationWithRow(claim, successOutcome(), store.Commit))
+				mutation := t.mutationWithRow(claim, successOutcome(), store.Commit)
+				record, err := t.Store.(store.Transactional).Transact(t.ctx, claim, mutation)
 				if err != nil || record != nil {
 					t.Errorf("Transact: record %v, error %v", record, err)
 				}

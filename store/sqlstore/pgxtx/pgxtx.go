@@ -86,7 +86,8 @@ func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row 
 }
 
 // errBatchTransaction refuses a batch whose Commit would commit the request's changes without their record.
-var errBatchTransaction = errors.New("a batch with BeginTx cannot join the transaction of the request; call Begin on the result of pgxtx.Join")
+var errBatchTransaction = errors.New(
+	"a batch with BeginTx cannot join the transaction of the request; call Begin on the result of pgxtx.Join")
 
 // beginsTransaction reports whether BeginTx was called on batch. pgx shows that only in the results.
 func beginsTransaction(batch *pgx.Batch) bool {
