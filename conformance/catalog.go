@@ -18,6 +18,17 @@ const CatalogSuite = "catalog"
 // RunCatalog tests the operations of a catalog: namespaces, tables, views, commits, transactions and concurrent
 // requests. It compares each response with the schemas of the specification. The server needs no support for
 // idempotency keys. Errors and the end of ctx are handled as in Run.
+//
+// The cases accept each behaviour that the specification allows:
+//
+//   - A server may refuse nested namespaces, namespace properties, unusual names, chosen locations, moves between
+//     namespaces, formats 1 and 3, tags, and newer updates such as remove-schemas. The refusal must not be a 500.
+//   - A namespace may have the name of a table or view, or the server may refuse the second object.
+//   - Pagination, ETags and the history of snapshots are optional. A server may add members and properties, and choose IDs.
+//   - A wrong error type fails the run only if the spec's text names the type. If only an example has it, the level is Quality.
+//   - Errors of views may have the wrapper "error" or lack it. A null in an optional member has the level Quality.
+//   - If a server does not advertise an optional operation, or responds to it with 406 or 501, its cases are skipped.
+//     If it advertises an operation that it lacks completely, only getConfig/endpoints-exist fails.
 func RunCatalog(ctx context.Context, target Target, options Options) (*Report, error) {
 	report := &Report{Suite: CatalogSuite, Cases: CatalogCases()}
 	if err := report.run(ctx, target, options, catalog.Cases()); err != nil {
