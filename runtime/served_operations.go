@@ -46,8 +46,14 @@ func init() {
 func (s *servedOperations) hasInner(e endpoint) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
+	if s.inMiddleware[e.route] {
+		return true
+	}
 	op := s.inHandler[e.route]
-	return s.inMiddleware[e.route] || op != nil && (op.needsPrincipal() || s.implemented[op.Endpoint()])
+	if op == nil {
+		return false
+	}
+	return op.needsPrincipal() || s.implemented[op.Endpoint()]
 }
 
 // lacksFunction reports whether generated code has declared its functions, and has none for an operation.
@@ -69,14 +75,16 @@ func (s *servedOperations) add(e endpoint, l layer) {
 	if slices.Contains(s.operations, e.op) {
 		return
 	}
-	s.operations, s.table = append(s.operations, e.op), nil
+	s.operations = append(s.operations, e.op)
+	s.table = nil
 	if isStandard(e.op) || !e.op.Idempotent {
 		return
 	}
 	for _, standard := range icebergTable {
 		_, hasOne := s.generated[standard]
-		isMoved := standard.ID == e.standard.ID // it may have another base path
-		if isMoved && !hasOne || standard.Method == e.op.Method && iceberg.IsSamePath(standard.Path, e.op.Path) {
+		isFirstWithID := !hasOne && standard.ID == e.standard.ID // it may have another base path
+		hasSameRoute := standard.Method == e.op.Method && iceberg.IsSamePath(standard.Path, e.op.Path)
+		if isFirstWithID || hasSameRoute {
 			s.generated[standard] = e
 		}
 	}
@@ -114,7 +122,13 @@ func isStandard(op *Operation) bool { return slices.Contains(icebergTable, op) }
 // isSameOperation reports whether two operations are equal, or if one is the other's counterpart in
 // IcebergOperations.
 func isSameOperation(a, b *Operation) bool {
-	return a == b || a.ID == b.ID && (isStandard(a) || isStandard(b))
+	if a == b {
+		return true
+	}
+	if a.ID != b.ID {
+		return false
+	}
+	return isStandard(a) || isStandard(b)
 }
 
 func containsOperation(operations []*Operation, op *Operation) bool {

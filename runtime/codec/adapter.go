@@ -17,7 +17,9 @@ import (
 //
 // Deprecated: Generate the code again. Its handlers use RouteTable.
 func Routes(api any, operations []*runtime.Operation, shapes Shapes, guard *runtime.Guard) []Route {
-	functions, checker, table := reflect.ValueOf(api), NewChecker(shapes), NewRouteTable(operations)
+	functions := reflect.ValueOf(api)
+	checker := NewChecker(shapes)
+	table := NewRouteTable(operations)
 	supported := map[*runtime.Operation]bool{}
 	for i, op := range operations {
 		supported[op] = !functions.Field(i).IsNil()
@@ -57,8 +59,10 @@ func adaptFunction(op *runtime.Operation, function reflect.Value, mediaTypes []s
 		if function.IsNil() {
 			return runtime.NotImplemented(op)
 		}
-		request, input := NewRequest(r, checker), reflect.New(function.Type().In(1)).Elem()
-		if readTaggedInput(request, input); request.Err() != nil {
+		request := NewRequest(r, checker)
+		input := reflect.New(function.Type().In(1)).Elem()
+		readTaggedInput(request, input)
+		if request.Err() != nil {
 			return request.Err()
 		}
 		results := function.Call([]reflect.Value{reflect.ValueOf(r.Context()), input})
@@ -88,7 +92,8 @@ func readTaggedInput(r *Request, input reflect.Value) {
 			continue
 		}
 		for mediaType := range strings.FieldsSeq(cmp.Or(field.Tag.Get("body"), jsonType)) {
-			mediaTypes, bodies = append(mediaTypes, mediaType), append(bodies, field)
+			mediaTypes = append(mediaTypes, mediaType)
+			bodies = append(bodies, field)
 		}
 	}
 	if len(bodies) == 0 {

@@ -96,7 +96,8 @@ func matchMediaType(contentType string, candidates []string) (mediaType, declare
 		for _, candidate := range candidates {
 			base, _, _ := strings.Cut(candidate, ";")
 			matches, _ := path.Match(strings.ToLower(base), mediaType)
-			if matches || general && base == jsonType && strings.HasSuffix(mediaType, "+json") {
+			isKindOfJSON := general && base == jsonType && strings.HasSuffix(mediaType, "+json")
+			if matches || isKindOfJSON {
 				return mediaType, candidate
 			}
 		}
@@ -120,7 +121,8 @@ func (c Content) decode(shapeName string, dest reflect.Value) {
 		dest.SetBytes(c.text)
 		c.request.fail(invalidBody(check(c.text, shape)))
 	case c.mediaType == textType && dest.Kind() == reflect.String:
-		if dest.SetString(string(c.text)); shape != nil {
+		dest.SetString(string(c.text))
+		if shape != nil {
 			c.request.fail(invalidBody(checkTexts([]string{dest.String()}, shape)))
 		}
 	case contract.IsCommit:

@@ -120,7 +120,8 @@ func (s Shape) link(linked map[string]*linkedShape) linkedShape {
 		l.tagged[value] = list(names...)
 	}
 	for value, name := range s.Variants {
-		l.tag, l.tagged[value] = s.Discriminator, list(name)
+		l.tag = s.Discriminator
+		l.tagged[value] = list(name)
 	}
 	for _, limit := range s.Limits {
 		l.limits = append(l.limits, limit.compile())

@@ -131,8 +131,12 @@ func (d *decoder) checkAndReadNull(s *linkedShape, t *gotype.Type, v reflect.Val
 // be stored, or if the shape has more than variants.
 func (d *decoder) readUnion(s *linkedShape, t *gotype.Type, v reflect.Value, found JSONType) *shapeError {
 	start := d.Reader
-	if err := d.checkUnionOnce(s, found); err != nil || t == nil && s.members == nil && s.limits == nil && !s.open {
+	if err := d.checkUnionOnce(s, found); err != nil {
 		return err
+	}
+	hasOnlyVariants := s.members == nil && s.limits == nil && !s.open
+	if t == nil && hasOnlyVariants {
+		return nil
 	}
 	d.returnTo(start)
 	return d.readContent(s, t, v, found)
@@ -140,14 +144,16 @@ func (d *decoder) readUnion(s *linkedShape, t *gotype.Type, v reflect.Value, fou
 
 // readContent reads a value whose type is correct, and checks its limits.
 func (d *decoder) readContent(s *linkedShape, t *gotype.Type, v reflect.Value, found JSONType) (err *shapeError) {
-	start, value := d.Offset(), limitedValue{jsonType: found}
+	start := d.Offset()
+	value := limitedValue{jsonType: found}
 	switch found {
 	case JSONObject:
 		value.size, err = d.readObject(s, t, v)
 	case JSONArray:
 		value.size, err = d.readArray(s, t, v)
 	case JSONString:
-		if value.text = d.Text(); t != nil {
+		value.text = d.Text()
+		if t != nil {
 			v.SetString(d.newString(value.text))
 		}
 	default:
@@ -158,7 +164,8 @@ func (d *decoder) readContent(s *linkedShape, t *gotype.Type, v reflect.Value, f
 		return err
 	}
 	value.json = d.Since(start)
-	if d.rereadBudget -= len(value.json); d.rereadBudget < 0 {
+	d.rereadBudget -= len(value.json)
+	if d.rereadBudget < 0 {
 		return nestedTooDeeply()
 	}
 	for _, limit := range s.limitsAt(d.strictness) {
@@ -253,7 +260,8 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 		d.otherCase = nil
 	}
 	var err error
-	text, dest := withoutMembers(d.Since(start), start, d.otherCase), v.Addr().Interface()
+	text := withoutMembers(d.Since(start), start, d.otherCase)
+	dest := v.Addr().Interface()
 	switch unmarshaler, ok := dest.(json.Unmarshaler); {
 	case ok:
 		err = unmarshaler.UnmarshalJSON(text)

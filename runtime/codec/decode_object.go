@@ -17,12 +17,15 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 	for more := d.Open('}'); more; more = d.More('}') {
 		start := d.Offset()
 		name, i, j := d.readName(s, t)
-		shape, mayBeNull := s.values, false
+		shape := s.values
+		mayBeNull := false
 		switch {
 		case i >= s.required:
-			shape, mayBeNull = s.members[i].shape, !s.open
+			shape = s.members[i].shape
+			mayBeNull = !s.open
 		case i >= 0:
-			shape, present[i] = s.members[i].shape, true
+			shape = s.members[i].shape
+			present[i] = true
 		case s.closed && d.strictness == allLimits:
 			return size, &shapeError{[]string{string(name)}, "is not allowed"}
 		case !s.open:
@@ -109,7 +112,11 @@ func (d *decoder) checkRequired(s *linkedShape, present []bool, t *gotype.Type, 
 			return &shapeError{[]string{s.members[i].name}, "is required"}
 		}
 	}
-	if t != nil && t.Required != 0 && (t.Required&^decoded != 0 || !v.Field(t.Additional.Index).IsNil()) {
+	if t == nil || t.Required == 0 {
+		return nil
+	}
+	lacksRequired := t.Required&^decoded != 0
+	if lacksRequired || !v.Field(t.Additional.Index).IsNil() {
 		recordAbsent(t, v, decoded)
 	}
 	return nil

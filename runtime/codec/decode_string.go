@@ -28,6 +28,7 @@ func (d *decoder) newOptionalString(text []byte) *string {
 		d.optionalStrings = make([]string, min(8, 1+d.Remaining()/64))
 	}
 	target := &d.optionalStrings[0]
-	*target, d.optionalStrings = d.newString(text), d.optionalStrings[1:]
+	*target = d.newString(text)
+	d.optionalStrings = d.optionalStrings[1:]
 	return target
 }

@@ -40,9 +40,11 @@ type unionResult struct {
 // the same inner union, so the work would double with each level.
 func (d *decoder) checkUnionOnce(s *linkedShape, found JSONType) *shapeError {
 	const costly = 256 // bytes that were read again
-	at, budget := unionAt{s, d.Offset()}, d.rereadBudget
+	at := unionAt{s, d.Offset()}
+	budget := d.rereadBudget
 	if result, known := d.unionResults[at]; known {
-		if d.Reader = result.end; result.err.problem == "" {
+		d.Reader = result.end
+		if result.err.problem == "" {
 			return nil
 		}
 		d.rereadBudget -= 16 * len(result.err.path) // the caller copies the path
@@ -82,7 +84,8 @@ func (d *decoder) checkUnion(s *linkedShape, found JSONType) *shapeError {
 	if s.anyOf != nil { // another variant that fits may declare these members
 		d.otherCase = d.otherCase[:known]
 	}
-	if err != nil && tagErr != nil && len(err.path) == 1 && s.variantsRequireTag() {
+	failsAtOwnMember := err != nil && len(err.path) == 1
+	if failsAtOwnMember && tagErr != nil && s.variantsRequireTag() {
 		return tagErr
 	}
 	return err
@@ -103,9 +106,12 @@ func (s *linkedShape) variantsRequireTag() bool {
 func (d *decoder) checkVariants(variants []*linkedShape, found JSONType) *shapeError {
 	var best *shapeError
 	var types JSONType
-	start, misfit, bestOffset := d.Reader, d.misfit, 0
+	start := d.Reader
+	misfit := d.misfit
+	bestOffset := 0
 	for _, variant := range variants {
-		if types |= variant.types; !variant.types.allows(found) {
+		types |= variant.types
+		if !variant.types.allows(found) {
 			continue
 		}
 		d.returnTo(start)
@@ -114,8 +120,11 @@ func (d *decoder) checkVariants(variants []*linkedShape, found JSONType) *shapeE
 		if err == nil || d.Failed() || d.rereadBudget < 0 {
 			return err
 		}
-		if best == nil || len(err.path) > len(best.path) || len(err.path) == len(best.path) && d.Offset() > bestOffset {
-			best, bestOffset = err, d.Offset()
+		isDeeper := best == nil || len(err.path) > len(best.path)
+		isLaterAtSameDepth := !isDeeper && len(err.path) == len(best.path) && d.Offset() > bestOffset
+		if isDeeper || isLaterAtSameDepth {
+			best = err
+			bestOffset = d.Offset()
 		}
 	}
 	if best == nil {

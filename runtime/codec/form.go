@@ -41,7 +41,8 @@ func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
 	if i := s.memberIndex([]byte(name)); i >= 0 {
 		return s.members[i].shape
 	}
-	if depth == 0 || s.anyOf == nil && s.tag == "" {
+	isUnion := s.anyOf != nil || s.tag != ""
+	if depth == 0 || !isUnion {
 		return nil
 	}
 	variants := s.anyOf
@@ -60,7 +61,8 @@ func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
 // strings, numbers and booleans are checked, because clients spell nested values in many ways.
 func checkValues(values url.Values, shape *linkedShape, key func(member string) string) *shapeError {
 	for i, member := range shape.members {
-		types, texts := member.shape.orAny().types, values[key(member.name)]
+		types := member.shape.orAny().types
+		texts := values[key(member.name)]
 		switch {
 		case types.allows(JSONObject) || types.allows(JSONArray):
 		case texts != nil:
@@ -81,7 +83,8 @@ func checkTexts(texts []string, shape *linkedShape) *shapeError {
 
 // textsToJSON converts the texts of a parameter or a field to a JSON value. Several texts are a list.
 func textsToJSON(texts []string, shape *linkedShape) []byte {
-	if shape = shape.orAny(); len(texts) == 1 && shape.types&JSONArray == 0 {
+	shape = shape.orAny()
+	if len(texts) == 1 && shape.types&JSONArray == 0 {
 		return textToJSON(texts[0], shape)
 	}
 	elements := make([][]byte, len(texts))
@@ -93,12 +96,16 @@ func textsToJSON(texts []string, shape *linkedShape) []byte {
 
 // textToJSON converts a text to a JSON string, unless the shape needs another type.
 func textToJSON(text string, shape *linkedShape) []byte {
-	literal, quoted := []byte(text), quote(text)
+	literal := []byte(text)
+	quoted := quote(text)
 	if !jsonread.Valid(literal) {
 		return quoted
 	}
+	if !shape.types.allows(JSONString) {
+		return literal
+	}
 	isScalar := jsonread.IsNumber(literal) || text == "true" || text == "false"
-	if !shape.types.allows(JSONString) || isScalar && check(quoted, shape) != nil && check(literal, shape) == nil {
+	if isScalar && check(quoted, shape) != nil && check(literal, shape) == nil {
 		return literal
 	}
 	return quoted
@@ -117,7 +124,8 @@ func joinJSON(opening byte, values [][]byte, closing byte) []byte {
 // the name of the parameter, and those such as filter[age][min] for the parameter filter. Exploded and
 // Split select other styles.
 func Values(p Parameter) url.Values {
-	values, key := url.Values{}, func(member string) string { return member }
+	values := url.Values{}
+	key := func(member string) string { return member }
 	if p.separator != "" {
 		for pair := range slices.Chunk(p.appendTexts(nil, true), 2) {
 			if len(pair) == 2 {
@@ -129,7 +137,8 @@ func Values(p Parameter) url.Values {
 	} else {
 		for name, texts := range p.query() {
 			owns := func(parameter string) bool { return name == parameter || strings.HasPrefix(name, parameter+"[") }
-			if owns(p.name) || p.exploded && !slices.ContainsFunc(p.others, owns) {
+			isExplodedMember := p.exploded && !slices.ContainsFunc(p.others, owns)
+			if owns(p.name) || isExplodedMember {
 				values[name] = texts
 			}
 		}

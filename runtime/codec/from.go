@@ -57,8 +57,11 @@ func marshalComplete(value any) ([]byte, error) {
 func tagField(v reflect.Value, tag string) (field reflect.Value, constant string) {
 	t := gotype.Of(v.Type())
 	i := t.FieldIndex([]byte(tag))
-	if i < 0 || t.Kind != gotype.Struct || t.Fields[i].Type.Kind != gotype.String ||
-		t.Additional != nil && v.Field(t.Additional.Index).MapIndex(reflect.ValueOf(tag)).IsValid() {
+	if i < 0 || t.Kind != gotype.Struct || t.Fields[i].Type.Kind != gotype.String {
+		return reflect.Value{}, ""
+	}
+	isReplaced := t.Additional != nil && v.Field(t.Additional.Index).MapIndex(reflect.ValueOf(tag)).IsValid()
+	if isReplaced { // by an additional property of the same name
 		return reflect.Value{}, ""
 	}
 	return v.Field(t.Fields[i].Index), t.Fields[i].Const
@@ -78,7 +81,8 @@ func chooseTag(tag, own string, values []string) (string, error) {
 func withTag(text []byte, tag string, values []string) ([]byte, error) {
 	own, _ := Discriminator(text, tag) // a value of another type is replaced
 	chosen, err := chooseTag(tag, own, values)
-	if err != nil || chosen == own && own != "" {
+	hasRightTag := chosen == own && own != ""
+	if err != nil || hasRightTag {
 		return text, err
 	}
 	members, err := membersOf(text)

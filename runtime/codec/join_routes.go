@@ -62,8 +62,11 @@ func selectRoute(routes []Route) http.HandlerFunc {
 // matchesMixedSegments compares the mixed segments of a template with the end of a path. The router has compared the others.
 func matchesMixedSegments(template, segments []string) bool {
 	base := len(segments) - len(template)
+	if base < 0 {
+		return false
+	}
 	for i, want := range template {
-		if base < 0 || mixedpath.IsMixed(want) && mixedpath.Match(want, segments[base+i]) == nil {
+		if mixedpath.IsMixed(want) && mixedpath.Match(want, segments[base+i]) == nil {
 			return false
 		}
 	}

@@ -91,9 +91,11 @@ func (l Limit) number() *big.Rat {
 
 func (l Limit) sizeCheck(jsonType JSONType, unit string) limitCheck {
 	bound, _ := l.number().Float64()
-	relation, refused := "at most", 1
+	relation := "at most"
+	refused := 1
 	if strings.HasPrefix(l.Keyword, "min") {
-		relation, refused = "at least", -1
+		relation = "at least"
+		refused = -1
 	}
 	if bound != 1 {
 		unit += "s"
@@ -141,10 +143,12 @@ func exactNumber(text []byte) (*big.Rat, bool) {
 
 func enumCheck(array string) limitCheck {
 	var listed []string
-	spellings, forms := map[string]bool{}, map[string]bool{}
+	spellings := map[string]bool{}
+	forms := map[string]bool{}
 	visitElements([]byte(array), func(element, form []byte) {
 		listed = append(listed, string(element))
-		spellings[string(element)], forms[string(form)] = true, true
+		spellings[string(element)] = true
+		forms[string(form)] = true
 	})
 	const maxListed = 20
 	if len(listed) > maxListed {

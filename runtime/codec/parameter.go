@@ -45,7 +45,8 @@ func (p Parameter) Split(separator string) Parameter {
 // Exploded declares that each element of a list is a cookie, or that each member of an object is an
 // entry of the query. others are the parameters whose entries do not belong to that object.
 func (p Parameter) Exploded(others ...string) Parameter {
-	p.exploded, p.others = true, others
+	p.exploded = true
+	p.others = others
 	return p
 }
 
@@ -76,7 +77,8 @@ func (p *Parameter) appendTexts(texts []string, isList bool) []string {
 	switch p.in {
 	case inPath:
 		value, ok, err := runtime.PathValue(r.Context(), p.name)
-		switch p.request.fail(err); {
+		p.request.fail(err)
+		switch {
 		case !ok:
 			return texts
 		case p.encoded:
@@ -156,7 +158,8 @@ func (p *Parameter) rawQuery() string {
 
 // query returns the parsed query.
 func (p *Parameter) query() url.Values {
-	if p.request.http.URL.RawQuery == "" || p.request.query != nil && !p.reserved {
+	canReuse := p.request.query != nil && !p.reserved
+	if p.request.http.URL.RawQuery == "" || canReuse {
 		return p.request.query
 	}
 	query, err := url.ParseQuery(p.rawQuery())

@@ -139,7 +139,8 @@ func (p *Parameter) setScalar(field reflect.Value, text string) error {
 	switch bits := field.Type(); field.Kind() {
 	case reflect.String:
 		if field.Type() == reflect.TypeFor[json.Number]() && !jsonread.IsNumber([]byte(text)) {
-			want, err = "a number", strconv.ErrSyntax
+			want = "a number"
+			err = strconv.ErrSyntax
 		}
 		field.SetString(text)
 	case reflect.Bool:

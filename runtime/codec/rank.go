@@ -37,7 +37,8 @@ func (s *linkedShape) limitsAt(level strictness) []limitCheck {
 func (s *linkedShape) fit(text []byte, level strictness) (strictness, int) {
 	for ; level < invalid; level++ {
 		d := newDecoder(text)
-		if d.strictness = level; d.readValue(s, nil, reflect.Value{}, false) == nil {
+		d.strictness = level
+		if d.readValue(s, nil, reflect.Value{}, false) == nil {
 			return level, d.misfit
 		}
 	}
@@ -48,7 +49,8 @@ func (s *linkedShape) fit(text []byte, level strictness) (strictness, int) {
 // come first, and among them those that declare most of its members.
 func (c *Checker) RankVariants(union []byte, shape string) []int {
 	variants := c.shape(shape).orAny().anyOf
-	levels, misfits := make([]strictness, len(variants)), make([]int, len(variants))
+	levels := make([]strictness, len(variants))
+	misfits := make([]int, len(variants))
 	r := jsonread.New(union)
 	found := nextType(&r)
 	var ranked []int

@@ -102,7 +102,8 @@ func (n *node) find(segments []string, method string, allowed *[]string) http.Ha
 			return handler
 		}
 	}
-	if n.parameter == nil || len(segments) == 1 && segments[0] == "" { // such as /v1/namespaces/
+	endsWithSlash := len(segments) == 1 && segments[0] == "" // such as /v1/namespaces/
+	if n.parameter == nil || endsWithSlash {
 		return nil
 	}
 	return n.parameter.find(segments[1:], method, allowed)

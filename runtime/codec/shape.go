@@ -80,7 +80,10 @@ func (t JSONType) String() string {
 
 // allows reports whether the set includes the type of a value. The empty set allows all types.
 func (t JSONType) allows(value JSONType) bool {
-	return t == 0 || t&value != 0 || value == JSONInteger && t&JSONNumber != 0
+	if t == 0 || t&value != 0 {
+		return true
+	}
+	return value == JSONInteger && t&JSONNumber != 0 // each integer is a number too
 }
 
 // nextType returns the type of the next value without reading it.

@@ -58,7 +58,10 @@ func decodeVariant(union []byte, pointer any, descriptions []Variant) error {
 func isUntagged(union []byte, t reflect.Type, descriptions []Variant) bool {
 	hasEmptyTag := func(v Variant) bool {
 		r := jsonread.New(union)
-		return v.Tag != "" && r.Find(v.Tag) && r.Peek() == '"' && len(r.Text()) == 0
+		if v.Tag == "" || !r.Find(v.Tag) {
+			return false
+		}
+		return r.Peek() == '"' && len(r.Text()) == 0
 	}
 	value := reflect.New(t).Elem()
 	if !slices.ContainsFunc(descriptions, hasEmptyTag) || decode(union, nil, value) != nil {
@@ -143,7 +146,10 @@ func (v Variant) match(text []byte) *shapeError {
 }
 
 func (v Variant) matchValue(r *jsonread.Reader) *shapeError {
-	if v.Values == nil || r.Peek() == 'n' && !slices.Contains(v.Required, v.Tag) { // null means absent
+	if v.Values == nil {
+		return nil
+	}
+	if r.Peek() == 'n' && !slices.Contains(v.Required, v.Tag) { // null means absent
 		return nil
 	}
 	if value := string(r.Text()); !slices.Contains(v.Values, value) {

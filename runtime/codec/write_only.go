@@ -25,7 +25,8 @@ func (c *Checker) WriteOnlyFilter(shapes map[string]string) func(status int, bod
 			linked = append(linked, c.shape(name))
 		}
 		d := newDecoder(body)
-		d.isResponse, d.strictness = true, onlyEnums
+		d.isResponse = true
+		d.strictness = onlyEnums
 		out := d.appendReadable(make([]byte, 0, len(body)), linked)
 		return append(out, body[d.Offset():]...)
 	}
@@ -71,11 +72,14 @@ func (d *decoder) appendReadableMembers(out []byte, shapes []*linkedShape) []byt
 	out = append(out, '{')
 	inner := make([]*linkedShape, len(shapes))
 	for more := d.Open('}'); more; more = d.More('}') {
-		start, name, writeOnly := d.Offset(), d.Name(), false
+		start := d.Offset()
+		name := d.Name()
+		writeOnly := false
 		for i, s := range shapes {
 			inner[i] = s.values
 			if j := s.memberIndex(name); j >= 0 {
-				inner[i], writeOnly = s.members[j].shape, writeOnly || s.members[j].writeOnly
+				inner[i] = s.members[j].shape
+				writeOnly = writeOnly || s.members[j].writeOnly
 			}
 		}
 		if writeOnly {
@@ -90,7 +94,8 @@ func (d *decoder) appendReadableMembers(out []byte, shapes []*linkedShape) []byt
 // appendWithVariants appends a shape, and those of its variants that the next value fits. If the value fits no variant,
 // it appends all, because any of them may be meant. It does not move the decoder.
 func (d *decoder) appendWithVariants(shapes []*linkedShape, s *linkedShape) []*linkedShape {
-	if s = s.notNull(); s == anyShape || slices.Contains(shapes, s) {
+	s = s.notNull()
+	if s == anyShape || slices.Contains(shapes, s) {
 		return shapes
 	}
 	shapes = append(shapes, s)

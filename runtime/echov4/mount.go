@@ -91,7 +91,8 @@ func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 
 // serve runs the remaining middlewares and the handler, and gives an error response the form of the API.
 func (m mounted) serve(c echo.Context, next echo.HandlerFunc) {
-	w, ctx := m.NewErrorWriter(c, c.Response().Writer), c.Request().Context()
+	w := m.NewErrorWriter(c, c.Response().Writer)
+	ctx := c.Request().Context()
 	c.Response().Writer = w
 	defer w.Finish()
 	if err := next(c); err != nil {
@@ -162,9 +163,11 @@ func (r router) HandleError(c echo.Context, w http.ResponseWriter, err error) {
 
 // route lets Echo choose the route for the request of c. It returns the request's host if that host has its own routes.
 func route(e *echo.Echo, c echo.Context) (host string) {
-	r, table := c.Request(), e.Router()
+	r := c.Request()
+	table := e.Router()
 	if own := e.Routers()[r.Host]; own != nil {
-		host, table = r.Host, own
+		host = r.Host
+		table = own
 	}
 	table.Find(r.Method, echo.GetPath(r), c)
 	return host

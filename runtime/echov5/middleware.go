@@ -71,7 +71,12 @@ func (p *passage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.SetResponse(inner)
 	defer c.SetResponse(p.response)
 	defer c.SetRequest(p.request) // the context of r ends with its transaction
-	if p.err = p.next(c); p.err == nil || !runtime.RecordError(r.Context(), p.err) || entry.PassError(w) {
+	p.err = p.next(c)
+	if p.err == nil {
+		return
+	}
+	isRecorded := runtime.RecordError(r.Context(), p.err)
+	if !isRecorded || entry.PassError(w) { // the guard needs no response, so Echo gets the error
 		return
 	}
 	if inner.Committed && p.chain.Failure.Err != nil { // a mounted function has failed, and the error handler has run
@@ -79,7 +84,9 @@ func (p *passage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !inner.Committed {
-		p.chain.Failure.Writer, p.failed, p.header = w, p.err, w.Header().Clone()
+		p.chain.Failure.Writer = w
+		p.failed = p.err
+		p.header = w.Header().Clone()
 	}
 	c.Echo().HTTPErrorHandler(c, p.err)
 	HandleError(c, p.err) // if the error handler has written no response

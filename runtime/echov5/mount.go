@@ -90,7 +90,8 @@ func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 
 // serve runs the remaining middlewares and the handler, and gives an error response the form of the API.
 func (m mounted) serve(c *echo.Context, next echo.HandlerFunc) {
-	original, ctx := c.Response(), c.Request().Context()
+	original := c.Response()
+	ctx := c.Request().Context()
 	w := m.NewErrorWriter(c, original)
 	c.SetResponse(echo.NewResponse(w, c.Logger()))
 	defer c.SetResponse(original)

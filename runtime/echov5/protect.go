@@ -25,7 +25,8 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 		return
 	}
 	pass := &entry.SecondPass{Router: e}
-	outer, position := runtime.Protect(pass, guard, operations...), len(e.Middlewares())
+	outer := runtime.Protect(pass, guard, operations...)
+	position := len(e.Middlewares())
 	// later is the chain of a read: the middlewares after the guard, and the handler of the read's route.
 	later := sync.OnceValue(func() echo.HandlerFunc {
 		h := func(c *echo.Context) error {

@@ -53,8 +53,10 @@ func (e *encoder) encode(value any, suffix string) []byte {
 	}
 	buffer := buffers.Get().(*[]byte)
 	out := e.appendValue((*buffer)[:0], gotype.Of(reflect.TypeOf(value)), reflect.ValueOf(value), 0)
-	if out = append(out, suffix...); cap(out) <= maxPooledBuffer {
-		*buffer, out = out, bytes.Clone(out)
+	out = append(out, suffix...)
+	if cap(out) <= maxPooledBuffer {
+		*buffer = out
+		out = bytes.Clone(out)
 		buffers.Put(buffer)
 	}
 	return out
@@ -116,7 +118,9 @@ func (e *encoder) appendValue(out []byte, t *gotype.Type, v reflect.Value, depth
 }
 
 func (e *encoder) appendFloat(out []byte, v reflect.Value) []byte {
-	if size := math.Abs(v.Float()); size == 0 || size >= 1e-6 && size < 1e21 { // others need an exponent
+	size := math.Abs(v.Float())
+	needsNoExponent := size >= 1e-6 && size < 1e21
+	if size == 0 || needsNoExponent {
 		return strconv.AppendFloat(out, v.Float(), 'f', -1, 64)
 	}
 	return e.appendOther(out, v)
@@ -282,7 +286,11 @@ func (e *encoder) appendAdditional(out []byte, t *gotype.Type, v reflect.Value, 
 // an absent member applies only while the field is zero.
 func isReplaced(t *gotype.Type, v reflect.Value, field *gotype.Field) bool {
 	entry := v.Field(t.Additional.Index).MapIndex(reflect.ValueOf(&field.Name).Elem())
-	return entry.IsValid() && (t.Required == 0 || !entry.IsNil() || v.Field(field.Index).IsZero())
+	if !entry.IsValid() {
+		return false
+	}
+	recordsAbsence := t.Required != 0 && entry.IsNil()
+	return !recordsAbsence || v.Field(field.Index).IsZero()
 }
 
 // isEmpty reports whether the option omitempty omits a value. An optional union that was never set is absent.

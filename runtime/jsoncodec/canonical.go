@@ -66,7 +66,8 @@ func (v *memberValue) append(out, text []byte) []byte {
 
 // finish replaces a long value by its hash.
 func (v *memberValue) finish(out []byte) []byte {
-	if out = v.append(out, nil); v.hash == nil {
+	out = v.append(out, nil)
+	if v.hash == nil {
 		return out
 	}
 	v.hash.Write(out[v.start:])
@@ -89,7 +90,8 @@ func (c *canonicalizer) appendValue(out []byte, within *memberValue) []byte {
 		return within.append(appendLength(out, text), text)
 	}
 	start := c.Offset()
-	switch c.Skip(); {
+	c.Skip()
+	switch {
 	case c.Failed():
 		return out
 	case first == 't' || first == 'f' || first == 'n':
@@ -105,13 +107,16 @@ func appendLength(out, text []byte) []byte {
 
 // appendObject appends the members of an object, sorted by name.
 func (c *canonicalizer) appendObject(out []byte) []byte {
-	start, outer := len(out), len(c.members)
+	start := len(out)
+	outer := len(c.members)
 	var value memberValue
 	for more := c.Open('}'); more; more = c.More('}') {
 		if len(c.members) == cap(c.members) { // append would grow large objects in many small steps
-			c.members, out = slices.Grow(c.members, len(c.members)), slices.Grow(out, len(out))
+			c.members = slices.Grow(c.members, len(c.members))
+			out = slices.Grow(out, len(out))
 		}
-		name, nameStart := c.Name(), len(out)
+		name := c.Name()
+		nameStart := len(out)
 		out = append(appendLength(out, name), name...)
 		value = memberValue{start: len(out)}
 		out = value.finish(c.appendValue(out, &value))
@@ -121,7 +126,8 @@ func (c *canonicalizer) appendObject(out []byte) []byte {
 	slices.SortFunc(members, func(a, b member) int {
 		return cmp.Or(bytes.Compare(out[a.start:a.nameEnd], out[b.start:b.nameEnd]), a.start-b.start)
 	})
-	c.members, c.unsorted = c.members[:outer], append(c.unsorted[:0], out[start:]...)
+	c.members = c.members[:outer]
+	c.unsorted = append(c.unsorted[:0], out[start:]...)
 	out = append(out[:start], '{')
 	for _, m := range members {
 		out = append(out, c.unsorted[m.start-start:m.end-start]...)
@@ -132,7 +138,8 @@ func (c *canonicalizer) appendObject(out []byte) []byte {
 // appendCanonicalNumber appends a number as digits without outer zeros and a power of ten: it writes
 // -12.50 as -125e-1. A float64 would not distinguish 2^53 and 2^53+1.
 func appendCanonicalNumber(out []byte, number string) []byte {
-	digits, power := number, int64(0)
+	digits := number
+	power := int64(0)
 	if i := strings.IndexAny(number, "eE"); i >= 0 {
 		var err error
 		if power, err = strconv.ParseInt(number[i+1:], 10, 32); err != nil {

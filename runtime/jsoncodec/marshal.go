@@ -71,7 +71,8 @@ func replaceNil(v reflect.Value, omitEmpty bool) reflect.Value {
 }
 
 func replaceNilInSlice(v reflect.Value, omitEmpty bool) reflect.Value {
-	if v.IsNil() && omitEmpty || v.Type().Elem().Kind() == reflect.Uint8 {
+	isOmitted := v.IsNil() && omitEmpty
+	if isOmitted || v.Type().Elem().Kind() == reflect.Uint8 {
 		return v
 	}
 	out := reflect.MakeSlice(v.Type(), v.Len(), v.Len())

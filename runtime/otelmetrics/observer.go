@@ -56,7 +56,8 @@ func New(metrics metric.MeterProvider, traces trace.TracerProvider) (*Observer, 
 	}
 	const scope = "github.com/onceberg/onceberg/runtime"
 	meter := metrics.Meter(scope)
-	buckets := metric.WithExplicitBucketBoundaries(.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60)
+	buckets := metric.WithExplicitBucketBoundaries(
+		.0001, .00025, .0005, .001, .0025, .005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30, 60)
 	events, err1 := meter.Int64Counter("onceberg.idempotency.events",
 		metric.WithDescription("Events of requests with an idempotency key."))
 	duration, err2 := meter.Float64Histogram("onceberg.idempotency.duration", metric.WithUnit("s"), buckets,
@@ -81,7 +82,8 @@ func (o *Observer) StartCounters(operations []*runtime.Operation) {
 			continue
 		}
 		for _, event := range failures {
-			o.events.Add(context.Background(), 0, metric.WithAttributes(attribute.String("operation", op.ID), attribute.String("outcome", string(event))))
+			labels := metric.WithAttributes(attribute.String("operation", op.ID), attribute.String("outcome", string(event)))
+			o.events.Add(context.Background(), 0, labels)
 		}
 	}
 }
@@ -106,7 +108,8 @@ func (o *Observer) Watch(guard *runtime.Guard) error {
 
 // Observe implements runtime.Observer.
 func (o *Observer) Observe(ctx context.Context, op *runtime.Operation, event runtime.Event, elapsed time.Duration) {
-	operation, outcome := attribute.String("operation", op.ID), attribute.String("outcome", string(event))
+	operation := attribute.String("operation", op.ID)
+	outcome := attribute.String("outcome", string(event))
 	o.events.Add(ctx, 1, metric.WithAttributes(operation, outcome))
 	switch event {
 	case runtime.EventWaited, runtime.EventTakenOver, runtime.EventStoreError, runtime.EventLeaseLost, runtime.EventOmitted:
@@ -120,7 +123,8 @@ func (o *Observer) Observe(ctx context.Context, op *runtime.Operation, event run
 // ObserveStore implements runtime.Observer.
 func (o *Observer) ObserveStore(ctx context.Context, call runtime.StoreCall, elapsed time.Duration, err error) {
 	result := outcomeLabel(err)
-	method, outcome := attribute.String("call", string(call)), attribute.String("outcome", result)
+	method := attribute.String("call", string(call))
+	outcome := attribute.String("outcome", result)
 	o.storeDuration.Record(ctx, elapsed.Seconds(), metric.WithAttributes(method, outcome))
 	span := o.startSpan(ctx, "idempotency store "+string(call), elapsed, method, outcome)
 	if result == "failed" {

@@ -254,7 +254,9 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 		case !isSupportedOption(option, field.Type), !memberName.MatchString(name), t.FieldIndex([]byte(name)) >= 0:
 			return false
 		default:
-			f := Field{Name: name, Index: i, Type: describe(field.Type, seen), OmitEmpty: option == "omitempty", OmitNil: option == "omitzero"}
+			f := Field{Name: name, Index: i, Type: describe(field.Type, seen)}
+			f.OmitEmpty = option == "omitempty"
+			f.OmitNil = option == "omitzero"
 			f.Prefix = `"` + name + `":`
 			if value, ok := field.Tag.Lookup("const"); ok {
 				f.setConst(value)
@@ -275,12 +277,16 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 
 // isSupportedOption reports whether the codecs implement the option of a json tag for a field's type.
 func isSupportedOption(option string, t reflect.Type) bool {
-	return option == "" || option == "omitempty" || option == "omitzero" && isPlainContainer(t)
+	if option == "omitzero" {
+		return isPlainContainer(t)
+	}
+	return option == "" || option == "omitempty"
 }
 
 // isPlainContainer reports whether a type is a slice or a map without the method IsZero.
 func isPlainContainer(t reflect.Type) bool {
-	return (t.Kind() == reflect.Slice || t.Kind() == reflect.Map) && !reflect.PointerTo(t).Implements(reflect.TypeFor[interface{ IsZero() bool }]())
+	isContainer := t.Kind() == reflect.Slice || t.Kind() == reflect.Map
+	return isContainer && !reflect.PointerTo(t).Implements(reflect.TypeFor[interface{ IsZero() bool }]())
 }
 
 // setConst applies the tag const. It has the text of a string, or the JSON of another value.

@@ -12,7 +12,10 @@ var parameter = regexp.MustCompile(`\{[^{}/]+\}`)
 // IsMixed reports whether a segment of a template has a parameter and further text.
 func IsMixed(segment string) bool {
 	last := strings.LastIndexByte(segment, '{')
-	return last > 0 || last == 0 && !strings.HasSuffix(segment, "}")
+	if last == 0 { // the only parameter starts the segment
+		return !strings.HasSuffix(segment, "}")
+	}
+	return last > 0
 }
 
 // WithoutNames replaces each parameter in a template by {}.

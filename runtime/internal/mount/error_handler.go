@@ -23,7 +23,8 @@ func (o *operationCall[C]) Choose(r *http.Request, err error) entry.Choice {
 	return recorded.choice()
 }
 
-var errProbe = errors.New("onceberg checks which status the HTTPErrorHandler gives to an unknown error; no request has failed with this error")
+var errProbe = errors.New("onceberg checks which status the HTTPErrorHandler gives to an unknown error; " +
+	"no request has failed with this error")
 
 // DefaultStatus implements entry.ErrorHandler. It keeps the result, because the error handler may log each call.
 func (o *operationCall[C]) DefaultStatus(r *http.Request) int {

@@ -205,7 +205,9 @@ func (w *ErrorWriter) replacement() error {
 	switch {
 	case w.status < http.StatusBadRequest:
 		return responseTo(w.r, who, cause)
-	case written.Type != "", coding != "" && coding != "gzip", strings.HasSuffix(w.r.URL.Path, "/oauth/tokens"): // the last has the form of OAuth
+	case written.Type != "", coding != "" && coding != "gzip":
+		return nil
+	case strings.HasSuffix(w.r.URL.Path, "/oauth/tokens"): // its errors have the form of OAuth
 		return nil
 	case hasForm, routerStatus != 0 && w.status == http.StatusInternalServerError: // the team's handler does not know this error
 		return responseTo(w.r, who, cause)

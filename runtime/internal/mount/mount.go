@@ -54,8 +54,11 @@ type Router[C Context] interface {
 type Wrapper[C Context] func(handler func(C) error) func(C) error
 
 // Wrappers returns a Wrapper for each operation that has middlewares. H and M are Echo's types of handlers and middlewares.
-func Wrappers[C Context, H ~func(C) error, M ~func(H) H, ByOperation ~map[*runtime.Operation][]M](lists []ByOperation) map[*runtime.Operation]Wrapper[C] {
-	joined, wrappers := ByOperation{}, map[*runtime.Operation]Wrapper[C]{}
+func Wrappers[C Context, H ~func(C) error, M ~func(H) H, ByOperation ~map[*runtime.Operation][]M](
+	lists []ByOperation,
+) map[*runtime.Operation]Wrapper[C] {
+	joined := ByOperation{}
+	wrappers := map[*runtime.Operation]Wrapper[C]{}
 	for _, list := range lists {
 		for op, middlewares := range list {
 			joined[op] = append(joined[op], middlewares...)
@@ -93,7 +96,8 @@ type API[C Context] struct {
 // middleware that checks rights would then never run.
 func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtime.Operation]Wrapper[C]) *API[C] {
 	a := &API[C]{router: router, routes: map[Route]bool{}}
-	hasWrappedRead, lacksFunction := false, map[*runtime.Operation]bool{}
+	hasWrappedRead := false
+	lacksFunction := map[*runtime.Operation]bool{}
 	for op := range wrappers {
 		if !slices.ContainsFunc(routes, func(route codec.Route) bool { return route.Operation == op }) {
 			panic(fmt.Sprintf("Mount has middlewares for the operation %s, which is not among its routes", op.ID))
@@ -103,7 +107,8 @@ func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtim
 	routes = slices.Clone(routes)
 	for i, route := range routes {
 		if guarded, ok := route.Handler.(entry.Guarded); ok {
-			a.Guarded, lacksFunction[route.Operation] = guarded, guarded.LacksFunction()
+			a.Guarded = guarded
+			lacksFunction[route.Operation] = guarded.LacksFunction()
 			if hasWrappedRead { // the guard's reads must pass these middlewares, which may check rights
 				guarded.SetSiblings(nil)
 			}
@@ -129,15 +134,19 @@ func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Oper
 	// That is the longest one, which a team is least likely to have.
 	slices.SortStableFunc(routes, func(a, b codec.Route) int { return len(b.Path) - len(a.Path) })
 	for i, route := range routes {
-		op, path := route.Operation, route.ColonPath()
+		op := route.Operation
+		path := route.ColonPath()
 		if i > 0 && lacksFunction[op] && existing[withoutNames(Route{a.host, op.Method, a.base + path})] {
 			if op.Idempotent {
-				a.logger().Warn("your own route serves an operation that accepts keys, so it needs Protect; otherwise its retry runs again", "operation", op.ID)
+				a.logger().Warn("your own route serves an operation that accepts keys, so it needs Protect; "+
+					"otherwise its retry runs again", "operation", op.ID)
 			}
 			continue
 		}
 		added := a.router.Add(op.Method, path, a.routeHandler(path, route.Handler))
-		a.host, a.base, a.routes[added] = added.Host, strings.TrimSuffix(added.Path, path), true
+		a.host = added.Host
+		a.base = strings.TrimSuffix(added.Path, path)
+		a.routes[added] = true
 		a.addRoot(strings.Split(added.Path, "/"))
 		if existing[withoutNames(added)] {
 			a.conflicts = append(a.conflicts, added.Method+" "+added.Path)
@@ -185,13 +194,15 @@ func (a *API[C]) logger() *slog.Logger {
 func (a *API[C]) Covers(r *http.Request) bool {
 	path := routedPath(r)
 	return slices.ContainsFunc(a.roots, func(root []string) bool {
-		rest, hasMore := path, true
+		rest := path
+		hasMore := true
 		for _, want := range root {
 			if !hasMore {
 				return false
 			}
 			var segment string
-			if segment, rest, hasMore = strings.Cut(rest, "/"); segment != want && !strings.Contains(want, ":") {
+			segment, rest, hasMore = strings.Cut(rest, "/")
+			if segment != want && !strings.Contains(want, ":") {
 				return false
 			}
 		}

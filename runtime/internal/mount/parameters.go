@@ -17,7 +17,8 @@ func (a *API[C]) DecodedParameters(c C) map[string]string {
 	if !strings.ContainsAny(routedPath(r), "%+") || !a.routes[a.router.Find(r)] {
 		return nil
 	}
-	values, segments := map[string]string{}, strings.Split(iceberg.EscapedPath(r), "/")
+	values := map[string]string{}
+	segments := strings.Split(iceberg.EscapedPath(r), "/")
 	for i, segment := range strings.Split(c.Path(), "/") {
 		name, isParameter := strings.CutPrefix(segment, ":")
 		if isOurs := i > strings.Count(a.base, "/"); isParameter && isOurs && i < len(segments) {

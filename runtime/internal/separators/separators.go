@@ -67,7 +67,7 @@ func withEntry[V any](entries map[string]V, prefix string, value V) map[string]V
 }
 
 // assume records a result of Find. A node that has seen no configuration tries again soon. If the principal was denied, it
-// does so at once, so that a stranger cannot decide how the namespaces of others are split.
+// does so at once, so that no caller can decide how the namespaces of others are split.
 func (t *Table) assume(prefix string, separator iceberg.Separator, isDenied bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -90,20 +90,26 @@ const (
 //
 //nolint:gocyclo // a flat list of named rules
 func AfterCommit(f CommitFacts) Verdict {
+	asksForToken := f.Status == http.StatusUnauthorized || f.Status == 419
 	switch {
 	// The handler knows best that it has applied the commit.
 	case is2xx(f.Status):
 		return Verdict{Action: Keep, Rule: "handler-succeeded"}
 
 	// DuckDB and PyIceberg need the 401 to renew their token. They then send the commit again, and keep its files.
-	case (f.Status == http.StatusUnauthorized || f.Status == 419) && !f.HasKey && !f.DeletesAfterExpiredToken:
+	case asksForToken && !f.HasKey && !f.DeletesAfterExpiredToken:
 		return Verdict{Action: Keep, Rule: "token-renewal"}
 	}
 
 	s := f.Search()
 	isConflict := f.Status == http.StatusConflict
 	// Another run may have applied the commit after the version that the read shows, or may still apply it.
-	isOtherRuledOut := s.Presence == Superseded || s.Presence == Absent && s.OtherMayApply && s.FailsRequirement()
+	isOtherRuledOut := s.Presence == Superseded
+	if s.Presence == Absent && s.OtherMayApply {
+		isOtherRuledOut = s.FailsRequirement()
+	}
+	canOtherAdd := s.OtherMayApply && !isOtherRuledOut
+
 	switch {
 	// The commit has no files that a wrong refusal could destroy, and no table can show it.
 	case s.Presence == Unrecognizable:
@@ -142,7 +148,7 @@ func AfterCommit(f CommitFacts) Verdict {
 
 	// The tables lack the commit, and no run that has not ended can add it. The 409 alone does not rule
 	// out such a run, because the reason for the 409 may be a lock that this other run holds.
-	case isConflict && s.Presence == Absent && (!s.OtherMayApply || isOtherRuledOut):
+	case isConflict && s.Presence == Absent && !canOtherAdd:
 		return Verdict{Action: Keep, Rule: "true-conflict"}
 
 	// A table uses the commit's files, so they must stay. But a success would promise updates that are not in effect.
@@ -152,8 +158,8 @@ func AfterCommit(f CommitFacts) Verdict {
 			Message: "This commit was applied before, but not all of its updates are in effect",
 		}
 
-	// This run may have changed some tables before its conflict, and the reads do not rule that out.
-	case isConflict && s.TableByTable && (s.Presence == Hidden || s.Presence == Behind || s.Read == ReadFailed || s.Read == ReadDenied):
+		// This run may have changed some tables before its conflict, and the reads do not rule that out.
+	case isConflict && s.TableByTable && s.mayMissCommit():
 		return Verdict{
 			Action: StateUnknown, Rule: "transaction-unchecked",
 			Message: "The transaction is refused, but some of its tables may have been changed",
@@ -196,6 +202,14 @@ func AfterCommit(f CommitFacts) Verdict {
 	// Neither the tables nor this node show an earlier run. Without this rule, a client without keys would
 	// never learn that its table is missing or that it lacks a right.
 	return Verdict{Action: Keep, Rule: "no-sign-of-commit"}
+}
+
+// mayMissCommit reports whether the reads could overlook an applied commit.
+func (s Search) mayMissCommit() bool {
+	if s.Read == ReadFailed || s.Read == ReadDenied {
+		return true
+	}
+	return s.Presence == Hidden || s.Presence == Behind
 }
 
 // refusesCaller reports whether a status refuses the caller, or redirects it to a login.

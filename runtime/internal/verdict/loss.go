@@ -71,7 +71,13 @@ const (
 
 // showsNoChange reports whether the attempt was not applied in the state that the read shows.
 func (e Evidence) showsNoChange() bool {
-	return e.Trace == NotInHistory || e.Trace == RuledOut || e.Trace == SameFile || e.Trace == Unchanged && !e.Unobserved
+	switch e.Trace {
+	case NotInHistory, RuledOut, SameFile:
+		return true
+	case Unchanged:
+		return !e.Unobserved
+	}
+	return false
 }
 
 // LossFacts describes a retry whose key has the reservation of a lost attempt.
@@ -210,6 +216,7 @@ type RerunFacts struct {
 //	TryLater      503 with Retry-After
 //	StateUnknown  500 CommitStateUnknownException
 func AfterRerun(f RerunFacts) Verdict {
+	willNeverApply := f.showsNoChange() && !f.MayBeOld && !f.MayStillApply
 	switch {
 	// The request is applied, whatever the lost attempt has done.
 	case f.Succeeded:
@@ -223,9 +230,9 @@ func AfterRerun(f RerunFacts) Verdict {
 	case f.Trace == RuledOut:
 		return Verdict{Action: Keep, Rule: "lost-attempt-ruled-out"}
 
-	// The lost attempt was not applied, and would meet the same conflict. The client needs the 409 to make
-	// a new commit. An old read cannot tell this from a conflict with the lost attempt itself.
-	case f.Status == http.StatusConflict && f.showsNoChange() && !f.MayBeOld && !f.MayStillApply:
+		// The lost attempt was not applied, and would meet the same conflict. The client needs the 409 to make
+		// a new commit. An old read cannot tell this from a conflict with the lost attempt itself.
+	case f.Status == http.StatusConflict && willNeverApply:
 		return Verdict{Action: Keep, Rule: "true-conflict"}
 
 	// The response is a 5xx. It does not claim that the request has failed.
@@ -271,6 +278,8 @@ type FailureFacts struct {
 //	StateUnknown         500 CommitStateUnknownException; the retry starts at AfterLoss
 func AfterFailure(f FailureFacts) Verdict {
 	isNotCreated := f.SafeToRepeat && f.Read == ReadMissing
+	looksUnchanged := f.showsNoChange() || f.Trace == Unchanged || isNotCreated
+	isUnconfirmed := looksUnchanged || f.Read == ReadFailed
 	switch {
 	// The request was applied, and the client needs the body that the handler has not written.
 	case f.Trace == ResultShown && f.IsSilent:
@@ -280,8 +289,8 @@ func AfterFailure(f FailureFacts) Verdict {
 	case f.Trace == ResultShown:
 		return Verdict{Action: KeepAndStoreSuccess, Rule: "failed-attempt-applied"}
 
-	// The client would take the missing response for a success, but the catalog does not confirm it.
-	case f.IsSilent && (f.showsNoChange() || f.Trace == Unchanged || isNotCreated || f.Read == ReadFailed):
+		// The client would take the missing response for a success, but the catalog does not confirm it.
+	case f.IsSilent && isUnconfirmed:
 		return Verdict{Action: StateUnknown, Rule: "no-response", Message: MessageNoResponse}
 	}
 
@@ -298,7 +307,8 @@ func (f FailureFacts) LeavesUnobserved() bool {
 		return f.MayStillRun
 	// The name of a creation must be free. A server without reads can show nothing, and must still make progress.
 	case f.SafeToRepeat:
-		return f.IsSlow || f.Read != ReadMissing && f.Read != ReadUnsupported
+		nameMayBeTaken := f.Read != ReadMissing && f.Read != ReadUnsupported
+		return f.IsSlow || nameMayBeTaken
 	// The usual cause is an outage, which has stopped the handler too. The retry still compares the object.
 	case f.IsUncheckedDrop:
 		return f.IsSlow || f.MayStillRun

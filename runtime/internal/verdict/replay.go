@@ -68,7 +68,7 @@ type Caller int
 
 const (
 	// OtherCredentials means that the credentials differ, and no principal is known. The sender may be a
-	// stranger, or the first caller with a renewed token.
+	// different client, or the first caller with a renewed token.
 	OtherCredentials Caller = iota
 	// NoCredentials means that the retry has no credentials, and its sender is not known to be the first caller.
 	NoCredentials
@@ -93,9 +93,14 @@ const (
 //
 //nolint:gocyclo // a flat list of named rules
 func OnReplay(f ReplayFacts) Verdict {
-	isSuccess, isForbidden := is2xx(f.Status), f.ReadStatus == http.StatusForbidden
+	isSuccess := is2xx(f.Status)
+	isForbidden := f.ReadStatus == http.StatusForbidden
 	isUnconfirmed := f.Read == ReadFailed || f.Read == ReadDenied || f.IsInconclusive
 	needsSuccess := f.DeletesAfterAnyError && isSuccess
+	hasDroppedObject := f.IsDelete && f.Status == http.StatusNoContent && f.Caller == FirstCaller
+	isObjectForbidden := f.Read == ReadDenied && isForbidden && f.ReadsObject
+	isTokenUnchecked := f.HandlerMayAuthenticate && f.Read == ReadUnsupported
+
 	switch {
 	// This client would delete live files after any error. It has sent the commit, and it gets no data.
 	case needsSuccess && f.Caller == FirstCaller && isUnconfirmed:
@@ -128,13 +133,13 @@ func OnReplay(f ReplayFacts) Verdict {
 			Message: "This request was executed before, but the read that checks the right to its replay has no result",
 		}
 
-	// Catalogs delete the grants of an object with the object, and then forbid its read. Without this rule,
-	// the retry of a successful drop would fail.
-	case f.IsDelete && f.Status == http.StatusNoContent && isForbidden && f.Caller == FirstCaller && f.ListsNamespaces():
+		// Catalogs delete the grants of an object with the object, and then forbid its read. Without this rule,
+		// the retry of a successful drop would fail.
+	case hasDroppedObject && isForbidden && f.ListsNamespaces():
 		return f.replay("rights-dropped-with-object")
 
-	// Nobody has rights on a table that does not exist yet. Only the handler can check the right to create it.
-	case f.IsStaged && isSuccess && f.Read == ReadDenied && isForbidden && f.ReadsObject:
+		// Nobody has rights on a table that does not exist yet. Only the handler can check the right to create it.
+	case f.IsStaged && isSuccess && isObjectForbidden:
 		return Verdict{Action: Run, Rule: "harmless-rerun"}
 
 	// The token has expired, or the right was revoked. This rule leaves out a 403 for the list of namespaces,
@@ -146,8 +151,8 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.IsOpaque && f.Read == ReadDenied && f.Caller == FirstCaller:
 		return f.withhold()
 
-	// The token may have been revoked, and neither a middleware nor a read shows that the server still accepts it.
-	case f.HandlerMayAuthenticate && f.HasData && f.Read == ReadUnsupported && f.Caller == FirstCaller:
+		// The token may have been revoked, and neither a middleware nor a read shows that the server still accepts it.
+	case isTokenUnchecked && f.HasData && f.Caller == FirstCaller:
 		return Verdict{
 			Action: StateUnknown, Rule: "caller-unchecked",
 			Message: "This request was executed before; its replay needs a server that calls WithPrincipal or implements listNamespaces",
@@ -187,7 +192,10 @@ func (f ReplayFacts) replay(rule string) Verdict {
 
 	// The name may belong to another table now. Its credentials would let the client write to the wrong place.
 	case f.IsIncomplete && f.HadSecrets:
-		return Verdict{Action: NotReplayable, Rule: "no-new-credentials", Message: "the catalog returns no new credentials for the same object"}
+		return Verdict{
+			Action: NotReplayable, Rule: "no-new-credentials",
+			Message: "the catalog returns no new credentials for the same object",
+		}
 
 	// The request must not run again, although its response is lost.
 	case f.IsOmitted:

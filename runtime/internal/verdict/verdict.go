@@ -104,5 +104,6 @@ func is4xx(status int) bool { return status >= 400 && status <= 499 }
 // is3xx4xxOr501 reports whether clients conclude from the status of an error that the request was not
 // applied. They may then delete files.
 func is3xx4xxOr501(status int) bool {
-	return status >= 300 && status <= 499 || status == http.StatusNotImplemented
+	is3xx := status >= 300 && status <= 399
+	return is3xx || is4xx(status) || status == http.StatusNotImplemented
 }
