@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  build-tags: [corpus, interop, chaos, compat, install, platforms]
+  build-tags: [corpus, interop, chaos, compat, install, platforms, gcs, azure]
 
 linters:
   default: none

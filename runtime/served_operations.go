@@ -29,16 +29,21 @@ func newServedOperations() servedOperations {
 	}
 }
 
-func init() {
-	entry.DeclareEndpoints = func(guard any, endpoints []string) {
-		if g, _ := guard.(*Guard); g != nil {
-			g.served.mu.Lock()
-			defer g.served.mu.Unlock()
-			for _, text := range endpoints {
-				g.served.implemented[text] = true
-			}
-		}
-	}
+// DeclareEndpoints tells the guard which generated operations have a function, in the form of Operation.Endpoint.
+// Protect leaves these operations to their generated handlers. Package codec calls it for generated code, so a server
+// need not. On a nil Guard it does nothing.
+func (g *Guard) DeclareEndpoints(endpoints []string) {
+if g != nil {
+g.served.markImplemented(endpoints)
+}
+}
+
+func (s *servedOperations) markImplemented(endpoints []string) {
+s.mu.Lock()
+defer s.mu.Unlock()
+for _, text := range endpoints {
+s.implemented[text] = true
+}
 }
 
 // hasInner reports whether the team has made a Middleware or a generated handler for an operation. A handler

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // Routes returns the routes for generated code that has no handlers. api is the generated struct,
@@ -24,7 +23,7 @@ func Routes(api any, operations []*runtime.Operation, shapes Shapes, guard *runt
 	for i, op := range operations {
 		supported[op] = !functions.Field(i).IsNil()
 	}
-	entry.DeclareEndpoints(guard, Endpoints(operations, supported))
+	guard.DeclareEndpoints(Endpoints(operations, supported))
 	for i, op := range operations {
 		function := functions.Field(i)
 		if t := function.Type(); op.ID == configID && t.NumOut() == 2 && isConfig(t.Out(0)) {

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // The operation GET /v1/config, and the members of its response that WithConfigDefaults sets.
@@ -24,7 +23,7 @@ const (
 func WithConfigDefaults[Input, Config any](
 	function func(context.Context, Input) (*Config, error), endpoints []string, guard *runtime.Guard,
 ) func(context.Context, Input) (*Config, error) {
-	entry.DeclareEndpoints(guard, endpoints)
+	guard.DeclareEndpoints(endpoints)
 	if !isConfig(reflect.TypeFor[*Config]()) {
 		return function
 	}

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/limits"
-	"github.com/onceberg/onceberg/cmd/server/internal/privatesettings"
 )
 
 // Settings is the configuration of a server. Load sets every field and makes the paths of
@@ -51,7 +50,8 @@ type Settings struct {
 	origins   map[string]string // the file, variable or flag that has set a key
 }
 
-func init() { privatesettings.Advertise = func(s any) bool { return s.(*Settings).advertise } }
+// AdvertisesKeys returns the setting idempotency.advertise: whether the server asks clients to send keys.
+func (s *Settings) AdvertisesKeys() bool { return s.advertise }
 
 // DefaultShutdownDelay is the longest delay that the server chooses if Settings.ShutdownDelay is nil.
 const DefaultShutdownDelay = 5 * time.Second

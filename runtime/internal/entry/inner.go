@@ -64,9 +64,6 @@ func PassError(w http.ResponseWriter) bool {
 	return ok && direct.PassError()
 }
 
-// DeclareEndpoints tells a *runtime.Guard which generated operations have a function. Package runtime sets it, so
-// that package codec needs no exported method for this.
-var DeclareEndpoints func(guard any, endpoints []string)
 
 // OperationKey is the key of the *runtime.Operation in the context of a handler.
 type OperationKey struct{}

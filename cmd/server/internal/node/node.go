@@ -15,7 +15,6 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 	"github.com/onceberg/onceberg/cmd/server/internal/backend"
 	"github.com/onceberg/onceberg/cmd/server/internal/middleware"
-	"github.com/onceberg/onceberg/cmd/server/internal/privatesettings"
 	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
 	"github.com/onceberg/onceberg/cmd/server/settings"
 	"github.com/onceberg/onceberg/generated"
@@ -57,7 +56,7 @@ func New(ctx context.Context, s *settings.Settings, version string, timing Timin
 	}
 	if !s.Idempotency.Enabled {
 		log.Info("idempotency is off: the server ignores Idempotency-Key headers, and applies a retried mutation again; set idempotency.enabled to turn it on")
-	} else if !privatesettings.Advertise(s) {
+	} else if !s.AdvertisesKeys() {
 		log.Info("the server honours Idempotency-Key headers, but does not ask clients to send them; set idempotency.advertise when all nodes have idempotency.enabled")
 	}
 	defer func() {
@@ -128,7 +127,7 @@ func newGuard(s *settings.Settings, n *Node) (*runtime.Guard, error) {
 		ConsistentReads:  true,
 		Authorize:        n.authorize(),
 		Lifetime:         i.KeyLifetime,
-		HideLifetime:     !privatesettings.Advertise(s),
+		HideLifetime:     !s.AdvertisesKeys(),
 		Grace:            i.Grace,
 		Lease:            i.Lease,
 		WaitTimeout:      i.WaitTimeout,
