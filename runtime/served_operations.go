@@ -5,7 +5,6 @@ import (
 	"sync"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
-	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // servedOperations has the operations for which a guard has made a handler or a middleware.
