@@ -49,7 +49,7 @@ const (
 	fromHandler origin = iota
 	// perhapsFromMiddleware means that a middleware or the router may have sent the response.
 	perhapsFromMiddleware
-	// fromAuthentication means that the server has refused the caller, so the handler has not run.
+	// fromAuthentication means that the server has refused the caller, so the handler counts as not run.
 	fromAuthentication
 )
 
@@ -100,9 +100,10 @@ func (a *attempt) ignoreStatusWithoutBody() {
 	}
 }
 
-// endResponse completes the response with its final header. Like net/http, it takes a missing status as 200.
-func (a *attempt) endResponse(header http.Header) {
-	a.header = header
+func (a *attempt) setHeader(header http.Header) { a.header = header }
+
+// endResponse completes the response. Like net/http, it takes a missing status as 200.
+func (a *attempt) endResponse() {
 	a.isSilent = a.status == 0
 	a.WriteHeader(http.StatusOK)
 }

@@ -60,7 +60,7 @@
 //     "behind the guard" refer to the inner layer, and the position is its place in the server.
 //   - A pass is one trip of a request through the middlewares. Most requests need only one.
 //   - The caller is the sender of a request, also if the server has not authenticated it yet.
-//   - An attempt is one run of the handler. It is lost if it has ended without a stored outcome.
+//   - An attempt is one run of the handler. It is lost if its reservation has expired without an outcome.
 //   - A record is the store's entry for a key. It is a reservation at first, and then has the outcome.
 //   - A read is a GET request that the guard sends to its own server, with the caller's headers.
 //     The entry point is the handler at which the caller's request has entered that server.

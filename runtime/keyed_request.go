@@ -43,7 +43,7 @@ type keyedRequest struct {
 	callID  callID
 	waited  bool
 	earlier earlierAttempt
-	// wasUnobserved is true if no read right after that attempt has shown that it changed nothing.
+	// wasUnobserved is true if no read right after the lost attempt has shown that it changed nothing.
 	// Other requests may have undone its change since, so an unchanged catalog is no proof.
 	wasUnobserved bool
 	// isUnobserved is the same for this attempt.

@@ -57,7 +57,8 @@ func (w *outerWriter) runMiddlewares(server http.Handler) (hasReturned bool) {
 // finish runs when the middlewares have returned. It lets the waiting exchange store its outcome, and then
 // sends the response. If it returns a next pass, the client has got no response yet.
 func (w *outerWriter) finish() *nextPass {
-	w.response.endResponse(w.Header())
+	w.response.setHeader(w.Header())
+	w.response.endResponse()
 	step := w.handover.end(&w.response)
 	switch {
 	case step.replacement != nil:

@@ -7,7 +7,8 @@ type progress struct {
 	cleanups []func()  // see finally
 }
 
-// stage is the state of a progress. An exchange goes through the stages in this order, and can end at each of them.
+// stage is the state of a progress. An exchange goes through the stages in this order. If it leaves no work for
+// exchange.finish, it stays at one of the first two.
 type stage int
 
 const (

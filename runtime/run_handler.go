@@ -42,7 +42,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 		x.fail(ctx, a, err)
 	}
 
-	a.endResponse(a.header)
+	a.endResponse()
 	if x.isSuccessStatus(a.status) {
 		a.markSucceeded()
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// tryTwoPhase reserves the key, runs the handler and stores the outcome. If a record holds the key,
-// it only returns that record.
+// tryTwoPhase reserves the key and runs the handler. twoPhaseRun stores the outcome, with an outer layer
+// only after the middlewares have returned. If a record holds the key, tryTwoPhase only returns that record.
 func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
 	reservation, err := k.reserve()
 	if errors.Is(err, context.DeadlineExceeded) {

@@ -195,6 +195,7 @@ func newGetter(receiver string, f field, fields []string) getter {
 }
 
 // isGoLiteral reports whether a JSON text can serve as a Go literal of a boolean or numeric type.
+// An integer must fit in 32 bits.
 func isGoLiteral(text, goType string) bool {
 	switch goType {
 	case "bool":

@@ -101,8 +101,8 @@ func valueName(value string, exact bool) string {
 		next := strings.TrimLeftFunc(rest[end:], isSymbol)
 		symbols := rest[end : len(rest)-len(next)]
 		isBetweenWords := end > 0 && next != ""
-		isDecimalPoint := isBetweenWords && symbols == "." && unicode.IsDigit(rune(next[0]))
-		if exact || !isBetweenWords || isDecimalPoint {
+		isDotBeforeDigit := isBetweenWords && symbols == "." && unicode.IsDigit(rune(next[0]))
+		if exact || !isBetweenWords || isDotBeforeDigit {
 			for _, symbol := range symbols {
 				name.WriteString(cmp.Or(symbolNames[symbol], fmt.Sprintf("U%04X", symbol)))
 			}

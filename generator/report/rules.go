@@ -34,8 +34,8 @@ func compareRules(old, new *plan.Plan) []RuleChange {
 		}
 
 		// The operations of other APIs have no rules. The setting "also" may give a key to a mutation with a load.
-		isNewInOtherAPI := op.KeyShape != "" && c.Old == ""
-		needsRule := op.Idempotent && !isNewInOtherAPI
+		isNewlyKeyedInOtherAPI := op.KeyShape != "" && c.Old == ""
+		needsRule := op.Idempotent && !isNewlyKeyedInOtherAPI
 		isRelevant := needsRule || op.Rule.Load != ""
 		if isRelevant && c.Old != c.New {
 			changes = append(changes, c)
