@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,19 +20,29 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
+// readmeURL is the address of the generated server in the README.
+const readmeURL = "http://127.0.0.1:8181"
+
+var buildConform = testproc.Program("conform")
+
 // TestReadmeGeneratedServer follows the README in an empty folder.
 func TestReadmeGeneratedServer(t *testing.T) {
 	t.Parallel()
-	spec, blocks := readmeBlocks(t, "How it works", 1)[0], readmeBlocks(t, "Generate a server", 4)
-	commands, function, curl, replay := blocks[0], blocks[1], blocks[2], blocks[3]
+	blocks := readmeBlocks(t, "Generate a server", 7)
+	spec, commands := blocks[0], blocks[1]
+	generated, function := blocks[2], blocks[3]
+	wiring := blocks[4]
+	curl, replay := blocks[5], blocks[6]
 	folder, data := testproc.StableDir(t), t.TempDir()
 
-	// Package install tests "make install". Here gen runs in the checkout, and only "go generate" leaves generated code.
-	commands = `gen() { (cd "$checkout" && "$program" "$@" --dir "$folder") && rm -r catalog; }; ` + commands
+	// Package install tests "make install". Here gen runs in the checkout.
+	commands = `gen() { (cd "$checkout" && "$program" "$@" --dir "$folder"); }; ` + commands
 	commands = replaceOnce(t, commands, "go run . ", "") // the test needs the program, and a free port
 	execute(t, "..", "sh", "-ec", `checkout=$PWD program=$0 folder=$1; cd "$folder"; `+commands, buildGen(t), folder)
 	checkExcerpt(t, "replace "+module+" => ", readFile(t, folder, "go.mod"))
 	checkExcerpt(t, spec, readFile(t, folder, "rest-catalog-open-api.yaml"))
+	checkExcerpt(t, strings.ReplaceAll(generated, "\t", ""), readFile(t, folder, "catalog/server.gen.go"))
+	checkExcerpt(t, wiring, readFile(t, folder, "server.go")+readFile(t, folder, "router.go"))
 	if !strings.Contains(readFile(t, folder, "namespaces.go"), function) {
 		t.Fatalf("namespaces.go lacks:\n%s", function)
 	}
@@ -39,7 +50,7 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	binary := testproc.Build(t, folder, ".")
 
 	url := serveUntilInterrupt(t, binary, data)
-	curl = replaceOnce(t, curl, "http://127.0.0.1:8181", url)
+	curl = replaceOnce(t, curl, readmeURL, url)
 	const mark = "Idempotency-Replayed: true\n"
 	for _, want := range []string{replaceOnce(t, replay, mark, ""), replay} {
 		got := strings.ReplaceAll(execute(t, folder, "sh", "-c", curl), "\r", "") + "\n"
@@ -51,6 +62,78 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	checkLargeTable(t, url, data)
 	checkStartWhileLocked(t, binary, data)
 	checkGuarantees(t, func(d *deployment) { deployGenerated(d, binary) })
+
+	followSpecUpdate(t, folder)
+	updated := serveUntilInterrupt(t, testproc.Build(t, folder, "."), t.TempDir())
+	checkNewOperation(t, updated)
+	followConformanceRun(t, updated)
+}
+
+// followSpecUpdate adds the README's operation to the spec and to the server in a folder.
+func followSpecUpdate(t *testing.T, folder string) {
+	t.Helper()
+	const heading = "Update the spec"
+	blocks := readmeBlocks(t, heading, 5)
+	settings, operation := blocks[0], blocks[1]
+	commands, output := blocks[2], blocks[3]
+	function := blocks[4]
+	checkExcerpt(t, settings, readFile(t, folder, "onceberg.yaml"))
+	checkExcerpt(t, readmeSpan(t, heading, "//go:generate")+"\n", readFile(t, folder, "main.go"))
+
+	execute(t, folder, "sh", "-ec", readmeSpan(t, heading, "cp "))
+	insertAfter(t, folder, "new.yaml", "\npaths:\n", operation)
+	printed := execute(t, folder, "sh", "-ec", "exec 2>&1; "+commands)
+	checkExcerpt(t, output, printed)
+	checkExcerpt(t, "compact has no rule", printed)
+
+	insertAfter(t, folder, "onceberg.yaml", "\nrules:\n", "  "+readmeSpan(t, heading, "compact: ")+"\n")
+	printed = execute(t, folder, "sh", "-ec", "go generate 2>&1")
+	if strings.Contains(printed, "warning") {
+		t.Errorf("gen warns although the settings have the README's rule:\n%s", printed)
+	}
+	insertAfter(t, folder, "server.go", "return catalog.API{\n", function)
+}
+
+// checkNewOperation checks that a server replays the operation that followSpecUpdate has added.
+func checkNewOperation(t *testing.T, url string) {
+	t.Helper()
+	curl := replaceOnce(t, readmeSpan(t, "Update the spec", "curl "), readmeURL, url)
+	for _, wantReplay := range []bool{false, true} {
+		got := execute(t, ".", "sh", "-c", curl)
+		isReplay := strings.Contains(got, "Idempotency-Replayed: true")
+		if !strings.HasPrefix(got, "HTTP/1.1 204") || isReplay != wantReplay {
+			t.Errorf("want 204 (replayed: %t), got\n%s", wantReplay, got)
+		}
+	}
+}
+
+// followConformanceRun checks the README's verdict on a server, and its finding behind a gateway that removes keys.
+func followConformanceRun(t *testing.T, url string) {
+	t.Helper()
+	blocks := readmeBlocks(t, "Test a catalog", 3)
+	verdict, finding := blocks[1], blocks[2]
+	// By default, conform waits for 45 seconds before its last retries.
+	script := `conform() { "$0" --pause 1ms "$@" || echo "exit status $?"; }; ` + blocks[0]
+	conform := func(arguments string) string {
+		return execute(t, ".", "sh", "-c", replaceOnce(t, script, readmeURL, arguments), buildConform(t))
+	}
+	arguments := url
+	if testing.Short() {
+		arguments += " --only 'createNamespace/*'" // the tests of examples/catalog cover the other operations
+	}
+	if report := conform(arguments); !strings.HasSuffix(report, verdict) {
+		t.Errorf("the report does not end with the README's verdict:\n%s", report)
+	}
+
+	gateway := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
+		r.Out.URL.Scheme = "http"
+		r.Out.URL.Host = strings.TrimPrefix(url, "http://")
+		r.Out.Header.Del("Idempotency-Key")
+	}})
+	defer gateway.Close()
+	report := conform("--only createNamespace/replay " + gateway.URL)
+	checkExcerpt(t, finding+"curl ", report)
+	checkExcerpt(t, "exit status 1\n", report)
 }
 
 // deployGenerated prepares a database whose trigger reports the commits of a generated server.
@@ -165,6 +248,23 @@ func readmeBlocks(t *testing.T, heading string, count int) (blocks []string) {
 		t.Fatalf("%q has %d code blocks, and the test uses %d", heading, len(blocks), count)
 	}
 	return blocks
+}
+
+// readmeSpan returns the first inline code below a heading of the README that begins with a prefix.
+func readmeSpan(t *testing.T, heading, prefix string) string {
+	t.Helper()
+	_, rest, found := strings.Cut(readmeSection(t, heading), "`"+prefix)
+	if !found {
+		t.Fatalf("%q has no code that begins with %q", heading, prefix)
+	}
+	rest, _, _ = strings.Cut(rest, "`")
+	return prefix + rest
+}
+
+// insertAfter adds text to a file, after the only occurrence of an anchor.
+func insertAfter(t *testing.T, folder, name, anchor, text string) {
+	t.Helper()
+	writeFile(t, folder, name, replaceOnce(t, readFile(t, folder, name), anchor, anchor+text))
 }
 
 // checkExcerpt checks that a text has the lines of an excerpt, in the same order.

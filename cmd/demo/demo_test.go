@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -29,11 +30,33 @@ func TestDemo(t *testing.T) {
 			t.Errorf("the output lacks %q", part)
 		}
 	}
+	checkReadme(t, out.String())
 	if t.Failed() {
 		t.Log(&out)
 	}
 	if left, err := os.ReadDir(temporary); err != nil || len(left) > 0 {
 		t.Errorf("the demo did not delete %v (%v)", left, err)
+	}
+}
+
+// checkReadme checks that the demo's output has the lines that the README shows, in the same order.
+func checkReadme(t *testing.T, output string) {
+	t.Helper()
+	readme, err := os.ReadFile("../../README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	match := regexp.MustCompile("(?s)\n## Try it\n.*?```text\n(.*?)```").FindSubmatch(readme)
+	if match == nil {
+		t.Fatal("the README shows no output of the demo")
+	}
+	for line := range strings.Lines(string(match[1])) {
+		_, rest, found := strings.Cut(output, line)
+		if !found {
+			t.Errorf("this line of the README is missing or out of order: %s", line)
+			return
+		}
+		output = rest
 	}
 }
 
