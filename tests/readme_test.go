@@ -120,9 +120,10 @@ func followConformanceRun(t *testing.T, url string) {
 	arguments := url
 	if testing.Short() {
 		arguments += " --only 'createNamespace/*'" // the tests of examples/catalog cover the other operations
+		verdict = "The server passes the selected cases.\n"
 	}
 	if report := conform(arguments); !strings.HasSuffix(report, verdict) {
-		t.Errorf("the report does not end with the README's verdict:\n%s", report)
+		t.Errorf("the report does not end with %q:\n%s", verdict, report)
 	}
 
 	gateway := httptest.NewServer(&httputil.ReverseProxy{Rewrite: func(r *httputil.ProxyRequest) {
