@@ -84,7 +84,7 @@ func (s *screening) findOrigin(ctx context.Context, a *attempt) {
 		s.checkRedirect(ctx, a)
 	case s.mayPrecedeAuthentication():
 		s.checkRefusal(ctx, a)
-		// A server without credentials forbids only the request, and not the caller.
+	// A server without credentials forbids only the request, and not the caller.
 	case status == http.StatusForbidden && x.caller.id() != 0 && !x.caller.isAccepted():
 		x.caller.noteRefused()
 	}

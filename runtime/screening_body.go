@@ -112,7 +112,7 @@ func (s *screening) tryWithoutBody(probe reading) (done bool, err error) {
 	// A handler may have failed only because it had no transaction.
 	case a.status >= http.StatusInternalServerError && probe.result != verdict.ReadFailed:
 		return s.admitUnchecked(probe)
-		// The handler ignores its body. Its response still needs a record.
+	// The handler ignores its body. Its response still needs a record.
 	case a.status == 0, isSuccess(a.status) && !probe.isLoginPage():
 		x.setHandler(func(w http.ResponseWriter, _ *http.Request) error {
 			a.copyTo(w)

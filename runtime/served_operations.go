@@ -32,17 +32,17 @@ func newServedOperations() servedOperations {
 // Protect leaves these operations to their generated handlers. Package codec calls it for generated code, so a server
 // need not. On a nil Guard it does nothing.
 func (g *Guard) DeclareEndpoints(endpoints []string) {
-if g != nil {
-g.served.markImplemented(endpoints)
-}
+	if g != nil {
+		g.served.markImplemented(endpoints)
+	}
 }
 
 func (s *servedOperations) markImplemented(endpoints []string) {
-s.mu.Lock()
-defer s.mu.Unlock()
-for _, text := range endpoints {
-s.implemented[text] = true
-}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, text := range endpoints {
+		s.implemented[text] = true
+	}
 }
 
 // hasInner reports whether the team has made a Middleware or a generated handler for an operation. A handler

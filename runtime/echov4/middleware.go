@@ -76,8 +76,8 @@ func (p *passage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if p.err == nil {
 		return
 	}
-	isRecorded := runtime.RecordError(r.Context(), p.err)
-	if !isRecorded || entry.PassError(w) { // the guard needs no response, so Echo gets the error
+	needsResponse := runtime.RecordError(r.Context(), p.err)
+	if !needsResponse || entry.PassError(w) { // Echo gets the error
 		return
 	}
 	if c.Response().Committed && p.chain.Failure.Err != nil { // a mounted function has failed, and the error handler has run

@@ -7,7 +7,7 @@
 // highest precedence, the file the lowest. Overridden values must be valid too, so that the server
 // finds each typing error.
 //
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
+// This package is kept public only for compatibility, and gets new names only for settings. New code goes into internal packages.
 package settings
 
 import (

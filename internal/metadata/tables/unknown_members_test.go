@@ -178,7 +178,7 @@ func drawUpdate(t *rapid.T, base *tables.Table, i, version int, sequence, next *
 	*snapshots = append(*snapshots, id)
 	if version == 1 {
 		// Without sequence numbers, only the parent shows that the snapshot replaces no rows of a rival.
-		current, _ := strconv.ParseInt(decodeMember(t, base, "current-snapshot-id"), 10, 64)
+		current, _ := strconv.ParseInt(decodeMember(t, base, "current-snapshot-id"), 10, 64) // 0 or -1 if there is none
 		return join(snapshot(id, max(current, 0), 0, start+int64(i)), setRef("main", id, ""))
 	}
 	*sequence++

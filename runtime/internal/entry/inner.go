@@ -64,6 +64,5 @@ func PassError(w http.ResponseWriter) bool {
 	return ok && direct.PassError()
 }
 
-
 // OperationKey is the key of the *runtime.Operation in the context of a handler.
 type OperationKey struct{}

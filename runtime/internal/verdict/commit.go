@@ -158,7 +158,7 @@ func AfterCommit(f CommitFacts) Verdict {
 			Message: "This commit was applied before, but not all of its updates are in effect",
 		}
 
-		// This run may have changed some tables before its conflict, and the reads do not rule that out.
+	// This run may have changed some tables before its conflict, and the reads do not rule that out.
 	case isConflict && s.TableByTable && s.mayMissCommit():
 		return Verdict{
 			Action: StateUnknown, Rule: "transaction-unchecked",

@@ -216,7 +216,7 @@ type RerunFacts struct {
 //	TryLater      503 with Retry-After
 //	StateUnknown  500 CommitStateUnknownException
 func AfterRerun(f RerunFacts) Verdict {
-	willNeverApply := f.showsNoChange() && !f.MayBeOld && !f.MayStillApply
+	otherHasNoEffect := f.showsNoChange() && !f.MayBeOld && !f.MayStillApply
 	switch {
 	// The request is applied, whatever the lost attempt has done.
 	case f.Succeeded:
@@ -230,9 +230,9 @@ func AfterRerun(f RerunFacts) Verdict {
 	case f.Trace == RuledOut:
 		return Verdict{Action: Keep, Rule: "lost-attempt-ruled-out"}
 
-		// The lost attempt was not applied, and would meet the same conflict. The client needs the 409 to make
-		// a new commit. An old read cannot tell this from a conflict with the lost attempt itself.
-	case f.Status == http.StatusConflict && willNeverApply:
+	// The lost attempt was not applied, and would meet the same conflict. The client needs the 409 to make
+	// a new commit. An old read cannot tell this from a conflict with the lost attempt itself.
+	case f.Status == http.StatusConflict && otherHasNoEffect:
 		return Verdict{Action: Keep, Rule: "true-conflict"}
 
 	// The response is a 5xx. It does not claim that the request has failed.
@@ -289,7 +289,7 @@ func AfterFailure(f FailureFacts) Verdict {
 	case f.Trace == ResultShown:
 		return Verdict{Action: KeepAndStoreSuccess, Rule: "failed-attempt-applied"}
 
-		// The client would take the missing response for a success, but the catalog does not confirm it.
+	// The client would take the missing response for a success, but the catalog does not confirm it.
 	case f.IsSilent && isUnconfirmed:
 		return Verdict{Action: StateUnknown, Rule: "no-response", Message: MessageNoResponse}
 	}

@@ -133,12 +133,12 @@ func OnReplay(f ReplayFacts) Verdict {
 			Message: "This request was executed before, but the read that checks the right to its replay has no result",
 		}
 
-		// Catalogs delete the grants of an object with the object, and then forbid its read. Without this rule,
-		// the retry of a successful drop would fail.
+	// Catalogs delete the grants of an object with the object, and then forbid its read. Without this rule,
+	// the retry of a successful drop would fail.
 	case hasDroppedObject && isForbidden && f.ListsNamespaces():
 		return f.replay("rights-dropped-with-object")
 
-		// Nobody has rights on a table that does not exist yet. Only the handler can check the right to create it.
+	// Nobody has rights on a table that does not exist yet. Only the handler can check the right to create it.
 	case f.IsStaged && isSuccess && isObjectForbidden:
 		return Verdict{Action: Run, Rule: "harmless-rerun"}
 
@@ -151,7 +151,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.IsOpaque && f.Read == ReadDenied && f.Caller == FirstCaller:
 		return f.withhold()
 
-		// The token may have been revoked, and neither a middleware nor a read shows that the server still accepts it.
+	// The token may have been revoked, and neither a middleware nor a read shows that the server still accepts it.
 	case isTokenUnchecked && f.HasData && f.Caller == FirstCaller:
 		return Verdict{
 			Action: StateUnknown, Rule: "caller-unchecked",
