@@ -68,6 +68,9 @@ const (
 
 func (k *keyedRequest) wasLost() bool { return k.earlier == earlierAttemptLost }
 
+// setEvidence replaces the evidence that the next reservation keeps.
+func (k *keyedRequest) setEvidence(text string) { k.claim.Audit = text }
+
 // serveKeyed authorizes a request with an idempotency key and applies it once.
 func (k *keyedRequest) serveKeyed() error {
 	g := k.g

@@ -63,9 +63,9 @@ func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (fou
 		if now.object.isCommitted() {
 			found.Trace = verdict.SameFile
 		}
-		k.replaceFirstState(firstState{first.start, fingerprint, fileDigest(k, now)})
+		replaceFirstState(k, firstState{first.start, fingerprint, fileDigest(k, now)})
 	case fingerprint != "", hasVanished:
-		k.replaceFirstState(firstState{start: first.start, before: goneObject})
+		replaceFirstState(k, firstState{start: first.start, before: goneObject})
 	case failsToLoad(now) && first.file == unreadableFile && readAt.Sub(start) >= shortOutage:
 		found.Trace = verdict.NeverLoads
 	}
@@ -97,7 +97,7 @@ func (r *ruleRecovery) rememberTables(k *keyedRequest, request *commitcheck.Requ
 	dated := *request
 	dated.Start = time.UnixMilli(first.start) // otherwise a commit without a snapshot loads no table
 	first.before = r.unboundTables(k, r.findCommit(&dated))
-	k.replaceFirstState(first)
+	replaceFirstState(k, first)
 }
 
 // hasSameTables reports whether a second run of a commit would reach the same tables as the first.

@@ -45,11 +45,11 @@ func firstStateOf(k *keyedRequest) (s firstState) {
 func (s firstState) String() string { return fmt.Sprintf(evidenceFormat, s.start, s.before, s.file) }
 
 // replaceFirstState changes the evidence that the attempt leaves for its retry.
-func (k *keyedRequest) replaceFirstState(s firstState) {
+func replaceFirstState(k *keyedRequest, s firstState) {
 	if strings.HasPrefix(k.claim.Audit, unobservedMark) {
-		k.claim.Audit = unobservedMark + s.String()
+		k.setEvidence(unobservedMark + s.String())
 	} else {
-		k.claim.Audit = s.String()
+		k.setEvidence(s.String())
 	}
 }
 

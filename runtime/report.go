@@ -104,7 +104,7 @@ func (x *exchange) observe(event Event) {
 		return
 	}
 	if !isOneOf(event, EventWaited, EventTakenOver, EventStoreError, EventLeaseLost, EventOmitted) {
-		if isFirst := x.lastEvent.claim(x.entryPoint); !isFirst {
+		if isFirst := x.lastEvent.take(x.entryPoint); !isFirst {
 			return
 		}
 	}
@@ -116,8 +116,8 @@ func (x *exchange) observe(event Event) {
 // lastEvent makes sure that only one event ends a request.
 type lastEvent struct{ isReported bool }
 
-// claim reports whether the caller may report that event. All layers of a request share entryPoint, which may be nil.
-func (e *lastEvent) claim(entryPoint *entry.Point) bool {
+// take reports whether the caller may report that event. All layers of a request share entryPoint, which may be nil.
+func (e *lastEvent) take(entryPoint *entry.Point) bool {
 	if e.isReported {
 		return false
 	}

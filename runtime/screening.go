@@ -18,7 +18,7 @@ type screening struct {
 	x *exchange
 	// permit is set while a caller who is not accepted uses the store.
 	permit *permit
-	// withheldLimit is the true value of requestState.maxBody if admitUnchecked has lowered it, and otherwise zero.
+	// withheldLimit is the original value of requestState.maxBody if admitUnchecked has ever lowered it, and otherwise zero.
 	withheldLimit int64
 }
 
