@@ -104,12 +104,8 @@ func AfterCommit(f CommitFacts) Verdict {
 	s := f.Search()
 	isConflict := f.Status == http.StatusConflict
 	// Another run may have applied the commit after the version that the read shows, or may still apply it.
-	isOtherRuledOut := s.Presence == Superseded
-	if s.Presence == Absent && s.OtherMayApply {
-		isOtherRuledOut = s.FailsRequirement()
-	}
+	isOtherRuledOut := s.rulesOutOtherRuns()
 	canOtherAdd := s.OtherMayApply && !isOtherRuledOut
-
 	switch {
 	// The commit has no files that a wrong refusal could destroy, and no table can show it.
 	case s.Presence == Unrecognizable:
@@ -202,6 +198,14 @@ func AfterCommit(f CommitFacts) Verdict {
 	// Neither the tables nor this node show an earlier run. Without this rule, a client without keys would
 	// never learn that its table is missing or that it lacks a right.
 	return Verdict{Action: Keep, Rule: "no-sign-of-commit"}
+}
+
+// rulesOutOtherRuns reports whether the tables lack the commit, and cannot accept it from another run either.
+func (s Search) rulesOutOtherRuns() bool {
+	if s.Presence == Absent && s.OtherMayApply {
+		return s.FailsRequirement()
+	}
+	return s.Presence == Superseded
 }
 
 // mayMissCommit reports whether the reads could overlook an applied commit.

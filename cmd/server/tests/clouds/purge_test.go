@@ -19,13 +19,13 @@ func testPurgeWithBackslash(t *testing.T, s *objectStore) {
 		body := `{"name":"` + name + `","location":"` + s.root + "/purge/" + folder + `","schema":{"type":"struct","fields":[]}}`
 		send(t, http.MethodPost, namespaces+"/ns/tables", body, http.StatusOK, "")
 	}
-	const foreign = "purge/t/inner/other/1.parquet"
+	const foreign = "purge/t/inner/rival/1.parquet"
 	create("t", "t")
-	create("other", "t/inner/other")
+	create("other", "t/inner/rival")
 	check(t, s.put(t.Context(), foreign, []byte(content)))
 	check(t, s.put(t.Context(), `purge/t/data/k=a\b/1.parquet`, []byte(content)))
 
-	for _, name := range []string{`data/k=a\b`, `inner\other`} {
+	for _, name := range []string{`data/k=a\b`, `inner\rival`} {
 		files, commit := testtable.Appends{Count: 1, FirstFile: s.root + "/purge/t/" + name + "/1.parquet"}.Build(t, s.root+"/purge/t")
 		for location, text := range files {
 			if strings.HasSuffix(location, ".avro") {
