@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit"
@@ -82,9 +83,10 @@ func (d deployment) start(t *testing.T, args ...string) string {
 	})
 }
 
-// newPool returns a transport that reuses its connections.
+// newPool returns a transport that reuses its connections. It closes an idle connection long before the server does, because
+// a request would be lost if both happened at once. The server allows the least time to a connection that has had no request yet.
 func newPool(t *testing.T) *http.Transport {
-	pool := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
+	pool := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}
 	t.Cleanup(pool.CloseIdleConnections)
 	return pool
 }
