@@ -130,16 +130,15 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 	switch {
 	case isClientError(ownStatus): // the function itself has refused the request
 		return true
-	case isInTransaction(r.Context()): // the rollback makes each refusal true, but the store would not repeat a refused transaction
-		return !rollback.IsRepeatedAfter(r.Context(), chosen.Cause)
-	case ownStatus != 0, isInterruption(chosen.Cause):
+	case isInTransaction(r.Context()):
+		return isSafeAfterRollback(r, op, handler, chosen)
+	case isFailure(chosen.Cause):
 		return false
 	}
 	if !op.isMutation() {
 		return chosen.Status != handler.DefaultStatus(r)
 	}
-	// These are the everyday refusals. They cost no files, and they do not free the key for a second run.
-	if !op.StateUnknown && isOneOf(chosen.Status, http.StatusNotFound, http.StatusConflict) {
+	if isEverydayRefusal(op, chosen) {
 		return true
 	}
 	// The guard confirms the conflict of a commit with a read.
@@ -147,6 +146,35 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 		return false
 	}
 	return chosen.Status != handler.DefaultStatus(r)
+}
+
+// isSafeAfterRollback is isSafeChoice in transactional mode. The rollback proves that nothing was applied. But the
+// guard stores a refusal, so a status for all unknown errors would make an outage final.
+func isSafeAfterRollback(r *http.Request, op *Operation, handler entry.ErrorHandler, chosen *Error) bool {
+	if rollback.IsRepeatedAfter(r.Context(), chosen.Cause) { // the store would not repeat a refused transaction
+		return false
+	}
+	if chosen.Status == http.StatusServiceUnavailable { // the guard does not store it, and the retry runs
+		return true
+	}
+	if isEverydayRefusal(op, chosen) && !isFailure(chosen.Cause) {
+		return true
+	}
+	return chosen.Status != handler.DefaultStatus(r)
+}
+
+// isEverydayRefusal reports whether a mutation gets a 404 or a 409 after which no client deletes files.
+func isEverydayRefusal(op *Operation, chosen *Error) bool {
+	return op.isMutation() && !op.StateUnknown && isOneOf(chosen.Status, http.StatusNotFound, http.StatusConflict)
+}
+
+// isFailure reports whether an error is known to be no refusal: it is an interruption, or it has a 5xx of the router.
+func isFailure(err error) bool {
+	status, _ := entry.RouterStatus(err)
+	if status != 0 {
+		return !isClientError(status)
+	}
+	return isInterruption(err)
 }
 
 // hasStatusCode reports whether an error names this status itself. The default error handler of Echo 5 uses such a

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -337,19 +339,37 @@ func TestUnknownOutcomeStaysUnknown(t *testing.T) {
 		if asksForRetry := header.Get("Retry-After") == "3"; asksForRetry != s.isTransactional {
 			t.Errorf("the 503 has the headers %v", header)
 		}
-		if s.isTransactional {
-			s.expect(t, s.newTeam(errUnknown, mapsAllTo(400)), updateTable, "400 ")
-			return
-		}
 		for _, status := range []int{400, 409, 429, 501} {
 			s.expect(t, s.newTeam(errUnknown, mapsAllTo(status)), updateTable, unknown)
 		}
 		s.expect(t, s.newTeam(errUnknown, mapsAllTo(429)), dropTable, "500 ")
 		s.expect(t, s.newTeam(errUnknown, mapsAllTo(400)), dropTable, "500 ")
+		s.expect(t, s.newTeam(s.httpError(500, "failed"), mapsAllTo(400)), dropTable, "500 ")
+		if s.isTransactional { // the rollback makes each refusal true that the error handler chooses for a known error
+			s.expect(t, s.newTeam(errors.Join(errNoRows, context.Canceled), mapsNoRows), dropTable, "404 ")
+			return
+		}
 		usesStatusCode := func(w http.ResponseWriter, err error) { w.WriteHeader(cmp.Or(echo5.StatusCode(err), 500)) }
 		s.expect(t, s.newTeam(fmt.Errorf("clean up: %w", serviceError{errUnknown}), usesStatusCode), updateTable, unknown)
 		s.expect(t, s.newTeam(errors.Join(errNoRows, io.ErrUnexpectedEOF), mapsNoRows), dropTable, "500 ")
-		s.expect(t, s.newTeam(s.httpError(500, "failed"), mapsAllTo(400)), dropTable, "500 ")
+	})
+}
+
+func TestStatusForUnknownErrorsMakesNoOutageFinal(t *testing.T) {
+	forEach(t, versions, func(t *testing.T, v version) {
+		for _, status := range []int{400, 403, 404, 409, 422} {
+			s := setUp{v, newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), true, true}
+			var outage error = &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
+			a := s.newTeam(nil, mapsAllTo(status))
+			a.function = func(context.Context) error { return outage }
+			h, headers := a.start(), s.headers()
+			first := s.send(h, dropTable, headers...)
+			outage = nil
+			retry := s.send(h, dropTable, headers...)
+			if first.Code != http.StatusInternalServerError || retry.Code != http.StatusNoContent {
+				t.Errorf("%d for all errors: the outage gets %d, and the retry %d", status, first.Code, retry.Code)
+			}
+		}
 	})
 }
 
