@@ -139,7 +139,7 @@ func TestOpenBucket(t *testing.T) {
 	}
 }
 
-func TestRollbackDeletesOnlyItsOwnObject(t *testing.T) {
+func TestRollbackDeletesOnlyAfterFailedWrite(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	bucket := new(memoryBucket)
@@ -155,11 +155,11 @@ func TestRollbackDeletesOnlyItsOwnObject(t *testing.T) {
 	must(0, w.Write(ctx, &stored.File))
 	check("a file of an earlier request", stored, 200, true)
 	check("a registered file", must(w.ParseTable(ctx, stored.FileLocation())), 200, true)
-	check("a commit", must(appendSnapshot(1).Apply(ctx, stored)), 200, false)
+	check("a commit", must(appendSnapshot(1).Apply(ctx, stored)), 200, true)
 
 	repeated := tableAt(w.NewLocation(), false)
 	bucket.objects.Store(keyOf(repeated), repeated.Content())
-	check("a repeated upload", repeated, 200, false)
+	check("a repeated upload", repeated, 200, true)
 
 	taken := tableAt(w.NewLocation(), false)
 	bucket.objects.Store(keyOf(taken), append(bytes.Clone(taken.Content()), ' '))
@@ -167,6 +167,19 @@ func TestRollbackDeletesOnlyItsOwnObject(t *testing.T) {
 
 	bucket.failure = io.ErrUnexpectedEOF
 	check("an unknown outcome", tableAt(w.NewLocation(), false), 503, false)
+
+	var list undoList
+	inRequest := context.WithValue(ctx, rollback.Key{}, &list)
+	retried := tableAt(w.NewLocation(), false)
+	first := w.Write(inRequest, &retried.File)
+	bucket.failure = nil
+	second := w.Write(inRequest, &retried.File)
+	for _, undo := range list {
+		undo()
+	}
+	if _, stays := bucket.objects.Load(keyOf(retried)); first == nil || second != nil || !stays {
+		t.Errorf("two writes of one file return %v and %v; the object stays: %t", first, second, stays)
+	}
 }
 
 func TestDistantBucket(t *testing.T) {
@@ -288,7 +301,7 @@ func TestRefusedLocationShowsNoSecret(t *testing.T) {
 func TestSlowDeletionContinuesAfterResponse(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		bucket := &memoryBucket{delay: 10 * time.Second}
+		bucket := &memoryBucket{delay: 10 * time.Second, failure: io.ErrUnexpectedEOF}
 		w := bucket.warehouse()
 		table := tableAt(w.NewLocation(), false)
 		writeAndRollBack(t.Context(), w, table)

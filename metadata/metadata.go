@@ -37,12 +37,15 @@ import (
 type File struct {
 	fileLocation, location, uuid string
 	text                         []byte
-	// isWritten is nil unless this process has chosen the file's name. It is true once a Warehouse has begun to write the file.
-	isWritten *atomic.Bool
+	// writes is nil unless this process has chosen the file's name. It counts how often a Warehouse has begun to write the file.
+	writes *atomic.Int32
 }
 
 // beginWrite reports whether this is the first write of a file with a new name. No table can use such a file yet.
-func (f *File) beginWrite() bool { return f.isWritten != nil && !f.isWritten.Swap(true) }
+func (f *File) beginWrite() bool { return f.writes != nil && f.writes.Add(1) == 1 }
+
+// isWrittenAgain reports whether a Warehouse has begun more than one write of a file with a new name.
+func (f *File) isWrittenAgain() bool { return f.writes != nil && f.writes.Load() > 1 }
 
 // FileLocation returns the location of the metadata file. It is empty for a staged table. Clients can choose its folder,
 // so a catalog must check it before it writes the file.

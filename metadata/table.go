@@ -34,7 +34,7 @@ func newTable(t *tables.Table, err error) (*Table, error) {
 func unwrittenTable(t *tables.Table, err error) (*Table, error) {
 	table, err := newTable(t, err)
 	if err == nil {
-		table.isWritten = new(atomic.Bool)
+		table.writes = new(atomic.Int32)
 	}
 	return table, err
 }

@@ -31,7 +31,7 @@ func newView(v *views.View, err error) (*View, error) {
 func unwrittenView(v *views.View, err error) (*View, error) {
 	view, err := newView(v, err)
 	if err == nil {
-		view.isWritten = new(atomic.Bool)
+		view.writes = new(atomic.Int32)
 	}
 	return view, err
 }

@@ -97,9 +97,11 @@ func (w *Warehouse) ParseView(ctx context.Context, fileLocation string) (*View, 
 }
 
 // Write writes a new metadata file. Call it before you store the file's location in your database.
-// It never replaces a file. In transactional mode, it deletes the file if the request is rolled back. It keeps the file
-// if the handler has not used the request's transaction, because the handler may have stored the location through its own pool.
-// It also keeps the file if a joined pool has got a call without the context of a request in the meantime.
+// It never replaces a file.
+//
+// After a success, the file stays, even if the request is rolled back. A statement beside the request's transaction may
+// have stored the location, and that table could never be loaded without its file. If Write fails, the rollback of the
+// request deletes the data that Write may have left.
 //
 // In a local folder, Write syncs the file to the disk. It also creates the folders in which clients write the files of the table.
 // The umask decides which users can write there. A staged table has no file yet, and gets only these folders.
@@ -112,7 +114,7 @@ func (w *Warehouse) Write(ctx context.Context, file *File) error {
 		return WriteError(file.Location(), err)
 	}
 
-	location := file.FileLocation() // the function for the rollback must not keep the metadata in memory
+	location := file.FileLocation()
 	if location == "" {
 		return nil
 	}
@@ -121,10 +123,9 @@ func (w *Warehouse) Write(ctx context.Context, file *File) error {
 		return err
 	}
 	mayDelete, err := area.create(ctx, name, file.Content(), file.beginWrite())
-	if mayDelete {
+	if err != nil && mayDelete {
 		rollback.OnRollback(ctx, func() {
-			mayBeStored := err == nil && rollback.MayBeBypassed(ctx)
-			if !mayBeStored {
+			if !file.isWrittenAgain() { // a second Write may have succeeded
 				area.discard(context.WithoutCancel(ctx), name) // the end of the context may have caused the rollback
 			}
 		})

@@ -102,7 +102,7 @@ func TestCatalogIsBehindTheToken(t *testing.T) {
 }
 
 // The database refuses the row of the first creation, after its metadata file was written.
-func TestRollbackDeletesTheFile(t *testing.T) {
+func TestRollbackKeepsTheFile(t *testing.T) {
 	t.Parallel()
 	e, db := newTestApp(t, false)
 	folder := t.TempDir()
@@ -119,8 +119,8 @@ func TestRollbackDeletesTheFile(t *testing.T) {
 		send(e, `POST /api/v1/namespaces/sales/tables {"name":"orders","schema":{"type":"struct","fields":[]}}`, tokenOf(t, user))
 	}
 	folders, _ := filepath.Glob(folder + "/*/metadata")
-	if files, _ := filepath.Glob(folder + "/*/metadata/*"); len(folders) != 2 || len(files) != 1 {
-		t.Errorf("two creations have left the folders %v with the files %v, want one file", folders, files)
+	if files, _ := filepath.Glob(folder + "/*/metadata/*"); len(folders) != 2 || len(files) != 2 {
+		t.Errorf("two creations have left the folders %v with the files %v, want two files", folders, files)
 	}
 }
 

@@ -22,7 +22,7 @@ func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (
 	return &catalog.CommitTableResponse{Metadata: table.JSON(), MetadataLocation: table.FileLocation()}, nil
 }
 
-// commitTransaction changes all tables or none, because an error rolls back the request's rows and files.
+// commitTransaction changes all tables or none, because an error rolls back the request's rows.
 func (s *server) commitTransaction(ctx context.Context, in catalog.CommitTransactionInput) error {
 	changes := in.Body.TableChanges
 	lacksIdentifier := func(c catalog.CommitTableRequest) bool { return c.Identifier == nil }

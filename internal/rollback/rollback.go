@@ -19,10 +19,3 @@ func IsUnused(ctx context.Context) bool {
 	tx, ok := ctx.Value(Key{}).(interface{ IsUsed() bool })
 	return ok && !tx.IsUsed()
 }
-
-// MayBeBypassed is like IsUnused. It also returns true if a joined pool has got a call without the context of a request
-// during the transaction, because that call may come from the handler.
-func MayBeBypassed(ctx context.Context) bool {
-	tx, ok := ctx.Value(Key{}).(interface{ MayBeBypassed() bool })
-	return ok && tx.MayBeBypassed()
-}

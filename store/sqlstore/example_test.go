@@ -32,7 +32,7 @@ func ExampleStore_Transact() {
 	defer records.Close()
 
 	createTable := func(ctx context.Context) (store.Outcome, store.Decision, error) {
-		sqlstore.OnRollback(ctx, func() { fmt.Println("delete the metadata file") })
+		sqlstore.OnRollback(ctx, func() { fmt.Println("delete the upload") })
 		if _, err := sqlstore.DB(ctx, db).ExecContext(ctx, "INSERT OR IGNORE INTO tables VALUES ('orders')"); err != nil {
 			return store.Outcome{}, store.Abort, err
 		}

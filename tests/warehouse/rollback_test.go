@@ -3,6 +3,7 @@
 package warehouse
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"net/http"
@@ -15,9 +16,8 @@ import (
 	"github.com/onceberg/onceberg/store/bunstore"
 )
 
-// A function that ignores the request's transaction may have stored the file's location through its own pool.
-// So may a function that forgets the context in one call on a joined pool.
-func TestRollbackOfUnusedTransactionKeepsFile(t *testing.T) {
+// A function may store the file's location in many ways that its rollback does not undo.
+func TestRollbackKeepsFile(t *testing.T) {
 	t.Parallel()
 	guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+t.TempDir()+"/keys.db", runtime.Config{Mode: runtime.ModeTransactional})
 	if err != nil {
@@ -38,28 +38,30 @@ func TestRollbackOfUnusedTransactionKeepsFile(t *testing.T) {
 	joined := bunstore.Join(pool)
 	defer joined.Close()
 
-	for _, c := range []struct{ usesTransaction, forgetsContext, isDeleted bool }{{true, true, false}, {true, false, true}, {false, false, false}} {
+	inTransaction := func(ctx context.Context) error {
+		_, err := bunstore.DB(ctx, nil).ExecContext(ctx, "SELECT 1")
+		return err
+	}
+	for name, statements := range map[string]func(context.Context) error{
+		"no statement":         func(context.Context) error { return nil },
+		"only the transaction": inTransaction,
+		"a forgotten context":  func(ctx context.Context) error { return errors.Join(inTransaction(ctx), joined.Ping()) },
+		"another context":      func(ctx context.Context) error { return errors.Join(inTransaction(ctx), joined.PingContext(t.Context())) },
+		"another pool":         func(ctx context.Context) error { return errors.Join(inTransaction(ctx), pool.PingContext(ctx)) },
+	} {
 		table, err := metadata.CreateTable([]byte(`{"name": "t", "schema": {"type": "struct", "fields": []}}`), files.NewLocation())
 		if err != nil {
 			t.Fatal(err)
 		}
 		handler := guard.Handler(op, op.Path, func(_ http.ResponseWriter, r *http.Request) error {
-			err := files.Write(r.Context(), &table.File)
-			if err == nil && c.usesTransaction {
-				_, err = bunstore.DB(r.Context(), nil).ExecContext(r.Context(), "SELECT 1")
-			}
-			if err == nil && c.forgetsContext {
-				err = joined.Ping()
-			}
-			if err != nil {
-				t.Error(err)
+			if err := errors.Join(files.Write(r.Context(), &table.File), statements(r.Context())); err != nil {
+				t.Errorf("%s: %v", name, err)
 			}
 			return errors.New("a later step has failed")
 		})
 		handler.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(op.Method, op.Path, nil))
-		_, err = files.LoadTable(t.Context(), table.FileLocation())
-		if isDeleted := err != nil; isDeleted != c.isDeleted {
-			t.Errorf("%+v: the load after the rollback returns %v", c, err)
+		if _, err := files.LoadTable(t.Context(), table.FileLocation()); err != nil {
+			t.Errorf("%s: the load after the rollback returns %v", name, err)
 		}
 	}
 }

@@ -70,7 +70,6 @@ func (c *joinedConn) send(ctx context.Context, run func(bun.IConn) error) error 
 
 // withConn sets c.conn and calls run. After a restart of the database, it skips the broken connections of the pool.
 func (c *joinedConn) withConn(ctx context.Context, run func() error) (err error) {
-	NoteCallOnPool(ctx)
 	if c.conn != nil {
 		return run()
 	}

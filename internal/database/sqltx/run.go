@@ -78,7 +78,6 @@ func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 	for staleRuns := 0; ; staleRuns++ {
 		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
 			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack, options: options, staleRuns: staleRuns}
-			t.earlierCallsWithoutContext = callsWithoutContext.Load()
 			err := t.run()
 			if lockTimeouts < maxLockTimeouts && t.waitsAgain(err) {
 				lockTimeouts++

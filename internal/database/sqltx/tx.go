@@ -19,8 +19,6 @@ import (
 
 // Tx is the transaction of a single run of Work.Do. It is safe for concurrent use.
 type Tx struct {
-	earlierCallsWithoutContext uint64 // the value of callsWithoutContext at the start
-
 	ctx  context.Context // of Run
 	pool *sqlpool.Pool
 	work Work

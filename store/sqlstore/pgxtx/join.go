@@ -34,7 +34,6 @@ func (p joinedPool) querier(ctx context.Context) Querier {
 	if t := sqltx.From(ctx); t != nil {
 		return sharedQuerier{t: t}
 	}
-	sqltx.NoteCallOnPool(ctx)
 	return p.pool
 }
 
@@ -42,7 +41,6 @@ func (p joinedPool) Begin(ctx context.Context) (pgx.Tx, error) {
 	if t := sqltx.From(ctx); t != nil {
 		return sharedQuerier{t: t}.begin(ctx, pgx.TxOptions{})
 	}
-	sqltx.NoteCallOnPool(ctx)
 	return p.pool.Begin(ctx)
 }
 
@@ -50,7 +48,6 @@ func (p joinedPool) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx,
 	if t := sqltx.From(ctx); t != nil {
 		return sharedQuerier{t: t}.begin(ctx, options)
 	}
-	sqltx.NoteCallOnPool(ctx)
 	return p.pool.BeginTx(ctx, options)
 }
 
