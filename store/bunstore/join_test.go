@@ -30,6 +30,10 @@ func onEachNotebook(t *testing.T, test func(t *testing.T, n notebook)) {
 	for _, name := range []string{"pgdriver", "pq", "pgxpool-cache_statement", "OpenDB-pgx"} {
 		all = append(all, driverNamed(name))
 	}
+	onEachNotebookOf(t, all, test)
+}
+
+func onEachNotebookOf(t *testing.T, all []database, test func(t *testing.T, n notebook)) {
 	onEachOf(t, all, func(t *testing.T, d database) {
 		dsn := d.newDSN(t)
 		s := d.open(t, dsn)

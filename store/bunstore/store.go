@@ -17,6 +17,7 @@ import (
 	"github.com/onceberg/onceberg/internal/database/migration"
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
+	"github.com/onceberg/onceberg/internal/database/sqltx"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -40,6 +41,7 @@ type Store struct {
 	statements *statements
 	dialect    *sqldialect.Dialect
 	logger     *slog.Logger
+	warnings   *sqltx.Warnings
 	closed     atomic.Bool
 
 	firstSession  atomic.Pointer[session] // nil until it was read
@@ -78,6 +80,7 @@ func New(db *bun.DB, options Options) (*Store, error) {
 		sendTimeout:      sendTimeout,
 		durableTimeout:   durableTimeout,
 	}
+	s.warnings = &sqltx.Warnings{Logger: s.logger}
 	s.confirmations = &confirmations{turn: make(chan struct{}, 1)}
 	s.heartbeats = newHeartbeats(s)
 	s.leases = &leases{conn: s.heartbeats.conn, ends: map[store.Token]*time.Timer{}}

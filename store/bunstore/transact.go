@@ -66,10 +66,11 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 			}
 			return own
 		},
-		Start:   r.s.lockSQLite,
-		Finish:  func() (sqlpool.Change, error) { return r.finalChange(outcome) },
-		Repair:  r.repair,
-		Resolve: r.resolveCommit,
+		Start:    r.s.lockSQLite,
+		Finish:   func() (sqlpool.Change, error) { return r.finalChange(outcome) },
+		Repair:   r.repair,
+		Resolve:  r.resolveCommit,
+		Warnings: r.s.warnings,
 	})
 	mayBeFinal = result != sqltx.RolledBack
 	if result == sqltx.Committed {
@@ -103,7 +104,7 @@ func (s *Store) RunInTransaction(ctx context.Context, mutation func(ctx context.
 	}
 	_, _ = s.session(ctx, s.writer) // before a handler can change it; a mutation without a key needs no table of records
 	var own error
-	result, err := sqltx.Run(ctx, s.pool, sqltx.Work{Do: func(ctx context.Context) error {
+	result, err := sqltx.Run(ctx, s.pool, sqltx.Work{Warnings: s.warnings, Do: func(ctx context.Context) error {
 		own = mutation(ctx)
 		return own
 	}})

@@ -26,6 +26,9 @@ func DB(ctx context.Context, fallback bun.IDB) bun.IDB {
 	if t == nil {
 		return fallback
 	}
+	if fallback != nil && !sqltx.Exists(ctx) { // the mutation is committed
+		return fallback
+	}
 	return t.DB()
 }
 

@@ -38,9 +38,10 @@ type conn struct {
 	unusable  bool
 
 	loggedIn      atomic.Bool
-	pooled        bool        // each transaction may run in another session
-	localSettings string      // the statements with which each transaction begins
-	unreplicated  atomic.Bool // the server has stopped a commit's wait for the standby
+	pooled        bool                  // each transaction may run in another session
+	localSettings string                // the statements with which each transaction begins
+	unreplicated  atomic.Bool           // the server has stopped a commit's wait for the standby
+	rowsError     atomic.Pointer[error] // see TakeRowsError
 
 	// The next two functions are nil before Report.
 	onAbandon func(started time.Time)
@@ -75,9 +76,13 @@ func (c *conn) ExecContext(ctx context.Context, query string, args []driver.Name
 
 // QueryContext implements driver.QueryerContext.
 func (c *conn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
-	return closeOnCancel(ctx, c, func(ctx context.Context) (driver.Rows, error) {
+	rows, err := closeOnCancel(ctx, c, func(ctx context.Context) (driver.Rows, error) {
 		return c.session.QueryContext(ctx, query, args)
 	})
+	if _, isPgdriver := c.session.(*pgdriver.Conn); isPgdriver && err == nil {
+		return observedRows{Rows: rows, conn: c}, nil
+	}
+	return rows, err
 }
 
 // BeginTx implements driver.ConnBeginTx.

@@ -188,6 +188,18 @@ func (d *Dialect) IsPermanent(err error) bool {
 	return d.condition(err) == permanent || d.IsTooLarge(err)
 }
 
+// IsFromServer reports whether the database itself has reported an error.
+func (d *Dialect) IsFromServer(err error) bool { return d.code(err) != "" }
+
+// IsAborted reports whether PostgreSQL has refused a statement because an earlier one has aborted the transaction.
+func (d *Dialect) IsAborted(err error) bool { return d.code(err) == "25P02" }
+
+// IsAbortedAndClosed is IsAborted for an error of pgdriver, which closes its connection after this error.
+func (d *Dialect) IsAbortedAndClosed(err error) bool {
+	_, isPgdriver := errors.AsType[pgdriverError](err)
+	return isPgdriver && d.IsAborted(err)
+}
+
 // IsLockTimeout reports whether a statement of MySQL has not got a lock in time. MariaDB uses this error for NOWAIT too.
 func (d *Dialect) IsLockTimeout(err error) bool { return d.code(err) == "1205" }
 

@@ -1,9 +1,11 @@
 package sqldialect
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +23,22 @@ const (
 
 // UsesPgx reports whether the driver of a pool is pgx.
 func UsesPgx(db *sql.DB) bool { return fmt.Sprintf("%T", db.Driver()) == "*stdlib.Driver" }
+
+// ClosePgxSession closes the session behind a connection of pgx. database/sql cannot do that if the connection
+// comes from a pgxpool, because that pool gets the session back. With other drivers, it does nothing.
+func ClosePgxSession(ctx context.Context, conn *sql.Conn) {
+	_ = conn.Raw(func(driverConn any) error { // fails only if the connection is closed
+		if fmt.Sprintf("%T", driverConn) != "*stdlib.Conn" {
+			return nil
+		}
+		// No interface can describe this method without an import of pgx.
+		result := reflect.ValueOf(driverConn).MethodByName("Conn").Call(nil)[0]
+		if session, ok := result.Interface().(interface{ Close(context.Context) error }); ok {
+			_ = session.Close(ctx) // closes the socket also after an error
+		}
+		return nil
+	})
+}
 
 // causes returns an error and all errors that it wraps.
 func causes(err error) []error {

@@ -1,85 +1,95 @@
 package sqltx
 
 import (
-	"context"
 	"database/sql"
 	"regexp"
 	"slices"
 	"sync"
-
-	"github.com/uptrace/bun"
 )
 
-// bunSavepoint matches the statements with which bun begins and ends a transaction within a bun.Tx.
-var bunSavepoint = regexp.MustCompile(`^(` + setSavepoint + `|` + releaseSavepoint + `|` + rollBackToSavepoint + `)(SP_[0-9a-f]{28})$`)
+// bunSavepointStatement matches the statements with which bun begins and ends a transaction within a bun.Tx.
+var bunSavepointStatement = regexp.MustCompile(
+	`^(` + setSavepoint + `|` + releaseSavepoint + `|` + rollBackToSavepoint + `)(SP_[0-9a-f]{28})$`)
 
-// bunSavepointHook makes the savepoints of bun end once, as transactions do. bun itself sends a statement for each
+// bunSavepoints makes the savepoints of bun end once, as transactions do. bun itself sends a statement for each
 // call of Commit and Rollback. On PostgreSQL, a deferred Rollback after Commit would then abort the whole transaction.
-type bunSavepointHook struct {
+type bunSavepoints struct {
 	t    *Tx
 	mu   sync.Mutex
-	open []string
+	open []bunSavepoint
+	// undone has the error for the commit of each savepoint that the rollback of an earlier one has ended.
+	undone map[string]error
 }
 
-// BeforeQuery announces each statement of the handler, and prevents a statement for a savepoint that has ended.
-func (h *bunSavepointHook) BeforeQuery(ctx context.Context, event *bun.QueryEvent) context.Context {
-	switch event.Query {
-	case "BEGIN", "COMMIT", "ROLLBACK": // the Tx itself sends these, and may hold its locks
-		return ctx
-	}
-	h.t.AnnounceStatement()
-	match := bunSavepoint.FindStringSubmatch(event.Query)
+type bunSavepoint struct {
+	name string
+	mark *error // see statementErrors.since
+}
+
+func (all *bunSavepoints) index(name string) int {
+	return slices.IndexFunc(all.open, func(s bunSavepoint) bool { return s.name == name })
+}
+
+// check returns an error if a statement belongs to a savepoint that has ended.
+func (all *bunSavepoints) check(query string) error {
+	match := bunSavepointStatement.FindStringSubmatch(query)
 	if match == nil {
-		return ctx
+		return nil
 	}
 	verb, name := match[1], match[2]
 	if verb == setSavepoint {
 		// The savepoint of checkIntact must come first, or else it would end together with this one.
-		_, _ = h.t.SQL() // after an error, bun's statement fails too
-		return ctx
+		_, err := all.t.SQL()
+		return err
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if slices.Contains(h.open, name) {
-		return ctx
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if all.index(name) >= 0 {
+		return nil
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	cancel()
-	return txDoneContext{ctx}
+	if err := all.undone[name]; err != nil && verb == releaseSavepoint {
+		return err
+	}
+	return sql.ErrTxDone
 }
 
-// AfterQuery notes which savepoints are open.
-func (h *bunSavepointHook) AfterQuery(_ context.Context, event *bun.QueryEvent) {
-	match := bunSavepoint.FindStringSubmatch(event.Query)
+// note keeps track of the open savepoints. err is the result of the statement.
+func (all *bunSavepoints) note(query string, err error) {
+	match := bunSavepointStatement.FindStringSubmatch(query)
 	if match == nil {
 		return
 	}
 	verb, name := match[1], match[2]
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if verb == setSavepoint && event.Err == nil {
-		h.open = append(h.open, name)
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if verb == setSavepoint && err == nil {
+		all.open = append(all.open, bunSavepoint{name: name, mark: all.t.errors.latest.Load()})
 		return
 	}
-	i := slices.Index(h.open, name)
+	i := all.index(name)
 	if i < 0 {
 		return
 	}
-	if verb == releaseSavepoint && event.Err == nil {
+	if verb == releaseSavepoint && err == nil {
 		// The release has ended the later savepoints and kept their changes. They stay in the list, so that their
 		// rollback reaches the database, and its error prevents the commit.
-		h.open = slices.Delete(h.open, i, i+1)
+		all.open = slices.Delete(all.open, i, i+1)
 		return
 	}
-	h.open = h.open[:i]
-	if event.Err != nil { // for example, the context of BeginTx has ended; the handler then relies on a rollback
-		_ = h.t.rollBackTo(name) // an error makes the transaction fail
+	all.endFrom(i)
+	if err != nil { // for example, the context of BeginTx has ended; the handler then relies on a rollback
+		_ = all.t.BetweenStatements(func() error { return all.t.rollBackTo(name) }) // an error makes the transaction fail
 	}
 }
 
-// txDoneContext is a cancelled context with another error. A hook cannot return an error, but database/sql
-// returns the error of such a context instead of sending the statement.
-type txDoneContext struct{ context.Context }
-
-// Err implements context.Context.
-func (txDoneContext) Err() error { return sql.ErrTxDone }
+// endFrom notes the rollback to the open savepoint with the index i, which also ends all later savepoints.
+func (all *bunSavepoints) endFrom(i int) {
+	cause := all.t.errors.since(all.open[i].mark)
+	for _, later := range all.open[i+1:] {
+		if all.undone == nil {
+			all.undone = map[string]error{}
+		}
+		all.undone[later.name] = followUp(cause, errUndoneByOther)
+	}
+	all.open = all.open[:i]
+}

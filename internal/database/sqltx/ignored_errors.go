@@ -3,9 +3,7 @@ package sqltx
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
-	"regexp"
 
 	"github.com/uptrace/bun"
 
@@ -15,7 +13,7 @@ import (
 // After some errors, SQLite and MySQL roll the whole transaction back, and then commit each later
 // statement separately. If Work.Do ignores such an error, three things prevent a false success:
 //
-//   - failureHook and Tx.Statement see the errors of statements, and make the later ones fail.
+//   - bunHook and Tx.Statement see the errors of statements, and make the later ones fail.
 //   - A savepoint ends with the transaction, so checkIntact notices every other rollback.
 //   - If the pool can, SQLite refuses all commits until ours.
 
@@ -78,61 +76,9 @@ func (t *Tx) checkIntact() (err error) {
 	case d == sqldialect.Postgres && !t.pool.UsesPgx && !t.work.ReturnsAllErrors && t.work.Finish == nil:
 		// After a failed statement, PostgreSQL turns COMMIT into a rollback, which pgdriver reports
 		// as a success.
-		_, err = t.tx.ExecContext(t.ctx, "SELECT 1")
+		_, err = t.tx.Tx.ExecContext(t.ctx, "SELECT 1")
 	}
 	return err
-}
-
-// Fail makes the transaction end with an error, whatever Work.Do returns.
-func (t *Tx) Fail(err error) { t.failure.CompareAndSwap(nil, &err) }
-
-// NoteConflict returns err. If that is a conflict with another transaction, the work runs again, whatever Work.Do returns.
-func (t *Tx) NoteConflict(err error) error {
-	if t.pool.Dialect.IsTransient(err) {
-		t.Fail(err)
-	}
-	return err
-}
-
-func (t *Tx) failed() error {
-	if err := t.failure.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
-
-// failureHook sets Tx.failure.
-type failureHook struct{ t *Tx }
-
-// BeforeQuery makes the statements after a failure fail.
-func (h failureHook) BeforeQuery(ctx context.Context, _ *bun.QueryEvent) context.Context {
-	if h.t.failed() == nil {
-		return ctx
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	cancel()
-	return ctx
-}
-
-// startsReadOnly matches the only statement that makes the running transaction of MySQL read-only. No variable shows
-// its effect, and the driver would report the next change as a lost connection.
-var startsReadOnly = regexp.MustCompile(`(?is)^\s*START\s+TRANSACTION\b.*\bREAD\s+ONLY\b`)
-
-// AfterQuery implements bun.QueryHook.
-func (h failureHook) AfterQuery(_ context.Context, event *bun.QueryEvent) {
-	if h.t.pool.Dialect == sqldialect.MySQL && event.Err == nil && startsReadOnly.MatchString(event.Query) {
-		h.t.readOnly.Store(true)
-	}
-	if event.Query != "BEGIN" {
-		h.t.noteError(event.Err)
-	}
-}
-
-// noteError sets Tx.failure if the error of a statement has ended the transaction. err may be nil.
-func (t *Tx) noteError(err error) {
-	if err != nil && !errors.Is(err, sql.ErrNoRows) && t.isEndedBy(err) {
-		t.Fail(err)
-	}
 }
 
 // isEndedBy reports whether the error of a statement has ended the transaction.
@@ -141,7 +87,7 @@ func (t *Tx) isEndedBy(err error) bool {
 	switch {
 	case t.tx.Tx == nil: // tryBegin has failed
 		return false
-	case d.IsConnectionLost(err):
+	case d.IsConnectionLost(err), d.IsAbortedAndClosed(err):
 		return true
 	case d.IsLockTimeout(err) || d == sqldialect.MySQL && d.ReportsOutage(err):
 		// On MySQL, a timeout or NOWAIT usually ends only the statement, but that depends on

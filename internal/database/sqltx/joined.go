@@ -13,7 +13,11 @@ import (
 
 // Join returns a database that runs each statement in the Tx of its context, or else on pool. It needs a driver,
 // because only a driver can change the effect of sql.Tx.Commit.
-func Join(pool *sql.DB) *sql.DB { return sql.OpenDB(joinedDriver{pool}) }
+func Join(pool *sql.DB) *sql.DB {
+	d := &joinedDriver{pool: pool}
+	d.joined = sql.OpenDB(d)
+	return d.joined
+}
 
 var (
 	errJoinedPool = errors.New("the store uses the result of Join; create the store or the guard on the pool that you pass to Join")
@@ -22,20 +26,52 @@ var (
 )
 
 func isJoined(db *sql.DB) bool {
-	_, ok := db.Driver().(joinedDriver)
+	_, ok := db.Driver().(*joinedDriver)
 	return ok
 }
 
-type joinedDriver struct{ pool *sql.DB }
+type joinedDriver struct {
+	pool   *sql.DB
+	joined *sql.DB // the result of Join
+	limit  joinedLimit
+}
 
-func (d joinedDriver) Connect(context.Context) (driver.Conn, error) { return d.Open("") }
-func (d joinedDriver) Open(string) (driver.Conn, error)             { return &joinedConn{pool: d.pool}, nil }
-func (d joinedDriver) Driver() driver.Driver                        { return d }
+func (d *joinedDriver) Connect(context.Context) (driver.Conn, error) { return d.Open("") }
+func (d *joinedDriver) Driver() driver.Driver                        { return d }
+
+func (d *joinedDriver) Open(string) (driver.Conn, error) {
+	if err := d.takeLimit(); err != nil {
+		return nil, err
+	}
+	return &joinedConn{driver: d}, nil
+}
+
+// takeLimit runs before each use of a connection. If it finds a limit, it returns driver.ErrBadConn.
+// database/sql then repeats the call, and also opens connections for the calls that the limit has queued.
+func (d *joinedDriver) takeLimit() error {
+	if d.limit.takeFrom(d.joined) {
+		return driver.ErrBadConn
+	}
+	return nil
+}
+
+// enter is like Enter. It also logs the mistakes in the set-up of the joined pool.
+func (d *joinedDriver) enter(ctx context.Context) (t *Tx, leave func()) {
+	t, leave = Enter(ctx)
+	if t != nil && t.pool.DB.DB != d.pool {
+		t.WarnOfOtherPool()
+	}
+	if t != nil && d.limit.isSet() {
+		t.warn(limitOnJoin)
+	}
+	return t, leave
+}
 
 // joinedConn passes statements on. It has a real connection only while it is used outside of a Tx.
 type joinedConn struct {
-	pool *sql.DB
-	conn *sql.Conn // stays the same for all statements of a sql.Conn, because they may rely on their session
+	driver       *joinedDriver
+	conn         *sql.Conn // stays the same for all statements of a sql.Conn, because they may rely on their session
+	releasePlace func()    // is set together with conn; see joinedLimit
 
 	// Between BeginTx and the end of that transaction, either tx or savepoint is set.
 	tx        *sql.Tx
@@ -43,29 +79,23 @@ type joinedConn struct {
 	txContext context.Context
 }
 
-// joins returns the Tx in which a statement runs, or nil.
-func (c *joinedConn) joins(ctx context.Context) *Tx {
+// send calls run with the connection or the transaction for a statement. isShared is true in a Tx.
+func (c *joinedConn) send(ctx context.Context, query string, run func(conn bun.IConn, isShared bool) error) error {
+	inTx := func(tx *sql.Tx) error { return run(tx, true) }
 	switch {
 	case c.savepoint != nil:
-		return c.savepoint.t
-	case c.tx != nil:
-		return nil
-	}
-	return From(ctx)
-}
-
-// send calls run with the connection or the transaction for a statement.
-func (c *joinedConn) send(ctx context.Context, run func(bun.IConn) error) error {
-	if t := c.joins(ctx); t != nil {
-		return t.Statement(c.savepoint, func(tx *sql.Tx) error { return run(tx) })
-	}
-	if c.tx == nil {
-		return c.withConn(ctx, func() error { return run(c.conn) })
-	}
-	if Exists(ctx) {
+		return c.savepoint.t.Statement(ctx, c.savepoint, query, inTx)
+	case c.tx != nil && Exists(ctx):
 		return errSeparateTx
+	case c.tx != nil:
+		return run(c.tx, false)
 	}
-	return run(c.tx)
+	t, leave := c.driver.enter(ctx)
+	defer leave()
+	if t != nil {
+		return t.Statement(ctx, nil, query, inTx)
+	}
+	return c.withConn(ctx, func() error { return run(c.conn, false) })
 }
 
 // withConn sets c.conn and calls run. After a restart of the database, it skips the broken connections of the pool.
@@ -73,9 +103,8 @@ func (c *joinedConn) withConn(ctx context.Context, run func() error) (err error)
 	if c.conn != nil {
 		return run()
 	}
-	for range c.pool.Stats().Idle + 1 {
-		c.conn, err = c.pool.Conn(ctx)
-		if err != nil {
+	for range c.driver.pool.Stats().Idle + 1 {
+		if err := c.acquire(ctx); err != nil {
 			return err
 		}
 		err = run()
@@ -87,24 +116,43 @@ func (c *joinedConn) withConn(ctx context.Context, run func() error) (err error)
 	return err
 }
 
-// IsValid frees the real connection. database/sql calls it at the end of each use.
-func (c *joinedConn) IsValid() bool {
+// acquire takes a real connection.
+func (c *joinedConn) acquire(ctx context.Context) (err error) {
+	c.releasePlace, err = c.driver.limit.acquire(ctx)
+	if err != nil {
+		return err
+	}
+	c.conn, err = c.driver.pool.Conn(ctx)
+	if err != nil {
+		c.releasePlace()
+	}
+	return err
+}
+
+// release gives the real connection back, if there is one.
+func (c *joinedConn) release() {
 	if c.conn != nil {
 		c.conn.Close()
 		c.conn = nil
+		c.releasePlace()
 	}
+}
+
+// IsValid frees the real connection. database/sql calls it at the end of each use.
+func (c *joinedConn) IsValid() bool {
+	c.release()
 	return true
 }
 
-// ResetSession has no effect. Without it, database/sql would discard the connection of each cancelled transaction.
-func (*joinedConn) ResetSession(context.Context) error { return nil }
+// ResetSession is called before each further use. Without it, database/sql would discard the connection of each cancelled transaction.
+func (c *joinedConn) ResetSession(context.Context) error { return c.driver.takeLimit() }
 
 // Close discards a real connection that IsValid has not freed, because its user has reported it as broken.
 func (c *joinedConn) Close() error {
 	if c.conn != nil {
 		sqlpool.Discard(c.conn)
-		c.conn = nil
 	}
+	c.release()
 	return nil
 }
 
@@ -118,7 +166,7 @@ func (c *joinedConn) Ping(ctx context.Context) error {
 
 func (c *joinedConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	var result sql.Result
-	err := c.send(ctx, func(conn bun.IConn) (err error) {
+	err := c.send(ctx, query, func(conn bun.IConn, _ bool) (err error) {
 		result, err = conn.ExecContext(ctx, query, originalArguments(args)...)
 		return err
 	})
@@ -127,15 +175,15 @@ func (c *joinedConn) ExecContext(ctx context.Context, query string, args []drive
 
 func (c *joinedConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	var rows driver.Rows
-	err := c.send(ctx, func(conn bun.IConn) error {
+	err := c.send(ctx, query, func(conn bun.IConn, isShared bool) error {
 		source, err := conn.QueryContext(ctx, query, originalArguments(args)...)
 		if err != nil {
 			return err
 		}
-		if c.joins(ctx) == nil {
-			rows, err = streamRows(source)
-		} else {
+		if isShared {
 			rows, err = bufferRows(source)
+		} else {
+			rows, err = streamRows(source)
 		}
 		return err
 	})
@@ -155,9 +203,11 @@ func originalArguments(args []driver.NamedValue) []any {
 
 func (c *joinedConn) BeginTx(ctx context.Context, options driver.TxOptions) (_ driver.Tx, err error) {
 	level := sql.IsolationLevel(options.Isolation)
-	if t := From(ctx); t != nil {
+	t, leave := c.driver.enter(ctx)
+	defer leave()
+	if t != nil {
 		c.txContext = ctx
-		c.savepoint, err = t.Savepoint(SavepointOptions{Isolation: level, Done: ctx.Done()}, func(tx *sql.Tx, statement string) error {
+		c.savepoint, err = t.Savepoint(ctx, SavepointOptions{Isolation: level, EndsWithContext: true}, func(tx *sql.Tx, statement string) error {
 			_, errSet := tx.ExecContext(ctx, statement)
 			return errSet
 		})
@@ -185,7 +235,11 @@ func (c *joinedConn) Rollback() error {
 	return c.tx.Rollback()
 }
 
-func (c *joinedConn) forgetTransaction() { *c = joinedConn{pool: c.pool, conn: c.conn} }
+func (c *joinedConn) forgetTransaction() {
+	c.tx = nil
+	c.savepoint = nil
+	c.txContext = nil
+}
 
 func (c *joinedConn) Prepare(query string) (driver.Stmt, error) { return joinedStmt{c, query}, nil }
 

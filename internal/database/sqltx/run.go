@@ -1,6 +1,3 @@
-// Package sqltx runs the transactions of the store and of the catalog server. A transaction begins
-// at its first use, runs again after a conflict, and undoes its effects outside of the database
-// only if it was certainly rolled back.
 package sqltx
 
 import (
@@ -33,7 +30,7 @@ var (
 	ErrUnavailable = errors.New("the database is unavailable")
 	// ErrConflict means that conflicts with other transactions rolled back every run.
 	ErrConflict = errors.New("conflict with another transaction")
-	// ErrRefused means that the database has refused the commit, and would refuse it again.
+	// ErrRefused means that the database has refused the commit or an ignored statement, and would refuse it again.
 	ErrRefused = errors.New("permanent error")
 	// ErrStale means that a compare-and-swap has failed. Run then runs the work again.
 	ErrStale = errors.New("another transaction has changed the row")
@@ -61,6 +58,8 @@ type Work struct {
 	// Resolve finds out the result of a commit that was not confirmed. The change of Finish may still
 	// be on its way to the database. Resolve is optional.
 	Resolve func(ctx context.Context) (Result, error)
+	// Warnings is optional.
+	Warnings *Warnings
 }
 
 // Run runs work in a transaction. The error is nil exactly if the result is Committed. An error of
@@ -78,6 +77,7 @@ func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 	for staleRuns := 0; ; staleRuns++ {
 		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
 			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack, options: options, staleRuns: staleRuns}
+			t.gate.settled = make(chan struct{})
 			err := t.run()
 			if lockTimeouts < maxLockTimeouts && t.waitsAgain(err) {
 				lockTimeouts++
@@ -102,6 +102,7 @@ func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 func (t *Tx) run() error {
 	defer func() { // also after a panic
 		t.close()
+		close(t.gate.settled)
 		if t.result == RolledBack {
 			t.undoEffects()
 		}
@@ -112,8 +113,9 @@ func (t *Tx) run() error {
 		_, _ = t.Begin() // endUse returns the error
 	}
 	begun, errBegin := t.endUse()
-	if err == nil {
-		err = t.endSavepoints()
+	var errIgnored error
+	if err == nil && begun {
+		errIgnored = t.checkIgnoredErrors()
 	}
 	failure := t.failed()
 	switch {
@@ -121,11 +123,15 @@ func (t *Tx) run() error {
 		return errors.Join(errBegin, err)
 	case d.IsTransient(failure), errors.Is(failure, errWeakIsolation), begun && d.IsTransient(err):
 		t.mayRepeat = true
-		return errors.Join(ErrConflict, err)
-	case failure != nil:
+		return errors.Join(ErrConflict, failure, err)
+	case failure != nil && t.isOutage(failure, err):
 		return errors.Join(ErrUnavailable, failure, err)
 	case err != nil:
 		return t.workError(err)
+	case errIgnored != nil && t.isTemporary(errIgnored):
+		return fmt.Errorf("%w: %w", ErrUnavailable, errIgnored)
+	case errIgnored != nil:
+		return fmt.Errorf("%w: %w", ErrRefused, errIgnored)
 	}
 	err = t.commitOrRepair(begun)
 	t.mayRepeat = t.IsRepeatedAfter(err)
@@ -139,6 +145,35 @@ func (t *Tx) run() error {
 		return fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return err
+}
+
+// checkIgnoredErrors returns an error if the transaction cannot be committed, although Work.Do has succeeded.
+func (t *Tx) checkIgnoredErrors() error {
+	t.noteRowsError()
+	if err := t.endSavepoints(); err != nil {
+		return err
+	}
+	if err := t.checkUsable(); err != nil {
+		return fmt.Errorf("the handler has ignored an error that has ended its transaction: %w", err)
+	}
+	return nil
+}
+
+// isOutage reports whether the failure of the transaction is temporary, and thus outranks errWork, the result of Work.Do.
+// A handler may have turned the failure into a refusal, which must not be stored.
+func (t *Tx) isOutage(failure, errWork error) bool {
+	// An errgroup cancels its other statements after an error, and that can close the connection.
+	isCancelledByHandler := errors.Is(failure, context.Canceled) && t.ctx.Err() == nil
+	if isCancelledByHandler && errWork != nil {
+		return false
+	}
+	if t.pool.Dialect.IsAborted(failure) { // the first error is unknown
+		return true
+	}
+	if t.abortsTransaction(failure) {
+		return t.isTemporary(failure)
+	}
+	return !t.pool.Dialect.IsPermanent(failure)
 }
 
 // workError rolls back, and adds ErrUnavailable to an error of Work.Do if the database has caused it.

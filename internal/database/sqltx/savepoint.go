@@ -18,18 +18,22 @@ const (
 	rollBackToSavepoint = "ROLLBACK TO SAVEPOINT "
 )
 
+// ErrCommitRolledBack means that Savepoint.Commit has undone the changes, because an earlier error had aborted the transaction.
+var ErrCommitRolledBack = errors.New("the commit has become a rollback")
+
 var (
 	errWeakIsolation = errors.New("the transaction must run again at a stricter isolation level")
-	errUndidOthers   = fmt.Errorf("%w: the handler has rolled back its own transaction, and that has also undone statements "+
-		"that it ran outside of this transaction meanwhile; end the transaction before these statements", ErrRefused)
+	errUndidOthers   = errors.New("the handler has rolled back its own transaction, and that has also undone statements " +
+		"that it ran outside of this transaction meanwhile; end the transaction before these statements")
+	errUndoneByOther = fmt.Errorf("%w, because the rollback of an overlapping transaction of the handler has undone it", sql.ErrTxDone)
 )
 
 // savepoints has the state of all savepoints of a Tx.
 type savepoints struct {
-	mu          sync.Mutex // is also locked during each call of Tx.Statement
-	open        []*Savepoint
-	count       int
-	undidOthers bool // a rollback has undone a statement that did not belong to it
+	mu       sync.Mutex // is also locked during each call of Tx.Statement
+	open     []*Savepoint
+	count    int
+	errUndid error // is set if a rollback has undone a statement that did not belong to it
 }
 
 // Savepoint replaces a transaction that the code of a handler begins on its pool.
@@ -39,9 +43,11 @@ type savepoints struct {
 type Savepoint struct {
 	t            *Tx
 	name         string
-	root         *Savepoint // the outermost savepoint in which the handler has nested this one, or itself
-	done         <-chan struct{}
+	root         *Savepoint      // the outermost savepoint in which the handler has nested this one, or itself
+	ctx          context.Context // is nil unless its end causes a rollback
+	mark         *error          // see statementErrors.since
 	coversOthers bool
+	errEnded     error // is nil while the savepoint is open
 }
 
 // SavepointOptions describes the transaction that a handler begins.
@@ -50,24 +56,28 @@ type SavepointOptions struct {
 	Parent *Savepoint
 	// Isolation becomes the level of the whole transaction; see Tx.requireIsolation.
 	Isolation sql.IsolationLevel
-	// Done is optional. If it is closed, the savepoint is rolled back before the next statement.
-	Done <-chan struct{}
+	// EndsWithContext makes the end of the context roll the savepoint back, before the next statement.
+	EndsWithContext bool
 }
 
 // Savepoint begins a savepoint. exec must run the statement that sets it.
-func (t *Tx) Savepoint(options SavepointOptions, exec func(tx *sql.Tx, statement string) error) (*Savepoint, error) {
+func (t *Tx) Savepoint(ctx context.Context, options SavepointOptions, exec func(tx *sql.Tx, statement string) error) (*Savepoint, error) {
 	t.requireIsolation(options.Isolation)
-	s := &Savepoint{t: t, done: options.Done}
+	s := &Savepoint{t: t}
 	s.root = s
+	if options.EndsWithContext {
+		s.ctx = ctx
+	}
 	if options.Parent != nil {
 		s.root = options.Parent.root
 	}
-	err := t.Statement(options.Parent, func(tx *sql.Tx) error {
+	err := t.Statement(ctx, options.Parent, setSavepoint, func(tx *sql.Tx) error {
 		t.savepoints.count++
 		s.name = "onceberg_" + strconv.Itoa(t.savepoints.count)
 		if err := exec(tx, setSavepoint+s.name); err != nil {
 			return err
 		}
+		s.mark = t.errors.latest.Load()
 		t.savepoints.open = append(t.savepoints.open, s)
 		return nil
 	})
@@ -103,39 +113,6 @@ func (t *Tx) isolation() sql.IsolationLevel {
 	return t.options.Isolation
 }
 
-// Statement calls run, which sends a statement of the handler. If the statement belongs to no savepoint, owner is nil.
-// Concurrent calls wait for each other. After the end of the owner or the transaction, the error is sql.ErrTxDone.
-func (t *Tx) Statement(owner *Savepoint, run func(*sql.Tx) error) error {
-	t.savepoints.mu.Lock()
-	defer t.savepoints.mu.Unlock()
-	if err := t.prepareStatement(owner); err != nil {
-		return err
-	}
-	t.savepoints.noteStatement(owner)
-	err := run(t.tx.Tx)
-	t.noteError(err)
-	return err
-}
-
-// BetweenStatements calls run while no call of Statement runs. After Work.Do has returned, the error is sql.ErrTxDone.
-func (t *Tx) BetweenStatements(run func() error) error {
-	t.savepoints.mu.Lock()
-	defer t.savepoints.mu.Unlock()
-	if _, err := t.Begin(); err != nil {
-		return err
-	}
-	return run()
-}
-
-// AnnounceStatement must precede a statement of the handler that cannot go through Statement. Otherwise the
-// rollback of a Savepoint could undo it unnoticed.
-func (t *Tx) AnnounceStatement() {
-	t.savepoints.mu.Lock()
-	defer t.savepoints.mu.Unlock()
-	t.savepoints.undoCancelled()
-	t.savepoints.noteStatement(nil)
-}
-
 // noteStatement marks the open savepoints to which a statement does not belong. owner may be nil.
 func (all *savepoints) noteStatement(owner *Savepoint) {
 	for _, s := range all.open {
@@ -154,55 +131,52 @@ func (all *savepoints) undoCancelled() {
 	}
 }
 
-// prepareStatement begins the transaction, and returns an error if it or owner has ended. owner may be nil.
-func (t *Tx) prepareStatement(owner *Savepoint) error {
-	if _, err := t.SQL(); err != nil {
-		return err
-	}
-	t.savepoints.undoCancelled()
-	if failure := t.failed(); failure != nil {
-		// The failure is not wrapped. A handler that repeats its own transaction after a conflict must stop, because only a new run can succeed.
-		return fmt.Errorf("%w: %s", sql.ErrTxDone, failure.Error())
-	}
-	if owner != nil && !slices.Contains(t.savepoints.open, owner) {
-		return sql.ErrTxDone
-	}
-	return nil
-}
-
-func (s *Savepoint) isCancelled() bool {
-	select {
-	case <-s.done:
-		return true
-	default:
-		return false
-	}
-}
+func (s *Savepoint) isCancelled() bool { return s.ctx != nil && s.ctx.Err() != nil }
 
 // Commit keeps the changes since the savepoint. If it fails, it undoes them, as a failed COMMIT does.
 func (s *Savepoint) Commit(ctx context.Context) error {
-	all := &s.t.savepoints
-	all.mu.Lock()
-	defer all.mu.Unlock()
-	if err := s.t.prepareStatement(s); err != nil {
-		return err
-	}
-	i := slices.Index(all.open, s)
-	others := slices.DeleteFunc(slices.Clone(all.open[i:]), func(later *Savepoint) bool { return later.root == s.root })
-	if len(others) == 0 { // a release would end the other savepoints too
-		if _, err := s.t.tx.Tx.ExecContext(ctx, releaseSavepoint+s.name); err != nil {
-			return errors.Join(err, s.undo())
+	return s.t.BetweenStatements(func() error {
+		if err := s.t.checkOpen(s); err != nil {
+			return err
 		}
-	}
-	all.open = append(all.open[:i], others...)
-	return nil
+		all := &s.t.savepoints
+		i := slices.Index(all.open, s)
+		others := slices.DeleteFunc(slices.Clone(all.open[i:]), func(later *Savepoint) bool { return later.root == s.root })
+		if len(others) == 0 { // a release would end the other savepoints too
+			if err := s.release(ctx); err != nil {
+				return errors.Join(err, s.undo())
+			}
+		}
+		for _, later := range all.open[i:] {
+			if later.root == s.root {
+				later.errEnded = sql.ErrTxDone
+			}
+		}
+		all.open = append(all.open[:i], others...)
+		return nil
+	})
 }
 
-// Rollback undoes the changes since the savepoint.
+// release sends the statement for Commit. The end of ctx does not interrupt it, because that would close the connection.
+func (s *Savepoint) release(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	_, err := s.t.tx.Tx.ExecContext(s.t.ctx, releaseSavepoint+s.name)
+	if s.t.pool.Dialect.IsAborted(err) {
+		return fmt.Errorf("%w: %w", ErrCommitRolledBack, s.t.finish(s.t.ctx, err))
+	}
+	return s.t.finish(s.t.ctx, err)
+}
+
+// Rollback undoes the changes since the savepoint. If that has ended, the error is sql.ErrTxDone itself.
 func (s *Savepoint) Rollback() error {
 	s.t.savepoints.mu.Lock()
 	defer s.t.savepoints.mu.Unlock()
-	if err := s.t.prepareStatement(s); err != nil {
+	if s.errEnded != nil || s.t.hasEnded() {
+		return sql.ErrTxDone
+	}
+	if err := s.t.checkOpen(s); err != nil {
 		return err
 	}
 	return s.undo()
@@ -211,19 +185,45 @@ func (s *Savepoint) Rollback() error {
 // undo rolls back to an open savepoint, which also ends all later savepoints.
 func (s *Savepoint) undo() error {
 	all := &s.t.savepoints
-	all.open = all.open[:slices.Index(all.open, s)]
-	all.undidOthers = all.undidOthers || s.coversOthers
+	cause := s.rollbackCause()
+	i := slices.Index(all.open, s)
+	for _, later := range all.open[i:] {
+		later.errEnded = sql.ErrTxDone
+		if later.root != s.root {
+			later.errEnded = followUp(cause, errUndoneByOther)
+		}
+	}
+	all.open = all.open[:i]
+	if s.coversOthers && all.errUndid == nil {
+		all.errUndid = followUp(cause, errUndidOthers)
+	}
 	return s.t.rollBackTo(s.name)
+}
+
+// rollbackCause returns the error because of which the savepoint is rolled back, or nil if only the handler knows it.
+func (s *Savepoint) rollbackCause() error {
+	if err := s.t.errors.since(s.mark); err != nil {
+		return err
+	}
+	if !s.isCancelled() {
+		return nil
+	}
+	if cause := context.Cause(s.ctx); !errors.Is(cause, context.Canceled) { // a plain cancellation has no reason
+		return cause
+	}
+	return nil
 }
 
 // rollBackTo rolls back to a savepoint. Handlers ignore the error of a rollback, so an error makes the whole transaction fail.
 func (t *Tx) rollBackTo(name string) error {
 	_, err := t.tx.Tx.ExecContext(t.ctx, rollBackToSavepoint+name)
 	if err != nil {
-		err = fmt.Errorf("roll back to the savepoint of the handler's own transaction: %w", err)
+		err = fmt.Errorf("roll back to the savepoint of the handler's own transaction: %w", t.explain(err))
 		t.Fail(err)
+		return err
 	}
-	return err
+	t.errors.suspect.Store(nil)
+	return nil
 }
 
 // endSavepoints rolls back the savepoints that the handler has not ended, because a pool would never commit
@@ -231,13 +231,10 @@ func (t *Tx) rollBackTo(name string) error {
 func (t *Tx) endSavepoints() error {
 	t.savepoints.mu.Lock()
 	defer t.savepoints.mu.Unlock()
-	if len(t.savepoints.open) > 0 {
+	if len(t.savepoints.open) > 0 && t.failed() == nil {
 		if err := t.savepoints.open[0].undo(); err != nil {
 			return err
 		}
 	}
-	if t.savepoints.undidOthers {
-		return errUndidOthers
-	}
-	return nil
+	return t.savepoints.errUndid
 }

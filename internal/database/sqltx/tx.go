@@ -26,16 +26,15 @@ type Tx struct {
 
 	staleRuns int
 
-	// Only the goroutine of Run uses these fields.
+	// Only the goroutine of Run uses these fields, except that result is read after gate.settled.
 	result    Result
 	closed    bool
 	mayRepeat bool // another run can succeed
 	openRows  bool // Work.Do has left results of pgx open, which block the connection
 	discard   bool // the transaction may still be open, so its connection must not be used again
 
-	// failure is the error of a statement that has ended the transaction. Nothing is committed then,
-	// even if Work.Do ignores the error.
-	failure atomic.Pointer[error]
+	// hasSessionLock is true if a statement may have taken a lock of the connection.
+	hasSessionLock atomic.Bool
 	// outlastsLocks is true after RepeatAfterLockTimeout.
 	outlastsLocks atomic.Bool
 	// readOnly is true if Work.Do has begun a read-only transaction on MySQL.
@@ -43,6 +42,8 @@ type Tx struct {
 	// user is the context of the last call of From, or nil.
 	user atomic.Pointer[context.Context]
 
+	gate       gate
+	errors     statementErrors
 	savepoints savepoints
 
 	committing sync.Mutex // is locked during COMMIT, and protects isKept
@@ -75,9 +76,6 @@ func From(ctx context.Context) *Tx {
 	return t
 }
 
-// Exists reports whether ctx has a transaction. Unlike From, it does not count as a use.
-func Exists(ctx context.Context) bool { return ctx.Value(rollback.Key{}) != nil }
-
 // IsUsed reports whether Work.Do has called From.
 func (t *Tx) IsUsed() bool { return t.user.Load() != nil }
 
@@ -86,6 +84,7 @@ func (t *Tx) Begin() (bun.Tx, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.ended {
+		t.warn(lateStatement)
 		return bun.Tx{}, sql.ErrTxDone
 	}
 	if t.tx.Tx != nil || t.errBegin != nil {
@@ -127,6 +126,13 @@ func (t *Tx) Defer(change sqlpool.Change) bool {
 	return true
 }
 
+// hasEnded reports whether Work.Do has returned.
+func (t *Tx) hasEnded() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.ended
+}
+
 // HasChanges reports whether the transaction has begun or has a deferred change.
 func (t *Tx) HasChanges() bool {
 	t.mu.Lock()
@@ -135,12 +141,13 @@ func (t *Tx) HasChanges() bool {
 }
 
 func (t *Tx) tryBegin() error {
-	conn, err := t.pool.DB.WithQueryHook(&bunSavepointHook{t: t}).WithQueryHook(failureHook{t}).Conn(t.ctx)
+	conn, err := t.pool.DB.WithQueryHook(newBunHook(t)).Conn(t.ctx)
 	if err != nil {
 		return err
 	}
 	_ = conn.Raw(func(driverConn any) error {
 		t.native = driverConn
+		_ = takeRowsError(driverConn) // it belongs to an earlier user of the connection
 		return nil
 	})
 	// bun.Tx.RunInTx gives its function the context of BEGIN, so that context needs the Tx and the handler's other values.
@@ -150,15 +157,7 @@ func (t *Tx) tryBegin() error {
 	}
 	// The transaction has its own context, so that Native can postpone the rollback.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(values))
-	abort := func() {
-		cancel()
-		t.committing.Lock()
-		defer t.committing.Unlock()
-		if !t.isKept {
-			t.refuseCommits(conn, false)
-			conn.Close()
-		}
-	}
+	abort := func() { t.free(conn, cancel) }
 	stop := context.AfterFunc(t.ctx, cancel)
 	t.pool.Yield()
 	tx, err := conn.BeginTx(ctx, &t.options)
@@ -173,6 +172,28 @@ func (t *Tx) tryBegin() error {
 	}
 	t.conn, t.tx, t.abort, t.stopWatch = conn, tx, abort, context.AfterFunc(t.ctx, abort)
 	return nil
+}
+
+// free ends the transaction on conn by a call of cancel, and gives conn back to the pool, or closes it.
+func (t *Tx) free(conn bun.Conn, cancel context.CancelFunc) {
+	if !t.committing.TryLock() {
+		cancel() // ends the wait for the COMMIT
+		t.committing.Lock()
+	}
+	defer t.committing.Unlock()
+
+	mustClose := t.hasSessionLock.Load() && !t.isKept
+	if mustClose { // after cancel, database/sql could pass the connection on to a pgxpool
+		sqldialect.ClosePgxSession(t.ctx, conn.Conn)
+	}
+	cancel()
+	switch {
+	case mustClose:
+		sqlpool.Discard(conn.Conn)
+	case !t.isKept:
+		t.refuseCommits(conn, false)
+		conn.Close()
+	}
 }
 
 // DB is like Begin. After an error, it returns a database whose statements fail.
@@ -229,6 +250,7 @@ func (t *Tx) undoEffects() {
 
 // endUse makes later calls of Begin fail. It may be called more than once.
 func (t *Tx) endUse() (begun bool, errBegin error) {
+	t.gate.close()
 	t.savepoints.mu.Lock() // a goroutine of Work.Do may still use the connection
 	defer t.savepoints.mu.Unlock()
 	t.mu.Lock()
@@ -255,7 +277,8 @@ func (t *Tx) close() {
 		t.discard = t.discard || err != nil && !errors.Is(err, sql.ErrTxDone)
 	}
 	// SQLite's driver ends the transaction itself, and a database in memory ends with its connection.
-	if t.stopWatch() && t.discard && !t.isKept && t.pool.Dialect != sqldialect.SQLite {
+	mayBeOpen := t.stopWatch() && t.discard && t.pool.Dialect != sqldialect.SQLite
+	if mayBeOpen && !t.isKept && !t.hasSessionLock.Load() { // with such a lock, abort closes the connection
 		sqlpool.Discard(t.conn.Conn)
 	}
 	t.abort()

@@ -30,43 +30,62 @@ func Join(pool Pool) Pool { return joinedPool{pool} }
 
 type joinedPool struct{ pool Pool }
 
-func (p joinedPool) querier(ctx context.Context) Querier {
-	if t := sqltx.From(ctx); t != nil {
-		return sharedQuerier{t: t}
+// enter returns the transaction of the mutation in ctx, or else the pool. The caller must call leave after its statement.
+func (p joinedPool) enter(ctx context.Context) (target Pool, leave func()) {
+	t, leave := sqltx.Enter(ctx)
+	if t == nil {
+		return p.pool, leave
 	}
-	return p.pool
+	return joinedTx{sharedQuerier{t: t, pool: p.pool}}, leave
+}
+
+// joinedTx is the transaction of a mutation as a Pool.
+type joinedTx struct{ sharedQuerier }
+
+func (j joinedTx) Begin(ctx context.Context) (pgx.Tx, error) { return j.begin(ctx, pgx.TxOptions{}) }
+
+func (j joinedTx) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
+	return j.begin(ctx, options)
 }
 
 func (p joinedPool) Begin(ctx context.Context) (pgx.Tx, error) {
-	if t := sqltx.From(ctx); t != nil {
-		return sharedQuerier{t: t}.begin(ctx, pgx.TxOptions{})
-	}
-	return p.pool.Begin(ctx)
+	target, leave := p.enter(ctx)
+	defer leave()
+	return target.Begin(ctx)
 }
 
 func (p joinedPool) BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
-	if t := sqltx.From(ctx); t != nil {
-		return sharedQuerier{t: t}.begin(ctx, options)
-	}
-	return p.pool.BeginTx(ctx, options)
+	target, leave := p.enter(ctx)
+	defer leave()
+	return target.BeginTx(ctx, options)
 }
 
 func (p joinedPool) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	return p.querier(ctx).Exec(ctx, sql, args...)
+	target, leave := p.enter(ctx)
+	defer leave()
+	return target.Exec(ctx, sql, args...)
 }
 
 func (p joinedPool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	return p.querier(ctx).Query(ctx, sql, args...)
+	target, leave := p.enter(ctx)
+	defer leave()
+	return target.Query(ctx, sql, args...)
 }
 
 func (p joinedPool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	return p.querier(ctx).QueryRow(ctx, sql, args...)
+	target, leave := p.enter(ctx)
+	defer leave()
+	return target.QueryRow(ctx, sql, args...)
 }
 
 func (p joinedPool) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
-	return p.querier(ctx).SendBatch(ctx, batch)
+	target, leave := p.enter(ctx)
+	defer leave()
+	return target.SendBatch(ctx, batch)
 }
 
 func (p joinedPool) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
-	return p.querier(ctx).CopyFrom(ctx, table, columns, rows)
+	target, leave := p.enter(ctx)
+	defer leave()
+	return target.CopyFrom(ctx, table, columns, rows)
 }

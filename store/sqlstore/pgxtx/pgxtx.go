@@ -8,6 +8,7 @@ package pgxtx
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -31,10 +32,14 @@ type Querier interface {
 // statement. Return the errors of statements, so that the handler runs again after a deadlock.
 // For code that begins its own transactions, use [Join].
 func DB(ctx context.Context, fallback Querier) Querier {
-	if t := sqltx.From(ctx); t != nil {
-		return querier{t: t}
+	t := sqltx.From(ctx)
+	if t == nil {
+		return fallback
 	}
-	return fallback
+	if fallback != nil && !sqltx.Exists(ctx) { // the mutation is committed
+		return fallback
+	}
+	return querier{t: t}
 }
 
 // querier streams its results from the connection of a transaction.
@@ -44,7 +49,9 @@ type querier struct{ t *sqltx.Tx }
 type stdlibConn interface{ Conn() *pgx.Conn }
 
 // conn returns the connection for the next statement.
-func (q querier) conn() (*pgx.Conn, error) { return sharedQuerier{t: q.t}.conn() }
+func (q querier) conn(ctx context.Context, query string) (*pgx.Conn, error) {
+	return sharedQuerier{t: q.t}.conn(ctx, query)
+}
 
 func nativeConn(t *sqltx.Tx) (*pgx.Conn, error) {
 	native, err := t.Native(func(driverConn any) bool {
@@ -62,27 +69,34 @@ func nativeConn(t *sqltx.Tx) (*pgx.Conn, error) {
 }
 
 func (q querier) Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error) {
-	conn, err := q.conn()
+	conn, err := q.conn(ctx, sql)
 	if err != nil {
 		return pgconn.CommandTag{}, err
 	}
-	return conn.Exec(ctx, sql, args...)
+	tag, err := conn.Exec(ctx, sql, args...)
+	q.t.NoteResult(ctx, err)
+	return tag, err
 }
 
 func (q querier) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
-	conn, err := q.conn()
+	conn, err := q.conn(ctx, sql)
 	if err != nil {
 		return failedRows{err: err}, err
 	}
-	return conn.Query(ctx, sql, args...)
+	rows, err := conn.Query(ctx, sql, args...)
+	result := &observer{ctx: ctx, t: q.t}
+	if err != nil {
+		result.note(err)
+	}
+	return observedRows{rows, result}, err
 }
 
 func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	conn, err := q.conn()
+	conn, err := q.conn(ctx, sql)
 	if err != nil {
 		return failedRows{err: err}
 	}
-	return conn.QueryRow(ctx, sql, args...)
+	return observedRow{conn.QueryRow(ctx, sql, args...), &observer{ctx: ctx, t: q.t}}
 }
 
 // errBatchTransaction refuses a batch whose Commit would commit the request's changes without their record.
@@ -94,23 +108,35 @@ func beginsTransaction(batch *pgx.Batch) bool {
 	return pgx.FailedBatchResults(batch, errBatchTransaction).Tx() != nil
 }
 
+// batchText returns the statements of a batch as one text.
+func batchText(batch *pgx.Batch) string {
+	var text strings.Builder
+	for _, query := range batch.QueuedQueries {
+		text.WriteString(query.SQL)
+		text.WriteString("\n;")
+	}
+	return text.String()
+}
+
 func (q querier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.BatchResults {
 	if beginsTransaction(batch) {
 		return pgx.FailedBatchResults(batch, errBatchTransaction)
 	}
-	conn, err := q.conn()
+	conn, err := q.conn(ctx, batchText(batch))
 	if err != nil {
 		return pgx.FailedBatchResults(batch, err)
 	}
-	return conn.SendBatch(ctx, batch)
+	return observedBatch{conn.SendBatch(ctx, batch), &observer{ctx: ctx, t: q.t}}
 }
 
 func (q querier) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
-	conn, err := q.conn()
+	conn, err := q.conn(ctx, "")
 	if err != nil {
 		return 0, err
 	}
-	return conn.CopyFrom(ctx, table, columns, rows)
+	count, err := conn.CopyFrom(ctx, table, columns, rows)
+	q.t.NoteResult(ctx, err)
+	return count, err
 }
 
 // failedRows is the result of a query that has failed. Callers of pgx may ignore the error of

@@ -40,8 +40,9 @@ func (q sharedQuerier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx
 		return nil, fmt.Errorf("unknown IsoLevel %q", options.IsoLevel)
 	}
 	var tx pgx.Tx
-	savepoint, err := q.t.Savepoint(sqltx.SavepointOptions{Parent: q.savepoint, Isolation: level}, func(_ *sql.Tx, statement string) error {
-		conn, err := nativeConn(q.t)
+	inTx := sqltx.SavepointOptions{Parent: q.savepoint, Isolation: level}
+	savepoint, err := q.t.Savepoint(ctx, inTx, func(_ *sql.Tx, statement string) error {
+		conn, err := q.nativeConn()
 		if err == nil {
 			tx, err = conn.BeginTx(ctx, pgx.TxOptions{BeginQuery: statement})
 		}
@@ -50,7 +51,7 @@ func (q sharedQuerier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx
 	if err != nil {
 		return nil, q.pgxError(err)
 	}
-	return savepointTx{sharedQuerier{q.t, savepoint}, otherMethods{tx}}, nil
+	return savepointTx{sharedQuerier{t: q.t, savepoint: savepoint}, otherMethods{tx}}, nil
 }
 
 func (tx savepointTx) Begin(ctx context.Context) (pgx.Tx, error) {
@@ -58,10 +59,9 @@ func (tx savepointTx) Begin(ctx context.Context) (pgx.Tx, error) {
 }
 
 func (tx savepointTx) Commit(ctx context.Context) error {
-	const inFailedTransaction = "25P02"
 	err := tx.savepoint.Commit(ctx)
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == inFailedTransaction {
-		return pgx.ErrTxCommitRollback
+	if errors.Is(err, sqltx.ErrCommitRolledBack) {
+		return fmt.Errorf("%w: %w", pgx.ErrTxCommitRollback, err)
 	}
 	return tx.pgxError(err)
 }
@@ -70,7 +70,7 @@ func (tx savepointTx) Commit(ctx context.Context) error {
 func (tx savepointTx) Rollback(context.Context) error { return tx.pgxError(tx.savepoint.Rollback()) }
 
 func (tx savepointTx) Prepare(ctx context.Context, name, query string) (description *pgconn.StatementDescription, err error) {
-	err = tx.withConn(func(conn *pgx.Conn) error {
+	err = tx.withConn(ctx, query, func(conn *pgx.Conn) error {
 		description, err = conn.Prepare(ctx, name, query)
 		return err
 	})
@@ -79,8 +79,11 @@ func (tx savepointTx) Prepare(ctx context.Context, name, query string) (descript
 
 // pgxError returns the error that the users of a pgx.Tx expect after its end, and other errors unchanged.
 func (q sharedQuerier) pgxError(err error) error {
-	if q.savepoint != nil && errors.Is(err, sql.ErrTxDone) {
+	if q.savepoint == nil || !errors.Is(err, sql.ErrTxDone) {
+		return err
+	}
+	if err == sql.ErrTxDone { //nolint:errorlint // only the plain error has no cause, and callers compare it with ==
 		return pgx.ErrTxClosed
 	}
-	return err
+	return fmt.Errorf("%w: %w", pgx.ErrTxClosed, err)
 }

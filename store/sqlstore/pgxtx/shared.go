@@ -18,12 +18,22 @@ import (
 type sharedQuerier struct {
 	t         *sqltx.Tx
 	savepoint *sqltx.Savepoint // nil outside of the handler's own transactions
+	pool      Pool             // the argument of Join; it is nil in a savepoint and for DB
+}
+
+// nativeConn returns the connection of the transaction, and warns if that does not come from the joined pool.
+func (q sharedQuerier) nativeConn() (*pgx.Conn, error) {
+	conn, err := nativeConn(q.t)
+	if err == nil && isFromOtherPool(conn, q.pool) {
+		q.t.WarnOfOtherPool()
+	}
+	return conn, err
 }
 
 // withConn calls run while no other statement uses the connection.
-func (q sharedQuerier) withConn(run func(*pgx.Conn) error) error {
-	return q.pgxError(q.t.Statement(q.savepoint, func(*sql.Tx) error {
-		conn, err := nativeConn(q.t)
+func (q sharedQuerier) withConn(ctx context.Context, query string, run func(*pgx.Conn) error) error {
+	return q.pgxError(q.t.Statement(ctx, q.savepoint, query, func(*sql.Tx) error {
+		conn, err := q.nativeConn()
 		if err != nil {
 			return err
 		}
@@ -32,8 +42,9 @@ func (q sharedQuerier) withConn(run func(*pgx.Conn) error) error {
 }
 
 // conn returns the connection for a statement that does not take turns with others.
-func (q sharedQuerier) conn() (conn *pgx.Conn, err error) {
-	err = q.withConn(func(native *pgx.Conn) error {
+// The caller must pass its result to NoteResult.
+func (q sharedQuerier) conn(ctx context.Context, query string) (conn *pgx.Conn, err error) {
+	err = q.withConn(ctx, query, func(native *pgx.Conn) error {
 		conn = native
 		return nil
 	})
@@ -41,7 +52,7 @@ func (q sharedQuerier) conn() (conn *pgx.Conn, err error) {
 }
 
 func (q sharedQuerier) Exec(ctx context.Context, sql string, args ...any) (tag pgconn.CommandTag, err error) {
-	err = q.withConn(func(conn *pgx.Conn) error {
+	err = q.withConn(ctx, sql, func(conn *pgx.Conn) error {
 		tag, err = conn.Exec(ctx, sql, args...)
 		return err
 	})
@@ -50,7 +61,7 @@ func (q sharedQuerier) Exec(ctx context.Context, sql string, args ...any) (tag p
 
 func (q sharedQuerier) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	var rows *bufferedRows
-	err := q.withConn(func(conn *pgx.Conn) error {
+	err := q.withConn(ctx, sql, func(conn *pgx.Conn) error {
 		source, err := conn.Query(ctx, sql, args...)
 		if err != nil {
 			return err
@@ -74,7 +85,7 @@ func (q sharedQuerier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.Batc
 		return pgx.FailedBatchResults(batch, errBatchTransaction)
 	}
 	var results *bufferedBatch
-	err := q.withConn(func(conn *pgx.Conn) error {
+	err := q.withConn(ctx, batchText(batch), func(conn *pgx.Conn) error {
 		results = bufferBatch(q.t, batch, conn.SendBatch(ctx, batch))
 		return results.err
 	})
@@ -86,10 +97,11 @@ func (q sharedQuerier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.Batc
 
 // CopyFrom does not take turns, because its source may read the rows of a query and would then wait for itself.
 func (q sharedQuerier) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
-	conn, err := q.conn()
+	conn, err := q.conn(ctx, "")
 	if err != nil {
 		return 0, err
 	}
 	count, err := conn.CopyFrom(ctx, table, columns, rows)
+	q.t.NoteResult(ctx, err)
 	return count, q.t.NoteConflict(err)
 }

@@ -1,0 +1,111 @@
+package sqltx
+
+import (
+	"context"
+	"regexp"
+	"time"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+)
+
+// bunHook gives the statements of bun the steps of Tx.Statement.
+type bunHook struct {
+	t          *Tx
+	savepoints bunSavepoints
+	// turn is full while a statement runs. So the error of a statement is noted before the next one is admitted.
+	turn chan struct{}
+}
+
+func newBunHook(t *Tx) *bunHook {
+	return &bunHook{t: t, savepoints: bunSavepoints{t: t}, turn: make(chan struct{}, 1)}
+}
+
+// isOwnStatement reports whether the Tx itself sends a statement. It may hold its locks then.
+func isOwnStatement(query string) bool {
+	return query == "BEGIN" || query == "COMMIT" || query == "ROLLBACK"
+}
+
+// BeforeQuery implements bun.QueryHook.
+func (h *bunHook) BeforeQuery(ctx context.Context, event *bun.QueryEvent) context.Context {
+	if isOwnStatement(event.Query) {
+		return refuse(ctx, h.t.failed())
+	}
+	ctx = h.awaitTurn(ctx, event)
+	return refuse(ctx, h.admit(event.Query))
+}
+
+func (h *bunHook) admit(query string) error {
+	if err := h.savepoints.check(query); err != nil {
+		return err
+	}
+	return h.t.BetweenStatements(func() error { return h.t.admit(nil, query) })
+}
+
+// startsReadOnly matches the only statement that makes the running transaction of MySQL read-only. No variable shows
+// its effect, and the driver would report the next change as a lost connection.
+var startsReadOnly = regexp.MustCompile(`(?is)^\s*START\s+TRANSACTION\b.*\bREAD\s+ONLY\b`)
+
+// AfterQuery implements bun.QueryHook.
+func (h *bunHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
+	if isOwnStatement(event.Query) {
+		return
+	}
+	defer h.endTurn(ctx, event)
+
+	if _, isRefused := ctx.(refusedContext); !isRefused {
+		_ = h.t.finish(ctx, event.Err) // a hook cannot replace the error
+	}
+	if h.t.pool.Dialect == sqldialect.MySQL && event.Err == nil && startsReadOnly.MatchString(event.Query) {
+		h.t.readOnly.Store(true)
+	}
+	h.savepoints.note(event.Query, event.Err)
+}
+
+// turnKey is the key of the statement that has the turn, in the context of that statement.
+type turnKey struct{ hook *bunHook }
+
+// maxTurnWait limits the wait for the turn, because bun calls no AfterQuery after a panic in a model.
+// A statement without the turn still runs. Only its error may then lack the first error.
+const maxTurnWait = 5 * time.Second
+
+// awaitTurn waits until no other statement runs, and returns the context for the statement.
+func (h *bunHook) awaitTurn(ctx context.Context, event *bun.QueryEvent) context.Context {
+	if ctx.Value(turnKey{h}) != nil { // a hook of a model runs this statement during another one
+		return ctx
+	}
+	select {
+	case h.turn <- struct{}{}:
+		return context.WithValue(ctx, turnKey{h}, event)
+	case <-ctx.Done():
+	case <-time.After(maxTurnWait):
+	}
+	return ctx
+}
+
+func (h *bunHook) endTurn(ctx context.Context, event *bun.QueryEvent) {
+	if ctx.Value(turnKey{h}) == event {
+		<-h.turn
+	}
+}
+
+// refusedContext is a cancelled context with another error. A hook cannot return an error, but database/sql
+// returns the error of such a context instead of sending the statement.
+type refusedContext struct {
+	context.Context
+	err error
+}
+
+// refuse returns a context whose statement fails with err. If err is nil, it returns ctx.
+func refuse(ctx context.Context, err error) context.Context {
+	if err == nil {
+		return ctx
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	cancel()
+	return refusedContext{ctx, err}
+}
+
+// Err implements context.Context.
+func (c refusedContext) Err() error { return c.err }

@@ -1,0 +1,168 @@
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+)
+
+// statementErrors has the errors that can explain a later error.
+type statementErrors struct {
+	// failure has ended the transaction. Nothing is committed then, even if Work.Do ignores the error.
+	failure atomic.Pointer[error]
+	// suspect may have aborted the transaction or closed its connection. A rollback to a savepoint can cure
+	// the first case without our knowledge, so only the database can tell; see Tx.checkUsable.
+	suspect atomic.Pointer[error]
+	// latest is the last error of a statement, and thus the likely reason for the rollback of a savepoint.
+	latest atomic.Pointer[error]
+	// refusals counts the calls of Tx.refusal.
+	refusals atomic.Int32
+}
+
+func load(stored *atomic.Pointer[error]) error {
+	if err := stored.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// since returns the last error of a statement, or nil if there was none since latest had the value mark.
+func (e *statementErrors) since(mark *error) error {
+	if latest := e.latest.Load(); latest != mark {
+		return *latest
+	}
+	return nil
+}
+
+// followUpError is an error that only follows from an earlier error.
+type followUpError struct{ first, later error }
+
+// followUp returns an error that wraps both errors. If first is nil, it returns later.
+func followUp(first, later error) error {
+	if first == nil || errors.Is(later, first) {
+		return later
+	}
+	return &followUpError{first: first, later: later}
+}
+
+func (e *followUpError) Error() string {
+	return fmt.Sprintf("%v; the first error was: %v", e.later, e.first)
+}
+
+// Unwrap begins with the first error, so that errors.As prefers it.
+func (e *followUpError) Unwrap() []error { return []error{e.first, e.later} }
+
+// concealedError matches its cause only for errors.Is. Neither errors.As nor the text shows the cause.
+type concealedError struct{ cause error }
+
+func (*concealedError) Error() string {
+	return "an earlier error has ended the transaction of the request; return this error, and do not repeat the statement"
+}
+
+func (e *concealedError) Is(target error) bool { return errors.Is(e.cause, target) }
+
+// maxOpenRefusals is the number of refusals in a run that show their first error.
+const maxOpenRefusals = 100
+
+// refusal returns the error for the handler if err prevents a statement.
+//
+// A handler may repeat a statement for as long as it gets a certain error, and each refusal would look like that error.
+// So the cause is concealed after many refusals. A conflict is concealed at once: its loops often pause, and the whole
+// work runs again, whatever the handler returns.
+func (t *Tx) refusal(err error) error {
+	count := t.errors.refusals.Add(1)
+	if count > maxOpenRefusals || t.pool.Dialect.IsTransient(err) {
+		return &concealedError{err}
+	}
+	return err
+}
+
+// Fail makes the transaction end with an error, whatever Work.Do returns.
+func (t *Tx) Fail(err error) { t.errors.failure.CompareAndSwap(nil, &err) }
+
+func (t *Tx) failed() error { return load(&t.errors.failure) }
+
+// NoteResult keeps the error of a statement, so that later errors can wrap it. err may be nil.
+// Statement calls it. Call it yourself for an error that arrives after Statement has returned.
+func (t *Tx) NoteResult(ctx context.Context, err error) {
+	if errors.Is(err, sql.ErrNoRows) {
+		err = nil
+	}
+	err = withContextError(ctx, err)
+	if err == nil {
+		t.errors.suspect.Store(nil)
+		return
+	}
+	if t.pool.Dialect.IsAborted(err) { // it only follows from another error
+		return
+	}
+	t.errors.latest.Store(&err)
+	if t.abortsTransaction(err) || t.isTemporary(err) {
+		t.errors.suspect.CompareAndSwap(nil, &err)
+	}
+}
+
+// abortsTransaction reports whether the database accepts only a rollback after err. PostgreSQL does so after each of its errors.
+func (t *Tx) abortsTransaction(err error) bool {
+	return t.pool.Dialect == sqldialect.Postgres && t.pool.Dialect.IsFromServer(err)
+}
+
+// withContextError adds the error of ctx, if that has ended. Drivers report the end of a context in many ways,
+// and may close their connection although the statement has succeeded.
+func withContextError(ctx context.Context, err error) error {
+	ended := ctx.Err()
+	if ended == nil || errors.Is(err, ended) {
+		return err
+	}
+	return errors.Join(err, ended)
+}
+
+// explain adds the suspect to an error that follows from it. err may be nil.
+func (t *Tx) explain(err error) error {
+	suspect := load(&t.errors.suspect)
+	if err == nil || suspect == nil {
+		return err
+	}
+	// A permanent error closes no connection. So an outage after a duplicate key keeps its own class.
+	if t.pool.Dialect.IsAborted(err) || t.isTemporary(suspect) {
+		return followUp(suspect, err)
+	}
+	return err
+}
+
+// isTemporary reports whether a later request can succeed after err.
+func (t *Tx) isTemporary(err error) bool {
+	d := t.pool.Dialect
+	if d.IsTransient(err) || d.IsUnavailable(err) || d.IsUnprepared(err) {
+		return true
+	}
+	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// checkUsable returns an error if the transaction accepts no statement. The transaction must have begun.
+// It needs a round trip only after an error.
+func (t *Tx) checkUsable() error {
+	if failure := t.failed(); failure != nil {
+		return followUp(failure, sql.ErrTxDone)
+	}
+	suspect := load(&t.errors.suspect)
+	if suspect == nil {
+		return nil
+	}
+	_, errProbe := t.tx.Tx.ExecContext(t.ctx, "SELECT 1")
+	if errProbe == nil {
+		t.errors.suspect.Store(nil)
+		return nil
+	}
+	d := t.pool.Dialect
+	err := t.explain(errProbe)
+	canRollBackToSavepoint := d.IsAborted(errProbe) && !d.IsAbortedAndClosed(errProbe)
+	if !canRollBackToSavepoint || d.IsTransient(suspect) {
+		t.Fail(err)
+	}
+	return err
+}

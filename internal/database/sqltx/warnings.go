@@ -1,0 +1,65 @@
+package sqltx
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+)
+
+// Warnings logs the ways in which handlers treat their transaction as a pool. Each message appears once.
+type Warnings struct {
+	Logger *slog.Logger
+	logged sync.Map // by the warning
+}
+
+// warning names a cause and its cure.
+type warning struct {
+	level   slog.Level
+	message string
+}
+
+var (
+	lateStatement = warning{
+		slog.LevelError,
+		"a statement was refused, because its context belongs to a mutation whose transaction has ended; " +
+			"only after a commit, and on the result of Join, does a new statement or transaction run on the pool; " +
+			"let the function wait for its goroutines, or give them a context that does not come from the request",
+	}
+	otherPool = warning{
+		slog.LevelWarn,
+		"the pool of Join is not the pool of the store, but a mutation runs its statements in the store's database; " +
+			"create the guard on the pool that you pass to Join, and use a pool for another database without Join",
+	}
+	limitOnJoin = warning{
+		slog.LevelWarn,
+		"SetMaxOpenConns on the result of Join does not limit mutations, because they would wait for each other; " +
+			"set the limit on the pool that you pass to Join",
+	}
+	postgresSessionLock = warning{
+		slog.LevelError,
+		"a mutation uses a lock of the connection, such as pg_advisory_lock; the unlock comes before the commit, " +
+			"so another request can read old rows and overwrite the change; " +
+			"use pg_advisory_xact_lock or SELECT ... FOR UPDATE, which last until the commit",
+	}
+	mysqlSessionLock = warning{
+		slog.LevelError,
+		"a mutation uses GET_LOCK, which is a lock of the connection; the unlock comes before the commit, " +
+			"so another request can read old rows and overwrite the change; " +
+			"use SELECT ... FOR UPDATE, which lasts until the commit",
+	}
+)
+
+// log logs a warning unless it was logged before. On a nil receiver it does nothing.
+func (w *Warnings) log(ctx context.Context, entry warning) {
+	if w == nil {
+		return
+	}
+	if _, isLogged := w.logged.LoadOrStore(entry, true); !isLogged {
+		w.Logger.Log(ctx, entry.level, entry.message+" (logged once)")
+	}
+}
+
+func (t *Tx) warn(entry warning) { t.work.Warnings.log(t.ctx, entry) }
+
+// WarnOfOtherPool logs that a statement of a joined pool runs in the transaction of another pool.
+func (t *Tx) WarnOfOtherPool() { t.warn(otherPool) }

@@ -1,0 +1,355 @@
+package bunstore_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/bunstore"
+	"github.com/onceberg/onceberg/store/sqlstore/pgxtx"
+)
+
+type runner = func(ctx context.Context, query string) error
+
+func (n notebook) isPostgres() bool { return n.Base().Dialect().Name() == dialect.PG }
+
+// observedRunners returns the ways to run a statement whose result the store sees. The plain sql.Tx is none of them.
+func (n notebook) observedRunners() map[string]runner {
+	runners := n.statementRunners()
+	delete(runners, "Tx")
+	if strings.Contains(n.kind, "pgx") {
+		runners["pgx Join"] = func(ctx context.Context, query string) error {
+			_, err := pgxtx.Join(nil).Exec(ctx, query)
+			return err
+		}
+	}
+	return runners
+}
+
+// readers returns the ways to run a statement that returns one row.
+func (n notebook) readers() map[string]runner {
+	readers := map[string]runner{
+		"DB Scan": func(ctx context.Context, query string) error {
+			return bunstore.DB(ctx, nil).NewRaw(query).Scan(ctx, new(string))
+		},
+		"DB QueryRow": func(ctx context.Context, query string) error {
+			return bunstore.DB(ctx, nil).QueryRowContext(ctx, query).Scan(new(string))
+		},
+		"Join QueryRow": func(ctx context.Context, query string) error {
+			return n.joined.QueryRowContext(ctx, query).Scan(new(string))
+		},
+	}
+	if !strings.Contains(n.kind, "pgx") {
+		return readers
+	}
+	for name, db := range map[string]func(context.Context) pgxtx.Querier{
+		"pgx":      func(ctx context.Context) pgxtx.Querier { return pgxtx.DB(ctx, nil) },
+		"pgx Join": func(context.Context) pgxtx.Querier { return pgxtx.Join(nil) },
+	} {
+		readers[name+" QueryRow"] = func(ctx context.Context, query string) error { return db(ctx).QueryRow(ctx, query).Scan(nil) }
+		readers[name+" Query"] = func(ctx context.Context, query string) error {
+			rows, _ := db(ctx).Query(ctx, query)
+			_, err := pgx.CollectRows(rows, pgx.RowTo[string])
+			return err
+		}
+		readers[name+" batch"] = func(ctx context.Context, query string) error {
+			var batch pgx.Batch
+			batch.Queue(query)
+			return db(ctx).SendBatch(ctx, &batch).Close()
+		}
+	}
+	return readers
+}
+
+// isDuplicate finds the driver's error with errors.As, as a handler does.
+func (n notebook) isDuplicate(err error) bool {
+	d, _ := sqldialect.Of(n.Base())
+	return d.IsPermanent(err) || d.IsDuplicateKey(err)
+}
+
+func (n notebook) wantPermanent(t *testing.T, err error) {
+	t.Helper()
+	if !errors.Is(err, store.ErrRefused) || errors.Is(err, store.ErrBusy) || !n.isDuplicate(err) {
+		t.Errorf("want a permanent error with the duplicate key: %v", err)
+	}
+}
+
+func TestIgnoredDuplicate(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, n notebook) {
+		runners := n.observedRunners()
+		suffix := ""
+		if n.isPostgres() {
+			maps.Copy(runners, n.readers())
+			suffix = " RETURNING note"
+		}
+		for library, run := range runners {
+			for variant := range 4 {
+				keyed, continues := variant&1 > 0, variant&2 > 0
+				t.Run(fmt.Sprintf("%s/keyed=%t,continues=%t", library, keyed, continues), func(t *testing.T) {
+					var later error
+					err := transact(t.Context(), n.Store, keyed, func(ctx context.Context) error {
+						run(ctx, "INSERT INTO notes VALUES ('a')"+suffix)
+						run(ctx, "INSERT INTO notes VALUES ('a')"+suffix)
+						if continues {
+							later = run(ctx, "SELECT 'b'")
+						}
+						return nil
+					})
+					switch {
+					case !n.isPostgres(): // the duplicate ends only its statement
+						if err != nil || later != nil {
+							t.Errorf("errors %v and %v", later, err)
+						}
+						n.wantNotes(t, "a")
+					case n.kind == "pgdriver" && library == "DB QueryRow": // on the application's own pool, only sql.Row sees this error
+						if !strings.Contains(fmt.Sprint(err), "transaction is aborted") {
+							t.Errorf("error %v", err)
+						}
+					case continues && !n.isDuplicate(later):
+						t.Errorf("the next statement fails with %v", later)
+					default:
+						n.wantPermanent(t, err)
+					}
+					n.wantNotes(t, "")
+				})
+			}
+		}
+	})
+}
+
+func TestOwnSavepointCuresAbortedTransaction(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, n notebook) {
+		for library, run := range n.observedRunners() {
+			// The store does not see a rollback on the plain sql.Tx.
+			for _, rollBack := range []runner{run, n.statementRunners()["Tx"]} {
+				t.Run(library, func(t *testing.T) {
+					n.checkJoins(t, "ab", func(ctx context.Context) error {
+						bunstore.Tx(ctx)
+						run(ctx, "INSERT INTO notes VALUES ('a')")
+						run(ctx, "SAVEPOINT own")
+						run(ctx, "INSERT INTO notes VALUES ('a')")
+						return errors.Join(rollBack(ctx, "-- undo\n/* it */ rollback to savepoint own"), run(ctx, "INSERT INTO notes VALUES ('b')"))
+					})
+				})
+			}
+		}
+	})
+}
+
+func TestConstraintThatEndsTransactionIsPermanent(t *testing.T) {
+	onEachNotebookOf(t, databases[2:], func(t *testing.T, n notebook) {
+		errExists := errors.New("exists")
+		for _, run := range n.observedRunners() {
+			for _, result := range []error{nil, errExists} {
+				err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+					run(ctx, "INSERT OR ROLLBACK INTO notes VALUES ('a'), ('a')")
+					if later := run(ctx, "INSERT INTO notes VALUES ('b')"); !n.isDuplicate(later) {
+						t.Errorf("the next statement fails with %v", later)
+					}
+					return result
+				})
+				if result == nil {
+					n.wantPermanent(t, err)
+				} else if !errors.Is(err, errExists) || errors.Is(err, store.ErrBusy) {
+					t.Errorf("error %v", err)
+				}
+				n.wantNotes(t, "")
+			}
+		}
+	})
+}
+
+func (n notebook) beginners() map[string]func(context.Context) (ownTx, error) {
+	return map[string]func(context.Context) (ownTx, error){
+		"DB":   func(ctx context.Context) (ownTx, error) { return bunstore.DB(ctx, nil).BeginTx(ctx, nil) },
+		"Join": func(ctx context.Context) (ownTx, error) { return n.joined.BeginTx(ctx, nil) },
+	}
+}
+
+func TestUndoneSavepointHasFirstError(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, n notebook) {
+		for library, begin := range n.beginners() {
+			err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+				addNote(ctx, n.joined, "a")
+				first, errFirst := begin(ctx)
+				second, errSecond := begin(ctx)
+				if err := errors.Join(errFirst, errSecond); err != nil {
+					return err
+				}
+				addNote(ctx, first, "a")
+				first.Rollback()
+				return second.Commit()
+			})
+			if !n.isDuplicate(err) || !errors.Is(err, sql.ErrTxDone) {
+				t.Errorf("%s: %v", library, err)
+			}
+			n.wantNotes(t, "")
+		}
+	})
+}
+
+// Whichever goroutine reports first, the handler sees the duplicate, and the store returns the handler's own error.
+func TestDuplicateAmongGoroutines(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, n notebook) {
+		mustExec(t, n.Base(), "INSERT INTO notes VALUES ('b')")
+		adders := map[string]runner{
+			"DB":   func(ctx context.Context, note string) error { return addNote(ctx, bunstore.DB(ctx, nil), note) },
+			"Join": func(ctx context.Context, note string) error { return addNote(ctx, n.joined, note) },
+		}
+		adders["Join with transactions"] = func(ctx context.Context, note string) error {
+			tx, err := n.joined.BeginTx(ctx, nil)
+			if err != nil {
+				return err
+			}
+			defer tx.Rollback()
+			if err := addNote(ctx, tx, note); err != nil {
+				return err
+			}
+			return tx.Commit()
+		}
+		errExists := errors.New("exists")
+		for library, add := range adders {
+			for round := range 20 {
+				err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+					group := new(errgroup.Group)
+					if round%2 == 1 {
+						group, ctx = errgroup.WithContext(ctx)
+					}
+					for _, note := range []string{"a", "b", "c", "d"} {
+						group.Go(func() error { return add(ctx, note) })
+					}
+					if err := group.Wait(); !n.isDuplicate(err) {
+						return err
+					}
+					return errExists
+				})
+				if !errors.Is(err, errExists) || errors.Is(err, store.ErrBusy) {
+					t.Errorf("%s, round %d: %v", library, round, err)
+				}
+			}
+		}
+		n.wantNotes(t, "b")
+	})
+}
+
+// If a slow machine reaches the deadline before the statement, nothing is closed, and the mutation succeeds.
+func TestIgnoredDeadlineIsTemporary(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, n notebook) {
+		for library, run := range n.observedRunners() {
+			for _, continues := range []bool{false, true} {
+				endless, release := n.endlessStatement(t)
+				var later error
+				err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+					run(ctx, "INSERT INTO notes VALUES ('a')")
+					short, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+					defer cancel()
+					run(short, endless)
+					<-short.Done()
+					if continues {
+						later = run(ctx, "SELECT 1")
+					}
+					return nil
+				})
+				release()
+				if err == nil && later == nil {
+					n.wantNotes(t, "a")
+					continue
+				}
+				if continues && !isDeadline(later) {
+					t.Errorf("%s: the next statement fails with %v", library, later)
+				}
+				if !errors.Is(err, store.ErrBusy) || !isDeadline(err) {
+					t.Errorf("%s: error %v", library, err)
+				}
+				n.wantNotes(t, "")
+			}
+		}
+	})
+}
+
+// isDeadline also accepts the error of pgdriver, which puts the deadline on its socket.
+func isDeadline(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+func raise(code string) string { return "DO $$ BEGIN RAISE SQLSTATE '" + code + "'; END $$" }
+
+func TestFirstErrorDecidesClass(t *testing.T) {
+	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx")}, func(t *testing.T, n notebook) {
+		const deadlock, lockTimeout, diskFull, tooManyRows = "40P01", "55P03", "53100", "21000"
+		for library, run := range n.observedRunners() {
+			for code, want := range map[string]error{deadlock: nil, lockTimeout: store.ErrBusy, diskFull: store.ErrBusy, tooManyRows: store.ErrRefused} {
+				runs := 0
+				err := transact(t.Context(), n.Store, true, func(ctx context.Context) error {
+					runs++
+					if runs == 1 {
+						run(ctx, raise(code))
+					}
+					run(ctx, "INSERT INTO notes VALUES ('a')")
+					return nil
+				})
+				if !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), code) {
+					t.Errorf("%s, %s: error %v, want %v", library, code, err, want)
+				}
+				n.wantNotes(t, map[string]string{deadlock: "a"}[code])
+			}
+		}
+	})
+}
+
+// Each refusal wraps the first error, so a loop that repeats its statement after that error must end in another way.
+func TestOwnRetryLoopEnds(t *testing.T) {
+	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx")}, func(t *testing.T, n notebook) {
+		for library, run := range n.observedRunners() {
+			for code, isRetried := range map[string]func(error) bool{"40001": sqldialect.Postgres.IsTransient, "23505": n.isDuplicate} {
+				tries := 0
+				err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+					for {
+						statement := "SELECT 1"
+						if tries == 0 {
+							statement = raise(code)
+						}
+						tries++
+						if err := run(ctx, statement); !isRetried(err) {
+							return err
+						}
+					}
+				})
+				isConflict := code == "40001"
+				if isConflict != (err == nil) || isConflict && tries != 3 {
+					t.Errorf("%s, %s: %d tries, error %v", library, code, tries, err)
+				}
+			}
+		}
+	})
+}
+
+// nestingNote runs a statement while its own row is read.
+type nestingNote struct{ Note string }
+
+func (nestingNote) AfterScanRow(ctx context.Context) error {
+	return addNote(ctx, bunstore.DB(ctx, nil), "a")
+}
+
+var _ bun.AfterScanRowHook = nestingNote{}
+
+func TestStatementInHookOfModel(t *testing.T) {
+	onEachNotebookOf(t, databases[2:], func(t *testing.T, n notebook) {
+		n.checkJoins(t, "a", func(ctx context.Context) error {
+			return bunstore.DB(ctx, nil).NewRaw("SELECT 'x' AS note").Scan(ctx, new(nestingNote))
+		})
+	})
+}

@@ -1,0 +1,262 @@
+package bunstore_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/store/bunstore"
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+// logged is a notebook whose store has a log.
+type logged struct {
+	notebook
+	log *strings.Builder
+}
+
+func (n notebook) withLog(t *testing.T) logged {
+	log := new(strings.Builder)
+	s, err := sqlstore.New(n.Base(), sqlstore.Options{Logger: slog.New(slog.NewTextHandler(log, nil))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { s.Close() })
+	n.Store = withLongTimeouts(s)
+	return logged{n, log}
+}
+
+// wantLog checks that the log has exactly one line, with all the words. Without words, the log must be empty.
+func (l logged) wantLog(t *testing.T, words ...string) {
+	t.Helper()
+	log := l.log.String()
+	if strings.Count(log, "\n") != min(len(words), 1) {
+		t.Errorf("want %q in the log, which has %q", words, log)
+	}
+	for _, word := range words {
+		if !strings.Contains(log, word) {
+			t.Errorf("the log lacks %q: %q", word, log)
+		}
+	}
+}
+
+func TestStatementAfterCommitRunsOnPool(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, plain notebook) {
+		n := plain.withLog(t)
+		for way, late := range map[string]func(context.Context) error{
+			"Join": func(ctx context.Context) error { return addNote(ctx, n.joined, "b") },
+			"DB":   func(ctx context.Context) error { return addNote(ctx, bunstore.DB(ctx, n.Base()), "b") },
+			"transaction": func(ctx context.Context) error {
+				tx, err := n.joined.BeginTx(ctx, nil)
+				if err != nil {
+					return err
+				}
+				defer tx.Rollback()
+				return errors.Join(addNote(ctx, tx, "b"), tx.Commit())
+			},
+			"job": func(ctx context.Context) error {
+				return n.RunInTransaction(ctx, func(ctx context.Context) error { return addNote(ctx, n.joined, "b") })
+			},
+		} {
+			for _, keyed := range []bool{false, true} {
+				var ended context.Context
+				err := transact(t.Context(), n.Store, keyed, func(ctx context.Context) error {
+					ended = context.WithoutCancel(ctx)
+					return addNote(ctx, n.joined, "a")
+				})
+				if err := errors.Join(err, late(ended)); err != nil {
+					t.Errorf("%s: %v", way, err)
+				}
+				n.wantNotes(t, "ab")
+			}
+		}
+		n.wantLog(t)
+	})
+}
+
+// The statements of the goroutine arrive before, during and after the commit.
+func TestStatementsAroundCommitAreAllStored(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, n notebook) {
+		for range 10 {
+			var background sync.WaitGroup
+			err := transact(t.Context(), n.Store, true, func(ctx context.Context) error {
+				err := addNote(ctx, n.joined, "a")
+				background.Go(func() {
+					for _, note := range []string{"b", "c", "d"} {
+						if err := addNote(context.WithoutCancel(ctx), n.joined, note); err != nil {
+							t.Error(err)
+						}
+					}
+				})
+				return err
+			})
+			background.Wait()
+			if err != nil {
+				t.Error(err)
+			}
+			n.wantNotes(t, "abcd")
+		}
+	})
+}
+
+func TestLateStatementThatFailsIsLogged(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, plain notebook) {
+		const insert = "INSERT INTO notes VALUES ('late')"
+		for library, run := range plain.statementRunners() {
+			n := plain.withLog(t)
+			var ended context.Context
+			n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+				ended = context.WithoutCancel(ctx)
+				return errors.Join(addNote(ctx, n.joined, "a"), errors.New("planned failure"))
+			})
+			if run(ended, insert) == nil || run(ended, insert) == nil {
+				t.Errorf("%s: a statement after the rollback has succeeded", library)
+			}
+			n.wantNotes(t, "")
+			n.wantLog(t, "ERROR", "context", "goroutines")
+		}
+
+		// A transaction of the handler ends with its mutation, also after a commit.
+		n := plain.withLog(t)
+		var open *sql.Tx
+		err := n.RunInTransaction(t.Context(), func(ctx context.Context) (err error) {
+			open, err = n.joined.BeginTx(context.WithoutCancel(ctx), nil)
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(wantTxDone(addNote(t.Context(), open, "late")), wantTxDone(open.Commit())); err != nil {
+			t.Error(err)
+		}
+		n.wantNotes(t, "")
+		n.wantLog(t, "ERROR", "goroutines")
+	})
+}
+
+func TestLimitOnJoinBlocksNoMutation(t *testing.T) {
+	onEachNotebookOf(t, databases, func(t *testing.T, plain notebook) {
+		n := plain.withLog(t)
+		n.joined.SetMaxOpenConns(2)
+		createAccounts(t, n.Store)
+		concurrently(8, func(i int) {
+			err := transact(t.Context(), n.Store, i%2 == 0, func(ctx context.Context) error {
+				// Each of these two connections would take one place. The other mutations wait for the row.
+				for range 2 {
+					conn, err := n.joined.Conn(ctx)
+					if err != nil {
+						return err
+					}
+					defer conn.Close()
+					if _, err := conn.ExecContext(ctx, "UPDATE account SET balance = balance + 1 WHERE name = 'a'"); err != nil {
+						return err
+					}
+				}
+				return addNote(ctx, n.joined, fmt.Sprint(i))
+			})
+			if err != nil {
+				t.Error(err)
+			}
+		})
+		n.wantNotes(t, "01234567")
+		n.wantLog(t, "WARN", "SetMaxOpenConns", "on the pool")
+	})
+}
+
+func TestLimitOnJoinStaysForOtherStatements(t *testing.T) {
+	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
+		n.joined.Ping() // the limit also applies to a connection that exists
+		n.joined.SetMaxOpenConns(1)
+		holder, err := n.joined.BeginTx(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		n.checkJoins(t, "a", func(ctx context.Context) error { return addNote(ctx, n.joined, "a") })
+
+		short, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		if err := n.joined.PingContext(short); !errors.Is(err, context.DeadlineExceeded) {
+			t.Errorf("a statement beyond the limit returns %v", err)
+		}
+		if err := errors.Join(holder.Commit(), n.joined.Ping()); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
+func TestJoinOfOtherPoolIsLogged(t *testing.T) {
+	onEach(t, func(t *testing.T, d database) {
+		s, _ := d.openMigrated(t)
+		n := notebook{Store: s}.withLog(t)
+		own := bunstore.Join(s.Base().DB)
+		defer own.Close()
+		other := bunstore.Join(open(t, d.newDSN(t)).Base().DB)
+		defer other.Close()
+
+		if err := errors.Join(n.RunInTransaction(t.Context(), own.PingContext), other.Ping()); err != nil {
+			t.Error(err)
+		}
+		n.wantLog(t)
+		for _, keyed := range []bool{true, false} {
+			if err := transact(t.Context(), n.Store, keyed, other.PingContext); err != nil {
+				t.Error(err)
+			}
+		}
+		n.wantLog(t, "WARN", "Join")
+	})
+}
+
+func TestSessionLockIsLoggedAndEndsWithMutation(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, plain notebook) {
+		if plain.kind == "sqlite" { // it has no such lock, so a column may have any name
+			n := plain.withLog(t)
+			n.checkJoins(t, "", func(ctx context.Context) error { return n.statementRunners()["DB"](ctx, "SELECT 'get_lock('") })
+			n.wantLog(t)
+			return
+		}
+		locks := []string{"SELECT pg_advisory_lock(7)", "select PG_TRY_ADVISORY_LOCK (7)", "SELECT pg_catalog.pg_advisory_lock_shared(7)"}
+		harmless := "SELECT pg_advisory_xact_lock(7), 'pg_advisory_lock'"
+		isFree := "SELECT pg_try_advisory_xact_lock(7)"
+		cure := "pg_advisory_xact_lock"
+		if plain.kind == "mysql" {
+			locks = []string{"SELECT Get_Lock(DATABASE(), 10)"}
+			harmless = "SELECT 1 AS get_lock"
+			isFree = "SELECT IS_FREE_LOCK(DATABASE())"
+			cure = "FOR UPDATE"
+		}
+		observer := open(t, plain.dsn)
+		for library, run := range plain.observedRunners() {
+			n := plain.withLog(t)
+			n.checkJoins(t, "", func(ctx context.Context) error { return run(ctx, harmless) })
+			n.wantLog(t)
+			for i, ending := range []string{"commit", "error", "deadline"} {
+				ctx, cancel := context.WithCancel(t.Context())
+				err := n.RunInTransaction(ctx, func(ctx context.Context) error {
+					if err := run(ctx, locks[i%len(locks)]); err != nil {
+						t.Errorf("%s: %v", library, err)
+					}
+					if ending == "deadline" {
+						cancel()
+					}
+					return map[string]error{"error": errors.New("planned failure")}[ending]
+				})
+				cancel()
+				if (err == nil) != (ending == "commit") {
+					t.Errorf("%s, %s: error %v", library, ending, err)
+				}
+				testkit.Wait(t, "the end of the lock after "+ending+" on "+library, func() bool {
+					var free bool
+					return observer.Base().QueryRow(isFree).Scan(&free) == nil && free
+				})
+			}
+			n.wantLog(t, "ERROR", cure)
+		}
+	})
+}

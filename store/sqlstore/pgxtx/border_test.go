@@ -1,0 +1,121 @@
+package pgxtx_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/uptrace/bun"
+	"github.com/uptrace/bun/dialect/pgdialect"
+
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/bunstore"
+	"github.com/onceberg/onceberg/store/sqlstore/pgxtx"
+)
+
+func recordsWithLog(t *testing.T, pool *pgxpool.Pool) (*bunstore.Store, *strings.Builder) {
+	db := bun.NewDB(stdlib.OpenDBFromPool(pool), pgdialect.New())
+	t.Cleanup(func() { db.Close() })
+	log := new(strings.Builder)
+	return must(bunstore.New(db, bunstore.Options{Logger: slog.New(slog.NewTextHandler(log, nil))})), log
+}
+
+func TestStatementsAfterMutation(t *testing.T) {
+	pool := newPool(t)
+	records, log := recordsWithLog(t, pool)
+	db := pgxtx.Join(pool)
+	for _, result := range []error{nil, errPlanned} {
+		var ended context.Context
+		wantError(t, records.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			ended = context.WithoutCancel(ctx)
+			useAll(ctx, db)
+			return result
+		}), result)
+		failed := useAll(ended, db) + useAll(ended, pgxtx.DB(ended, pool))
+		err := pgx.BeginFunc(ended, db, func(tx pgx.Tx) error {
+			useAll(ended, tx)
+			return nil
+		})
+		if result == nil && (failed != 0 || err != nil || log.Len() > 0) {
+			t.Errorf("after the commit: %d statements fail, error %v, log %q", failed, err, log)
+		}
+		if result != nil && (failed != 10 || err == nil || strings.Count(log.String(), "ERROR") != 1) {
+			t.Errorf("after the rollback: %d statements fail, error %v, log %q", failed, err, log)
+		}
+		wantRows(t.Context(), t, pool, 20)
+	}
+}
+
+func TestJoinOfOtherPoolIsLogged(t *testing.T) {
+	pool := newPool(t)
+	busy := newPool(t)
+	defer must(busy.Acquire(t.Context())).Release()
+	twin := must(pgxpool.NewWithConfig(t.Context(), pool.Config()))
+	defer twin.Close()
+	for name, joined := range map[string]*pgxpool.Pool{"own": pool, "other": newPool(t), "busy": busy, "twin": twin} {
+		for _, use := range []func(context.Context, pgxtx.Pool) error{
+			func(ctx context.Context, db pgxtx.Pool) error { return db.QueryRow(ctx, "SELECT 1").Scan(nil) },
+			func(ctx context.Context, db pgxtx.Pool) error {
+				return pgx.BeginFunc(ctx, db, func(pgx.Tx) error { return nil })
+			},
+		} {
+			records, log := recordsWithLog(t, pool)
+			for range 2 {
+				wantError(t, records.RunInTransaction(t.Context(), func(ctx context.Context) error { return use(ctx, pgxtx.Join(joined)) }), nil)
+			}
+			warnings := strings.Count(log.String(), "WARN")
+			if isOwn := joined == pool; isOwn != (warnings == 0) || warnings > 1 {
+				t.Errorf("%s pool: log %q", name, log)
+			}
+		}
+	}
+}
+
+func wantCode(t *testing.T, err error, code string) {
+	t.Helper()
+	if e, ok := errors.AsType[*pgconn.PgError](err); !ok || e.Code != code {
+		t.Errorf("error %v, want the code %s", err, code)
+	}
+}
+
+func TestEndedTransactionsHaveFirstError(t *testing.T) {
+	const divisionByZero, missingTable = "22012", "42P01"
+	pool := newPool(t)
+	records, _ := recordsWithLog(t, pool)
+	db := pgxtx.Join(pool)
+	err := records.RunInTransaction(t.Context(), func(ctx context.Context) error {
+		first, second := must(db.Begin(ctx)), must(db.Begin(ctx))
+		first.Exec(ctx, "SELECT 1/0")
+		wantError(t, first.Rollback(ctx), nil)
+		errUndone := second.Commit(ctx)
+		wantError(t, errUndone, pgx.ErrTxClosed)
+		wantCode(t, errUndone, divisionByZero)
+
+		third := must(db.Begin(ctx))
+		third.Exec(ctx, "DELETE FROM missing")
+		errCommit := third.Commit(ctx)
+		wantError(t, errCommit, pgx.ErrTxCommitRollback)
+		wantCode(t, errCommit, missingTable)
+		return nil
+	})
+	wantError(t, err, store.ErrRefused) // the first rollback has undone the second transaction
+	wantCode(t, err, divisionByZero)
+
+	for _, copier := range []func(context.Context) pgxtx.Querier{
+		func(context.Context) pgxtx.Querier { return db },
+		func(ctx context.Context) pgxtx.Querier { return pgxtx.DB(ctx, nil) },
+	} {
+		err = records.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			copier(ctx).CopyFrom(ctx, pgx.Identifier{"missing"}, []string{"name"}, pgx.CopyFromRows(nil))
+			return nil
+		})
+		wantError(t, err, store.ErrRefused)
+		wantCode(t, err, missingTable)
+	}
+}
