@@ -23,8 +23,8 @@ func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
 		return
 	}
 	x.log().Error("a mutation has succeeded without using its transaction, so a retry can apply its change twice; " +
-		"pass the request's context to each statement, and run it on bunstore.DB(ctx, db) for bun, " +
-		"on bunstore.Join(pool) for database/sql and GORM, or on pgxtx.Join(pool) for pgx; " +
+		"pass the request's context to each statement, and run it on bunstore.DB(ctx, db), bunstore.Tx(ctx) or pgxtx.DB(ctx, pool), " +
+		"or for code that holds a pool, on bunstore.Join(pool) or pgxtx.Join(pool); " +
 		"if the operation changes nothing, add it to Config.ReadOnly (logged once for each operation)")
 }
 

@@ -110,3 +110,29 @@ func TestRecordUsesNoFunctionOfTenant(t *testing.T) {
 		}
 	})
 }
+
+func credit(ctx context.Context, db *bun.DB, name string, amount int) error {
+	tx := sqlstore.DB(ctx, db) // the transaction of the request
+	var balance int
+	err := tx.QueryRowContext(ctx, "SELECT balance FROM account WHERE name = ? FOR UPDATE", name).Scan(&balance)
+	if err != nil {
+		return fmt.Errorf("read the account: %w", err)
+	}
+	_, err = tx.ExecContext(ctx, "UPDATE account SET balance = ? WHERE name = ?", balance+amount, name)
+	return err
+}
+
+func TestForUpdateLosesNoChange(t *testing.T) {
+	onServers(t, func(t *testing.T, d database) {
+		s, _ := d.openMigrated(t)
+		createAccounts(t, s)
+		concurrently(20, func(int) {
+			if err := transact(t.Context(), s, true, func(ctx context.Context) error { return credit(ctx, s.Base(), "a", 1) }); err != nil {
+				t.Error(err)
+			}
+		})
+		if got := balance(t, s, "a"); got != 20 {
+			t.Errorf("balance %d", got)
+		}
+	})
+}

@@ -14,6 +14,11 @@ import (
 // has one, with or without a key. For reads and in two-phase mode, DB returns fallback. Both must be
 // the same database, but not necessarily the same pool.
 //
+// The changes become visible only after the mutation has returned. So lock rows with FOR UPDATE, and not with a mutex.
+// After the commit, DB returns fallback. After a rollback, it returns a database whose statements fail.
+//
+// If a statement has ended the transaction, the errors of later statements wrap its error.
+//
 // The transaction begins with the first call of DB or [Tx]. If that fails, all
 // statements of the returned value fail with the error of the begin.
 //
@@ -52,28 +57,21 @@ func Tx(ctx context.Context) (*sql.Tx, error) {
 	return t.SQL()
 }
 
-// Join returns a replacement for pool, for database/sql and the libraries on top of it, such as GORM. Call it once,
-// and give the result to your existing code. A statement with the context of a mutation runs in the same transaction
-// as those of [DB], and fails after the mutation has returned. All other statements run on pool.
-// So pool must connect to the database of the store. If a transaction has begun without the context of a mutation,
-// it refuses statements with that context.
+// Join returns a way to the transaction of [DB] for code that holds a *sql.DB, such as GORM. Call it once, with the pool
+// on which you create the store, and set the limits of connections on that pool. Closing the result does not close pool.
 //
-// In a mutation, BeginTx sets a savepoint. Rollback undoes the changes since then, and Commit keeps them for the
-// commit of the mutation. This differs from a transaction of its own in these ways:
+// A statement with the context of a mutation runs in the transaction of that mutation. After the commit it runs on pool,
+// and after a rollback it fails. All other statements run on pool. If a transaction has begun without the context of a
+// mutation, it refuses statements with that context.
 //
-//   - The isolation level applies to the whole mutation. If the mutation has already run a statement and then asks
-//     for REPEATABLE READ or more, BeginTx fails, and the store runs the mutation again at that level.
-//   - The option ReadOnly has no effect.
-//   - Locks and local settings last until the mutation ends, and deferred constraints are checked then.
-//   - Rollback also undoes the statements that the mutation has meanwhile run outside of that transaction.
-//     If there were any, the store refuses to commit the mutation, with store.ErrRefused. It cannot see the statements
-//     on a result of [Tx] that you got before BeginTx.
+// In a mutation, the result is no pool: it has one connection, and its changes become visible only after the mutation
+// has returned. docs/library/transactions.md lists the differences.
 //
-// In a mutation, a query reads all its rows at once, so that other statements can run while you use them. Prepare
-// only keeps the text of a statement, so lib/pq's CopyIn needs [Tx]. Scan has only the conversions of database/sql, so an
-// array needs a sql.Scanner.
-//
-// Create the store on pool itself, and set the limits of connections there. Closing the result does not close pool.
+// In a mutation, BeginTx sets a savepoint. Rollback undoes all statements since then. If some of these have run outside
+// of that transaction, the store refuses to commit the mutation, with store.ErrRefused. It cannot see the statements
+// on a result of [Tx] that you got before BeginTx. The isolation level applies to the whole mutation. If the mutation has
+// already run a statement and then asks for REPEATABLE READ or more, BeginTx fails, and the store runs the mutation again
+// at that level.
 func Join(pool *sql.DB) *sql.DB { return sqltx.Join(pool) }
 
 // OnRollback registers a function that undoes an effect of the mutation outside of
@@ -85,7 +83,8 @@ func Join(pool *sql.DB) *sql.DB { return sqltx.Join(pool) }
 //   - the mutation failed or panicked;
 //   - the store runs the mutation again, for example after a deadlock.
 //
-// They do not run if the outcome of the commit is unknown.
+// They do not run if the outcome of the commit is unknown. The store does not notice a statement
+// beside the transaction, so do not delete a file that such a statement may have stored in a row.
 //
 // Without a transaction in ctx, OnRollback only returns false.
 func OnRollback(ctx context.Context, undo func()) bool {

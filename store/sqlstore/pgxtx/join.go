@@ -17,9 +17,12 @@ type Pool interface {
 	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
 }
 
-// Join returns a replacement for pool. Call it once, and give the result to your existing code. A call with the
-// context of a mutation runs in the transaction of that mutation, and fails after the mutation has returned.
-// Other calls go to pool.
+// Join returns a way to the transaction of [DB] for code that holds a pool. Call it once, with the pool on which you
+// create the store. A call with the context of a mutation runs in the transaction of that mutation. After the commit
+// it goes to pool, and after a rollback it fails. Other calls go to pool.
+//
+// In a mutation, the result is no pool: it has one connection, and its changes become visible only after the mutation
+// has returned. docs/library/transactions.md lists the differences.
 //
 // In a mutation, the statements of goroutines take turns. A query or a batch reads all its rows at once, so that other
 // statements can run while you use them. Only CopyFrom, large objects and a pgx.Conn must not overlap other statements.

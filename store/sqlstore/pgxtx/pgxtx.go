@@ -25,11 +25,11 @@ type Querier interface {
 	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error)
 }
 
-// DB returns the same transaction as bunstore.DB. If ctx has no transaction, it returns fallback.
-// The transaction begins with the first statement. Statements fail after the handler has returned.
+// DB returns the same transaction as bunstore.DB. If ctx has no transaction, or after its commit, DB returns fallback.
+// The transaction begins with the first statement. Its statements fail after the handler has returned.
 //
 // Like a pgx.Tx, the result is not safe for concurrent use, and rows must be closed before the next
-// statement. Return the errors of statements, so that the handler runs again after a deadlock.
+// statement. If a statement has aborted the transaction, the errors of later statements wrap its error.
 // For code that begins its own transactions, use [Join].
 func DB(ctx context.Context, fallback Querier) Querier {
 	t := sqltx.From(ctx)

@@ -63,6 +63,10 @@ func TestLinesFitDatabase(t *testing.T) {
 			if err != nil || !strings.Contains(string(printed), test.want) {
 				t.Errorf("want %q in %s (%v)", test.want, printed, err)
 			}
+			isTransactional := strings.Contains(string(printed), "ModeTransactional")
+			if isTransactional != strings.Contains(string(printed), "commits after your function has returned") {
+				t.Errorf("the lines must say what changes exactly if they select transactional mode: %s", printed)
+			}
 		})
 	}
 }
