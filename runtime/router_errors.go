@@ -157,7 +157,8 @@ func isSafeAfterRollback(r *http.Request, op *Operation, handler entry.ErrorHand
 	if chosen.Status == http.StatusServiceUnavailable { // the guard does not store it, and the retry runs
 		return true
 	}
-	if isEverydayRefusal(op, chosen) && !isFailure(chosen.Cause) {
+	isOutage := isFailure(chosen.Cause) || rollback.ReportsOutage(r.Context(), chosen.Cause)
+	if isEverydayRefusal(op, chosen) && !isOutage {
 		return true
 	}
 	return chosen.Status != handler.DefaultStatus(r)

@@ -7,3 +7,9 @@ func IsRepeatedAfter(ctx context.Context, err error) bool {
 	tx, ok := ctx.Value(Key{}).(interface{ IsRepeatedAfter(err error) bool })
 	return ok && tx.IsRepeatedAfter(err)
 }
+
+// ReportsOutage reports whether err shows a temporary failure of the database that has the transaction in ctx.
+func ReportsOutage(ctx context.Context, err error) bool {
+	tx, ok := ctx.Value(Key{}).(interface{ ReportsOutage(err error) bool })
+	return ok && tx.ReportsOutage(err)
+}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/http"
 	"os"
 	"strings"
 	"testing"
@@ -201,6 +202,65 @@ func TestUndoneSavepointHasFirstError(t *testing.T) {
 	})
 }
 
+// A handler that ignores duplicates takes the wrapped duplicate of another transaction for its own. Its row is then missing.
+func TestWrappedDuplicateCausesNoFalseSuccess(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, n notebook) {
+		mustExec(t, n.Base(), "INSERT INTO notes VALUES ('a')")
+		for library, begin := range n.beginners() {
+			for _, beginsEarly := range []bool{false, true} {
+				err := n.RunInTransaction(t.Context(), func(ctx context.Context) (err error) {
+					var second ownTx
+					first, _ := begin(ctx)
+					if beginsEarly {
+						second, err = begin(ctx)
+					}
+					addNote(ctx, first, "a")
+					if !beginsEarly {
+						second, err = begin(ctx)
+					}
+					if err == nil {
+						defer second.Rollback()
+						err = addNote(ctx, second, "b")
+					}
+					first.Rollback()
+					if err == nil {
+						err = second.Commit()
+					}
+					if !n.isDuplicate(err) {
+						t.Errorf("%s: the second transaction ends with %v", library, err)
+					}
+					return nil
+				})
+				if err == nil {
+					t.Errorf("%s, begins early: %t: the mutation has succeeded without its row", library, beginsEarly)
+				}
+			}
+		}
+		n.wantNotes(t, "a")
+	})
+}
+
+// Without a cause, a cancellation does not show that the handler's refusal has another reason than the lost connection.
+func TestRefusalAfterLostConnectionIsNotStored(t *testing.T) {
+	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx"), driverNamed("pq")}, func(t *testing.T, n notebook) {
+		for library, run := range n.observedRunners() {
+			_, err := n.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {
+				var pid int
+				n.joined.QueryRowContext(ctx, "SELECT pg_backend_pid()").Scan(&pid)
+				cancelled, cancel := context.WithCancel(ctx)
+				cancel()
+				run(cancelled, "SELECT 1")
+				mustExec(t, n.Base(), "SELECT pg_terminate_backend(?, ?)", pid, longTimeout.Milliseconds())
+				run(ctx, "SELECT 1")
+				return store.Outcome{Status: http.StatusNotFound, Kind: store.KindBody}, store.Reject, nil
+			})
+			if !errors.Is(err, store.ErrBusy) {
+				t.Errorf("%s: error %v", library, err)
+			}
+		}
+	})
+}
+
 // Whichever goroutine reports first, the handler sees the duplicate, and the store returns the handler's own error.
 func TestDuplicateAmongGoroutines(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {
@@ -277,6 +337,27 @@ func TestIgnoredDeadlineIsTemporary(t *testing.T) {
 				n.wantNotes(t, "")
 			}
 		}
+	})
+}
+
+func TestConnOfJoinKeepsFirstError(t *testing.T) {
+	onEachNotebookOf(t, databases[:2], func(t *testing.T, n notebook) {
+		endless, release := n.endlessStatement(t)
+		defer release()
+		n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			conn, _ := n.joined.Conn(ctx)
+			defer conn.Close()
+			conn.PingContext(ctx)
+			short, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+			defer cancel()
+			conn.ExecContext(short, endless)
+			for range 2 { // on a slow machine, the deadline can precede the statement, and close nothing
+				if err := conn.PingContext(ctx); err != nil && !isDeadline(err) {
+					t.Error(err)
+				}
+			}
+			return nil
+		})
 	})
 }
 

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/uptrace/bun"
+
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/store/bunstore"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -106,6 +108,29 @@ func TestStatementsAroundCommitAreAllStored(t *testing.T) {
 	})
 }
 
+// commitHook asks for the transaction during its COMMIT.
+type commitHook struct{ calls *int }
+
+func (commitHook) BeforeQuery(ctx context.Context, _ *bun.QueryEvent) context.Context { return ctx }
+
+func (h commitHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
+	if event.Query == "COMMIT" && bunstore.OnRollback(ctx, func() {}) {
+		*h.calls++
+	}
+}
+
+func TestHookOfCommitDoesNotWaitForItself(t *testing.T) {
+	onEachNotebookOf(t, databases[2:], func(t *testing.T, n notebook) {
+		calls := 0
+		s, _ := bunstore.New(n.Base().WithQueryHook(commitHook{&calls}), bunstore.Options{})
+		defer s.Close()
+		err := s.RunInTransaction(t.Context(), func(ctx context.Context) error { return addNote(ctx, n.joined, "a") })
+		if err != nil || calls != 1 {
+			t.Errorf("%d calls, error %v", calls, err)
+		}
+	})
+}
+
 func TestLateStatementThatFailsIsLogged(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, plain notebook) {
 		const insert = "INSERT INTO notes VALUES ('late')"
@@ -188,6 +213,15 @@ func TestLimitOnJoinStaysForOtherStatements(t *testing.T) {
 		if err := errors.Join(holder.Commit(), n.joined.Ping()); err != nil {
 			t.Error(err)
 		}
+
+		n.joined.SetMaxOpenConns(0)
+		holder, err = n.joined.BeginTx(t.Context(), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := errors.Join(n.joined.Ping(), holder.Commit()); err != nil {
+			t.Errorf("without the limit: %v", err)
+		}
 	})
 }
 
@@ -215,7 +249,7 @@ func TestJoinOfOtherPoolIsLogged(t *testing.T) {
 
 func TestSessionLockIsLoggedAndEndsWithMutation(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, plain notebook) {
-		if plain.kind == "sqlite" { // it has no such lock, so a column may have any name
+		if plain.kind == "sqlite" { // it has no such lock
 			n := plain.withLog(t)
 			n.checkJoins(t, "", func(ctx context.Context) error { return n.statementRunners()["DB"](ctx, "SELECT 'get_lock('") })
 			n.wantLog(t)

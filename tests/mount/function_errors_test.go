@@ -355,19 +355,25 @@ func TestUnknownOutcomeStaysUnknown(t *testing.T) {
 	})
 }
 
+// fullDiskError is like the error of a driver for SQLITE_FULL.
+type fullDiskError struct{ error }
+
+func (fullDiskError) Code() int { return 13 }
+
 func TestStatusForUnknownErrorsMakesNoOutageFinal(t *testing.T) {
+	outages := []error{&net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}, fullDiskError{errors.New("the disk is full")}}
 	forEach(t, versions, func(t *testing.T, v version) {
+		s := setUp{v, newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), true, true}
 		for _, status := range []int{400, 403, 404, 409, 422} {
-			s := setUp{v, newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), true, true}
-			var outage error = &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
-			a := s.newTeam(nil, mapsAllTo(status))
-			a.function = func(context.Context) error { return outage }
-			h, headers := a.start(), s.headers()
-			first := s.send(h, dropTable, headers...)
-			outage = nil
-			retry := s.send(h, dropTable, headers...)
-			if first.Code != http.StatusInternalServerError || retry.Code != http.StatusNoContent {
-				t.Errorf("%d for all errors: the outage gets %d, and the retry %d", status, first.Code, retry.Code)
+			for _, outage := range outages {
+				a := s.newTeam(outage, mapsAllTo(status))
+				h, headers := a.start(), s.headers()
+				first := s.send(h, dropTable, headers...)
+				a.function = func(context.Context) error { return nil }
+				retry := s.send(h, dropTable, headers...)
+				if first.Code < http.StatusInternalServerError || retry.Code != http.StatusNoContent {
+					t.Errorf("%d for all errors: %q gets %d, and the retry %d", status, outage, first.Code, retry.Code)
+				}
 			}
 		}
 	})

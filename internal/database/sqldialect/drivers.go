@@ -26,18 +26,15 @@ func UsesPgx(db *sql.DB) bool { return fmt.Sprintf("%T", db.Driver()) == "*stdli
 
 // ClosePgxSession closes the session behind a connection of pgx. database/sql cannot do that if the connection
 // comes from a pgxpool, because that pool gets the session back. With other drivers, it does nothing.
-func ClosePgxSession(ctx context.Context, conn *sql.Conn) {
-	_ = conn.Raw(func(driverConn any) error { // fails only if the connection is closed
-		if fmt.Sprintf("%T", driverConn) != "*stdlib.Conn" {
-			return nil
-		}
-		// No interface can describe this method without an import of pgx.
-		result := reflect.ValueOf(driverConn).MethodByName("Conn").Call(nil)[0]
-		if session, ok := result.Interface().(interface{ Close(context.Context) error }); ok {
-			_ = session.Close(ctx) // closes the socket also after an error
-		}
-		return nil
-	})
+func ClosePgxSession(ctx context.Context, driverConn any) {
+	if fmt.Sprintf("%T", driverConn) != "*stdlib.Conn" {
+		return
+	}
+	// No interface can describe this method without an import of pgx.
+	result := reflect.ValueOf(driverConn).MethodByName("Conn").Call(nil)[0]
+	if session, ok := result.Interface().(interface{ Close(context.Context) error }); ok {
+		_ = session.Close(ctx) // closes the socket also after an error
+	}
 }
 
 // causes returns an error and all errors that it wraps.

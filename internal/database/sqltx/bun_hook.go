@@ -2,7 +2,9 @@ package sqltx
 
 import (
 	"context"
+	"errors"
 	"regexp"
+	"sync/atomic"
 	"time"
 
 	"github.com/uptrace/bun"
@@ -16,6 +18,8 @@ type bunHook struct {
 	savepoints bunSavepoints
 	// turn is full while a statement runs. So the error of a statement is noted before the next one is admitted.
 	turn chan struct{}
+	// isTurnLost is true after a wait of maxTurnWait.
+	isTurnLost atomic.Bool
 }
 
 func newBunHook(t *Tx) *bunHook {
@@ -37,10 +41,15 @@ func (h *bunHook) BeforeQuery(ctx context.Context, event *bun.QueryEvent) contex
 }
 
 func (h *bunHook) admit(query string) error {
-	if err := h.savepoints.check(query); err != nil {
-		return err
+	err := h.savepoints.check(query)
+	if err == nil {
+		err = h.t.BetweenStatements(func() error { return h.t.admit(nil, query) })
 	}
-	return h.t.BetweenStatements(func() error { return h.t.admit(nil, query) })
+	// The first error may belong to another goroutine. If the caller takes it for its own and ignores it, a change is missing.
+	if refusal, ok := errors.AsType[*followUpError](err); ok && h.savepoints.mayOverlap(query) {
+		h.t.preventCommit(refusal.first)
+	}
+	return err
 }
 
 // startsReadOnly matches the only statement that makes the running transaction of MySQL read-only. No variable shows
@@ -75,11 +84,15 @@ func (h *bunHook) awaitTurn(ctx context.Context, event *bun.QueryEvent) context.
 	if ctx.Value(turnKey{h}) != nil { // a hook of a model runs this statement during another one
 		return ctx
 	}
+	if h.isTurnLost.Load() {
+		return ctx
+	}
 	select {
 	case h.turn <- struct{}{}:
 		return context.WithValue(ctx, turnKey{h}, event)
 	case <-ctx.Done():
 	case <-time.After(maxTurnWait):
+		h.isTurnLost.Store(true)
 	}
 	return ctx
 }

@@ -53,6 +53,18 @@ func (all *bunSavepoints) check(query string) error {
 	return sql.ErrTxDone
 }
 
+// mayOverlap reports whether a statement may belong to another transaction of the handler than the last error.
+// bun does not show to which savepoint a statement belongs, so nested savepoints count too.
+func (all *bunSavepoints) mayOverlap(query string) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	if len(all.open) > 1 {
+		return true
+	}
+	match := bunSavepointStatement.FindStringSubmatch(query)
+	return match != nil && all.index(match[2]) < 0
+}
+
 // note keeps track of the open savepoints. err is the result of the statement.
 func (all *bunSavepoints) note(query string, err error) {
 	match := bunSavepointStatement.FindStringSubmatch(query)

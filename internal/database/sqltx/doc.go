@@ -7,9 +7,10 @@
 //
 //  1. [Enter] finds the Tx in the context. After the commit, the statement belongs to the pool (late.go).
 //  2. Tx.admit refuses the statement if the transaction has ended or is aborted (statement.go).
-//     That refusal wraps the error that has caused it (first_error.go).
+//     That refusal wraps the error that has caused it, unless a loop could mistake it for its own (first_error.go).
 //  3. The statement runs, and Tx.finish notes its result (statement.go).
 //
+// The statements take turns, so that each error is noted before the next statement is admitted.
 // A transaction that the handler begins is a [Savepoint]. The package imitates a pool no further.
 // Where code relies on a pool in another way, [Warnings] logs the cause and the cure.
 package sqltx

@@ -3,6 +3,7 @@ package sqltx
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -111,14 +112,24 @@ func (t *Tx) abortsTransaction(err error) bool {
 	return t.pool.Dialect == sqldialect.Postgres && t.pool.Dialect.IsFromServer(err)
 }
 
+// errCancelledAfterError marks a statement whose context was cancelled with a cause, as an errgroup does after its first error.
+var errCancelledAfterError = errors.New("the statement was cancelled after an error")
+
 // withContextError adds the error of ctx, if that has ended. Drivers report the end of a context in many ways,
 // and may close their connection although the statement has succeeded.
 func withContextError(ctx context.Context, err error) error {
 	ended := ctx.Err()
-	if ended == nil || errors.Is(err, ended) {
+	if ended == nil {
 		return err
 	}
-	return errors.Join(err, ended)
+	if !errors.Is(err, ended) {
+		err = errors.Join(err, ended)
+	}
+	cause := context.Cause(ctx)
+	if errors.Is(ended, context.Canceled) && !errors.Is(cause, context.Canceled) {
+		return followUp(cause, fmt.Errorf("%w: %w", errCancelledAfterError, err))
+	}
+	return err
 }
 
 // explain adds the suspect to an error that follows from it. err may be nil.
@@ -127,11 +138,16 @@ func (t *Tx) explain(err error) error {
 	if err == nil || suspect == nil {
 		return err
 	}
-	// A permanent error closes no connection. So an outage after a duplicate key keeps its own class.
-	if t.pool.Dialect.IsAborted(err) || t.isTemporary(suspect) {
+	if t.pool.Dialect.IsAborted(err) {
 		return followUp(suspect, err)
 	}
-	return err
+	if !t.isTemporary(suspect) { // it closes no connection, so an outage after a duplicate key keeps its own class
+		return err
+	}
+	if errors.Is(err, driver.ErrBadConn) { // database/sql would close a sql.Conn of Join, whose next error would have no cause
+		err = sql.ErrConnDone
+	}
+	return followUp(suspect, err)
 }
 
 // isTemporary reports whether a later request can succeed after err.

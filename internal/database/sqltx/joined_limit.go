@@ -3,6 +3,7 @@ package sqltx
 import (
 	"context"
 	"database/sql"
+	"math"
 	"sync"
 )
 
@@ -15,17 +16,24 @@ type joinedLimit struct {
 	places chan struct{}
 }
 
-// takeFrom moves the limit of db to l. It returns false if db has no limit.
+// takenLimit replaces a limit that was taken over. Unlike 0, it shows if the application removes its limit again.
+const takenLimit = math.MaxInt32
+
+// takeFrom moves the limit of db to l. It returns false if db has no new limit.
 func (l *joinedLimit) takeFrom(db *sql.DB) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	limit := db.Stats().MaxOpenConnections
-	if limit == 0 {
+	switch limit := db.Stats().MaxOpenConnections; limit {
+	case takenLimit:
 		return false
+	case 0:
+		l.places = nil
+		return false
+	default:
+		l.places = make(chan struct{}, limit)
+		db.SetMaxOpenConns(takenLimit)
+		return true
 	}
-	l.places = make(chan struct{}, limit)
-	db.SetMaxOpenConns(0)
-	return true
 }
 
 func (l *joinedLimit) current() chan struct{} {

@@ -64,11 +64,16 @@ func Exists(ctx context.Context) bool {
 	return !t.awaitCommit(ctx)
 }
 
+// beginKey marks the context of BEGIN with its Tx. The query hooks of COMMIT and ROLLBACK get that context, and would wait for themselves.
+type beginKey struct{}
+
 // awaitCommit waits for the result, and reports whether it is Committed. It returns false if ctx ends first.
 func (t *Tx) awaitCommit(ctx context.Context) bool {
-	select {
-	case <-t.gate.settled:
-	case <-ctx.Done():
+	if ctx.Value(beginKey{}) != t {
+		select {
+		case <-t.gate.settled:
+		case <-ctx.Done():
+		}
 	}
 	select {
 	case <-t.gate.settled:

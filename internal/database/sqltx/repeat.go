@@ -6,6 +6,9 @@ func (t *Tx) IsRepeatedAfter(err error) bool {
 	return d.IsTransient(err) || d.IsConnectionLost(err) || d.IsUnprepared(err)
 }
 
+// ReportsOutage reports whether err shows a temporary failure of the database, such as a full disk.
+func (t *Tx) ReportsOutage(err error) bool { return t.pool.Dialect.ReportsOutage(err) }
+
 // StaleRuns returns the number of earlier runs that have ended with ErrStale.
 func (t *Tx) StaleRuns() int { return t.staleRuns }
 

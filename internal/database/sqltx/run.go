@@ -163,7 +163,7 @@ func (t *Tx) checkIgnoredErrors() error {
 // A handler may have turned the failure into a refusal, which must not be stored.
 func (t *Tx) isOutage(failure, errWork error) bool {
 	// An errgroup cancels its other statements after an error, and that can close the connection.
-	isCancelledByHandler := errors.Is(failure, context.Canceled) && t.ctx.Err() == nil
+	isCancelledByHandler := errors.Is(failure, errCancelledAfterError) && t.ctx.Err() == nil
 	if isCancelledByHandler && errWork != nil {
 		return false
 	}

@@ -194,10 +194,24 @@ func (s *Savepoint) undo() error {
 		}
 	}
 	all.open = all.open[:i]
-	if s.coversOthers && all.errUndid == nil {
-		all.errUndid = followUp(cause, errUndidOthers)
+	if s.coversOthers {
+		all.noteUndoneStatements(cause)
 	}
 	return s.t.rollBackTo(s.name)
+}
+
+// preventCommit has the effect of a rollback that has undone the statements of others. cause is its reason.
+func (t *Tx) preventCommit(cause error) {
+	t.savepoints.mu.Lock()
+	defer t.savepoints.mu.Unlock()
+	t.savepoints.noteUndoneStatements(cause)
+}
+
+// noteUndoneStatements sets errUndid, unless it is set. cause may be nil.
+func (all *savepoints) noteUndoneStatements(cause error) {
+	if all.errUndid == nil {
+		all.errUndid = followUp(cause, errUndidOthers)
+	}
 }
 
 // rollbackCause returns the error because of which the savepoint is rolled back, or nil if only the handler knows it.

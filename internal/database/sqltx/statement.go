@@ -50,13 +50,14 @@ func (t *Tx) admit(owner *Savepoint, query string) error {
 	if err := t.checkOpen(owner); err != nil {
 		return err
 	}
+	// A refused statement counts too. Its caller may take the wrapped error for its own, and ignore it.
+	t.savepoints.noteStatement(owner)
 	if t.errors.suspect.Load() != nil && !startsRollback.MatchString(query) {
 		if err := t.checkUsable(); err != nil {
 			return t.refusal(err)
 		}
 	}
 	t.noteSessionLock(query)
-	t.savepoints.noteStatement(owner)
 	return nil
 }
 

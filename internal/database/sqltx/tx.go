@@ -155,6 +155,7 @@ func (t *Tx) tryBegin() error {
 	if user := t.user.Load(); user != nil {
 		values = *user
 	}
+	values = context.WithValue(values, beginKey{}, t)
 	// The transaction has its own context, so that Native can postpone the rollback.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(values))
 	abort := func() { t.free(conn, cancel) }
@@ -182,15 +183,16 @@ func (t *Tx) free(conn bun.Conn, cancel context.CancelFunc) {
 	}
 	defer t.committing.Unlock()
 
-	mustClose := t.hasSessionLock.Load() && !t.isKept
-	if mustClose { // after cancel, database/sql could pass the connection on to a pgxpool
-		sqldialect.ClosePgxSession(t.ctx, conn.Conn)
+	if t.hasSessionLock.Load() && !t.isKept {
+		// After cancel, database/sql could pass the connection on to a pgxpool, unless Raw holds it.
+		_ = conn.Raw(func(driverConn any) error {
+			sqldialect.ClosePgxSession(t.ctx, driverConn)
+			cancel()
+			return driver.ErrBadConn // makes database/sql close the connection
+		})
 	}
 	cancel()
-	switch {
-	case mustClose:
-		sqlpool.Discard(conn.Conn)
-	case !t.isKept:
+	if !t.isKept {
 		t.refuseCommits(conn, false)
 		conn.Close()
 	}

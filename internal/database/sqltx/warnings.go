@@ -22,7 +22,7 @@ var (
 	lateStatement = warning{
 		slog.LevelError,
 		"a statement was refused, because its context belongs to a mutation whose transaction has ended; " +
-			"only after a commit, and on the result of Join, does a new statement or transaction run on the pool; " +
+			"the mutation was not committed, or the statement has used a transaction that it got before the commit; " +
 			"let the function wait for its goroutines, or give them a context that does not come from the request",
 	}
 	otherPool = warning{
