@@ -50,9 +50,6 @@ func checkFrozen(t *testing.T, report string) {
 		// apidiff names a new package by its path, and a new name by the path within the module.
 		addition := regexp.MustCompile(`(?m)^- (package ` + path + `|.*\.` + strings.TrimPrefix(path, module) + `\..*): added$`)
 		for _, line := range addition.FindAllString(report, -1) {
-			if path == module+"/cmd/server/settings" && strings.HasSuffix(line, ".AdvertisesKeys: added") {
-				continue // the server reads each setting from package settings, so a setting needs an exported name
-			}
 			t.Errorf("%s gets no new names; put the new code into an internal package:\n%s", path, line)
 		}
 	}

@@ -18,7 +18,7 @@ import (
 const module = "github.com/onceberg/onceberg"
 
 // baselineCommits has the releases whose programs must keep working, the latest one last.
-var baselineCommits = []string{"a6b550e", "865bd0a", "86d6441", "53398fde", "b254ba2e"}
+var baselineCommits = []string{"a6b550e", "865bd0a", "86d6441", "53398fde", "b254ba2e", "01f9ed2d"}
 
 var selection = flag.String("releases", "all", "the releases to test: all, latest or earlier")
 
