@@ -58,7 +58,7 @@ func (api *API) handleListNamespaces(w http.ResponseWriter, r *http.Request) err
 		PageToken: codec.Optional[string](request.Query("pageToken")),
 		PageSize:  codec.Optional[int64](request.Query("pageSize")),
 		Parent:    codec.Optional[string](request.Query("parent")),
-		levels:    request.Query("parent").Levels(),
+		Splitter:  request.Query("parent").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -99,7 +99,7 @@ func (api *API) handleLoadNamespaceMetadata(w http.ResponseWriter, r *http.Reque
 	in := LoadNamespaceMetadataInput{
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -120,7 +120,7 @@ func (api *API) handleDropNamespace(w http.ResponseWriter, r *http.Request) erro
 	in := DropNamespaceInput{
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -140,7 +140,7 @@ func (api *API) handleNamespaceExists(w http.ResponseWriter, r *http.Request) er
 	in := NamespaceExistsInput{
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -161,7 +161,7 @@ func (api *API) handleUpdateProperties(w http.ResponseWriter, r *http.Request) e
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
 		Body:      codec.Body[UpdateNamespacePropertiesRequest](request, "UpdateNamespacePropertiesRequest"),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -184,7 +184,7 @@ func (api *API) handleListTables(w http.ResponseWriter, r *http.Request) error {
 		Namespace: codec.Required[string](request.Path("namespace")),
 		PageToken: codec.Optional[string](request.Query("pageToken")),
 		PageSize:  codec.Optional[int64](request.Query("pageSize")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -207,7 +207,7 @@ func (api *API) handleCreateTable(w http.ResponseWriter, r *http.Request) error 
 		Namespace:                codec.Required[string](request.Path("namespace")),
 		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
 		Body:                     codec.Body[CreateTableRequest](request, "CreateTableRequest"),
-		levels:                   request.Path("namespace").Levels(),
+		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -230,7 +230,7 @@ func (api *API) handleListFunctions(w http.ResponseWriter, r *http.Request) erro
 		Namespace: codec.Required[string](request.Path("namespace")),
 		PageToken: codec.Optional[string](request.Query("pageToken")),
 		PageSize:  codec.Optional[int64](request.Query("pageSize")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -252,7 +252,7 @@ func (api *API) handleLoadFunction(w http.ResponseWriter, r *http.Request) error
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
 		Function:  codec.Required[string](request.Path("function")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -276,7 +276,7 @@ func (api *API) handlePlanTableScan(w http.ResponseWriter, r *http.Request) erro
 		Table:                    codec.Required[string](request.Path("table")),
 		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
 		Body:                     codec.OptionalBody[PlanTableScanRequest](request, "PlanTableScanRequest"),
-		levels:                   request.Path("namespace").Levels(),
+		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -300,7 +300,7 @@ func (api *API) handleFetchPlanningResult(w http.ResponseWriter, r *http.Request
 		Table:                    codec.Required[string](request.Path("table")),
 		PlanId:                   codec.Required[string](request.Path("plan-id")),
 		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
-		levels:                   request.Path("namespace").Levels(),
+		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -324,7 +324,7 @@ func (api *API) handleCancelPlanning(w http.ResponseWriter, r *http.Request) err
 		Table:                    codec.Required[string](request.Path("table")),
 		PlanId:                   codec.Required[string](request.Path("plan-id")),
 		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
-		levels:                   request.Path("namespace").Levels(),
+		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -346,7 +346,7 @@ func (api *API) handleFetchScanTasks(w http.ResponseWriter, r *http.Request) err
 		Namespace: codec.Required[string](request.Path("namespace")),
 		Table:     codec.Required[string](request.Path("table")),
 		Body:      codec.OptionalBody[FetchScanTasksRequest](request, "FetchScanTasksRequest"),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -369,7 +369,7 @@ func (api *API) handleRegisterTable(w http.ResponseWriter, r *http.Request) erro
 		Namespace:                codec.Required[string](request.Path("namespace")),
 		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
 		Body:                     codec.Body[RegisterTableRequest](request, "RegisterTableRequest"),
-		levels:                   request.Path("namespace").Levels(),
+		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -395,7 +395,7 @@ func (api *API) handleLoadTable(w http.ResponseWriter, r *http.Request) error {
 		ReferencedBy:             codec.Optional[string](request.Query("referenced-by")),
 		XIcebergAccessDelegation: codec.OptionalList[string](request.Header("X-Iceberg-Access-Delegation")),
 		IfNoneMatch:              codec.Optional[string](request.Header("If-None-Match")),
-		levels:                   request.Path("namespace").Levels(),
+		Splitter:                 request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -418,7 +418,7 @@ func (api *API) handleUpdateTable(w http.ResponseWriter, r *http.Request) error 
 		Namespace: codec.Required[string](request.Path("namespace")),
 		Table:     codec.Required[string](request.Path("table")),
 		Body:      codec.Body[CommitTableRequest](request, ""),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -441,7 +441,7 @@ func (api *API) handleDropTable(w http.ResponseWriter, r *http.Request) error {
 		Namespace:      codec.Required[string](request.Path("namespace")),
 		Table:          codec.Required[string](request.Path("table")),
 		PurgeRequested: codec.Optional[bool](request.Query("purgeRequested")),
-		levels:         request.Path("namespace").Levels(),
+		Splitter:       request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -462,7 +462,7 @@ func (api *API) handleTableExists(w http.ResponseWriter, r *http.Request) error 
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
 		Table:     codec.Required[string](request.Path("table")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -483,7 +483,7 @@ func (api *API) handleUnregisterTable(w http.ResponseWriter, r *http.Request) er
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
 		Table:     codec.Required[string](request.Path("table")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -507,7 +507,7 @@ func (api *API) handleLoadCredentials(w http.ResponseWriter, r *http.Request) er
 		Table:        codec.Required[string](request.Path("table")),
 		PlanId:       codec.Optional[string](request.Query("planId")),
 		ReferencedBy: codec.Optional[string](request.Query("referenced-by")),
-		levels:       request.Path("namespace").Levels(),
+		Splitter:     request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -530,7 +530,7 @@ func (api *API) handleSignRequest(w http.ResponseWriter, r *http.Request) error 
 		Namespace: codec.Required[string](request.Path("namespace")),
 		Table:     codec.Required[string](request.Path("table")),
 		Body:      codec.Body[RemoteSignRequest](request, "RemoteSignRequest"),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -572,7 +572,7 @@ func (api *API) handleReportMetrics(w http.ResponseWriter, r *http.Request) erro
 		Namespace: codec.Required[string](request.Path("namespace")),
 		Table:     codec.Required[string](request.Path("table")),
 		Body:      codec.Body[ReportMetricsRequest](request, "ReportMetricsRequest"),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -613,7 +613,7 @@ func (api *API) handleListViews(w http.ResponseWriter, r *http.Request) error {
 		Namespace: codec.Required[string](request.Path("namespace")),
 		PageToken: codec.Optional[string](request.Query("pageToken")),
 		PageSize:  codec.Optional[int64](request.Query("pageSize")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -635,7 +635,7 @@ func (api *API) handleCreateView(w http.ResponseWriter, r *http.Request) error {
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
 		Body:      codec.Body[CreateViewRequest](request, "CreateViewRequest"),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -658,7 +658,7 @@ func (api *API) handleLoadView(w http.ResponseWriter, r *http.Request) error {
 		Namespace:    codec.Required[string](request.Path("namespace")),
 		View:         codec.Required[string](request.Path("view")),
 		ReferencedBy: codec.Optional[string](request.Query("referenced-by")),
-		levels:       request.Path("namespace").Levels(),
+		Splitter:     request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -681,7 +681,7 @@ func (api *API) handleReplaceView(w http.ResponseWriter, r *http.Request) error 
 		Namespace: codec.Required[string](request.Path("namespace")),
 		View:      codec.Required[string](request.Path("view")),
 		Body:      codec.Body[CommitViewRequest](request, ""),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -703,7 +703,7 @@ func (api *API) handleDropView(w http.ResponseWriter, r *http.Request) error {
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
 		View:      codec.Required[string](request.Path("view")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -724,7 +724,7 @@ func (api *API) handleViewExists(w http.ResponseWriter, r *http.Request) error {
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
 		View:      codec.Required[string](request.Path("view")),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err
@@ -764,7 +764,7 @@ func (api *API) handleRegisterView(w http.ResponseWriter, r *http.Request) error
 		Prefix:    codec.Required[string](request.Path("prefix")),
 		Namespace: codec.Required[string](request.Path("namespace")),
 		Body:      codec.Body[RegisterViewRequest](request, "RegisterViewRequest"),
-		levels:    request.Path("namespace").Levels(),
+		Splitter:  request.Path("namespace").Levels(),
 	}
 	if err := request.Err(); err != nil {
 		return err

@@ -263,7 +263,8 @@ type ListNamespacesInput struct {
 	// parent names the namespace whose children the client wants; it is nil for the top level.
 	Parent *string `query:"parent"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // ParentLevels returns the levels of Parent, beginning with the outermost. It returns nil for the top level.
@@ -271,7 +272,7 @@ func (t ListNamespacesInput) ParentLevels() []string {
 	if t.Parent == nil {
 		return nil
 	}
-	return t.levels.Split(*t.Parent)
+	return t.Splitter.Split(*t.Parent)
 }
 
 // CreateNamespaceInput is the input of CreateNamespace.
@@ -288,12 +289,13 @@ type LoadNamespaceMetadataInput struct {
 	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t LoadNamespaceMetadataInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // DropNamespaceInput is the input of DropNamespace.
@@ -303,12 +305,13 @@ type DropNamespaceInput struct {
 	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t DropNamespaceInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // NamespaceExistsInput is the input of NamespaceExists.
@@ -318,12 +321,13 @@ type NamespaceExistsInput struct {
 	// namespace contains the levels of the namespace, with the byte 0x1F between them.
 	Namespace string `path:"namespace"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t NamespaceExistsInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // UpdatePropertiesInput is the input of UpdateProperties.
@@ -334,12 +338,13 @@ type UpdatePropertiesInput struct {
 	Namespace string                           `path:"namespace"`
 	Body      UpdateNamespacePropertiesRequest `shape:"UpdateNamespacePropertiesRequest"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t UpdatePropertiesInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // ListTablesInput is the input of ListTables.
@@ -353,12 +358,13 @@ type ListTablesInput struct {
 	// pageSize limits the entries in a page; it counts only together with a pageToken.
 	PageSize *int64 `query:"pageSize"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ListTablesInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // CreateTableInput is the input of CreateTable.
@@ -371,12 +377,13 @@ type CreateTableInput struct {
 	XIcebergAccessDelegation []string           `header:"X-Iceberg-Access-Delegation"`
 	Body                     CreateTableRequest `shape:"CreateTableRequest"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t CreateTableInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // ListFunctionsInput is the input of ListFunctions.
@@ -390,12 +397,13 @@ type ListFunctionsInput struct {
 	// pageSize limits the entries in a page; it counts only together with a pageToken.
 	PageSize *int64 `query:"pageSize"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ListFunctionsInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // LoadFunctionInput is the input of LoadFunction.
@@ -407,12 +415,13 @@ type LoadFunctionInput struct {
 	// function names the function within its namespace.
 	Function string `path:"function"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t LoadFunctionInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // PlanTableScanInput is the input of PlanTableScan.
@@ -427,12 +436,13 @@ type PlanTableScanInput struct {
 	XIcebergAccessDelegation []string              `header:"X-Iceberg-Access-Delegation"`
 	Body                     *PlanTableScanRequest `shape:"PlanTableScanRequest"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t PlanTableScanInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // FetchPlanningResultInput is the input of FetchPlanningResult.
@@ -448,12 +458,13 @@ type FetchPlanningResultInput struct {
 	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []string `header:"X-Iceberg-Access-Delegation"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t FetchPlanningResultInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // CancelPlanningInput is the input of CancelPlanning.
@@ -469,12 +480,13 @@ type CancelPlanningInput struct {
 	// X-Iceberg-Access-Delegation lists the ways in which the client can get access to files; the server may ignore them.
 	XIcebergAccessDelegation []string `header:"X-Iceberg-Access-Delegation"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t CancelPlanningInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // FetchScanTasksInput is the input of FetchScanTasks.
@@ -487,12 +499,13 @@ type FetchScanTasksInput struct {
 	Table string                 `path:"table"`
 	Body  *FetchScanTasksRequest `shape:"FetchScanTasksRequest"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t FetchScanTasksInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // RegisterTableInput is the input of RegisterTable.
@@ -505,12 +518,13 @@ type RegisterTableInput struct {
 	XIcebergAccessDelegation []string             `header:"X-Iceberg-Access-Delegation"`
 	Body                     RegisterTableRequest `shape:"RegisterTableRequest"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t RegisterTableInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // LoadTableInput is the input of LoadTable.
@@ -530,12 +544,13 @@ type LoadTableInput struct {
 	// If-None-Match has the ETag of the version that the client knows; runtime.NotModified compares it.
 	IfNoneMatch *string `header:"If-None-Match"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t LoadTableInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // UpdateTableInput is the input of UpdateTable.
@@ -548,12 +563,13 @@ type UpdateTableInput struct {
 	Table string `path:"table"`
 	Body  CommitTableRequest
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t UpdateTableInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // DropTableInput is the input of DropTable.
@@ -567,12 +583,13 @@ type DropTableInput struct {
 	// purgeRequested is true if the client also wants the table's files to be deleted.
 	PurgeRequested *bool `query:"purgeRequested"` // defaults to false.
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t DropTableInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // GetPurgeRequested returns PurgeRequested, or the default false if it is absent.
@@ -592,12 +609,13 @@ type TableExistsInput struct {
 	// table names the table within its namespace.
 	Table string `path:"table"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t TableExistsInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // UnregisterTableInput is the input of UnregisterTable.
@@ -609,12 +627,13 @@ type UnregisterTableInput struct {
 	// table names the table within its namespace.
 	Table string `path:"table"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t UnregisterTableInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // LoadCredentialsInput is the input of LoadCredentials.
@@ -630,12 +649,13 @@ type LoadCredentialsInput struct {
 	// referenced-by lists the views through which the client has reached this object, beginning with the outermost.
 	ReferencedBy *string `query:"referenced-by"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t LoadCredentialsInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // SignRequestInput is the input of SignRequest.
@@ -648,12 +668,13 @@ type SignRequestInput struct {
 	Table string            `path:"table"`
 	Body  RemoteSignRequest `shape:"RemoteSignRequest"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t SignRequestInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // RenameTableInput is the input of RenameTable.
@@ -673,12 +694,13 @@ type ReportMetricsInput struct {
 	Table string               `path:"table"`
 	Body  ReportMetricsRequest `shape:"ReportMetricsRequest"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ReportMetricsInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // CommitTransactionInput is the input of CommitTransaction.
@@ -699,12 +721,13 @@ type ListViewsInput struct {
 	// pageSize limits the entries in a page; it counts only together with a pageToken.
 	PageSize *int64 `query:"pageSize"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ListViewsInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // CreateViewInput is the input of CreateView.
@@ -715,12 +738,13 @@ type CreateViewInput struct {
 	Namespace string            `path:"namespace"`
 	Body      CreateViewRequest `shape:"CreateViewRequest"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t CreateViewInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // LoadViewInput is the input of LoadView.
@@ -734,12 +758,13 @@ type LoadViewInput struct {
 	// referenced-by lists the views through which the client has reached this object, beginning with the outermost.
 	ReferencedBy *string `query:"referenced-by"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t LoadViewInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // ReplaceViewInput is the input of ReplaceView.
@@ -752,12 +777,13 @@ type ReplaceViewInput struct {
 	View string `path:"view"`
 	Body CommitViewRequest
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ReplaceViewInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // DropViewInput is the input of DropView.
@@ -769,12 +795,13 @@ type DropViewInput struct {
 	// view names the view within its namespace.
 	View string `path:"view"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t DropViewInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // ViewExistsInput is the input of ViewExists.
@@ -786,12 +813,13 @@ type ViewExistsInput struct {
 	// view names the view within its namespace.
 	View string `path:"view"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t ViewExistsInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }
 
 // RenameViewInput is the input of RenameView.
@@ -809,10 +837,11 @@ type RegisterViewInput struct {
 	Namespace string              `path:"namespace"`
 	Body      RegisterViewRequest `shape:"RegisterViewRequest"`
 
-	levels codec.Levels
+	// Splitter knows the server's namespace-separator. It is zero with the default separator.
+	Splitter codec.Levels `json:"-"`
 }
 
 // NamespaceLevels returns the levels of Namespace, beginning with the outermost.
 func (t RegisterViewInput) NamespaceLevels() []string {
-	return t.levels.Split(t.Namespace)
+	return t.Splitter.Split(t.Namespace)
 }

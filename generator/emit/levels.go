@@ -23,12 +23,25 @@ func (o operation) Levels() (methods []levelsMethod) {
 		}
 
 		name := f.Name + "Levels"
-		isTaken := slices.ContainsFunc(o.Input, func(other field) bool { return other.Name == name })
-		if !isTaken {
+		if !o.hasField(name) {
 			methods = append(methods, levelsMethod{name, f.Name, isParent})
 		}
 	}
 	return methods
+}
+
+// SplitterField returns the name of the input's field for codec.Levels. A parameter with that name keeps it.
+// The field is exported, because cmp.Diff panics for a struct with an unexported field.
+func (o operation) SplitterField() string {
+	name := "Splitter"
+	for o.hasField(name) {
+		name = "Level" + name
+	}
+	return name
+}
+
+func (o operation) hasField(name string) bool {
+	return slices.ContainsFunc(o.Input, func(f field) bool { return f.Name == name })
 }
 
 // HasLevels reports whether any operation has a namespace.

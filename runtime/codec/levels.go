@@ -18,19 +18,22 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// Levels splits a namespace with the separator that the server advertises. The zero value splits at the byte 0x1F.
+// Levels splits a namespace with the separator that the server advertises. The zero value splits at the byte 0x1F, and
+// an input has that value unless the server advertises another separator.
+//
+// All fields are exported strings, so that a test can compare inputs with == and with cmp.Diff. Other code calls Split.
 type Levels struct {
-	separator iceberg.Separator
-	// sent is the decoded parameter. joined has its levels with 0x1F between them, so that inputs stay comparable.
-	sent, joined string
+	Separator string // URL-encoded, as the server advertises it
+	Sent      string // the decoded parameter
+	Joined    string // the levels of Sent, with 0x1F between them
 }
 
 // Split returns the levels of a namespace, beginning with the outermost.
 func (l Levels) Split(namespace string) []string {
-	if namespace == l.sent {
-		return iceberg.DefaultSeparator.Split(l.joined)
+	if namespace == l.Sent {
+		return iceberg.DefaultSeparator.Split(l.Joined)
 	}
-	return l.separator.Split(namespace)
+	return iceberg.Separator(l.Separator).Split(namespace)
 }
 
 // Levels reads a parameter that is a namespace of Iceberg.
@@ -50,7 +53,7 @@ func (p Parameter) Levels() Levels {
 	if p.in == inPath {
 		levels = separator.SplitSegment(runtime.RawPathValue(r.Context(), p.name), iceberg.EngineOf(r.Header))
 	}
-	return Levels{separator, texts[0], strings.Join(levels, string(iceberg.DefaultSeparator))}
+	return Levels{Separator: string(separator), Sent: texts[0], Joined: strings.Join(levels, string(iceberg.DefaultSeparator))}
 }
 
 // ordinaryName matches names such as my_sales, which never cost a call of the team's function. A single "_" or "-" is
