@@ -130,21 +130,10 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	if err != nil {
 		return nil, err
 	}
-	c = a.config
-	a.Repairs, err = repair.Apply(a.Repaired, repair.Options{
-		Raw: c.Raw, Optional: c.Optional, Renames: c.Renames, GoNames: c.GoNames, Idiomatic: c.Models == 2,
-	})
-	if err != nil {
+	if err := a.repair(); err != nil {
 		return nil, err
 	}
-	plain := read.Clone()
-	spelling.Simplify(plain, c.Models == 2)
-	a.Plan, err = plan.Build(plain, a.Repaired, plan.Options{
-		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
-		ComparedHeaders: c.ComparedHeaders, IgnoredHeaders: c.IgnoredHeaders, Rules: c.Rules, SkipInvalidRules: allowMissing,
-		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional,
-	})
-	if err != nil {
+	if err := a.plan(allowMissing); err != nil {
 		return nil, err
 	}
 	a.warnAboutPaths()
@@ -155,9 +144,42 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	return a, nil
 }
 
+// repair changes a.Repaired, and sets a.Repairs.
+func (a *Analysis) repair() (err error) {
+	c := a.config
+	a.Repairs, err = repair.Apply(a.Repaired, repair.Options{
+		Raw: c.Raw, Optional: c.Optional, Renames: c.Renames, GoNames: c.GoNames, Idiomatic: c.Models == 2,
+	})
+	return err
+}
+
+// plan sets a.Plan.
+func (a *Analysis) plan(skipInvalidRules bool) (err error) {
+	c := a.config
+	plain := a.Read.Clone()
+	spelling.Simplify(plain, c.Models == 2)
+	a.Plan, err = plan.Build(plain, a.Repaired, plan.Options{
+		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
+		ComparedHeaders: c.ComparedHeaders, IgnoredHeaders: c.IgnoredHeaders, Rules: c.Rules, SkipInvalidRules: skipInvalidRules,
+		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional,
+	})
+	return err
+}
+
 // Render returns the generated files. If the Go type of a schema would not compile, Render makes the schema raw JSON, and
 // adds the repair and a warning to a.
 func (a *Analysis) Render() ([]emit.File, error) {
+	files, err := a.renderWithoutEarlierNames()
+	if err != nil {
+		return nil, err
+	}
+	if err := a.addEarlierNames(files); err != nil {
+		return nil, err
+	}
+	return files, nil
+}
+
+func (a *Analysis) renderWithoutEarlierNames() ([]emit.File, error) {
 	for {
 		files, err := emit.Render(a.Repaired, a.Plan, emit.Options{
 			Package: a.config.Package, RuntimeImport: a.config.Runtime, Router: a.config.Router, Idiomatic: a.config.Models == 2,

@@ -1,11 +1,11 @@
 package emit
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/alias"
 	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
@@ -21,6 +21,7 @@ type aliasWriter struct {
 }
 
 // renderAliases returns the declarations for each extension.Alias. It skips the types that the generated code lacks.
+// Release 0.7 has declared these names, also some that 0.6 never had, so they must stay. Package earlier adds the others of 0.6.
 func renderAliases(d *document.Document, code string) string {
 	w := &aliasWriter{doc: d, declared: map[string]bool{}, taken: takenNames(d, nil)}
 	for _, match := range declaredName.FindAllStringSubmatch(code, -1) {
@@ -39,19 +40,19 @@ func renderAliases(d *document.Document, code string) string {
 
 // addType declares an alias of a component. The constants, the visitors and the inline types of that component have its
 // name as their prefix, so they get aliases too.
-func (w *aliasWriter) addType(alias string, ref document.Pointer) {
+func (w *aliasWriter) addType(earlier string, ref document.Pointer) {
 	target := oapi.TypeName(ref.Last())
-	if !w.declared[target] || w.taken[alias] {
+	if !w.declared[target] || w.taken[earlier] {
 		return
 	}
 	for _, suffix := range []string{"", "Visitor", "Funcs"} {
 		if w.declared[target+suffix] {
-			w.declare("type", alias+suffix, target+suffix)
+			w.declare("type", earlier+suffix, target+suffix)
 		}
 	}
 	schema := w.doc.Lookup(ref)
 	for name := range schema.Get(extension.Constants).Members() {
-		w.declare("const", alias+strings.TrimPrefix(name, target), name)
+		w.declare("const", earlier+strings.TrimPrefix(name, target), name)
 	}
 	schema.WalkSchemas(ref, func(_ document.Pointer, part *document.Node) {
 		inner, isRef := part.Ref()
@@ -60,16 +61,15 @@ func (w *aliasWriter) addType(alias string, ref document.Pointer) {
 		}
 		suffix, hasPrefix := strings.CutPrefix(oapi.TypeName(inner.Last()), target)
 		if hasPrefix {
-			w.addType(alias+suffix, inner)
+			w.addType(earlier+suffix, inner)
 		}
 	})
 }
 
-func (w *aliasWriter) declare(keyword, alias, target string) {
-	if w.taken[alias] {
+func (w *aliasWriter) declare(keyword, name, target string) {
+	if w.taken[name] {
 		return
 	}
-	w.taken[alias] = true
-	fmt.Fprintf(&w.code, "\n// %s is an earlier name of %s.\n//\n// Deprecated: Use [%[2]s].\n", alias, target)
-	fmt.Fprintf(&w.code, "%s %s = %s\n", keyword, alias, target)
+	w.taken[name] = true
+	w.code.WriteString(alias.Declaration(keyword, name, target))
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
@@ -39,6 +40,7 @@ type Options struct {
 // the options name a schema or a property that does not exist.
 func Apply(d *document.Document, opts Options) ([]Repair, error) {
 	r := &repairer{Document: d, repairs: []Repair{}, useGoNames: opts.GoNames, idiomatic: opts.Idiomatic}
+	r.isUnsimplified = d.Root.Has(extension.Unsimplified)
 	ifIdiomatic := func(step func()) func() {
 		if opts.Idiomatic {
 			return step
@@ -99,9 +101,10 @@ type repairer struct {
 	copies  map[origin.Position]bool // see recordCopies
 	err     error                    // the first error
 
-	idiomatic  bool
-	useGoNames bool
-	goNames    map[origin.Position]string // the values of x-go-name
+	idiomatic      bool
+	isUnsimplified bool // see extension.Unsimplified
+	useGoNames     bool
+	goNames        map[origin.Position]string // the values of x-go-name
 }
 
 // report records a repair. name is the kind of repair, as in Repair.

@@ -19,3 +19,6 @@ const (
 	// Mapping lists the values of a discriminator in the order of the spec.
 	Mapping = "x-onceberg-mapping"
 )
+
+// Unsimplified marks the root of a spec whose schemas get the Go types that their spellings had in release 0.6.
+const Unsimplified = "x-onceberg-unsimplified"

@@ -41,6 +41,20 @@ func (s schema) simplifyConstants() {
 	}
 }
 
+// simplifyPlainConstants is simplifyConstants for the unions whose values have one type, which is not null. Release 0.6 has
+// rewritten only this spelling.
+func (s schema) simplifyPlainConstants() {
+	_, variants := plainUnion(s.Node)
+	values := document.NewArray()
+	for _, variant := range variants {
+		values.Items = append(values.Items, ListedValues(variant)...)
+	}
+	hasOneType := len(ValueTypes(document.NewObject("enum", values))) == 1
+	if hasOneType && !slices.ContainsFunc(variants, DeclaresNull) {
+		s.simplifyConstants()
+	}
+}
+
 // addTypeOfValues adds the missing type of an enum that is no part of another schema.
 func (s schema) addTypeOfValues() {
 	if s.Has("type") || !isModifier(s.Node) || strings.Contains(string(s.at), "Of/") {

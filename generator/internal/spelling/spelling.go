@@ -8,18 +8,37 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
 )
 
 // Annotations are the keywords that describe a schema to people. A schema does not inherit them by an allOf.
 var Annotations = []string{"description", "summary", "title", "example", "examples", "deprecated", "default", "$comment"}
 
 // Simplify rewrites the schemas of a spec in place. Without idiomatic, it rewrites only the spellings of null, because
-// the models of version 1 keep their Go types.
+// the models of version 1 keep their Go types. A further rewrite would change the Go types of existing projects, so it
+// needs a new setting; see CONTRIBUTING.md.
 func Simplify(d *document.Document, idiomatic bool) {
 	var schemas []schema
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) { schemas = append(schemas, schema{n, d, at}) })
 	slices.Reverse(schemas) // the parts of a schema come first
 
+	isUnsimplified := d.Root.Has(extension.Unsimplified)
+	if !isUnsimplified {
+		simplifySchemas(schemas, idiomatic)
+	} else if idiomatic {
+		for _, s := range schemas {
+			s.simplifyPlainConstants()
+		}
+	}
+
+	d.WalkStructure(func(_ document.Pointer, n *document.Node) {
+		if n.Has("in") && n.Has("schema") {
+			simplifyParameter(d, n, idiomatic && !isUnsimplified)
+		}
+	})
+}
+
+func simplifySchemas(schemas []schema, idiomatic bool) {
 	for _, s := range schemas {
 		s.simplifyNullVariants()
 		// A component that extends another one has a Go type of its own, and may be a subtype.
@@ -36,11 +55,6 @@ func Simplify(d *document.Document, idiomatic bool) {
 	for _, s := range schemas { // the targets of all references have their final form now
 		s.simplifyNullableRef()
 	}
-	d.WalkStructure(func(_ document.Pointer, n *document.Node) {
-		if n.Has("in") && n.Has("schema") {
-			simplifyParameter(d, n, idiomatic)
-		}
-	})
 }
 
 // schema is a schema with its place in a spec.

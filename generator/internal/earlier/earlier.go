@@ -1,0 +1,183 @@
+// Package earlier keeps the Go names that release 0.6 has given to the parts of a spec.
+//
+// That release copied the target of a $ref for some spellings, such as an allOf with a description. Each type, constant and
+// variant within the copy had a name of its own, which could also depend on all other names in the spec. So this package
+// does not derive these names. It reads them from the code for the unsimplified spec, and finds the type that the
+// current code has at the same place.
+package earlier
+
+import (
+	"fmt"
+	"go/ast"
+	"go/types"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/emit"
+	"github.com/onceberg/onceberg/generator/internal/alias"
+)
+
+// Aliases returns formatted Go code with a deprecated declaration for each name that only the old files have.
+// Both packages must have passed the type checker.
+func Aliases(oldFiles, newFiles []emit.File) (string, error) {
+	old, err := readDeclarations(oldFiles)
+	if err != nil {
+		return "", err
+	}
+	new, err := readDeclarations(newFiles)
+	if err != nil {
+		return "", err
+	}
+	m := &matcher{old: old, new: new, matched: map[[2]ast.Expr]bool{}, aliases: map[string]string{}}
+
+	// The operations come first, because their types certainly mean the same in both packages. A type with the same name may not.
+	m.match(old.types["API"].Name, new.types["API"].Name)
+	for _, name := range slices.Sorted(maps.Keys(old.bodies)) {
+		m.match(old.bodies[name], new.bodies[name])
+	}
+	for _, name := range slices.Sorted(maps.Keys(old.types)) {
+		if new.types[name] != nil {
+			m.match(old.types[name].Name, new.types[name].Name)
+		}
+	}
+
+	var code strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(m.aliases)) {
+		code.WriteString(m.aliases[name])
+	}
+	return code.String(), nil
+}
+
+// matcher walks through the types of two packages side by side.
+type matcher struct {
+	old, new *declarations
+	matched  map[[2]ast.Expr]bool // ends the walk in types that contain themselves
+	aliases  map[string]string    // the declaration of each earlier name
+}
+
+// match declares the earlier names for two types at the same place, and for their parts. new may be nil.
+func (m *matcher) match(old, new ast.Expr) {
+	old = valueType(old)
+	new = valueType(new)
+	if new == nil || m.matched[[2]ast.Expr{old, new}] {
+		return
+	}
+	m.matched[[2]ast.Expr{old, new}] = true
+
+	oldName, oldType := m.old.resolve(old)
+	newName, newType := m.new.resolve(new)
+	if isRawJSON(newType) && !isRawJSON(oldType) {
+		return
+	}
+	oldVariants := m.old.variants(oldName)
+	if len(oldVariants) > 0 && len(m.new.variants(newName)) == 0 {
+		// The union is gone, and a type without its methods cannot replace it. That type is its only variant, or
+		// an enum with the values of all variants.
+		for _, variant := range oldVariants {
+			m.match(resultType(variant), new)
+		}
+		return
+	}
+
+	if m.old.types[nameOf(old)] != nil && nameOf(new) != "" {
+		m.declare("type", nameOf(old), nameOf(new))
+	}
+	m.matchConstants(oldName, newName)
+	m.matchUnions(oldName, newName)
+	m.matchParts(oldType, newType)
+}
+
+// matchParts matches the fields, elements, parameters and results of two types.
+func (m *matcher) matchParts(old, new ast.Expr) {
+	switch old := old.(type) {
+	case *ast.StructType:
+		for _, field := range old.Fields.List {
+			m.match(field.Type, fieldType(new, field.Names[0].Name))
+		}
+	case *ast.ArrayType:
+		if new, ok := new.(*ast.ArrayType); ok {
+			m.match(old.Elt, new.Elt)
+		}
+	case *ast.MapType:
+		if new, ok := new.(*ast.MapType); ok {
+			m.match(old.Value, new.Value)
+		}
+	case *ast.FuncType:
+		if new, ok := new.(*ast.FuncType); ok {
+			m.matchLists(old.Params, new.Params)
+			m.matchLists(old.Results, new.Results)
+		}
+	}
+}
+
+func (m *matcher) matchLists(old, new *ast.FieldList) {
+	if old == nil || new == nil || len(old.List) != len(new.List) {
+		return
+	}
+	for i, field := range old.List {
+		m.match(field.Type, new.List[i].Type)
+	}
+}
+
+// matchConstants matches the constants of two enums by their values.
+func (m *matcher) matchConstants(oldType, newType string) {
+	for _, old := range m.old.constants[oldType] {
+		for _, new := range m.new.constants[newType] {
+			if old.literal == new.literal {
+				m.declare("const", old.name, new.name)
+			}
+		}
+	}
+}
+
+// matchUnions matches the variants of two unions by their order, and then their visitors.
+func (m *matcher) matchUnions(oldType, newType string) {
+	oldVariants := m.old.variants(oldType)
+	newVariants := m.new.variants(newType)
+	if len(oldVariants) == 0 || len(oldVariants) != len(newVariants) {
+		return
+	}
+	for i, old := range oldVariants {
+		m.match(resultType(old), resultType(newVariants[i]))
+		m.declareVariant(newType, old, newVariants[i])
+	}
+
+	for _, old := range m.old.methods[oldType] {
+		new := m.new.method(newType, old.Name.Name)
+		if new == nil || !strings.HasPrefix(old.Name.Name, "Visit") {
+			continue
+		}
+		oldVisitor := old.Type.Params.List[0].Type
+		newVisitor := new.Type.Params.List[0].Type
+		m.match(oldVisitor, newVisitor)
+		m.match(m.old.funcs[nameOf(oldVisitor)], m.new.funcs[nameOf(newVisitor)])
+	}
+}
+
+// declare adds the alias of a type or a constant, unless its name is taken.
+func (m *matcher) declare(keyword, name, target string) {
+	if !m.new.names[name] && m.aliases[name] == "" {
+		m.aliases[name] = alias.Declaration(keyword, name, target)
+	}
+}
+
+// declareVariant gives a union the methods As and From with the earlier name of a variant. old and new are its methods As.
+func (m *matcher) declareVariant(union string, old, new *ast.FuncDecl) {
+	oldName := strings.TrimPrefix(old.Name.Name, "As")
+	newName := strings.TrimPrefix(new.Name.Name, "As")
+	variant := types.ExprString(resultType(new))
+	m.declareMethod(union, "As"+oldName, "As"+newName,
+		fmt.Sprintf("func (t %s) As%s() (%s, error) {\n\treturn t.As%s()\n}\n", union, oldName, variant, newName))
+	m.declareMethod(union, "From"+oldName, "From"+newName,
+		fmt.Sprintf("func (t *%s) From%s(value %s) error {\n\treturn t.From%s(value)\n}\n", union, oldName, variant, newName))
+}
+
+// declareMethod adds the code of a method, unless its name is taken.
+func (m *matcher) declareMethod(receiver, name, target, code string) {
+	isTaken := m.new.method(receiver, name) != nil || fieldType(m.new.types[receiver].Type, name) != nil
+	key := receiver + "." + name
+	if !isTaken && m.aliases[key] == "" {
+		m.aliases[key] = alias.Comment(name, receiver+"."+target) + code
+	}
+}
