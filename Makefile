@@ -15,7 +15,7 @@ export RAPID_SEED ?= 1
 # Tests have small heaps, so by default they spend a quarter of their time collecting garbage.
 # The targets that measure memory or speed are not in this list.
 test test-guard test-stores test-stores-race test-race test-long test-server test-server-race: export GOGC ?= 400
-corpus drivers conform compat test-install interop production test-minio differential: export GOGC ?= 400
+corpus drivers conform compat compat-generated test-install interop production test-minio differential: export GOGC ?= 400
 FUZZTIME ?= 10s
 FUZZ    ?= .
 INTEROP ?= .
@@ -26,7 +26,7 @@ MODULE := github.com/onceberg/onceberg
 # The groups of make help. A target without a group is listed under Other.
 HELP := Everyday: demo install build test lint generate; \
 	Code: fmt vet check report tidy deps vuln; \
-	Tests of the library: test-full test-guard test-stores test-stores-race test-race test-long corpus drivers gorm routers fuzz compat test-install test-platforms; \
+	Tests of the library: test-full test-guard test-stores test-stores-race test-race test-long corpus drivers gorm routers fuzz compat compat-generated test-install test-platforms; \
 	Catalog server: demo-server test-server test-server-race conform attacks chaos oceanbase alerts test-minio test-clouds; \
 	Tests with engines and Java: interop production differential conform-java; \
 	Measurements: bench bench-handlers weight; \
@@ -196,9 +196,14 @@ pin: ## on main: let cmd/server require the library of the last commit
 RELEASES ?= all
 
 .PHONY: compat
-compat: deps ## test that programs, settings and databases of RELEASES (all, latest or earlier) still work
+compat: deps $(if $(filter earlier,$(RELEASES)),,compat-generated) ## test that programs, settings and databases of RELEASES (all, latest or earlier) still work
 	@[ $(RELEASES) = latest ] || scripts/deps minio
 	go test -vet=off -tags compat -count=1 -timeout 1h ./cmd/server/tests/compat -releases $(RELEASES)
+
+.PHONY: compat-generated
+compat-generated: ## compare the Go API that the latest release and this checkout generate, or the commits OLD and NEW
+	ONCEBERG_SPEC_DIR='$(abspath $(ONCEBERG_SPEC_DIR))' go test -vet=off -tags compat -count=1 -timeout 1h \
+		./cmd/server/tests/compat/generatedapi $(TESTFLAGS) $(if $(OLD),-old $(OLD)) $(if $(NEW),-new $(NEW))
 
 .PHONY: test-install
 test-install: deps ## install the last commit with go install and from an archive, and use the programs

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/onceberg/onceberg/cmd/server/tests/compat/internal/releases"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
@@ -18,12 +19,12 @@ import (
 const module = "github.com/onceberg/onceberg"
 
 // baselineCommits has the releases whose programs must keep working, the latest one last.
-var baselineCommits = []string{"a6b550e", "865bd0a", "86d6441", "53398fde", "b254ba2e", "01f9ed2d"}
+var baselineCommits = releases.Commits
 
 var selection = flag.String("releases", "all", "the releases to test: all, latest or earlier")
 
 // latestCommit returns the commit of the latest release.
-func latestCommit() string { return baselineCommits[len(baselineCommits)-1] }
+func latestCommit() string { return releases.Latest() }
 
 // isSelected reports whether the flag -releases includes a release.
 func isSelected(commit string) bool {

@@ -1,0 +1,85 @@
+//go:build compat
+
+package generatedapi
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// TestComparison checks that the comparison reports each kind of break, and accepts each kind of addition.
+// It is not parallel, because Linux cannot run a script while a concurrent fork still has the file open for writing.
+func TestComparison(t *testing.T) {
+	for name, c := range map[string]struct{ old, new, want string }{
+		"new names":             {"type A int", "type A int; const AOne A = 1; func (A) Get() {}; type B int", ""},
+		"new exported field":    {"type A struct{ X int }", "type A struct{ X, Y int }", ""},
+		"more unexported field": {"type A struct{ x int }", "type A struct{ x, y int }", ""},
+		"alias for an old name": {
+			"type A int; const AOne A = 1; type S struct{ X nullable.Nullable[A] }",
+			"type B int; const BOne B = 1; type S struct{ X nullable.Nullable[B] }; type A = B; const AOne = BOne", "",
+		},
+
+		"removed type":     {"type A int; type B int", "type B int", "A: removed"},
+		"removed alias":    {"type A = B; type B int", "type B int", "A: removed"},
+		"removed constant": {"type A int; const AOne A = 1", "type A int", "AOne: removed"},
+		"removed field":    {"type A struct{ X, Y int }", "type A struct{ X int }", "A.Y: removed"},
+		"removed method":   {"type A int; func (A) Get() {}", "type A int", "A.Get: removed"},
+		"other value":      {`const A = "a"`, `const A = "b"`, "A: value changed"},
+		"other field type": {"type A struct{ X *string }", "type A struct{ X *int }", "A.X: changed from *string to *int"},
+		"other named type": {"type A int; type B int; type S struct{ X A }", "type A int; type B int; type S struct{ X B }", "S.X: changed"},
+		"other alias":      {"type A int; type B int; type C = A", "type A int; type B int; type C = B", "C: changed"},
+		"other signature":  {"func F(int) {}", "func F(int, int) {}", "F: changed"},
+		"larger interface": {"type V interface{ A() }", "type V interface{ A(); B() }", "V.B: added"},
+		"not comparable":   {"type A struct{ X int }", "type A struct{ X int; Y []int }", "A: old is comparable, new is not"},
+
+		"first unexported field": {"type A struct{ X int }", "type A struct{ X, y int }", "A.y: new unexported field"},
+		"unexported field behind an alias": {
+			"type A struct{ X int }", "type A = B; type B struct{ X, y int }", "A.y: new unexported field",
+		},
+		"type argument of a field": {
+			"type A struct{ X []nullable.Nullable[string] }", "type A struct{ X []nullable.Nullable[int] }",
+			"A.X (type argument 1): changed from string to int",
+		},
+		"type argument of a result": {
+			"type A int; func (A) Get() (_ nullable.Nullable[string]) { return }", "type A int; func (A) Get() (_ nullable.Nullable[int]) { return }",
+			"A.Get, result 1 (type argument 1): changed",
+		},
+		"type argument of an alias": {"type A = nullable.Nullable[string]", "type A = nullable.Nullable[int]", "A (type argument 1): changed"},
+
+		"refused spec":         {"type A int", "", "the new gen refuses the spec"},
+		"spec of a new kind":   {"", "type A int", errNeverGenerated.Error()},
+		"old code is outdated": {"func f() { nullable.Gone() }", "type A int", "the old code does not compile"},
+		"new code is invalid":  {"type A int", "type A int; type A int", "the new code does not compile"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			err := compare(fakeGen(t, c.old), fakeGen(t, c.new), project{}, "2", t.TempDir())
+			switch {
+			case c.want == "" && err != nil:
+				t.Errorf("the change is compatible, but got: %v", err)
+			case c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)):
+				t.Errorf("got %v, want %q", err, c.want)
+			}
+		})
+	}
+}
+
+const fakeHead = `package api
+import "github.com/oapi-codegen/nullable"
+var _ nullable.Nullable[int]
+`
+
+// fakeGen returns a program that writes Go declarations into the folder of --out. Without declarations, it refuses each spec.
+func fakeGen(t *testing.T, declarations string) string {
+	t.Helper()
+	script := "#!/bin/sh\necho refused >&2; exit 1\n"
+	if declarations != "" {
+		script = "#!/bin/sh\nmkdir \"$4\" && cat > \"$4/api.go\" <<'END'\n" + fakeHead + declarations + "\nEND\n"
+	}
+	gen := filepath.Join(t.TempDir(), "gen")
+	if err := os.WriteFile(gen, []byte(script), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	return gen
+}

@@ -1,0 +1,108 @@
+//go:build compat
+
+package generatedapi
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/cmd/server/tests/compat/internal/releases"
+	"github.com/onceberg/onceberg/internal/testkit/testproc"
+)
+
+var (
+	oldCommit = flag.String("old", releases.Latest(), "the commit for whose generated code the programs were written")
+	newCommit = flag.String("new", "", "the commit that generates the code again; empty selects this checkout")
+)
+
+func TestOwnSpecs(t *testing.T) { compareAll(t, ownProjects(t)) }
+
+func TestPublicSpecs(t *testing.T) { compareAll(t, publicProjects(t)) }
+
+// TestDescribedReferences checks the aliases against the gen of release 0.6. The latest release cannot show that
+// one is missing, because release 0.7 lacked most of them.
+func TestDescribedReferences(t *testing.T) {
+	p := projectOf("", filepath.Join(root, "tests/golden/cases/described-references/openapi.yaml"))
+	if err := compare(buildGen(t, "b254ba2e"), buildGen(t, *newCommit), p, "2", t.TempDir()); err != nil {
+		t.Error(err)
+	}
+}
+
+// compareAll compares the code of each project, with both versions of the models.
+func compareAll(t *testing.T, projects []project) {
+	oldGen := buildGen(t, *oldCommit)
+	newGen := buildGen(t, *newCommit)
+	for _, p := range projects {
+		for _, models := range []string{"1", "2"} {
+			t.Run(p.name+"/models-"+models, func(t *testing.T) {
+				t.Parallel()
+				err := compare(oldGen, newGen, p, models, t.TempDir())
+				if errors.Is(err, errNeverGenerated) && mayBeRefused(p) {
+					t.Skip(err)
+				}
+				if err != nil {
+					t.Error(err)
+				}
+			})
+		}
+	}
+}
+
+// mayBeRefused reports whether a project may be invalid, or need a new feature. Each release accepts Iceberg's spec, so a
+// mistake in the arguments of gen cannot skip all comparisons.
+func mayBeRefused(p project) bool { return !strings.HasPrefix(p.name, "iceberg/") }
+
+// buildGen returns the path of the gen of a commit. An empty commit selects this checkout.
+func buildGen(t *testing.T, commit string) string {
+	t.Helper()
+	source := root
+	if commit != "" {
+		var err error
+		if source, err = testproc.ReleaseSource(commit); err != nil {
+			t.Fatal(err)
+		}
+	}
+	gen := filepath.Join(t.TempDir(), "gen")
+	// Unlike "go build", "go run" keeps the linked program in the build cache.
+	if _, err := output(source, "go", "run", "-exec", "cp", "./cmd/gen", gen); err != nil {
+		t.Fatal(err)
+	}
+	return gen
+}
+
+var errNeverGenerated = errors.New("no program can use this spec, because the old gen refuses it")
+
+// compare generates a project with two programs, into an empty folder. It returns an error if a program for the code of oldGen
+// may fail with the code of newGen.
+func compare(oldGen, newGen string, p project, models, folder string) error {
+	generate := func(gen, out string) error {
+		_, err := output(p.folder, gen, slices.Concat(p.flags, []string{"--models", models, "--out", out, "--package", "api"})...)
+		return err
+	}
+	oldCode := filepath.Join(folder, "old")
+	newCode := filepath.Join(folder, "new")
+	if err := generate(oldGen, oldCode); err != nil {
+		return fmt.Errorf("%w: %w", errNeverGenerated, err)
+	}
+	if err := generate(newGen, newCode); err != nil {
+		return fmt.Errorf("the new gen refuses the spec: %w", err)
+	}
+
+	old, err := loadPackage(oldCode)
+	if err != nil {
+		return fmt.Errorf("the old code does not compile with this library: %w", err)
+	}
+	new, err := loadPackage(newCode)
+	if err != nil {
+		return fmt.Errorf("the new code does not compile: %w", err)
+	}
+	if breaks := findBreaks(old, new); len(breaks) > 0 {
+		return fmt.Errorf("incompatible changes:\n%s", strings.Join(breaks, "\n"))
+	}
+	return nil
+}

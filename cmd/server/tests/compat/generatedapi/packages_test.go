@@ -1,0 +1,67 @@
+//go:build compat
+
+package generatedapi
+
+import (
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/importer"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+)
+
+// root is the folder of this checkout.
+const root = "../../../../.."
+
+// loadPackage type-checks the Go files in a folder, with the library of this checkout.
+func loadPackage(folder string) (*types.Package, error) {
+	entries, err := os.ReadDir(folder)
+	if err != nil {
+		return nil, err
+	}
+	positions := token.NewFileSet()
+	var files []*ast.File
+	for _, entry := range entries {
+		file, err := parser.ParseFile(positions, filepath.Join(folder, entry.Name()), nil, parser.SkipObjectResolution)
+		if err != nil {
+			return nil, err
+		}
+		files = append(files, file)
+	}
+	checker := types.Config{Importer: importer.ForCompiler(positions, "gc", openExportData)}
+	return checker.Check("api", positions, files, nil)
+}
+
+// exportFiles has a func() (string, error) for each import path, which compiles that package once.
+var exportFiles sync.Map
+
+// openExportData opens the file in which the compiler describes a package.
+func openExportData(importPath string) (io.ReadCloser, error) {
+	compile, _ := exportFiles.LoadOrStore(importPath, sync.OnceValues(func() (string, error) {
+		return output(root, "go", "list", "-export", "-f", "{{.Export}}", importPath)
+	}))
+	file, err := compile.(func() (string, error))()
+	if err != nil {
+		return nil, err
+	}
+	return os.Open(strings.TrimSpace(file))
+}
+
+// output runs a program in a folder, and returns its standard output. The error has its standard error.
+func output(folder, program string, args ...string) (string, error) {
+	cmd := exec.Command(program, args...)
+	cmd.Dir = folder
+	out, err := cmd.Output()
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return "", fmt.Errorf("%s: %w\n%s", filepath.Base(program), err, exit.Stderr)
+	}
+	return string(out), err
+}
