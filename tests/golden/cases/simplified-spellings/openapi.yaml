@@ -29,4 +29,3 @@ components:
         owner: {allOf: [{$ref: "#/components/schemas/Person"}, {nullable: true}]}
         size: {oneOf: [{const: small}, {const: large}, {const: null}]}
         paper: {oneOf: [{type: string, enum: [plain, lined]}]}
-        pixels: {type: array, items: {type: array, items: {type: integer, format: uint8}}}
