@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/onceberg/onceberg/internal/testkit/interop"
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/internal/testkit/minioproc"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
@@ -34,11 +35,11 @@ func buildBucketProject(t *testing.T) *bucketProject {
 
 	p.reader.prepareTutorial()
 	tutorial := readFile(t, filepath.Join(interop.Root, "docs", "tutorial.md"))
-	p.reader.follow(between(t, tutorial, "## 1.", "## 6. Test the server"))
+	p.reader.Follow(manual.Between(t, tutorial, "## 1.", "## 6. Test the server"))
 	settings := strings.NewReplacer("http://127.0.0.1:9000", p.minio, "us-east-1", minioproc.Region,
 		"YOUR-ACCESS-KEY", minioproc.AccessKey, "YOUR-SECRET-KEY", minioproc.SecretKey)
-	p.reader.follow(settings.Replace(bucketSteps(t, "## Add the bucket", "## Try it")))
-	p.program = testproc.Build(t, p.reader.folder, ".")
+	p.reader.Follow(settings.Replace(bucketSteps(t, "## Add the bucket", "## Try it")))
+	p.program = testproc.Build(t, p.reader.Folder, ".")
 	return p
 }
 
@@ -65,7 +66,7 @@ func (p *bucketProject) startNode(t *testing.T, variables ...string) string {
 
 // command returns the command for a server with the variables of the pages, in an empty folder.
 func (p *bucketProject) command(t *testing.T, program string, variables ...string) *exec.Cmd {
-	script := p.reader.exports + `exec env "$@" "$0" -listen 127.0.0.1:0`
+	script := p.reader.Exports + `exec env "$@" "$0" -listen 127.0.0.1:0`
 	cmd := exec.Command("bash", append([]string{"-c", script, program}, variables...)...)
 	cmd.Dir = t.TempDir()
 	return cmd
@@ -81,15 +82,5 @@ func callS3(t *testing.T, method, url string) string {
 // bucketSteps returns the part of bucketPage between two headings.
 func bucketSteps(t *testing.T, from, to string) string {
 	t.Helper()
-	return between(t, readFile(t, filepath.Join(interop.Root, "docs", "tasks", bucketPage)), from, to)
-}
-
-func between(t *testing.T, page, from, to string) string {
-	t.Helper()
-	_, rest, _ := strings.Cut(page, from)
-	part, _, found := strings.Cut(rest, to)
-	if !found {
-		t.Fatalf("the page has no part from %q to %q", from, to)
-	}
-	return part
+	return manual.Between(t, readFile(t, filepath.Join(interop.Root, "docs", "tasks", bucketPage)), from, to)
 }

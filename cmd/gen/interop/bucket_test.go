@@ -17,6 +17,7 @@ import (
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/interop"
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/internal/testkit/minioproc"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
@@ -25,7 +26,7 @@ import (
 // TestS3PageIsShort counts all lines that a team adds, also imports and empty lines.
 func TestS3PageIsShort(t *testing.T) {
 	lines := 0
-	for _, block := range step.FindAllStringSubmatch(bucketSteps(t, "## Add the bucket", "## Try it"), -1) {
+	for _, block := range manual.Step.FindAllStringSubmatch(bucketSteps(t, "## Add the bucket", "## Try it"), -1) {
 		switch block[2] {
 		case "go":
 			lines += strings.Count(block[3], "\n")
@@ -55,18 +56,18 @@ func TestS3Starter(t *testing.T) {
 	p := buildBucketProject(t)
 	r := p.reader
 	// Without the endpoint and the region, PyIceberg would contact AWS.
-	expect(t, "GET "+r.url+"/v1/config", "", "", 200, `"client.region":"`+minioproc.Region+`","s3.endpoint":"`+p.minio+`"`)
+	expect(t, "GET "+r.URL+"/v1/config", "", "", 200, `"client.region":"`+minioproc.Region+`","s3.endpoint":"`+p.minio+`"`)
 	bin := t.TempDir()
 	runShell(t, interop.Root, `go build -o "$1" -ldflags=-s ./cmd/conform`, bin)
-	r.run("export PATH=" + bin + `:"$PATH"` + "\n")
-	r.follow(bucketSteps(t, "## Try it", "## In your own application"))
+	r.AddToPath(bin)
+	r.Follow(bucketSteps(t, "## Try it", "## In your own application"))
 
 	t.Run("pyiceberg", func(t *testing.T) {
 		suite := everydayPyIceberg
 		suite.Env = []string{
 			"PYICEBERG_CATALOG__INTEROP__TOKEN=alice-token", "AWS_ACCESS_KEY_ID=" + minioproc.AccessKey, "AWS_SECRET_ACCESS_KEY=" + minioproc.SecretKey,
 		}
-		start := func(*testing.T, interop.Run) interop.Server { return interop.Server{URL: r.url} }
+		start := func(*testing.T, interop.Run) interop.Server { return interop.Server{URL: r.URL} }
 		interop.RunSuite(t, interop.Subject{Name: "starter-bucket", Dots: true, Start: start}, suite)
 	})
 	t.Run("faults", p.checkFaults)
@@ -133,7 +134,7 @@ func (p *bucketProject) checkFaults(t *testing.T) {
 	expect(t, "GET "+table, "", "", 200, `"n":"1"`)
 	store.Restore()
 	expect(t, "POST "+table, key, fmt.Sprintf(commit, 2), 200, "")
-	expect(t, "GET "+p.reader.url+salesTables+"/faults", "", "", 200, `"n":"2"`)
+	expect(t, "GET "+p.reader.URL+salesTables+"/faults", "", "", 200, `"n":"2"`)
 
 	testkit.Wait(t, "only the files of one creation and three commits", func() bool {
 		return strings.Count(callS3(t, "GET", p.minio+"/lake?prefix=warehouse%2Ffaults"), "<Key>") == 4
@@ -153,7 +154,7 @@ func (p *bucketProject) checkWrongSettings(t *testing.T) {
 }
 
 func (p *bucketProject) checkLocations(t *testing.T) {
-	url := p.reader.url
+	url := p.reader.URL
 	expect(t, "POST "+url+salesTables, "", tableRequest("percent", "s3a://lake/warehouse/percent%20 é+/"), 200, "")
 	expect(t, "GET "+url+salesTables+"/percent", "", "", 200, "s3a://lake/")
 	if list := callS3(t, "GET", p.minio+"/lake?prefix=warehouse%2Fpercent"); !strings.Contains(list, "<Key>warehouse/percent%20 é+/metadata/") {
@@ -170,16 +171,17 @@ func (p *bucketProject) checkApp(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	r := &reader{t: t, folder: t.TempDir(), machine: strings.NewReplacer(), exports: p.reader.exports}
-	writeFile(t, r.folder+"/catalog.go", readFile(t, app+"/catalog.go"))
-	r.follow(bucketSteps(t, "## In your own application", "## What to watch for"))
-	writeFile(t, r.folder+"/overlay.json", fmt.Sprintf(`{"Replace": {%q: %q, %q: %q}}`,
-		app+"/catalog.go", r.folder+"/catalog.go", app+"/s3.go", p.reader.folder+"/s3.go"))
-	testproc.Output(t, interop.Command(t.Context(), app, "go", "build", "-ldflags=-s", "-overlay", r.folder+"/overlay.json", "-o", r.folder))
+	r := manual.NewReader(t)
+	r.Exports = p.reader.Exports
+	writeFile(t, r.Folder+"/catalog.go", readFile(t, app+"/catalog.go"))
+	r.Follow(bucketSteps(t, "## In your own application", "## What to watch for"))
+	writeFile(t, r.Folder+"/overlay.json", fmt.Sprintf(`{"Replace": {%q: %q, %q: %q}}`,
+		app+"/catalog.go", r.Folder+"/catalog.go", app+"/s3.go", p.reader.Folder+"/s3.go"))
+	testproc.Output(t, interop.Command(t.Context(), app, "go", "build", "-ldflags=-s", "-overlay", r.Folder+"/overlay.json", "-o", r.Folder))
 
 	callS3(t, "PUT", p.minio+"/app")
-	url, _ := testproc.Serve(t, p.command(t, r.folder+"/app", "CATALOG_BUCKET=app", "APP_SECRET=test", "APP_DSN="+testdb.Postgres(t).Database(t)))
-	r.run(`token=$(APP_SECRET=test ./app -token-for ana)
+	url, _ := testproc.Serve(t, p.command(t, r.Folder+"/app", "CATALOG_BUCKET=app", "APP_SECRET=test", "APP_DSN="+testdb.Postgres(t).Database(t)))
+	r.Run(`token=$(APP_SECRET=test ./app -token-for ana)
 		conform --strict --pause 1s --token "$token" ` + url + "/api\n")
 	if list := callS3(t, "GET", p.minio+"/app?max-keys=1"); !strings.Contains(list, ".metadata.json</Key>") {
 		t.Errorf("the application has not used the bucket: %s", list)

@@ -25,7 +25,7 @@ import (
 func (r *reader) push() (origin string) {
 	origin = r.t.TempDir()
 	// The virtual environment of Python is a link here, and is no part of the project.
-	runShell(r.t, r.folder, `git init -q -b main; git add -A -- . ':!.venv'
+	runShell(r.t, r.Folder, `git init -q -b main; git add -A -- . ':!.venv'
 		git -c user.name=reader -c user.email=reader@example.com commit -qm "Add the server"
 		git init -q --bare -b main "$1"; git push -q "$1" main`, origin)
 	return origin
@@ -132,8 +132,8 @@ func (r *reader) checkDockerfile(origin string) {
 		t.Fatal("the Dockerfile has no entry point")
 	}
 	server := exec.Command(root+entrypoint[0], append(entrypoint[1:], "-listen", "127.0.0.1:0")...) // the last flag wins
-	server.Dir = r.folder
+	server.Dir = r.Folder
 	url, _ := testproc.Serve(t, server)
-	r.run("curl -fsS " + url + "/readyz " + url + "/v1/namespaces -H 'Authorization: Bearer alice-new-token'")
-	r.checkOutput("ok\n" + `{"namespaces":[]...` + "\n")
+	r.Run("curl -fsS " + url + "/readyz " + url + "/v1/namespaces -H 'Authorization: Bearer alice-new-token'")
+	r.CheckOutput("ok\n" + `{"namespaces":[]...` + "\n")
 }

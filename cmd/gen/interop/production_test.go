@@ -59,9 +59,9 @@ func withCatalogServer(t *testing.T, d production.Deployment) production.Deploym
 // withStarter completes a deployment with the server of bucketPage, after a team has added its check of tokens.
 func withStarter(t *testing.T, d production.Deployment) production.Deployment {
 	p := buildBucketProject(t)
-	writeFile(t, filepath.Join(p.reader.folder, "auth.go"), readFile(t, "testdata/auth.go"))
-	p.reader.run("go mod tidy\n")
-	program := testproc.Build(t, p.reader.folder, ".")
+	writeFile(t, filepath.Join(p.reader.Folder, "auth.go"), readFile(t, "testdata/auth.go"))
+	p.reader.Run("go mod tidy\n")
+	program := testproc.Build(t, p.reader.Folder, ".")
 	key := d.Keycloak.PublicKey(t)
 	d.MinIO = p.minio
 	d.Node = func(at production.Addresses) *exec.Cmd {
