@@ -29,18 +29,35 @@ type bucketProject struct {
 // buildBucketProject starts MinIO, and follows the tutorial and bucketPage until the server runs on the bucket.
 func buildBucketProject(t *testing.T) *bucketProject {
 	t.Helper()
-	p := &bucketProject{reader: newReader(t), minio: minioproc.Start(t)}
-	callS3(t, "PUT", p.minio+"/lake")
 	isolateFromAWS(t)
-
-	p.reader.prepareTutorial()
+	r := newReader(t)
+	r.prepareTutorial()
 	tutorial := readFile(t, filepath.Join(interop.Root, "docs", "tutorial.md"))
-	p.reader.Follow(manual.Between(t, tutorial, "## 1.", "## 6. Test the server"))
+	r.Follow(manual.Between(t, tutorial, "## 1.", "## 6. Test the server"))
+	return addBucket(t, r)
+}
+
+// addBucket starts MinIO, and follows bucketPage until the reader's server runs on the bucket. Call isolateFromAWS first.
+func addBucket(t *testing.T, r *reader) *bucketProject {
+	t.Helper()
+	p := &bucketProject{reader: r, minio: minioproc.Start(t)}
+	callS3(t, "PUT", p.minio+"/lake")
 	settings := strings.NewReplacer("http://127.0.0.1:9000", p.minio, "us-east-1", minioproc.Region,
 		"YOUR-ACCESS-KEY", minioproc.AccessKey, "YOUR-SECRET-KEY", minioproc.SecretKey)
 	p.reader.Follow(settings.Replace(bucketSteps(t, "## Add the bucket", "## Try it")))
 	p.program = testproc.Build(t, p.reader.Folder, ".")
 	return p
+}
+
+// tryBucket follows the section of bucketPage that uses the bucket with PyIceberg and both suites.
+func (p *bucketProject) tryBucket(t *testing.T) {
+	t.Helper()
+	// Without the endpoint and the region, PyIceberg would contact AWS.
+	expect(t, "GET "+p.reader.URL+"/v1/config", "", "", 200, `"client.region":"`+minioproc.Region+`","s3.endpoint":"`+p.minio+`"`)
+	bin := t.TempDir()
+	runShell(t, interop.Root, `go build -o "$1" -ldflags=-s ./cmd/conform`, bin)
+	p.reader.AddToPath(bin)
+	p.reader.Follow(bucketSteps(t, "## Try it", "## In your own application"))
 }
 
 // isolateFromAWS keeps the SDKs of all child processes away from the machine's own account.

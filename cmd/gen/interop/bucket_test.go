@@ -55,12 +55,7 @@ func TestS3Starter(t *testing.T) {
 	interop.SkipIfShort(t) // make test-minio runs it
 	p := buildBucketProject(t)
 	r := p.reader
-	// Without the endpoint and the region, PyIceberg would contact AWS.
-	expect(t, "GET "+r.URL+"/v1/config", "", "", 200, `"client.region":"`+minioproc.Region+`","s3.endpoint":"`+p.minio+`"`)
-	bin := t.TempDir()
-	runShell(t, interop.Root, `go build -o "$1" -ldflags=-s ./cmd/conform`, bin)
-	r.AddToPath(bin)
-	r.Follow(bucketSteps(t, "## Try it", "## In your own application"))
+	p.tryBucket(t)
 
 	t.Run("pyiceberg", func(t *testing.T) {
 		suite := everydayPyIceberg

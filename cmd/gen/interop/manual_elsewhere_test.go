@@ -21,6 +21,14 @@ import (
 
 // This file runs the commands in the files that a reader has saved from docs/tasks/build-elsewhere.md.
 
+// buildElsewhere pushes the project, and runs its workflows and its Dockerfile in other folders.
+func (r *reader) buildElsewhere() {
+	r.t.Log("the workflows and the Dockerfile")
+	origin := r.push()
+	r.checkWorkflows(origin)
+	r.checkDockerfile(origin)
+}
+
 // push commits the project to a new bare repository, and returns its folder.
 func (r *reader) push() (origin string) {
 	origin = r.t.TempDir()

@@ -19,18 +19,16 @@ import (
 // TestStarterManual follows the tutorial and then each page in docs/tasks in one project, as a reader would.
 // Then it builds the project with all their changes in other places.
 func TestStarterManual(t *testing.T) {
-	r := followTasks(t, listTasks(t))
-	t.Log("the workflows and the Dockerfile")
-	origin := r.push()
-	r.checkWorkflows(origin)
-	r.checkDockerfile(origin)
+	r := newReader(t)
+	r.followTasks(tutorialFrom(t, "## 1."), listTasks(t))
+	r.buildElsewhere()
 }
 
 // TestStarterManualInReverse follows the tasks from the last to the first. So each pair of pages is tested in both orders.
 func TestStarterManualInReverse(t *testing.T) {
 	tasks := listTasks(t)
 	slices.Reverse(tasks)
-	followTasks(t, tasks)
+	newReader(t).followTasks(tutorialFrom(t, "## 1."), tasks)
 }
 
 // listTasks returns the pages that continue the tutorial, in the order of the manual's index.
@@ -54,16 +52,20 @@ func listTasks(t *testing.T) []string {
 	})
 }
 
-// followTasks follows the tutorial and some tasks in a new project.
-func followTasks(t *testing.T, tasks []string) *reader {
+// tutorialFrom returns the steps of the tutorial from a heading on.
+func tutorialFrom(t *testing.T, heading string) string {
 	t.Helper()
-	r := newReader(t)
+	return manual.Between(t, manual.Read(t, interop.Root, "docs/tutorial.md"), heading, "## Next steps")
+}
+
+// followTasks follows the steps of the tutorial, and then some tasks.
+func (r *reader) followTasks(tutorial string, tasks []string) {
 	r.prepareTutorial()
-	for _, page := range append([]string{filepath.Join(interop.Root, "docs", "tutorial.md")}, tasks...) {
-		t.Log(filepath.Base(page))
-		r.Follow(readFile(t, page))
+	r.Follow(tutorial)
+	for _, page := range tasks {
+		r.t.Log(filepath.Base(page))
+		r.Follow(readFile(r.t, page))
 	}
-	return r
 }
 
 // TestStarterManualKeepsOapiCodegen follows the only task that starts in a folder of its own.

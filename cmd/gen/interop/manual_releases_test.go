@@ -1,0 +1,28 @@
+//go:build interop
+
+package interop_test
+
+import (
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit/interop"
+)
+
+// TestTasksOnEarlierStarters follows the tasks with the servers that "gen init" of earlier releases writes, and with the
+// current library. A team keeps these files for years, so a page may use only the names and lines that all of them have.
+func TestTasksOnEarlierStarters(t *testing.T) {
+	interop.SkipIfShort(t)
+	isolateFromAWS(t)
+	for _, commit := range []string{"b254ba2e", "01f9ed2d"} { // 0.6 and 0.7
+		t.Run(commit, func(t *testing.T) {
+			r := newReader(t)
+			r.InitWithRelease(commit)
+			r.UpgradeLibrary(interop.Root)
+
+			r.followTasks(tutorialFrom(t, "## 2."), listTasks(t))
+			r.buildElsewhere()
+			t.Log(bucketPage)
+			addBucket(t, r).tryBucket(t)
+		})
+	}
+}
