@@ -20,8 +20,8 @@ const omission = "// ...\n"
 // historyPages are the only pages about earlier releases.
 var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md"}
 
-// TestDocumentedCode checks that the Go code of the manual is part of compiled code. Package compat compiles
-// that of the upgrade page.
+// TestDocumentedCode checks that the Go code of the manual is part of compiled code. Package compat performs
+// the steps of the upgrade page.
 func TestDocumentedCode(t *testing.T) {
 	t.Parallel()
 	// TestReadme compiles the code of the README, so other pages may repeat it.

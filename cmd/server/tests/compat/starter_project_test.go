@@ -1,0 +1,125 @@
+//go:build compat
+
+package compat
+
+import (
+	"net/http"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/manual"
+)
+
+// These are the tokens of the manual's users. Bob may only read.
+const alice, bob = "alice-token", "bob-token"
+
+const (
+	users     = `var users = map[string]string{"alice-token": "alice", "bob-token": "bob"}`
+	usersDiff = "-var users = map[string]string{}\n+" + users + "\n"
+
+	viewRequest = `{"name":"v",` + schema + `,"properties":{},"view-version":{"version-id":1,"timestamp-ms":1,"schema-id":0,"summary":{},
+		"default-namespace":["sales"],"representations":[{"type":"sql","sql":"SELECT 1","dialect":"spark"}]}}`
+	salesRequest = `{"namespace":["sales"],"properties":{"owner":"alice"}}`
+	ordersPath   = "/v1/namespaces/sales/tables/orders"
+)
+
+// starterProject is a team's project that "gen init" of a release has written. Its commands find the current gen.
+type starterProject struct {
+	*manual.Reader
+	t       *testing.T
+	release release
+	// addedLines has parts of the lines that the team has added to the files of "gen init".
+	addedLines []string
+	// key is the idempotency key of the request that has created the namespace.
+	key string
+	// stored has the responses of the released server by their paths.
+	stored map[string]string
+}
+
+func newStarterProject(t *testing.T, r release) *starterProject {
+	p := &starterProject{Reader: manual.NewReader(t), t: t, release: r, key: uuid.Must(uuid.NewV7()).String()}
+	p.InitWithRelease(r.commit)
+	p.AddToPath(current.programs)
+	return p
+}
+
+// protectWithTasks adds the tutorial's users, and follows the release's own page about rights. The server then runs.
+func protectWithTasks(p *starterProject) {
+	p.Edit("auth.go", usersDiff)
+	p.Follow(manual.Read(p.t, p.release.source, "docs/tasks/authenticate.md"))
+	p.addedLines = []string{users, "config.Authorize = authorize", `return "alice-token"`}
+}
+
+// protectWithoutTasks is for releases whose manual has no steps, but says to fill users and to set Config.Authorize.
+// newGuard is the start of the line that creates the guard.
+func protectWithoutTasks(usersFile, newGuard string) func(*starterProject) {
+	return func(p *starterProject) {
+		p.Edit(usersFile, usersDiff)
+		p.Edit("server.go", "-\t"+newGuard+", runtime.Config{Mode: runtime.ModeTransactional})\n"+
+			"+\t"+newGuard+", runtime.Config{Mode: runtime.ModeTransactional, Authorize: authorize})\n")
+		page := manual.Read(p.t, current.source, "docs/tasks/authenticate.md")
+		p.Follow(manual.Between(p.t, page, "## Check rights", "Set the function"))
+		p.addedLines = []string{users, "Authorize: authorize"}
+		p.RestartServer()
+	}
+}
+
+// expect sends a request such as "GET /path" with a token, and returns the body of the response.
+func (p *starterProject) expect(token, request, body string, status int, headers ...string) string {
+	p.t.Helper()
+	method, path, _ := strings.Cut(request, " ")
+	got, text := testkit.Call(p.t, method, p.URL+path, body, append(headers, "Authorization", "Bearer "+token)...)
+	if got != status {
+		p.t.Errorf("%s with the token %q: got %d %s, want %d", request, token, got, text, status)
+	}
+	return text
+}
+
+// storeData creates a namespace with a key, a table with a snapshot, and a view if the server has views.
+func (p *starterProject) storeData() {
+	p.expect(alice, "POST /v1/namespaces", salesRequest, http.StatusOK, "Idempotency-Key", p.key)
+	p.expect(alice, "POST /v1/namespaces/sales/tables", `{"name":"orders",`+schema+`}`, http.StatusOK)
+	p.expect(alice, "POST "+ordersPath, `{"requirements":[],"updates":[
+		{"action":"add-snapshot","snapshot":{"snapshot-id":1,"sequence-number":1,"timestamp-ms":1,"manifest-list":"1.avro",
+		"summary":{"operation":"append"}}},{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":1}]}`, http.StatusOK)
+	paths := []string{ordersPath}
+	if p.release.commit != "865bd0a" {
+		p.expect(alice, "POST /v1/namespaces/sales/views", viewRequest, http.StatusOK)
+		paths = append(paths, "/v1/namespaces/sales/views/v")
+	}
+
+	p.stored = map[string]string{}
+	for _, path := range paths {
+		p.stored[path] = p.expect(alice, "GET "+path, "", http.StatusOK)
+	}
+	p.checkDataAndRights()
+}
+
+// checkDataAndRights checks that the running server has the data and the record of storeData, and the team's rights.
+func (p *starterProject) checkDataAndRights() {
+	t := p.t
+	t.Helper()
+	p.expect("", "GET "+ordersPath, "", http.StatusUnauthorized)
+	p.expect("", "DELETE "+ordersPath, "", http.StatusUnauthorized)
+	p.expect(bob, "DELETE "+ordersPath, "", http.StatusForbidden)
+
+	type loaded struct {
+		Location string `json:"metadata-location"`
+		Metadata any
+	}
+	for path, stored := range p.stored {
+		got := p.expect(bob, "GET "+path, "", http.StatusOK)
+		if !reflect.DeepEqual(testkit.Decode[loaded](t, got), testkit.Decode[loaded](t, stored)) {
+			t.Errorf("%s has changed from\n%s\nto\n%s", path, stored, got)
+		}
+	}
+	if got := p.expect(bob, "GET /v1/namespaces/sales", "", http.StatusOK); !strings.Contains(got, `"owner":"alice"`) {
+		t.Errorf("the namespace has lost its property: %s", got)
+	}
+	// Without its record, the retry would get 409.
+	p.expect(alice, "POST /v1/namespaces", salesRequest, http.StatusOK, "Idempotency-Key", p.key)
+}

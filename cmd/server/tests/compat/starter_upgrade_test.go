@@ -1,0 +1,127 @@
+//go:build compat
+
+package compat
+
+import (
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
+	"github.com/onceberg/onceberg/internal/testkit/manual"
+)
+
+// TestStarterUpgrade follows docs/upgrade.md with the server that "gen init" of each release writes. The team has added tokens
+// and rights before its first commit, so its history cannot tell its own lines from those of "gen init".
+func TestStarterUpgrade(t *testing.T) {
+	t.Parallel()
+	for _, starter := range []struct {
+		commit string
+		// protect adds tokens and rights, as the manual of the release says.
+		protect func(*starterProject)
+		// upgrade follows the page's section for the release. It is nil if the server lacks nothing.
+		upgrade func(*starterProject)
+	}{
+		{"865bd0a", protectWithoutTasks("server.go", "s.guard, s.closeGuard, err = sqlguard.New(ctx, s.db"), (*starterProject).move},
+		{"86d6441", protectWithoutTasks("auth.go", "guard, closeGuard, err := sqlguard.New(ctx, db"), (*starterProject).move},
+		{"53398fde", protectWithTasks, (*starterProject).move},
+		{"b254ba2e", protectWithTasks, (*starterProject).patch},
+		{"01f9ed2d", protectWithTasks, nil},
+	} {
+		// The releases run one after another, so that "go generate" compiles the generator only once.
+		t.Run(starter.commit, func(t *testing.T) {
+			p := newStarterProject(t, releaseOf(t, starter.commit))
+			starter.protect(p)
+			p.Run("git init -q; git add -A; git -c user.name=team -c user.email=team@example.com -c commit.gpgsign=false commit -qm first")
+			p.storeData()
+
+			p.UpgradeLibrary(current.source)
+			p.RestartServer()
+			p.checkDataAndRights()
+
+			if starter.upgrade != nil {
+				starter.upgrade(p)
+				p.checkDataAndRights()
+			}
+			p.checkNothingIsLacking()
+		})
+	}
+}
+
+// upgradeSteps returns the part of the upgrade page between two texts.
+func (p *starterProject) upgradeSteps(from, to string) string {
+	return manual.Between(p.t, manual.Read(p.t, current.source, "docs/upgrade.md"), from, to)
+}
+
+// patch applies the page's patch. It checks first that the patch refuses to replace a line of the team.
+func (p *starterProject) patch() {
+	steps := p.upgradeSteps("### Patch a server of 0.6", "\n### ")
+	command := manual.Step.FindStringSubmatch(steps)[3]
+	views := manual.Read(p.t, p.Folder, "views.go")
+	p.Save("views.go", strings.Replace(views, "s.files.NewLocation()", `s.files.NewLocation()+"-view"`, 1))
+	p.Run("git add -A\nif " + command + "then exit 1; fi\ngit diff --exit-code")
+
+	// A line at the top of a patched function, such as a check of rights, is no obstacle.
+	const teamLine = "\t// The team has added this line.\n"
+	p.Save("views.go", strings.Replace(views, "\tview, err := metadata.CreateView", teamLine+"\tview, err := metadata.CreateView", 1))
+	p.Follow(steps)
+	if !strings.Contains(manual.Read(p.t, p.Folder, "views.go"), teamLine) {
+		p.t.Error("the patch has removed a line of the team")
+	}
+	p.RestartServer()
+}
+
+// move follows the steps to a new server. Between them, it does what the page's sentences tell the reader.
+func (p *starterProject) move() {
+	const (
+		heading    = "### Move to a new server"
+		newServer  = "`gen init` writes a server only if"
+		ownChanges = "That list is not Go code"
+	)
+	p.Save("billing/billing.go", "// Package billing belongs to the team.\npackage billing\n")
+	p.Machine = strings.NewReplacer("../onceberg", "'"+current.source+"'", "53398fde", p.release.commit)
+	p.Follow(p.upgradeSteps(heading, newServer))
+	p.Run("mv billing _old")
+	if p.release.commit == "865bd0a" {
+		p.Run("mv internal _old")
+	}
+	p.Follow(p.upgradeSteps(newServer, ownChanges))
+
+	p.Run("test -e billing/billing.go; if go build -o /dev/null .; then exit 1; fi")
+	if !strings.Contains(p.Output, "changes.go") {
+		p.t.Errorf("the server must not build while the list exists, but the error is:\n%s", p.Output)
+	}
+	changes := manual.Read(p.t, p.Folder, "changes.go")
+	for _, line := range p.addedLines {
+		if !strings.Contains(changes, line) {
+			p.t.Errorf("the list lacks the team's line %q:\n%s", line, changes)
+		}
+	}
+
+	p.Edit("auth.go", usersDiff)
+	p.Follow(p.upgradeSteps(ownChanges, "\n## "))
+}
+
+// checkNothingIsLacking checks the abilities that the page's table promises after its steps.
+func (p *starterProject) checkNothingIsLacking() {
+	t := p.t
+	testkit.CallOK(t, "GET", p.URL+"/healthz", "")
+
+	outside := t.TempDir()
+	link := filepath.Join(p.Folder, "data", "link")
+	check(t, os.Symlink(outside, link))
+	p.expect(alice, "POST /v1/namespaces/sales/tables", `{"name":"linked","location":"`+link+`/t",`+schema+`}`, http.StatusBadRequest)
+
+	inside := filepath.Join(p.Folder, "data", "gold")
+	p.expect(alice, "POST /v1/namespaces", `{"namespace":["gold"],"properties":{"location":"`+outside+`"}}`, http.StatusBadRequest)
+	p.expect(alice, "POST /v1/namespaces", `{"namespace":["gold"],"properties":{"location":"`+inside+`"}}`, http.StatusOK)
+	p.expect(alice, "POST /v1/namespaces/gold/properties", `{"updates":{"location":"`+outside+`"}}`, http.StatusBadRequest)
+	for kind, body := range map[string]string{"tables": `{"name":"t",` + schema + `}`, "views": viewRequest} {
+		got := p.expect(alice, "POST /v1/namespaces/gold/"+kind, body, http.StatusOK)
+		if !strings.Contains(got, `"location":"`+inside+"/") {
+			t.Errorf("new %s are not in the location of their namespace: %s", kind, got)
+		}
+	}
+}
