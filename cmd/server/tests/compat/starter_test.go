@@ -14,7 +14,7 @@ import (
 )
 
 // TestUpgradeOfInit commits to one table with the server that 865bd0a's "gen init" wrote, then with that server after the
-// steps to which docs/upgrade.md points, and then with a new server.
+// steps "Keep your code" of the upgrade page of 0.4, and then with a new server.
 func TestUpgradeOfInit(t *testing.T) {
 	t.Parallel()
 	baseline, data, commits := releaseOf(t, "865bd0a"), t.TempDir(), 0

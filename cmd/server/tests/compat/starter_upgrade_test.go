@@ -18,20 +18,21 @@ import (
 func TestStarterUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, starter := range []struct {
-		commit string
+		name, commit string
 		// protect adds tokens and rights, as the manual of the release says.
 		protect func(*starterProject)
 		// upgrade follows the page's section for the release. It is nil if the server lacks nothing.
 		upgrade func(*starterProject)
 	}{
-		{"865bd0a", protectWithoutTasks("server.go", "s.guard, s.closeGuard, err = sqlguard.New(ctx, s.db"), (*starterProject).move},
-		{"86d6441", protectWithoutTasks("auth.go", "guard, closeGuard, err := sqlguard.New(ctx, db"), (*starterProject).move},
-		{"53398fde", protectWithTasks, (*starterProject).move},
-		{"b254ba2e", protectWithTasks, (*starterProject).patch},
-		{"01f9ed2d", protectWithTasks, nil},
+		{"move 0.3", "865bd0a", protectWithoutTasks("server.go", "s.guard, s.closeGuard, err = sqlguard.New(ctx, s.db"), (*starterProject).move},
+		{"move 0.4", "86d6441", protectWithoutTasks("auth.go", "guard, closeGuard, err := sqlguard.New(ctx, db"), (*starterProject).move},
+		{"move 0.5", "53398fde", protectWithTasks, (*starterProject).move},
+		{"move 0.6", "b254ba2e", protectWithTasks, (*starterProject).move},
+		{"patch 0.6", "b254ba2e", protectWithTasks, (*starterProject).patch},
+		{"keep 0.7", "01f9ed2d", protectWithTasks, nil},
 	} {
 		// The releases run one after another, so that "go generate" compiles the generator only once.
-		t.Run(starter.commit, func(t *testing.T) {
+		t.Run(starter.name, func(t *testing.T) {
 			p := newStarterProject(t, releaseOf(t, starter.commit))
 			starter.protect(p)
 			p.Run("git init -q; git add -A; git -c user.name=team -c user.email=team@example.com -c commit.gpgsign=false commit -qm first")
