@@ -34,6 +34,8 @@ type starterProject struct {
 	release release
 	// addedLines has parts of the lines that the team has added to the files of "gen init".
 	addedLines []string
+	// hasTokenFile is true if the server reads its tokens from tokens.json.
+	hasTokenFile bool
 	// key is the idempotency key of the request that has created the namespace.
 	key string
 	// stored has the responses of the released server by their paths.
@@ -52,6 +54,7 @@ func protectWithTasks(p *starterProject) {
 	p.Edit("auth.go", usersDiff)
 	p.Follow(manual.Read(p.t, p.release.source, "docs/tasks/authenticate.md"))
 	p.addedLines = []string{users, "config.Authorize = authorize", `return "alice-token"`}
+	p.hasTokenFile = true
 }
 
 // protectWithoutTasks is for releases whose manual has no steps, but says to fill users and to set Config.Authorize.
@@ -106,6 +109,9 @@ func (p *starterProject) checkDataAndRights() {
 	p.expect("", "GET "+ordersPath, "", http.StatusUnauthorized)
 	p.expect("", "DELETE "+ordersPath, "", http.StatusUnauthorized)
 	p.expect(bob, "DELETE "+ordersPath, "", http.StatusForbidden)
+	if p.hasTokenFile {
+		p.expect("alice-new-token", "GET "+ordersPath, "", http.StatusOK) // only the file has this token
+	}
 
 	type loaded struct {
 		Location string `json:"metadata-location"`

@@ -81,16 +81,25 @@ func (p *starterProject) move() {
 		newServer  = "`gen init` writes a server only if"
 		ownChanges = "That list is not Go code"
 	)
-	p.Save("billing/billing.go", "// Package billing belongs to the team.\npackage billing\n")
+	p.Save("internal/billing/billing.go", "// Package billing belongs to the team.\npackage billing\n")
+	p.Save("own notes.go", "package main\n")
+	if p.release.commit == "865bd0a" { // a new server has a file with this name
+		const line = "// The team has written this file.\n"
+		p.Save("views.go", "package main\n\n"+line)
+		p.addedLines = append(p.addedLines, line)
+	}
+	moveAside := manual.Step.FindStringSubmatch(p.upgradeSteps(heading, newServer))[3]
+	p.Run("if " + strings.ReplaceAll(moveAside, "../onceberg", "no-clone") + "then exit 1; fi\ntest -e server.go")
+
 	p.Machine = strings.NewReplacer("../onceberg", "'"+current.source+"'", "53398fde", p.release.commit)
 	p.Follow(p.upgradeSteps(heading, newServer))
-	p.Run("mv billing _old")
-	if p.release.commit == "865bd0a" {
-		p.Run("mv internal _old")
-	}
+	p.Run("mv internal _old")
 	p.Follow(p.upgradeSteps(newServer, ownChanges))
 
-	p.Run("test -e billing/billing.go; if go build -o /dev/null .; then exit 1; fi")
+	// A second run must not replace the team's files in _old by the new ones.
+	p.Run("cp -R _old _before\nif " + p.Machine.Replace(moveAside) + "then exit 1; fi\ndiff -r _old _before")
+
+	p.Run("test -e internal/billing/billing.go; test -e 'own notes.go'; if go build -o /dev/null .; then exit 1; fi")
 	if !strings.Contains(p.Output, "changes.go") {
 		p.t.Errorf("the server must not build while the list exists, but the error is:\n%s", p.Output)
 	}
@@ -102,6 +111,9 @@ func (p *starterProject) move() {
 	}
 
 	p.Edit("auth.go", usersDiff)
+	if strings.Contains(changes, "+\treadTokens()") {
+		p.Edit("main.go", " \tflag.Parse()\n+\treadTokens()\n")
+	}
 	p.Follow(p.upgradeSteps(ownChanges, "\n## "))
 }
 
