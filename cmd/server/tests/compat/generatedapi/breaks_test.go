@@ -11,10 +11,26 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// findBreaks returns a line for each change after which a program for the old package may stop working. It adds
-// variables to both packages.
-func findBreaks(old, new *types.Package) []string {
-	breaks := findFirstUnexportedFields(old, new)
+// rule returns a line for each change of one kind after which a program for the old package may stop working.
+type rule func(old, new *types.Package) []string
+
+var (
+	// rulesExceptMerges accepts an alias in place of a type, also if it leads to another old type.
+	rulesExceptMerges = []rule{findIncompatibleChanges, findChangedJSONTags, findFirstUnexportedFields, findFirstOpaqueFields}
+	allRules          = append([]rule{findMergedTypes}, rulesExceptMerges...)
+)
+
+// findBreaks returns the sorted lines of all rules.
+func findBreaks(old, new *types.Package, rules []rule) (breaks []string) {
+	for _, find := range rules {
+		breaks = append(breaks, find(old, new)...)
+	}
+	slices.Sort(breaks)
+	return breaks
+}
+
+// findIncompatibleChanges returns a line for each change that apidiff rejects. It adds variables to both packages.
+func findIncompatibleChanges(old, new *types.Package) (breaks []string) {
 	declareTypeArguments(old)
 	declareTypeArguments(new)
 	for _, change := range apidiff.Changes(old, new).Changes {
@@ -22,44 +38,44 @@ func findBreaks(old, new *types.Package) []string {
 			breaks = append(breaks, change.Message)
 		}
 	}
-	slices.Sort(breaks)
 	return breaks
 }
 
-// findFirstUnexportedFields returns a line for each struct that had only exported fields, and now has another one.
-// apidiff accepts that change, but cmp.Diff panics for such a struct.
-func findFirstUnexportedFields(old, new *types.Package) (breaks []string) {
+// findMergedTypes returns a line for each type of the old package that is now the same as another type. apidiff accepts
+// that change, but a type switch with a case for both types no longer compiles.
+func findMergedTypes(old, new *types.Package) (breaks []string) {
+	firstNames := map[types.Type]string{} // the first old name of each new type
 	for _, name := range old.Scope().Names() {
-		before := exportedStruct(old, name)
-		after := exportedStruct(new, name)
-		if before == nil || after == nil || unexportedField(before) != "" {
+		before := exportedType(old, name)
+		after := exportedType(new, name)
+		if after == nil || !isDefinedIn(old, before) {
 			continue
 		}
-		if field := unexportedField(after); field != "" {
-			breaks = append(breaks, fmt.Sprintf("%s.%s: new unexported field in a struct that had none", name, field))
+		switch first := firstNames[after]; {
+		case !isDefinedIn(new, after):
+			breaks = append(breaks, fmt.Sprintf("%s: now the same type as %s", name, types.TypeString(after, types.RelativeTo(new))))
+		case first == "":
+			firstNames[after] = name
+		case !types.Identical(before, exportedType(old, first)):
+			breaks = append(breaks, fmt.Sprintf("%s: now the same type as %s", name, first))
 		}
 	}
 	return breaks
 }
 
-// exportedStruct returns the struct that a package exports under a name, or nil.
-func exportedStruct(pkg *types.Package, name string) *types.Struct {
+// exportedType returns the type that a package exports under a name, or nil. It follows aliases.
+func exportedType(pkg *types.Package, name string) types.Type {
 	typeName, ok := pkg.Scope().Lookup(name).(*types.TypeName)
 	if !ok || !typeName.Exported() {
 		return nil
 	}
-	structure, _ := typeName.Type().Underlying().(*types.Struct)
-	return structure
+	return types.Unalias(typeName.Type())
 }
 
-// unexportedField returns the name of the first unexported field, or "".
-func unexportedField(structure *types.Struct) string {
-	for field := range structure.Fields() {
-		if !field.Exported() {
-			return field.Name()
-		}
-	}
-	return ""
+// isDefinedIn reports whether a type definition of the package has created t.
+func isDefinedIn(pkg *types.Package, t types.Type) bool {
+	named, ok := t.(*types.Named)
+	return ok && named.Obj().Pkg() == pkg
 }
 
 // declareTypeArguments adds a variable to a package for each type argument in its API. apidiff compares an imported type

@@ -48,13 +48,45 @@ func TestComparison(t *testing.T) {
 		},
 		"type argument of an alias": {"type A = nullable.Nullable[string]", "type A = nullable.Nullable[int]", "A (type argument 1): changed"},
 
+		"merged structs":        {"type A struct{ X int }; type B struct{ X int }", "type A = B; type B struct{ X int }", "B: now the same type as A"},
+		"merged in a new type":  {"type A int; type B int", "type A = C; type B = C; type C int", "B: now the same type as A"},
+		"merged with string":    {"type A string", "type A = string", "A: now the same type as string"},
+		"merged with a slice":   {"type A []B; type B int", "type A = []B; type B int", "A: now the same type as []B"},
+		"merged with an import": {"type A map[string][]string", "type A = url.Values", "A: now the same type as net/url.Values"},
+		"reversed alias":        {"type A = B; type B int", "type A int; type B = A", ""},
+		"split type":            {"type A = B; type B int", "type A int; type B int", "changed"},
+
+		"other json name":   {"type A struct{ X int `json:\"x\"` }", "type A struct{ X int `json:\"y\"` }", `A.X: json tag changed from "x" to "y"`},
+		"other json option": {"type A struct{ X int `json:\"x,omitempty\"` }", "type A struct{ X int `json:\"x\"` }", "A.X: json tag changed"},
+		"first json tag":    {"type A struct{ X int }", "type A = B; type B struct{ X int `json:\"-\"` }", "A.X: json tag changed"},
+		"json tag in an inline struct": {
+			"type A struct{ X []struct{ Y int `json:\"y\"` } }", "type A struct{ X []struct{ Y int `json:\"z\"` } }", "A.X: changed",
+		},
+		"tags beside json": {"type A struct{ X int `json:\"x\"` }", "type A struct{ W int `json:\"w\"`; X int `json:\"x\" a:\"b\"` }", ""},
+
+		"opaque field":          {"type A struct{ X int }", "type A struct{ X int; Y B }; type B struct{ z int }", "A.Y: its type has unexported"},
+		"opaque imported field": {"type A struct{ X int }", "type A struct{ X int; Y *url.URL }", "A.Y: its type has unexported"},
+		"opaque element": {
+			"type A struct{ X []int }", "type A struct{ X []int; Y nullable.Nullable[[]struct{ z int }] }", "A.Y: its type has unexported",
+		},
+		"Equal only for pointers": {
+			"type A struct{}", "type A struct{ Y B }; type B struct{ z int }; func (*B) Equal(*B) bool { return true }", "A.Y: its type has unexported",
+		},
+		"Equal for another type": {
+			"type A struct{}", "type A struct{ Y B }; type B struct{ z int }; func (B) Equal(int) bool { return true }", "A.Y: its type has unexported",
+		},
+		"opaque field beside Equal": {"type A struct{ X time.Time }", "type A struct{ X time.Time; Y url.URL }", "A.Y: its type has unexported"},
+		"field with Equal":          {"type A struct{ X int }", "type A struct{ X int; Y time.Time; Z *time.Time }", ""},
+		"second opaque field":       {"type A struct{ X url.URL }", "type A struct{ X, Y url.URL }", ""},
+		"recursive field":           {"type A struct{ X int }", "type A struct{ X int; Y *A }", ""},
+
 		"refused spec":         {"type A int", "", "the new gen refuses the spec"},
 		"spec of a new kind":   {"", "type A int", errNeverGenerated.Error()},
 		"old code is outdated": {"func f() { nullable.Gone() }", "type A int", "the old code does not compile"},
 		"new code is invalid":  {"type A int", "type A int; type A int", "the new code does not compile"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := compare(fakeGen(t, c.old), fakeGen(t, c.new), project{}, "2", t.TempDir())
+			err := compare(fakeGen(t, c.old), fakeGen(t, c.new), project{}, "2", t.TempDir(), allRules)
 			switch {
 			case c.want == "" && err != nil:
 				t.Errorf("the change is compatible, but got: %v", err)
@@ -66,8 +98,10 @@ func TestComparison(t *testing.T) {
 }
 
 const fakeHead = `package api
-import "github.com/oapi-codegen/nullable"
+import ("github.com/oapi-codegen/nullable"; "net/url"; "time")
 var _ nullable.Nullable[int]
+var _ url.URL
+var _ time.Time
 `
 
 // fakeGen returns a program that writes Go declarations into the folder of --out. Without declarations, it refuses each spec.

@@ -25,10 +25,11 @@ func TestOwnSpecs(t *testing.T) { compareAll(t, ownProjects(t)) }
 func TestPublicSpecs(t *testing.T) { compareAll(t, publicProjects(t)) }
 
 // TestDescribedReferences checks the aliases against the gen of release 0.6. The latest release cannot show that
-// one is missing, because release 0.7 lacked most of them.
+// one is missing, because release 0.7 lacked most of them. That release has also merged the copies with their
+// targets. Its types stay, so this test accepts merged types.
 func TestDescribedReferences(t *testing.T) {
 	p := projectOf("", filepath.Join(root, "tests/golden/cases/described-references/openapi.yaml"))
-	if err := compare(buildGen(t, "b254ba2e"), buildGen(t, *newCommit), p, "2", t.TempDir()); err != nil {
+	if err := compare(buildGen(t, "b254ba2e"), buildGen(t, *newCommit), p, "2", t.TempDir(), rulesExceptMerges); err != nil {
 		t.Error(err)
 	}
 }
@@ -41,7 +42,7 @@ func compareAll(t *testing.T, projects []project) {
 		for _, models := range []string{"1", "2"} {
 			t.Run(p.name+"/models-"+models, func(t *testing.T) {
 				t.Parallel()
-				err := compare(oldGen, newGen, p, models, t.TempDir())
+				err := compare(oldGen, newGen, p, models, t.TempDir(), allRules)
 				if errors.Is(err, errNeverGenerated) && mayBeRefused(p) {
 					t.Skip(err)
 				}
@@ -79,7 +80,7 @@ var errNeverGenerated = errors.New("no program can use this spec, because the ol
 
 // compare generates a project with two programs, into an empty folder. It returns an error if a program for the code of oldGen
 // may fail with the code of newGen.
-func compare(oldGen, newGen string, p project, models, folder string) error {
+func compare(oldGen, newGen string, p project, models, folder string, rules []rule) error {
 	generate := func(gen, out string) error {
 		_, err := output(p.folder, gen, slices.Concat(p.flags, []string{"--models", models, "--out", out, "--package", "api"})...)
 		return err
@@ -101,7 +102,7 @@ func compare(oldGen, newGen string, p project, models, folder string) error {
 	if err != nil {
 		return fmt.Errorf("the new code does not compile: %w", err)
 	}
-	if breaks := findBreaks(old, new); len(breaks) > 0 {
+	if breaks := findBreaks(old, new, rules); len(breaks) > 0 {
 		return fmt.Errorf("incompatible changes:\n%s", strings.Join(breaks, "\n"))
 	}
 	return nil
