@@ -11,6 +11,7 @@ import (
 )
 
 // addEarlierNames appends the names of release 0.6 that the files lack to the models, as deprecated aliases.
+// It omits the names that the team declares in the output folder.
 func (a *Analysis) addEarlierNames(files []emit.File) error {
 	models := slices.IndexFunc(files, func(f emit.File) bool { return f.Name == "models.gen.go" })
 	if models < 0 {
@@ -20,7 +21,11 @@ func (a *Analysis) addEarlierNames(files []emit.File) error {
 	if oldFiles == nil {
 		return nil
 	}
-	aliases, err := earlier.Aliases(oldFiles, files)
+	team, err := earlier.ReadTeamNames(a.config.Out, a.config.Package)
+	if err != nil {
+		return err
+	}
+	aliases, err := earlier.Aliases(oldFiles, files, team)
 	files[models].Text = append(files[models].Text, aliases...)
 	return err
 }

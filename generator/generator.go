@@ -74,6 +74,7 @@ func Analyze(spec []byte, c Config) (*Analysis, error) { return analyze(spec, c,
 // targets of the overlays.
 func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 	used := DefaultConfig()
+	used.Out = "" // no folder has this name, so no file on disk affects the comparison
 	used.Spec = c.Spec
 	used.Header = c.Header
 	used.Only = c.Only
@@ -167,7 +168,7 @@ func (a *Analysis) plan(skipInvalidRules bool) (err error) {
 }
 
 // Render returns the generated files. If the Go type of a schema would not compile, Render makes the schema raw JSON, and
-// adds the repair and a warning to a.
+// adds the repair and a warning to a. It reads the output folder, because a deprecated alias must not repeat a name of the team.
 func (a *Analysis) Render() ([]emit.File, error) {
 	files, err := a.renderWithoutEarlierNames()
 	if err != nil {

@@ -19,8 +19,8 @@ import (
 )
 
 // Aliases returns formatted Go code with a deprecated declaration for each name that only the old files have.
-// Both packages must have passed the type checker.
-func Aliases(oldFiles, newFiles []emit.File) (string, error) {
+// It omits the names of the team. Both packages must have passed the type checker.
+func Aliases(oldFiles, newFiles []emit.File, team TeamNames) (string, error) {
 	old, err := readDeclarations(oldFiles)
 	if err != nil {
 		return "", err
@@ -29,7 +29,7 @@ func Aliases(oldFiles, newFiles []emit.File) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	m := &matcher{old: old, new: new, matched: map[[2]ast.Expr]bool{}, aliases: map[string]string{}}
+	m := &matcher{old: old, new: new, team: team, matched: map[[2]ast.Expr]bool{}, aliases: map[string]string{}}
 
 	// The operations come first, because their types certainly mean the same in both packages. A type with the same name may not.
 	m.match(old.types["API"].Name, new.types["API"].Name)
@@ -52,6 +52,7 @@ func Aliases(oldFiles, newFiles []emit.File) (string, error) {
 // matcher walks through the types of two packages side by side.
 type matcher struct {
 	old, new *declarations
+	team     TeamNames
 	matched  map[[2]ast.Expr]bool // ends the walk in types that contain themselves
 	aliases  map[string]string    // the declaration of each earlier name
 }
@@ -157,7 +158,8 @@ func (m *matcher) matchUnions(oldType, newType string) {
 
 // declare adds the alias of a type or a constant, unless its name is taken.
 func (m *matcher) declare(keyword, name, target string) {
-	if !m.new.names[name] && m.aliases[name] == "" {
+	isTaken := m.new.names[name] || m.team.names[name]
+	if !isTaken && m.aliases[name] == "" {
 		m.aliases[name] = alias.Declaration(keyword, name, target)
 	}
 }
@@ -175,7 +177,8 @@ func (m *matcher) declareVariant(union string, old, new *ast.FuncDecl) {
 
 // declareMethod adds the code of a method, unless its name is taken.
 func (m *matcher) declareMethod(receiver, name, target, code string) {
-	isTaken := m.new.method(receiver, name) != nil || fieldType(m.new.types[receiver].Type, name) != nil
+	isGenerated := m.new.method(receiver, name) != nil || fieldType(m.new.types[receiver].Type, name) != nil
+	isTaken := isGenerated || m.team.hasMethod(m.new, receiver, name)
 	key := receiver + "." + name
 	if !isTaken && m.aliases[key] == "" {
 		m.aliases[key] = alias.Comment(name, receiver+"."+target) + code
