@@ -2,12 +2,14 @@ package generator
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/emit"
 	"github.com/onceberg/onceberg/generator/internal/earlier"
 	"github.com/onceberg/onceberg/generator/internal/extension"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
 // addEarlierNames appends the names of release 0.6 that the files lack to the models, as deprecated aliases.
@@ -31,11 +33,19 @@ func (a *Analysis) addEarlierNames(files []emit.File) error {
 }
 
 // renderUnsimplified returns the code for the spec with its spellings, which has the names of release 0.6. It returns nil if no
-// spelling matters, or if that code cannot be generated, because no program can have used it then.
+// spelling matters, or if that release could not generate the spec either. It also returns nil if the spec has too many
+// copies. A program may use some of their names, so it then adds a warning to a.
 func (a *Analysis) renderUnsimplified() []emit.File {
 	old := &Analysis{Read: a.Read.Clone(), config: a.config}
 	old.Read.Root.Set(extension.Unsimplified, document.NewBool(true))
-	if old.check() != nil || old.repair() != nil {
+	if old.check() != nil {
+		return nil
+	}
+	if err := old.repair(); err != nil {
+		if errors.Is(err, spelling.ErrTooManyCopies) {
+			a.Warnings = append(a.Warnings, err.Error()+", so the code lacks deprecated aliases for Go names of release 0.6; "+
+				"if your code needs such a name, use the name in the target of the $ref, or declare the alias in your own file")
+		}
 		return nil
 	}
 	old.Repaired.Root.Delete(extension.Unsimplified)

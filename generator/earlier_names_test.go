@@ -31,10 +31,11 @@ components:
 	return []byte(spec.String())
 }
 
-// TestEarlierNamesHaveALimit checks that a spec with a billion copies can still be generated.
+// TestEarlierNamesHaveALimit checks that a spec with a billion copies can still be generated, with a warning. A spec for which
+// release 0.6 had all Go types keeps all names.
 func TestEarlierNamesHaveALimit(t *testing.T) {
 	t.Parallel()
-	for length, wantsNestedNames := range map[int]bool{3: true, 30: false} {
+	for length, wantsNestedNames := range map[int]bool{3: true, 11: true, 30: false} {
 		c := generator.DefaultConfig()
 		c.Spec = "chain.yaml"
 		c.Models = 2
@@ -49,8 +50,10 @@ func TestEarlierNamesHaveALimit(t *testing.T) {
 		if got := strings.Contains(code.String(), "type S0LeftRight = S2\n"); got != wantsNestedNames {
 			t.Errorf("%d schemas: has the nested alias: %t", length, got)
 		}
-		if warnings := strings.Join(a.Warnings, "\n"); strings.Contains(warnings, "raw JSON") {
-			t.Errorf("%d schemas: %s", length, warnings)
+		warnings := strings.Join(a.Warnings, "\n")
+		warnsAboutNames := strings.Contains(warnings, "lacks deprecated aliases")
+		if warnsAboutNames == wantsNestedNames || strings.Contains(warnings, "raw JSON") {
+			t.Errorf("%d schemas: wrong warnings: %q", length, warnings)
 		}
 	}
 }

@@ -14,10 +14,6 @@ import (
 // Limits of mergeAllOf. Nested allOf can double the size of a schema at each level.
 const maxMerges, maxPointerLength = 100_000, 600
 
-// maxUnsimplifiedMerges replaces maxMerges for a spec that is repaired only to find its earlier names. Such a spec has a copy
-// for each path through its described references. More copies would slow down a project that needs none of their names.
-const maxUnsimplifiedMerges = 20_000
-
 // merger merges the schemas of each allOf.
 type merger struct {
 	*repairer
@@ -70,8 +66,8 @@ func (m *merger) replaceAllOf(p document.Pointer, n *document.Node) {
 // why no Go type fits both.
 func (m *merger) merge(into, n *document.Node, p document.Pointer) error {
 	m.merges++
-	if m.isUnsimplified && m.merges > maxUnsimplifiedMerges {
-		m.err = errors.New("the spec has too many copies of schemas")
+	if m.isUnsimplified && m.merges > maxMerges {
+		m.err = spelling.ErrTooManyCopies
 		return m.err
 	}
 	if m.merges > maxMerges || len(p) > maxPointerLength {

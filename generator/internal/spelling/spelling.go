@@ -4,6 +4,7 @@ package spelling
 
 import (
 	"bytes"
+	"errors"
 	"slices"
 	"strings"
 
@@ -13,6 +14,10 @@ import (
 
 // Annotations are the keywords that describe a schema to people. A schema does not inherit them by an allOf.
 var Annotations = []string{"description", "summary", "title", "example", "examples", "deprecated", "default", "$comment"}
+
+// ErrTooManyCopies ends the repair of an unsimplified spec, which has a copy for each path through its described references.
+// At the same limit, release 0.6 made the remaining schemas raw JSON. Generating that code can take minutes.
+var ErrTooManyCopies = errors.New("the spec has too many nested allOf")
 
 // Simplify rewrites the schemas of a spec in place. Without idiomatic, it rewrites only the spellings of null, because
 // the models of version 1 keep their Go types. A further rewrite would change the Go types of existing projects, so it
