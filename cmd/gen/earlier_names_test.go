@@ -85,3 +85,34 @@ func TestEarlierNamesOfTheTeam(t *testing.T) {
 		})
 	}
 }
+
+// TestDiffCountsEarlierNames checks that only the JSON of gen diff lists the names of release 0.6.
+func TestDiffCountsEarlierNames(t *testing.T) {
+	t.Parallel()
+	old := filepath.Join(t.TempDir(), "old.yaml")
+	if err := os.WriteFile(old, []byte(describedTask), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ old, new, want string }{
+		{"open, done", "open, closed", `Go changes that may break your code:
+removed  const TaskStateDone TaskState = "done"
+and      1 deprecated alias, which --format json lists
+
+Other Go changes:
+added    const TaskStateClosed TaskState = "closed"
+and      1 deprecated alias, which --format json lists
+
+`},
+		{"{type: integer}]", "{type: boolean}]", "and      3 deprecated aliases, which --format json lists\n"},
+		{"owner:", "chair:", "removed  type TaskOwner = Person\n"}, // release 0.7 lists this alias
+	} {
+		new := strings.Replace(describedTask, c.old, c.new, 1)
+		text := gen(new, "diff", old, "-", "--models", "2").stdout
+		if !strings.Contains(text, c.want) || strings.Contains(text, "GetTaskResponseS") || strings.Contains(text, "GetTaskResponseOwner") {
+			t.Errorf("%s: got\n%s\nwant\n%s", c.new, text, c.want)
+		}
+		if r := gen(new, "diff", old, "-", "--models", "2", "--format", "json"); !strings.Contains(r.stdout, `"symbol": "GetTaskResponse`) {
+			t.Errorf("%s: the JSON lacks the aliases: %+v", c.new, r)
+		}
+	}
+}

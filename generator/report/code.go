@@ -42,8 +42,22 @@ func CompareWithCode(old, new *generator.Analysis) (Diff, error) {
 	}
 	d := Compare(old, new)
 	d.Go = compareSymbols(before, after)
+	d.restored = restoredNames(before, after)
 	d.requests = requestdiff.Compare(old, new)
 	return d, nil
+}
+
+// restoredNames returns the symbols that only keep a name of release 0.6. For a symbol of both packages, the old package
+// decides, because existing code uses that one.
+func restoredNames(before, after map[string]symbol) map[string]bool {
+	restored := map[string]bool{}
+	for name, s := range after {
+		restored[name] = s.restored
+	}
+	for name, s := range before {
+		restored[name] = s.restored
+	}
+	return restored
 }
 
 func compareKeys(old, new *plan.Plan) []KeyChange {
@@ -169,8 +183,8 @@ func (d Diff) writeCode(w io.Writer) {
 		{d.New.KeyHeader, keys},
 		{"Rules", rules},
 		{"Requests that may now be refused or reach another function", requests},
-		{"Go changes that may break your code", goLines(d.Go[:breaking])},
-		{"Other Go changes", goLines(d.Go[breaking:])},
+		{"Go changes that may break your code", d.goSection(d.Go[:breaking])},
+		{"Other Go changes", d.goSection(d.Go[breaking:])},
 	} {
 		if len(section.lines) > 0 {
 			fmt.Fprintf(w, "%s:\n%s\n\n", section.title, strings.Join(section.lines, "\n"))
@@ -187,6 +201,18 @@ func (d Diff) breakingGoChanges() int {
 		return i
 	}
 	return len(d.Go)
+}
+
+// goSection returns the lines for sorted changes. It only counts the restored names, because one change of a schema
+// can affect hundreds of them.
+func (d Diff) goSection(changes []GoChange) []string {
+	listed := slices.DeleteFunc(slices.Clone(changes), func(c GoChange) bool { return d.restored[c.Symbol] })
+	lines := goLines(listed)
+	if omitted := len(changes) - len(listed); omitted > 0 {
+		aliases := count(omitted, "deprecated alias", "deprecated aliases")
+		lines = append(lines, "and      "+aliases+", which --format json lists")
+	}
+	return lines
 }
 
 // goLines returns the lines for sorted changes. The fields and methods of an added or removed type share lines below it.

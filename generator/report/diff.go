@@ -24,6 +24,7 @@ type Diff struct {
 
 	usages   map[string]*usage // by place
 	requests []requestdiff.Change
+	restored map[string]bool // the Go symbols that the text only counts
 }
 
 // Change is a difference between two specs. Old is empty if the value was added, New if it was removed.

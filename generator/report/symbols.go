@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/internal/earlier"
 )
 
 // symbol is an exported name of a generated package.
@@ -24,6 +25,7 @@ type symbol struct {
 	// value is the value of a constant, the JSON member of a field, the default of a getter, or the route of an operation.
 	value      string
 	comparable bool
+	restored   bool // a deprecated alias that package earlier has added
 }
 
 // symbolTable has the symbols of a generated package. It reads only the syntax, so that gen needs neither the Go
@@ -69,6 +71,15 @@ func readSymbols(a *generator.Analysis) (map[string]symbol, error) {
 	}
 	for _, f := range functions {
 		t.addFunction(f)
+	}
+
+	restored, err := earlier.RestoredNames(files)
+	if err != nil {
+		return nil, fmt.Errorf("read the code for %s: %w", a.Read.File, err)
+	}
+	for name, s := range t.symbols {
+		s.restored = restored[name]
+		t.symbols[name] = s
 	}
 	return t.symbols, nil
 }

@@ -42,7 +42,11 @@ func Aliases(oldFiles, newFiles []emit.File, team TeamNames) (string, error) {
 		}
 	}
 
+	if len(m.aliases) == 0 {
+		return "", nil
+	}
 	var code strings.Builder
+	code.WriteString(heading)
 	for _, name := range slices.Sorted(maps.Keys(m.aliases)) {
 		code.WriteString(m.aliases[name])
 	}
