@@ -141,8 +141,8 @@ func TestLateStatementThatFailsIsLogged(t *testing.T) {
 				ended = context.WithoutCancel(ctx)
 				return errors.Join(addNote(ctx, n.joined, "a"), errors.New("planned failure"))
 			})
-			if run(ended, insert) == nil || run(ended, insert) == nil {
-				t.Errorf("%s: a statement after the rollback has succeeded", library)
+			if err := errors.Join(wantTxDone(run(ended, insert)), wantTxDone(run(ended, insert))); err != nil {
+				t.Errorf("%s: %v", library, err)
 			}
 			n.wantNotes(t, "")
 			n.wantLog(t, "ERROR", "context", "goroutines")

@@ -154,7 +154,8 @@ func (t *Tx) checkIgnoredErrors() error {
 		return err
 	}
 	if err := t.checkUsable(); err != nil {
-		return fmt.Errorf("the handler has ignored an error that has ended its transaction: %w", err)
+		return fmt.Errorf("the handler has ignored an error that has ended its transaction; "+
+			"return it, or prevent it, for example with ON CONFLICT: %w", err)
 	}
 	return nil
 }

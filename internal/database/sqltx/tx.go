@@ -206,6 +206,9 @@ func (t *Tx) DB() bun.IDB {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.ended && t.tx.Tx != nil { // its hook refuses each statement with sql.ErrTxDone
+		return t.tx
+	}
 	if t.failing == nil {
 		t.failing = t.pool.Wrap(sql.OpenDB(failingConnector{err}))
 	}
