@@ -46,8 +46,10 @@ func TestRollbackKeepsFile(t *testing.T) {
 		"no statement":         func(context.Context) error { return nil },
 		"only the transaction": inTransaction,
 		"a forgotten context":  func(ctx context.Context) error { return errors.Join(inTransaction(ctx), joined.Ping()) },
-		"another context":      func(ctx context.Context) error { return errors.Join(inTransaction(ctx), joined.PingContext(t.Context())) },
-		"another pool":         func(ctx context.Context) error { return errors.Join(inTransaction(ctx), pool.PingContext(ctx)) },
+		"another context": func(ctx context.Context) error {
+			return errors.Join(inTransaction(ctx), joined.PingContext(t.Context()))
+		},
+		"another pool": func(ctx context.Context) error { return errors.Join(inTransaction(ctx), pool.PingContext(ctx)) },
 	} {
 		table, err := metadata.CreateTable([]byte(`{"name": "t", "schema": {"type": "struct", "fields": []}}`), files.NewLocation())
 		if err != nil {

@@ -72,7 +72,7 @@ func (p joinedPool) Exec(ctx context.Context, sql string, args ...any) (pgconn.C
 func (p joinedPool) Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error) {
 	target, leave := p.enter(ctx)
 	defer leave()
-	return target.Query(ctx, sql, args...)
+	return target.Query(ctx, sql, args...) //nolint:sqlclosecheck // the caller closes the rows
 }
 
 func (p joinedPool) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
