@@ -81,13 +81,14 @@ func marshalChecked(result any) ([][]byte, error) {
 	return [][]byte{append(text, '\n')}, err
 }
 
-// readTaggedInput fills an input struct. Each field that is not a parameter is a body, with the optional
-// tags body for its media types, and shape.
+// readTaggedInput fills an input struct. Each field that is neither a parameter nor a Levels is a body, with the
+// optional tags body for its media types, and shape.
 func readTaggedInput(r *Request, input reflect.Value) {
 	var mediaTypes []string
 	var bodies []reflect.StructField // for each media type
 	for field, value := range input.Fields() {
-		if !field.IsExported() || readTaggedParameter(r, field.Tag, value) {
+		isFromRequest := field.IsExported() && field.Type != reflect.TypeFor[Levels]()
+		if !isFromRequest || readTaggedParameter(r, field.Tag, value) {
 			continue
 		}
 		for mediaType := range strings.FieldsSeq(cmp.Or(field.Tag.Get("body"), jsonType)) {
