@@ -202,6 +202,20 @@ func TestUndoneSavepointHasFirstError(t *testing.T) {
 	})
 }
 
+// GORM wraps only the last of its errors, so an error of Rollback would hide the first error.
+func TestRollbackOfUndoneSavepointSucceeds(t *testing.T) {
+	onEachNotebook(t, func(t *testing.T, n notebook) {
+		n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			first, _ := n.joined.BeginTx(ctx, nil)
+			second, _ := n.joined.BeginTx(ctx, nil)
+			if err := errors.Join(first.Rollback(), second.Rollback()); err != nil {
+				t.Error(err)
+			}
+			return nil
+		})
+	})
+}
+
 // A handler that ignores duplicates takes the wrapped duplicate of another transaction for its own. Its row is then missing.
 func TestWrappedDuplicateCausesNoFalseSuccess(t *testing.T) {
 	onEachNotebook(t, func(t *testing.T, n notebook) {

@@ -169,12 +169,21 @@ func (s *Savepoint) release(ctx context.Context) error {
 	return s.t.finish(s.t.ctx, err)
 }
 
-// Rollback undoes the changes since the savepoint. If that has ended, the error is sql.ErrTxDone itself.
+// Rollback undoes the changes since the savepoint. If its owner has ended it before, the error is sql.ErrTxDone itself.
 func (s *Savepoint) Rollback() error {
 	s.t.savepoints.mu.Lock()
 	defer s.t.savepoints.mu.Unlock()
-	if s.errEnded != nil || s.t.hasEnded() {
+	if s.t.hasEnded() {
 		return sql.ErrTxDone
+	}
+	s.t.savepoints.undoCancelled()
+	// The changes are undone, as the caller asks. GORM would let an error of the rollback replace the first error.
+	if errors.Is(s.errEnded, errUndoneByOther) {
+		s.errEnded = sql.ErrTxDone
+		return nil
+	}
+	if s.errEnded != nil {
+		return s.errEnded
 	}
 	if err := s.t.checkOpen(s); err != nil {
 		return err
