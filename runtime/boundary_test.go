@@ -20,7 +20,7 @@ import (
 var icebergFiles = []string{
 	"recovery_rule.go", "recovery_partial.go", "recovery_base.go", "recovery_opaque.go", "recovery_read.go", "recovery_send.go", "recovery_separator.go", "recovery_rights.go",
 	"recovery_commit.go", "recovery_identity.go", "recovery_loss.go", "recovery_replay.go", "recovery_secrets.go", "recovery_undeclared.go",
-	"iceberg_operations.go", "iceberg_operations.gen.go", "served_operations.go",
+	"iceberg_operations.go", "iceberg_operations.gen.go", "served_operations.go", "levels.go",
 	"outer_layer.go", "outer_writer.go", "refused_commit.go",
 }
 
@@ -28,6 +28,7 @@ var icebergFiles = []string{
 // they only route a request to its operation, or name an error.
 var gates = map[string][]string{
 	"newRecovery":       {"exchange.go"},
+	"warnOfSeparator":   {"guard.go"},
 	"expectedErrorType": {"error.go"},
 
 	"endpoint":    {"guard.go", "middleware.go", "middleware_routes.go", "protect.go", "request.go", "request_state.go"},

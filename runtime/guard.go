@@ -25,20 +25,21 @@ type Guard struct {
 	createdAt     time.Time
 	hasOwnTimeout bool // the team has set Config.ExecutionTimeout
 
-	served           servedOperations
-	hasWarned        atomic.Bool               // see warnOfPosition
-	hasIgnoredKey    atomic.Bool               // see warnOfIgnoredKeys
-	hasCostlyReads   atomic.Bool               // see warnOfReads
-	lastBlockedRead  atomic.Pointer[time.Time] // see noteBlockedRead
-	seesReads        atomic.Bool               // a GET request has reached the guard within the server
-	reportedUnused   sync.Map                  // the IDs of operations; see reportUnusedTransaction
-	usingTransaction sync.Map                  // the operations that have used their transaction; see mayBypassTransaction
-	separators       separators.Table
-	callers          callers
-	arrivals         counter[string] // the commits, by key
-	commits          recentCommits
-	calls            inFlightCalls
-	waiting          atomic.Int64
+	served            servedOperations
+	hasWarned         atomic.Bool               // see warnOfPosition
+	hasIgnoredKey     atomic.Bool               // see warnOfIgnoredKeys
+	hasCostlyReads    atomic.Bool               // see warnOfReads
+	hasOtherSeparator atomic.Bool               // see warnOfSeparator
+	lastBlockedRead   atomic.Pointer[time.Time] // see noteBlockedRead
+	seesReads         atomic.Bool               // a GET request has reached the guard within the server
+	reportedUnused    sync.Map                  // the IDs of operations; see reportUnusedTransaction
+	usingTransaction  sync.Map                  // the operations that have used their transaction; see mayBypassTransaction
+	separators        separators.Table
+	callers           callers
+	arrivals          counter[string] // the commits, by key
+	commits           recentCommits
+	calls             inFlightCalls
+	waiting           atomic.Int64
 
 	mu       sync.Mutex
 	closed   bool
@@ -69,6 +70,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		callers:   callers{unknownLock: make(chan struct{}, 1), refusedLock: make(chan struct{}, 1)},
 	}
 	g.hasOwnTimeout = hasOwnTimeout
+	g.separators.OnOtherSeparator = g.warnOfSeparator
 	g.durable = cfg.Durable
 	if g.durable == nil {
 		g.durable, _ = s.(store.Durable)
@@ -194,7 +196,13 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			g.sendError(w, r, op, err)
 		}
 	default:
-		state := &requestState{endpoint: h.endpoint, pathValues: pathValues, maxBody: g.cfg.maxRequestBody(op), separators: &g.separators}
+		state := &requestState{
+			endpoint:        h.endpoint,
+			pathValues:      pathValues,
+			maxBody:         g.cfg.maxRequestBody(op),
+			separators:      &g.separators,
+			separatorSource: h.separatorSource,
+		}
 		if h.reads != nil && op.Idempotent {
 			state.routeReadsTo(h.reads, r)
 		}

@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -72,6 +73,7 @@ func (m *middleware) wrap(next http.Handler) http.Handler {
 	h := &wrappedHandler{middleware: m, next: next}
 	if chain, isChain := next.(*entry.Chain); isChain {
 		h.reads = chain.Reads
+		h.router = chain.Router
 		h.failure = &chain.Failure
 		return h
 	}
@@ -88,6 +90,7 @@ type wrappedHandler struct {
 	*middleware
 	next                  http.Handler
 	reads                 http.Handler   // see position.inner
+	router                http.Handler   // see entry.Chain
 	failure               *entry.Failure // see requestState.failure
 	isFiber, nextIsRouter bool
 }
@@ -143,6 +146,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 		maxBody:    g.cfg.maxRequestBody(e.op),
 		position:   position{layer: h.layer},
 		separators: &g.separators,
+		router:     cmp.Or(reads, h.router),
 		wrapper:    g,
 		matched:    route.op,
 		failure:    h.failure,

@@ -10,6 +10,7 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/routers"
+	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
 // Protect makes retries safe on an Iceberg REST server. server is the whole handler that you would give
@@ -179,7 +180,8 @@ type guardedHandler struct {
 	template []string
 	handler  Handler
 	// reads has the GET handlers of the same API, for the guard's own reads. It is nil if they are unknown.
-	reads http.Handler
+	reads           http.Handler
+	separatorSource *separators.Source // see requestState
 }
 
 // WrapServer implements entry.Guarded. The outer layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.

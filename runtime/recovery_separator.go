@@ -13,6 +13,14 @@ import (
 // configPath is the path of GET /v1/config after the version. Unlike other reads, it has no prefix.
 const configPath = "/config"
 
+// configPathFor returns configPath with the query for a warehouse, which may be empty.
+func configPathFor(warehouse string) string {
+	if warehouse == "" {
+		return configPath
+	}
+	return configPath + "?warehouse=" + url.QueryEscape(warehouse)
+}
+
 // configBase returns the base of GET /v1/config for the base of the request, which may end with a prefix.
 func (r reader) configBase(base string) string {
 	segments := 1 // the version
@@ -69,11 +77,7 @@ func (r reader) loadSeparator(inner *entry.Point) bool {
 	}
 	prefix, _, _ := r.state.pathValue("prefix")
 	_, hasFailed := r.g.separators.Find(prefix, func(warehouse string) (int, []byte) {
-		path := configPath
-		if warehouse != "" {
-			path += "?warehouse=" + url.QueryEscape(warehouse)
-		}
-		found := r.readVia(inner, r.state.position.entry, forState, path)
+		found := r.readVia(inner, r.state.position.entry, forState, configPathFor(warehouse))
 		r.reads.addConfig(found)
 		return statusOfConfig(found), found.object.text()
 	})

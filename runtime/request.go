@@ -30,7 +30,7 @@ type Request struct {
 // HTTP returns the request. Use Body to read its body.
 func (r *Request) HTTP() *http.Request { return r.http }
 
-// PathValue returns a path parameter; see the function PathValue.
+// PathValue returns a path parameter; see the function PathValue. For a namespace, use NamespaceLevels.
 func (r *Request) PathValue(name string) (value string, ok bool, err error) {
 	return r.state.pathValue(name)
 }
@@ -85,8 +85,8 @@ func (c *stateContext) Value(key any) any {
 		return c.header
 	case key == entry.OperationKey{}:
 		return c.state.op
-	case key == separators.TableKey{} && c.state.separators != nil:
-		return c.state.separators
+	case key == separators.SplitterKey{} && c.state.separators != nil:
+		return c.state
 	case key == entry.HasStatusKey{}:
 		return c.state.response.status != 0
 	}

@@ -15,6 +15,10 @@ type requestState struct {
 	maxBody    int64
 	position   position
 	separators *separators.Table // of the guard
+	// separatorSource belongs to the generated API. It is nil in Middleware, and if the API has no function for the configuration.
+	separatorSource *separators.Source
+	// router is the router around Middleware or behind it. It is nil if the guard knows none.
+	router http.Handler
 	// wrapper is set if Middleware serves the request. matched differs from op after servedOperations.prefer.
 	wrapper *Guard
 	matched *Operation

@@ -22,6 +22,8 @@ type Contract struct {
 	// NewName is the member of the body with the name that the object gets: "namespace", "name" or "destination". A path
 	// must be able to contain that name. It is empty for the creation of a table or view, which package metadata checks.
 	NewName string
+	// HasNameInBody is true if only the body has the whole name of the request's object.
+	HasNameInBody bool
 }
 
 // ExpectedError is an error response that clients recognise.
@@ -56,6 +58,9 @@ func ContractOf(method, template string) (contract Contract, ok bool) {
 // HasNamespace reports whether a path template has a namespace as Iceberg's spec encodes it, also for an extension of that spec.
 func HasNamespace(template string) bool { return strings.Contains(template, "/{prefix}"+namespace) }
 
+// HasPrefix reports whether a path template has the prefix of Iceberg's spec, as the extensions of that spec do too.
+func HasPrefix(template string) bool { return strings.Contains(template, "/{prefix}/") }
+
 func missing(kind, object string) ExpectedError {
 	return ExpectedError{http.StatusNotFound, "NoSuch" + kind + "Exception", object + " does not exist"}
 }
@@ -80,16 +85,16 @@ var contracts = func() map[string]Contract {
 		byRoute[method+" "+withoutNames(path)] = contract
 	}
 	add(get, NamespacesPath, Contract{List: "namespaces", HasParent: true}, noParent)
-	add(post, NamespacesPath, Contract{NewName: "namespace"}, nameInUse)
+	add(post, NamespacesPath, Contract{NewName: "namespace", HasNameInBody: true}, nameInUse)
 	add(del, namespace, Contract{}, noNamespace, notEmpty)
 	add(post, namespace+"/properties", Contract{List: "missing", ChangesProperties: true}, noNamespace)
 	for _, path := range []string{"/tables", "/views", "/functions"} {
 		add(get, namespace+path, Contract{List: "identifiers"}, noNamespace)
 	}
-	add(post, namespace+"/tables", Contract{}, noNamespace, ExpectedError{nameInUse.Status, nameInUse.Type, "the name is in use, also for a staged table"})
-	add(post, namespace+"/views", Contract{}, noNamespace, nameInUse)
+	add(post, namespace+"/tables", Contract{HasNameInBody: true}, noNamespace, ExpectedError{nameInUse.Status, nameInUse.Type, "the name is in use, also for a staged table"})
+	add(post, namespace+"/views", Contract{HasNameInBody: true}, noNamespace, nameInUse)
 	for _, path := range []string{"/register", "/register-view"} {
-		add(post, namespace+path, Contract{NewName: "name"}, noNamespace, nameInUse)
+		add(post, namespace+path, Contract{NewName: "name", HasNameInBody: true}, noNamespace, nameInUse)
 	}
 	for _, method := range []string{get, head} {
 		add(method, namespace, Contract{}, noNamespace)
@@ -101,10 +106,10 @@ var contracts = func() map[string]Contract {
 	add(get, namespace+"/functions/{function}", Contract{}, missing("Function", "the function"))
 
 	add(post, table, Contract{IsCommit: true}, noTable, commitFailed)
-	add(post, "/transactions/commit", Contract{IsCommit: true}, missing("Table", "one of the tables"), commitFailed)
+	add(post, "/transactions/commit", Contract{IsCommit: true, HasNameInBody: true}, missing("Table", "one of the tables"), commitFailed)
 	add(post, view, Contract{IsCommit: true}, noView, commitFailed)
-	add(post, "/tables/rename", Contract{NewName: "destination"}, noTable, noDestination, nameInUse)
-	add(post, "/views/rename", Contract{NewName: "destination"}, noView, noDestination, nameInUse)
+	add(post, "/tables/rename", Contract{NewName: "destination", HasNameInBody: true}, noTable, noDestination, nameInUse)
+	add(post, "/views/rename", Contract{NewName: "destination", HasNameInBody: true}, noView, noDestination, nameInUse)
 
 	for _, path := range []string{"/unregister", "/metrics", "/sign", "/plan"} {
 		add(post, table+path, Contract{}, noTable)

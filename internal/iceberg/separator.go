@@ -14,6 +14,10 @@ type Separator string
 // to accept it too. An empty Separator has the same meaning.
 const DefaultSeparator Separator = "\x1f"
 
+// SeparatorWarning is the guard's message for a server that checks rights and advertises another separator.
+const SeparatorWarning = "the server advertises a namespace-separator, so a namespace has several spellings; " +
+	"in Config.Authorize, use req.NamespaceLevels and req.ParentLevels in place of req.PathValue and req.Query (logged once)"
+
 // IsDefault reports whether s is a spelling of DefaultSeparator.
 func (s Separator) IsDefault() bool { return s == "" || s.decoded() == string(DefaultSeparator) }
 

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime"
@@ -51,15 +50,12 @@ func checkContract(contract iceberg.Contract, body []byte) error {
 	return checkProperties(members)
 }
 
-// checkLevels returns a 400 for a level that no path can contain. Clients could neither load nor drop its namespace.
+// checkLevels returns a 400 for an empty level, which no path can contain. Clients could neither load nor drop its namespace.
 // A namespace without levels is left to the function, because some catalogs take it for their root.
 func checkLevels(pointer string, text json.RawMessage) error {
 	var levels []string
-	isInvalid := func(level string) bool {
-		return level == "" || strings.Contains(level, string(iceberg.DefaultSeparator))
-	}
-	if json.Unmarshal(text, &levels) == nil && slices.ContainsFunc(levels, isInvalid) {
-		return badRequest(nil, "Field %s must have no empty level, and no level with the byte 0x1F", pointer)
+	if json.Unmarshal(text, &levels) == nil && slices.Contains(levels, "") {
+		return badRequest(nil, "Field %s must have no empty level", pointer)
 	}
 	return nil
 }

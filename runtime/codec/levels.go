@@ -1,14 +1,11 @@
 package codec
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net"
 	"net/http"
 	"reflect"
-	"regexp"
-	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
@@ -40,54 +37,26 @@ func (l Levels) Split(namespace string) []string {
 func (p Parameter) Levels() Levels {
 	var buffer [1]string
 	texts := p.appendTexts(buffer[:0], false)
-	if len(texts) != 1 || p.request.err != nil || strings.Contains(texts[0], string(iceberg.DefaultSeparator)) {
-		return Levels{}
-	}
 	r := p.request.http
-	separator, err := findSeparator(r.Context(), texts[0])
-	p.request.fail(err)
-	if separator.IsDefault() {
+	splitter, ok := r.Context().Value(separators.SplitterKey{}).(separators.Splitter)
+	if !ok || len(texts) != 1 || p.request.err != nil {
 		return Levels{}
 	}
-	levels := separator.Split(texts[0])
+
+	namespace := separators.Namespace{Text: texts[0]}
 	if p.in == inPath {
-		levels = separator.SplitSegment(runtime.RawPathValue(r.Context(), p.name), iceberg.EngineOf(r.Header))
+		namespace.Segment = runtime.RawPathValue(r.Context(), p.name)
 	}
-	return Levels{Separator: string(separator), Sent: texts[0], Joined: strings.Join(levels, string(iceberg.DefaultSeparator))}
+	source, _ := r.Context().Value(separatorSourceKey{}).(*separators.Source)
+	split, err := splitter.SplitNamespace(r, namespace, source)
+	p.request.fail(err)
+	if split.Separator.IsDefault() {
+		return Levels{}
+	}
+	return Levels{Separator: string(split.Separator), Sent: namespace.Text, Joined: split.Joined}
 }
 
-// ordinaryName matches names such as my_sales, which never cost a call of the team's function. A single "_" or "-" is
-// too frequent in names to be a separator.
-var ordinaryName = regexp.MustCompile(`^[_-]?([\pL\pN]+[_-]?)*$`)
-
-// findSeparator returns the separator with which the client has joined a namespace.
-func findSeparator(ctx context.Context, namespace string) (iceberg.Separator, error) {
-	prefix, _, _ := runtime.PathValue(ctx, "prefix")
-	source, ok := ctx.Value(configSourceKey{}).(*configSource)
-	if !ok { // the team may serve the configuration on a route of its own, behind the guard
-		var separator iceberg.Separator
-		if table, ok := ctx.Value(separators.TableKey{}).(*separators.Table); ok {
-			separator, _ = table.Known(prefix)
-			separator = cmp.Or(separator, table.Common())
-		}
-		return separator, nil
-	}
-
-	separator, isCurrent := source.table.Known(prefix)
-	isKnown := isCurrent && separator != ""
-	if isKnown || ordinaryName.MatchString(namespace) {
-		return cmp.Or(separator, source.table.Common()), nil
-	}
-	return source.find(ctx, prefix)
-}
-
-// configSource is the team's function for GET /v1/config, with the separators that it has returned.
-type configSource struct {
-	table separators.Table
-	call  func(ctx context.Context, warehouse string) ([]byte, error)
-}
-
-type configSourceKey struct{}
+type separatorSourceKey struct{}
 
 // configTimeout ends a function that waits for a connection which the request itself holds.
 const configTimeout = 10 * time.Second
@@ -100,21 +69,19 @@ func WatchSeparator[Input, Config any](
 	if function == nil {
 		return nil
 	}
-	source := &configSource{call: func(ctx context.Context, warehouse string) ([]byte, error) {
-		var in Input
-		setWarehouse(reflect.ValueOf(&in).Elem(), warehouse)
-		config, err := function(ctx, in)
-		if err != nil {
-			return nil, err
-		}
-		return jsoncodec.Marshal(config)
-	}}
-	t.config = source
+	source := &separators.Source{
+		Table: new(separators.Table),
+		Load: func(ctx context.Context, warehouse string) (int, []byte, error) {
+			config, err := loadConfig(ctx, function, warehouse)
+			return statusOfLoad(err), config, err
+		},
+	}
+	t.separators = source
 	return func(ctx context.Context, in Input) (*Config, error) {
 		config, err := function(ctx, in)
 		if config != nil && err == nil {
 			text, _ := jsoncodec.Marshal(config) // the handler reports the error
-			source.table.Learn(text)
+			source.Table.Learn(text)
 		}
 		return config, err
 	}
@@ -131,42 +98,22 @@ func setWarehouse(input reflect.Value, warehouse string) {
 	}
 }
 
-// provideTo returns a handler whose requests have the source in their context. s may be nil.
-func (s *configSource) provideTo(handler runtime.Handler) runtime.Handler {
-	if s == nil {
+// withSeparatorSource returns a handler whose requests have the source in their context. source may be nil.
+func withSeparatorSource(source *separators.Source, handler runtime.Handler) runtime.Handler {
+	if source == nil {
 		return handler
 	}
 	return func(w http.ResponseWriter, r *http.Request) error {
-		return handler(w, r.WithContext(context.WithValue(r.Context(), configSourceKey{}, s)))
-	}
-}
-
-// find loads the separator. If that fails for now, it returns a 503, because the function might get another namespace.
-func (s *configSource) find(ctx context.Context, prefix string) (iceberg.Separator, error) {
-	var cause error
-	separator, hasFailed := s.table.Find(prefix, func(warehouse string) (int, []byte) {
-		config, err := s.load(ctx, warehouse)
-		cause = errors.Join(cause, err)
-		return statusOfLoad(err), config
-	})
-	separator = cmp.Or(separator, s.table.Common())
-	if separator != "" {
-		return separator, nil
-	}
-	// Clients escape a dot only if it is the separator.
-	hasEscapedDot := strings.Contains(strings.ToUpper(runtime.RawPathValue(ctx, "namespace")), "%2E")
-	if !hasFailed && !hasEscapedDot {
-		return iceberg.DefaultSeparator, nil
-	}
-	return "", &runtime.Error{
-		Status: http.StatusServiceUnavailable, RetryAfter: time.Second, NotApplied: true, Cause: cause,
-		Message: "The server cannot load the namespace-separator from its configuration",
+		return handler(w, r.WithContext(context.WithValue(r.Context(), separatorSourceKey{}, source)))
 	}
 }
 
 var errNeedsInput = runtime.Errorf(http.StatusBadRequest, "", "The function for the configuration has panicked without a client's input")
 
-func (s *configSource) load(ctx context.Context, warehouse string) (config []byte, err error) {
+// loadConfig calls the application's function for GET /v1/config, and returns its result as JSON.
+func loadConfig[Input, Config any](
+	ctx context.Context, function func(context.Context, Input) (*Config, error), warehouse string,
+) (_ []byte, err error) {
 	defer func() {
 		if recover() != nil { // the function may expect a warehouse, because all its clients send one
 			err = errNeedsInput
@@ -175,7 +122,14 @@ func (s *configSource) load(ctx context.Context, warehouse string) (config []byt
 	// With a state of its own, the function cannot set the headers or the status of the current response.
 	ctx, cancel := context.WithTimeout(runtime.WithRawBody(ctx, nil), configTimeout)
 	defer cancel()
-	return s.call(ctx, warehouse)
+
+	var in Input
+	setWarehouse(reflect.ValueOf(&in).Elem(), warehouse)
+	config, err := function(ctx, in)
+	if err != nil {
+		return nil, err
+	}
+	return jsoncodec.Marshal(config)
 }
 
 // statusOfLoad returns the status for an error of the function. A team's own error counts as a refusal, because it may

@@ -7,6 +7,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
+	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
 // Route is a route of an operation.
@@ -25,9 +26,9 @@ func (r Route) ColonPath() string {
 
 // RouteTable collects the routes of the operations of a spec.
 type RouteTable struct {
-	routes []Route
-	taken  map[string]bool
-	config *configSource // see WatchSeparator
+	routes     []Route
+	taken      map[string]bool
+	separators *separators.Source // see WatchSeparator; it may be nil
 }
 
 // NewRouteTable returns an empty table. operations are all operations of the spec.
@@ -42,7 +43,7 @@ func NewRouteTable(operations []*runtime.Operation) *RouteTable {
 // Add adds the route of an operation, on which the guard runs the handler. An operation below
 // {prefix} has a second route without it, unless the spec has an operation with that path.
 func (t *RouteTable) Add(op *runtime.Operation, guard *runtime.Guard, handler runtime.Handler) {
-	handler = t.config.provideTo(handler)
+	handler = withSeparatorSource(t.separators, handler)
 	t.routes = append(t.routes, Route{op, op.Path, guard.Handler(op, op.Path, handler)})
 	short := strings.Replace(op.Path, "/{prefix}/", "/", 1)
 	if pattern := routeWithoutNames(op.Method, short); !t.taken[pattern] {
@@ -61,6 +62,9 @@ func (t *RouteTable) Routes() []Route {
 	}
 	for _, h := range guarded {
 		h.SetSiblings(guarded)
+		if t.separators != nil {
+			h.SetSeparatorSource(t.separators)
+		}
 	}
 	return t.routes
 }

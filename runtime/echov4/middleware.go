@@ -32,7 +32,7 @@ func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.Handl
 		c.SetRequest(entry.Restore(passed, c.Request()))
 	}
 	p := &passage{c: c, next: next, request: entry.Mark(c.Request(), c.Echo()), response: c.Response()}
-	p.chain = entry.Chain{Handler: p, Reads: reads}
+	p.chain = entry.Chain{Handler: p, Reads: reads, Router: c.Echo()}
 	wrap(&p.chain).ServeHTTP(p.response, p.request)
 	if p.chain.Failure.IsPassedOn {
 		maps.Copy(p.response.Header(), p.header)

@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"net/http"
 	"sync/atomic"
+
+	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
 // Point is a handler that routes all requests of a server, and the request that it has received.
@@ -78,6 +80,8 @@ type Guarded interface {
 	// SetSiblings names all handlers of the API, so that the guard's reads need not pass the server's middlewares.
 	// After a call with nil, they do pass them.
 	SetSiblings(siblings []Guarded)
+	// SetSeparatorSource lets Config.Authorize split a namespace as the functions of the API do.
+	SetSeparatorSource(source *separators.Source)
 	// LacksFunction reports whether the generated API is known to have no function for the operation.
 	LacksFunction() bool
 	// Logger returns the logger of the guard.

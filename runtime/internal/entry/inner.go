@@ -11,6 +11,8 @@ type Chain struct {
 	http.Handler
 	// Reads routes a read of the guard from the same position. It is nil if the adapter cannot do that.
 	Reads http.Handler
+	// Router is the whole router, with all its middlewares.
+	Router http.Handler
 	// Failure tells the guard about the error of the handler, and the adapter about the guard's decision.
 	Failure Failure
 }

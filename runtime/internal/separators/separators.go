@@ -13,9 +13,6 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// TableKey is the context key of the guard's *Table.
-type TableKey struct{}
-
 // maxPrefixes bounds a table, because a client can send any prefix.
 const maxPrefixes = 4096
 
@@ -24,6 +21,10 @@ const assumptionLifetime = time.Minute
 
 // Table has the separator of each prefix. The zero value is an empty table. It is safe for concurrent use.
 type Table struct {
+	// OnOtherSeparator is called for each configuration whose separator is not the default. It is optional, and
+	// must be set before the first request.
+	OnOtherSeparator func()
+
 	mu         sync.RWMutex
 	advertised map[string]iceberg.Separator
 	// assumed has the prefixes that no configuration has named. Anybody can add some, so they never displace advertised ones.
@@ -45,6 +46,9 @@ func (t *Table) Learn(config []byte) iceberg.Separator {
 
 	prefix, _ := url.PathUnescape(property("prefix"))
 	separator := cmp.Or(iceberg.Separator(property("namespace-separator")), iceberg.DefaultSeparator)
+	if !separator.IsDefault() && t.OnOtherSeparator != nil {
+		t.OnOtherSeparator()
+	}
 
 	t.mu.Lock()
 	defer t.mu.Unlock()

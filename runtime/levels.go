@@ -1,0 +1,119 @@
+package runtime
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/separators"
+)
+
+// This file splits a namespace into its levels. Config.Authorize and the generated handlers both get them from here.
+
+// NamespaceLevels returns the levels of the path parameter "namespace", beginning with the outermost. It returns nil
+// if the path has no such parameter. The function of the operation gets the same levels from its input.
+//
+// Use it in place of PathValue for a check of rights. If the server advertises a namespace-separator, a namespace
+// has several spellings, and PathValue returns the spelling of the client.
+//
+// After a restart, NamespaceLevels may need the result of GET /v1/config to learn the separator. The error is a 503 if
+// that fails, and a 400 for an invalid encoding.
+func (r *Request) NamespaceLevels() ([]string, error) {
+	text, ok, err := r.PathValue("namespace")
+	if !ok || err != nil {
+		return nil, err
+	}
+	return r.levelsOf(separators.Namespace{Text: text, Segment: r.RawPathValue("namespace")})
+}
+
+// ParentLevels is like NamespaceLevels for the query parameter "parent" of listNamespaces. It returns nil for the top
+// level, and for other operations.
+func (r *Request) ParentLevels() ([]string, error) {
+	if contract, _ := iceberg.ContractOf(r.Operation.Method, r.Operation.Path); !contract.HasParent {
+		return nil, nil
+	}
+	query, err := url.ParseQuery(r.http.URL.RawQuery)
+	if err != nil || len(query["parent"]) > 1 {
+		return nil, Errorf(http.StatusBadRequest, "", "Query parameter parent is given twice, or the query is not validly encoded")
+	}
+	if query.Get("parent") == "" {
+		return nil, nil
+	}
+	return r.levelsOf(separators.Namespace{Text: query.Get("parent")})
+}
+
+// checkedNamespace is a namespace whose levels a hook has got. The function must get these levels too, even if
+// the node learns another separator in between.
+type checkedNamespace struct {
+	prefix string
+	sent   separators.Namespace
+	split  separators.Split
+}
+
+type checkedNamespaceKey struct{}
+
+func (r *Request) levelsOf(n separators.Namespace) ([]string, error) {
+	split, err := r.state.SplitNamespace(r.http, n, r.separatorSource())
+	if err != nil {
+		return nil, err
+	}
+	prefix, _, _ := r.PathValue("prefix")
+	r.SetValue(checkedNamespaceKey{}, checkedNamespace{prefix, n, split})
+	return iceberg.DefaultSeparator.Split(split.Joined), nil
+}
+
+// SplitNamespace implements separators.Splitter.
+func (s *requestState) SplitNamespace(r *http.Request, n separators.Namespace, source *separators.Source) (separators.Split, error) {
+	ctx := r.Context()
+	prefix, _, _ := s.pathValue("prefix")
+	if checked, ok := ctx.Value(checkedNamespaceKey{}).(checkedNamespace); ok && checked.prefix == prefix && checked.sent == n {
+		return checked.split, nil
+	}
+
+	if source == nil { // the application may serve the configuration on a route of its own, behind the guard
+		source = &separators.Source{Table: s.separators}
+	}
+	separator, err := source.Find(ctx, prefix, n)
+	if err != nil {
+		return separators.Split{}, &Error{
+			Status: http.StatusServiceUnavailable, RetryAfter: time.Second, NotApplied: true, Cause: err,
+			Message: "The server cannot load the namespace-separator from its configuration",
+		}
+	}
+	return n.SplitAt(separator, r.Header), nil
+}
+
+// separatorSource returns the source of the generated API, which may be nil. Middleware knows no such API, so it
+// reads the configuration from the server.
+func (r *Request) separatorSource() *separators.Source {
+	if r.state.wrapper == nil {
+		return r.state.separatorSource
+	}
+	return &separators.Source{Table: r.state.separators, Load: r.readConfig, NeedsConfig: true}
+}
+
+// readConfig sends GET /v1/config to the server behind Middleware.
+func (r *Request) readConfig(_ context.Context, warehouse string) (status int, config []byte, cause error) {
+	inner := cmp.Or(r.state.position.inner, &entry.Point{Server: r.state.router, Request: r.http})
+	point := cmp.Or(r.state.position.entry, pointAt(r.http))
+	reads := reader{&exchange{g: r.state.wrapper, r: r.http, state: r.state}}
+	found := reads.readObject(inner, point, forState, configPathFor(warehouse), false)
+	return statusOfConfig(found), found.object.text(), nil
+}
+
+// SetSeparatorSource implements entry.Guarded.
+func (h *guardedHandler) SetSeparatorSource(source *separators.Source) {
+	h.separatorSource = source
+	source.Table.OnOtherSeparator = h.g.warnOfSeparator
+}
+
+// warnOfSeparator logs once that a rule may see only one spelling of a namespace. The guard cannot know how the rule reads it.
+func (g *Guard) warnOfSeparator() {
+	if g.cfg.Authorize != nil && !g.hasOtherSeparator.Swap(true) {
+		g.cfg.Logger.Warn(iceberg.SeparatorWarning)
+	}
+}

@@ -1,0 +1,68 @@
+package handlers
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// protectHR lets only Alice use the namespace hr and the namespaces below it.
+func protectHR(_ context.Context, req *runtime.Request) error {
+	if req.Principal == "alice" {
+		return nil
+	}
+	namespaces, err := namespacesOf(req)
+	if err != nil {
+		return err
+	}
+	for _, levels := range namespaces {
+		if len(levels) > 0 && levels[0] == "hr" {
+			return runtime.Errorf(http.StatusForbidden, "", "%s may not use hr", req.Principal)
+		}
+	}
+	return nil
+}
+
+// namespacesOf returns all namespaces that a request uses. An error refuses the request.
+func namespacesOf(req *runtime.Request) ([][]string, error) {
+	switch req.Operation.ID {
+	case "getConfig":
+		return nil, nil
+	case "listNamespaces":
+		parent, err := req.ParentLevels()
+		return [][]string{parent}, err
+	case "createNamespace", "renameTable", "renameView", "commitTransaction":
+		return namespacesInBody(req)
+	case "registerTable", "registerView":
+		return nil, errors.New("the file may belong to any namespace")
+	}
+	levels, err := req.NamespaceLevels()
+	if levels == nil && err == nil {
+		return nil, errors.New("a new operation may have names in its body")
+	}
+	return [][]string{levels}, err
+}
+
+func namespacesInBody(req *runtime.Request) ([][]string, error) {
+	type identifier struct{ Namespace []string }
+	var names struct {
+		Namespace           []string
+		Source, Destination identifier
+		Changes             []struct{ Identifier identifier } `json:"table-changes"`
+	}
+	body, err := req.Body()
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(body, &names); err != nil {
+		return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid body: %v", err)
+	}
+	all := [][]string{names.Namespace, names.Source.Namespace, names.Destination.Namespace}
+	for _, change := range names.Changes {
+		all = append(all, change.Identifier.Namespace)
+	}
+	return all, nil
+}
