@@ -7,13 +7,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
 // IsFinal reports whether a response with this status is stored and replayed. This is true of 2xx
 // and of most 4xx. The errors 401, 403, 408, 419, 421, 425, 429 and 499 depend on the time, the
 // credentials or the connection, and a 5xx is a failure of the server. After these, a retry runs
-// the handler again. A 3xx is stored too if it is the success response of its operation.
+// the handler again. A 3xx is stored too if it is the success response of its operation. The 415 of a generated
+// handler for a wrong Content-Type is not stored, so that the corrected request can have the same key.
 func IsFinal(status int) bool {
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusRequestTimeout, statusAuthenticationTimeout,
@@ -102,7 +104,7 @@ func (a *attempt) isFinal() bool {
 	if a.succeeded {
 		return true
 	}
-	if a.timedOut || a.isForeign() { // the retry may get another response
+	if a.timedOut || a.isForeign() || errors.Is(a.state.cause, entry.ErrMediaType) { // the retry may get another response
 		return false
 	}
 	return IsFinal(a.status)

@@ -162,6 +162,7 @@ func (g *Guard) Waiting() int {
 func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	h = withRouterErrors(h)
 	if g == nil {
+		h = reportingMediaType(h)
 		withoutStore := &Guard{cfg: Config{}.withDefaults()}
 		unguarded := &guardedHandler{endpoint: endpoint{op: op}, g: withoutStore, template: strings.Split(path, "/"), handler: h}
 		return http.HandlerFunc(unguarded.ServeHTTP)

@@ -3,6 +3,7 @@ package runtime
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"slices"
 
@@ -190,10 +191,27 @@ func RecordError(ctx context.Context, err error) bool {
 	if state == nil || !state.position.wrapsServer() || !state.op.isMutation() {
 		return false
 	}
+	recordInAttempt(ctx, err)
+	return true
+}
+
+// recordInAttempt gives an error to the attempt of Middleware or Protect, if the request has one.
+func recordInAttempt(ctx context.Context, err error) {
 	if a, ok := ctx.Value(attemptKey{}).(*attempt); ok {
 		a.recorded.CompareAndSwap(nil, &err)
 	}
-	return true
+}
+
+// reportingMediaType wraps a generated handler that has no guard of its own. A guard around the server would otherwise
+// see only the status of entry.ErrMediaType, and store the response.
+func reportingMediaType(h Handler) Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		err := h(w, r)
+		if errors.Is(err, entry.ErrMediaType) {
+			recordInAttempt(r.Context(), err)
+		}
+		return err
+	}
 }
 
 // isWrapping reports whether the guard already serves the request in Middleware. If the guard served

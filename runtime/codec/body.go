@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 const (
@@ -75,8 +76,10 @@ func (r *Request) Content(required bool, mediaTypes ...string) Content {
 		return Content{}
 	}
 	if c.declared == "" {
-		r.fail(runtime.Errorf(http.StatusUnsupportedMediaType, "",
-			"Request body must have the Content-Type %s, not %q", strings.Join(mediaTypes, " or "), c.mediaType))
+		refusal := runtime.Errorf(http.StatusUnsupportedMediaType, "",
+			"Request body must have the Content-Type %s, not %q", strings.Join(mediaTypes, " or "), c.mediaType)
+		refusal.Cause = entry.ErrMediaType
+		r.fail(refusal)
 	}
 	return c
 }

@@ -1,0 +1,63 @@
+package handlers
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/sqlguard"
+)
+
+func openGuard(t *testing.T, file string, config runtime.Config) *runtime.Guard {
+	t.Helper()
+	guard, closeGuard, err := sqlguard.Open(t.Context(), "sqlite:"+file, config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { closeGuard() })
+	return guard
+}
+
+func TestWrongContentTypeKeepsTheKeyFree(t *testing.T) {
+	t.Parallel()
+	var api generated.API
+	api.CreateNamespace = empty
+	api.CommitTransaction = func(context.Context, generated.CommitTransactionInput) error { return nil }
+	api.RenameTable = func(context.Context, generated.RenameTableInput) error {
+		return runtime.Errorf(415, "", "from the function")
+	}
+	const name = `{"namespace":["n"],"name":"t"}`
+
+	for _, mode := range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
+		for place, setUp := range setUps {
+			server := setUp(api, openGuard(t, filepath.Join(t.TempDir(), "keys.db"), runtime.Config{Mode: mode, Logger: slog.New(slog.DiscardHandler)}))
+			for _, c := range []struct{ path, body, want string }{
+				{"/v1/namespaces", name, "[415 415 200 200true]"},
+				{"/v1/transactions/commit", `{"table-changes":[]}`, "[415 415 204 204true]"},
+				{"/v1/tables/rename", `{"source":` + name + `,"destination":` + name + `}`, "[415 415 415 415true]"},
+			} {
+				key := uuid.Must(uuid.NewV7()).String()
+				var got []string
+				for _, contentType := range []string{"application/x-www-form-urlencoded", "", "application/json", "application/json"} {
+					r := httptest.NewRequest(http.MethodPost, c.path, strings.NewReader(c.body))
+					r.Header = http.Header{"Content-Type": {contentType}, "Idempotency-Key": {key}}
+					w := httptest.NewRecorder()
+					server.ServeHTTP(w, r)
+					got = append(got, fmt.Sprint(w.Code, w.Header().Get("Idempotency-Replayed")))
+				}
+				if fmt.Sprint(got) != c.want {
+					t.Errorf("%v, %s, %s: got %v, want %s", mode, place, c.path, got, c.want)
+				}
+			}
+		}
+	}
+}
