@@ -1,4 +1,7 @@
 // Package echov4 serves the operations of a generated API with Echo v4.
+//
+// It wraps echo.NotFoundHandler, so that your middlewares see the 400 that a client gets for an unknown path of that API.
+// All other requests keep Echo's 404.
 package echov4
 
 import (

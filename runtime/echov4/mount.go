@@ -62,6 +62,7 @@ func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares [
 			m.serve(c, func(echo.Context) error { return err })
 		case !m.HandleError(c, err):
 			teams(err, c)
+			m.ShowStatus(c)
 		}
 	}
 	if m.Guarded != nil {
@@ -81,7 +82,11 @@ type mounted struct {
 // layer is a middleware for e.Pre. It calls serve for the requests that the API covers.
 func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
-		if mount.HasErrorWriter(c) || !m.Covers(c.Request()) {
+		if mount.HasErrorWriter(c) {
+			return next(c)
+		}
+		c.Set(mountedName, m.API)
+		if !m.Covers(c.Request()) {
 			return next(c)
 		}
 		m.serve(c, next)
@@ -148,6 +153,10 @@ func (r router) Response(c echo.Context) http.ResponseWriter { return c.Response
 func (r router) IsCommitted(c echo.Context) bool { return c.Response().Committed }
 
 func (r router) SetStatus(c echo.Context, status int) { c.Response().Status = status }
+
+func (r router) NewError(status int, message string, cause error) error {
+	return echo.NewHTTPError(status, message).SetInternal(cause)
+}
 
 func (r router) NewContext(request *http.Request) echo.Context {
 	c := r.e.NewContext(request, nil)

@@ -2,6 +2,7 @@ package echov5
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 
 	"github.com/labstack/echo/v5"
@@ -52,6 +53,7 @@ func Mount(e *echo.Echo, group *echo.Group, routes []codec.Route, middlewares ..
 func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares []Middlewares) mounted {
 	m := mounted{mount.Add[*echo.Context](router{e, group}, routes, mount.Wrappers[*echo.Context, echo.HandlerFunc](middlewares)), e}
 	e.Pre(m.layer)
+	e.Use(m.reportUnknownPath)
 	teams := e.HTTPErrorHandler
 	e.HTTPErrorHandler = func(c *echo.Context, err error) {
 		switch {
@@ -61,6 +63,7 @@ func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares [
 			m.serve(c, func(*echo.Context) error { return err })
 		case !m.HandleError(c, err):
 			teams(c, err)
+			m.ShowStatus(c)
 		}
 	}
 	if m.Guarded != nil {
@@ -85,6 +88,17 @@ func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 		}
 		m.serve(c, next)
 		return nil
+	}
+}
+
+// reportUnknownPath is a middleware. It gives earlier middlewares the status that the client gets for an unknown path.
+func (m mounted) reportUnknownPath(next echo.HandlerFunc) echo.HandlerFunc {
+	return func(c *echo.Context) error {
+		err := next(c)
+		if errors.Is(err, echo.ErrNotFound) {
+			return m.UnknownPath(c, err)
+		}
+		return err
 	}
 }
 
@@ -139,6 +153,10 @@ func (r router) SetStatus(c *echo.Context, status int) {
 	if response, _ := echo.UnwrapResponse(c.Response()); response != nil {
 		response.Status = status
 	}
+}
+
+func (r router) NewError(status int, message string, cause error) error {
+	return echo.NewHTTPError(status, message).Wrap(cause)
 }
 
 func (r router) NewContext(request *http.Request) *echo.Context {

@@ -44,6 +44,8 @@ type Router[C Context] interface {
 	IsCommitted(c C) bool
 	// SetStatus changes the status that loggers find in a response that has begun.
 	SetStatus(c C, status int)
+	// NewError returns an *echo.HTTPError.
+	NewError(status int, message string, cause error) error
 	// NewContext returns a context with the route of a request, and without a writer.
 	NewContext(r *http.Request) C
 	// HandleError calls the application's error handler, and lets it write to w.
@@ -193,21 +195,24 @@ func (a *API[C]) logger() *slog.Logger {
 // the request may still be for a route of the team.
 func (a *API[C]) Covers(r *http.Request) bool {
 	path := routedPath(r)
-	return slices.ContainsFunc(a.roots, func(root []string) bool {
-		rest := path
-		hasMore := true
-		for _, want := range root {
-			if !hasMore {
-				return false
-			}
-			var segment string
-			segment, rest, hasMore = strings.Cut(rest, "/")
-			if segment != want && !strings.Contains(want, ":") {
-				return false
-			}
+	return slices.ContainsFunc(a.roots, func(root []string) bool { return beginsWith(path, root) })
+}
+
+// beginsWith reports whether the first segments of a path match those of a route.
+func beginsWith(path string, route []string) bool {
+	rest := path
+	hasMore := true
+	for _, want := range route {
+		if !hasMore {
+			return false
 		}
-		return true
-	})
+		var segment string
+		segment, rest, hasMore = strings.Cut(rest, "/")
+		if segment != want && !strings.Contains(want, ":") {
+			return false
+		}
+	}
+	return true
 }
 
 // routedPath returns the form of a request's path that Echo compares with its routes.
