@@ -43,6 +43,8 @@ type keyedRequest struct {
 	callID  callID
 	waited  bool
 	earlier earlierAttempt
+	// otherLeaseEnd is the end of the lease of another attempt, as the store has last returned it. It may be zero.
+	otherLeaseEnd time.Time
 	// wasUnobserved is true if no read right after the lost attempt has shown that it changed nothing.
 	// Other requests may have undone its change since, so an unchanged catalog is no proof.
 	wasUnobserved bool
@@ -228,6 +230,7 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 		return true, k.keyReusedError()
 	}
 	if !record.Final() {
+		k.otherLeaseEnd = record.LeaseExpiresAt
 		return false, nil
 	}
 	k.shareOutcome(record.Outcome)

@@ -92,8 +92,18 @@ func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
 			logError(x.r, x.g.cfg.Logger, level, x.state, &safe)
 			safe.Cause = nil
 		}
-		logError(x.r, x.g.cfg.Logger, max(level, slog.LevelInfo), x.state, &safe, slog.String("rule", rule))
+		attrs := []slog.Attr{slog.String("rule", rule)}
+		if e.Type == TypeInProgress && x.keyed != nil && !x.keyed.otherLeaseEnd.IsZero() {
+			attrs = append(attrs, slog.Time("lease-ends", x.keyed.otherLeaseEnd))
+		}
+		logError(x.r, x.g.cfg.Logger, max(level, slog.LevelInfo), x.state, &safe, attrs...)
 	}
+}
+
+// logTakeover logs that this request now holds the key of an attempt that has left no outcome.
+func (k *keyedRequest) logTakeover() {
+	k.log().InfoContext(k.r.Context(), "key taken over from a lost attempt",
+		slog.String("message", "The earlier attempt has failed or crashed, and has stored no outcome"))
 }
 
 // observe reports an event to the observer. Of the events that end a request, it reports only the first. So the

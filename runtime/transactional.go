@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/onceberg/onceberg/internal/rollback"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -53,6 +54,9 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 		defer stopLease()
 	}
 	holder, err = k.g.transactional.Transact(ctx, claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
+		if a == nil && k.followsLostAttempt(txCtx) {
+			k.logTakeover()
+		}
 		if !k.g.cfg.isReadOnly(k.state.op) {
 			handler := k.handler
 			if a == nil {
@@ -79,6 +83,11 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 		return nil, k.handleStoreError(err)
 	}
 	return holder, nil
+}
+
+// followsLostAttempt reports whether the store has taken the key over for the transaction in ctx.
+func (k *keyedRequest) followsLostAttempt(ctx context.Context) bool {
+	return k.wasLost() || rollback.IsAfterLostAttempt(ctx)
 }
 
 // runTransactionalHandler runs a handler with a context from the store, which has the transaction.

@@ -44,6 +44,9 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	defer cancel()
 	k.state.setKey(k.claim.Key)
 
+	if takenOver || k.wasLost() { // a store reports no takeover from a transaction, which was rolled back
+		k.logTakeover()
+	}
 	if takenOver {
 		k.observe(EventTakenOver)
 		if !k.wasLost() {

@@ -29,6 +29,8 @@ type reservation struct {
 	holder *store.Record
 	// lost is the expired reservation of Reserve that this one has taken over, or nil.
 	lost *store.Record
+	// followsLostTransaction is true if the key had the reservation of a Transact whose node no longer runs it.
+	followsLostTransaction bool
 	// monitored is true if the heartbeats of this attempt never wait for a connection.
 	monitored bool
 	// epoch counts the probes for unconfirmed commits; see probeCommit.
@@ -84,6 +86,7 @@ func (r *reservation) meet(ctx context.Context, old *row, record *store.Record) 
 		r.holder = record
 		return nil
 	case old.Attempt == 0:
+		r.followsLostTransaction = true
 		return r.s.replace(ctx, r, deleteLostRow, old)
 	}
 

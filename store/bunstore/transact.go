@@ -7,6 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 	"github.com/onceberg/onceberg/internal/database/sqltx"
+	"github.com/onceberg/onceberg/internal/rollback"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -27,6 +28,9 @@ func (s *Store) Transact(ctx context.Context, claim store.Claim, mutation store.
 	defer s.heartbeats.add(ctx, r)()
 	if err := s.acquire(ctx, r, r.claim); err != nil || r.holder != nil {
 		return r.holder, s.wrapError(ctx, "reserve", err)
+	}
+	if r.followsLostTransaction {
+		ctx = rollback.AfterLostAttempt(ctx)
 	}
 	return r.run(ctx, mutation)
 }
