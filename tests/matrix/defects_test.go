@@ -54,6 +54,9 @@ func (d panicDetector) Handle(_ context.Context, record slog.Record) error {
 		if attr.Key == "protect-takes-over" { // each route of the matrix has the guard
 			d.server.world.Load().addDefect(record.Message)
 		}
+		if attr.Key == "rule" {
+			d.server.world.Load().traceGuard("rule", attr.Value.String())
+		}
 		if attr.Key != "cause" {
 			continue
 		}

@@ -92,6 +92,7 @@
 //
 // The line has the server's responses, and the responses that the client got, with their statuses, error types and
 // Retry-After. The status 0 means that no response arrived. The numbers of handler runs, reads and calls of hooks follow,
-// and then the verdict. The transcript has no keys and no times. The guard and the client pause for random times, so the
+// then those of the guard's subrequests, events, logged rules and store calls, and then the verdict.
+// The transcript has no keys and no times. The guard and the client pause for random times, so the
 // matrix extends each pause to a fixed time. To see all requests of one cell and of its control, pass -v -steps -cells.
 package matrix

@@ -106,9 +106,12 @@ func (h hooks) AwaitDurable(context.Context) error {
 }
 
 func (h hooks) Observe(_ context.Context, _ *runtime.Operation, event runtime.Event, _ time.Duration) {
+	h.world.Load().traceGuard("event", string(event))
 	if event == runtime.EventReplayed {
 		h.world.Load().count(observedReplays)
 	}
 }
 
-func (h hooks) ObserveStore(context.Context, runtime.StoreCall, time.Duration, error) {}
+func (h hooks) ObserveStore(_ context.Context, call runtime.StoreCall, _ time.Duration, _ error) {
+	h.world.Load().traceGuard("store", string(call))
+}

@@ -65,6 +65,9 @@ func (n *node) newGuard() *runtime.Guard {
 		cfg.ConsistentReads = true
 	}
 	h := hooks{n.server}
+	if *transcriptFile != "" {
+		cfg.Observer = h
+	}
 	if n.setup.authorizes {
 		cfg.Authorize = h.authorize
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -27,13 +28,15 @@ const (
 	durabilityWaits
 	unaskedTakeovers // in spite of Claim.NoTakeover
 	observedReplays
+	subrequests // the reads of the guard
+	tokenChecks
 	counters
 )
 
 func (c counter) String() string {
 	return [counters]string{
 		"runs", "reads", "commits", "rollbacks", "authorizations", "forbidden", "reconciliations", "replays",
-		"durability-waits", "unasked-takeovers", "observed-replays",
+		"durability-waits", "unasked-takeovers", "observed-replays", "subrequests", "token-checks",
 	}[c]
 }
 
@@ -46,9 +49,23 @@ type trace struct {
 	defects         []string
 	warnings        []string // of the guard
 	logins          int      // of the mutation
+	// ofGuard counts the store calls, the events and the logged rules of the guard. It is nil without -transcript.
+	ofGuard map[string]int
 }
 
 func (w *world) count(c counter) { w.locked(func() { w.counts[c]++ }) }
+
+func (w *world) traceGuard(kind, name string) {
+	if *transcriptFile == "" {
+		return
+	}
+	w.locked(func() {
+		counts := map[string]int{} // a finished cell keeps its map, while the guard may still work in the background
+		maps.Copy(counts, w.ofGuard)
+		counts[kind+":"+name]++
+		w.ofGuard = counts
+	})
+}
 
 // traceRequest records a request to the server, and returns its number for traceResponse.
 func (w *world) traceRequest(r *http.Request) (number int) {
@@ -113,6 +130,9 @@ func (c cell) transcriptLine() string {
 		if n > 0 || counter(kind) <= reads {
 			fmt.Fprintf(&line, " %v=%d", counter(kind), n)
 		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.ofGuard)) {
+		fmt.Fprintf(&line, " %s=%d", name, r.ofGuard[name])
 	}
 	fmt.Fprintf(&line, " | success=%t harm=%v\n", r.isSuccess, r.harm)
 	return line.String()

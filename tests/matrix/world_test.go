@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"sync"
 	"time"
+
+	"github.com/onceberg/onceberg/runtime"
 )
 
 // The values of the header Authorization.
@@ -136,6 +138,7 @@ func (w *world) hasRightToObject() (ok bool) {
 
 // authenticate is the server's check of a token.
 func (w *world) authenticate(n *node, method, token string) reply {
+	w.count(tokenChecks)
 	if method != "GET" {
 		w.locked(func() { w.logins++ })
 	}
@@ -172,6 +175,9 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 	}
 	if in.route.method == "GET" {
 		w.count(reads)
+		if runtime.IsGuardRequest(ctx) {
+			w.count(subrequests)
+		}
 		if failure, hasArrived := n.backend.distance.travel(ctx, n.backend.distance.ofRead(in)); !hasArrived {
 			return failure
 		}
