@@ -3,6 +3,7 @@ package runtime
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/http"
 	"net/url"
 	"time"
@@ -15,13 +16,17 @@ import (
 // This file splits a namespace into its levels. Config.Authorize and the generated handlers both get them from here.
 
 // NamespaceLevels returns the levels of the path parameter "namespace", beginning with the outermost. It returns nil
-// if the path has no such parameter. The function of the operation gets the same levels from its input.
+// if the path has no such parameter. A generated handler gives its function the same levels.
 //
 // Use it in place of PathValue for a check of rights. If the server advertises a namespace-separator, a namespace
 // has several spellings, and PathValue returns the spelling of the client.
 //
-// After a restart, NamespaceLevels may need the result of GET /v1/config to learn the separator. The error is a 503 if
+// After a restart, NamespaceLevels may call your function for GET /v1/config to learn the separator. The error is a 503 if
 // that fails, and a 400 for an invalid encoding.
+//
+// Handlers that are not generated split a namespace with code of their own, so NamespaceLevels is stricter for them. A level
+// that contains the separator gets 400. A namespace with other symbols than "_" and "-" gets 503 until the guard has seen the
+// configuration of its prefix. The guard requests that configuration without a warehouse, and with the prefix as the warehouse.
 func (r *Request) NamespaceLevels() ([]string, error) {
 	text, ok, err := r.PathValue("namespace")
 	if !ok || err != nil {
@@ -77,23 +82,29 @@ func (s *requestState) SplitNamespace(r *http.Request, n separators.Namespace, s
 	if source == nil { // the application may serve the configuration on a route of its own, behind the guard
 		source = &separators.Source{Table: s.separators}
 	}
-	separator, err := source.Find(ctx, prefix, n)
+	split, err := source.Split(r, prefix, n)
+	if errors.Is(err, separators.ErrAmbiguous) {
+		return split, Errorf(http.StatusBadRequest, "", "Namespace %.100q is ambiguous: %v", n.Text, err)
+	}
 	if err != nil {
 		return separators.Split{}, &Error{
 			Status: http.StatusServiceUnavailable, RetryAfter: time.Second, NotApplied: true, Cause: err,
 			Message: "The server cannot load the namespace-separator from its configuration",
 		}
 	}
-	return n.SplitAt(separator, r.Header), nil
+	return split, nil
 }
 
-// separatorSource returns the source of the generated API, which may be nil. Middleware knows no such API, so it
-// reads the configuration from the server.
+// separatorSource returns the source of the generated API that serves the request, which may be nil. If the guard
+// knows no such API, the source reads the configuration from the server.
 func (r *Request) separatorSource() *separators.Source {
 	if r.state.wrapper == nil {
 		return r.state.separatorSource
 	}
-	return &separators.Source{Table: r.state.separators, Load: r.readConfig, NeedsConfig: true}
+	if h := r.state.wrapper.served.onlyHandlerOf(r.state.endpoint); h != nil {
+		return h.separatorSource
+	}
+	return &separators.Source{Table: r.state.separators, Load: r.readConfig, HasOwnSplit: true}
 }
 
 // readConfig sends GET /v1/config to the server behind Middleware.
@@ -108,7 +119,10 @@ func (r *Request) readConfig(_ context.Context, warehouse string) (status int, c
 // SetSeparatorSource implements entry.Guarded.
 func (h *guardedHandler) SetSeparatorSource(source *separators.Source) {
 	h.separatorSource = source
-	source.Table.OnOtherSeparator = h.g.warnOfSeparator
+	h.g.served.addGenerated(h)
+	if source != nil {
+		source.Table.OnOtherSeparator = h.g.warnOfSeparator
+	}
 }
 
 // warnOfSeparator logs once that a rule may see only one spelling of a namespace. The guard cannot know how the rule reads it.

@@ -17,6 +17,7 @@ type servedOperations struct {
 	// These maps have the operations by endpoint.route.
 	inMiddleware map[string]bool
 	inHandler    map[string]*Operation
+	handlers     map[string][]*guardedHandler // of generated APIs
 	// implemented has the endpoints whose generated handlers have a function.
 	implemented map[string]bool
 }
@@ -24,7 +25,7 @@ type servedOperations struct {
 func newServedOperations() servedOperations {
 	return servedOperations{
 		generated: map[*Operation]endpoint{}, inHandler: map[string]*Operation{},
-		inMiddleware: map[string]bool{}, implemented: map[string]bool{},
+		inMiddleware: map[string]bool{}, implemented: map[string]bool{}, handlers: map[string][]*guardedHandler{},
 	}
 }
 
@@ -92,6 +93,28 @@ func (s *servedOperations) add(e endpoint, l layer) {
 			s.generated[standard] = e
 		}
 	}
+}
+
+func (s *servedOperations) addGenerated(h *guardedHandler) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.handlers[h.route] = append(s.handlers[h.route], h)
+}
+
+// onlyHandlerOf returns a generated handler of an operation. It returns nil if the operation has no function, or if several APIs
+// with configurations of their own serve it.
+func (s *servedOperations) onlyHandlerOf(e endpoint) *guardedHandler {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	handlers := s.handlers[e.route]
+	if len(handlers) == 0 || !s.implemented[handlers[0].op.Endpoint()] {
+		return nil
+	}
+	isOfOtherAPI := func(h *guardedHandler) bool { return h.separatorSource != handlers[0].separatorSource }
+	if slices.ContainsFunc(handlers, isOfOtherAPI) {
+		return nil
+	}
+	return handlers[0]
 }
 
 func (s *servedOperations) list() []*Operation {

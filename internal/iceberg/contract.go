@@ -22,7 +22,7 @@ type Contract struct {
 	// NewName is the member of the body with the name that the object gets: "namespace", "name" or "destination". A path
 	// must be able to contain that name. It is empty for the creation of a table or view, which package metadata checks.
 	NewName string
-	// HasNameInBody is true if only the body has the whole name of the request's object.
+	// HasNameInBody is true if the body can name the request's object.
 	HasNameInBody bool
 }
 
@@ -105,9 +105,9 @@ var contracts = func() map[string]Contract {
 	}
 	add(get, namespace+"/functions/{function}", Contract{}, missing("Function", "the function"))
 
-	add(post, table, Contract{IsCommit: true}, noTable, commitFailed)
+	add(post, table, Contract{IsCommit: true, HasNameInBody: true}, noTable, commitFailed)
 	add(post, "/transactions/commit", Contract{IsCommit: true, HasNameInBody: true}, missing("Table", "one of the tables"), commitFailed)
-	add(post, view, Contract{IsCommit: true}, noView, commitFailed)
+	add(post, view, Contract{IsCommit: true, HasNameInBody: true}, noView, commitFailed)
 	add(post, "/tables/rename", Contract{NewName: "destination", HasNameInBody: true}, noTable, noDestination, nameInUse)
 	add(post, "/views/rename", Contract{NewName: "destination", HasNameInBody: true}, noView, noDestination, nameInUse)
 

@@ -62,9 +62,7 @@ func (t *RouteTable) Routes() []Route {
 	}
 	for _, h := range guarded {
 		h.SetSiblings(guarded)
-		if t.separators != nil {
-			h.SetSeparatorSource(t.separators)
-		}
+		h.SetSeparatorSource(t.separators)
 	}
 	return t.routes
 }

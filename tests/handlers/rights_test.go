@@ -3,6 +3,7 @@ package handlers
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"log/slog"
@@ -98,6 +99,10 @@ func recordingAPI(separator string, used *[]string) generated.API {
 
 func namespacesOfInput(input any) (all [][]string) {
 	switch in := input.(type) {
+	case generated.UpdateTableInput:
+		return [][]string{in.NamespaceLevels(), namespaceOfCommit(in.Body)}
+	case generated.ReplaceViewInput:
+		return [][]string{in.NamespaceLevels(), namespaceOfCommit(in.Body)}
 	case interface{ NamespaceLevels() []string }:
 		return [][]string{in.NamespaceLevels()}
 	case generated.ListNamespacesInput:
@@ -110,16 +115,22 @@ func namespacesOfInput(input any) (all [][]string) {
 		return [][]string{in.Body.Source.Namespace, in.Body.Destination.Namespace}
 	case generated.CommitTransactionInput:
 		var body struct {
-			Changes []struct {
-				Identifier generated.TableIdentifier `json:"identifier"`
-			} `json:"table-changes"`
+			Changes []json.RawMessage `json:"table-changes"`
 		}
 		codec.Unmarshal(in.Body, &body) // as the handlers do if the body is not raw JSON
 		for _, change := range body.Changes {
-			all = append(all, change.Identifier.Namespace)
+			all = append(all, namespaceOfCommit(change))
 		}
 	}
 	return all
+}
+
+func namespaceOfCommit(text []byte) []string {
+	var commit struct {
+		Identifier generated.TableIdentifier `json:"identifier"`
+	}
+	codec.Unmarshal(text, &commit)
+	return commit.Identifier.Namespace
 }
 
 // In the spellings, TOP stands for the outermost level. The first spelling of each list is the usual one.
@@ -172,6 +183,10 @@ func requestsFor(op *runtime.Operation) (requests []string) {
 			` {"table-changes":[{"identifier":`+other+`},{"identifier":`+named+`}]}`,
 			` {"table-changes":[{"identifier":`+named+`,"Identifier":`+other+`}]}`,
 			` {"table-changes":[{"identifier":`+named+`}],"Table-Changes":[]}`)
+	case "updateTable", "replaceView":
+		add(spellingsInURL, " {}")
+		start = strings.Replace(start, "@", "x", 1)
+		add(spellingsInBody, ` {"identifier":`+named+`}`, ` {"identifier":`+named+`,"Identifier":`+other+`}`)
 	case "updateProperties":
 		add(spellingsInURL, " {}")
 	default:
@@ -186,7 +201,7 @@ func as(user string, server http.Handler) http.Handler {
 	})
 }
 
-// TestRuleForOneNamespace checks that no function gets a namespace that the manual's rule forbids. The node has never served its configuration.
+// TestRuleForOneNamespace checks that no function gets a namespace that the manual's rule forbids.
 func TestRuleForOneNamespace(t *testing.T) {
 	t.Parallel()
 	for name, setUp := range setUps {
@@ -258,21 +273,51 @@ func TestSeparatorThatNodeLearnsAfterTheCheck(t *testing.T) {
 	}
 }
 
-// The handlers of an existing server know their separator, so the guard must not assume the default.
+// The handlers of an existing server split a namespace themselves, so the guard must assume nothing.
 func TestLevelsInExistingServer(t *testing.T) {
 	t.Parallel()
-	for configStatus, want := range map[int]int{200: 403, 400: 503, 403: 503, 503: 503} {
-		mux := http.NewServeMux()
-		mux.HandleFunc("GET /api/v1/config", func(w http.ResponseWriter, _ *http.Request) {
-			w.WriteHeader(configStatus)
-			io.WriteString(w, `{"defaults":{},"overrides":{"namespace-separator":"."}}`)
-		})
-		mux.HandleFunc("GET /api/v1/namespaces/{namespace}", func(http.ResponseWriter, *http.Request) {})
-		server := runtime.Middleware(newGuard(t, runtime.Config{Authorize: protectHR}), runtime.IcebergOperations())(mux)
-		for namespace, status := range map[string]int{"hr.pay": want, "sales": 200, "sales%1Fq.1": 200} {
-			if got := respond(server, "GET /api/v1/namespaces/"+namespace); got.Code != status {
-				t.Errorf("configuration with %d, %s: got %d, want %d", configStatus, namespace, got.Code, status)
-			}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /api/v1/config", func(w http.ResponseWriter, r *http.Request) {
+		overrides, ok := map[string]string{
+			"dot": `{"prefix":"dot","namespace-separator":"%2E"}`, "plain": `{"prefix":"plain"}`,
+			"hidden": `{"prefix":"id-7","namespace-separator":"."}`,
+		}[r.URL.Query().Get("warehouse")]
+		if !ok {
+			w.WriteHeader(http.StatusBadRequest)
+		}
+		io.WriteString(w, `{"overrides":`+overrides+`}`)
+	})
+	mux.HandleFunc("GET /api/v1/{prefix}/namespaces/{namespace}", func(http.ResponseWriter, *http.Request) {})
+	server := runtime.Middleware(newGuard(t, runtime.Config{Authorize: protectHR}), runtime.IcebergOperations())(mux)
+	for _, step := range []struct {
+		path string
+		want int
+	}{
+		{"id-7/namespaces/my_sales%1Fq1", 200},
+		{"plain/namespaces/hr.pay", 200},
+		{"id-7/namespaces/hr.pay", 503},
+		{"config?warehouse=hidden", 200},
+		{"id-7/namespaces/hr.pay", 403},
+		{"dot/namespaces/hr.pay%1Fx", 400},
+		{"dot/namespaces/hr.pay", 400},
+		{"dot/namespaces/hr%2Epay", 403},
+		{"dot/namespaces/sales%2Eq1", 200},
+	} {
+		if got := respond(server, "GET /api/v1/"+step.path); got.Code != step.want {
+			t.Errorf("%s: got %d, want %d", step.path, got.Code, step.want)
+		}
+	}
+}
+
+func TestGeneratedHandlersNeedNoConfigForTheDefaultSeparator(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{"generated", "Register", "Protect and Register"} {
+		var used []string
+		api := recordingAPI("", &used)
+		api.GetConfig = configOfTenants
+		respond(setUps[name](api, newGuard(t, runtime.Config{Authorize: protectHR})), "GET /v1/id-plain/namespaces/raw__x")
+		if !slices.Equal(used, []string{"raw__x"}) {
+			t.Errorf("%s: the function has got %q", name, used)
 		}
 	}
 }

@@ -28,30 +28,35 @@ func protectHR(_ context.Context, req *runtime.Request) error {
 
 // namespacesOf returns all namespaces that a request uses. An error refuses the request.
 func namespacesOf(req *runtime.Request) ([][]string, error) {
+	inPath, err := req.NamespaceLevels()
+	if err != nil {
+		return nil, err
+	}
 	switch req.Operation.ID {
-	case "getConfig":
+	case "getConfig", "getToken":
 		return nil, nil
 	case "listNamespaces":
 		parent, err := req.ParentLevels()
 		return [][]string{parent}, err
-	case "createNamespace", "renameTable", "renameView", "commitTransaction":
-		return namespacesInBody(req)
+	case "createNamespace", "renameTable", "renameView", "updateTable", "replaceView", "commitTransaction":
+		inBody, err := namespacesInBody(req)
+		return append(inBody, inPath), err
 	case "registerTable", "registerView":
 		return nil, errors.New("the file may belong to any namespace")
 	}
-	levels, err := req.NamespaceLevels()
-	if levels == nil && err == nil {
+	if inPath == nil {
 		return nil, errors.New("a new operation may have names in its body")
 	}
-	return [][]string{levels}, err
+	return [][]string{inPath}, nil
 }
 
 func namespacesInBody(req *runtime.Request) ([][]string, error) {
 	type identifier struct{ Namespace []string }
 	var names struct {
-		Namespace           []string
-		Source, Destination identifier
-		Changes             []struct{ Identifier identifier } `json:"table-changes"`
+		Namespace                       []string
+		Identifier, Source, Destination identifier
+
+		Changes []struct{ Identifier identifier } `json:"table-changes"`
 	}
 	body, err := req.Body()
 	if err != nil {
@@ -60,7 +65,7 @@ func namespacesInBody(req *runtime.Request) ([][]string, error) {
 	if err := json.Unmarshal(body, &names); err != nil {
 		return nil, runtime.Errorf(http.StatusBadRequest, "", "Invalid body: %v", err)
 	}
-	all := [][]string{names.Namespace, names.Source.Namespace, names.Destination.Namespace}
+	all := [][]string{names.Namespace, names.Identifier.Namespace, names.Source.Namespace, names.Destination.Namespace}
 	for _, change := range names.Changes {
 		all = append(all, change.Identifier.Namespace)
 	}

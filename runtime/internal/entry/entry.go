@@ -80,7 +80,7 @@ type Guarded interface {
 	// SetSiblings names all handlers of the API, so that the guard's reads need not pass the server's middlewares.
 	// After a call with nil, they do pass them.
 	SetSiblings(siblings []Guarded)
-	// SetSeparatorSource lets Config.Authorize split a namespace as the functions of the API do.
+	// SetSeparatorSource lets Config.Authorize split a namespace as the functions of the API do. source may be nil.
 	SetSeparatorSource(source *separators.Source)
 	// LacksFunction reports whether the generated API is known to have no function for the operation.
 	LacksFunction() bool

@@ -92,6 +92,13 @@ func (t *Table) Common() iceberg.Separator {
 	return t.common
 }
 
+// advertisedFor returns the separator of the configuration that names a prefix, or else of the one that names none. It may be empty.
+func (t *Table) advertisedFor(prefix string) iceberg.Separator {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return cmp.Or(t.advertised[prefix], t.advertised[""])
+}
+
 // Known returns the separator of a decoded prefix, which is empty if it is unknown. isCurrent is false if Find would
 // load the configuration.
 func (t *Table) Known(prefix string) (_ iceberg.Separator, isCurrent bool) {

@@ -24,8 +24,8 @@ type Split struct {
 	Joined string
 }
 
-// SplitAt splits a namespace. header belongs to the request, and shows which engine has escaped the namespace.
-func (n Namespace) SplitAt(separator iceberg.Separator, header http.Header) Split {
+// splitAt splits a namespace. header belongs to the request, and shows which engine has escaped the namespace.
+func (n Namespace) splitAt(separator iceberg.Separator, header http.Header) Split {
 	if separator.IsDefault() {
 		return Split{Joined: n.Text}
 	}
@@ -42,9 +42,9 @@ type Source struct {
 	// Load returns the response to GET /v1/config; see Loader. If Load is nil, the source knows only the
 	// configurations that Table has seen.
 	Load func(ctx context.Context, warehouse string) (status int, config []byte, cause error)
-	// NeedsConfig forbids the assumption that a server without a readable configuration has the default separator.
-	// That assumption is safe only if the handler makes it too.
-	NeedsConfig bool
+	// HasOwnSplit is true if the server's handlers split namespaces with code of their own. The source then assumes
+	// nothing, because these handlers would not make the same assumption.
+	HasOwnSplit bool
 }
 
 // ordinaryName matches names such as my_sales, which never cost a load of the configuration. A single "_" or "-" is
@@ -53,9 +53,51 @@ var ordinaryName = regexp.MustCompile(`^[_-]?([\pL\pN]+[_-]?)*$`)
 
 var errNoConfig = errors.New("GET /v1/config has not succeeded")
 
-// Find returns the separator of a namespace below a decoded prefix. It returns an error if it needs the configuration
+// ErrAmbiguous means that the server's handlers may split a namespace in another way.
+var ErrAmbiguous = errors.New("a level contains the namespace-separator")
+
+// Split splits a namespace of the request r, below a decoded prefix. It returns an error if it needs the configuration
 // and cannot load it for now, because a wrong separator would give another namespace.
-func (s Source) Find(ctx context.Context, prefix string, n Namespace) (iceberg.Separator, error) {
+func (s Source) Split(r *http.Request, prefix string, n Namespace) (Split, error) {
+	if s.HasOwnSplit {
+		return s.splitUnambiguously(r, prefix, n)
+	}
+	separator, err := s.find(r.Context(), prefix, n)
+	return n.splitAt(separator, r.Header), err
+}
+
+// splitUnambiguously is Split with HasOwnSplit. It uses only a separator that the server has advertised for the prefix.
+func (s Source) splitUnambiguously(r *http.Request, prefix string, n Namespace) (Split, error) {
+	isOrdinary := ordinaryName.MatchString(strings.ReplaceAll(n.Text, string(iceberg.DefaultSeparator), "x"))
+	if !isOrdinary {
+		_, hasFailed, cause := s.load(r.Context(), prefix)
+		if hasFailed || s.Table.advertisedFor(prefix) == "" {
+			return Split{}, cause
+		}
+	}
+
+	split := n.splitAt(s.Table.advertisedFor(prefix), r.Header)
+	for _, level := range iceberg.DefaultSeparator.Split(split.Joined) {
+		if len(split.Separator.Split(level)) > 1 {
+			return Split{}, ErrAmbiguous
+		}
+	}
+	return split, nil
+}
+
+// load calls Table.Find. cause is never nil, and explains a missing result.
+func (s Source) load(ctx context.Context, prefix string) (separator iceberg.Separator, hasFailed bool, cause error) {
+	cause = errNoConfig
+	separator, hasFailed = s.Table.Find(prefix, func(warehouse string) (int, []byte) {
+		status, config, err := s.Load(ctx, warehouse)
+		cause = errors.Join(cause, err)
+		return status, config
+	})
+	return separator, hasFailed, cause
+}
+
+// find returns the separator of a namespace. If the server refuses its configuration, find assumes the most likely one.
+func (s Source) find(ctx context.Context, prefix string, n Namespace) (iceberg.Separator, error) {
 	if strings.Contains(n.Text, string(iceberg.DefaultSeparator)) {
 		return iceberg.DefaultSeparator, nil
 	}
@@ -65,20 +107,15 @@ func (s Source) Find(ctx context.Context, prefix string, n Namespace) (iceberg.S
 		return cmp.Or(separator, s.Table.Common()), nil
 	}
 
-	causes := []error{errNoConfig}
-	separator, hasFailed := s.Table.Find(prefix, func(warehouse string) (int, []byte) {
-		status, config, cause := s.Load(ctx, warehouse)
-		causes = append(causes, cause)
-		return status, config
-	})
+	separator, hasFailed, cause := s.load(ctx, prefix)
 	separator = cmp.Or(separator, s.Table.Common())
 	if separator != "" {
 		return separator, nil
 	}
 	// Clients escape a dot only if it is the separator.
 	hasEscapedDot := strings.Contains(strings.ToUpper(n.Segment), "%2E")
-	if hasFailed || hasEscapedDot || s.NeedsConfig {
-		return "", errors.Join(causes...)
+	if hasFailed || hasEscapedDot {
+		return "", cause
 	}
 	return iceberg.DefaultSeparator, nil
 }
