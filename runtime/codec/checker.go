@@ -75,6 +75,8 @@ func (s *linkedShape) orAny() *linkedShape {
 // notNull returns the shape of the values other than null.
 func (s *linkedShape) notNull() *linkedShape { return cmp.Or(s.orAny().nullOr, s.orAny()) }
 
+func (s *linkedShape) allowsNull() bool { return s.nullOr != nil || s.types.allows(JSONNull) }
+
 // memberIndex returns the index of a member, or -1.
 func (s *linkedShape) memberIndex(name []byte) int { return s.names.Index(name) }
 

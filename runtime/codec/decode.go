@@ -62,8 +62,10 @@ type decoder struct {
 
 	strictness strictness
 	isResponse bool // writeOnly members are not required
-	// misfit grows with each member that the shape accepts only by ignoring it.
-	misfit int
+
+	isRanking  bool // the decoder computes score
+	score      score
+	rankBudget int // see improveScore
 }
 
 func newDecoder(text []byte) decoder {
@@ -118,11 +120,8 @@ func (d *decoder) readValue(s *linkedShape, t *gotype.Type, v reflect.Value, may
 
 // checkAndReadNull reads a null. With mayBeNull it accepts a null that the shape does not allow.
 func (d *decoder) checkAndReadNull(s *linkedShape, t *gotype.Type, v reflect.Value, mayBeNull bool) *shapeError {
-	if s.nullOr == nil && !s.types.allows(JSONNull) {
-		if !mayBeNull {
-			return &shapeError{problem: "must not be null"}
-		}
-		d.misfit += nullMisfit
+	if !mayBeNull && !s.allowsNull() {
+		return &shapeError{problem: "must not be null"}
 	}
 	return d.readNull(t, v)
 }
@@ -131,9 +130,12 @@ func (d *decoder) checkAndReadNull(s *linkedShape, t *gotype.Type, v reflect.Val
 // be stored, or if the shape has more than variants.
 func (d *decoder) readUnion(s *linkedShape, t *gotype.Type, v reflect.Value, found JSONType) *shapeError {
 	start := d.Reader
+	before := d.score
 	if err := d.checkUnionOnce(s, found); err != nil {
 		return err
 	}
+	d.score = d.score.plus(before)
+
 	hasOnlyVariants := s.members == nil && s.limits == nil && !s.open
 	if t == nil && hasOnlyVariants {
 		return nil

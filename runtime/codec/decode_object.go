@@ -14,6 +14,7 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 	present := make([]bool, s.required)
 	var decoded uint64 // a bit for each field
 	entries := prepareMap(t, v)
+	own := d.score.own // without the members of nested objects
 	for more := d.Open('}'); more; more = d.More('}') {
 		start := d.Offset()
 		name, i, j := d.readName(s, t)
@@ -28,8 +29,9 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 			present[i] = true
 		case s.closed && d.strictness == allLimits:
 			return size, &shapeError{[]string{string(name)}, "is not allowed"}
-		case !s.open:
-			d.misfit++
+		}
+		if d.isRanking {
+			own += d.scoreMember(s, i)
 		}
 		switch {
 		case j >= 0:
@@ -51,6 +53,7 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		}
 		size++
 	}
+	d.score.own = own
 	return size, d.checkRequired(s, present, t, v, decoded)
 }
 

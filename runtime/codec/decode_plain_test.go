@@ -47,9 +47,10 @@ func holderOf[T any]() *gotype.Type {
 
 // decoding has all results of a decoder that a caller can observe.
 type decoding struct {
-	value                any
-	problem              string
-	misfit, rereadBudget int
+	value        any
+	problem      string
+	score        score
+	rereadBudget int
 }
 
 func decodeForComparison(text string, s *linkedShape, t *gotype.Type) decoding {
@@ -61,8 +62,9 @@ func decodeForComparison(text string, s *linkedShape, t *gotype.Type) decoding {
 		return decoding{problem: err.Error()}
 	}
 	d := newDecoder([]byte(text))
+	d.isRanking = true
 	d.readValue(s, t, v, false)
-	result := decoding{misfit: d.misfit, rereadBudget: d.rereadBudget}
+	result := decoding{score: d.score, rereadBudget: d.rereadBudget}
 	if t != nil {
 		result.value = v.Interface()
 	}

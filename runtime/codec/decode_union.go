@@ -29,11 +29,12 @@ type unionAt struct {
 	offset int
 }
 
-// unionResult is the position after the check of a union, and its error. The problem is empty if a
+// unionResult is the position after the check of a union, its score, and its error. The problem is empty if a
 // variant fits.
 type unionResult struct {
-	end jsonread.Reader
-	err shapeError
+	end   jsonread.Reader
+	score score
+	err   shapeError
 }
 
 // checkUnionOnce is checkUnion, but remembers costly results. Each variant of an outer union may reach
@@ -44,6 +45,7 @@ func (d *decoder) checkUnionOnce(s *linkedShape, found JSONType) *shapeError {
 	budget := d.rereadBudget
 	if result, known := d.unionResults[at]; known {
 		d.Reader = result.end
+		d.score = result.score
 		if result.err.problem == "" {
 			return nil
 		}
@@ -55,12 +57,12 @@ func (d *decoder) checkUnionOnce(s *linkedShape, found JSONType) *shapeError {
 		if d.unionResults == nil || len(d.unionResults) == maxUnionResults {
 			d.unionResults = map[unionAt]unionResult{}
 		}
-		d.unionResults[at] = unionResult{d.Reader, *cmp.Or(err, &shapeError{})}
+		d.unionResults[at] = unionResult{d.Reader, d.score, *cmp.Or(err, &shapeError{})}
 	}
 	return err
 }
 
-// checkUnion reads a value that must have the shape of a variant.
+// checkUnion reads a value that must have the shape of a variant. It replaces d.score by the score of that value.
 func (d *decoder) checkUnion(s *linkedShape, found JSONType) *shapeError {
 	if d.rereadBudget < 0 || d.unionDepth == maxUnionDepth {
 		d.rereadBudget = -1
@@ -107,17 +109,20 @@ func (d *decoder) checkVariants(variants []*linkedShape, found JSONType) *shapeE
 	var best *shapeError
 	var types JSONType
 	start := d.Reader
-	misfit := d.misfit
 	bestOffset := 0
-	for _, variant := range variants {
+	for i, variant := range variants {
 		types |= variant.types
 		if !variant.types.allows(found) {
 			continue
 		}
 		d.returnTo(start)
-		d.misfit = misfit
+		d.score = score{}
 		err := d.readValue(variant, nil, reflect.Value{}, false)
-		if err == nil || d.Failed() || d.rereadBudget < 0 {
+		if err == nil {
+			d.improveScore(variants[i+1:], start)
+			return nil
+		}
+		if d.Failed() || d.rereadBudget < 0 {
 			return err
 		}
 		isDeeper := best == nil || len(err.path) > len(best.path)

@@ -20,8 +20,64 @@ const (
 	invalid // the result of fit for a value with the wrong structure
 )
 
-// nullMisfit counts for a null that is read as an absent member. Unlike an unknown member, it is invalid in JSON Schema.
-const nullMisfit = 1 << 10
+// score says how well a shape describes a value that it accepts.
+type score struct {
+	own      int // the declared members of the outermost objects
+	declared int // the declared members at any depth
+	nulls    int // the members that the shape accepts only because null counts as absent
+	ignored  int // the members that the shape accepts only by ignoring them
+}
+
+func (s score) plus(other score) score {
+	return score{s.own + other.own, s.declared + other.declared, s.nulls + other.nulls, s.ignored + other.ignored}
+}
+
+// compare returns a negative number if s is the better score.
+func (s score) compare(other score) int {
+	return cmp.Or(other.own-s.own, other.declared-s.declared, s.nulls-other.nulls, s.ignored-other.ignored)
+}
+
+// scoreMember adds the member whose value is next to the score. index is its place in object.members, or -1.
+// It returns 1 if the member counts as declared, and otherwise 0.
+func (d *decoder) scoreMember(object *linkedShape, index int) int {
+	switch {
+	case index < 0 && object.open:
+	case index < 0:
+		d.score.ignored++
+	case d.Peek() == 'n' && !object.members[index].shape.orAny().allowsNull():
+		d.score.nulls++
+	default:
+		d.score.declared++
+		return 1
+	}
+	return 0
+}
+
+// improveScore tries the remaining variants of a union on the value that was just read, and keeps the best score.
+// The value begins at start. These attempts have their own budget, so they cannot make a valid value fail.
+func (d *decoder) improveScore(variants []*linkedShape, start jsonread.Reader) {
+	if !d.isRanking || !(JSONArray | JSONObject).allows(nextType(&start)) { // other values have no members
+		return
+	}
+	end := d.Reader
+	best := d.score
+	budget := d.rereadBudget
+	for _, variant := range variants {
+		d.rankBudget -= end.Offset() - start.Offset()
+		if d.rankBudget < 0 {
+			break
+		}
+		d.Reader = start
+		d.score = score{}
+		if d.readValue(variant, nil, reflect.Value{}, false) == nil && d.score.compare(best) < 0 {
+			best = d.score
+		}
+		d.rankBudget -= budget - d.rereadBudget
+		d.rereadBudget = budget
+	}
+	d.Reader = end
+	d.score = best
+}
 
 func (s *linkedShape) limitsAt(level strictness) []limitCheck {
 	switch level {
@@ -33,16 +89,18 @@ func (s *linkedShape) limitsAt(level strictness) []limitCheck {
 	return nil
 }
 
-// fit returns the strictest level, from the given one on, at which a text has the shape. It also returns decoder.misfit.
-func (s *linkedShape) fit(text []byte, level strictness) (strictness, int) {
+// fit returns the strictest level, from the given one on, at which a text has the shape. With isRanking it also returns the score.
+func (s *linkedShape) fit(text []byte, level strictness, isRanking bool) (strictness, score) {
 	for ; level < invalid; level++ {
 		d := newDecoder(text)
 		d.strictness = level
+		d.isRanking = isRanking
+		d.rankBudget = d.rereadBudget
 		if d.readValue(s, nil, reflect.Value{}, false) == nil {
-			return level, d.misfit
+			return level, d.score
 		}
 	}
-	return invalid, 0
+	return invalid, score{}
 }
 
 // RankVariants returns the indexes in the AnyOf of the named shape that allow the JSON type of a union's text. Valid variants
@@ -50,17 +108,17 @@ func (s *linkedShape) fit(text []byte, level strictness) (strictness, int) {
 func (c *Checker) RankVariants(union []byte, shape string) []int {
 	variants := c.shape(shape).orAny().anyOf
 	levels := make([]strictness, len(variants))
-	misfits := make([]int, len(variants))
+	scores := make([]score, len(variants))
 	r := jsonread.New(union)
 	found := nextType(&r)
 	var ranked []int
 	for i, variant := range variants {
 		if variant.types.allows(found) {
-			levels[i], misfits[i] = variant.fit(union, allLimits)
+			levels[i], scores[i] = variant.fit(union, allLimits, true)
 			ranked = append(ranked, i)
 		}
 	}
-	slices.SortStableFunc(ranked, func(a, b int) int { return cmp.Or(cmp.Compare(levels[a], levels[b]), misfits[a]-misfits[b]) })
+	slices.SortStableFunc(ranked, func(a, b int) int { return cmp.Or(cmp.Compare(levels[a], levels[b]), scores[a].compare(scores[b])) })
 	return ranked
 }
 
@@ -68,12 +126,12 @@ func (c *Checker) RankVariants(union []byte, shape string) []int {
 // the variant with this index. Of the limits it compares only enums, so that a caller can read a date in an unusual format.
 func (c *Checker) CheckVariant(union []byte, shape string, index int) error {
 	variants := c.shape(shape).anyOf
-	own, _ := variants[index].fit(union, onlyEnums)
+	own, _ := variants[index].fit(union, onlyEnums, false)
 	if own == onlyEnums {
 		return nil
 	}
 	for _, variant := range variants {
-		if other, _ := variant.fit(union, onlyEnums); other < own {
+		if other, _ := variant.fit(union, onlyEnums, false); other < own {
 			return fmt.Errorf("%w: %w", ErrOtherVariant, check(union, variants[index]))
 		}
 	}
