@@ -26,6 +26,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/emit"
+	"github.com/onceberg/onceberg/generator/internal/notes"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
@@ -43,6 +44,7 @@ type Analysis struct {
 	Warnings []string // problems that do not stop the generator, each in one line
 
 	config Config
+	notes  notes.Notes
 }
 
 // ReadSpec reads the file that contains the spec. The path "-" is standard input.
@@ -140,6 +142,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	a.warnAboutPaths()
 	if c.Router != routername.None {
 		a.warnAboutRawSchemas()
+		a.warn(a.notes.Warnings...)
 	}
 	a.warn(a.Plan.Warnings...)
 	return a, nil
@@ -151,6 +154,7 @@ func (a *Analysis) repair() (err error) {
 	a.Repairs, err = repair.Apply(a.Repaired, repair.Options{
 		Raw: c.Raw, Optional: c.Optional, Renames: c.Renames, GoNames: c.GoNames, Idiomatic: c.Models == 2,
 	})
+	a.notes = notes.Take(a.Repaired)
 	return err
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/extension"
+	"github.com/onceberg/onceberg/generator/internal/tags"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
@@ -38,6 +39,8 @@ type variant struct {
 	Descriptions, Tag string
 	// Values are the values of the discriminator.
 	Values []string
+	// IsLiteral is true if these values are numbers or booleans.
+	IsLiteral bool
 	// Overlap is its index in plan.Overlap.Variants, or -1.
 	Overlap int
 }
@@ -47,6 +50,7 @@ func markUnions(d *document.Document, p *plan.Plan, taken map[string]bool) union
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
 		if p.Unions[at] != nil {
 			n.Set(extension.Union, document.NewString(string(at)))
+			markLiterals(d, n, slices.Concat(p.Unions[at]...))
 		}
 		var values []any
 		for value := range n.At("discriminator", "mapping").Members() {
@@ -59,6 +63,19 @@ func markUnions(d *document.Document, p *plan.Plan, taken map[string]bool) union
 	return unions{p, taken}
 }
 
+// markLiterals sets extension.Literals for a union whose Go type has no discriminator, but whose variants have a tag.
+func markLiterals(d *document.Document, union *document.Node, descriptions []plan.Variant) {
+	literals := document.NewObject()
+	for _, v := range descriptions {
+		if v.Tag != "" && tags.Of(d, union, v.Tag).IsLiteral() {
+			for _, value := range v.Values {
+				literals.Set(value, document.NewBool(true))
+			}
+			union.Set(extension.Literals, literals)
+		}
+	}
+}
+
 // describe returns the description of a union.
 func (all unions) describe(t codegen.TypeDefinition) union {
 	u := union{TypeDefinition: t}
@@ -68,6 +85,7 @@ func (all unions) describe(t codegen.TypeDefinition) union {
 	}
 	at, _ := extensions[extension.Union].(string)
 	order, _ := extensions[extension.Mapping].([]any)
+	literals, _ := extensions[extension.Literals].(map[string]any)
 	planned := all.plan.Unions[document.Pointer(at)]
 	overlap := all.plan.Overlaps[document.Pointer(at)]
 	for i, element := range t.Schema.UnionElements {
@@ -82,6 +100,7 @@ func (all unions) describe(t codegen.TypeDefinition) union {
 				v.setTag(only[0].Tag, only[0].Values)
 			}
 		}
+		v.IsLiteral = len(v.Values) > 0 && literals[v.Values[0]] != nil
 		u.Variants = append(u.Variants, v)
 	}
 	u.setNames(all.taken)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/origin"
+	"github.com/onceberg/onceberg/generator/internal/tags"
 )
 
 // Variant distinguishes a variant of a union from the other variants. It has the fields of codec.Variant.
@@ -195,9 +196,9 @@ func (b *shapeBuilder) variantOutlines(s schemaAt) [][]outline {
 		flat := f.flatten(at)
 		outlines := f.outlines(flat)
 		if name := componentName(at); name != "" && len(outlines) == 1 {
-			outlines[0].addMappedValues(name, own.Get("discriminator"))
+			outlines[0].addMappedValues(f.doc, name, own.Get("discriminator"))
 			for _, base := range flat.parts {
-				outlines[0].addMappedValues(name, base.Get("discriminator"))
+				outlines[0].addMappedValues(f.doc, name, base.Get("discriminator"))
 			}
 		}
 		variants = append(variants, outlines)
@@ -207,17 +208,22 @@ func (b *shapeBuilder) variantOutlines(s schemaAt) [][]outline {
 
 // addMappedValues adds the values that a discriminator has for a component, unless the component lists its own. The Go type of
 // a union has no discriminator if it has inline variants, or subtypes that the mapping of their base lacks.
-func (o outline) addMappedValues(component string, discriminator *document.Node) {
+func (o outline) addMappedValues(d *document.Document, component string, discriminator *document.Node) {
 	tag := discriminator.Get("propertyName").Str()
 	if tag == "" || !slices.Contains(o.properties, tag) || o.memberStrings[tag] != nil {
 		return
 	}
+	isLiteral := tags.Of(d, d.Lookup(schemasPointer.To(component)), tag).IsLiteral()
 	for value, target := range discriminator.Get("mapping").Members() {
-		if document.SchemaName(target.Str()) == component {
+		isValid := true
+		if isLiteral {
+			value, isValid = tags.Literal(value)
+		}
+		if isValid && document.SchemaName(target.Str()) == component {
 			o.memberStrings[tag] = append(o.memberStrings[tag], value)
 		}
 	}
-	if o.memberStrings[tag] == nil {
+	if o.memberStrings[tag] == nil && !isLiteral {
 		o.memberStrings[tag] = []string{component} // OpenAPI's default
 	}
 }

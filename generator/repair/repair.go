@@ -48,6 +48,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		return func() {}
 	}
 
+	original := d.Clone()
 	nameInlineTypes := r.nameConflictingTypes
 	if opts.Idiomatic {
 		nameInlineTypes = r.nameAllTypes
@@ -74,6 +75,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		ifIdiomatic(r.markEnums),
 		r.keepUntypedAsRaw,
 		r.removeDiscriminatorFields,
+		func() { r.mapLiteralTags(original) },
 		r.breakEndlessValues,
 		r.addTextTypes,
 		r.applySchemaGoNames,
@@ -85,6 +87,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		ifIdiomatic(r.completeStructs),
 		r.nameFields,
 		r.nameParameters,
+		r.warnAboutUnmappedVariants,
 	} {
 		step()
 		if r.err != nil {

@@ -54,6 +54,8 @@ type linkedShape struct {
 	anyOf  []*linkedShape
 	tag    string
 	tagged map[string][]*linkedShape
+	// tagTypes are the JSON types that the variants declare for the tag.
+	tagTypes JSONType
 }
 
 type linkedMember struct {
@@ -88,7 +90,20 @@ func (s Shapes) link() map[string]*linkedShape {
 	for name, shape := range s {
 		*linked[name] = shape.link(linked)
 	}
+	for _, shape := range linked {
+		shape.setTagTypes()
+	}
 	return linked
+}
+
+// setTagTypes sets tagTypes, after all shapes are linked. A tag without a declared type is a string.
+func (s *linkedShape) setTagTypes() {
+	for _, variants := range s.tagged {
+		for _, variant := range variants {
+			s.tagTypes |= variant.notNull().fieldShape(s.tag, maxFormUnions).orAny().types
+		}
+	}
+	s.tagTypes = cmp.Or(s.tagTypes&scalarTypes, JSONString)
 }
 
 func (s Shape) link(linked map[string]*linkedShape) linkedShape {

@@ -145,12 +145,22 @@ func (d *decoder) selectVariants(s *linkedShape) ([]*linkedShape, *shapeError) {
 	if !d.Find(s.tag) {
 		return nil, &shapeError{[]string{s.tag}, "is required"}
 	}
-	if found := nextType(&d.Reader); found != JSONString {
-		return nil, wrongType(JSONString, found).within(s.tag)
+	if found := nextType(&d.Reader); found != JSONString && !s.tagTypes.allows(found) {
+		return nil, wrongType(s.tagTypes, found).within(s.tag)
 	}
-	value := d.Text()
+	value := readTag(&d.Reader)
 	if variants := s.tagged[string(value)]; variants != nil {
 		return variants, nil
 	}
 	return nil, &shapeError{[]string{s.tag}, "has the unknown value " + strconv.Quote(shorten(string(value)))}
+}
+
+// readTag reads the value of a tag as the mapping of a discriminator spells it: a string without its quotes, or else the JSON.
+func readTag(r *jsonread.Reader) []byte {
+	if r.Peek() == '"' {
+		return r.Text()
+	}
+	start := r.Offset()
+	r.Skip()
+	return r.Since(start)
 }

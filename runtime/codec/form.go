@@ -35,7 +35,7 @@ func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
 	return invalidBody(decode(joinJSON('{', members, '}'), shape, dest))
 }
 
-// fieldShape returns the shape of a field of a form, or nil. It searches the variants of unions down to
+// fieldShape returns the shape of a member, or nil. It searches the variants of unions down to
 // a depth, because the fields next to a union are in its variants.
 func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
 	if i := s.memberIndex([]byte(name)); i >= 0 {

@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
@@ -16,6 +17,19 @@ import (
 // If values offers a choice and the member is set to something else, From returns an error.
 func From[T any](union *json.RawMessage, value T, tag string, values ...string) error {
 	return encodeVariant(union, &value, tag, values)
+}
+
+// FromLiteral is like From for a tag that is a number or a boolean. values has the JSON of its possible values.
+// If values lacks 0 or false, a member with that value counts as not set.
+func FromLiteral[T any](union *json.RawMessage, value T, tag string, values ...string) error {
+	text, err := marshalComplete(&value)
+	if err == nil {
+		text, err = withLiteralTag(text, tag, values)
+	}
+	if err == nil {
+		*union = text
+	}
+	return err
 }
 
 // encodeVariant is From with a pointer to the value. Like decodeVariant, it is compiled only once.
@@ -79,17 +93,41 @@ func chooseTag(tag, own string, values []string) (string, error) {
 
 // withTag sets the discriminator in the text of an object.
 func withTag(text []byte, tag string, values []string) ([]byte, error) {
-	own, _ := Discriminator(text, tag) // a value of another type is replaced
+	own := ""
+	if r := jsonread.New(text); r.Find(tag) && r.Peek() == '"' { // a value of another type is replaced
+		own = string(r.Text())
+	}
 	chosen, err := chooseTag(tag, own, values)
 	hasRightTag := chosen == own && own != ""
 	if err != nil || hasRightTag {
 		return text, err
 	}
+	return withMember(text, tag, quote(chosen))
+}
+
+// withLiteralTag is withTag for a number or a boolean.
+func withLiteralTag(text []byte, tag string, values []string) ([]byte, error) {
+	own, _ := Discriminator(text, tag) // a list or an object is replaced
+	if slices.Contains(values, own) {
+		return text, nil
+	}
+	if own == "0" || own == "false" {
+		own = ""
+	}
+	chosen, err := chooseTag(tag, own, values)
+	if err != nil {
+		return nil, err
+	}
+	return withMember(text, tag, []byte(chosen))
+}
+
+// withMember sets a member in the text of an object.
+func withMember(text []byte, name string, value []byte) ([]byte, error) {
 	members, err := membersOf(text)
 	if err != nil {
 		return nil, err
 	}
-	members[tag] = quote(chosen)
+	members[name] = value
 	return jsoncodec.Marshal(members)
 }
 

@@ -32,7 +32,7 @@ type Shape struct {
 	// are then empty.
 	NullOr string
 	// Discriminator is the member whose value selects a shape from Variants. The object must have
-	// the selected shape in addition to this shape.
+	// the selected shape in addition to this shape. The key for a number or a boolean is its JSON.
 	Discriminator string
 	Variants      map[string]string
 	// AnyOf lists the variants of a union without a discriminator. The value must have at least one of
@@ -63,6 +63,9 @@ const (
 	JSONArray
 	JSONObject
 )
+
+// scalarTypes are the types that a discriminator can have.
+const scalarTypes = JSONBoolean | JSONInteger | JSONNumber | JSONString
 
 // String returns a text such as "a string or null".
 func (t JSONType) String() string {

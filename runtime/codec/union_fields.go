@@ -64,6 +64,20 @@ func FromWithFields[U, T any](holder *U, union *json.RawMessage, value T, tag st
 	if err := From(&text, value, tag, values...); err != nil {
 		return err
 	}
+	return setWithFields[U, T](holder, union, text, tag)
+}
+
+// FromLiteralWithFields is like FromWithFields, with the tag and the values of FromLiteral.
+func FromLiteralWithFields[U, T any](holder *U, union *json.RawMessage, value T, tag string, values ...string) error {
+	var text json.RawMessage
+	if err := FromLiteral(&text, value, tag, values...); err != nil {
+		return err
+	}
+	return setWithFields[U, T](holder, union, text, tag)
+}
+
+// setWithFields stores the text of the variant T in a union, and updates the holder's fields.
+func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMessage, tag string) error {
 	members, err := membersOf(text)
 	if err != nil {
 		return err
@@ -80,7 +94,7 @@ func FromWithFields[U, T any](holder *U, union *json.RawMessage, value T, tag st
 		} else if variant.FieldIndex([]byte(field.Name)) < 0 {
 			continue
 		}
-		if len(*union) > 0 || !decoded.IsZero() {
+		if len(*union) > 0 || !decoded.IsZero() || field.Name == tag {
 			v.Field(field.Index).Set(decoded)
 		}
 	}

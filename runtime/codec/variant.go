@@ -20,7 +20,7 @@ type Variant struct {
 	// Types are the JSON types of the variant. Zero allows all.
 	Types JSONType
 	// Values are the possible strings in the member Tag, if an object has this member. Without a Tag,
-	// they are the possible strings of the value itself. Nil allows all.
+	// they are the possible strings of the value itself. Nil allows all. A tag that is a number or a boolean is compared as JSON.
 	Tag    string
 	Values []string
 	// Required members must be present in an object, and Forbidden members must be absent.
@@ -99,7 +99,8 @@ func callOther(other func(string) error, name string) error {
 	return badRequest(ErrUnhandledVariant, "This server does not support %s", name)
 }
 
-// Discriminator returns the string in a member of a union. It is empty if the member is missing.
+// Discriminator returns the string in a member of a union, or the JSON of a number or a boolean.
+// It is empty if the member is missing.
 func Discriminator(union []byte, member string) (string, error) {
 	r := jsonread.New(union)
 	if c := r.Peek(); c != '{' && c != 'n' {
@@ -108,10 +109,10 @@ func Discriminator(union []byte, member string) (string, error) {
 	if !r.Find(member) || r.Peek() == 'n' {
 		return "", nil
 	}
-	if found := nextType(&r); found != JSONString {
-		return "", wrongType(JSONString, found).within(member)
+	if found := nextType(&r); !scalarTypes.allows(found) {
+		return "", wrongType(scalarTypes&^JSONInteger, found).within(member)
 	}
-	return string(r.Text()), nil
+	return string(readTag(&r)), nil
 }
 
 // match returns the reason why a text is not this variant, or nil.
@@ -152,7 +153,7 @@ func (v Variant) matchValue(r *jsonread.Reader) *shapeError {
 	if r.Peek() == 'n' && !slices.Contains(v.Required, v.Tag) { // null means absent
 		return nil
 	}
-	if value := string(r.Text()); !slices.Contains(v.Values, value) {
+	if value := string(readTag(r)); !slices.Contains(v.Values, value) {
 		return &shapeError{problem: "is " + strconv.Quote(shorten(value))}
 	}
 	return nil

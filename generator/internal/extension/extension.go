@@ -18,6 +18,8 @@ const (
 	Union = "x-onceberg-union"
 	// Mapping lists the values of a discriminator in the order of the spec.
 	Mapping = "x-onceberg-mapping"
+	// Literals is an object whose keys are the values of a discriminator that are numbers or booleans.
+	Literals = "x-onceberg-literals"
 )
 
 // Unsimplified marks the root of a spec whose schemas get the Go types that their spellings had in release 0.6.
