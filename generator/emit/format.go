@@ -20,6 +20,7 @@ import (
 func possibleImports(opts Options) map[string]string {
 	paths := map[string]string{
 		"context": "context", "json": "encoding/json", "errors": "errors", "http": "net/http", "url": "net/url", "strings": "strings",
+		"cmp":       "cmp",
 		"nullable":  "github.com/oapi-codegen/nullable",
 		"runtime":   opts.RuntimeImport,
 		"codec":     opts.RuntimeImport + "/codec",

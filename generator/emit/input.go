@@ -8,6 +8,7 @@ import (
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/media"
 	"github.com/onceberg/onceberg/generator/internal/reads"
 	"github.com/onceberg/onceberg/generator/plan"
 )
@@ -25,6 +26,8 @@ type field struct {
 	Default string
 	// IsString is true if the value has a string type.
 	IsString bool
+
+	mediaTypes []string // of a body
 }
 
 // removeUntypedInputs replaces the schemas of the parameters and forms whose Go type does not depend on
@@ -137,8 +140,14 @@ type bodyGroup struct {
 func groupBodies(p plan.Operation, op codegen.OperationDefinition) []*bodyGroup {
 	var groups []*bodyGroup
 	for _, body := range op.Bodies {
+		if body.ContentType == standInType {
+			continue
+		}
 		goType := bodyType(body.ContentType, body.Schema)
 		shape := p.Shapes[body.ContentType]
+		if media.IsUnofficialJSON(body.ContentType) { // addJSONBody checks it
+			shape = ""
+		}
 		isText := body.ContentType == plan.TextType
 		if body.ContentType == plan.FormType && p.FormAsValues {
 			goType = "url.Values"
@@ -174,7 +183,7 @@ func bodyFields(groups []*bodyGroup, required bool) []field {
 		if mediaTypes != "application/json" || len(groups) > 1 {
 			arguments = append(arguments, g.mediaTypes...)
 		}
-		f := field{Name: "Body", Type: "*" + g.goType, Tag: strings.Join(tags, " ")}
+		f := field{Name: "Body", Type: "*" + g.goType, Tag: strings.Join(tags, " "), mediaTypes: g.mediaTypes}
 		call := "codec.OptionalBody[%s](request, %s)"
 		if len(groups) > 1 {
 			f.Name = g.name

@@ -23,6 +23,7 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 	structs := markValues(d, p, idiomatic)
 	enums := extractEnums(d)
 	removeUntypedInputs(d, p)
+	addStandInBodies(d, p)
 	typedErrors := map[string][]plan.ErrorResponse{}
 	if idiomatic { // otherwise their types could take the names of released types
 		for _, op := range p.Operations {

@@ -23,6 +23,8 @@ type operation struct {
 	Summary, Deprecation string
 	// Input has the fields of the input struct: parameters and request bodies.
 	Input []field
+	// Checks are Go statements that check the parts of a request that the function gets as text or bytes.
+	Checks []string
 	// ContentTypes are the media types of the request body, if they have several Go types.
 	ContentTypes []string
 	// Results are the Go types of the bodies of success responses.
@@ -62,6 +64,7 @@ func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsErr
 		o.Input = append(o.Input, f)
 	}
 	o.Input = append(o.Input, bodies...)
+	o.addJSONBody(op.Bodies)
 	for _, response := range op.Responses {
 		isDefaultError := defaultIsError && response.StatusCode == "default"
 		hasErrorStatus := response.StatusCode >= "4" && response.StatusCode < "6"

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/media"
 )
 
 // Shape describes the JSON values that a schema allows. Generated servers check request bodies against shapes,
@@ -85,8 +86,9 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 	op.FormAsValues = !b.isFlatForm(body.At("content", FormType))
 	op.Shapes = map[string]string{}
 	for mediaType := range body.Get("content").Members() {
-		schema := b.shapes.flatten(at.To("content", mediaType, "schema"))
-		if named, ok := repaired.At("content", mediaType, "schema").Ref(); ok && componentName(schema.at) == "" {
+		source := schemaSource(body.Get("content"), mediaType)
+		schema := b.shapes.flatten(at.To("content", source, "schema"))
+		if named, ok := repaired.At("content", source, "schema").Ref(); ok && componentName(schema.at) == "" {
 			schema.at = named
 		}
 		// In RFC 6749, a client may send its credentials in a header instead, and an unknown grant has an
@@ -96,10 +98,29 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 		}
 
 		isLimitedText := mediaType == TextType && b.shapes.limits(schema) != nil
-		if IsJSON(mediaType) || mediaType == FormType || isLimitedText {
+		// Specs also use text/json with a string, or without a schema, for a file that the function gets unchecked.
+		isDescribedJSON := media.IsUnofficialJSON(mediaType) && !allows(b.shapes.types(schema), "string")
+		if IsJSON(source) || isDescribedJSON || mediaType == FormType || isLimitedText {
 			op.Shapes[mediaType] = b.shapes.addShape(schema)
 		}
 	}
+}
+
+// schemaSource returns the media type whose schema gives a body its shape. The spellings of plain JSON share one
+// shape if their schemas are equal, even if these are inline.
+func schemaSource(content *document.Node, mediaType string) string {
+	if !media.IsPlainJSON(mediaType) {
+		return mediaType
+	}
+	textOf := func(name string) string {
+		return string(cmp.Or(content.At(name, "schema"), document.NewObject()).JSON())
+	}
+	for other := range content.Members() {
+		if media.Base(other) == media.JSON && textOf(other) == textOf(mediaType) {
+			return other
+		}
+	}
+	return mediaType
 }
 
 // shapeKeywords are the keywords that affect a shape, besides those of unions.

@@ -36,13 +36,18 @@ func OptionalBody[T any](r *Request, shape string, mediaTypes ...string) *T {
 }
 
 // BodyAs returns the body if it has one of the media types, and nil otherwise. It is for operations whose
-// media types have different Go types.
+// media types have different Go types. Two fields with the same type and shape share one value, so the body is decoded once.
 func BodyAs[T any](c Content, shape string, mediaTypes ...string) *T {
-	if c.declared == "" || !slices.Contains(mediaTypes, c.declared) {
+	if !c.hasType(mediaTypes) {
 		return nil
+	}
+	if value, ok := c.request.decoded.(*T); ok && c.request.decodedShape == shape {
+		return value
 	}
 	value := new(T)
 	c.decode(shape, reflect.ValueOf(value).Elem())
+	c.request.decoded = value
+	c.request.decodedShape = shape
 	return value
 }
 
@@ -53,6 +58,28 @@ type Content struct {
 	mediaType string // from the header Content-Type
 	declared  string // the matching media type of the spec; empty if there is no body
 }
+
+// hasType reports whether the body has one of the media types. If a pattern such as */* has matched first, the body
+// also has the media type that names it exactly.
+func (c Content) hasType(mediaTypes []string) bool {
+	if c.declared == "" {
+		return false
+	}
+	if slices.Contains(mediaTypes, c.declared) {
+		return true
+	}
+	isExact := func(mediaType string) bool { return baseType(mediaType) == c.mediaType }
+	return strings.Contains(c.declared, "*") && slices.ContainsFunc(mediaTypes, isExact)
+}
+
+// baseType returns a media type in lower case and without its parameters.
+func baseType(mediaType string) string {
+	base, _, _ := strings.Cut(mediaType, ";")
+	return strings.ToLower(strings.TrimSpace(base))
+}
+
+// LastContent returns the body that Body, OptionalBody or Content has read, so that a handler can decode it for a second field.
+func (r *Request) LastContent() Content { return r.content }
 
 // Content reads the body, which must have one of the media types. The default is application/json.
 func (r *Request) Content(required bool, mediaTypes ...string) Content {
@@ -74,6 +101,8 @@ func (r *Request) Content(required bool, mediaTypes ...string) Content {
 		}
 		return Content{}
 	}
+	r.content = c
+
 	if c.declared == "" {
 		r.fail(runtime.Errorf(http.StatusUnsupportedMediaType, "",
 			"Request body must have the Content-Type %s, not %q", strings.Join(mediaTypes, " or "), c.mediaType))
@@ -94,8 +123,8 @@ func matchMediaType(contentType string, candidates []string) (mediaType, declare
 	}
 	for _, general := range []bool{false, true} {
 		for _, candidate := range candidates {
-			base, _, _ := strings.Cut(candidate, ";")
-			matches, _ := path.Match(strings.ToLower(base), mediaType)
+			base := baseType(candidate)
+			matches, _ := path.Match(base, mediaType)
 			isKindOfJSON := general && base == jsonType && strings.HasSuffix(mediaType, "+json")
 			if matches || isKindOfJSON {
 				return mediaType, candidate

@@ -11,7 +11,12 @@ type Request struct {
 	http    *http.Request
 	checker *Checker
 	query   url.Values // nil until it is parsed
+	content Content    // see LastContent
 	err     error
+
+	// decoded is the last result of BodyAs, which has the shape decodedShape.
+	decoded      any
+	decodedShape string
 
 	allowsSemicolons bool
 }

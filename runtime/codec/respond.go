@@ -132,5 +132,6 @@ func resultEncoder(result any, declared []string, toJSON jsonEncoder) (mediaType
 			return mediaType, func() ([][]byte, error) { return [][]byte{[]byte(value)}, nil }
 		}
 	}
-	return cmp.Or(find(isJSON), jsonType), func() ([][]byte, error) { return toJSON(result) }
+	isExactJSON := func(t string) bool { return isJSON(t) && !strings.Contains(t, "*") }
+	return cmp.Or(find(isExactJSON), jsonType), func() ([][]byte, error) { return toJSON(result) }
 }
