@@ -60,7 +60,6 @@ func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 		f.Type = "[]string"
 	case style.Type == plan.AsString && style.Exploded:
 		f.Comment = "all cookies, because each member is a cookie"
-		source = `request.Header("Cookie")`
 	case style.Type == plan.AsString && isPercentEncoded:
 		f.Comment = "as sent, with percent-encoding"
 		source += ".Encoded()"
@@ -103,8 +102,14 @@ func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 	return f
 }
 
+// parameterKey returns the key of a parameter in plan.Operation.Parameters.
+func parameterKey(p codegen.ParameterDefinition) string { return p.In + " " + p.ParamName }
+
 // parameterSource returns the Go expression for a codec.Parameter.
 func parameterSource(p codegen.ParameterDefinition, style plan.Parameter) string {
+	if style.Type == plan.AsString && style.Exploded {
+		return `request.Header("Cookie")`
+	}
 	source := fmt.Sprintf("request.%s(%q)", capitalize(p.In), p.ParamName)
 	if p.IsJson() {
 		source += ".JSON()"

@@ -56,7 +56,8 @@ func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsErr
 		}
 	}
 	bodies := bodyFields(groups, p.BodyRequired)
-	for _, parameter := range slices.Concat(op.PathParams, op.QueryParams, op.HeaderParams, op.CookieParams) {
+	parameters := slices.Concat(op.PathParams, op.QueryParams, op.HeaderParams, op.CookieParams)
+	for _, parameter := range parameters {
 		f := parameterField(parameter, p.Parameters[parameter.In+" "+parameter.ParamName])
 		for slices.ContainsFunc(slices.Concat(o.Input, bodies), func(other field) bool { return other.Name == f.Name }) {
 			f.Name += strings.ToUpper(parameter.In[:1]) + parameter.In[1:] // such as IdQuery, if the path has an id too
@@ -65,6 +66,7 @@ func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsErr
 	}
 	o.Input = append(o.Input, bodies...)
 	o.addJSONBody(op.Bodies)
+	o.addFiniteChecks(parameters)
 	for _, response := range op.Responses {
 		isDefaultError := defaultIsError && response.StatusCode == "default"
 		hasErrorStatus := response.StatusCode >= "4" && response.StatusCode < "6"

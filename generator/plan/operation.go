@@ -52,7 +52,7 @@ type Operation struct {
 	// Status is the default status of success responses: the lowest declared one.
 	Status int
 	// Shapes has the name of the request body's shape for each media type that is
-	// JSON, a form, or text with limits.
+	// JSON, a form, or text with limits. Keys that begin with "numbers in" are only for package emit.
 	Shapes map[string]string
 	// Parameters has the parameters except the idempotency key, by keys such as "query pageSize".
 	Parameters map[string]Parameter
@@ -119,6 +119,7 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 		ID:     node.Get("operationId").Str(),
 		Method: strings.ToUpper(method),
 		Path:   path,
+		Shapes: map[string]string{},
 	}
 	if err := b.setParameters(&op, at, method); err != nil {
 		return Operation{}, err

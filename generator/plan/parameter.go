@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/finite"
 )
 
 // ParameterType selects the Go type of a parameter.
@@ -71,6 +72,9 @@ func (b *builder) setParameters(op *Operation, itemAt document.Pointer, method s
 			p.Others = slices.DeleteFunc(slices.Clone(inQuery), func(name string) bool { return slices.Contains(own, name) })
 		}
 		op.Parameters[key] = p
+		if b.isPassedAsText(node, p.Type) {
+			b.addNumberShape(op, finite.ParameterKey(key), node.at.To("schema"))
+		}
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ type Plan struct {
 	// Overlaps has the unions whose descriptions in Unions cannot distinguish all variants.
 	Overlaps map[document.Pointer]Overlap
 	// ExactShapes have all limits, also without Options.Validate. They are sorted by name, and describe the variants in
-	// Overlaps, idempotency keys, and responses with writeOnly properties.
+	// Overlaps, idempotency keys, numbers in unparsed inputs, and responses with writeOnly properties.
 	ExactShapes []Shape
 	// Values has the constants and defaults of properties, by their pointer in the repaired spec.
 	Values map[document.Pointer]Values

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/finite"
 	"github.com/onceberg/onceberg/generator/internal/media"
 )
 
@@ -84,8 +85,10 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 	_, repaired := b.doc.ResolveAt(operationAt.To("requestBody"))
 	op.BodyRequired = body.Get("required").True()
 	op.FormAsValues = !b.isFlatForm(body.At("content", FormType))
-	op.Shapes = map[string]string{}
 	for mediaType := range body.Get("content").Members() {
+		if media.Base(mediaType) == "multipart/form-data" {
+			b.addNumberShape(op, finite.PartsKey, at.To("content", mediaType, "schema"))
+		}
 		source := schemaSource(body.Get("content"), mediaType)
 		schema := b.shapes.flatten(at.To("content", source, "schema"))
 		if named, ok := repaired.At("content", source, "schema").Ref(); ok && componentName(schema.at) == "" {

@@ -77,6 +77,14 @@ func (s *linkedShape) orAny() *linkedShape {
 // notNull returns the shape of the values other than null.
 func (s *linkedShape) notNull() *linkedShape { return cmp.Or(s.orAny().nullOr, s.orAny()) }
 
+// allVariants returns the variants of a union with or without a discriminator.
+func (s *linkedShape) allVariants() []*linkedShape {
+	if s.anyOf != nil {
+		return s.anyOf
+	}
+	return slices.Concat(slices.Collect(maps.Values(s.tagged))...)
+}
+
 func (s *linkedShape) allowsNull() bool { return s.nullOr != nil || s.types.allows(JSONNull) }
 
 // memberIndex returns the index of a member, or -1.

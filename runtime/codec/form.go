@@ -26,6 +26,9 @@ func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
 	shape = shape.notNull()
 	if values, ok := dest.Addr().Interface().(*url.Values); ok {
 		*values = form
+		if err := checkFinite(form, "", shape); err != nil {
+			return invalidBody(err)
+		}
 		return invalidBody(checkValues(form, shape, func(member string) string { return member }))
 	}
 	var members [][]byte
@@ -45,11 +48,7 @@ func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
 	if depth == 0 || !isUnion {
 		return nil
 	}
-	variants := s.anyOf
-	if variants == nil {
-		variants = slices.Concat(slices.Collect(maps.Values(s.tagged))...)
-	}
-	for _, variant := range variants {
+	for _, variant := range s.allVariants() {
 		if shape := variant.notNull().fieldShape(name, depth-1); shape != nil {
 			return shape
 		}

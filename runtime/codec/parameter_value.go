@@ -162,6 +162,10 @@ func (p *Parameter) setScalar(field reflect.Value, text string) error {
 		var value float64
 		want = "a number"
 		value, err = strconv.ParseFloat(text, bits.Bits())
+		if !isFinite(value) {
+			want = "a finite number"
+			err = strconv.ErrRange
+		}
 		field.SetFloat(value)
 	default:
 		return fmt.Errorf("%s has the unsupported type %s", p.label(), field.Type())

@@ -1,0 +1,28 @@
+package emit
+
+import (
+	"fmt"
+
+	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
+
+	"github.com/onceberg/onceberg/generator/internal/finite"
+	"github.com/onceberg/onceberg/generator/plan"
+)
+
+// addFiniteChecks adds the checks for NaN and infinity in the inputs that the function parses itself.
+func (o *operation) addFiniteChecks(parameters []codegen.ParameterDefinition) {
+	add := func(method, source, key string) {
+		if shape := o.Shapes[key]; shape != "" {
+			o.Checks = append(o.Checks, fmt.Sprintf("exactChecker.%s(%s, %q)", method, source, shape))
+		}
+	}
+	for _, p := range parameters {
+		style := o.Parameters[parameterKey(p)]
+		method := "CheckFiniteTexts"
+		if style.Type == plan.AsValues {
+			method = "CheckFiniteValues"
+		}
+		add(method, parameterSource(p, style), finite.ParameterKey(parameterKey(p)))
+	}
+	add("CheckFiniteParts", "request.LastContent()", finite.PartsKey)
+}

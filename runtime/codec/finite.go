@@ -1,0 +1,139 @@
+package codec
+
+import (
+	"bytes"
+	"io"
+	"maps"
+	"math"
+	"mime"
+	"mime/multipart"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// A function gets some parameters and forms as texts, and parses their numbers itself. strconv.ParseFloat accepts NaN and
+// Inf, which no schema allows, and NaN passes each check of a range. The functions in this file refuse only these texts.
+
+func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }
+
+// isNaNOrInfinity reports whether a text is such a value for strconv.ParseFloat.
+func isNaNOrInfinity(text string) bool {
+	number, _ := strconv.ParseFloat(strings.TrimSpace(text), 64) // a text that is no number gives 0
+	return !isFinite(number)
+}
+
+// CheckFiniteValues refuses the request if an object in the query has NaN or infinity where the named shape has a number.
+func (c *Checker) CheckFiniteValues(p Parameter, shape string) {
+	p.shape = nil
+	if err := checkFinite(Values(p), p.name, c.shape(shape)); err != nil {
+		p.request.fail(p.invalid(err))
+	}
+}
+
+// CheckFiniteTexts is like CheckFiniteValues for a parameter that the function gets as a string or as a list of strings.
+func (c *Checker) CheckFiniteTexts(p Parameter, shape string) {
+	values := url.Values{}
+	isObject := c.shape(shape).notNull().types&JSONObject != 0
+	text := strings.TrimPrefix(strings.Join(p.appendTexts(nil, true), ","), ".") // the style label begins with a dot
+	words := strings.FieldsFunc(text, isOneOf(",;= "))
+	for i, word := range words {
+		if !isObject {
+			values.Add("", word)
+		} else if isValue := (len(words)-i)%2 == 1; isValue && i > 0 { // the style matrix may begin with the parameter's name
+			values.Add(words[i-1], word)
+		}
+	}
+	if err := checkFinite(values, "", c.shape(shape)); err != nil {
+		p.request.fail(p.invalid(err))
+	}
+}
+
+// CheckFiniteParts is like CheckFiniteValues for a body of the type multipart/form-data. It ignores other bodies, and
+// leaves a malformed form to the function.
+func (c *Checker) CheckFiniteParts(body Content, shape string) {
+	const maxNumberLength = 1 << 10
+	if body.mediaType != "multipart/form-data" {
+		return
+	}
+	_, parameters, _ := mime.ParseMediaType(body.request.http.Header.Get("Content-Type"))
+	parts := multipart.NewReader(bytes.NewReader(body.text), parameters["boundary"])
+	for body.request.err == nil {
+		part, err := parts.NextPart()
+		if err != nil {
+			return
+		}
+		text, _ := io.ReadAll(io.LimitReader(part, maxNumberLength)) // after an error, NextPart fails too
+		body.request.fail(invalidBody(checkFinite(url.Values{part.FormName(): {string(text)}}, "", c.shape(shape))))
+	}
+}
+
+// checkFinite checks the entries of a query or a form, with keys such as range[min] or range.min. A key may begin with
+// the name of the parameter.
+func checkFinite(values url.Values, parameter string, shape *linkedShape) *shapeError {
+	hasSuspectElement := func(text string) bool {
+		return slices.ContainsFunc(strings.FieldsFunc(text, isOneOf(",| ")), isNaNOrInfinity)
+	}
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if !slices.ContainsFunc(values[key], hasSuspectElement) {
+			continue
+		}
+		if strings.HasPrefix(key, parameter+"[") {
+			key = strings.TrimPrefix(key, parameter)
+		}
+		for _, separators := range []string{"", "[]", "[]."} {
+			path := strings.FieldsFunc(key, isOneOf(separators))
+			if shape.needsNumberAt(path) {
+				slices.Reverse(path)
+				return &shapeError{path, "must be a finite number"}
+			}
+		}
+	}
+	return nil
+}
+
+func isOneOf(characters string) func(rune) bool {
+	return func(r rune) bool { return strings.ContainsRune(characters, r) }
+}
+
+// needsNumberAt reports whether the value at a path of members and indexes may be a number, and cannot be a string.
+func (s *linkedShape) needsNumberAt(path []string) bool {
+	shapes := s.appendAlternatives(nil)
+	for _, name := range path {
+		_, err := strconv.Atoi(name)
+		isIndex := err == nil
+		var inner []*linkedShape
+		for _, shape := range shapes {
+			switch i := shape.memberIndex([]byte(name)); {
+			case i >= 0:
+				inner = shape.members[i].shape.appendAlternatives(inner)
+			case shape.items != nil && isIndex:
+				inner = shape.items.appendAlternatives(inner)
+			case shape.open:
+				inner = shape.values.appendAlternatives(inner)
+			}
+		}
+		shapes = inner
+	}
+	allows := func(t JSONType) bool {
+		return slices.ContainsFunc(shapes, func(shape *linkedShape) bool { return shape.types.allows(t) })
+	}
+	return allows(JSONInteger) && !allows(JSONString)
+}
+
+// appendAlternatives appends a shape and its variants. It also appends the shape of elements, because a key may omit the index.
+func (s *linkedShape) appendAlternatives(shapes []*linkedShape) []*linkedShape {
+	s = s.notNull()
+	if slices.Contains(shapes, s) {
+		return shapes
+	}
+	shapes = append(shapes, s)
+	for _, variant := range s.allVariants() {
+		shapes = variant.appendAlternatives(shapes)
+	}
+	if s.types&JSONArray != 0 && s.anyOf == nil {
+		shapes = s.items.appendAlternatives(shapes)
+	}
+	return shapes
+}
