@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/origin"
 )
 
 // isGoExtension reports whether a field is an extension with which oapi-codegen changes its Go code.
@@ -13,25 +14,40 @@ func isGoExtension(name string) bool {
 		slices.Contains([]string{"x-omitempty", "x-omitzero", "x-enum-varnames", "x-enumNames", "x-order", "x-deprecated-reason"}, name)
 }
 
-// warnAboutExtensions adds one warning for all extensions of oapi-codegen that have no effect, at the place of the first.
-func (a *Analysis) warnAboutExtensions() {
-	var first document.Pointer
-	var names []string
-	used := a.Read.UsedComponents(nil)
-	a.Read.WalkStructure(func(p document.Pointer, n *document.Node) {
+// goExtension is an extension of oapi-codegen in a spec.
+type goExtension struct {
+	document.Field
+	at document.Pointer
+}
+
+// findGoExtensions returns the extensions of oapi-codegen in the used parts of a spec.
+func findGoExtensions(d *document.Document) (found []goExtension) {
+	used := d.UsedComponents(nil)
+	d.WalkStructure(func(p document.Pointer, n *document.Node) {
 		if component := p.Component(); component != "" && !used[component] {
 			return
 		}
-		for name := range n.Members() {
-			hasEffect := name == "x-go-name" && a.config.GoNames
-			if isGoExtension(name) && !hasEffect && !slices.Contains(names, name) {
-				names = append(names, name)
-				if first == "" {
-					first = p.To(name)
-				}
+		for _, f := range n.Fields {
+			if isGoExtension(f.Name) {
+				found = append(found, goExtension{f, p.To(f.Name)})
 			}
 		}
 	})
+	return found
+}
+
+// warnAboutExtensions adds one warning for all extensions that have no effect, at the place of the first.
+func (a *Analysis) warnAboutExtensions(extensions []goExtension) {
+	ignored := slices.DeleteFunc(extensions, func(e goExtension) bool {
+		isApplied := a.config.GoNames || a.notes.Applied[origin.Of(e.Value)]
+		return e.Name == "x-go-name" && isApplied
+	})
+	var names []string
+	for _, e := range ignored {
+		if !slices.Contains(names, e.Name) {
+			names = append(names, e.Name)
+		}
+	}
 	if len(names) == 0 {
 		return
 	}
@@ -39,7 +55,7 @@ func (a *Analysis) warnAboutExtensions() {
 	if slices.Contains(names, "x-go-name") {
 		hint = "without \"go-names: true\", x-go-name applies only to names that collide; "
 	}
-	a.warn(a.Read.Errorf(first,
+	a.warn(a.Read.Errorf(ignored[0].at,
 		"these extensions of oapi-codegen are ignored: %s; %sto keep the code of oapi-codegen, set \"router: none\"",
 		strings.Join(names, ", "), hint))
 }

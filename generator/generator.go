@@ -26,6 +26,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/emit"
+	"github.com/onceberg/onceberg/generator/internal/collision"
 	"github.com/onceberg/onceberg/generator/internal/notes"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/plan"
@@ -120,9 +121,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 		maps.DeleteFunc(c.Renames, func(name, _ string) bool { return read.Lookup(document.SchemaPointer(name)) == nil })
 	}
 	a.warn(slices.DeleteFunc(renamed, func(e *document.Error) bool { return read.Lookup(e.Pointer) == nil })...)
-	if c.Router != routername.None {
-		a.warnAboutExtensions()
-	}
+	extensions := findGoExtensions(read) // replaceDescriptions may remove them
 	if err := c.replaceDescriptions(read); err != nil {
 		return nil, err
 	}
@@ -141,9 +140,10 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	}
 	a.warnAboutPaths()
 	if c.Router != routername.None {
+		a.warnAboutExtensions(extensions)
 		a.warnAboutRawSchemas()
-		a.warn(a.notes.Warnings...)
 	}
+	a.warnAboutNotes()
 	a.warn(a.Plan.Warnings...)
 	return a, nil
 }
@@ -154,8 +154,12 @@ func (a *Analysis) repair() (err error) {
 	a.Repairs, err = repair.Apply(a.Repaired, repair.Options{
 		Raw: c.Raw, Optional: c.Optional, Renames: c.Renames, GoNames: c.GoNames, Idiomatic: c.Models == 2,
 	})
+	if err != nil {
+		return err
+	}
+	collision.ResolveParameters(a.Repaired, a.Read, cmp.Or(c.Header, plan.DefaultHeader), c.Models == 2)
 	a.notes = notes.Take(a.Repaired)
-	return err
+	return nil
 }
 
 // plan sets a.Plan.

@@ -9,6 +9,7 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
+	"github.com/onceberg/onceberg/internal/routername"
 )
 
 // warn adds warnings about the spec.
@@ -168,6 +169,13 @@ func (a *Analysis) warnAboutPaths() {
 			a.warn(a.Read.Errorf(document.Pointer("/paths").To(path), "no request matches the path, because it contains ? or #"))
 		}
 	}
+}
+
+// warnAboutNotes adds the warnings of the repairs. With the router none, only operations have Go names.
+func (a *Analysis) warnAboutNotes() {
+	a.warn(slices.DeleteFunc(a.notes.Warnings, func(e *document.Error) bool {
+		return a.config.Router == routername.None && !a.Repaired.Lookup(e.Pointer).Has("operationId")
+	})...)
 }
 
 // warnAboutRawSchemas warns about each schema of the generated code that is raw JSON because it has no good Go type.

@@ -110,6 +110,9 @@ func TestSchemasWithGoTypes(t *testing.T) {
 			if strings.Contains(c[1], "x-go-name") {
 				warnings = []string{"x-go-name applies only to names that collide"}
 			}
+			if strings.HasPrefix(name, "colliding") || name == "a constant and a component" {
+				warnings = []string{"want the Go name"}
+			}
 			expectCode(t, specWith(c[1:]...), defaultConfig(), c[0], warnings...)
 		})
 	}

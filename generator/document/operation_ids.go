@@ -1,6 +1,7 @@
 package document
 
 import (
+	"cmp"
 	"fmt"
 	"go/token"
 	"regexp"
@@ -13,6 +14,7 @@ import (
 // nameOperations gives each operation an operationId with a Go name of its own. It returns a warning for each operationId that
 // it replaces.
 func (d *Document) nameOperations() []*Error {
+	d.applyOperationGoNames()
 	owners := map[string]Pointer{} // by Go name
 	for p, op := range d.Operations() {
 		id := op.Get("operationId").Str()
@@ -43,17 +45,49 @@ func (d *Document) nameOperations() []*Error {
 		owners[oapi.TypeName(id)] = p
 		if old.Str() == "" {
 			op.Set("operationId", NewString(id))
+			if id != derived {
+				reason := describeCollision("the derived operationId", derived, owners[oapi.TypeName(derived)])
+				warnings = append(warnings, d.Errorf(p, renamedOperation, reason, id))
+			}
 			continue
 		}
 		reason := fmt.Sprintf("the operationId %q has no Go name", old.Text)
 		if owner != "" {
-			route := strings.ToUpper(owner.Last()) + " " + owner.Tokens()[1]
-			reason = fmt.Sprintf("the operationId %q has the same Go name as that of %s", old.Text, route)
+			reason = describeCollision("the operationId", old.Text, owner)
 		}
 		old.Text = id
-		warnings = append(warnings, d.Errorf(p.To("operationId"), "%s; the code and the configuration call this operation %s", reason, id))
+		warnings = append(warnings, d.Errorf(p.To("operationId"), renamedOperation, reason, id))
 	}
 	return warnings
+}
+
+const renamedOperation = "%s; the code and the configuration call this operation %s; " +
+	"to choose the names, give the newer operation another name with x-go-name"
+
+// describeCollision says that the operation at owner has the Go name of an operationId.
+func describeCollision(subject, id string, owner Pointer) string {
+	route := strings.ToUpper(owner.Last()) + " " + owner.Tokens()[1]
+	return fmt.Sprintf("%s %q has the same Go name as that of %s, which has got the name", subject, id, route)
+}
+
+// applyOperationGoNames replaces each operationId that collides, or has no Go name, by the operation's x-go-name.
+// The names of the operation's types come from its operationId, so the other operation keeps these too.
+func (d *Document) applyOperationGoNames() {
+	goName := func(p Pointer, op *Node) string {
+		return oapi.TypeName(cmp.Or(op.Get("operationId").Str(), deriveID(p.Last(), p.Tokens()[1])))
+	}
+	count := map[string]int{}
+	for p, op := range d.Operations() {
+		count[goName(p, op)]++
+	}
+	for p, op := range d.Operations() {
+		own := goName(p, op)
+		stated := op.Get("x-go-name")
+		needsName := count[own] > 1 || !token.IsExported(own)
+		if needsName && stated.Str() != "" && oapi.TypeName(stated.Text) != own {
+			op.Set("operationId", stated.Clone())
+		}
+	}
 }
 
 func isReadableString(n *Node) bool { return n.Kind == String && n.fault == nil }

@@ -8,6 +8,7 @@ import (
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/collision"
 	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/oapi"
 	"github.com/onceberg/onceberg/generator/plan"
@@ -17,7 +18,7 @@ import (
 // renderModels returns the code of the Go types of all schemas, and the operations in the order of the plan.
 func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code string, operations []operation, err error) {
 	d = d.Clone()
-	goNames := operationNames(p, idiomatic)
+	goNames := operationNames(d, p, idiomatic)
 	taken := takenNames(d, goNames)
 	unions := markUnions(d, p, taken)
 	structs := markValues(d, p, idiomatic)
@@ -51,26 +52,20 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 				slices.SortFunc(list, func(a, b codegen.ParameterDefinition) int { return strings.Compare(a.ParamName, b.ParamName) })
 			}
 		}
-		defaultResponse := d.Root.At("paths", op.Path, strings.ToLower(op.Method), "responses", "default")
-		operations[i] = newOperation(p.Operations[i], op, defaultResponse.IsErrorResponse())
+		node := d.Root.At("paths", op.Path, strings.ToLower(op.Method))
+		operations[i] = newOperation(p.Operations[i], op, node)
 		operations[i].Successes = successesOf(d, p.Operations[i], op)
 		operations[i].ErrorFuncs = errorFuncs(op, typedErrors[p.Operations[i].ID], taken)
 	})
 	return code, operations, err
 }
 
-// operationNames returns the Go name of each operation. Names that differ only in their initialisms stay as they are.
-func operationNames(p *plan.Plan, idiomatic bool) []string {
+// operationNames returns the Go names of the operations, in the order of the plan.
+func operationNames(d *document.Document, p *plan.Plan, idiomatic bool) []string {
+	byID := collision.OperationNames(d, idiomatic)
 	names := make([]string, len(p.Operations))
-	count := map[string]int{}
 	for i, op := range p.Operations {
-		names[i] = oapi.TypeName(op.ID)
-		count[strings.ToLower(names[i])]++
-	}
-	for i, name := range names {
-		if idiomatic && count[strings.ToLower(name)] == 1 {
-			names[i] = oapi.IdiomaticName(name)
-		}
+		names[i] = byID[op.ID]
 	}
 	return names
 }

@@ -11,7 +11,7 @@ import (
 // renderTable returns only the table of operations, for a server whose handlers and models come from elsewhere.
 func renderTable(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 	data := templateData{Plan: p, Options: opts}
-	for i, name := range operationNames(p, opts.Idiomatic) {
+	for i, name := range operationNames(d, p, opts.Idiomatic) {
 		data.Operations = append(data.Operations, operation{Operation: p.Operations[i], GoName: name})
 	}
 	setInvalidReads(d, p, data.Operations)

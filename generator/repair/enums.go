@@ -45,7 +45,9 @@ func (r *repairer) markEnums() {
 		for _, value := range spelling.ListedValues(n) {
 			switch {
 			case typeOf(n) == "string" && slices.Contains([]document.Kind{document.String, document.Number, document.Bool}, value.Kind):
-				values.Items = append(values.Items, document.NewString(value.Text))
+				text := document.NewString(value.Text)
+				text.SetPosition(value) // for its x-go-name
+				values.Items = append(values.Items, text)
 			case isScalar(n) && value.Kind == document.Number:
 				values.Items = append(values.Items, value.Clone())
 			}
@@ -63,12 +65,18 @@ func (t *componentNamer) nameEnumValues(enum document.Field) {
 	values = slices.CompactFunc(values, func(a, b *document.Node) bool { return a.Text == b.Text })
 	count := map[string]int{}
 	constants := document.NewObject()
+	usualEnd := func(value *document.Node) string { return cmp.Or(t.goNameOf(value), valueName(value.Text, false)) }
 	for _, value := range values {
-		count[valueName(value.Text, false)]++
+		count[usualEnd(value)]++
 	}
+
+	owner := field{oapi.TypeName(enum.Name), enum.Value, document.SchemaPointer(enum.Name)}
 	for _, value := range values {
-		name := oapi.TypeName(enum.Name) + valueName(value.Text, count[valueName(value.Text, false)] > 1)
-		constants.Set(t.claim(name, "Value"), value)
+		wanted := owner.name + usualEnd(value)
+		end := cmp.Or(t.goNameOf(value), valueName(value.Text, count[usualEnd(value)] > 1))
+		name := t.claim(owner.name+end, "Value")
+		constants.Set(name, value)
+		t.claimConstant(owner, value.Text, wanted, name == wanted)
 	}
 	enum.Value.Delete(extension.Enum)
 	enum.Value.Set(extension.Constants, constants)

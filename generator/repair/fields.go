@@ -1,11 +1,15 @@
 package repair
 
 import (
+	"fmt"
 	"go/token"
 	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/collision"
+	"github.com/onceberg/onceberg/generator/internal/notes"
+	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
@@ -18,6 +22,7 @@ type field struct {
 
 // nameFields gives each property a Go name that no other field or method of its struct has.
 func (r *repairer) nameFields() {
+	isInCode := r.findSchemasInCode()
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		var fields []field
 		for name, property := range n.Get("properties").Members() {
@@ -26,7 +31,10 @@ func (r *repairer) nameFields() {
 		if r.idiomatic { // the properties of an allOf are in the order of its schemas
 			slices.SortFunc(fields, func(a, b field) int { return strings.Compare(a.name, b.name) })
 		}
-		r.assignGoNames(fields, reservedFieldNames(n))
+		claims := r.assignGoNames(fields, reservedFieldNames(n))
+		if isInCode(p) {
+			collision.Warn(r.Document, claims)
+		}
 	})
 }
 
@@ -46,7 +54,7 @@ func reservedFieldNames(n *document.Node) []string {
 	return names
 }
 
-// nameParameters gives a Go name to each parameter that has none, and applies x-go-name. Package emit resolves collisions.
+// nameParameters gives a Go name to each parameter that has none, and applies x-go-name. Package collision handles collisions.
 func (r *repairer) nameParameters() {
 	r.WalkStructure(func(p document.Pointer, n *document.Node) {
 		hasType := n.Has("schema") || n.Has("content")
@@ -57,8 +65,8 @@ func (r *repairer) nameParameters() {
 }
 
 // assignGoNames sets x-go-name on the fields of a struct that cannot have their usual Go names. If fields collide, they get the
-// x-go-name of the spec. Without it, the first field keeps its name and the others get a number.
-func (r *repairer) assignGoNames(fields []field, reserved []string) {
+// x-go-name of the spec. Without it, the first field keeps its name and the others get a number. It returns the claims of properties.
+func (r *repairer) assignGoNames(fields []field, reserved []string) (claims []collision.Claim) {
 	count := map[string]int{}
 	taken := map[string]bool{}
 	for _, name := range reserved {
@@ -76,6 +84,7 @@ func (r *repairer) assignGoNames(fields []field, reserved []string) {
 		usesGoName := r.useGoNames || needsOtherName
 		if name := r.goNameOf(f.node); name != "" && usesGoName {
 			wanted[i] = name
+			notes.MarkApplied(r.Document, r.goNames[origin.Of(f.node)])
 		} else if !token.IsExported(wanted[i]) {
 			wanted[i] = "Field" + wanted[i]
 		}
@@ -93,5 +102,8 @@ func (r *repairer) assignGoNames(fields []field, reserved []string) {
 		if name != r.goName(f.name) {
 			r.report("name", f.at, "its Go name is %s", name)
 		}
+		label := fmt.Sprintf("the property %q", f.name)
+		claims = append(claims, collision.Claim{At: f.at, Label: label, Wanted: wanted[i], IsGranted: name == wanted[i]})
 	}
+	return claims
 }

@@ -2,6 +2,7 @@ package repair
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -130,21 +131,32 @@ func (t *typeNamer) claim(p document.Pointer, n *document.Node, name string) boo
 
 func (t *typeNamer) isTaken(name string) bool { return t.owners[name] != nil }
 
-// nameConstants adds the suffix Value to the constants of an enum whose names are taken.
+// nameConstants applies x-go-name, and adds the suffix Value to the constants of an enum whose names are taken.
 func (t *typeNamer) nameConstants(enum field) {
 	names := document.NewArray()
 	changed := false
-	for _, value := range enumValues(enum.node) {
-		name := enum.name + oapi.TypeName(value)
+	stated := map[string]string{}
+	for _, value := range spelling.ListedValues(enum.node) {
+		stated[value.Text] = t.goNameOf(value)
+	}
+
+	values := enumValues(enum.node)
+	for i, value := range values {
+		word := cmp.Or(stated[value], value)
+		name := enum.name + oapi.TypeName(word)
+		changed = changed || word != value
+		if !slices.Contains(values[:i], value) {
+			t.claimConstant(enum, value, name, !t.isTaken(name))
+		}
 		if t.isTaken(name) && t.owners[name] != enum.node { // oapi-codegen numbers the constants of one enum
 			unique := uniqueName(name+"Value", t.isTaken)
 			t.report("name", enum.at, "the Go name %s is taken; the constant for %q is %s", name, value, unique)
 			name = unique
-			value = unique[len(enum.name):]
+			word = unique[len(enum.name):]
 			changed = true
 		}
 		t.owners[name] = enum.node
-		names.Items = append(names.Items, document.NewString(value))
+		names.Items = append(names.Items, document.NewString(word))
 	}
 	if changed {
 		enum.node.Set("x-enum-varnames", names)

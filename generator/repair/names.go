@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/collision"
+	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
@@ -110,10 +112,7 @@ func (r *repairer) applySchemaGoNames() {
 
 // goNameOf returns the x-go-name of a schema or a parameter as an exported name, or "".
 func (r *repairer) goNameOf(n *document.Node) string {
-	if name := r.goNames[origin.Of(n)]; name != "" && token.IsExported(oapi.TypeName(name)) {
-		return oapi.TypeName(name)
-	}
-	return ""
+	return collision.StatedName(r.goNames[origin.Of(n)])
 }
 
 // operationGoNames returns the names of the Go types that oapi-codegen and the templates declare for operations.
@@ -131,6 +130,10 @@ func (r *repairer) operationGoNames() map[string]bool {
 			taken[id+"Params"] = true
 			taken["Operation"+r.goName(id)] = true
 			taken[r.goName(id)+"Input"] = true
+			if stated := op.Get(extension.GoName).Str(); stated != "" {
+				taken["Operation"+stated] = true
+				taken[stated+"Input"] = true
+			}
 			for mediaType := range r.Resolve(op.Get("requestBody")).Get("content").Members() {
 				tag := goNameSuffix(mediaType)
 				taken[id+tag+"Body"] = true

@@ -68,18 +68,37 @@ func KeepRaw(d *document.Document, p document.Pointer, reason string) Repair {
 // WalkTyped calls visit for each schema of a repaired spec that has a Go type in the generated code. These are the schemas
 // of parameters, and those of JSON and forms in requests and in success responses.
 func WalkTyped(d *document.Document, visit func(document.Pointer, *document.Node)) {
-	used := d.UsedComponents(hasNoGoType)
+	isTyped := findUsedSchemas(d, hasNoGoType)
 	d.WalkSchemas(func(p document.Pointer, n *document.Node) {
-		component := p.Component()
-		isUsed := component == "" || used[component]
-		if isUsed && !hasNoGoType(p) && p.UnusedField() == "" {
+		if isTyped(p) {
 			visit(p, n)
 		}
 	})
 }
 
+// findUsedSchemas returns a test for the schemas that the paths lead to, except through the pointers that skip selects.
+func findUsedSchemas(d *document.Document, skip func(document.Pointer) bool) func(document.Pointer) bool {
+	used := d.UsedComponents(skip)
+	return func(p document.Pointer) bool {
+		component := p.Component()
+		isUsed := component == "" || used[component]
+		return isUsed && !skip(p) && p.UnusedField() == ""
+	}
+}
+
+// findSchemasInCode returns a test for the schemas whose Go names the application can use.
+func (r *repairer) findSchemasInCode() func(document.Pointer) bool {
+	return findUsedSchemas(r.Document, func(p document.Pointer) bool {
+		isTextObject := spelling.IsInTextParameter(p) && hasProperties(r.Resolve(r.Lookup(p)))
+		return isTextObject || isOutsideModels(p, r.idiomatic)
+	})
+}
+
 // hasNoGoType reports whether a pointer leads into an error response, a response header, or a body that is text or bytes.
-func hasNoGoType(p document.Pointer) bool {
+func hasNoGoType(p document.Pointer) bool { return isOutsideModels(p, false) }
+
+// isOutsideModels is like hasNoGoType, but with hasTypedErrors it returns false for an error response.
+func isOutsideModels(p document.Pointer, hasTypedErrors bool) bool {
 	tokens := p.Tokens()
 	if len(tokens) < 3 || tokens[1] == "schemas" {
 		return false
@@ -87,7 +106,7 @@ func hasNoGoType(p document.Pointer) bool {
 	for i := 3; i < len(tokens)-1 && tokens[i] != "schema"; i++ {
 		switch next := tokens[i+1]; {
 		case tokens[i] == "headers",
-			tokens[i] == "responses" && !strings.HasPrefix(next, "2") && next != "default",
+			tokens[i] == "responses" && !strings.HasPrefix(next, "2") && next != "default" && !hasTypedErrors,
 			tokens[i] == "content" && !hasSchemaType(next):
 			return true
 		}

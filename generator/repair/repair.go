@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/collision"
 	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
@@ -57,6 +58,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		ifIdiomatic(r.recordCopies),
 		func() { spelling.Simplify(d, opts.Idiomatic) },
 		r.removeExtensions,
+		func() { collision.ResolveOperations(d, original, opts.Idiomatic) },
 		ifIdiomatic(r.sortNames),
 		ifIdiomatic(r.convertToEnums),
 		r.removeRequiredUnions,
@@ -85,6 +87,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		r.renameConflictingSchemas,
 		nameInlineTypes,
 		ifIdiomatic(r.completeStructs),
+		r.warnAboutConstants,
 		r.nameFields,
 		r.nameParameters,
 		r.warnAboutUnmappedVariants,
@@ -107,7 +110,8 @@ type repairer struct {
 	idiomatic      bool
 	isUnsimplified bool // see extension.Unsimplified
 	useGoNames     bool
-	goNames        map[origin.Position]string // the values of x-go-name
+	goNames        map[origin.Position]*document.Node // the x-go-name of schemas, parameters, and the values of enums
+	constants      []collision.Claim
 }
 
 // report records a repair. name is the kind of repair, as in Repair.

@@ -22,5 +22,13 @@ const (
 	Literals = "x-onceberg-literals"
 )
 
+// The extensions of operations.
+const (
+	// GoName is the x-go-name that resolves a collision with another operation.
+	GoName = "x-onceberg-go-name"
+	// ParameterNames is an object with such names of parameters, by keys such as "query pageSize".
+	ParameterNames = "x-onceberg-parameter-names"
+)
+
 // Unsimplified marks the root of a spec whose schemas get the Go types that their spellings had in release 0.6.
 const Unsimplified = "x-onceberg-unsimplified"

@@ -1,0 +1,81 @@
+package collision
+
+import (
+	"cmp"
+	"fmt"
+	"go/token"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
+	"github.com/onceberg/onceberg/generator/internal/notes"
+	"github.com/onceberg/onceberg/generator/oapi"
+)
+
+// StatedName returns the value of an x-go-name as an exported name, or "".
+func StatedName(value *document.Node) string {
+	if value.Str() == "" || !token.IsExported(oapi.TypeName(value.Text)) {
+		return ""
+	}
+	return oapi.TypeName(value.Text)
+}
+
+// OperationNames returns the Go name of each operation, by its operationId. Names that differ only in their initialisms stay as they are.
+func OperationNames(d *document.Document, idiomatic bool) map[string]string {
+	nameOf := func(op *document.Node) string {
+		return cmp.Or(op.Get(extension.GoName).Str(), oapi.TypeName(op.Get("operationId").Str()))
+	}
+	count := map[string]int{}
+	for _, op := range d.Operations() {
+		count[strings.ToLower(nameOf(op))]++
+	}
+
+	names := map[string]string{}
+	for _, op := range d.Operations() {
+		name := nameOf(op)
+		if idiomatic && count[strings.ToLower(name)] == 1 && !op.Has(extension.GoName) {
+			name = oapi.IdiomaticName(name)
+		}
+		names[op.Get("operationId").Str()] = name
+	}
+	return names
+}
+
+// ResolveOperations handles operations such as getUserId and getUserID, whose names collide only with Go's initialisms.
+// Package document has resolved the other collisions. The values of x-go-name come from original.
+func ResolveOperations(d, original *document.Document, idiomatic bool) {
+	usualName := func(op *document.Node) string {
+		if idiomatic {
+			return oapi.IdiomaticName(op.Get("operationId").Str())
+		}
+		return oapi.TypeName(op.Get("operationId").Str())
+	}
+	count := map[string]int{}
+	for _, op := range d.Operations() {
+		count[strings.ToLower(usualName(op))]++
+	}
+
+	for at, op := range d.Operations() {
+		value := original.Lookup(at).Get("x-go-name")
+		stated := StatedName(value)
+		collides := idiomatic && count[strings.ToLower(usualName(op))] > 1
+		switch {
+		case stated == "":
+		case stated == oapi.TypeName(op.Get("operationId").Str()), stated == usualName(op):
+			notes.MarkApplied(d, value)
+		case collides && count[strings.ToLower(stated)] == 0:
+			count[strings.ToLower(stated)]++
+			op.Set(extension.GoName, document.NewString(stated))
+			notes.MarkApplied(d, value)
+		}
+	}
+
+	var claims []Claim
+	names := OperationNames(d, idiomatic)
+	for at, op := range d.Operations() {
+		id := op.Get("operationId").Str()
+		wanted := cmp.Or(op.Get(extension.GoName).Str(), usualName(op))
+		claims = append(claims, Claim{at, fmt.Sprintf("the operation %q", id), wanted, names[id] == wanted})
+	}
+	Warn(d, claims)
+}

@@ -1,0 +1,88 @@
+package collision
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
+	"github.com/onceberg/onceberg/generator/internal/notes"
+	"github.com/onceberg/onceberg/generator/oapi"
+)
+
+// parameter is a parameter of an operation, after its repairs.
+type parameter struct {
+	*document.Node
+	at       document.Pointer
+	in, name string
+}
+
+func (p parameter) key() string { return p.in + " " + p.name }
+
+func (p parameter) goName() string { return oapi.TypeName(cmp.Or(p.Get("x-go-name").Str(), p.name)) }
+
+// ResolveParameters applies x-go-name to the parameters that collide within an operation, and warns about the remaining
+// collisions. A shared parameter keeps its name in the other operations. The header with the idempotency key has no field.
+func ResolveParameters(d, original *document.Document, keyHeader string, idiomatic bool) {
+	for at, op := range d.Operations() {
+		stated := map[string]*document.Node{}
+		for _, p := range listParameters(original, at) {
+			stated[p.key()] = p.Get("x-go-name")
+		}
+		parameters := slices.DeleteFunc(listParameters(d, at), func(p parameter) bool { return d.IsHeader(p.Node, keyHeader) })
+		sortLikeFields(parameters, at.Tokens()[1], idiomatic)
+		count := map[string]int{}
+		for _, p := range parameters {
+			count[p.goName()]++
+		}
+
+		var claims []Claim
+		renamed := document.NewObject()
+		taken := map[string]bool{}
+		for _, p := range parameters {
+			wanted := p.goName()
+			if name := StatedName(stated[p.key()]); name != "" && count[wanted] > 1 {
+				wanted = name
+				renamed.Set(p.key(), document.NewString(name))
+				op.Set(extension.ParameterNames, renamed)
+				notes.MarkApplied(d, stated[p.key()])
+			}
+			claims = append(claims, Claim{p.at, fmt.Sprintf("the %s parameter %q", p.in, p.name), wanted, !taken[wanted]})
+			taken[wanted] = true
+		}
+		Warn(d, claims)
+	}
+}
+
+// listParameters returns the parameters of an operation, and then those of its path item that it does not replace.
+func listParameters(d *document.Document, operation document.Pointer) (parameters []parameter) {
+	item := document.Pointer("/paths").To(operation.Tokens()[1])
+	for _, list := range []document.Pointer{operation.To("parameters"), item.To("parameters")} {
+		for i := range d.Lookup(list).Elements() {
+			at, n := d.ResolveAt(list.Index(i))
+			p := parameter{n, at, n.Get("in").Str(), n.Get("name").Str()}
+			if !slices.ContainsFunc(parameters, func(other parameter) bool { return other.key() == p.key() }) {
+				parameters = append(parameters, p)
+			}
+		}
+	}
+	return parameters
+}
+
+// sortLikeFields gives parameters the order of their fields in the input. The first field gets a contested name.
+func sortLikeFields(parameters []parameter, path string, idiomatic bool) {
+	places := []string{"path", "query", "header", "cookie"}
+	slices.SortStableFunc(parameters, func(a, b parameter) int {
+		switch {
+		case a.in != b.in:
+			return slices.Index(places, a.in) - slices.Index(places, b.in)
+		case a.in == "path":
+			return strings.Index(path, "{"+a.name+"}") - strings.Index(path, "{"+b.name+"}")
+		case idiomatic:
+			return strings.Compare(a.name, b.name)
+		}
+		return 0
+	})
+}

@@ -1,0 +1,49 @@
+package repair
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/collision"
+	"github.com/onceberg/onceberg/generator/internal/notes"
+	"github.com/onceberg/onceberg/generator/internal/origin"
+	"github.com/onceberg/onceberg/generator/internal/spelling"
+	"github.com/onceberg/onceberg/generator/oapi"
+)
+
+// recordConstantNames reads an x-go-name that maps values of an enum to the ends of their constants' names. The
+// extension x-enum-varnames cannot serve for this, because it would rename the constants of existing projects.
+func (r *repairer) recordConstantNames(enum *document.Node) {
+	names := enum.Get("x-go-name")
+	for _, value := range spelling.ListedValues(enum) {
+		if name := names.Get(value.Text); collision.StatedName(name) != "" {
+			r.goNames[origin.Of(value)] = name
+			notes.MarkApplied(r.Document, names)
+		}
+	}
+}
+
+// claimConstant records the Go name that a value of an enum would have alone, and whether it has got that name.
+func (r *repairer) claimConstant(enum field, value, wanted string, isGranted bool) {
+	label := fmt.Sprintf("the value %q of %s", value, enum.name)
+	r.constants = append(r.constants, collision.Claim{At: enum.at, Label: label, Wanted: wanted, IsGranted: isGranted})
+}
+
+// warnAboutConstants warns about each constant that collides with another constant or with a schema.
+func (r *repairer) warnAboutConstants() {
+	isInCode := r.findSchemasInCode()
+	isWanted := map[string]bool{}
+	for _, claim := range r.constants {
+		isWanted[claim.Wanted] = isWanted[claim.Wanted] || isInCode(claim.At)
+	}
+	claims := slices.DeleteFunc(r.constants, func(c collision.Claim) bool { return !isWanted[c.Wanted] })
+	for name := range r.schemas().Members() {
+		at := document.SchemaPointer(name)
+		takesName := r.idiomatic || isInCode(at)
+		if goName := oapi.TypeName(name); isWanted[goName] && takesName {
+			claims = append(claims, collision.Claim{At: at, Label: "the schema " + name, Wanted: goName, IsGranted: true})
+		}
+	}
+	collision.WarnWithCure(r.Document, claims, `give the newer value another name with "x-go-name: {VALUE: Name}" beside its enum`)
+}
