@@ -12,10 +12,17 @@ import (
 func TestReadConfigErrors(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"raw: {Thing: true}":         "line 1: cannot unmarshal !!map into []string",
-		"spec: a\nalso: createView":  "line 2: cannot unmarshal !!str `createView` into []string",
-		"doc-comments: {from: spec}": "line 1: cannot unmarshal !!map into generator.DocComments",
-		`models: "2"`:                "into int for models",
+		"raw: {Thing: true}":         "line 1: raw must be a list such as [a, b], not a mapping",
+		"spec: a\nalso: createView":  "line 2: also must be a list such as [a, b], not \"createView\"",
+		"doc-comments: {from: spec}": "line 1: doc-comments must be a single text, not a mapping",
+		"models: two":                `line 1: models must be a whole number, not "two"`,
+		"models: 1.5":                `models must be a whole number, not "1.5"`,
+		`models: ""`:                 `models must be a whole number, not ""`,
+		"validate: 1":                `validate must be true or false, not "1"`,
+		"only:\n- a\n- [b]":          "line 3: each entry of only must be a single text, not a list",
+		"rules: {a: drop}":           "rules.a must be a mapping",
+		"- spec":                     "line 1: the text must be a mapping",
+		"rules: &a {<<: *a}":         "contains itself",
 		"colour: red":                "line 1: field colour not found; the valid keys are spec, ",
 		"rules: {a: {efect: drop}}":  "field efect not found; the valid keys are effect, name, load, uuid",
 		"spec: a\nspec: b":           `line 2: mapping key "spec" already defined at line 1`,

@@ -18,11 +18,8 @@ import (
 	"io"
 	"maps"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/emit"
@@ -34,6 +31,7 @@ import (
 	"github.com/onceberg/onceberg/internal/routername"
 	"github.com/onceberg/onceberg/internal/textfile"
 	"github.com/onceberg/onceberg/internal/yamlhint"
+	"github.com/onceberg/onceberg/internal/yamlsettings"
 )
 
 // Analysis is the result of the stages before emit.
@@ -280,50 +278,9 @@ func readYAML(path string, into any) error {
 	if err != nil {
 		return err
 	}
-	decoder := yaml.NewDecoder(strings.NewReader(strings.ToValidUTF8(text, "\ufffd"))) // a comment may have another encoding
-	decoder.KnownFields(true)
-	if err := decoder.Decode(into); err != nil && !errors.Is(err, io.EOF) {
-		if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
-			listKeys(wrong.Errors, reflect.TypeOf(into))
-		}
-		return fmt.Errorf("%s: %w%s%s", path, err, settingOf(err, text), yamlhint.For(text))
+	valid := strings.ToValidUTF8(text, "\ufffd") // a comment may have another encoding
+	if err := yamlsettings.Decode(valid, into); err != nil {
+		return fmt.Errorf("%s: %w%s", path, err, yamlhint.For(text))
 	}
 	return nil
-}
-
-// listKeys changes the decoder's messages about unknown keys. It replaces the name of t, and of each type in t, by the valid keys.
-func listKeys(messages []string, t reflect.Type) {
-	if kind := t.Kind(); kind == reflect.Pointer || kind == reflect.Map {
-		listKeys(messages, t.Elem())
-	}
-	if t.Kind() != reflect.Struct {
-		return
-	}
-	var keys []string
-	for field := range t.Fields() {
-		if key, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); field.IsExported() && key != "-" {
-			keys = append(keys, cmp.Or(key, strings.ToLower(field.Name)))
-			listKeys(messages, field.Type)
-		}
-	}
-	for i, message := range messages {
-		if start, found := strings.CutSuffix(message, " not found in type "+t.String()); found {
-			messages[i] = start + " not found; the valid keys are " + strings.Join(keys, ", ")
-		}
-	}
-}
-
-// settingOf names the key of a value with the wrong type, because the YAML decoder names only its line.
-func settingOf(err error, text string) string {
-	lines := strings.Split(text, "\n")
-	number := 0
-	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok && len(wrong.Errors) > 0 {
-		_, failed := fmt.Sscanf(wrong.Errors[len(wrong.Errors)-1], "line %d: cannot unmarshal", &number)
-		if failed == nil && number >= 1 && number <= len(lines) {
-			if key, _, found := strings.Cut(lines[number-1], ":"); found {
-				return " for " + strings.TrimSpace(key)
-			}
-		}
-	}
-	return ""
 }

@@ -1,11 +1,8 @@
 package main
 
 import (
-	"strings"
-
-	"go.yaml.in/yaml/v3"
-
 	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/yamlsettings"
 )
 
 // rulesFlag is the value of --rules: the YAML of the setting with that name.
@@ -15,8 +12,4 @@ func (*rulesFlag) String() string { return "" }
 
 func (*rulesFlag) Type() string { return "yaml" }
 
-func (r *rulesFlag) Set(text string) error {
-	decoder := yaml.NewDecoder(strings.NewReader(text))
-	decoder.KnownFields(true)
-	return decoder.Decode(r)
-}
+func (r *rulesFlag) Set(text string) error { return yamlsettings.Decode(text, r) }

@@ -1,0 +1,125 @@
+// Package yamlsettings decodes the generator's settings. Its errors name the setting and the expected form, and no Go type.
+package yamlsettings
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Decode stores a YAML text in the struct or map that into points to. It accepts numbers and booleans in quotes, because
+// templates write them so. The error has a line for each unknown key, and for each value of the wrong type.
+func Decode(text string, into any) error {
+	var root yaml.Node
+	err := yaml.NewDecoder(strings.NewReader(text)).Decode(&root)
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	if err == nil {
+		err = root.Decode(new(any)) // refuses repeated keys, and the cycles of aliases that check would follow
+	}
+	if err == nil {
+		err = check(root.Content[0], reflect.TypeOf(into).Elem(), "")
+	}
+	if err == nil {
+		err = root.Decode(into)
+	}
+	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
+		return errors.New(strings.Join(wrong.Errors, "\n"))
+	}
+	return err
+}
+
+// forms describes the YAML for each kind of Go value.
+var forms = map[reflect.Kind]string{
+	reflect.Bool:   "true or false",
+	reflect.Int:    "a whole number",
+	reflect.String: "a single text",
+	reflect.Slice:  "a list such as [a, b]",
+	reflect.Map:    `a mapping with entries such as "key: value"`,
+	reflect.Struct: `a mapping with entries such as "key: value"`,
+}
+
+// check checks the value of a setting against its Go type, and removes needless quotes.
+func check(n *yaml.Node, t reflect.Type, setting string) error {
+	if n.Kind == yaml.AliasNode {
+		*n = *n.Alias
+	}
+	hasKeys := t.Kind() == reflect.Struct || t.Kind() == reflect.Map
+	switch {
+	case n.Kind == yaml.MappingNode && hasKeys:
+		return checkMapping(n, t, setting)
+	case n.Kind == yaml.SequenceNode && t.Kind() == reflect.Slice:
+		return checkEach(n.Content, t.Elem(), "each entry of "+setting)
+	case n.Kind == yaml.ScalarNode && fits(n, t):
+		return nil
+	case n.Kind == yaml.ScalarNode:
+		plain := yaml.Node{Kind: yaml.ScalarNode, Value: strings.TrimSpace(n.Value)}
+		if plain.ShortTag() != "!!null" && fits(&plain, t) {
+			*n = plain
+			return nil
+		}
+	}
+	found := map[yaml.Kind]string{yaml.MappingNode: "a mapping", yaml.SequenceNode: "a list", yaml.ScalarNode: fmt.Sprintf("%.40q", n.Value)}
+	return fmt.Errorf("line %d: %s must be %s, not %s", n.Line, cmp.Or(setting, "the text"), forms[t.Kind()], found[n.Kind])
+}
+
+// fits reports whether a Go type can hold a single value. The decoder alone would drop the fraction of a number.
+func fits(n *yaml.Node, t reflect.Type) bool {
+	value := reflect.New(t)
+	if n.Decode(value.Interface()) != nil {
+		return false
+	}
+	var number float64
+	if t.Kind() == reflect.Int && n.Decode(&number) == nil {
+		return number == float64(value.Elem().Int())
+	}
+	return true
+}
+
+func checkEach(nodes []*yaml.Node, t reflect.Type, setting string) error {
+	var problems []error
+	for _, n := range nodes {
+		problems = append(problems, check(n, t, setting))
+	}
+	return errors.Join(problems...)
+}
+
+func checkMapping(n *yaml.Node, t reflect.Type, setting string) error {
+	var problems []error
+	for pair := range slices.Chunk(n.Content, 2) {
+		problems = append(problems, checkEntry(pair[0], pair[1], t, setting))
+	}
+	return errors.Join(problems...)
+}
+
+// checkEntry checks an entry of the mapping for a struct or a map.
+func checkEntry(key, value *yaml.Node, t reflect.Type, parent string) error {
+	key = cmp.Or(key.Alias, key)
+	setting := strings.TrimPrefix(parent+"."+key.Value, ".")
+	isMerge := key.ShortTag() == "!!merge"
+	switch {
+	case isMerge && value.Kind == yaml.SequenceNode:
+		return checkEach(value.Content, t, parent)
+	case isMerge:
+		return check(value, t, parent)
+	case t.Kind() == reflect.Map:
+		return check(value, t.Elem(), setting)
+	}
+
+	var valid []string
+	for field := range t.Fields() {
+		name := cmp.Or(field.Tag.Get("yaml"), strings.ToLower(field.Name))
+		if name == key.Value {
+			return check(value, field.Type, setting)
+		}
+		valid = append(valid, name)
+	}
+	return fmt.Errorf("line %d: field %s not found; the valid keys are %s", key.Line, key.Value, strings.Join(valid, ", "))
+}
