@@ -82,12 +82,13 @@ func checkFinite(values url.Values, parameter string, shape *linkedShape) *shape
 		if strings.HasPrefix(key, parameter+"[") {
 			key = strings.TrimPrefix(key, parameter)
 		}
-		for _, separators := range []string{"", "[]", "[]."} {
-			path := strings.FieldsFunc(key, isOneOf(separators))
-			if shape.needsNumberAt(path) {
-				slices.Reverse(path)
-				return &shapeError{path, "must be a finite number"}
-			}
+		path := []string{key}
+		if shape.notNull().memberIndex([]byte(key)) < 0 { // a declared name may contain these characters
+			path = strings.FieldsFunc(key, isOneOf("[]."))
+		}
+		if shape.needsNumberAt(path) {
+			slices.Reverse(path)
+			return &shapeError{path, "must be a finite number"}
 		}
 	}
 	return nil

@@ -115,7 +115,7 @@ func (in instances) schemaParts(t *rapid.T, n *document.Node, asBase bool, depth
 	if n.Has("discriminator") && !union && !asBase {
 		value, subtype := in.selectSubtype(t, n)
 		if subtype != nil {
-			return append([]*document.Node{in.withDiscriminator(n, value)}, in.schemaParts(t, subtype, true, depth+1)...)
+			return in.withDiscriminator(n, value, in.schemaParts(t, subtype, true, depth+1))
 		}
 	}
 	// An allOf with a single $ref only adds keywords to it.
@@ -147,7 +147,7 @@ func (in instances) selectMember(t *rapid.T, union *document.Node, members []*do
 	parts := in.schemaParts(t, member, false, depth+1)
 	if !union.Has("discriminator") {
 		if base, value := in.baseOf(member); base != nil {
-			return append([]*document.Node{in.withDiscriminator(base, value)}, parts...)
+			return in.withDiscriminator(base, value, parts)
 		}
 		return parts
 	}
@@ -159,7 +159,7 @@ func (in instances) selectMember(t *rapid.T, union *document.Node, members []*do
 			break
 		}
 	}
-	return append([]*document.Node{in.withDiscriminator(union, value)}, parts...)
+	return in.withDiscriminator(union, value, parts)
 }
 
 // minDepth estimates the number of levels in the simplest value of a schema.
@@ -279,14 +279,28 @@ func (in instances) discriminatorValue(schema *document.Node, property, name str
 	return name
 }
 
-// withDiscriminator returns a schema of objects whose discriminator has the given value. The schema n
-// declares the discriminator.
-func (in instances) withDiscriminator(n *document.Node, value string) *document.Node {
+// withDiscriminator adds a schema to the parts of an object, so that its discriminator has the given value. The schema n
+// declares the discriminator. If that is a number or a boolean, and value is only the name of a variant, the parts choose the value.
+func (in instances) withDiscriminator(n *document.Node, value string, parts []*document.Node) []*document.Node {
 	property := n.At("discriminator", "propertyName").Str()
-	return document.NewObject(
+	constant := document.NewString(value)
+	for _, part := range append([]*document.Node{n}, parts...) {
+		declared := part.At("properties", property)
+		listed := append(declared.Get("enum").Elements(), declared.Get("const"))[0]
+		switch name := declared.Get("type").Str(); {
+		case name == "boolean":
+			constant = document.NewBool(strings.EqualFold(value, "true"))
+		case name == "integer" && json.Valid([]byte(value)):
+			constant = &document.Node{Kind: document.Number, Text: value}
+		case name != "string" && listed != nil && listed.Kind == document.Number:
+			constant = listed
+		}
+	}
+	tagged := document.NewObject(
 		"type", "object",
 		"required", document.NewArray(property),
-		"properties", document.NewObject(property, document.NewObject("const", value)))
+		"properties", document.NewObject(property, document.NewObject("const", constant)))
+	return append([]*document.Node{tagged}, parts...)
 }
 
 // firstKeyword returns the value of a keyword in the first part that has the keyword.

@@ -1,0 +1,26 @@
+package generator_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/onceberg/onceberg/generator"
+)
+
+func TestSpellingsOfSettings(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		`{models: "2", validate: "true", go-names: 'False'}`,
+		`{models: 2.0, validate: yes, raw: null}`,
+		`{package: &two "2", models: *two, <<: {validate: "on"}}`,
+	} {
+		file := filepath.Join(t.TempDir(), generator.ConfigFile)
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if c, err := generator.ReadConfig(file); err != nil || c.Models != 2 || !c.ValidateRequests || c.GoNames {
+			t.Errorf("%s: got %+v, %v", text, c, err)
+		}
+	}
+}
