@@ -18,10 +18,11 @@ import (
 
 func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }
 
-// isNaNOrInfinity reports whether a text is such a value for strconv.ParseFloat.
+// isNaNOrInfinity reports whether a text is such a value for strconv.ParseFloat. A text such as 1e999 is a valid number,
+// and ParseFloat gives the function an error for it.
 func isNaNOrInfinity(text string) bool {
-	number, _ := strconv.ParseFloat(strings.TrimSpace(text), 64) // a text that is no number gives 0
-	return !isFinite(number)
+	number, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
+	return err == nil && !isFinite(number)
 }
 
 // CheckFiniteValues refuses the request if an object in the query has NaN or infinity where the named shape has a number.

@@ -36,10 +36,16 @@ func TestNaNAndInfinity(t *testing.T) {
 		{"/parts", parts, part + "name\r\n\r\nNaN\r\n" + part + "x\r\n\r\n#\r\n--b--\r\n"},
 	} {
 		for number, want := range map[string]string{
-			"1.5": "<204>", "-1e39": "<204>", "NaN": "<400>", "inf": "<400>", "-Infinity": "<400>", "1e999": "<400>",
+			"1.5": "<204>", "-1e39": "<204>", "NaN": "<400>", "inf": "<400>", "-Infinity": "<400>",
 		} {
 			fill := strings.NewReplacer("#", number).Replace
 			post(t, api, fill(request[0]), fill(request[1]), fill(request[2]), want)
 		}
 	}
+
+	// A float64 would turn this number into infinity, but a text keeps it.
+	post(t, api, path+"q=1e999", "", "", "<400>")
+	post(t, api, path+"list=1e999", "", "", "<400>")
+	post(t, api, "/flat", form, "x=1e999", "<400>")
+	post(t, api, path+"deep[other]=1e999", "", "", "<204>")
 }
