@@ -18,20 +18,20 @@ import (
 	"io"
 	"maps"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/emit"
+	"github.com/onceberg/onceberg/generator/internal/collision"
+	"github.com/onceberg/onceberg/generator/internal/notes"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
 	"github.com/onceberg/onceberg/internal/routername"
 	"github.com/onceberg/onceberg/internal/textfile"
 	"github.com/onceberg/onceberg/internal/yamlhint"
+	"github.com/onceberg/onceberg/internal/yamlsettings"
 )
 
 // Analysis is the result of the stages before emit.
@@ -43,6 +43,7 @@ type Analysis struct {
 	Warnings []string // problems that do not stop the generator, each in one line
 
 	config Config
+	notes  notes.Notes
 }
 
 // ReadSpec reads the file that contains the spec. The path "-" is standard input.
@@ -118,9 +119,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 		maps.DeleteFunc(c.Renames, func(name, _ string) bool { return read.Lookup(document.SchemaPointer(name)) == nil })
 	}
 	a.warn(slices.DeleteFunc(renamed, func(e *document.Error) bool { return read.Lookup(e.Pointer) == nil })...)
-	if c.Router != routername.None {
-		a.warnAboutExtensions()
-	}
+	extensions := findGoExtensions(read) // replaceDescriptions may remove them
 	if err := c.replaceDescriptions(read); err != nil {
 		return nil, err
 	}
@@ -139,8 +138,10 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	}
 	a.warnAboutPaths()
 	if c.Router != routername.None {
+		a.warnAboutExtensions(extensions)
 		a.warnAboutRawSchemas()
 	}
+	a.warnAboutNotes()
 	a.warn(a.Plan.Warnings...)
 	return a, nil
 }
@@ -151,7 +152,12 @@ func (a *Analysis) repair() (err error) {
 	a.Repairs, err = repair.Apply(a.Repaired, repair.Options{
 		Raw: c.Raw, Optional: c.Optional, Renames: c.Renames, GoNames: c.GoNames, Idiomatic: c.Models == 2,
 	})
-	return err
+	if err != nil {
+		return err
+	}
+	collision.ResolveParameters(a.Repaired, a.Read, cmp.Or(c.Header, plan.DefaultHeader), c.Models == 2)
+	a.notes = notes.Take(a.Repaired)
+	return nil
 }
 
 // plan sets a.Plan.
@@ -272,50 +278,9 @@ func readYAML(path string, into any) error {
 	if err != nil {
 		return err
 	}
-	decoder := yaml.NewDecoder(strings.NewReader(strings.ToValidUTF8(text, "\ufffd"))) // a comment may have another encoding
-	decoder.KnownFields(true)
-	if err := decoder.Decode(into); err != nil && !errors.Is(err, io.EOF) {
-		if wrong, ok := errors.AsType[*yaml.TypeError](err); ok {
-			listKeys(wrong.Errors, reflect.TypeOf(into))
-		}
-		return fmt.Errorf("%s: %w%s%s", path, err, settingOf(err, text), yamlhint.For(text))
+	valid := strings.ToValidUTF8(text, "\ufffd") // a comment may have another encoding
+	if err := yamlsettings.Decode(valid, into); err != nil {
+		return fmt.Errorf("%s: %w%s", path, err, yamlhint.For(text))
 	}
 	return nil
-}
-
-// listKeys changes the decoder's messages about unknown keys. It replaces the name of t, and of each type in t, by the valid keys.
-func listKeys(messages []string, t reflect.Type) {
-	if kind := t.Kind(); kind == reflect.Pointer || kind == reflect.Map {
-		listKeys(messages, t.Elem())
-	}
-	if t.Kind() != reflect.Struct {
-		return
-	}
-	var keys []string
-	for field := range t.Fields() {
-		if key, _, _ := strings.Cut(field.Tag.Get("yaml"), ","); field.IsExported() && key != "-" {
-			keys = append(keys, cmp.Or(key, strings.ToLower(field.Name)))
-			listKeys(messages, field.Type)
-		}
-	}
-	for i, message := range messages {
-		if start, found := strings.CutSuffix(message, " not found in type "+t.String()); found {
-			messages[i] = start + " not found; the valid keys are " + strings.Join(keys, ", ")
-		}
-	}
-}
-
-// settingOf names the key of a value with the wrong type, because the YAML decoder names only its line.
-func settingOf(err error, text string) string {
-	lines := strings.Split(text, "\n")
-	number := 0
-	if wrong, ok := errors.AsType[*yaml.TypeError](err); ok && len(wrong.Errors) > 0 {
-		_, failed := fmt.Sscanf(wrong.Errors[len(wrong.Errors)-1], "line %d: cannot unmarshal", &number)
-		if failed == nil && number >= 1 && number <= len(lines) {
-			if key, _, found := strings.Cut(lines[number-1], ":"); found {
-				return " for " + strings.TrimSpace(key)
-			}
-		}
-	}
-	return ""
 }

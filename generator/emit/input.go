@@ -1,6 +1,7 @@
 package emit
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/media"
 	"github.com/onceberg/onceberg/generator/internal/reads"
 	"github.com/onceberg/onceberg/generator/plan"
 )
@@ -25,6 +27,8 @@ type field struct {
 	Default string
 	// IsString is true if the value has a string type.
 	IsString bool
+
+	mediaTypes []string // of a body
 }
 
 // removeUntypedInputs replaces the schemas of the parameters and forms whose Go type does not depend on
@@ -45,6 +49,31 @@ func removeUntypedInputs(d *document.Document, p *plan.Plan) {
 	}
 }
 
+// parameterFields returns a field with a name of its own for each parameter. renamed is extension.ParameterNames, or nil.
+func parameterFields(op plan.Operation, parameters []codegen.ParameterDefinition, bodies []field, renamed *document.Node) []field {
+	var fields []field
+	for _, p := range parameters {
+		f := parameterField(p, op.Parameters[parameterKey(p)])
+		f.Name = cmp.Or(renamed.Get(parameterKey(p)).Str(), f.Name)
+		for slices.ContainsFunc(slices.Concat(fields, bodies), func(other field) bool { return other.Name == f.Name }) {
+			f.Name += capitalize(p.In) // such as IdQuery, if the path has an id too
+		}
+		fields = append(fields, f)
+	}
+	return fields
+}
+
+// addEarlierFields keeps the fields that the parameters have without x-go-name, if their names are free. Release 0.7 has
+// ignored x-go-name in a collision of parameters, so programs may use these fields.
+func (o *operation) addEarlierFields(earlier []field) {
+	for i, f := range earlier {
+		if !o.hasField(f.Name) {
+			f.Description = "Deprecated: Use " + o.Input[i].Name + "."
+			o.Input = append(o.Input, f)
+		}
+	}
+}
+
 // parameterField returns the field of the input struct for a parameter. Its tag names the parameter, and has an
 // option for each difference from OpenAPI's defaults.
 func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
@@ -57,7 +86,6 @@ func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 		f.Type = "[]string"
 	case style.Type == plan.AsString && style.Exploded:
 		f.Comment = "all cookies, because each member is a cookie"
-		source = `request.Header("Cookie")`
 	case style.Type == plan.AsString && isPercentEncoded:
 		f.Comment = "as sent, with percent-encoding"
 		source += ".Encoded()"
@@ -100,8 +128,14 @@ func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 	return f
 }
 
+// parameterKey returns the key of a parameter in plan.Operation.Parameters.
+func parameterKey(p codegen.ParameterDefinition) string { return p.In + " " + p.ParamName }
+
 // parameterSource returns the Go expression for a codec.Parameter.
 func parameterSource(p codegen.ParameterDefinition, style plan.Parameter) string {
+	if style.Type == plan.AsString && style.Exploded {
+		return `request.Header("Cookie")`
+	}
 	source := fmt.Sprintf("request.%s(%q)", capitalize(p.In), p.ParamName)
 	if p.IsJson() {
 		source += ".JSON()"
@@ -137,8 +171,14 @@ type bodyGroup struct {
 func groupBodies(p plan.Operation, op codegen.OperationDefinition) []*bodyGroup {
 	var groups []*bodyGroup
 	for _, body := range op.Bodies {
+		if body.ContentType == standInType {
+			continue
+		}
 		goType := bodyType(body.ContentType, body.Schema)
 		shape := p.Shapes[body.ContentType]
+		if media.IsUnofficialJSON(body.ContentType) { // addJSONBody checks it
+			shape = ""
+		}
 		isText := body.ContentType == plan.TextType
 		if body.ContentType == plan.FormType && p.FormAsValues {
 			goType = "url.Values"
@@ -174,7 +214,7 @@ func bodyFields(groups []*bodyGroup, required bool) []field {
 		if mediaTypes != "application/json" || len(groups) > 1 {
 			arguments = append(arguments, g.mediaTypes...)
 		}
-		f := field{Name: "Body", Type: "*" + g.goType, Tag: strings.Join(tags, " ")}
+		f := field{Name: "Body", Type: "*" + g.goType, Tag: strings.Join(tags, " "), mediaTypes: g.mediaTypes}
 		call := "codec.OptionalBody[%s](request, %s)"
 		if len(groups) > 1 {
 			f.Name = g.name

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/collision"
 	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
@@ -48,6 +49,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		return func() {}
 	}
 
+	original := d.Clone()
 	nameInlineTypes := r.nameConflictingTypes
 	if opts.Idiomatic {
 		nameInlineTypes = r.nameAllTypes
@@ -56,6 +58,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		ifIdiomatic(r.recordCopies),
 		func() { spelling.Simplify(d, opts.Idiomatic) },
 		r.removeExtensions,
+		func() { collision.ResolveOperations(d, original, opts.Idiomatic) },
 		ifIdiomatic(r.sortNames),
 		ifIdiomatic(r.convertToEnums),
 		r.removeRequiredUnions,
@@ -74,6 +77,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		ifIdiomatic(r.markEnums),
 		r.keepUntypedAsRaw,
 		r.removeDiscriminatorFields,
+		func() { r.mapLiteralTags(original) },
 		r.breakEndlessValues,
 		r.addTextTypes,
 		r.applySchemaGoNames,
@@ -83,8 +87,10 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		r.renameConflictingSchemas,
 		nameInlineTypes,
 		ifIdiomatic(r.completeStructs),
+		r.warnAboutConstants,
 		r.nameFields,
 		r.nameParameters,
+		r.warnAboutUnmappedVariants,
 	} {
 		step()
 		if r.err != nil {
@@ -104,7 +110,8 @@ type repairer struct {
 	idiomatic      bool
 	isUnsimplified bool // see extension.Unsimplified
 	useGoNames     bool
-	goNames        map[origin.Position]string // the values of x-go-name
+	goNames        map[origin.Position]*document.Node // the x-go-name of schemas, parameters, and the values of enums
+	constants      []collision.Claim
 }
 
 // report records a repair. name is the kind of repair, as in Repair.

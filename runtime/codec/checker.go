@@ -54,6 +54,8 @@ type linkedShape struct {
 	anyOf  []*linkedShape
 	tag    string
 	tagged map[string][]*linkedShape
+	// tagTypes are the JSON types that the variants declare for the tag.
+	tagTypes JSONType
 }
 
 type linkedMember struct {
@@ -75,6 +77,16 @@ func (s *linkedShape) orAny() *linkedShape {
 // notNull returns the shape of the values other than null.
 func (s *linkedShape) notNull() *linkedShape { return cmp.Or(s.orAny().nullOr, s.orAny()) }
 
+// allVariants returns the variants of a union with or without a discriminator.
+func (s *linkedShape) allVariants() []*linkedShape {
+	if s.anyOf != nil {
+		return s.anyOf
+	}
+	return slices.Concat(slices.Collect(maps.Values(s.tagged))...)
+}
+
+func (s *linkedShape) allowsNull() bool { return s.nullOr != nil || s.types.allows(JSONNull) }
+
 // memberIndex returns the index of a member, or -1.
 func (s *linkedShape) memberIndex(name []byte) int { return s.names.Index(name) }
 
@@ -86,7 +98,20 @@ func (s Shapes) link() map[string]*linkedShape {
 	for name, shape := range s {
 		*linked[name] = shape.link(linked)
 	}
+	for _, shape := range linked {
+		shape.setTagTypes()
+	}
 	return linked
+}
+
+// setTagTypes sets tagTypes, after all shapes are linked. A tag without a declared type is a string.
+func (s *linkedShape) setTagTypes() {
+	for _, variants := range s.tagged {
+		for _, variant := range variants {
+			s.tagTypes |= variant.notNull().fieldShape(s.tag, maxFormUnions).orAny().types
+		}
+	}
+	s.tagTypes = cmp.Or(s.tagTypes&scalarTypes, JSONString)
 }
 
 func (s Shape) link(linked map[string]*linkedShape) linkedShape {

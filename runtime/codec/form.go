@@ -26,6 +26,9 @@ func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
 	shape = shape.notNull()
 	if values, ok := dest.Addr().Interface().(*url.Values); ok {
 		*values = form
+		if err := checkFinite(form, "", shape); err != nil {
+			return invalidBody(err)
+		}
 		return invalidBody(checkValues(form, shape, func(member string) string { return member }))
 	}
 	var members [][]byte
@@ -35,7 +38,7 @@ func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
 	return invalidBody(decode(joinJSON('{', members, '}'), shape, dest))
 }
 
-// fieldShape returns the shape of a field of a form, or nil. It searches the variants of unions down to
+// fieldShape returns the shape of a member, or nil. It searches the variants of unions down to
 // a depth, because the fields next to a union are in its variants.
 func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
 	if i := s.memberIndex([]byte(name)); i >= 0 {
@@ -45,11 +48,7 @@ func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
 	if depth == 0 || !isUnion {
 		return nil
 	}
-	variants := s.anyOf
-	if variants == nil {
-		variants = slices.Concat(slices.Collect(maps.Values(s.tagged))...)
-	}
-	for _, variant := range variants {
+	for _, variant := range s.allVariants() {
 		if shape := variant.notNull().fieldShape(name, depth-1); shape != nil {
 			return shape
 		}

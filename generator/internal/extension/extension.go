@@ -18,6 +18,16 @@ const (
 	Union = "x-onceberg-union"
 	// Mapping lists the values of a discriminator in the order of the spec.
 	Mapping = "x-onceberg-mapping"
+	// Literals is an object whose keys are the values of a discriminator that are numbers or booleans.
+	Literals = "x-onceberg-literals"
+)
+
+// The extensions of operations.
+const (
+	// GoName is the x-go-name that resolves a collision with another operation.
+	GoName = "x-onceberg-go-name"
+	// ParameterNames is an object with such names of parameters, by keys such as "query pageSize".
+	ParameterNames = "x-onceberg-parameter-names"
 )
 
 // Unsimplified marks the root of a spec whose schemas get the Go types that their spellings had in release 0.6.
