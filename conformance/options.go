@@ -50,6 +50,7 @@ type Options struct {
 	LifetimeWait time.Duration
 	// Pause is the shortest time between a request and its retry in the case late-retry of Run. The other cases run
 	// meanwhile. A shorter pause makes the run quicker, but it misses keys that expire too early.
+	// The case dropped gives a purge the same time, but at least one second and at most five.
 	Pause time.Duration
 	// Baseline contains known problems, which do not fail the run. Optional.
 	Baseline Baseline

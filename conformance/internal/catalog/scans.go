@@ -49,9 +49,9 @@ var scanCases = []definition{
 	newCase("reportMetrics/commit", must, "schema CommitReport", "a report about a commit is accepted", func(r *caseRun) {
 		r.succeed(rest.Post(r.newTableWithSnapshots(1).path()+"/metrics", parse(commitReport)))
 	}),
-	// A server may process reports later, or discard them. A missing table in an existing namespace can be a staged one,
-	// for which Spark reports before the commit.
-	newCase("reportMetrics/missing-table", quality, "response 404", "a table in a missing namespace gets 404", func(r *caseRun) {
+	// A server may process reports later, or discard them.
+	newCase("reportMetrics/missing-table", quality, "response 404", "a missing table gets 404", func(r *caseRun) {
+		r.refuse(rest.Post(r.newName(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table"))
 		r.refuse(rest.Post(r.inMissingNamespace(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table", "Namespace"))
 	}),
 	newCase("listFunctions/empty", must, "", "an empty namespace has an empty list", func(r *caseRun) {

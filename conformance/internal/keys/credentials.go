@@ -19,7 +19,7 @@ func testAuthorization(r *caseRun, p *preparedRequest) error {
 	switch {
 	case refusal.OK():
 		return runner.Skipf("the server does not check tokens")
-	case !refusal.IsCallerSpecific() && !refusal.IsStateUnknown():
+	case !refusal.IsCallerSpecific():
 		return fmt.Errorf("with an invalid token the response is %v", refusal)
 	}
 	if got := r.Send(p.request, rest.WithKey(key)); got.Refused() {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -58,7 +57,9 @@ func (e *event) checkRetry(r *caseRun, f *firstAttempt) error {
 	label := e.retry
 	if e.wait != nil {
 		age := time.Since(f.started).Round(time.Second)
-		label += fmt.Sprintf(", after %v of the lifetime %v,", age, r.Client.Config.KeyLifetime())
+		if e.testsExpiry {
+			label += fmt.Sprintf(", after %v of the lifetime %v,", age, r.Client.Config.KeyLifetime())
+		}
 		f.retryOptions.Note = fmt.Sprint(rest.LateNote, age.Seconds())
 	}
 	if e.happen != nil || f.response.Refused() {
@@ -73,10 +74,6 @@ func (e *event) checkRetry(r *caseRun, f *firstAttempt) error {
 	got, err := r.sendRetry(f, label)
 	if err == nil && e.checkBody != nil {
 		err = e.checkBody(f.response, got)
-	}
-	lacksMetadata := e.deletesMetadata && len(f.response.Body) > 0 && got.Status == http.StatusInternalServerError
-	if lacksMetadata && f.readState() == f.after {
-		return runner.Passf("%s is not executed, but gets 500 instead of the first response", label)
 	}
 	return e.rate(r, f, err)
 }

@@ -26,8 +26,6 @@ type event struct {
 	wait func(r *caseRun, started time.Time) error
 	// checkBody checks a successful retry, whose body may show a newer state.
 	checkBody func(first, retry rest.Response) error
-	// deletesMetadata allows a 500 instead of a response with metadata, because a client has told the server to delete that metadata.
-	deletesMetadata bool
 	// testsExpiry lowers failures to the level Should, because the specification only recommends that keys last for their lifetime.
 	testsExpiry bool
 }
@@ -39,7 +37,7 @@ var (
 	laterCommit = &event{retry: "the retry after a later commit", happen: commitLater(1), checkBody: checkSameObject}
 	renamed     = &event{retry: "the retry after a rename", appliesTo: concernsObject, happen: renameSubject, checkBody: checkSameObject}
 	dropped     = &event{retry: "the retry after a drop", happen: dropSubject, checkBody: checkSameObject}
-	purged      = &event{retry: "the retry after a purge", appliesTo: changesTable, happen: purgeSubject, deletesMetadata: true}
+	purged      = &event{retry: "the retry after a purge", appliesTo: changesTable, happen: purgeSubject, wait: waitForPurge, checkBody: checkSameObject}
 	recreated   = &event{retry: "the retry after a drop and a new creation", happen: recreateSubject, checkBody: checkSameObject}
 	newToken    = &event{retry: "the retry with a new token of the same principal", require: requireCredential, happen: renewToken}
 	timePasses  = &event{retry: "the late retry", require: requireLifetime, happen: exposeSecondRun, wait: waitForEndOfRun, testsExpiry: true}
@@ -51,6 +49,10 @@ const (
 	manyKeys = 200
 	// manyCommits is more than the 100 entries that the metadata log of a table has by default.
 	manyCommits = 101
+
+	// The wait for a purge is Suite.Pause, within these limits.
+	minPurgeWait = time.Second
+	maxPurgeWait = 5 * time.Second
 )
 
 func undoAttempt(r *caseRun, f *firstAttempt) error {
@@ -119,6 +121,9 @@ func concernsObject(operationID string, _ *attemptKind) bool {
 
 // changesTable selects the usual requests for tables. It omits appends: their files do not exist, so a purge could fail halfway.
 func changesTable(operationID string, kind *attemptKind) bool {
+	if operationID == "planTableScan" {
+		return false // a plan lists files, and the purge has deleted them
+	}
 	return kind == change && concernsObject(operationID, kind) && !strings.HasSuffix(operationID, "View")
 }
 
@@ -153,6 +158,16 @@ func purgeSubject(r *caseRun, f *firstAttempt) error {
 	purge := f.subject.dropRequest()
 	purge.Query = rest.Purge
 	return r.sendAsRival(purge)
+}
+
+// waitForPurge gives a server time to delete the files in the background. A replay that needs them would succeed before that.
+// The API does not show the end of a purge, except through a registration, which could stop it.
+func waitForPurge(r *caseRun, _ time.Time) error {
+	pause := min(max(r.pause, minPurgeWait), maxPurgeWait)
+	if lifetime := r.Client.Config.KeyLifetime(); lifetime > 0 {
+		pause = min(pause, lifetime/4)
+	}
+	return r.Pause(pause, pause)
 }
 
 func recreateSubject(r *caseRun, f *firstAttempt) error {
