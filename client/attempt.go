@@ -24,6 +24,12 @@ func (l *retryLoop) send() (*http.Response, error) {
 
 // sendWithoutKey sends a mutation once, to a server that would apply a retry again.
 func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
+	if !l.buffered && fitsBuffer(l.request, l.options.MaxBuffer) { // so that it can move to another connection before it is sent
+		if err := bufferBody(l.request, l.options.MaxBuffer); err != nil {
+			return nil, l.newError(0, nil, err)
+		}
+		l.buffered = true
+	}
 	a := l.sendOnce()
 	if a.err == nil {
 		return a.response, nil
@@ -45,10 +51,21 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 func (l *retryLoop) sendOnce() (a attempt) {
 	l.attempts++
 	defer l.record(&a)
-	var connected atomic.Bool
+	for {
+		// Each round takes a connection out of the pool, so the loop ends at the latest with a new connection.
+		conns := &connectionFilter{rejectsIdle: l.buffered && !l.keyed && !l.changesNothing && !isRead(l.request.Method)}
+		a = l.sendThrough(conns)
+		if a.err == nil || !conns.hasRejectedAll() {
+			return a
+		}
+	}
+}
+
+// sendThrough is sendOnce on a connection that the filter accepts.
+func (l *retryLoop) sendThrough(conns *connectionFilter) (a attempt) {
 	var sent atomic.Int32
 	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), &httptrace.ClientTrace{
-		GotConn:      func(httptrace.GotConnInfo) { connected.Store(true) },
+		GotConn:      conns.check,
 		WroteHeaders: func() { sent.Add(1) },
 	}))
 	if timeout := l.timeout; timeout > 0 { // it ends with this call, because a large response may take longer
@@ -62,7 +79,7 @@ func (l *retryLoop) sendOnce() (a attempt) {
 	response, err := l.options.roundTrip(request) //nolint:bodyclose // read closes it, or the caller
 	if err != nil {
 		cancel(nil)
-		return networkFailure(err, connected.Load())
+		return networkFailure(err, conns.hasAccepted.Load())
 	}
 	// net/http itself repeats a request with a key if a reused connection breaks. It
 	// returns only the result of the last repetition.

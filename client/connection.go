@@ -14,8 +14,7 @@ import (
 func (o *Options) roundTrip(r *http.Request) (*http.Response, error) {
 	var isHTTP2 atomic.Bool
 	ctx := httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
-		conn, ok := info.Conn.(interface{ ConnectionState() tls.ConnectionState })
-		isHTTP2.Store(ok && conn.ConnectionState().NegotiatedProtocol == "h2")
+		isHTTP2.Store(usesHTTP2(info))
 	}})
 	// The connections must be gone before the next check or attempt, but not much earlier: a healthy catalog can need
 	// two seconds to check a token and load a large table.
@@ -62,4 +61,36 @@ func (o *Options) retireHTTP2Connection(server, host string, timeout time.Durati
 	if response, err := o.Base.RoundTrip(request); err == nil {
 		response.Body.Close()
 	}
+}
+
+func usesHTTP2(info httptrace.GotConnInfo) bool {
+	conn, ok := info.Conn.(interface{ ConnectionState() tls.ConnectionState })
+	return ok && conn.ConnectionState().NegotiatedProtocol == "h2"
+}
+
+// maxIdleTime leaves half a second for the network if a gateway closes its connections after one idle second.
+const maxIdleTime = 500 * time.Millisecond
+
+// connectionFilter keeps a mutation without a key off a connection that the server may be closing as idle. With HTTP/1,
+// that close looks like a lost response, so the outcome would be unknown. HTTP/2 names the requests that it has not processed.
+type connectionFilter struct {
+	rejectsIdle              bool
+	hasAccepted, hasRejected atomic.Bool
+}
+
+// check runs before net/http writes a request to the connection. net/http owns the connection, but a request has no other
+// way to refuse it than to close it. net/http treats that like any broken connection.
+func (f *connectionFilter) check(info httptrace.GotConnInfo) {
+	mayBeClosing := info.IdleTime > maxIdleTime && !usesHTTP2(info)
+	if !f.rejectsIdle || !mayBeClosing || f.hasAccepted.Load() {
+		f.hasAccepted.Store(true)
+		return
+	}
+	_ = info.Conn.Close() // it is unusable after an error too
+	f.hasRejected.Store(true)
+}
+
+// hasRejectedAll reports whether the request has got only closed connections, so that the server has received no part of it.
+func (f *connectionFilter) hasRejectedAll() bool {
+	return f.hasRejected.Load() && !f.hasAccepted.Load()
 }

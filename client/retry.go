@@ -177,6 +177,14 @@ func (l *retryLoop) newError(attempts int, reason, cause error) *Error {
 	}
 }
 
+// fitsBuffer reports whether bufferBody is sure to accept the size of a request.
+func fitsBuffer(r *http.Request, limit int64) bool {
+	if r.Body == nil || r.Body == http.NoBody || r.GetBody != nil {
+		return true
+	}
+	return r.ContentLength > 0 && r.ContentLength <= limit
+}
+
 // bufferBody sets GetBody, so that each attempt can send the same body. It reads the body
 // into memory if the caller has not set GetBody.
 func bufferBody(r *http.Request, limit int64) error {
