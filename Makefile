@@ -321,6 +321,7 @@ CONFORM_PACKAGES ?= ./cmd/server/tests/faulty ./cmd/server/tests/deployments
 .PHONY: conform
 conform: export TMPDIR ?= $(shell scripts/tmpdir)
 conform: deps ## the conformance suite against cmd/server in all deployments, and against servers with faults
+	@scripts/deps gateway
 	go test -vet=off -v -count=1 -timeout 1h $(CONFORM_PACKAGES) $(TESTFLAGS)
 
 .PHONY: conform-java

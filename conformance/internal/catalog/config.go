@@ -116,6 +116,7 @@ func refusesWholly(got rest.Response) bool {
 }
 
 func (p *routeProbe) probe(s *runner.Session) {
+	s.MayRepeatAll = true
 	send := func(q rest.Request) rest.Response {
 		got := s.Send(q, rest.SendOptions{})
 		p.err = cmp.Or(p.err, s.Conclude(got.Err))

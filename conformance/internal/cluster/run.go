@@ -52,10 +52,12 @@ func (c *Suite) testHistory(s *runner.Session) error {
 	}
 	before := c.Restarts
 	r.isRestarting = c.Restart != nil
+	s.ExpectsOutages = true
 	if err := r.runClients(); err != nil {
 		return err
 	}
 	r.isRestarting = false
+	s.ExpectsOutages = false
 	unread := r.readAll()
 	if calls, err := r.history.check(s.Ctx); err != nil {
 		s.Calls = calls

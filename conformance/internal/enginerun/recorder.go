@@ -36,7 +36,7 @@ type recorder struct {
 
 func startRecorder(s *rest.Client, skip int, recorded func()) (r *recorder, err error) {
 	r = &recorder{configURL: s.URL, skip: skip, recorded: recorded}
-	r.Proxy, err = faultproxy.Start(faultproxy.Upstream{URL: s.CatalogURL, Transport: s.Transport}, r.forward)
+	r.Proxy, err = faultproxy.Start(faultproxy.Upstream{URL: s.CatalogURL, Transport: s.WithNewConnections().Transport}, r.forward)
 	return r, err
 }
 

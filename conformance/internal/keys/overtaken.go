@@ -57,6 +57,9 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 		if err := checkUnchanged(commit, want, "the retry after another client's commit", got); err != nil {
 			return err
 		}
+		if got.Err != nil {
+			return runner.RefusedRequest.Failf("the retry after another client's commit gets %v", got)
+		}
 		if !got.OK() { // the body may show the newer state
 			return runner.LostData.Failf("the commit was applied, but its retry after another client's commit gets %v", got)
 		}

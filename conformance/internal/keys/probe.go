@@ -49,8 +49,9 @@ func (r *caseRun) probeOperation(operationID string) probe {
 }
 
 func (r *caseRun) runProbe(operationID string, number int) (p probe) {
-	r.WithChild(fmt.Sprint(operationID, number), func(child *runner.Session) {
+	r.WithSharedChild(fmt.Sprint(operationID, number), func(child *runner.Session) {
 		run := &caseRun{Session: child, probes: r.probes, caseID: "probe", operation: generated.FindOperation(operationID)}
+		p = probe{}
 		p.sendWithoutKey(run)
 		p.err = child.Conclude(p.err)
 		switch {

@@ -105,7 +105,10 @@ func (r *caseRun) checkStored503(f *firstAttempt) error {
 }
 
 // harmOfRefusal returns the harm of a 4xx for a request that was applied. After a commit, the client deletes its files.
-func (r *caseRun) harmOfRefusal() runner.Harm {
+func (r *caseRun) harmOfRefusal(got rest.Response) runner.Harm {
+	if got.Err != nil {
+		return runner.RefusedRequest // without a response, the client keeps its files
+	}
 	if r.operation != nil && r.operation.StateUnknown {
 		return runner.LostData
 	}
@@ -191,7 +194,7 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 	if d := rest.Difference(f.response, got); d != "" {
 		harm := runner.WrongDetail
 		if !got.OK() {
-			harm = r.harmOfRefusal()
+			harm = r.harmOfRefusal(got)
 		}
 		return harm.Failf("%s gets another response than the first request: %s", label, d)
 	}
@@ -248,7 +251,7 @@ func testRetryAfterDisconnect(r *caseRun, p *preparedRequest) error {
 			return r.explainKeyFailure(p.request, got)
 		}
 		if again := r.Send(p.request, rest.WithKey(key)); again.OK() {
-			return r.harmOfRefusal().Failf("the retry after a disconnect fails, although the first request succeeds: %v%s", got, r.explainConflict(got)).At(runner.Should)
+			return r.harmOfRefusal(got).Failf("the retry after a disconnect fails, although the first request succeeds: %v%s", got, r.explainConflict(got)).At(runner.Should)
 		}
 		return runner.Failf("the retry after a disconnect fails: %v. %s", got, describeChange(before, after))
 	}
@@ -299,7 +302,7 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 	case failed >= 0 && after == before && !slices.ContainsFunc(responses, rest.Response.OK):
 		return r.explainKeyFailure(p.request, responses[0])
 	case failed >= 0 && after != before:
-		return r.harmOfRefusal().Failf("%s have one effect, but some fail: %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should)
+		return r.harmOfRefusal(responses[failed]).Failf("%s have one effect, but some fail: %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should)
 	case failed >= 0:
 		return runner.Failf("%s get: %s. %s", label, formatResponses(responses), describeChange(before, after))
 	case p.state != nil && after == before:
@@ -315,7 +318,7 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 	}
 	for _, call := range r.Calls {
 		if got := call.Response; got.Header.Get("Retry-After") != "" && r.explainConflict(got) != "" {
-			return r.harmOfRefusal().Failf("%s have one effect, but some get 409 with Retry-After%s", label, r.explainConflict(got)).At(runner.Should)
+			return r.harmOfRefusal(got).Failf("%s have one effect, but some get 409 with Retry-After%s", label, r.explainConflict(got)).At(runner.Should)
 		}
 	}
 	return nil

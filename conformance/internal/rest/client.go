@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -205,8 +204,7 @@ func (s *Client) sendWithToken(ctx context.Context, r Request, o SendOptions, to
 	if o.Disconnect {
 		// net/http reuses a connection before it has delivered a response without a body. So closing a
 		// connection of the pool can end the previous or the next request on it.
-		s = s.WithOwnConnections()
-		s.Transport.DisableKeepAlives = true
+		s = s.WithNewConnections()
 		s.Transport.ResponseHeaderTimeout = time.Nanosecond // begins only after the whole request is sent
 	}
 	httpRequest, err := s.newHTTPRequest(ctx, r, o, token)
@@ -218,7 +216,7 @@ func (s *Client) sendWithToken(ctx context.Context, r Request, o SendOptions, to
 	switch {
 	case got.Err == nil:
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		got.Err = fmt.Errorf("no response within %v", s.timeout)
+		got.Err = networkError{timeoutError{s.timeout}}
 	case o.Disconnect && network != nil && network.Timeout():
 		got.Err = errors.New("the client disconnected")
 	}
@@ -231,25 +229,26 @@ func (s *Client) sendWithToken(ctx context.Context, r Request, o SendOptions, to
 func (s *Client) roundTrip(r *http.Request) Response {
 	got, err := s.Transport.RoundTrip(r)
 	if err != nil {
-		return Response{Err: err}
+		return Response{Err: networkError{err}}
 	}
 	defer got.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(got.Body, maxResponseSize))
-	return Response{got.StatusCode, got.Header, bytes.TrimSpace(body), err}
+	if err != nil {
+		err = networkError{err}
+	}
+	return Response{Status: got.StatusCode, Header: got.Header, Body: bytes.TrimSpace(body), Err: err}
 }
 
 func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions, token string) (*http.Request, error) {
 	var body io.Reader
 	text := r.EncodedBody()
 	if r.Body != nil {
-		// net/http repeats requests with a key, unless it cannot read the body again.
-		body = io.MultiReader(bytes.NewReader(text))
+		body = bytes.NewReader(text)
 	}
 	httpRequest, err := http.NewRequestWithContext(ctx, r.Method, s.requestURL(r), body)
 	if err != nil {
 		return nil, err
 	}
-	httpRequest.ContentLength = int64(len(text))
 	if o.IsConcurrent() {
 		httpRequest.Header.Set("User-Agent", "conform ("+o.Note+")") // marks the requests of a race in the server's log
 	}
@@ -269,6 +268,7 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions, t
 	}
 	if o.Keys != nil {
 		httpRequest.Header[generated.KeyHeader] = o.Keys
+		httpRequest = limitResends(httpRequest, text)
 	}
 	if s.Target.SigV4 == nil {
 		return httpRequest, nil

@@ -55,10 +55,13 @@ func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
 	}
 }
 
-// repeatIfThrottled calls send again for some seconds while the server is busy.
-func repeatIfThrottled(ctx context.Context, send func() Response) Response {
+// repeatHarmless calls send again for some seconds while the server is busy, and after a lost response.
+func (s *Client) repeatHarmless(ctx context.Context, send func(via *Client) Response) Response {
 	for n := 0; ; n++ {
-		got := send()
+		got := send(s)
+		if got.IsLost() {
+			got = send(s.WithNewConnections())
+		}
 		pause, _ := got.RetryAfter(time.Now())
 		if !got.IsThrottled() || n == pings || wait.For(ctx, max(pause, MinPause<<n)) != nil {
 			return got
@@ -67,7 +70,7 @@ func repeatIfThrottled(ctx context.Context, send func() Response) Response {
 }
 
 func (s *Client) read(ctx context.Context, r Request) Response {
-	return repeatIfThrottled(ctx, func() Response { return s.Send(ctx, r, SendOptions{}) })
+	return s.repeatHarmless(ctx, func(via *Client) Response { return via.Send(ctx, r, SendOptions{}) })
 }
 
 func (s *Client) connectOnce(ctx context.Context) error {

@@ -71,11 +71,12 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	}
 	c := &Session{Ctx: ctx, Client: r.Client, Options: r.Options, OnResponse: extendTimeout, name: r.name, namespaces: r.namespaces}
 	c.hasTurn = true
+	c.MayRepeatAll = true
 	c.hasNoViews = r.hasNoViews && r.Nodes == nil
 	leftovers = c.removeNamespaces(r.namespaces)
 	for _, node := range r.Nodes {
 		if node != r.Client {
-			other := &Session{Ctx: ctx, Client: node, Options: r.Options, OnResponse: extendTimeout, name: r.name, hasTurn: true}
+			other := &Session{Ctx: ctx, Client: node, Options: r.Options, OnResponse: extendTimeout, name: r.name, hasTurn: true, MayRepeatAll: true}
 			leftovers = append(leftovers, other.removeNamespaces(other.existing(r.namespaces))...)
 		}
 	}

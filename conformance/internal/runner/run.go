@@ -81,18 +81,28 @@ func Run(ctx context.Context, client *rest.Client, options Options, cases []Case
 	options.schedule = &schedule{newPace(options.Parallel, roundTrip, client.Timeout()), make(chan struct{})}
 	var mu sync.Mutex
 	var mayHaveData bool
-	runOnce := func(c Case, number int) Result {
+	runOnce := func(c Case, number, restarts int) (result Result, mustRestart bool) {
 		session := &Session{Ctx: ctx, Client: client, Options: options, name: fmt.Sprintf("%s_%d", name, number), hasNoViews: true}
-		result := session.runCase(c, stop)
+		session.setRestarts(restarts)
+		result = session.runCase(c, stop)
 		remaining := session.CleanUp()
 		mu.Lock()
 		defer mu.Unlock()
 		leftovers = append(leftovers, remaining...)
 		mayHaveData = mayHaveData || session.mayHaveData
-		return result
+		return result, session.hasLoss && result.Status == Inconclusive
+	}
+	runWithRestarts := func(i, attempt int) Result {
+		for restarts := 0; ; restarts++ {
+			round := restarts*maxAttempts + attempt
+			result, mustRestart := runOnce(cases[i], round*len(cases)+i, restarts)
+			if !mustRestart || restarts == maxRestarts {
+				return result
+			}
+		}
 	}
 	options.schedule.runAll(cases, func(i int) {
-		result := options.schedule.repeatAfterOverload(func(attempt int) Result { return runOnce(cases[i], attempt*len(cases)+i) })
+		result := options.schedule.repeatAfterOverload(func(attempt int) Result { return runWithRestarts(i, attempt) })
 		mu.Lock()
 		defer mu.Unlock()
 		onResult(i, result)

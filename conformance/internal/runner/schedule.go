@@ -80,6 +80,9 @@ func (s *schedule) repeatAfterOverload(run func(attempt int) Result) (result Res
 // Pause lets another case run in the place of this one. It returns when the time least has passed and all cases without
 // Pauses have ended, or when the time most has passed. Only a case of Run may call it, from one goroutine.
 func (r *Session) Pause(least, most time.Duration) error {
+	if r.loss != nil {
+		return r.loss // the case starts again, so the wait would be useless
+	}
 	s := r.Options.schedule
 	r.isUrgent = true
 	s.cases.leave()
@@ -138,8 +141,8 @@ func (s *schedule) takeTurn(isUrgent bool) (done func()) {
 }
 
 // sendAndMeasure sends a request, and adjusts the pace of the run to the response.
-func (r *Session) sendAndMeasure(q rest.Request, o rest.SendOptions) rest.Response {
-	provokes503 := r.reusesKey(o) || o.IsConcurrent() || o.InvalidCredentials
+func (r *Session) sendAndMeasure(q rest.Request, o rest.SendOptions, isRetry bool) rest.Response {
+	provokes503 := isRetry || o.IsConcurrent() || o.InvalidCredentials
 	var isReused atomic.Bool
 	ctx := httptrace.WithClientTrace(r.Ctx, &httptrace.ClientTrace{GotConn: func(c httptrace.GotConnInfo) { isReused.Store(c.Reused) }})
 	sent := time.Now()

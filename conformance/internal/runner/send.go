@@ -63,21 +63,21 @@ func (r *Session) Doubt() error { return r.doubt }
 
 // Conclude returns the outcome of a case that has returned err.
 func (r *Session) Conclude(err error) error {
-	err = cmp.Or(r.undecided, r.Err, err)
+	err = cmp.Or(r.loss, r.undecided, r.Err, err)
 	if NewResult("", err).Status == Fail {
 		return cmp.Or(r.doubt, err)
 	}
 	return err
 }
 
-// SendOnce sends a request without retries.
+// SendOnce sends a request, and does not retry it after any response.
 func (r *Session) SendOnce(q rest.Request, o rest.SendOptions) rest.Response {
 	if err := cmp.Or(r.Err, context.Cause(r.Ctx)); err != nil {
 		return rest.Response{Err: err}
 	}
 	o.Via = cmp.Or(o.Via, r.Client)
 	q = o.Via.WithLocation(q, o)
-	call := rest.Call{Request: q, Options: o, Response: r.sendAndMeasure(q, o)}
+	call := rest.Call{Request: q, Options: o, Response: r.sendAndRecover(q, o)}
 	if r.OnResponse != nil {
 		r.OnResponse(call)
 	}

@@ -26,6 +26,13 @@ type Session struct {
 	Err error
 	// OnResponse is called for each response, also concurrently. Optional.
 	OnResponse func(rest.Call)
+	// MayRepeatAll is true if a second execution of any request is harmless, so that it can be sent again after a lost response.
+	MayRepeatAll bool
+	// ExpectsOutages is true if the case stops servers, and handles lost responses itself.
+	ExpectsOutages bool
+
+	restarts              int  // the number of earlier runs of the case that have lost a response
+	avoidsIdleConnections bool // each mutation gets a new connection
 
 	name          string // the beginning of the names of its namespaces
 	isUrgent      bool   // its requests have a deadline, so they precede those of other sessions
@@ -37,6 +44,8 @@ type Session struct {
 	// Calls are the last requests, for the report. Use them only while no request is running.
 	Calls         []rest.Call
 	undecided     error // replaces any result: a request got no final response
+	loss          error // replaces any result: a response was lost
+	hasLoss       bool  // in the session or in a child
 	doubt         error // replaces a failure: a refused request may have been applied
 	noResponse    bool  // to at least one request
 	forbidden     bool  // at least one request got 403
@@ -51,7 +60,7 @@ type Session struct {
 
 // NewSession returns a session whose namespaces have a random name. Call CleanUp after its last request.
 func NewSession(ctx context.Context, client *rest.Client, options Options) *Session {
-	return &Session{Ctx: ctx, Client: client, Options: options, name: newRunName()}
+	return &Session{Ctx: ctx, Client: client, Options: options, name: newRunName(), avoidsIdleConnections: true}
 }
 
 func newRunName() string { return "conform_" + strings.ToLower(rand.Text()[:6]) }
@@ -67,7 +76,9 @@ func MaskNamespaces(finding string) string {
 func (r *Session) WithChild(name string, f func(*Session)) {
 	child := &Session{Ctx: r.Ctx, Client: r.Client, Nodes: r.Nodes, Options: r.Options, name: r.name + "_" + strings.ToLower(name) + "_"}
 	child.hasNoViews = r.Nodes == nil
+	child.setRestarts(r.restarts)
 	f(child)
+	r.hasLoss = r.hasLoss || child.hasLoss
 	r.noResponse, r.mayHaveData = r.noResponse || child.noResponse, r.mayHaveData || child.mayHaveData
 	r.leftovers = append(r.leftovers, child.CleanUp()...)
 }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/onceberg/onceberg/internal/faultproxy"
 	"github.com/onceberg/onceberg/internal/testkit"
@@ -83,10 +82,9 @@ func (d deployment) start(t *testing.T, args ...string) string {
 	})
 }
 
-// newPool returns a transport that reuses its connections. It closes an idle connection long before the server does, because
-// a request would be lost if both happened at once. The server allows the least time to a connection that has had no request yet.
+// newPool returns a transport that reuses its connections.
 func newPool(t *testing.T) *http.Transport {
-	pool := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: time.Second}
+	pool := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
 	t.Cleanup(pool.CloseIdleConnections)
 	return pool
 }

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 )
 
@@ -55,6 +56,10 @@ var eventFaults = []Fault{
 			current.status = http.StatusInternalServerError
 			return true
 		}),
+	},
+	{
+		Name: "responds with 500 after a purge in the background", Fails: []string{"dropped"}, Operations: []string{"updateTable/dropped"},
+		install: failReplaysAfterPurge,
 	},
 	{
 		Name: "starts a new table without the keys of its name", Fails: []string{"recreated"}, Operations: commitCases,
@@ -207,6 +212,25 @@ func purgedTable(q request) string {
 		return ""
 	}
 	return q.path
+}
+
+// failReplaysAfterPurge imitates a server whose replays need a file that a purge deletes a little after its response.
+func failReplaysAfterPurge(g *guard) http.Handler {
+	const purgeTime = 500 * time.Millisecond
+	var purges sync.Map // the start of each purge, by the path of its table
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		q := readRequest(r)
+		if path := purgedTable(q); path != "" {
+			purges.Store(path, time.Now())
+		}
+		started, isPurged := purges.Load(q.path)
+		lacksFile := isPurged && time.Since(started.(time.Time)) > purgeTime
+		a := serve(g, r)
+		if lacksFile && a.status == http.StatusOK {
+			a.status = http.StatusInternalServerError
+		}
+		a.send(w)
+	})
 }
 
 func createdTable(q request) string {
