@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -22,16 +23,46 @@ const maxStoredMetadata = 32 << 10
 const maxStoredCreation = 256 << 10
 
 // storedMetadataLimit returns the size in bytes up to which the record keeps a response that a replay could load.
-func (r *ruleRecovery) storedMetadataLimit() int64 {
-	if r.rule.Effect == iceberg.Create {
-		return min(maxStoredCreation, r.g.cfg.MaxStoredBody)
+func storedMetadataLimit(rule *iceberg.Rule, maxBody int64) int64 {
+	if rule.Effect == iceberg.Create {
+		return min(maxStoredCreation, maxBody)
 	}
 	return maxStoredMetadata
 }
 
-// allSecrets returns the secrets that the spec declares for the operation, and the other secrets in body.
-func (r reader) allSecrets(body []byte) []Secret {
-	op := r.state.op
+// MetadataForSummary returns the part of a table's or view's metadata that a summary may contain; see [Summarize].
+// With it, Config.Replay can build the response after the metadata file at location was deleted.
+//
+// It follows the rule for the responses that the guard stores itself. The result has no secrets, and isWhole is false
+// if it lacks one. The result is nil if the request has no key, or if the metadata has more than 32 KiB (256 KiB for
+// a creation). A staged table has no location and cannot be loaded, so these limits do not apply to it.
+func MetadataForSummary(ctx context.Context, location string, metadata []byte) (stored []byte, isWhole bool) {
+	state := requestStateOf(ctx)
+	if state == nil || state.key == "" {
+		return nil, false
+	}
+	limit := int64(maxStoredMetadata)
+	if state.hasRule() {
+		limit = storedMetadataLimit(&state.standard.Rule, maxStoredBody) // Config.MaxStoredBody does not limit a summary
+	}
+	if location != "" && int64(len(metadata)) > limit {
+		return nil, false
+	}
+
+	response := jsonObject{"metadata": metadata}.text() // the pointers of secrets begin at the response
+	isBesideMetadata := func(s Secret) bool { return !isOneOf(s.path()[0], "metadata", "*", "**", "") }
+	secrets := slices.DeleteFunc(secretsOf(state.op, response), isBesideMetadata)
+	if !hasSecret(response, secrets) {
+		return metadata, true
+	}
+	safe, _ := removeSecrets(response, secrets) // nil if the metadata is no JSON
+	return splitObject(safe)["metadata"], false
+}
+
+func (r reader) allSecrets(body []byte) []Secret { return secretsOf(r.state.op, body) }
+
+// secretsOf returns the secrets that the spec declares for an operation, and the other secrets in body.
+func secretsOf(op *Operation, body []byte) []Secret {
 	isIceberg := op.CheckKey == nil // only other specs describe their keys
 	isStored := func(s Secret) bool { return slices.ContainsFunc(s.path(), op.isStoredField) }
 	return slices.Concat(op.Secrets, slices.DeleteFunc(undeclaredSecrets(body, isIceberg), isStored))
@@ -45,7 +76,7 @@ func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Sec
 	note.uuid = r.uuidOf(response)
 	note.hadSecrets = r.vendsCredentials() && r.hasCredentials(response)
 	canLoad := r.canLoad(response)
-	if canLoad && int64(len(body)) > r.storedMetadataLimit() {
+	if canLoad && int64(len(body)) > storedMetadataLimit(r.rule, r.g.cfg.MaxStoredBody) {
 		return nil, true
 	}
 	secrets = r.allSecrets(body)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"time"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
@@ -89,7 +90,8 @@ func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *a
 	if err != nil {
 		return nil, err
 	}
-	t, err := creation.Build(location, c.config.Now(), c.claims.UUIDSource(ctx))
+	now := c.config.Now().Truncate(time.Millisecond) // a replay may build a staged table again from its last-updated-ms
+	t, err := creation.Build(location, now, c.claims.UUIDSource(ctx))
 	if err != nil {
 		return nil, err
 	}

@@ -120,7 +120,7 @@ func TestPlanIDsOfOldTables(t *testing.T) {
 }
 
 // Retries of planning operations get the first response, also after later commits. Their records are
-// small.
+// small: they have the metadata of the table, but not its 2,001 files.
 func TestPlansAreReplayed(t *testing.T) {
 	onSQLite(t, catalog.Config{Credentials: &fakeCredentials{}}, func(t *testing.T, s server) {
 		l := newLake(t, s)
@@ -155,7 +155,7 @@ func TestPlansAreReplayed(t *testing.T) {
 		}
 		l.must(422, l.do("POST", tablePath("t")+"/plan", `{}`, planKey...))
 		if s.mode == runtime.ModeTransactional {
-			if largest := s.query("SELECT MAX(LENGTH(response_summary)) FROM iceberg_idempotency_key_meta"); largest == 0 || largest > 1000 {
+			if largest := s.query("SELECT MAX(LENGTH(response_summary)) FROM iceberg_idempotency_key_meta"); largest == 0 || largest > 3000 {
 				t.Errorf("the largest record has %d bytes", largest)
 			}
 		}

@@ -10,7 +10,6 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/icebergtypes"
 	"github.com/onceberg/onceberg/cmd/server/catalog/planning"
-	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/internal/metadata/views"
 	"github.com/onceberg/onceberg/runtime"
@@ -22,7 +21,7 @@ const summaryVersion = 1
 
 // replaySummary is stored in the record of a request instead of the response. The response
 // contains metadata, which can be megabytes; the summary contains the location of the
-// metadata file.
+// metadata file, and a copy of small metadata.
 type replaySummary struct {
 	Version   int      `json:"v"`
 	Namespace []string `json:"n,omitempty"`
@@ -35,6 +34,10 @@ type replaySummary struct {
 	Credentials bool `json:"c,omitempty"`
 	// Staged is the metadata of a staged table, which has no file.
 	Staged json.RawMessage `json:"s,omitempty"`
+	// Copy is the compressed metadata, if it is small. Release 0.7 ignores it, and reads the file.
+	Copy []byte `json:"z,omitempty"`
+	// LacksSecrets is true if secrets were removed from Staged or Copy.
+	LacksSecrets bool `json:"r,omitempty"`
 	// Plan is the planning.Scan or planning.Task that was planned.
 	Plan json.RawMessage `json:"p,omitempty"`
 }
@@ -43,22 +46,17 @@ func (s replaySummary) id() entry.Identifier {
 	return entry.Identifier{Namespace: s.Namespace, Name: s.Name}
 }
 
-// summarizeTableForReplay stores the metadata location of a table as the summary of the response.
-// For a staged table, it stores the metadata.
+// summarizeTableForReplay sets the summary of a response with a table.
 func summarizeTableForReplay(ctx context.Context, id entry.Identifier, t *tables.Table, credentials bool) {
 	file, err := entry.TableFile(t)
 	s := replaySummary{Location: t.MetadataLocation, UUID: file.UUID, Credentials: credentials}
-	if t.MetadataLocation == "" {
-		s.Staged = t.Metadata
-	}
-	setReplaySummary(ctx, id, s, err)
+	setReplaySummary(ctx, id, s, t.Metadata, err)
 }
 
-// summarizeViewForReplay stores the metadata location of a view as the summary of the response, so that a replay can
-// load the view.
+// summarizeViewForReplay sets the summary of a response with a view.
 func summarizeViewForReplay(ctx context.Context, id entry.Identifier, view *views.View) {
 	file, err := entry.ViewFile(view)
-	setReplaySummary(ctx, id, replaySummary{Location: view.MetadataLocation, UUID: file.UUID}, err)
+	setReplaySummary(ctx, id, replaySummary{Location: view.MetadataLocation, UUID: file.UUID}, view.Metadata, err)
 }
 
 // summarizePlanForReplay stores a planning.Scan or planning.Task as the summary of the response, so
@@ -67,22 +65,23 @@ func summarizePlanForReplay(ctx context.Context, t plannedTable, credentials boo
 	text, err := json.Marshal(scanOrTask)
 	setReplaySummary(ctx, t.id, replaySummary{
 		Location: t.MetadataLocation, UUID: t.metadata.TableUUID().String(), Credentials: credentials, Plan: text,
-	}, err)
+	}, t.Metadata, err)
 }
 
 // setReplaySummary passes the summary of the response to the guard, which stores it in the record
 // of the request. If err is not nil, the guard stores the response itself.
-func setReplaySummary(ctx context.Context, id entry.Identifier, s replaySummary, err error) {
+func setReplaySummary(ctx context.Context, id entry.Identifier, s replaySummary, metadata []byte, err error) {
 	if err != nil {
 		return
 	}
 	s.Version, s.Namespace, s.Name = summaryVersion, id.Namespace, id.Name
+	s.keepMetadata(ctx, metadata)
 	if text, err := json.Marshal(s); err == nil {
 		runtime.Summarize(ctx, text)
 	}
 }
 
-// Replay is the hook for runtime.Config.Replay. It builds the response from the metadata file,
+// Replay is the hook for runtime.Config.Replay. It builds the response from the summary or the metadata file,
 // with valid credentials.
 func (c *Catalog) Replay(ctx context.Context, req *runtime.Request, text []byte) (any, error) {
 	var s replaySummary
@@ -101,14 +100,9 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 	if strings.HasSuffix(operation, "View") {
 		kind = database.View
 	}
-	var file entry.Content
-	if s.Staged != nil {
-		file.Table = tables.NewTable("", s.Staged)
-	} else {
-		var err error
-		if file, err = c.readSummarizedMetadata(ctx, s, kind); err != nil {
-			return nil, err
-		}
+	file, err := c.metadataForReplay(ctx, s, kind)
+	if err != nil {
+		return nil, err
 	}
 	credentials := s.Credentials && c.config.Credentials != nil
 	t := file.Table
@@ -128,7 +122,7 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 	return nil, fmt.Errorf("operation %s has no summaries", operation)
 }
 
-// replayPlan plans a scan again, with the metadata file of the first attempt. The current
+// replayPlan plans a scan again, with the metadata of the first attempt. The current
 // metadata may not contain the snapshot any more.
 func (c *Catalog) replayPlan(ctx context.Context, operation string, s replaySummary, t *tables.Table, credentials bool) (any, error) {
 	metadata, err := icebergtypes.NewScanMetadata(t)
@@ -148,34 +142,4 @@ func (c *Catalog) replayPlan(ctx context.Context, operation string, s replaySumm
 		return nil, fmt.Errorf("cannot read the scan in the summary: %w", err)
 	}
 	return c.planScanWithID(ctx, planned, scan, credentials)
-}
-
-// readSummarizedMetadata returns the metadata file of the first attempt. If a later commit has
-// deleted it, readSummarizedMetadata returns the current one. The spec allows a replay to
-// show later changes.
-//
-// It looks for the current file only under the name in the request, because rights depend on
-// names: after a rename, the principal may not be allowed to read the table.
-func (c *Catalog) readSummarizedMetadata(ctx context.Context, s replaySummary, kind database.Kind) (entry.Content, error) {
-	// The cache has the file if it is still current. A replay does not depend on this entry otherwise.
-	var file entry.Content
-	e, err := entry.Find(ctx, c.db.Read(), s.id())
-	if err == nil && e != nil && e.Kind == kind && e.MetadataLocation == s.Location {
-		file, err = c.contentOf(ctx, e)
-	} else {
-		file, err = entry.Read(ctx, c.files, kind, s.Location)
-	}
-	for attempt := 0; fault.Is(err, fault.NotFound); attempt++ { // commits may delete the current file too, before it is read
-		if attempt == maxAttempts {
-			return entry.Content{}, missingMetadataError(ctx, e.MetadataLocation)
-		}
-		if e, err = entry.Find(ctx, c.db.Read(), s.id()); err != nil {
-			return entry.Content{}, err
-		}
-		if e == nil || e.Kind != kind || s.UUID == "" || !strings.EqualFold(e.UUID, s.UUID) {
-			return entry.Content{}, fmt.Errorf("the metadata file %s was deleted, and there is no %s %s with the same UUID", s.Location, kind, s.id())
-		}
-		file, err = c.contentOf(ctx, e)
-	}
-	return file, err
 }

@@ -257,12 +257,12 @@ func TestCredentialsOfAnotherPrincipal(t *testing.T) {
 	}
 }
 
-// If a later commit has deleted the metadata file of the first response, a replay returns the
+// If a later commit has deleted the metadata file of the first response, the replay for a large table returns the
 // current metadata.
 func TestReplayOfExpiredMetadata(t *testing.T) {
 	onSQLite(t, catalog.Config{}, func(t *testing.T, s server) {
 		create, commit := newKey(), newKey()
-		body := newTable("t", `"properties":{"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"2"}`)
+		body := newLargeTable("t", `"properties":{"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"2"}`)
 		retries := []func() response{
 			func() response { return s.do("POST", tablesPath, body, create...) },
 			func() response { return s.do("POST", tablePath("t"), setProperty("a", "b"), commit...) },
@@ -297,14 +297,16 @@ func removeFiles(t *testing.T, files []string) {
 	}
 }
 
-// A replay also returns the current metadata for views, registrations and plans.
+// A replay also returns the current metadata for large views, registrations and plans.
 func TestReplaysWithoutOldMetadata(t *testing.T) {
 	onSQLite(t, catalog.Config{}, func(t *testing.T, s server) {
-		s.must(200, s.createTable("t"))
-		dropped := s.must(200, s.createTable("r")).metadataLocation()
+		s.must(200, s.post(tablesPath, newLargeTable("t")))
+		dropped := s.must(200, s.post(tablesPath, newLargeTable("r"))).metadataLocation()
 		s.must(204, s.do("DELETE", tablePath("r"), ""))
 		calls := map[string]func(key []string) response{
-			"view": func(key []string) response { return s.createView("v", key...) },
+			"view": func(key []string) response {
+				return s.do("POST", viewsPath, withComment(newView("v"), largeMetadata), key...)
+			},
 			"register": func(key []string) response {
 				return s.do("POST", "/v1/namespaces/ns/register", registration("r", dropped), key...)
 			},
@@ -329,7 +331,7 @@ func TestReplaysWithoutOldMetadata(t *testing.T) {
 	})
 }
 
-// If there is no metadata left, the response to a retry says that the change was applied. It
+// If no metadata of a large table is left, the response to a retry says that the change was applied. It
 // does not contain a different table with this name, nor the same table under a new name.
 func TestReplayWithoutTable(t *testing.T) {
 	onSQLite(t, catalog.Config{}, func(t *testing.T, s server) {
@@ -337,7 +339,7 @@ func TestReplayWithoutTable(t *testing.T) {
 		check := func(when string) {
 			t.Helper()
 			for errorType, r := range map[string]response{
-				"InternalServerException":     s.createTable("t", create...),
+				"InternalServerException":     s.do("POST", tablesPath, newLargeTable("t"), create...),
 				"CommitStateUnknownException": s.do("POST", tablePath("t"), setProperty("a", "b"), commit...),
 			} {
 				if r.status != 500 || !strings.HasPrefix(r.message(), errorType+": This request was executed before and is not executed again") {
@@ -345,7 +347,7 @@ func TestReplayWithoutTable(t *testing.T) {
 				}
 			}
 		}
-		s.must(200, s.createTable("t", create...))
+		s.must(200, s.do("POST", tablesPath, newLargeTable("t"), create...))
 		s.must(200, s.do("POST", tablePath("t"), setProperty("a", "b"), commit...))
 		old := s.metadataFiles()
 		s.must(200, s.post(tablePath("t"), setProperty("later", "1")))

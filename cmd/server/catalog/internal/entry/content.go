@@ -98,7 +98,7 @@ func Read(ctx context.Context, store *files.Store, kind database.Kind, location 
 	if err != nil {
 		return Content{}, storage.StoredFileError(location, err)
 	}
-	return newContent(kind, location, text)
+	return NewContent(kind, location, text)
 }
 
 // ReadLogged is Read for a file in the metadata-log of a table. The log of a registered table can name any location, so
@@ -113,10 +113,11 @@ func ReadLogged(ctx context.Context, store iceio.IO, location string) (Content, 
 	if err != nil {
 		return Content{}, storage.StoredFileError(location, err)
 	}
-	return newContent(database.Table, location, text)
+	return NewContent(database.Table, location, text)
 }
 
-func newContent(kind database.Kind, location string, text []byte) (Content, error) {
+// NewContent returns the content of a file that the catalog has accepted earlier. It checks only that the text is JSON.
+func NewContent(kind database.Kind, location string, text []byte) (Content, error) {
 	if err := storage.CheckStored(location, text); err != nil {
 		return Content{}, err
 	}
