@@ -12,6 +12,7 @@
 //     can run beside new ones. Further rows have the earlier locations; see [Tx.AddEarlierLocation].
 //   - iceberg_deletions: the files to delete. A transaction that makes files useless also schedules their
 //     deletion.
+//   - iceberg_purges: the purges that have begun. The registration of such a table checks its files.
 //
 // All databases compare and sort names by their bytes.
 //

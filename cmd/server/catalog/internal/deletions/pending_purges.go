@@ -94,6 +94,8 @@ func (q *Queue) await(ctx context.Context, folder string, find func(context.Cont
 type pendingDeletion struct {
 	database.Deletion
 	Folder string `bun:"folder"`
+	// FailedAttempt is that of begunPurge, or 0.
+	FailedAttempt int `bun:"failed_attempt"`
 }
 
 const deletionColumns = "d.id, d.what, d.location, d.attempts, d.due_at"
@@ -109,7 +111,8 @@ func (q *Queue) pendingPurges(ctx context.Context, r *database.Reader, folders .
 	}
 	err = rawtx.Connection(r, q.config.Pool).NewSelect().
 		TableExpr("iceberg_deletions AS d").Join("LEFT JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
-		ColumnExpr(deletionColumns+", f.location AS folder").Where(isPurge).Where(mayOverlap, args...).Scan(ctx, &pending)
+		Join("LEFT JOIN iceberg_purges AS p ON p.id = d.id").
+		ColumnExpr(deletionColumns+", f.location AS folder, p.failed_attempt").Where(isPurge).Where(mayOverlap, args...).Scan(ctx, &pending)
 	if err != nil {
 		return nil, fmt.Errorf("read the pending purges: %w: %w", database.ErrUnreachable, err)
 	}

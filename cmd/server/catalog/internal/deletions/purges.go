@@ -69,6 +69,9 @@ func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failu
 		return q.config.DB.PostponeDeletion(ctx, d, now)
 	}
 
+	if err := q.recordFailedAttempt(ctx, d); err != nil {
+		return err
+	}
 	delay := retryDelay(d)
 	lock := maxFolderLock
 	delayInLock := delay
@@ -121,6 +124,11 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 	inUse, err := q.config.DB.Read().IsMetadataUsed(ctx, identity.UUID, metadataLocation)
 	if err != nil {
 		return err
+	}
+	if !inUse || d.Attempts > 1 { // a node of release 0.7 may have run an earlier attempt, and has not recorded it
+		if err := q.recordBeginning(ctx, d, identity.UUID, identity.Location); err != nil {
+			return err
+		}
 	}
 	if inUse {
 		q.config.Logger.WarnContext(ctx, "a dropped table was not purged, because another table uses the same files",

@@ -11,7 +11,6 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/snapshots"
 	"github.com/onceberg/onceberg/cmd/server/internal/deletionstate"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
@@ -19,54 +18,91 @@ import (
 // A registered table may use the files of a scheduled deletion. So the registration must come before or after all of that deletion.
 //
 // Each attempt of a deletion first increases its count of attempts, and then looks for tables that use the files. This is true for
-// all releases. If no attempt has begun, the registration locks that count until it is committed, so the attempt sees the new
-// table. Otherwise the registration waits for the end of the deletion, and then checks that its files still exist.
+// all releases. If no attempt is running, the registration locks that count until it is committed, so the next attempt sees the new
+// table. Otherwise the registration waits for the end of the attempt. After any attempt, it checks that its files still exist.
 
-// PrepareRegistration waits for the deletions that have begun in the folders of an existing metadata file. The error has the kind
-// fault.NotFound if they have deleted the table. The transaction of the registration must call the result.
+// PrepareRegistration waits for the deletions that are running in the folders of an existing metadata file. The error has the kind
+// fault.NotFound if the table lacks a file after a purge. The transaction of the registration must call the result.
 func (q *Queue) PrepareRegistration(ctx context.Context, r *database.Reader, file entry.File, folders []database.Claim) (claims.LockFunc, error) {
-	// A table is first an entry, then a pending purge, and then deleted. The reads have the same order, so one of them finds it.
+	// A table is first an entry, then a pending purge, and then only a begunPurge. The reads have the same order, so one of them finds it.
 	sameTables, err := q.entriesOfSameTable(ctx, r, file)
 	if err != nil {
 		return nil, err
 	}
-	var idle []*database.Deletion
-	hasWaited := false
-	err = q.await(ctx, file.Location, func(ctx context.Context) ([]*database.Deletion, error) {
-		all, err := q.deletionsOfFiles(ctx, r, file, folders)
-		var begun []*database.Deletion
-		idle = nil
-		for _, d := range all {
-			if q.blocksRegistration(d) {
-				hasWaited = true
-				begun = append(begun, &d.Deletion)
-			} else {
-				idle = append(idle, &d.Deletion)
-			}
-		}
-		return begun, err
-	})
+	found, err := q.awaitAttempts(ctx, r, file, folders)
 	if err != nil {
 		return nil, err
 	}
 	if _, err := q.config.Files.Stat(ctx, file.MetadataLocation); err != nil {
 		return nil, err
 	}
-	if hasWaited { // a purge does not delete a copy of its metadata file
-		if err := q.checkCurrentSnapshot(ctx, file); err != nil {
+	if file.Kind == database.Table {
+		purged, err := q.purgedFolders(ctx, r, file)
+		if err != nil {
+			return nil, err
+		}
+		if err := q.checkUndamaged(ctx, file, append(purged, found.purgedFolders...)); err != nil {
 			return nil, err
 		}
 	}
-	return func(ctx context.Context, tx *database.Tx) error { return lockUnchanged(ctx, tx, sameTables, idle) }, nil
+
+	return func(ctx context.Context, tx *database.Tx) error {
+		if err := lockUnchanged(ctx, tx, sameTables, found.idle); err != nil {
+			return err
+		}
+		return cancelPurges(ctx, tx, found.ofSameTable)
+	}, nil
 }
 
-// blocksRegistration reports whether a deletion has begun. A deletion that has failed for so long that it has opened its folder
-// blocks nobody while it certainly waits for its next attempt.
+// relatedDeletions describes the deletions that concern a registration.
+type relatedDeletions struct {
+	// idle has the deletions that wait for their next attempt.
+	idle []*database.Deletion
+	// ofSameTable has those of them that have begun to purge the registered table.
+	ofSameTable []pendingDeletion
+	// purgedFolders has the folders of the purges that have had an attempt. A node of release 0.7 leaves no other sign of it.
+	purgedFolders []string
+}
+
+// awaitAttempts returns when no attempt is deleting files that a metadata file may use.
+func (q *Queue) awaitAttempts(ctx context.Context, r *database.Reader, file entry.File, folders []database.Claim) (relatedDeletions, error) {
+	var found relatedDeletions
+	err := q.await(ctx, file.Location, func(ctx context.Context) (running []*database.Deletion, _ error) {
+		all, err := q.deletionsOfFiles(ctx, r, file, folders)
+		if err != nil {
+			return nil, err
+		}
+		if found.ofSameTable, err = q.unfinishedPurges(ctx, r, file); err != nil {
+			return nil, err
+		}
+
+		found.idle = nil
+		for _, d := range slices.Concat(all, found.ofSameTable) { // a purge can be in both lists, which does no harm
+			if q.blocksRegistration(d) {
+				running = append(running, &d.Deletion)
+			} else {
+				found.idle = append(found.idle, &d.Deletion)
+			}
+			isBegunPurge := d.Kind != database.DeleteFile && d.Attempts > 0
+			if folder := q.folderOf(d); isBegunPurge && !slices.Contains(found.purgedFolders, folder) {
+				found.purgedFolders = append(found.purgedFolders, folder)
+			}
+		}
+		return running, nil
+	})
+	return found, err
+}
+
+// blocksRegistration reports whether an attempt of a deletion may be running. The registration must not start another attempt
+// after a recorded failure, because that would delete the files that the user has restored.
 func (q *Queue) blocksRegistration(d pendingDeletion) bool {
+	if d.Attempts == d.FailedAttempt { // both are 0 before the first attempt
+		return false
+	}
 	if q.hasOpenedFolder(d) {
 		return deletionstate.MayBeRunning(&d.Deletion, q.config.Now())
 	}
-	return d.Attempts > 0
+	return true
 }
 
 // entriesOfSameTable returns the IDs of the entries that have the table of a metadata file already.
@@ -105,24 +141,22 @@ func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file e
 	return append(purges, ofFile...), err
 }
 
-// checkCurrentSnapshot returns an error if the manifest list of a table's current snapshot is missing.
-func (q *Queue) checkCurrentSnapshot(ctx context.Context, file entry.File) error {
-	if file.Content.Table == nil {
-		return nil
+// cancelPurges removes the locked purges of a table that is registered again. Their next attempt can be hours away, and
+// would delete the files if the user had dropped the table without a purge by then.
+func cancelPurges(ctx context.Context, tx *database.Tx, purges []pendingDeletion) error {
+	for _, d := range purges {
+		db, err := rawtx.Begin(tx)
+		if err != nil {
+			return err
+		}
+		if _, err := db.NewDelete().Table("iceberg_deletions").Where("id = ?", d.ID).Exec(ctx); err != nil {
+			return fmt.Errorf("cancel a purge: %w: %w", database.ErrUnreachable, err)
+		}
+		if err := tx.RemoveEarlierLocation(ctx, d.Location, ""); err != nil {
+			return err
+		}
 	}
-	parts, err := file.Content.Table.Parts()
-	if err != nil {
-		return err
-	}
-	id, ok := parts.CurrentSnapshotID()
-	if !ok {
-		return nil
-	}
-	list := snapshots.ManifestList(parts.Snapshots.Find(id))
-	if q.config.Files.CheckLocation(list) == nil { // otherwise no purge can have deleted it
-		_, err = q.config.Files.Stat(ctx, list)
-	}
-	return err
+	return nil
 }
 
 // lockUnchanged delays the drop of entries and the next attempt of deletions until the transaction ends. If it is too late for

@@ -46,22 +46,18 @@ const (
 // reading a manifest it fails, because it cannot find the data files without the manifest. It calls onSkip once for
 // each reason why files may remain.
 func Table(ctx context.Context, t *tables.Table, files iceio.IO, onSkip func(reason string), remove func(locations []string) error) (err error) {
-	defer func() { // iceberg-go panics for some damaged manifests
-		if value := recover(); value != nil {
-			err = fmt.Errorf("table metadata %s: a manifest cannot be decoded: %v", t.MetadataLocation, value)
-		}
-	}()
+	defer recoverFromDecoder(t, &err)
 	s, err := t.Parts()
 	if err != nil {
 		return err
 	}
 	var once sync.Once
 	skip := func(err error) { once.Do(func() { onSkip(fmt.Sprint("not all manifests can be read: ", err)) }) }
-	found, lists, err := allManifests(ctx, s, files, skip)
+	found, err := allManifests(ctx, s, files, skip)
 	if err != nil {
 		return err
 	}
-	unused := &fileRemover{remove: remove, seen: map[string]bool{}}
+	unused := &fileBatcher{process: remove, seen: map[string]bool{}}
 	if s.BoolProperty("gc.enabled", true) {
 		ahead := readahead.New(files, snapshots.SmallManifests(found))
 		defer ahead.Close()
@@ -84,12 +80,19 @@ func Table(ctx context.Context, t *tables.Table, files iceio.IO, onSkip func(rea
 	if err := unused.finishStep(); err != nil {
 		return err
 	}
-	unused.add(lists...)
+	unused.add(manifestLists(s)...)
 	unused.add(s.AuxiliaryFiles()...)
 	if err := unused.finishStep(); err != nil {
 		return err
 	}
 	return remove([]string{t.MetadataLocation})
+}
+
+// recoverFromDecoder turns a panic into an error, because iceberg-go panics for some damaged manifests. It must be deferred.
+func recoverFromDecoder(t *tables.Table, err *error) {
+	if value := recover(); value != nil {
+		*err = fmt.Errorf("table metadata %s: a manifest cannot be decoded: %v", t.MetadataLocation, value)
+	}
 }
 
 // snapshotManifests returns the manifests of a snapshot. In format version 1, it may name them instead of a manifest list.
@@ -128,21 +131,25 @@ func decodeOnce(files iceio.IO, location string, limits manifests.Limits, parse 
 	return cmp.Or(plain.Err(), err)
 }
 
-// allManifests returns the manifests of all snapshots without duplicates, and the locations of their manifest lists.
-// It calls skip for a list that is unreadable.
-func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO, skip func(error)) (found []iceberg.ManifestFile, lists []string, err error) {
+// manifestLists returns the locations of the manifest lists of all snapshots.
+func manifestLists(s *tables.Parts) (lists []string) {
 	for _, snapshot := range s.Snapshots.Items() {
 		if list := snapshots.ManifestList(snapshot.Text); list != "" {
 			lists = append(lists, list)
 		}
 	}
-	ahead := readahead.New(files, lists)
+	return lists
+}
+
+// allManifests returns the manifests of all snapshots without duplicates. It calls skip for a list that is unreadable.
+func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO, skip func(error)) (found []iceberg.ManifestFile, _ error) {
+	ahead := readahead.New(files, manifestLists(s))
 	defer ahead.Close()
 
 	seen, pathBytes := map[string]bool{}, 0
 	for _, snapshot := range s.Snapshots.Items() {
 		if err := ctx.Err(); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		some, err := snapshotManifests(ctx, snapshot.ID, snapshot.Text, ahead)
 		if isUnreadable(err) {
@@ -150,7 +157,7 @@ func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO, skip fun
 			continue
 		}
 		if err != nil {
-			return nil, nil, fmt.Errorf("manifests of snapshot %d: %w", snapshot.ID, err)
+			return nil, fmt.Errorf("manifests of snapshot %d: %w", snapshot.ID, err)
 		}
 		for _, manifest := range some {
 			if !seen[manifest.FilePath()] {
@@ -161,11 +168,11 @@ func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO, skip fun
 			}
 		}
 		if len(found) > maxManifests || pathBytes > maxManifestPaths {
-			return nil, nil, fmt.Errorf("the snapshots have more than %d manifests, or their locations more than %d bytes",
+			return nil, fmt.Errorf("the snapshots have more than %d manifests, or their locations more than %d bytes",
 				maxManifests, maxManifestPaths)
 		}
 	}
-	return found, lists, nil
+	return found, nil
 }
 
 // isUnreadable reports whether err means that a manifest is missing, or in a location that the catalog may not read. A purge
@@ -174,48 +181,50 @@ func isUnreadable(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, files.ErrInvalidLocation)
 }
 
-// fileRemover collects the locations of files, and passes them to remove when there are purgeBatch of them. It omits duplicates.
-type fileRemover struct {
-	remove func(locations []string) error
-	paths  []string
-	seen   map[string]bool
-	// err is the first error of remove.
+// fileBatcher collects the locations of files, and passes them to process when there are purgeBatch of them. It omits duplicates.
+type fileBatcher struct {
+	process func(locations []string) error
+	paths   []string
+	seen    map[string]bool
+	// omitsDeleted is true if the entries of a manifest that are marked as deleted do not count.
+	omitsDeleted bool
+	// err is the first error of process.
 	err error
 }
 
-func (f *fileRemover) add(paths ...string) {
+func (f *fileBatcher) add(paths ...string) {
 	for _, path := range paths {
 		if path == "" || len(path) > maxPath || f.seen[path] {
 			continue
 		}
 		f.seen[path] = true
 		if f.paths = append(f.paths, path); len(f.paths) == purgeBatch {
-			f.removeCollected()
+			f.processCollected()
 		}
 	}
 }
 
-// finishStep removes the remaining files, and returns the first error of remove.
-func (f *fileRemover) finishStep() error {
-	f.removeCollected()
+// finishStep processes the remaining files, and returns the first error of process.
+func (f *fileBatcher) finishStep() error {
+	f.processCollected()
 	return f.err
 }
 
-// removeCollected removes the files that were added since its last call.
-func (f *fileRemover) removeCollected() {
+// processCollected processes the files that were added since its last call.
+func (f *fileBatcher) processCollected() {
 	if len(f.paths) == 0 {
 		return
 	}
-	if err := f.remove(f.paths); f.err == nil {
+	if err := f.process(f.paths); f.err == nil {
 		f.err = err
 	}
 	f.paths = nil
 	clear(f.seen)
 }
 
-// addListedFiles adds the files that a manifest lists. It includes entries marked as deleted, because their files exist
+// addListedFiles adds the files that a manifest lists. A purge includes entries marked as deleted, because their files exist
 // as long as the snapshot does.
-func (f *fileRemover) addListedFiles(ctx context.Context, manifest iceberg.ManifestFile, files iceio.IO) error {
+func (f *fileBatcher) addListedFiles(ctx context.Context, manifest iceberg.ManifestFile, files iceio.IO) error {
 	limits := manifests.Limits{Size: manifests.MaxSize, Records: manifests.MaxRecords}
 	err := decode(ctx, files, manifest.FilePath(), limits, func(plain io.Reader) error {
 		entries, err := snapshots.NewEntryReader(manifest, plain)
@@ -228,7 +237,9 @@ func (f *fileRemover) addListedFiles(ctx context.Context, manifest iceberg.Manif
 			if err != nil {
 				return err
 			}
-			f.add(entry.DataFile().FilePath())
+			if !f.omitsDeleted || entry.Status() != iceberg.EntryStatusDELETED {
+				f.add(entry.DataFile().FilePath())
+			}
 		}
 		return ctx.Err()
 	})

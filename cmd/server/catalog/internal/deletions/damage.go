@@ -1,0 +1,83 @@
+package deletions
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/purge"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/storage"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// missingFileError has the location of a file that a table needs.
+type missingFileError string
+
+func (e missingFileError) Error() string { return string(e) + " is missing" }
+
+// checkUndamaged returns nil if a table has all its files in the folders of purges. Either these purges have deleted
+// none of them, or the user has restored them.
+func (q *Queue) checkUndamaged(ctx context.Context, file entry.File, purged []string) error {
+	if len(purged) == 0 {
+		return nil
+	}
+	err := purge.NeededFiles(ctx, file.Content.Table, q.config.Files.IO(ctx), func(needed []string) error {
+		needed = slices.DeleteFunc(needed, func(location string) bool { return !q.isInFolders(location, purged...) })
+		needed, err := q.storedLocations(ctx, file.Location, needed)
+		if err != nil {
+			return err
+		}
+		return q.checkExistence(ctx, needed)
+	})
+	if err == nil {
+		return nil
+	}
+	if _, isResponse := errors.AsType[*runtime.Error](err); isResponse { // from the limit for work
+		return err
+	}
+
+	const refusal = "Cannot register %s: this catalog has run a purge of the table's files, and "
+	if missing, ok := errors.AsType[missingFileError](err); ok {
+		if !q.isInFolders(string(missing), q.config.Claims.StoredFolders(file).Location) {
+			missing = "a file outside of its location" // the principal may not be allowed to see the name
+		}
+		return fault.Wrap(err, fault.NotFound, refusal+"%v. Restore all files of the table, and register it again", file.MetadataLocation, missing)
+	}
+	return fault.Wrap(err, fault.Unavailable, refusal+"cannot check that they all exist; the server's log has the reason", file.MetadataLocation)
+}
+
+// isInFolders reports whether a purge in one of the resolved folders can have deleted a file.
+func (q *Queue) isInFolders(location string, folders ...string) bool {
+	resolved, err := q.config.Files.Resolve(location)
+	if err != nil || q.config.Files.CheckLocation(location) != nil {
+		return false
+	}
+	return slices.ContainsFunc(folders, func(folder string) bool { return database.IsWithin(resolved, folder) })
+}
+
+// checkExistence returns a missingFileError if one of the files does not exist.
+func (q *Queue) checkExistence(ctx context.Context, locations []string) error {
+	checks, ctx := errgroup.WithContext(ctx)
+	checks.SetLimit(concurrentFiles)
+	for _, location := range locations {
+		checks.Go(func() error {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			_, err := q.config.Files.Stat(ctx, location)
+			switch {
+			case fault.Is(err, fault.NotFound):
+				return missingFileError(location)
+			case errors.Is(err, storage.ErrNotAFile): // no purge has caused this
+				return nil
+			}
+			return err
+		})
+	}
+	return checks.Wait()
+}
