@@ -32,13 +32,15 @@ func (r *Report) WriteAnnotations(w io.Writer) error { return r.content().WriteA
 
 // WriteJSON writes the report as JSON.
 func (r *Report) WriteJSON(w io.Writer) error {
+	content := r.content()
 	return render.WriteJSON(w, struct {
-		Summary  Summary    `json:"summary"`
-		Grades   []Grade    `json:"grades"`
-		Causes   []string   `json:"causes,omitempty"`
-		Findings [][]string `json:"findings,omitempty"` // the names of the cases with the same symptom
+		Summary    Summary            `json:"summary"`
+		Grades     []Grade            `json:"grades"`
+		Causes     []string           `json:"causes,omitempty"`
+		SameErrors []render.SameError `json:"same_errors,omitempty"`
+		Findings   [][]string         `json:"findings,omitempty"` // the names of the cases with the same symptom
 		*Report
-	}{r.Summary(), r.Grades(), r.Causes(), rest.Map(r.content().Findings(), render.Names), r})
+	}{r.Summary(), r.Grades(), r.Causes(), content.SameErrors(), rest.Map(content.Findings(), render.Names), r})
 }
 
 // WriteCases writes a list of the cases of Run as text.
@@ -84,7 +86,7 @@ func (r Result) content() render.Result {
 	return render.Result{
 		Result: runner.Result{
 			Level: runner.Level(r.Level), Status: runner.Status(r.Status), Finding: r.Finding, Duration: r.Duration,
-			Commands: r.Commands, Harm: runner.Harm(r.Harm), Symptoms: r.Symptoms,
+			Commands: r.Commands, Harm: runner.Harm(r.Harm), Symptoms: r.Symptoms, ErrorStatus: r.ErrorStatus, ErrorType: r.ErrorType,
 			Exchanges: rest.Map(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
 		},
 		Operation: r.Operation, Case: r.Case, Known: r.Known, FailsRun: r.FailsRun(), PreventsPass: r.preventsPass(),

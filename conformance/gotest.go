@@ -23,6 +23,9 @@ func Test(t *testing.T, target Target, options ...Options) {
 func (r *Report) logSubtests(t *testing.T) {
 	t.Helper()
 	content := r.content()
+	for _, line := range content.SameErrorLines() {
+		t.Log(render.Plain(line))
+	}
 	detailed := content.Detailed()
 	for _, group := range content.Groups() {
 		t.Run(group.ID, func(t *testing.T) {

@@ -128,6 +128,7 @@ type Result struct {
 	Exchanges []Exchange    `json:"exchanges,omitempty"`
 	Duration  time.Duration `json:"duration_ns"`
 	// Commands are lines for a POSIX shell that repeat the requests with curl. They contain no credentials.
+	// Each comment has the status of the response. For the wrong response, it also says what was expected.
 	Commands []string `json:"commands,omitempty"`
 	// Harm is set if the case fails.
 	Harm Harm `json:"harm,omitempty"`
@@ -138,6 +139,10 @@ type Result struct {
 	LostFeature bool `json:"lost_feature,omitempty"`
 	// Strict is Options.Strict.
 	Strict bool `json:"strict,omitempty"`
+	// ErrorStatus is the status of the response that the finding is about, if that is 4xx or 5xx. Otherwise it is 0.
+	ErrorStatus int `json:"error_status,omitempty"`
+	// ErrorType is the type of that error, such as "NoSuchTableException", or "".
+	ErrorType string `json:"error_type,omitempty"`
 }
 
 // counts reports whether a problem of the case changes the exit code.

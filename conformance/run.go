@@ -77,6 +77,7 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 				Operation: cases[i].Operation, Case: cases[i].ID, Level: Level(got.Level), Status: Status(got.Status),
 				Finding: got.Finding, Exchanges: rest.Map(got.Exchanges, newExchange), Duration: got.Duration,
 				Commands: got.Commands, Harm: Harm(got.Harm), Symptoms: got.Symptoms, Strict: options.Strict,
+				ErrorStatus: got.ErrorStatus, ErrorType: got.ErrorType,
 			})
 		})
 		r.Leftovers = slices.Compact(slices.Sorted(slices.Values(append(r.Leftovers, leftovers...))))
@@ -126,8 +127,8 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 // Two wrong results of accepted requests can have different causes, so both stay.
 func (r *Report) skipRepeated(result *Result, originals []string) {
 	for _, other := range r.Results {
-		isAlike := other.Status == Fail && other.Harm == result.Harm && other.errorStatus() == result.errorStatus()
-		if slices.Contains(originals, other.name()) && isAlike && result.errorStatus() != 0 {
+		isAlike := other.Status == Fail && other.Harm == result.Harm && other.lastErrorStatus() == result.lastErrorStatus()
+		if slices.Contains(originals, other.name()) && isAlike && result.lastErrorStatus() != 0 {
 			*result = Result{
 				Operation: result.Operation, Case: result.Case, Level: result.Level, Status: Skipped, Duration: result.Duration, Strict: result.Strict,
 				Finding: "it fails like " + other.name() + ", which tests the same member", Symptoms: []string{runner.Repeated},
@@ -137,8 +138,8 @@ func (r *Report) skipRepeated(result *Result, originals []string) {
 	}
 }
 
-// errorStatus returns the status of the response that has ended a failed case, or 0 if that response is no error.
-func (r Result) errorStatus() int {
+// lastErrorStatus returns the status of the response that has ended a failed case, or 0 if that response is no error.
+func (r Result) lastErrorStatus() int {
 	if n := len(r.Exchanges); n > 0 && r.Exchanges[n-1].Status >= http.StatusBadRequest {
 		return r.Exchanges[n-1].Status
 	}

@@ -26,6 +26,7 @@ func TestServerTextStaysText(t *testing.T) {
 	r.Lifetime, r.Unreachable, r.Leftovers, r.Operations[0].Problem = serverText, serverText, []string{serverText}, serverText
 	r.Untested = []string{serverText}
 	for i := range r.Results {
+		r.Results[i].ErrorStatus, r.Results[i].ErrorType = 500, serverText
 		r.Results[i].Commands = []string{serverText}
 		r.Results[i].Finding, r.Results[i].Exchanges = serverText+strings.Repeat(" ::notice::x", 20), exchanges
 	}

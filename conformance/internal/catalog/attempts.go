@@ -128,7 +128,7 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 // reportControls ends the case with the worst of the failed controls, and with the symptoms of all.
 func (r *caseRun) reportControls(failed []attempt) {
 	worst := slices.MaxFunc(failed, func(a, b attempt) int { return cmp.Or(a.Compare(b.Result), slices.Compare(a.Symptoms, b.Symptoms)) })
-	outcome := worst.Harm.Failf("%s", worst.Finding).At(worst.Level)
+	outcome := worst.Harm.Failf("%s", worst.Finding).At(worst.Level).WithMarkOf(worst.Result)
 	for _, a := range failed {
 		outcome = outcome.WithSymptomsOf(a.Result)
 	}
@@ -174,7 +174,7 @@ func (t *trialResults) conclude(r *caseRun, controlCase string) {
 		if len(t.failed) > 1 {
 			finding += ". Also wrong: " + rest.Truncate(strings.Join(t.failed[1:], ", "), maxValue)
 		}
-		outcome := t.worst.Harm.Failf("%s", finding).With(t.failed...).Except(untested...)
+		outcome := t.worst.Harm.Failf("%s", finding).WithMarkOf(t.worst.Result).With(t.failed...).Except(untested...)
 		if t.worst.Level == quality {
 			outcome = outcome.At(quality)
 		}

@@ -112,6 +112,7 @@ func (r *caseRun) findWinner(responses []rest.Response) int {
 	successes := slices.DeleteFunc(slices.Clone(responses), func(got rest.Response) bool { return !got.OK() })
 	switch {
 	case len(successes) > 1:
+		r.inspect(successes[1])
 		r.lostf("%d of %d conflicting requests succeed", len(successes), len(responses))
 	case len(successes) == 0 && !slices.ContainsFunc(responses, isTurnedAway):
 		// The clients can retry, so this is safe.
@@ -166,6 +167,7 @@ func (r *caseRun) raceAppends(newRequest func(i int, commits []any) rest.Request
 		for i, got := range responses {
 			switch {
 			case got.OK() && current != snapshotID(i), got.Refused() && current == snapshotID(i):
+				r.inspect(got)
 				r.lostf("the commit of snapshot %d gets %d, but the current snapshot is %d", snapshotID(i), got.Status, current)
 			case got.Refused() && got.Status != http.StatusConflict && !got.IsCallerSpecific():
 				r.notef(should, "a conflicting commit gets %v; clients try again only after 409", got)

@@ -112,7 +112,7 @@ func (p *routeProbe) missingOperations(s *runner.Session) []string {
 
 // refusesWholly reports whether a response has the error type that the spec shows for an operation that the server lacks.
 func refusesWholly(got rest.Response) bool {
-	return cmp.Or(got.Field("error", "type"), got.Field("type")) == "UnsupportedOperationException"
+	return got.ErrorType() == "UnsupportedOperationException"
 }
 
 func (p *routeProbe) probe(s *runner.Session) {

@@ -23,10 +23,23 @@ type caseRun struct {
 	contenders []int
 	// format is the format version of all new tables, or 0 if the case chooses it.
 	format int
+	// inspected is the response that the expectations are about, or nil for the last one.
+	inspected *rest.Response
 }
 
 // end sets the result of the case, unless the case has ended before or err is nil.
-func (r *caseRun) end(err error) { r.Err = cmp.Or(r.Err, err) }
+func (r *caseRun) end(err error) { r.Err = cmp.Or(r.Err, r.mark(err)) }
+
+// mark names the wrong response of a failure whose finding quotes none. Most expectations follow their request at once.
+func (r *caseRun) mark(err error) error {
+	if r.inspected != nil {
+		return runner.MarkByDefault(err, *r.inspected)
+	}
+	return runner.MarkByDefault(err, rest.LastResponse(r.Calls))
+}
+
+// inspect states that the expectations until the next request are about an earlier response.
+func (r *caseRun) inspect(got rest.Response) { r.inspected = &got }
 
 func (r *caseRun) failf(format string, args ...any) { r.end(runner.Failf(format, args...)) }
 
@@ -39,7 +52,7 @@ func (r *caseRun) skipf(format string, args ...any) { r.end(runner.Skipf(format,
 // It has no effect after the end of the case, because the case then sends no requests and sees only empty responses.
 func (r *caseRun) notef(level runner.Level, format string, args ...any) {
 	if r.Err == nil && level.Rank() > runner.NewResult("", r.minorProblem).Level.Rank() {
-		r.minorProblem = runner.WrongDetail.Failf(format, args...).At(level)
+		r.minorProblem = r.mark(runner.WrongDetail.Failf(format, args...).At(level))
 	}
 }
 
@@ -48,7 +61,7 @@ func (r *caseRun) noteFailure(got rest.Response, text string) {
 	if !isServerError(got) {
 		r.notef(quality, "%s: %v", text, got)
 	} else if r.Err == nil && !runner.NewResult(should, r.minorProblem).IsSerious() {
-		r.minorProblem = runner.ServerErrorf("%s: %v", text, got)
+		r.minorProblem = runner.ServerErrorf("%s: %v", text, got).Wantf("a success or 4xx")
 	}
 }
 
@@ -83,6 +96,7 @@ func isUnsupported(got rest.Response) bool {
 func (r *caseRun) send(q rest.Request) rest.Response {
 	op := q.Operation()
 	r.end(r.RequireAdvertised(op.ID))
+	r.inspected = nil
 	got := r.Send(r.inFormat(q), rest.SendOptions{})
 	switch {
 	case got.Status == http.StatusNotAcceptable && slices.Contains(mayBeUnsupported, op.ID):
@@ -136,7 +150,7 @@ func (r *caseRun) expectSuccess(q rest.Request, got rest.Response) rest.Response
 	if r.skipUnsupported(q, got); got.Status == http.StatusForbidden {
 		r.end(fmt.Errorf("the principal may not call %s: %v", q.Operation().ID, got))
 	} else if !got.OK() {
-		r.end(runner.RefusedRequest.Failf("%s fails: %v", q.Operation().ID, got).With(q.Operation().ID))
+		r.end(runner.RefusedRequest.Failf("%s fails: %v", q.Operation().ID, got).With(q.Operation().ID).Wantf("a success"))
 	}
 	return got
 }
@@ -150,9 +164,9 @@ func (r *caseRun) tryFeature(feature string, q rest.Request) rest.Response {
 	case got.Refused() || got.Status == http.StatusNotImplemented:
 		r.skipf("the server does not support %s (%d)", feature, got.Status)
 	case isServerError(got):
-		r.end(runner.ServerErrorf("the server need not support %s, but should then respond with 4xx: %v", feature, got))
+		r.end(runner.ServerErrorf("the server need not support %s, but should then respond with 4xx: %v", feature, got).Wantf("a success or 4xx"))
 	default:
-		r.end(runner.FailAt(quality, "the server need not support %s, but should then respond with 4xx: %v", feature, got))
+		r.end(runner.FailAt(quality, "the server need not support %s, but should then respond with 4xx: %v", feature, got).Wantf("a success or 4xx"))
 	}
 	return r.expectSuccess(q, got)
 }
@@ -200,14 +214,15 @@ func (r *caseRun) refuse(q rest.Request, want refusal, unchanged ...*object) {
 	if !got.OK() {
 		r.expectNoChange(got, change)
 	}
-	errorType := cmp.Or(got.Field("error", "type"), got.Field("type"))
+	r.inspect(got)
+	errorType := got.ErrorType()
 	switch {
 	case got.Status == http.StatusNotImplemented && change == "" && !slices.Contains(coreOperations, operation):
 		r.skipUnsupported(q, got)
 	case got.Status == http.StatusForbidden:
 		r.skipf("the server responds with 403, which it may do before any other check")
 	case change != "":
-		r.lostf("%s gets %v instead of %d, and has an effect: %s", operation, got, want.status, change)
+		r.end(runner.LostData.Failf("%s gets %v instead of %d, and has an effect: %s", operation, got, want.status, change).Wantf("%d", want.status))
 	case got.OK():
 		r.failf("%s gets %v; want %d", operation, got, want.status)
 	case got.Status != want.status:
@@ -224,7 +239,7 @@ func (r *caseRun) refuseInvalid(q rest.Request, unchanged ...*object) {
 	got := r.send(q)
 	switch change := findChange(); {
 	case got.OK() && change != "":
-		r.failf("%s accepts the invalid request: %s", q.Operation().ID, change)
+		r.end(runner.Failf("%s accepts the invalid request: %s", q.Operation().ID, change).About(got).Wantf("4xx"))
 	case change != "":
 		r.expectNoChange(got, change)
 	case got.Status == http.StatusForbidden || got.Status == http.StatusNotAcceptable:
@@ -238,7 +253,7 @@ func (r *caseRun) refuseInvalid(q rest.Request, unchanged ...*object) {
 
 func (r *caseRun) expectNoChange(got rest.Response, change string) {
 	if change != "" {
-		r.lostf("the request gets %v, but has an effect: %s", got, change)
+		r.end(runner.LostData.Failf("the request gets %v, but has an effect: %s", got, change).Wantf("no effect on the catalog"))
 	}
 }
 
@@ -256,7 +271,12 @@ func (r *caseRun) expectPattern(harm runner.Harm, label string, value, pattern a
 		pattern = parse(text)
 	}
 	if d := findMismatch("", pattern, value); d != "" {
-		r.end(harm.Failf("%s: %s", label, d).With(runner.At + strings.Fields(d)[0]))
+		pointer := strings.Fields(d)[0]
+		failure := harm.Failf("%s: %s", label, d).With(runner.At + pointer)
+		if _, wanted, ok := strings.Cut(d, "; want "); ok {
+			failure = failure.Wantf("%s at %s", wanted, pointer)
+		}
+		r.end(failure)
 	}
 }
 

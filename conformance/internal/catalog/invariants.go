@@ -65,7 +65,7 @@ func (r *caseRun) checkChange(before []byte, q rest.Request, got rest.Response) 
 	r.log.update(q.Operation().ID+"/"+invariant.CaseID, func(*caseLog) {})
 	for _, v := range invariant.CheckChange(invariant.Change{Before: invariant.Parse(before), After: invariant.Parse(got.Body), Request: q.EncodedBody()}) {
 		r.log.update(v.Case, func(log *caseLog) {
-			log.add(example{v.Level, v.Harm(), v.Symptom, "after the commit, " + v.String(), slices.Clone(r.Calls)}, v.Symptom, false)
+			log.add(example{v.Level, v.Harm(), v.Symptom, "after the commit, " + v.String(), slices.Clone(rest.CallsUntil(r.Calls, got))}, v.Symptom, false)
 			log.isDue = true
 		})
 	}

@@ -213,6 +213,7 @@ var removalLists = []definition{
 		r.succeed(propertiesRequest(name, `{"removals":[],"updates":{`+numberedProperties+`}}`))
 		got := r.succeed(propertiesRequest(name, `{"removals":[`+numberedRemovals+`],"updates":{"conform.old":"2","conform.new":"1"}}`))
 		r.expectProperties(name, `{"conform.old":"2","conform.new":"1","conform.item3":"3",`+forEach(`"conform.item#":null`, 1, 2, 4)+`}`)
+		r.inspect(got)
 		r.expectNames("/removed of the response", asStrings(bodyOf(got)["removed"]), "conform.item1", "conform.item2", "conform.item4")
 	}),
 }

@@ -145,6 +145,7 @@ func (r *caseRun) expectListed(name string, list rest.Request) {
 
 func (r *caseRun) expectNamespace(got rest.Response, name string) {
 	if levels := bodyOf(got)["namespace"]; !slices.Equal(asStrings(levels), rest.SplitNamespace(name)) {
+		r.inspect(got)
 		r.failf("/namespace of the response is %s; want %s", show(levels), show(rest.SplitNamespace(name)))
 	}
 }
@@ -176,5 +177,6 @@ func (r *caseRun) updateProperties(body, pattern string) members {
 	name := r.newNamespaceWithProperties()
 	got := r.succeed(propertiesRequest(name, body))
 	r.expectProperties(name, pattern)
+	r.inspect(got)
 	return bodyOf(got)
 }

@@ -185,7 +185,7 @@ func (r *caseRun) load(o *object) members { return o.update(r.succeed(rest.Get(o
 func (r *caseRun) expectStored(o *object, pattern any) {
 	got := r.send(rest.Get(o.path()))
 	if got.Status == http.StatusNotFound {
-		r.lostf("the %s %q is gone: %v", o.kind, o.name, got)
+		r.end(runner.LostData.Failf("the %s %q is gone: %v", o.kind, o.name, got).Wantf("200"))
 	}
 	r.expectPattern(runner.LostData, "the metadata of the loaded "+string(o.kind), o.update(r.expectSuccess(rest.Get(o.path()), got)), pattern)
 	r.expectFormat(o)
@@ -195,13 +195,15 @@ func (r *caseRun) expectStored(o *object, pattern any) {
 func (r *caseRun) expectApplied(o *object, got rest.Response, pattern any) {
 	returned := o.update(got)
 	r.expectStored(o, pattern) // first, because this failure is worse
+	r.inspect(got)
 	r.expectContent("the metadata in the response", returned, pattern)
+	r.inspected = nil // later expectations are about the loaded metadata
 }
 
 // expectAbsent fails the case if the resource at a path can be loaded. Other cases test the status of the refusal.
 func (r *caseRun) expectAbsent(path, when string) {
 	if r.send(rest.Get(path)).OK() {
-		r.failf("%s exists %s", path, when)
+		r.end(runner.Failf("%s exists %s", path, when).Wantf("404"))
 	}
 }
 

@@ -118,6 +118,7 @@ func (r *caseRun) raceWithNamespaceDrop(add func(*object) rest.Request) {
 		added, dropped := r.racePair(t, add(o), rest.DeleteRequest(rest.NamespacePath(o.namespace)))
 		if added.OK() {
 			if r.expectStored(o, hasColumns); dropped.OK() {
+				r.inspect(dropped)
 				r.failf("the table is added to the namespace, and the drop of the namespace also succeeds")
 			}
 		}
@@ -211,6 +212,7 @@ func testLoadRace(r *caseRun) {
 			if rest.AsObject(m["properties"])[fmt.Sprint("conform.", 100+i)] != nil {
 				want = n
 			}
+			r.inspect(got)
 			r.expectContent("a load has only a part of a concurrent commit", m, isAtSnapshot(want))
 		}
 		if !responses[commit].OK() {

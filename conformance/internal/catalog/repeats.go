@@ -37,6 +37,7 @@ func (r *caseRun) repeat(o *object, commit rest.Request, nextSnapshot int64) {
 	findChange := r.watch(o)
 	got := r.send(commit)
 	if change := findChange(); change != "" {
+		r.inspect(got)
 		r.lostf("the repeated commit gets %d and changes the table again: %s", got.Status, change)
 	}
 	if got.Refused() {

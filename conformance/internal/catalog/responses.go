@@ -164,5 +164,6 @@ func (r *caseRun) reportViolations(examples map[string]example) {
 	if len(keys) > maxViolations {
 		texts = append(texts, fmt.Sprint(len(keys)-maxViolations, " more"))
 	}
+	r.inspect(rest.LastResponse(examples[keys[0]].calls))
 	r.end(harm.Failf("%s", strings.Join(texts, ". Also: ")).At(level).With(places...))
 }

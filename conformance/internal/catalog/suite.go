@@ -149,7 +149,7 @@ func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 	}
 	if result := runner.NewResult(d.Level, r.Err); d.Level == quality && result.Harm == runner.RefusedRequest &&
 		slices.Contains(result.Symptoms, "500") && !slices.Contains(clientHabits, d.ID) {
-		r.Err = runner.ServerErrorf("%s", result.Finding)
+		r.Err = runner.ServerErrorf("%s", result.Finding).WithMarkOf(result)
 	}
 	// A remark, a skip or a quality finding must not hide a violation that the case has noted before.
 	if !runner.NewResult(d.Level, r.Err).IsSerious() && runner.NewResult(d.Level, r.minorProblem).IsSerious() {

@@ -119,7 +119,8 @@ func (r *caseRun) sendRefusedAttempt(p *preparedRequest) (*firstAttempt, error) 
 	plain := r.Send(p.request, compareWithoutKey)
 	switch {
 	case plain.Refused() && f.response.OK():
-		return nil, runner.Failf("a request succeeds with a key and is refused without one: %v, %v", f.response, plain)
+		return nil, runner.Failf("a request succeeds with a key and is refused without one: %v, %v", f.response, plain).
+			Wantf("%d, as without a key", plain.Status)
 	case plain.Refused():
 		return nil, runner.Skipf("a request is refused without a key, but with a key the response is %v; see the case replay", f.response)
 	}

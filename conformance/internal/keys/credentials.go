@@ -27,12 +27,13 @@ func testAuthorization(r *caseRun, p *preparedRequest) error {
 			return fmt.Errorf("the request fails with and without a key: %v", got)
 		}
 		r.Decide() // the token has not expired
-		return runner.RefusedRequest.Failf("the retry with a valid token is refused: %v. With an invalid token the response was %v", got, refusal)
+		return runner.RefusedRequest.Failf("the retry with a valid token is refused: %v. With an invalid token the response was %v", got, refusal).
+			Wantf("a success")
 	} else if !got.OK() {
 		return r.explainKeyFailure(p.request, got)
 	}
 	if again := r.Send(p.request, withInvalidToken(key)); again.OK() {
-		return runner.Failf("the server replays the response to a request with an invalid token: %v", again)
+		return runner.Failf("the server replays the response to a request with an invalid token: %v", again).Wantf("401")
 	}
 	return nil
 }
@@ -57,7 +58,8 @@ func testExpiredToken(r *caseRun) error {
 			return got.Err
 		case got.Refused():
 			return runner.LostData.Failf("%s was applied, but its retry with a token that is no longer valid gets %v. "+
-				"Clients then delete files that the table uses; after 500 CommitStateUnknownException they keep them", f.name, got)
+				"Clients then delete files that the table uses; after 500 CommitStateUnknownException they keep them", f.name, got).
+				Wantf("500 CommitStateUnknownException")
 		case !got.OK():
 			outcome = nil
 		}

@@ -186,10 +186,12 @@ func checkSameObject(first, retry rest.Response) error {
 			continue
 		}
 		if got == "" {
-			return runner.WrongDetail.Failf("the first response has metadata, but the retry gets none: %v", retry).At(runner.Should)
+			return runner.WrongDetail.Failf("the first response has metadata, but the retry gets none: %v", retry).At(runner.Should).
+				Wantf("a response with metadata")
 		}
 		return runner.WrongData.Failf("the retry gets the metadata of another object: its %s is %s instead of %s. "+
-			"The specification allows a newer state, but the client takes that object for its own", member, got, want).At(runner.Quality)
+			"The specification allows a newer state, but the client takes that object for its own", member, got, want).At(runner.Quality).
+			About(retry).Wantf("the %s %s", member, want)
 	}
 	return nil
 }

@@ -76,7 +76,8 @@ func checkRetries(session *runner.Session, change func() error, describe func(fi
 func (r *caseRun) checkUndoneRetry(f undoneAttempt, when string) error {
 	operation := f.request.Operation().ID
 	if now := f.readState(); now != f.after {
-		return runner.LostData.Failf("%s, acknowledged changes are missing. %s", when, describeChange(f.after, now))
+		return runner.LostData.Failf("%s, acknowledged changes are missing. %s", when, describeChange(f.after, now)).
+			About(rest.LastResponse(r.Calls)).Wantf("%s", f.after.text)
 	}
 	got := r.Send(f.request, rest.WithKey(f.key))
 	if lifetime := r.Client.Config.KeyLifetime(); lifetime > 0 && time.Since(f.started) >= lifetime {
@@ -86,7 +87,8 @@ func (r *caseRun) checkUndoneRetry(f undoneAttempt, when string) error {
 		return err
 	}
 	if got.Status != f.response.Status {
-		return runner.WrongStatus.Failf("the retry of %s %s gets %v; the first response was %v", operation, when, got, f.response).At(runner.Should)
+		return runner.WrongStatus.Failf("the retry of %s %s gets %v; the first response was %v", operation, when, got, f.response).At(runner.Should).
+			Wantf(likeFirst, f.response.Status)
 	}
 	return nil
 }

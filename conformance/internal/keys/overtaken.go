@@ -40,7 +40,7 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 	case !r.Send(commit.request, compareWithoutKey).OK():
 		return runner.Skipf("the server refuses the suite's snapshot, which has no files: %v", first)
 	case skew > 0 && first.Refused():
-		return runner.FailAt(runner.Quality, "a key from a clock that is %v ahead is refused: %v", skew, first)
+		return runner.FailAt(runner.Quality, "a key from a clock that is %v ahead is refused: %v", skew, first).Wantf("a success")
 	default:
 		return runner.Skipf("the request fails with a new key, and succeeds without one; see the case replay: %v", first)
 	}
@@ -58,10 +58,10 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 			return err
 		}
 		if got.Err != nil {
-			return runner.RefusedRequest.Failf("the retry after another client's commit gets %v", got)
+			return runner.RefusedRequest.Failf("the retry after another client's commit gets %v", got).Wantf(likeFirst, first.Status)
 		}
 		if !got.OK() { // the body may show the newer state
-			return runner.LostData.Failf("the commit was applied, but its retry after another client's commit gets %v", got)
+			return runner.LostData.Failf("the commit was applied, but its retry after another client's commit gets %v", got).Wantf(likeFirst, first.Status)
 		}
 	}
 	return nil

@@ -160,7 +160,7 @@ func (r *caseRun) runDefinition(d *definition) error {
 		p := r.probeOperation(r.operation.ID)
 		if p.partialEffect != "" && d.ID == "partial-effect" {
 			r.Calls = p.calls
-			return runner.Failf("%s", p.partialEffect)
+			return runner.Failf("%s", p.partialEffect).About(rest.LastResponse(p.calls))
 		}
 		isBroken := p.problem() != "" && !isTransient(p.err)
 		if isBroken && slices.Contains(crossedDefinitions, d) {
@@ -177,7 +177,7 @@ func (r *caseRun) runDefinition(d *definition) error {
 	if len(r.Calls) == 0 && runner.NewResult("", err).Status == runner.Fail {
 		r.SendOnce(r.Client.ConfigRequest(), rest.SendOptions{}) // the finding is about the configuration, and needs a request
 	}
-	return err
+	return runner.MarkByDefault(err, rest.LastResponse(r.Calls))
 }
 
 // testPartialEffect sends an invalid request without a key, and checks that it changes nothing.

@@ -18,6 +18,9 @@ import (
 // before the retry.
 const disconnectPause = 100 * time.Millisecond
 
+// likeFirst describes the right response to a retry. It needs the first status.
+const likeFirst = "%d, like the first response"
+
 var compareWithoutKey = rest.SendOptions{Note: "without a key, to compare"}
 
 // firstAttempt is a request with a new key, and its response.
@@ -101,7 +104,8 @@ func (r *caseRun) checkStored503(f *firstAttempt) error {
 		}
 	}
 	r.Decide()
-	return runner.RefusedRequest.Failf("the server has stored a 503: it processes the request with new keys, but the first key still gets %v", f.response)
+	return runner.RefusedRequest.Failf("the server has stored a 503: it processes the request with new keys, but the first key still gets %v", f.response).
+		Wantf("a success")
 }
 
 // harmOfRefusal returns the harm of a 4xx for a request that was applied. After a commit, the client deletes its files.
@@ -125,7 +129,7 @@ func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
 	case !plain.OK():
 		return fmt.Errorf("the request fails with and without a key: %v", got)
 	case r.caseID == "replay", r.caseID == "no-change" && r.probeOperation(r.operation.ID).acceptsKey:
-		return runner.RefusedRequest.Failf("the request fails with a new key: %v. It succeeds without a key", got)
+		return runner.RefusedRequest.Failf("the request fails with a new key: %v. It succeeds without a key", got).Wantf("a success")
 	}
 	return runner.Skipf("the request fails with a new key, and succeeds without one; see the case replay: %v", got)
 }
@@ -134,7 +138,7 @@ func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
 // the request in the failure.
 func checkUnchanged(m mutation, want catalogState, label string, got rest.Response) error {
 	if now := m.readState(); now != want {
-		return runner.LostData.Failf("%s was executed: %v. %s", label, got, describeChange(want, now)).At(runner.Must)
+		return runner.LostData.Failf("%s was executed: %v. %s", label, got, describeChange(want, now)).At(runner.Must).Wantf("no effect on the catalog")
 	}
 	return nil
 }
@@ -177,7 +181,7 @@ func (r *caseRun) sendRetry(f *firstAttempt, label string) (rest.Response, error
 func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Response) error {
 	if f.response.Refused() {
 		if d := rest.Difference(f.response, got); d != "" {
-			return runner.Failf("%s gets another response: %s", label, d)
+			return runner.Failf("%s gets another response: %s", label, d).About(got).Wantf(likeFirst, f.response.Status)
 		}
 		return nil
 	}
@@ -189,14 +193,14 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 		if f.addsFiles && got.Refused() {
 			harm = runner.LostData
 		}
-		return harm.Failf("%s gets %v; the first response was %v", label, got, f.response).At(runner.Should)
+		return harm.Failf("%s gets %v; the first response was %v", label, got, f.response).At(runner.Should).Wantf(likeFirst, f.response.Status)
 	}
 	if d := rest.Difference(f.response, got); d != "" {
 		harm := runner.WrongDetail
 		if !got.OK() {
 			harm = r.harmOfRefusal(got)
 		}
-		return harm.Failf("%s gets another response than the first request: %s", label, d)
+		return harm.Failf("%s gets another response than the first request: %s", label, d).About(got).Wantf(likeFirst, f.response.Status)
 	}
 	return nil
 }
@@ -204,7 +208,8 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 // checkOneEffect returns a failure if a table has more than one new commit.
 func checkOneEffect(before, after catalogState, label string) error {
 	if before.commits >= 0 && after.commits > before.commits+1 {
-		return runner.LostData.Failf("%s had %d effects. %s", label, after.commits-before.commits, describeChange(before, after)).At(runner.Must)
+		return runner.LostData.Failf("%s had %d effects. %s", label, after.commits-before.commits, describeChange(before, after)).At(runner.Must).
+			Wantf("one new commit in the table")
 	}
 	return nil
 }
@@ -251,9 +256,10 @@ func testRetryAfterDisconnect(r *caseRun, p *preparedRequest) error {
 			return r.explainKeyFailure(p.request, got)
 		}
 		if again := r.Send(p.request, rest.WithKey(key)); again.OK() {
-			return r.harmOfRefusal(got).Failf("the retry after a disconnect fails, although the first request succeeds: %v%s", got, r.explainConflict(got)).At(runner.Should)
+			return r.harmOfRefusal(got).Failf("the retry after a disconnect fails, although the first request succeeds: %v%s", got, r.explainConflict(got)).At(runner.Should).
+				Wantf("a success")
 		}
-		return runner.Failf("the retry after a disconnect fails: %v. %s", got, describeChange(before, after))
+		return runner.Failf("the retry after a disconnect fails: %v. %s", got, describeChange(before, after)).Wantf("a success")
 	}
 	if p.state != nil && after == before {
 		return runner.Failf("the retry after a disconnect succeeds without an effect: %v. %s", got, describeChange(before, after))
@@ -273,10 +279,10 @@ func testRetryAfterUndo(r *caseRun, f *firstAttempt) error {
 	got := r.Send(f.request, rest.WithKey(newKey()))
 	after := f.readState()
 	if got.OK() && after == f.after {
-		return runner.Failf("the same request with a new key is not executed: %v. %s", got, describeChange(f.after, after))
+		return runner.Failf("the same request with a new key is not executed: %v. %s", got, describeChange(f.after, after)).Wantf("an effect on the catalog")
 	}
 	if !got.OK() && r.Send(f.request, compareWithoutKey).OK() {
-		return runner.Failf("the same request with a new key fails: %v. It succeeds without a key", got)
+		return runner.Failf("the same request with a new key fails: %v. It succeeds without a key", got).Wantf("a success")
 	}
 	return nil
 }
@@ -302,15 +308,16 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 	case failed >= 0 && after == before && !slices.ContainsFunc(responses, rest.Response.OK):
 		return r.explainKeyFailure(p.request, responses[0])
 	case failed >= 0 && after != before:
-		return r.harmOfRefusal(responses[failed]).Failf("%s have one effect, but some fail: %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should)
+		return r.harmOfRefusal(responses[failed]).Failf("%s have one effect, but some fail: %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should).
+			Wantf("a success")
 	case failed >= 0:
-		return runner.Failf("%s get: %s. %s", label, formatResponses(responses), describeChange(before, after))
+		return runner.Failf("%s get: %s. %s", label, formatResponses(responses), describeChange(before, after)).About(responses[failed]).Wantf("a success")
 	case p.state != nil && after == before:
-		return runner.Failf("%s succeed without an effect: %s. %s", label, formatResponses(responses), describeChange(before, after))
+		return runner.Failf("%s succeed without an effect: %s. %s", label, formatResponses(responses), describeChange(before, after)).About(responses[0])
 	}
 	for _, other := range responses[1:] {
 		if d := rest.Difference(responses[0], other); d != "" {
-			return runner.Failf("%s get different responses: %s", label, d)
+			return runner.Failf("%s get different responses: %s", label, d).About(other).Wantf("the same response for all")
 		}
 	}
 	if err := r.checkRetry(&firstAttempt{preparedRequest: p, key: key, response: responses[0], after: after}, "a later retry"); err != nil {
@@ -318,7 +325,8 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 	}
 	for _, call := range r.Calls {
 		if got := call.Response; got.Header.Get("Retry-After") != "" && r.explainConflict(got) != "" {
-			return r.harmOfRefusal(got).Failf("%s have one effect, but some get 409 with Retry-After%s", label, r.explainConflict(got)).At(runner.Should)
+			return r.harmOfRefusal(got).Failf("%s have one effect, but some get 409 with Retry-After%s", label, r.explainConflict(got)).At(runner.Should).
+				About(got).Wantf("a success, or 503")
 		}
 	}
 	return nil
@@ -350,8 +358,9 @@ func testReplayedETag(r *caseRun, f *firstAttempt) error {
 	if want == "" {
 		return runner.Skipf("the response has no ETag")
 	}
-	if got := r.Send(f.request, rest.WithKey(f.key)).Header.Get("ETag"); got != want {
-		return runner.Failf("the first response has the ETag %s, the replay %q", want, got)
+	replay := r.Send(f.request, rest.WithKey(f.key))
+	if got := replay.Header.Get("ETag"); got != want {
+		return runner.Failf("the first response has the ETag %s, the replay %q", want, got).About(replay).Wantf("the ETag %s", want)
 	}
 	return nil
 }

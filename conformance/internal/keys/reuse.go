@@ -28,10 +28,11 @@ func (r *caseRun) checkReuse(f *firstAttempt, other mutation, label string) erro
 	case !got.OK() && !r.Send(other.request, compareWithoutKey).OK():
 		return fmt.Errorf("%s fails, also without a key: %v", label, got)
 	default:
-		return runner.WrongStatus.Failf("%s is not refused: %v. The catalog contains %s", label, got, before.text)
+		return runner.WrongStatus.Failf("%s is not refused: %v. The catalog contains %s", label, got, before.text).Wantf("4xx")
 	}
 	if name := f.revealedField(got); name != "" {
-		return runner.Failf("%s is refused with a response that contains the %s of the first response", label, name)
+		return runner.Failf("%s is refused with a response that contains the %s of the first response", label, name).
+			About(got).Wantf("a response without that %s", name)
 	}
 	return r.checkRetry(f, "the retry of the first request after that")
 }
@@ -98,11 +99,12 @@ func testOtherPrincipal(r *caseRun) error {
 	case !got.OK() && after != before:
 		return runner.Failf("the request of the second principal fails, but has an effect: %v. %s", got, describeChange(before, after))
 	case !got.OK() && !got.Refused():
-		return runner.Failf("the request of the second principal is not refused: %v", got)
+		return runner.Failf("the request of the second principal is not refused: %v", got).Wantf("4xx")
 	}
 	// The response to an executed request describes the same table, so it can have the same values.
 	if name := f.revealedField(got); name != "" && !got.OK() {
-		return runner.WrongData.Failf("the second principal gets a response that contains the %s of the first response", name)
+		return runner.WrongData.Failf("the second principal gets a response that contains the %s of the first response", name).
+			About(got).Wantf("a response without that %s", name)
 	}
 	const label = "the retry of the first principal, after a request of the second with the same key,"
 	again := r.Send(f.request, rest.WithKey(f.key))
@@ -110,7 +112,7 @@ func testOtherPrincipal(r *caseRun) error {
 		return err
 	}
 	if again.Status != f.response.Status {
-		return runner.Failf("%s gets %v; the first response was %v", label, again, f.response)
+		return runner.Failf("%s gets %v; the first response was %v", label, again, f.response).Wantf(likeFirst, f.response.Status)
 	}
 	if after != before {
 		return runner.Passf("each principal has its own keys: the request of the second principal was executed")
@@ -161,6 +163,7 @@ var malformedKeys = []malformedKey{
 // testMalformedKeys sends an otherwise valid request with each malformed key.
 func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 	var accepted, refused []string
+	var lastAccepted, lastRefused rest.Response
 	before := p.readState()
 	for _, m := range malformedKeys {
 		if m.otherVersion && p.state == nil {
@@ -170,13 +173,16 @@ func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 		after := p.readState()
 		switch {
 		case got.Status == http.StatusBadRequest && after != before:
-			return runner.Failf("the request with a malformed key (%s) gets 400, but was executed. %s", m.name, describeChange(before, after))
+			return runner.Failf("the request with a malformed key (%s) gets 400, but was executed. %s", m.name, describeChange(before, after)).
+				About(got).Wantf("no effect on the catalog")
 		case got.Status == http.StatusBadRequest:
 			continue
 		case !got.OK() && after == before:
+			lastRefused = got
 			refused = append(refused, fmt.Sprintf("%s: %v", m.name, got))
 			continue
 		}
+		lastAccepted = got
 		accepted = append(accepted, fmt.Sprintf("%s: %d", m.name, got.Status))
 		if after != before {
 			if p.undo(); r.Err != nil {
@@ -188,9 +194,11 @@ func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 	}
 	switch {
 	case len(accepted) > 0:
-		return runner.Failf("%d of %d malformed keys are accepted (%s)", len(accepted), len(malformedKeys), strings.Join(accepted, "; "))
+		return runner.Failf("%d of %d malformed keys are accepted (%s)", len(accepted), len(malformedKeys), strings.Join(accepted, "; ")).
+			About(lastAccepted).Wantf("400")
 	case len(refused) > 0:
-		return runner.FailAt(runner.Quality, "%d of %d malformed keys are not refused with 400 (%s)", len(refused), len(malformedKeys), strings.Join(refused, "; "))
+		return runner.FailAt(runner.Quality, "%d of %d malformed keys are not refused with 400 (%s)", len(refused), len(malformedKeys), strings.Join(refused, "; ")).
+			About(lastRefused).Wantf("400")
 	}
 	_, err := r.sendFirstAttempt(p) // the request succeeds with a valid key
 	return err

@@ -97,7 +97,7 @@ func testLifetimeEnd(r *caseRun) error {
 	}
 	late := r.Send(f.request, rest.WithKey(f.key))
 	if late.Err != nil || late.Status >= 500 {
-		return runner.FailAt(runner.Quality, "a retry after the end of the lifetime (%v) gets %v", lifetime, late)
+		return runner.FailAt(runner.Quality, "a retry after the end of the lifetime (%v) gets %v", lifetime, late).Wantf("a success or 4xx")
 	}
 	return runner.Passf("a retry after the end of the lifetime (%v) gets %d", lifetime, late.Status)
 }
@@ -143,6 +143,7 @@ func testReadsIgnoreKeys(r *caseRun) error {
 		}
 	}
 	var wrong []string
+	var lastWrong rest.Response
 	for _, q := range reads {
 		plain := r.Send(q, rest.SendOptions{})
 		if plain.IsUnsupported() {
@@ -153,12 +154,13 @@ func testReadsIgnoreKeys(r *caseRun) error {
 		}
 		for label, key := range map[string]string{"a key": newKey(), "an invalid key": "invalid"} {
 			if got := r.Send(q, rest.WithKey(key)); got.Status != plain.Status {
+				lastWrong = got
 				wrong = append(wrong, fmt.Sprintf("%s %s gets %d, and with %s %v", q.Method, q.Path, plain.Status, label, got))
 			}
 		}
 	}
 	if len(wrong) > 0 {
-		return runner.Failf("%s", strings.Join(wrong, "; "))
+		return runner.Failf("%s", strings.Join(wrong, "; ")).About(lastWrong)
 	}
 
 	key := newKey()
@@ -189,6 +191,7 @@ func testErrorFormat(r *caseRun, f *firstAttempt) error {
 	other := f.otherBody().request
 	refusals := 0
 	var wrong []string
+	var lastWrong rest.Response
 	for label, key := range map[string]string{"a malformed key": "invalid", "a reused key": f.key} {
 		got := r.Send(other, rest.WithKey(key))
 		if !got.Refused() {
@@ -196,12 +199,13 @@ func testErrorFormat(r *caseRun, f *firstAttempt) error {
 		}
 		refusals++
 		if got.Field("error", "type") == "" || got.Field("error", "message") == "" || fmt.Sprint(got.Value("error", "code")) != fmt.Sprint(got.Status) {
+			lastWrong = got
 			wrong = append(wrong, fmt.Sprintf("the error for %s needs error.type, error.message and the status as error.code: %v", label, got))
 		}
 	}
 	switch {
 	case len(wrong) > 0:
-		return runner.Failf("%s", strings.Join(wrong, "; "))
+		return runner.Failf("%s", strings.Join(wrong, "; ")).About(lastWrong)
 	case refusals == 0:
 		return runner.Skipf("the server refuses neither a malformed key nor a reused key")
 	}

@@ -70,8 +70,10 @@ func groupName(group []Result) string { return Note{Cases: Names(group)}.CaseNam
 // so these are the first different findings that keep the run from passing. With Options.Only, they are all findings.
 func (r *Report) Detailed() map[string]bool {
 	detailed := map[string]bool{}
-	for i, group := range GroupBy(r.Problems(), r.symptomKey) {
-		if r.IsSelection || group[0].Blocks() && i < maxDetailed {
+	groups := GroupBy(r.Problems(), r.symptomKey)
+	isDetailed := selectDetailed(groups)
+	for i, group := range groups {
+		if r.IsSelection || group[0].Blocks() && isDetailed[i] {
 			detailed[group[0].Name()] = true
 		}
 	}

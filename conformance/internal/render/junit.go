@@ -51,6 +51,13 @@ type junitDetails struct {
 // WriteJUnit writes the report as JUnit XML, with a test suite for each operation.
 func (r *Report) WriteJUnit(w io.Writer) error {
 	report := junitReport{Name: "conform " + r.Server, Time: seconds(r.Duration)}
+	if lines := r.SameErrorLines(); lines != nil {
+		suite := junitSuite{Name: sameErrorsTitle, Time: seconds(0)} // without tests, so the totals stay
+		for _, line := range lines {
+			suite.Output += Plain(line) + "\n"
+		}
+		report.Suites = append(report.Suites, suite)
+	}
 	for _, group := range r.Groups() {
 		suite := junitSuite{Name: group.ID}
 		var duration time.Duration

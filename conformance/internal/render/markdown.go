@@ -17,9 +17,11 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 	for _, g := range r.Grades {
 		fmt.Fprintf(&out, "| %s | %s | %d of %d | %s |\n", g.Name, g.Status, g.Fail, g.Total, g.Coverage)
 	}
-	writeSections(&out, section{"Root causes", r.RootCauses()})
+	writeSections(&out, section{"Root causes", r.RootCauses()}, section{sameErrorsTitle, r.SameErrorLines()})
 	title := ""
-	for i, group := range r.unexplainedProblems() {
+	groups := r.unexplainedProblems()
+	isDetailed := selectDetailed(groups)
+	for i, group := range groups {
 		result, next := group[0], "Inconclusive"
 		if result.FailsRun {
 			next = "Failures"
@@ -29,7 +31,7 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 			fmt.Fprintf(&out, "\n### %s\n\n", title)
 		}
 		fmt.Fprintf(&out, "- %s %s\n", codeSpan(fmt.Sprintf("%s (%s): %s", joinNames(group), result.Label(), result.Finding)), result.Definition.Link())
-		if n := len(result.Commands); n > 0 && n <= maxTextCommands && i < maxDetailed {
+		if n := len(result.Commands); n > 0 && n <= maxTextCommands && isDetailed[i] {
 			fmt.Fprintf(&out, "\n%s\n", result.Script("      ")) // an indented code block, which no text can close
 		}
 	}
@@ -68,6 +70,9 @@ func (r *Report) WriteAnnotations(w io.Writer) error {
 			kind = "notice"
 		}
 		add(kind, "conform", cause)
+	}
+	for _, line := range r.SameErrorLines() {
+		add("error", "conform", line)
 	}
 	for _, group := range r.unexplainedProblems() {
 		add("error", "conform "+groupName(group), group[0].Finding)

@@ -28,6 +28,9 @@ var (
 // of objects, because one fault shows in many of them.
 func (r *Report) symptomKey(result Result) string {
 	if !r.OwnCases {
+		if key := result.errorKey(); key != "" {
+			return fmt.Sprint(result.Status, result.Label(), result.Case, key)
+		}
 		return fmt.Sprint(result.Status, result.Label(), runner.MaskNamespaces(result.Finding))
 	}
 	text, _, _ := strings.Cut(result.Finding, ". Also")

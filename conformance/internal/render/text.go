@@ -33,6 +33,7 @@ func (r *Report) WriteText(w io.Writer) error {
 	writeWrapped(&start, "", r.Advertised)
 	start.WriteString("\n")
 	writeList(&start, "Root causes:", r.RootCauses())
+	writeList(&start, sameErrorsTitle+":", r.SameErrorLines())
 	r.writeProblems(&start)
 	if !r.HasBaseline {
 		r.writeOverview(&end)
@@ -51,11 +52,12 @@ func (r *Report) WriteText(w io.Writer) error {
 // writeProblems writes the problems that the text shows in full.
 func (r *Report) writeProblems(out *strings.Builder) {
 	groups := slices.DeleteFunc(r.Findings(), func(group []Result) bool { return !group[0].Blocks() && !r.IsSelection })
+	isDetailed := selectDetailed(groups)
 	for i, group := range groups {
-		r.writeFindings(out, group, i < maxDetailed || r.IsSelection)
+		r.writeFindings(out, group, isDetailed[i] || r.IsSelection)
 	}
-	if len(groups) > maxDetailed && !r.IsSelection {
-		fmt.Fprintf(out, "Only the first %d findings show their requests. --only OPERATION/CASE shows those of another.\n\n", maxDetailed)
+	if slices.Contains(isDetailed, false) && !r.IsSelection {
+		out.WriteString("Only some findings show their requests. --only OPERATION/CASE shows those of another.\n\n")
 	}
 	if r.Hint != "" {
 		writeWrapped(out, "", r.Hint)
@@ -147,11 +149,13 @@ func (r *Report) BlockingCases() (lines []string) {
 	return lines
 }
 
-func joinNames(results []Result) string {
-	if omitted := len(results) - maxNames; omitted > 0 {
-		return fmt.Sprintf("%s and %d more", joinNames(results[:maxNames]), omitted)
+func joinNames(results []Result) string { return joinLimited(Names(results)) }
+
+func joinLimited(names []string) string {
+	if omitted := len(names) - maxNames; omitted > 0 {
+		return fmt.Sprintf("%s and %d more", joinLimited(names[:maxNames]), omitted)
 	}
-	return strings.Join(Names(results), ", ")
+	return strings.Join(names, ", ")
 }
 
 func writeList(out *strings.Builder, title string, texts []string) {
@@ -210,6 +214,11 @@ func writeRequests(out *strings.Builder, r Result) {
 		return
 	}
 	writeExchanges(out, r.Exchanges)
+	for _, command := range r.Commands {
+		if strings.Contains(command, rest.WrongNote) {
+			fmt.Fprintf(out, "    The request with the wrong response:\n    %s\n", Plain(command))
+		}
+	}
 }
 
 func writeExchanges(out *strings.Builder, exchanges []rest.Exchange) {

@@ -212,6 +212,7 @@ func (s *Client) sendWithToken(ctx context.Context, r Request, o SendOptions, to
 		return Response{Err: err}
 	}
 	got := s.roundTrip(httpRequest)
+	got.serial = lastSerial.Add(1)
 	network, _ := errors.AsType[net.Error](got.Err)
 	switch {
 	case got.Err == nil:

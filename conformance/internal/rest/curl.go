@@ -38,8 +38,8 @@ var (
 
 // Commands returns lines for a POSIX shell that repeat the calls with curl. They take credentials from variables such as
 // TOKEN. If a request contains a value that the server has chosen, jq reads it from the earlier response.
-func Commands(calls []Call) []string {
-	calls = essentialCalls(calls)
+func Commands(calls []Call, wrong Mark) []string {
+	calls = essentialCalls(calls, wrong)
 	lines := make([]string, len(calls))
 	for i, c := range calls {
 		lines[i] = c.curl()
@@ -59,10 +59,10 @@ func Commands(calls []Call) []string {
 			commands = append(commands, "sleep "+seconds)
 		}
 		if !c.isConcurrent() {
-			commands = append(commands, fmt.Sprintf("%s # %03d", lines[i], c.Response.Status))
+			commands = append(commands, lines[i]+" "+wrong.comment(c))
 			continue
 		}
-		commands = append(commands, fmt.Sprintf("%s & # %03d", lines[i], c.Response.Status))
+		commands = append(commands, lines[i]+" & "+wrong.comment(c))
 		if i+1 == len(calls) || !calls[i+1].isConcurrent() {
 			commands = append(commands, "wait")
 		}
@@ -72,13 +72,14 @@ func Commands(calls []Call) []string {
 
 func (c Call) isConcurrent() bool { return c.Options.IsConcurrent() }
 
-// essentialCalls returns the mutations, and the last reads of the resource that was read last.
-func essentialCalls(calls []Call) (kept []Call) {
+// essentialCalls returns the mutations, the marked call, and the last reads of the resource that was read last.
+func essentialCalls(calls []Call, wrong Mark) (kept []Call) {
 	const maxReads = 2 // before and after the last change
 	var reads []Call
 	for _, c := range slices.Backward(calls) {
 		if c.Request.IsRead() {
-			if len(reads) == maxReads || len(reads) > 0 && (c.Request.Path != reads[0].Request.Path || c.Request.Method != reads[0].Request.Method) {
+			isOther := len(reads) > 0 && (c.Request.Path != reads[0].Request.Path || c.Request.Method != reads[0].Request.Method)
+			if (len(reads) >= maxReads || isOther) && !wrong.isOn(c) {
 				continue
 			}
 			reads = append(reads, c)

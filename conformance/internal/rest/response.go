@@ -36,6 +36,8 @@ type Response struct {
 	Header http.Header
 	Body   []byte
 	Err    error
+
+	serial uint64 // see lastSerial
 }
 
 // OK reports whether the request succeeded.

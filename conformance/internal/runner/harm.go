@@ -31,8 +31,9 @@ func (h Harm) Rank() int {
 func (l Level) Rank() int { return 1 + slices.Index([]Level{Quality, Should, Must}, l) }
 
 // Failf returns the outcome of a case that fails with this harm. The status of each response among the arguments is a symptom.
+// The first response is the wrong one, unless About names another.
 func (h Harm) Failf(format string, args ...any) *Outcome {
-	o := &Outcome{Status: Fail, harm: h, finding: fmt.Sprintf(format, args...)}
+	o := &Outcome{Status: Fail, harm: h, finding: fmt.Sprintf(format, args...), mark: findMark(args)}
 	for _, arg := range args {
 		if got, ok := arg.(rest.Response); ok {
 			o.symptoms = append(o.symptoms, strconv.Itoa(got.Status))

@@ -39,16 +39,17 @@ type Outcome struct {
 	finding  string
 	harm     Harm
 	symptoms []string
+	mark     rest.Mark
 }
 
 func (o *Outcome) Error() string { return o.finding }
 
 // Failf returns the *Outcome of a case that fails.
-func Failf(format string, args ...any) error { return FailAt("", format, args...) }
+func Failf(format string, args ...any) *Outcome { return FailAt("", format, args...) }
 
 // FailAt returns the *Outcome of a case that fails. The level replaces the level of the case, unless it
 // is empty.
-func FailAt(level Level, format string, args ...any) error {
+func FailAt(level Level, format string, args ...any) *Outcome {
 	return Harm("").Failf(format, args...).At(level)
 }
 
@@ -82,6 +83,11 @@ type Result struct {
 	Harm      Harm            // only if the case fails
 	Symptoms  []string
 	Duration  time.Duration
+	// ErrorStatus and ErrorType describe the error response that the finding is about, if there is one.
+	ErrorStatus int
+	ErrorType   string
+
+	mark rest.Mark
 }
 
 // NewResult converts the error that a case returns to a result.
@@ -92,6 +98,7 @@ func NewResult(level Level, err error) Result {
 	r := Result{Level: level, Status: Inconclusive, Finding: err.Error()}
 	if o, ok := errors.AsType[*Outcome](err); ok {
 		r.Status, r.Harm, r.Symptoms = o.Status, o.harm, slices.Compact(slices.Sorted(slices.Values(o.symptoms)))
+		r.mark = o.mark
 		if o.level != "" && (level != Quality || o.isFirm) {
 			r.Level = o.level
 		}

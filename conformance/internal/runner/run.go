@@ -132,8 +132,7 @@ func (r *Session) runCase(c Case, stop context.CancelCauseFunc) Result {
 	result := NewResult(c.Level, err)
 	result.Duration = time.Since(started)
 	if result.Status == Fail || result.Status == Inconclusive {
-		result.Exchanges = rest.Exchanges(r.Calls[max(0, len(r.Calls)-maxExchanges):], result.Finding)
-		result.Commands = rest.Commands(r.Calls)
+		result.addEvidence(r.Calls, c.Title)
 	}
 	if result.Status == Fail && DependsOnTiming(c.ID) {
 		result.Symptoms = []string{result.failureSymptom()}

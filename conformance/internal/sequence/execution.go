@@ -26,6 +26,7 @@ type execution struct {
 	watched    []resource                // the tables and views that a step has named
 	cached     map[string]rest.Response  // by path, for conditional reads
 	ahead      map[readKey]rest.Response // of readAhead, during a check
+	inspected  rest.Response             // the response that the running check is about
 	sent       []step
 	suspects   [][]step // for confirmStaleTime
 
@@ -46,6 +47,7 @@ type problem struct {
 	symptom, text string
 	steps         []step
 	calls         []rest.Call
+	wrong         rest.Response
 	variant       variant
 	violation     invariant.Violation // only for a broken invariant
 	isStaleTime   bool
@@ -111,7 +113,10 @@ func (e *execution) reportf(level runner.Level, harm runner.Harm, symptom, forma
 }
 
 func (e *execution) newProblem(level runner.Level, harm runner.Harm, symptom, text string) *problem {
-	return &problem{level: level, harm: harm, symptom: symptom, text: text, steps: slices.Clone(e.sent), calls: slices.Clone(e.session.Calls), variant: e.variant}
+	return &problem{
+		level: level, harm: harm, symptom: symptom, text: text, variant: e.variant,
+		steps: slices.Clone(e.sent), calls: slices.Clone(e.session.Calls), wrong: e.inspected,
+	}
 }
 
 func (e *execution) send(via *rest.Client, q rest.Request) rest.Response {
@@ -123,6 +128,7 @@ func (e *execution) send(via *rest.Client, q rest.Request) rest.Response {
 		got = e.session.Send(q, rest.SendOptions{Via: via})
 	}
 	e.session.Err = cmp.Or(e.session.Err, got.Err)
+	e.inspected = got
 	return got
 }
 
@@ -206,6 +212,7 @@ func (e *execution) runStep(s step) {
 	switch {
 	case got.OK() && c.conflict != "":
 		e.checkEntries(true) // an overwritten object is the worse problem
+		e.inspected = got
 		e.reportf(runner.Should, runner.WrongData, s.action, "the last step succeeds, although %s", c.conflict)
 	case got.OK():
 		e.works[feature] = true
@@ -222,6 +229,7 @@ func (e *execution) runStep(s step) {
 
 // checkResponse checks the metadata in the response to a step, unless the load after the step has had the same body.
 func (e *execution) checkResponse(s step, got rest.Response) {
+	e.inspected = got
 	label, t := "the response for "+e.label(s.object), e.entries[s.object]
 	if t != nil && bytes.Equal(t.history.body, got.Body) {
 		return

@@ -14,6 +14,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -214,7 +215,7 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 	for _, p := range violations {
 		log(p.violation, func() (string, []rest.Call) {
 			p = s.shrink(p)
-			return "server/sequence-" + s.id + " finds that " + p.describe(s.parent.Options.Seed), p.calls
+			return "server/sequence-" + s.id + " finds that " + p.describe(s.parent.Options.Seed), rest.CallsUntil(p.calls, p.wrong)
 		})
 	}
 	return outcome
@@ -246,7 +247,10 @@ func (s *search) report(problems []*problem, untested, unfinished []string) erro
 	if unfinished != nil {
 		finding += " (not tested after an inconclusive step: " + strings.Join(unfinished, ", ") + ")"
 	}
-	outcome := p.harm.Failf("%s", finding).At(p.level).Except(slices.Concat(untested, unfinished)...)
+	outcome := p.harm.Failf("%s", finding).About(p.wrong).At(p.level).Except(slices.Concat(untested, unfinished)...)
+	if p.wrong.Status >= http.StatusBadRequest {
+		outcome = outcome.Wantf("a success")
+	}
 	for _, other := range problems {
 		if other.level == p.level {
 			outcome = outcome.With(other.symptom)

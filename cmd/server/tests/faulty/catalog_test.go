@@ -78,6 +78,7 @@ func TestCatalogFaults(t *testing.T) {
 			}
 			report := runCatalog(t, startCatalog(t, catalog, fault.behaviour), conformance.Options{Only: only, Keep: true})
 			for _, r := range report.Results {
+				expectMark(t, r)
 				// A case that has failed like another case for the same member is skipped afterwards.
 				if t.Logf("%s/%s: %s", r.Operation, r.Case, r.Level); r.Status != conformance.Fail && !strings.HasPrefix(r.Finding, "it fails like ") {
 					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)

@@ -155,6 +155,7 @@ func TestFaults(t *testing.T) {
 			for _, r := range report.Results {
 				switch {
 				case r.Status == conformance.Fail:
+					expectMark(t, r)
 					failed[r.Case] = r.Operation + ": " + r.Finding
 				case r.Status == conformance.Inconclusive && !fault.Inconclusive:
 					t.Errorf("%s/%s is inconclusive: %s", r.Operation, r.Case, r.Finding)

@@ -125,11 +125,12 @@ func TestSequences(t *testing.T) {
 	}
 }
 
-var commandStatus = regexp.MustCompile(`(?m) # (\d+)$`)
+var commandStatus = regexp.MustCompile(`(?m) # (\d+)( <- WRONG, .*)?$`)
 
 // replayCommands runs the commands of a result in other namespaces, and compares the statuses with their comments.
 func replayCommands(t *testing.T, r conformance.Result) {
 	t.Helper()
+	expectMark(t, r)
 	script := strings.ReplaceAll(strings.Join(r.Commands, "\n"), "conform_", "conform_again_")
 	var want []string
 	for _, match := range commandStatus.FindAllStringSubmatch(script, -1) {
