@@ -34,7 +34,7 @@ type fixture struct {
 	Exchanges  []exchange
 }
 
-func newDatabase(t *testing.T, kind string) (dsn string) {
+func newDatabase(t testing.TB, kind string) (dsn string) {
 	switch kind {
 	case "postgres":
 		return testdb.Postgres(t).Database(t)
@@ -47,7 +47,7 @@ func newDatabase(t *testing.T, kind string) (dsn string) {
 }
 
 // serverFlags returns the flags of a server with authentication, because the principal is part of each record.
-func serverFlags(t *testing.T, dsn, warehouse string) []string {
+func serverFlags(t testing.TB, dsn, warehouse string) []string {
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	writeFile(t, tokens, fmt.Sprintf("%x loader\n", sha256.Sum256([]byte(token))))
 	return []string{"--catalog.dsn", dsn, "--catalog.warehouse", warehouse, "--auth.type=tokens", "--auth.tokens-file", tokens}

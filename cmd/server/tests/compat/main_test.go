@@ -32,7 +32,7 @@ func isSelected(commit string) bool {
 }
 
 // releaseOf returns a baseline. It skips the test if that release is not selected.
-func releaseOf(t *testing.T, commit string) release {
+func releaseOf(t testing.TB, commit string) release {
 	t.Helper()
 	if !isSelected(commit) {
 		t.Skipf("-releases %s does not include %s", *selection, commit)
@@ -125,7 +125,7 @@ func command(folder, program string, args ...string) *exec.Cmd {
 }
 
 // run runs a program in a folder and returns its standard output.
-func run(t *testing.T, folder, program string, args ...string) string {
+func run(t testing.TB, folder, program string, args ...string) string {
 	t.Helper()
 	return testproc.Output(t, command(folder, program, args...))
 }
@@ -133,7 +133,7 @@ func run(t *testing.T, folder, program string, args ...string) string {
 func (r release) program(name string) string { return filepath.Join(r.programs, name) }
 
 // serve runs the migrations of a catalog server, starts it, and returns its URL.
-func serve(t *testing.T, server string, flags ...string) string {
+func serve(t testing.TB, server string, flags ...string) string {
 	t.Helper()
 	folder := t.TempDir()
 	flags = append([]string{"--listen=127.0.0.1:0", "--idempotency.enabled", "--idempotency.store-type=sql"}, flags...)
@@ -142,7 +142,7 @@ func serve(t *testing.T, server string, flags ...string) string {
 	return url
 }
 
-func check(t *testing.T, err error) {
+func check(t testing.TB, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
@@ -156,7 +156,7 @@ func readFile(t *testing.T, path string) string {
 	return string(content)
 }
 
-func writeFile(t *testing.T, path, content string) {
+func writeFile(t testing.TB, path, content string) {
 	t.Helper()
 	check(t, os.MkdirAll(filepath.Dir(path), 0o700))
 	check(t, os.WriteFile(path, []byte(content), 0o600))

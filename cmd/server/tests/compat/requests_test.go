@@ -29,7 +29,7 @@ type exchange struct {
 const token = "token-of-the-test"
 
 // send sends the request of e, and returns it with the new response.
-func send(t *testing.T, url string, e exchange) exchange {
+func send(t testing.TB, url string, e exchange) exchange {
 	t.Helper()
 	method, path, _ := strings.Cut(e.Request, " ")
 	request, err := http.NewRequestWithContext(t.Context(), method, url+path, strings.NewReader(e.Body))

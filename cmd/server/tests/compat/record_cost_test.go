@@ -1,0 +1,86 @@
+//go:build compat
+
+package compat
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/store/sqlstore"
+)
+
+// BenchmarkStoredMetadata measures what the metadata in a record costs for each commit. Each round sends one commit to this
+// checkout and one to release 0.7, whose records have no metadata. docs/server/performance.md has the results.
+func BenchmarkStoredMetadata(b *testing.B) {
+	baseline := releaseOf(b, "01f9ed2d")
+	for _, kind := range []string{"sqlite", "postgres"} {
+		for _, snapshots := range []int{1, 20, 60, 100} {
+			b.Run(fmt.Sprintf("%s/%d-snapshots", kind, snapshots), func(b *testing.B) {
+				tables := []measuredTable{newMeasuredTable(b, baseline, kind, snapshots), newMeasuredTable(b, current, kind, snapshots)}
+				var ratios []float64
+				var last [2]exchange
+				for b.Loop() {
+					var seconds [2]float64
+					for _, i := range rand.Perm(len(tables)) {
+						start := time.Now()
+						last[i] = tables[i].commit(b, fmt.Sprintf(`{"action":"set-properties","updates":{"n":"%d"}}`, len(ratios)))
+						seconds[i] = time.Since(start).Seconds()
+					}
+					ratios = append(ratios, seconds[1]/seconds[0])
+				}
+
+				slices.Sort(ratios)
+				b.ReportMetric(0, "ns/op") // hides the duration of a round
+				b.ReportMetric(ratios[len(ratios)/2], "time/before")
+				b.ReportMetric(float64(len(last[1].Response)), "response-bytes")
+				b.ReportMetric(float64(tables[1].summarySize(b, last[1].Key)-tables[0].summarySize(b, last[0].Key)), "added-bytes")
+			})
+		}
+	}
+}
+
+// measuredTable is a table on a server of its own.
+type measuredTable struct{ url, dsn string }
+
+// newMeasuredTable creates a table whose snapshots have random IDs and names. So they compress as badly as those of an engine.
+func newMeasuredTable(b *testing.B, r release, kind string, snapshots int) measuredTable {
+	m := measuredTable{dsn: newDatabase(b, kind)}
+	m.url = serve(b, r.program("server"), append(serverFlags(b, m.dsn, b.TempDir()), "--log.level=error")...)
+	send(b, m.url, exchange{Request: "POST /v1/namespaces", Body: `{"namespace":["n"]}`})
+	send(b, m.url, exchange{
+		Request: "POST /v1/namespaces/n/tables", // with a short log, the size of the metadata is constant
+		Body:    `{"name":"t","properties":{"write.metadata.previous-versions-max":"1"},` + schema + `}`,
+	})
+	for i := range snapshots {
+		m.commit(b, fmt.Sprintf(`{"action":"add-snapshot","snapshot":{"snapshot-id":%[1]d,"sequence-number":%d,"timestamp-ms":%d,`+
+			`"manifest-list":"s3://lake/warehouse/n/t/metadata/snap-%[1]d-1-%[4]s.avro","summary":{"operation":"append",`+
+			`"added-data-files":"1","added-records":"%d","added-files-size":"%d","total-data-files":"%[2]d",`+
+			`"total-delete-files":"0","total-position-deletes":"0","total-equality-deletes":"0"}}},`+
+			`{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%[1]d}`,
+			rand.Int64(), i+1, time.Now().UnixMilli(), uuid.New(), rand.N(1<<20), rand.N(1<<30)))
+	}
+	return m
+}
+
+func (m measuredTable) commit(b *testing.B, updates string) exchange {
+	e := send(b, m.url, exchange{
+		Request: "POST /v1/namespaces/n/tables/t", Body: `{"requirements":[],"updates":[` + updates + `]}`, Key: uuid.Must(uuid.NewV7()).String(),
+	})
+	if e.Status != 200 {
+		b.Fatalf("%d %s", e.Status, e.Response)
+	}
+	return e
+}
+
+func (m measuredTable) summarySize(b *testing.B, key string) (size int) {
+	db, err := sqlstore.OpenDB(b.Context(), m.dsn, sqlstore.Options{})
+	check(b, err)
+	defer db.Close()
+	check(b, db.NewRaw("SELECT length(response_summary) FROM iceberg_idempotency_key_meta WHERE idempotency_key = ?", key).Scan(b.Context(), &size))
+	return size
+}
