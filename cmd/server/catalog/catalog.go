@@ -227,19 +227,6 @@ func (c *Catalog) getConfig(_ context.Context, in generated.GetConfigInput) (*ge
 	return config, nil
 }
 
-// reportMetrics accepts a metrics report of any type. Only the namespace of the table must exist,
-// because a client that creates a table from a query reports before the commit.
-func (c *Catalog) reportMetrics(ctx context.Context, in generated.ReportMetricsInput) error {
-	if _, err := c.pathIdentifier(ctx, in.Table); err != nil {
-		return err
-	}
-	if c.config.OnReport != nil {
-		c.config.OnReport(ctx, in.Body.ReportType)
-	}
-	_, _, err := c.loadNamespace(ctx)
-	return err
-}
-
 // CheckDatabase returns an error if the database cannot be reached or lacks migrations.
 func (c *Catalog) CheckDatabase(ctx context.Context) error {
 	return database.CheckMigrations(ctx, c.config.DB)

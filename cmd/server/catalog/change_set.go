@@ -27,6 +27,8 @@ type change struct {
 	claims *claims.Plan
 	// expired has the metadata files that the table does not need any more.
 	expired []string
+	// endsStaging is true if a commit creates the table.
+	endsStaging bool
 }
 
 // isPlainSwap reports whether an existing entry gets a new version, and keeps its folders.

@@ -8,6 +8,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/staged"
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
@@ -139,6 +140,9 @@ func (c *Catalog) storeChange(ctx context.Context, tx *database.Tx, ch change, i
 	}
 	if stored && err == nil && ch.claims != nil {
 		err = c.claims.Store(ctx, tx, ch.claims, ch.next)
+	}
+	if stored && err == nil && ch.endsStaging {
+		err = staged.Remove(ctx, tx, ch.claims.Namespace, ch.id.Name, c.config.Now())
 	}
 	if stored && !ch.file.IsWritten {
 		c.cacheWritten(ctx, ch.next, ch.file.Content)

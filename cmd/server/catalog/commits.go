@@ -105,7 +105,9 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 	if err != nil {
 		return nil, change{}, err
 	}
-	return result, c.prepareInsert(p), nil
+	ch := c.prepareInsert(p)
+	ch.endsStaging = true
+	return result, ch, nil
 }
 
 // applyToTable applies a commit to an existing table.

@@ -9,6 +9,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/staged"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
@@ -102,9 +103,18 @@ func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *a
 // On a local disk it creates the folder for metadata, because clients write manifests there before they commit.
 func (c *Catalog) stageTable(ctx context.Context, tx *database.Tx, p *claims.Plan) error {
 	folder := cmp.Or(p.File.Content.Property("write.metadata.path"), strings.TrimRight(p.File.Location, "/")+"/metadata")
-	if err := c.files.MakeFolder(ctx, folder); err != nil || !c.claims.NeedsStagedClaims(p) {
+	if err := c.files.MakeFolder(ctx, folder); err != nil {
 		return err
 	}
+	if c.claims.NeedsStagedClaims(p) {
+		if err := c.claimStagedFolders(ctx, tx, p); err != nil {
+			return err
+		}
+	}
+	return staged.Add(ctx, tx, p.Namespace, p.ID.Name, c.config.Now())
+}
+
+func (c *Catalog) claimStagedFolders(ctx context.Context, tx *database.Tx, p *claims.Plan) error {
 	if err := c.claims.Lock(ctx, tx, p); err != nil {
 		return err
 	}

@@ -13,6 +13,7 @@
 //   - iceberg_deletions: the files to delete. A transaction that makes files useless also schedules their
 //     deletion.
 //   - iceberg_purges: the purges that have begun. The registration of such a table checks its files.
+//   - iceberg_staged_names: the staged tables, for which clients may report metrics.
 //
 // All databases compare and sort names by their bytes.
 //

@@ -1,0 +1,83 @@
+// Package staged stores the names of the tables that are staged and not committed yet. It reserves no name.
+package staged
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
+)
+
+const (
+	// lifetime is the time after which the job that has staged a table has probably failed.
+	lifetime = 24 * time.Hour
+	// maxRemoved limits the rows that one request removes.
+	maxRemoved = 16
+	// isCurrent is the condition for the rows of a name that have not expired.
+	isCurrent = "name_hash = ? AND expires_at > ?"
+)
+
+// row is one staging of a name. Several clients can stage the same name.
+type row struct {
+	bun.BaseModel `bun:"table:iceberg_staged_names"`
+
+	ID        string `bun:"id,pk"`
+	NameHash  string `bun:"name_hash"`
+	ExpiresAt int64  `bun:"expires_at"` // in milliseconds since 1970
+}
+
+func hashOf(n *database.Namespace, name string) string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(n.ID+"/"+name)))
+}
+
+// Add stores the name of a staged table. It also removes expired names.
+func Add(ctx context.Context, tx *database.Tx, n *database.Namespace, name string, now time.Time) error {
+	db, err := rawtx.Begin(tx)
+	if err != nil {
+		return err
+	}
+	added := &row{ID: uuid.NewString(), NameHash: hashOf(n, name), ExpiresAt: now.Add(lifetime).UnixMilli()}
+	if _, err := db.NewInsert().Model(added).Exec(ctx); err != nil {
+		return rawtx.WrapError(tx, "store the name of a staged table", err)
+	}
+	return removeWhere(ctx, tx, "expires_at <= ?", now.UnixMilli())
+}
+
+// Remove removes the name of a table that the transaction creates.
+func Remove(ctx context.Context, tx *database.Tx, n *database.Namespace, name string, now time.Time) error {
+	return removeWhere(ctx, tx, isCurrent, hashOf(n, name), now.UnixMilli())
+}
+
+// Exists reports whether a table with a name is staged.
+func Exists(ctx context.Context, db bun.IDB, n *database.Namespace, name string, now time.Time) (bool, error) {
+	exists, err := db.NewSelect().Model((*row)(nil)).Where(isCurrent, hashOf(n, name), now.UnixMilli()).Exists(ctx)
+	if err != nil {
+		return false, fmt.Errorf("look for a staged table: %w: %w", database.ErrUnreachable, err)
+	}
+	return exists, nil
+}
+
+// removeWhere deletes by the primary key, because MySQL may lock a range of any other index.
+func removeWhere(ctx context.Context, tx *database.Tx, condition string, args ...any) error {
+	db, err := rawtx.Begin(tx)
+	if err != nil {
+		return err
+	}
+	var ids []string
+	if err := db.NewSelect().Model((*row)(nil)).Column("id").Where(condition, args...).Limit(maxRemoved).Scan(ctx, &ids); err != nil {
+		return rawtx.WrapError(tx, "read the names of staged tables", err)
+	}
+	for _, id := range slices.Sorted(slices.Values(ids)) { // the common order prevents deadlocks
+		if _, err := db.NewDelete().Table("iceberg_staged_names").Where("id = ?", id).Exec(ctx); err != nil {
+			return rawtx.WrapError(tx, "remove the name of a staged table", err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,42 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"github.com/onceberg/onceberg/cmd/server/catalog/database"
+	"github.com/onceberg/onceberg/cmd/server/catalog/internal/staged"
+	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// reportMetrics accepts a metrics report of any type.
+func (c *Catalog) reportMetrics(ctx context.Context, in generated.ReportMetricsInput) error {
+	if err := c.checkReportedTable(ctx, in.Table); err != nil {
+		return err
+	}
+	if c.config.OnReport != nil {
+		c.config.OnReport(ctx, in.Body.ReportType)
+	}
+	return nil
+}
+
+// checkReportedTable returns a 404 unless a table exists or is staged. A client that creates a table from a query
+// reports before the commit.
+func (c *Catalog) checkReportedTable(ctx context.Context, name string) error {
+	id, _, err := c.loadEntry(ctx, name, database.Table)
+	if refusal, ok := errors.AsType[*runtime.Error](err); !ok || refusal.Status != http.StatusNotFound {
+		return err
+	}
+	_, n, err := c.loadNamespace(ctx)
+	if err != nil {
+		return err
+	}
+	isStaged, err := staged.Exists(ctx, c.config.DB, n, id.Name, c.config.Now())
+	if isStaged || err != nil {
+		return responseError(err)
+	}
+	_, _, err = c.loadEntry(ctx, name, database.Table) // the client may have committed since the first read
+	return err
+}
