@@ -194,11 +194,16 @@ func (p *TCPProxy) serve(client net.Conn) {
 			return lost.Load() == nil
 		})
 	}()
+	isFirst := true
 	forward(server, client, func(request []byte) bool {
-		if responded.Swap(false) {
+		followsResponse := responded.Swap(false)
+		if followsResponse {
 			p.roundTrips.Add(1)
+		}
+		if followsResponse || isFirst { // one quick response would make a client take the server for a near one
 			<-time.After(time.Duration(p.delay.Load()))
 		}
+		isFirst = false
 		f := p.takeFault(client, request)
 		if f != nil && f.loseResponse {
 			lost.Store(f)
