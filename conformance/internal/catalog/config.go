@@ -112,10 +112,11 @@ func (p *routeProbe) missingOperations(s *runner.Session) []string {
 
 // refusesWholly reports whether a response has the error type that the spec shows for an operation that the server lacks.
 func refusesWholly(got rest.Response) bool {
-	return cmp.Or(got.Field("error", "type"), got.Field("type")) == "UnsupportedOperationException"
+	return got.ErrorType() == "UnsupportedOperationException"
 }
 
 func (p *routeProbe) probe(s *runner.Session) {
+	s.MayRepeatAll = true
 	send := func(q rest.Request) rest.Response {
 		got := s.Send(q, rest.SendOptions{})
 		p.err = cmp.Or(p.err, s.Conclude(got.Err))

@@ -49,8 +49,9 @@ func (r *caseRun) probeOperation(operationID string) probe {
 }
 
 func (r *caseRun) runProbe(operationID string, number int) (p probe) {
-	r.WithChild(fmt.Sprint(operationID, number), func(child *runner.Session) {
+	r.WithSharedChild(fmt.Sprint(operationID, number), func(child *runner.Session) {
 		run := &caseRun{Session: child, probes: r.probes, caseID: "probe", operation: generated.FindOperation(operationID)}
+		p = probe{}
 		p.sendWithoutKey(run)
 		p.err = child.Conclude(p.err)
 		switch {
@@ -159,7 +160,7 @@ func (r *caseRun) runDefinition(d *definition) error {
 		p := r.probeOperation(r.operation.ID)
 		if p.partialEffect != "" && d.ID == "partial-effect" {
 			r.Calls = p.calls
-			return runner.Failf("%s", p.partialEffect)
+			return runner.Failf("%s", p.partialEffect).About(rest.LastResponse(p.calls))
 		}
 		isBroken := p.problem() != "" && !isTransient(p.err)
 		if isBroken && slices.Contains(crossedDefinitions, d) {
@@ -176,7 +177,7 @@ func (r *caseRun) runDefinition(d *definition) error {
 	if len(r.Calls) == 0 && runner.NewResult("", err).Status == runner.Fail {
 		r.SendOnce(r.Client.ConfigRequest(), rest.SendOptions{}) // the finding is about the configuration, and needs a request
 	}
-	return err
+	return runner.MarkByDefault(err, rest.LastResponse(r.Calls))
 }
 
 // testPartialEffect sends an invalid request without a key, and checks that it changes nothing.

@@ -12,6 +12,8 @@
 //     can run beside new ones. Further rows have the earlier locations; see [Tx.AddEarlierLocation].
 //   - iceberg_deletions: the files to delete. A transaction that makes files useless also schedules their
 //     deletion.
+//   - iceberg_purges: the purges that have begun. The registration of such a table checks its files.
+//   - iceberg_staged_names: the staged tables, for which clients may report metrics.
 //
 // All databases compare and sort names by their bytes.
 //
