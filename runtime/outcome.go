@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/metadata/compression"
 	"github.com/onceberg/onceberg/internal/secretname"
 	"github.com/onceberg/onceberg/store"
 )
@@ -78,7 +79,7 @@ func setBody(o *store.Outcome, body []byte) {
 	o.Kind = store.KindBody
 	o.Payload = slices.Clone(body)
 	if len(body) >= minCompressedBody {
-		if compressed := compress(body); len(compressed) < len(body) {
+		if compressed := compression.Zstd(body); len(compressed) < len(body) {
 			o.Kind = store.KindZstd
 			o.Payload = compressed
 		}
@@ -89,7 +90,7 @@ func setBody(o *store.Outcome, body []byte) {
 			o.Header.Del("Content-Type")
 		} else {
 			o.Kind = store.KindZstd
-			o.Payload = compress(body)
+			o.Payload = compression.Zstd(body)
 		}
 	}
 }

@@ -31,7 +31,7 @@ var (
 func TestDependencies(t *testing.T) {
 	t.Parallel()
 	const (
-		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/iceberg internal/jsonread internal/keytime internal/logkey internal/rollback internal/secretname internal/wait store"
+		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/iceberg internal/jsonread internal/keytime internal/logkey internal/metadata/compression internal/rollback internal/secretname internal/wait store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect internal/rollback"
 		engine    = "commitcheck internal/isotime internal/metadata/... internal/paging internal/rollback internal/work "

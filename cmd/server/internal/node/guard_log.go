@@ -1,0 +1,20 @@
+package node
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+)
+
+// withoutSeparatorWarning drops the guard's advice for authors of Config.Authorize. An operator cannot act on it, and
+// the catalog's rules already split a namespace with the same code as its handlers.
+type withoutSeparatorWarning struct{ slog.Handler }
+
+// Handle implements slog.Handler.
+func (h withoutSeparatorWarning) Handle(ctx context.Context, record slog.Record) error {
+	if record.Message == iceberg.SeparatorWarning {
+		return nil
+	}
+	return h.Handler.Handle(ctx, record)
+}
