@@ -8,7 +8,19 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
+const moreGoNames = "x-onceberg-go-names: true"
+
+func analysisOf(t *testing.T, spec string, c generator.Config) *generator.Analysis {
+	t.Helper()
+	a, err := generator.Analyze([]byte(spec), c)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return a
+}
+
 // TestCollisions generates each spec twice: the word CURE is first removed, and then replaced by an x-go-name.
+// The second run also has the setting that the warning names.
 func TestCollisions(t *testing.T) {
 	t.Parallel()
 	withPing := func(item string) string {
@@ -80,7 +92,21 @@ func TestCollisions(t *testing.T) {
 					for _, warning := range []string{c.warning, "x-go-name"} {
 						expectCode(t, strings.Replace(c.spec, " CURE", "", 1), config, c.before, warning)
 					}
-					expectCode(t, strings.Replace(c.spec, " CURE", ", x-go-name: "+c.cure, 1), config, c.after)
+					cured := strings.Replace(c.spec, " CURE", ", x-go-name: "+c.cure, 1)
+					warning := analysisOf(t, strings.Replace(c.spec, " CURE", "", 1), config).Warnings[0]
+					chosen := config
+					chosen.GoNames = config.GoNames || strings.Contains(warning, `"go-names: true"`)
+					switch {
+					case strings.HasSuffix(name, "properties"), strings.HasPrefix(name, "parameters") && config.GoNames:
+					case config.GoNames:
+						expectCode(t, cured, config, c.before, c.warning)
+					default:
+						expectCode(t, cured, config, c.before, "x-go-name", "x-go-name") // one warning says that it is ignored
+					}
+					if strings.Contains(warning, moreGoNames) {
+						cured += "\n" + moreGoNames
+					}
+					expectCode(t, cured, chosen, c.after)
 				}
 			})
 		}
@@ -97,9 +123,36 @@ func TestNamesWithoutFieldsDoNotCollide(t *testing.T) {
 	}
 }
 
-func TestSharedParameterKeepsItsNameWithoutCollision(t *testing.T) {
+// Settings and the hashes of stored requests contain the ID of an operation.
+func TestGoNameIsNoOperationID(t *testing.T) {
 	t.Parallel()
-	const item = "{parameters: [{name: tag, in: query, x-go-name: Label}], put: {}, get: {parameters: [{name: Tag, in: header}]}}"
-	spec := strings.Replace(specWith("A: {type: string}"), "{get: {operationId: ping}}", item, 1)
-	expectCode(t, spec, defaultConfig(), "GetPingInput struct { Label *string|PutPingInput struct { Tag *string")
+	const first = "{get: {operationId: addNote, x-go-name: Annotate}, put: {operationId: add_note}}"
+	const second = "{get: {operationId: addNote}, put: {operationId: add_note, x-go-name: Annotate}}"
+	config := defaultConfig()
+	config.GoNames = true
+	for _, c := range []struct{ item, setting, want string }{
+		{first, "", "addNote putPing"},
+		{second, "", "addNote putPing"},
+		{first, moreGoNames, "getPing add_note"},
+		{second, moreGoNames, "addNote putPing"},
+		{"{get: {operationId: a, x-go-name: B}, put: {x-go-name: C}}", moreGoNames, "a putPing"},
+	} {
+		spec := strings.Replace(specWith("A: {type: string}"), "{get: {operationId: ping}}", c.item, 1) + "\n" + c.setting
+		ids := map[string]string{}
+		for _, op := range analysisOf(t, spec, config).Plan.Operations {
+			if op.Path == "/ping" {
+				ids[op.Method] = op.ID
+			}
+		}
+		if got := ids["GET"] + " " + ids["PUT"]; got != c.want {
+			t.Errorf("%s with %q: got the IDs %s, want %s", c.item, c.setting, got, c.want)
+		}
+	}
+}
+
+func TestTakenGoNameOfOperation(t *testing.T) {
+	t.Parallel()
+	const item = "{get: {operationId: read, x-go-name: Write}, put: {operationId: write}}"
+	spec := strings.Replace(specWith("A: {type: string}"), "{get: {operationId: ping}}", item, 1) + "\n" + moreGoNames
+	expectCode(t, spec, defaultConfig(), "GET /ping Read func|PUT /ping Write func", "another operation has the Go name Write")
 }

@@ -51,7 +51,7 @@ type Config struct {
 	Models int `yaml:"models"`
 	// ValidateRequests makes the handlers enforce enum, const, pattern, lengths, ranges and formats.
 	ValidateRequests bool `yaml:"validate"`
-	// GoNames applies each x-go-name of the spec. Otherwise x-go-name applies only to names that collide, and to constants.
+	// GoNames applies the x-go-name of schemas, properties and parameters. Otherwise x-go-name only names properties that would collide.
 	GoNames bool `yaml:"go-names"`
 
 	// Renames maps names of component schemas to their Go names.

@@ -155,7 +155,7 @@ func (a *Analysis) repair() (err error) {
 	if err != nil {
 		return err
 	}
-	collision.ResolveParameters(a.Repaired, a.Read, cmp.Or(c.Header, plan.DefaultHeader), c.Models == 2)
+	collision.WarnAboutParameters(a.Repaired, cmp.Or(c.Header, plan.DefaultHeader), c.Models == 2)
 	a.notes = notes.Take(a.Repaired)
 	return nil
 }

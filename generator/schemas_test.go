@@ -108,7 +108,7 @@ func TestSchemasWithGoTypes(t *testing.T) {
 			t.Parallel()
 			var warnings []string
 			if strings.Contains(c[1], "x-go-name") {
-				warnings = []string{"x-go-name applies only to names that collide"}
+				warnings = []string{"x-go-name applies only to properties that collide"}
 			}
 			if strings.HasPrefix(name, "colliding") || name == "a constant and a component" {
 				warnings = []string{"want the Go name"}

@@ -8,16 +8,43 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
 // nameOperations gives each operation an operationId with a Go name of its own. It returns a warning for each operationId that
-// it replaces.
+// it replaces. Operations that x-go-name renames come last, so that they cannot take the ID of another operation.
 func (d *Document) nameOperations() []*Error {
-	d.applyOperationGoNames()
-	owners := map[string]Pointer{} // by Go name
+	var plain, renamed []Pointer
 	for p, op := range d.Operations() {
-		id := op.Get("operationId").Str()
+		if d.hasOtherGoName(p, op) {
+			renamed = append(renamed, p)
+		} else {
+			plain = append(plain, p)
+		}
+	}
+
+	owners := map[string]Pointer{}
+	warnings := d.assignIDs(plain, owners)
+	d.assignIDs(renamed, owners) // the application has chosen their Go names, so it needs no warning
+	return warnings
+}
+
+// hasOtherGoName reports whether an x-go-name applies to an operation, and differs from its usual Go name.
+func (d *Document) hasOtherGoName(p Pointer, op *Node) bool {
+	stated := op.Get("x-go-name").Str()
+	if stated == "" || !d.Root.Get(extension.MoreGoNames).True() {
+		return false
+	}
+	name := oapi.TypeName(stated)
+	id := cmp.Or(op.Get("operationId").Str(), deriveID(p.Last(), p.Tokens()[1]))
+	return token.IsExported(name) && name != oapi.TypeName(id)
+}
+
+// assignIDs is nameOperations for some operations. It adds them to owners, which has the operation of each Go name.
+func (d *Document) assignIDs(operations []Pointer, owners map[string]Pointer) []*Error {
+	for _, p := range operations {
+		id := d.Lookup(p).Get("operationId").Str()
 		name := oapi.TypeName(id)
 		hasGoName := id != "" && token.IsExported(name) && !strings.ContainsFunc(id, unicode.IsControl)
 		if hasGoName && owners[name] == "" {
@@ -26,7 +53,8 @@ func (d *Document) nameOperations() []*Error {
 	}
 
 	var warnings []*Error
-	for p, op := range d.Operations() {
+	for _, p := range operations {
+		op := d.Lookup(p)
 		old := op.Get("operationId")
 		owner := owners[oapi.TypeName(old.Str())]
 		if owner == p {
@@ -62,32 +90,12 @@ func (d *Document) nameOperations() []*Error {
 }
 
 const renamedOperation = "%s; the code and the configuration call this operation %s; " +
-	"to choose the names, give the newer operation another name with x-go-name"
+	"to choose the names, give the newer operation another name with x-go-name, and " + extension.MoreGoNamesAdvice
 
 // describeCollision says that the operation at owner has the Go name of an operationId.
 func describeCollision(subject, id string, owner Pointer) string {
 	route := strings.ToUpper(owner.Last()) + " " + owner.Tokens()[1]
 	return fmt.Sprintf("%s %q has the same Go name as that of %s, which has got the name", subject, id, route)
-}
-
-// applyOperationGoNames replaces each operationId that collides, or has no Go name, by the operation's x-go-name.
-// The names of the operation's types come from its operationId, so the other operation keeps these too.
-func (d *Document) applyOperationGoNames() {
-	goName := func(p Pointer, op *Node) string {
-		return oapi.TypeName(cmp.Or(op.Get("operationId").Str(), deriveID(p.Last(), p.Tokens()[1])))
-	}
-	count := map[string]int{}
-	for p, op := range d.Operations() {
-		count[goName(p, op)]++
-	}
-	for p, op := range d.Operations() {
-		own := goName(p, op)
-		stated := op.Get("x-go-name")
-		needsName := count[own] > 1 || !token.IsExported(own)
-		if needsName && stated.Str() != "" && oapi.TypeName(stated.Text) != own {
-			op.Set("operationId", stated.Clone())
-		}
-	}
 }
 
 func isReadableString(n *Node) bool { return n.Kind == String && n.fault == nil }

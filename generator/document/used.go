@@ -1,6 +1,10 @@
 package document
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/onceberg/onceberg/generator/internal/extension"
+)
 
 // unusedFields are the fields for which the generator writes no code, by the type of their object.
 var unusedFields = map[string][]string{
@@ -37,11 +41,13 @@ func (d *Document) RemoveUnusedFields() {
 			return
 		}
 		n.Fields = slices.DeleteFunc(n.Fields, func(f Field) bool {
-			appearsInCode := f.Name == "description" || f.Name == "summary" || f.Name == "x-go-name"
+			appearsInCode := f.Name == "description" || f.Name == "summary" || affectsGoNames(f.Name)
 			return fieldType(object, f.Name) == "" && !appearsInCode
 		})
 	})
 }
+
+func affectsGoNames(field string) bool { return field == "x-go-name" || field == extension.MoreGoNames }
 
 // UsedComponents returns the components that the paths refer to, directly or through other components. It ignores the
 // references in the objects for which skip returns true. skip is optional.

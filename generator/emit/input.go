@@ -1,7 +1,6 @@
 package emit
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -49,29 +48,17 @@ func removeUntypedInputs(d *document.Document, p *plan.Plan) {
 	}
 }
 
-// parameterFields returns a field with a name of its own for each parameter. renamed is extension.ParameterNames, or nil.
-func parameterFields(op plan.Operation, parameters []codegen.ParameterDefinition, bodies []field, renamed *document.Node) []field {
+// parameterFields returns a field with a name of its own for each parameter.
+func parameterFields(op plan.Operation, parameters []codegen.ParameterDefinition, bodies []field) []field {
 	var fields []field
 	for _, p := range parameters {
 		f := parameterField(p, op.Parameters[parameterKey(p)])
-		f.Name = cmp.Or(renamed.Get(parameterKey(p)).Str(), f.Name)
 		for slices.ContainsFunc(slices.Concat(fields, bodies), func(other field) bool { return other.Name == f.Name }) {
 			f.Name += capitalize(p.In) // such as IdQuery, if the path has an id too
 		}
 		fields = append(fields, f)
 	}
 	return fields
-}
-
-// addEarlierFields keeps the fields that the parameters have without x-go-name, if their names are free. Release 0.7 has
-// ignored x-go-name in a collision of parameters, so programs may use these fields.
-func (o *operation) addEarlierFields(earlier []field) {
-	for i, f := range earlier {
-		if !o.hasField(f.Name) {
-			f.Description = "Deprecated: Use " + o.Input[i].Name + "."
-			o.Input = append(o.Input, f)
-		}
-	}
 }
 
 // parameterField returns the field of the input struct for a parameter. Its tag names the parameter, and has an

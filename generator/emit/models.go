@@ -52,8 +52,8 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 				slices.SortFunc(list, func(a, b codegen.ParameterDefinition) int { return strings.Compare(a.ParamName, b.ParamName) })
 			}
 		}
-		node := d.Root.At("paths", op.Path, strings.ToLower(op.Method))
-		operations[i] = newOperation(p.Operations[i], op, node)
+		defaultResponse := d.Root.At("paths", op.Path, strings.ToLower(op.Method), "responses", "default")
+		operations[i] = newOperation(p.Operations[i], op, defaultResponse.IsErrorResponse())
 		operations[i].Successes = successesOf(d, p.Operations[i], op)
 		operations[i].ErrorFuncs = errorFuncs(op, typedErrors[p.Operations[i].ID], taken)
 	})

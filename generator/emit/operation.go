@@ -10,8 +10,6 @@ import (
 
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
 
-	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
@@ -43,8 +41,8 @@ type operation struct {
 }
 
 // newOperation adds the names and types of the Go code to an operation of the plan. op is the same operation,
-// as oapi-codegen describes it, and node is its part of the spec.
-func newOperation(p plan.Operation, op codegen.OperationDefinition, node *document.Node) operation {
+// as oapi-codegen describes it.
+func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsError bool) operation {
 	description, _, _ := strings.Cut(strings.TrimSpace(op.Spec.Description), "\n")
 	o := operation{
 		Operation: p, GoName: op.OperationId,
@@ -59,12 +57,10 @@ func newOperation(p plan.Operation, op codegen.OperationDefinition, node *docume
 	}
 	bodies := bodyFields(groups, p.BodyRequired)
 	parameters := slices.Concat(op.PathParams, op.QueryParams, op.HeaderParams, op.CookieParams)
-	o.Input = append(parameterFields(p, parameters, bodies, node.Get(extension.ParameterNames)), bodies...)
-	o.addEarlierFields(parameterFields(p, parameters, bodies, nil))
+	o.Input = append(parameterFields(p, parameters, bodies), bodies...)
 	o.addJSONBody(op.Bodies)
 	o.addFiniteChecks(parameters)
 
-	defaultIsError := node.At("responses", "default").IsErrorResponse()
 	for _, response := range op.Responses {
 		isDefaultError := defaultIsError && response.StatusCode == "default"
 		hasErrorStatus := response.StatusCode >= "4" && response.StatusCode < "6"

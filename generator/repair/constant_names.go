@@ -6,6 +6,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/collision"
+	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/internal/notes"
 	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
@@ -45,5 +46,6 @@ func (r *repairer) warnAboutConstants() {
 			claims = append(claims, collision.Claim{At: at, Label: "the schema " + name, Wanted: goName, IsGranted: true})
 		}
 	}
-	collision.WarnWithCure(r.Document, claims, `give the newer value another name with "x-go-name: {VALUE: Name}" beside its enum`)
+	const cure = `give the newer value another name with "x-go-name: {VALUE: Name}" beside its enum, and ` + extension.MoreGoNamesAdvice
+	collision.WarnWithCure(r.Document, claims, cure)
 }

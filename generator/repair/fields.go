@@ -54,7 +54,7 @@ func reservedFieldNames(n *document.Node) []string {
 	return names
 }
 
-// nameParameters gives a Go name to each parameter that has none, and applies x-go-name. Package collision handles collisions.
+// nameParameters gives a Go name to each parameter that has none, and applies x-go-name. Package emit resolves collisions.
 func (r *repairer) nameParameters() {
 	r.WalkStructure(func(p document.Pointer, n *document.Node) {
 		hasType := n.Has("schema") || n.Has("content")

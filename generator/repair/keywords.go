@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
@@ -12,12 +13,15 @@ import (
 // removeExtensions removes all extensions, after it has recorded the values of x-go-name. It also replaces the schemas true and
 // false by empty schemas.
 func (r *repairer) removeExtensions() {
+	namesConstants := r.Root.Get(extension.MoreGoNames).True()
 	r.goNames = map[origin.Position]*document.Node{}
 	r.WalkStructure(func(p document.Pointer, n *document.Node) {
 		if name := n.Get("x-go-name"); name.Str() != "" {
 			r.goNames[origin.Of(n)] = name
 		}
-		r.recordConstantNames(n)
+		if namesConstants {
+			r.recordConstantNames(n)
+		}
 		n.Fields = slices.DeleteFunc(n.Fields, func(f document.Field) bool { return strings.HasPrefix(f.Name, "x-") })
 		if n.Kind == document.Bool && p.Last() != "additionalProperties" {
 			n.Kind = document.Object

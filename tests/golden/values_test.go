@@ -7,11 +7,11 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// TestValues runs each file in testdata/values against the code for the golden case with its name.
+// TestValues runs each file in testdata/values against the code for the golden case with its name. Each x-go-name applies.
 func TestValues(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
-	for _, name := range []string{"ranked-variants", "literal-discriminators", "json-spellings", "finite-numbers"} {
+	for _, name := range []string{"ranked-variants", "literal-discriminators", "json-spellings", "finite-numbers", "ignored-go-names"} {
 		for _, models := range []int{1, 2} {
 			dir := fmt.Sprint(name, models)
 			c := specConfig("openapi.yaml")
@@ -19,7 +19,9 @@ func TestValues(t *testing.T) {
 			c.Models = models
 			c.ValidateRequests = models == 2
 			c.Out = m.path(dir)
-			if _, err := generator.Generate(read(t, "cases/"+name+"/openapi.yaml"), c); err != nil {
+			c.GoNames = true
+			spec := append(read(t, "cases/"+name+"/openapi.yaml"), "x-onceberg-go-names: true\n"...)
+			if _, err := generator.Generate(spec, c); err != nil {
 				t.Fatal(err)
 			}
 			for _, file := range []string{"post_test.go", name + "_test.go"} {

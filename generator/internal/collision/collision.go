@@ -21,9 +21,11 @@ type Claim struct {
 	IsGranted bool
 }
 
+const usualCure = "give the newer one another name with x-go-name"
+
 // Warn adds a note for each Go name that has several claims.
 func Warn(d *document.Document, claims []Claim) {
-	WarnWithCure(d, claims, "give the newer one another name with x-go-name")
+	WarnWithCure(d, claims, usualCure)
 }
 
 // WarnWithCure is like Warn, with other advice at the end of the message.

@@ -41,8 +41,8 @@ func OperationNames(d *document.Document, idiomatic bool) map[string]string {
 	return names
 }
 
-// ResolveOperations handles operations such as getUserId and getUserID, whose names collide only with Go's initialisms.
-// Package document has resolved the other collisions. The values of x-go-name come from original.
+// ResolveOperations applies the x-go-name that operations have in original. It warns about operations such as getUserId and
+// getUserID, whose names collide only with Go's initialisms. Package document warns about the other collisions.
 func ResolveOperations(d, original *document.Document, idiomatic bool) {
 	usualName := func(op *document.Node) string {
 		if idiomatic {
@@ -58,16 +58,20 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) {
 	for at, op := range d.Operations() {
 		value := original.Lookup(at).Get("x-go-name")
 		stated := StatedName(value)
-		collides := idiomatic && count[strings.ToLower(usualName(op))] > 1
-		switch {
-		case stated == "":
-		case stated == oapi.TypeName(op.Get("operationId").Str()), stated == usualName(op):
-			notes.MarkApplied(d, value)
-		case collides && count[strings.ToLower(stated)] == 0:
-			count[strings.ToLower(stated)]++
-			op.Set(extension.GoName, document.NewString(stated))
-			notes.MarkApplied(d, value)
+		if stated == "" || !original.Root.Get(extension.MoreGoNames).True() {
+			continue
 		}
+		notes.MarkApplied(d, value)
+		rivals := count[strings.ToLower(stated)]
+		if strings.EqualFold(stated, usualName(op)) {
+			rivals--
+		}
+		if rivals > 0 {
+			notes.Warn(d, at, "another operation has the Go name %s; choose another x-go-name", stated)
+			continue
+		}
+		count[strings.ToLower(stated)]++
+		op.Set(extension.GoName, document.NewString(stated))
 	}
 
 	var claims []Claim
@@ -77,5 +81,5 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) {
 		wanted := cmp.Or(op.Get(extension.GoName).Str(), usualName(op))
 		claims = append(claims, Claim{at, fmt.Sprintf("the operation %q", id), wanted, names[id] == wanted})
 	}
-	Warn(d, claims)
+	WarnWithCure(d, claims, usualCure+", and "+extension.MoreGoNamesAdvice)
 }

@@ -7,8 +7,6 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/extension"
-	"github.com/onceberg/onceberg/generator/internal/notes"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
@@ -23,36 +21,21 @@ func (p parameter) key() string { return p.in + " " + p.name }
 
 func (p parameter) goName() string { return oapi.TypeName(cmp.Or(p.Get("x-go-name").Str(), p.name)) }
 
-// ResolveParameters applies x-go-name to the parameters that collide within an operation, and warns about the remaining
-// collisions. A shared parameter keeps its name in the other operations. The header with the idempotency key has no field.
-func ResolveParameters(d, original *document.Document, keyHeader string, idiomatic bool) {
-	for at, op := range d.Operations() {
-		stated := map[string]*document.Node{}
-		for _, p := range listParameters(original, at) {
-			stated[p.key()] = p.Get("x-go-name")
-		}
+// WarnAboutParameters warns about the parameters that collide within an operation. The header with the idempotency key has no field.
+// Their x-go-name needs the setting go-names, because it would otherwise give a field of an existing project to another parameter.
+func WarnAboutParameters(d *document.Document, keyHeader string, idiomatic bool) {
+	for at := range d.Operations() {
 		parameters := slices.DeleteFunc(listParameters(d, at), func(p parameter) bool { return d.IsHeader(p.Node, keyHeader) })
 		sortLikeFields(parameters, at.Tokens()[1], idiomatic)
-		count := map[string]int{}
-		for _, p := range parameters {
-			count[p.goName()]++
-		}
 
 		var claims []Claim
-		renamed := document.NewObject()
 		taken := map[string]bool{}
 		for _, p := range parameters {
 			wanted := p.goName()
-			if name := StatedName(stated[p.key()]); name != "" && count[wanted] > 1 {
-				wanted = name
-				renamed.Set(p.key(), document.NewString(name))
-				op.Set(extension.ParameterNames, renamed)
-				notes.MarkApplied(d, stated[p.key()])
-			}
 			claims = append(claims, Claim{p.at, fmt.Sprintf("the %s parameter %q", p.in, p.name), wanted, !taken[wanted]})
 			taken[wanted] = true
 		}
-		Warn(d, claims)
+		WarnWithCure(d, claims, usualCure+`, and set "go-names: true" in onceberg.yaml`)
 	}
 }
 

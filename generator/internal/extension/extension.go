@@ -22,13 +22,15 @@ const (
 	Literals = "x-onceberg-literals"
 )
 
-// The extensions of operations.
-const (
-	// GoName is the x-go-name that resolves a collision with another operation.
-	GoName = "x-onceberg-go-name"
-	// ParameterNames is an object with such names of parameters, by keys such as "query pageSize".
-	ParameterNames = "x-onceberg-parameter-names"
-)
+// GoName is the x-go-name of an operation, if it applies.
+const GoName = "x-onceberg-go-name"
+
+// MoreGoNames is set by the application, at the root of its spec. If it is true, x-go-name applies to operations and constants.
+// The setting go-names cannot serve for this, because it would rename them in the projects that already have that setting.
+const MoreGoNames = "x-onceberg-go-names"
+
+// MoreGoNamesAdvice is the part of a warning that asks for MoreGoNames.
+const MoreGoNamesAdvice = `set "` + MoreGoNames + `: true" at the top level of the spec`
 
 // Unsimplified marks the root of a spec whose schemas get the Go types that their spellings had in release 0.6.
 const Unsimplified = "x-onceberg-unsimplified"

@@ -1,4 +1,4 @@
-# Names that want one Go name. An x-go-name of a parameter must not remove the field that release 0.7 has declared.
+# Names that want one Go name.
 openapi: 3.1.0
 info: {title: T, version: "1"}
 paths:

@@ -1,0 +1,2 @@
+go-names: true
+models: 2
