@@ -35,20 +35,54 @@ func (c *Checker) CheckFiniteValues(p Parameter, shape string) {
 
 // CheckFiniteTexts is like CheckFiniteValues for a parameter that the function gets as a string or as a list of strings.
 func (c *Checker) CheckFiniteTexts(p Parameter, shape string) {
-	values := url.Values{}
-	isObject := c.shape(shape).notNull().types&JSONObject != 0
-	text := strings.TrimPrefix(strings.Join(p.appendTexts(nil, true), ","), ".") // the style label begins with a dot
-	words := strings.FieldsFunc(text, isOneOf(",;= "))
-	for i, word := range words {
-		if !isObject {
-			values.Add("", word)
-		} else if isValue := (len(words)-i)%2 == 1; isValue && i > 0 { // the style matrix may begin with the parameter's name
-			values.Add(words[i-1], word)
-		}
+	text := strings.Join(p.appendTexts(nil, true), ",")
+	var values url.Values
+	if c.shape(shape).notNull().types&JSONObject != 0 {
+		values = splitMembers(text, p.name)
+	} else {
+		values = url.Values{"": strings.FieldsFunc(text, isOneOf(",;=."))} // neither half of 1.5 is NaN
 	}
 	if err := checkFinite(values, "", c.shape(shape)); err != nil {
 		p.request.fail(p.invalid(err))
 	}
+}
+
+// splitMembers returns the members of an object in a path, a header or a cookie.
+func splitMembers(text, parameter string) url.Values {
+	separator := ","
+	switch hasCommas := strings.Contains(text, ","); {
+	case strings.HasPrefix(text, ";"+parameter+"=") && hasCommas: // the style matrix without explode
+		_, text, _ = strings.Cut(text, "=")
+	case strings.HasPrefix(text, "."): // the style label
+		text = text[1:]
+		if !hasCommas || isExploded(text) {
+			separator = "."
+		}
+	}
+
+	members := url.Values{}
+	if isExploded(text) {
+		for pair := range strings.FieldsFuncSeq(text, isOneOf(separator+";")) {
+			name, value, _ := strings.Cut(pair, "=")
+			members.Add(strings.TrimSpace(name), value)
+		}
+		return members
+	}
+	step := 2
+	if separator == "." { // a value may contain dots too, so each word may be a name
+		step = 1
+	}
+	words := strings.Split(text, separator)
+	for i := 1; i < len(words); i += step {
+		members.Add(strings.TrimSpace(words[i-1]), words[i])
+	}
+	return members
+}
+
+// isExploded reports whether the text of an object has the form a=1,b=2, and not a,1,b,2.
+func isExploded(text string) bool {
+	first, _, _ := strings.Cut(text, ",")
+	return strings.Contains(first, "=")
 }
 
 // CheckFiniteParts is like CheckFiniteValues for a body of the type multipart/form-data. It ignores other bodies, and

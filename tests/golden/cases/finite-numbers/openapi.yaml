@@ -21,6 +21,15 @@ paths:
         - {name: Pairs, in: header, schema: {$ref: "#/components/schemas/Flat"}}
         - {name: c, in: cookie, schema: {$ref: "#/components/schemas/Double"}}
       responses: {"204": {description: done}}
+  /styles/{list}/{exploded}/{joined}/{matrix}:
+    post:
+      operationId: styles
+      parameters:
+        - {name: list, in: path, required: true, style: label, explode: true, schema: {type: array, items: {$ref: "#/components/schemas/Double"}}}
+        - {name: exploded, in: path, required: true, style: label, explode: true, schema: {$ref: "#/components/schemas/Flat"}}
+        - {name: joined, in: path, required: true, style: label, schema: {$ref: "#/components/schemas/Flat"}}
+        - {name: matrix, in: path, required: true, style: matrix, schema: {$ref: "#/components/schemas/Flat"}}
+      responses: {"204": {description: done}}
   /flat:
     post:
       operationId: flat

@@ -10,6 +10,7 @@ func accept[T any](context.Context, T) error { return nil }
 
 func TestNaNAndInfinity(t *testing.T) {
 	api := API{Parameters: accept[ParametersInput], Flat: accept[FlatInput], Deep: accept[DeepInput], Parts: accept[PartsInput]}
+	api.Styles = accept[StylesInput]
 	const path = "/parameters/1/.1?"
 	const form = "Content-Type: application/x-www-form-urlencoded"
 	const parts = "Content-Type: multipart/form-data; boundary=b"
@@ -28,6 +29,15 @@ func TestNaNAndInfinity(t *testing.T) {
 		{path + "x=#&unknown=NaN"},
 		{path, "H: #"},
 		{path, "Pairs: name,NaN,x,#"},
+		{path, "Pairs: x,#,name,two words"},
+		{path, "Pairs: x,#,name,"},
+		{path, "Pairs: x,#,name,a=b"},
+		{"/styles/.1.#.2/.x=1/.x,1/;matrix=x,1"},
+		{"/styles/.1/.x=#.name=NaN/.x,1/;matrix=x,1"},
+		{"/styles/.1/.name=setup.inf.x=#/.x,1/;matrix=x,1"},
+		{"/styles/.1/.x=1/.x,#,name,x.inf/;matrix=x,1"},
+		{"/styles/.1/.x=1/.name.a.b.x.#/;matrix=x,1"},
+		{"/styles/.1/.x=1/.x,1/;matrix=x,#,name,NaN"},
 		{path, "Cookie: c=#"},
 		{"/flat", form, "x=#&name=NaN"},
 		{"/flat", form, "xs=1&xs=#"},
