@@ -19,6 +19,10 @@ import (
 // may use the same records.
 const summaryVersion = 1
 
+// reducedStagingVersion is the version for a staged table without its secrets. Release 0.7 must refuse that summary,
+// because its client would commit the table without properties such as encryption.key-id.
+const reducedStagingVersion = 2
+
 // replaySummary is stored in the record of a request instead of the response. The response
 // contains metadata, which can be megabytes; the summary contains the location of the
 // metadata file, and a copy of small metadata.
@@ -88,7 +92,7 @@ func (c *Catalog) Replay(ctx context.Context, req *runtime.Request, text []byte)
 	if err := json.Unmarshal(text, &s); err != nil {
 		return nil, fmt.Errorf("cannot read the summary: %w", err)
 	}
-	if s.Version != summaryVersion {
+	if s.Version != summaryVersion && s.Version != reducedStagingVersion {
 		return nil, fmt.Errorf("this release does not support version %d of summaries", s.Version)
 	}
 	body, err := c.rebuildResponse(ctx, req.Operation.ID, s)

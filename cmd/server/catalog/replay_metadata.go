@@ -29,10 +29,13 @@ func (s *replaySummary) keepMetadata(ctx context.Context, metadata []byte) {
 		return
 	}
 	s.LacksSecrets = !isWhole
-	if s.Location == "" {
-		s.Staged = stored
-	} else {
+	if s.Location != "" {
 		s.Copy = compression.Zstd(stored)
+		return
+	}
+	s.Staged = stored
+	if s.LacksSecrets {
+		s.Version = reducedStagingVersion
 	}
 }
 

@@ -33,6 +33,16 @@ func TestRecordsWithMetadata(t *testing.T) {
 			})
 			checkSameResponses(t, oldNode, []exchange{withSecret})
 
+			// The record lacks this property, and the old node cannot restore it. Its client must not commit the rest.
+			staged := send(t, newNode, exchange{
+				Request: "POST /v1/namespaces/new/tables", Key: uuid.Must(uuid.NewV7()).String(),
+				Body: `{"name":"encrypted","stage-create":true,"properties":{"format-version":"3","encryption.key-id":"k"},` + schema + `}`,
+			})
+			if got := send(t, oldNode, staged); got.Status != 500 {
+				t.Errorf("the old node replays a part of a staged table: %d %s", got.Status, got.Response)
+			}
+			checkSameResponses(t, newNode, []exchange{staged})
+
 			check(t, os.RemoveAll(warehouse+"/new"))
 			checkSameResponses(t, newNode, exchanges)
 		})
