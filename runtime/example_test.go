@@ -132,6 +132,30 @@ func ExampleSummarize() {
 	// 200 replayed {"config":{"s3.session-token":"token 2"},"metadata":{"location":"s3://bucket/t"}}
 }
 
+// A summary with the metadata of a small table lets the replay work without the metadata file.
+func ExampleMetadataForSummary() {
+	const metadata = `{"properties":{"owner":"sales","s3.secret-access-key":"s3cr3t"}}`
+	e, stop := serve(catalog.API{
+		CreateTable: func(ctx context.Context, _ catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
+			stored, _ := runtime.MetadataForSummary(ctx, "s3://bucket/t/00000.metadata.json", []byte(metadata))
+			runtime.Summarize(ctx, stored)
+			return &catalog.LoadTableResult{Metadata: json.RawMessage(metadata)}, nil
+		},
+	}, runtime.Config{
+		Replay: func(_ context.Context, _ *runtime.Request, summary []byte) (any, error) {
+			return &catalog.LoadTableResult{Metadata: summary}, nil
+		},
+	})
+	defer stop()
+
+	for range 2 {
+		send(e, http.MethodPost, "/v1/namespaces/db/tables", "", `{"name":"t","schema":{"type":"struct","fields":[]}}`)
+	}
+	// Output:
+	// 200 {"metadata":{"properties":{"owner":"sales","s3.secret-access-key":"s3cr3t"}}}
+	// 200 replayed {"metadata":{"properties":{"owner":"sales"}}}
+}
+
 // A backend that stores the key with each change can find out whether a lost attempt was
 // applied.
 func ExampleConfig_reconcile() {

@@ -211,6 +211,18 @@ func TestTransactionWithoutRight(t *testing.T) {
 	}
 }
 
+// An operator cannot act on the guard's advice for authors of Config.Authorize.
+func TestSeparatorCausesNoWarning(t *testing.T) {
+	t.Parallel()
+	p := start(t, "--catalog.namespace-separator=%2E")
+	if status, body := testkit.Call(t, "GET", p.url+"/v1/config", ""); !strings.Contains(body, "%2E") {
+		t.Fatalf("%d %s", status, body)
+	}
+	if log := p.stderr.String(); strings.Contains(log, "NamespaceLevels") {
+		t.Error(log)
+	}
+}
+
 // TestRights checks rules with the configured namespace separator, and that a refusal does not
 // reveal whether a table exists.
 func TestRights(t *testing.T) {

@@ -16,7 +16,7 @@ const DefaultSeparator Separator = "\x1f"
 
 // SeparatorWarning is the guard's message for a server that checks rights and advertises another separator.
 const SeparatorWarning = "the server advertises a namespace-separator, so a namespace has several spellings; " +
-	"in Config.Authorize, use req.NamespaceLevels and req.ParentLevels in place of req.PathValue and req.Query (logged once)"
+	"if Config.Authorize reads one with req.PathValue or req.Query, use req.NamespaceLevels or req.ParentLevels instead (logged once)"
 
 // IsDefault reports whether s is a spelling of DefaultSeparator.
 func (s Separator) IsDefault() bool { return s == "" || s.decoded() == string(DefaultSeparator) }

@@ -40,21 +40,24 @@ var nameMembers = [...]string{"name", "namespace", "identifier", "source", "dest
 
 // findRepeatedName reads a value, and looks for an object that has one of nameMembers twice. Decoders differ in
 // the copy that they choose. encoding/json also takes "Source" for "source", and the handlers do not.
+// A copy of another JSON type is harmless, because no decoder can take it for the name. Only null can erase the name.
 func findRepeatedName(r *jsonread.Reader) *shapeError {
 	if r.Peek() == '[' {
 		return findInElements(r, findRepeatedName)
 	}
-	var isSeen [len(nameMembers)]bool
+	var seenTypes [len(nameMembers)]JSONType
 	return findInMembers(r, func(name []byte) *shapeError {
 		i := slices.IndexFunc(nameMembers[:], func(member string) bool { return jsonread.IsField(name, member) })
 		if i < 0 {
 			r.Value()
 			return nil
 		}
-		if isSeen[i] {
+		found := nextType(r)
+		erasesName := found == JSONNull && seenTypes[i] != 0
+		if seenTypes[i]&found != 0 || erasesName {
 			return &shapeError{problem: "repeats the field " + nameMembers[i]}
 		}
-		isSeen[i] = true
+		seenTypes[i] |= found
 		return findRepeatedName(r)
 	})
 }

@@ -143,7 +143,7 @@ var (
 		`"namespace":["TOP","pay"]`, `"namespace":["TOP\u001fpay"]`, `"namespace":["TOP\u001Fpay"]`, `"namespace":["TOP.pay"]`,
 		`"namespace":["\u0068r"]`, `"n\u0061mespace":["TOP\u001fpay"]`, `"Namespace":["TOP"]`,
 		`"namespace":["TOP"],"Namespace":["x"]`, `"namespace":["TOP"],"nameſpace":["x"]`, `"namespace":["TOP"],"NAMESPACE":null`,
-		`"namespace":["TOP"],"namespace":["x"]`, `"namespace":["x"],"namespace":["TOP"]`,
+		`"namespace":["TOP"],"namespace":["x"]`, `"namespace":["x"],"namespace":["TOP"]`, `"namespace":["TOP"],"Namespace":{}`,
 	}
 )
 

@@ -3,7 +3,6 @@ package handlers
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 
 	"github.com/onceberg/onceberg/runtime"
@@ -42,10 +41,10 @@ func namespacesOf(req *runtime.Request) ([][]string, error) {
 		inBody, err := namespacesInBody(req)
 		return append(inBody, inPath), err
 	case "registerTable", "registerView":
-		return nil, errors.New("the file may belong to any namespace")
+		return nil, runtime.Errorf(http.StatusForbidden, "", "The file of a registration may belong to hr")
 	}
 	if inPath == nil {
-		return nil, errors.New("a new operation may have names in its body")
+		return nil, runtime.Errorf(http.StatusForbidden, "", "The rule cannot find the names of %s", req.Operation.ID)
 	}
 	return [][]string{inPath}, nil
 }
