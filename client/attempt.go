@@ -24,7 +24,9 @@ func (l *retryLoop) send() (*http.Response, error) {
 
 // sendWithoutKey sends a mutation once, to a server that would apply a retry again.
 func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
-	if !l.buffered && fitsBuffer(l.request, l.options.MaxBuffer) { // so that it can move to another connection before it is sent
+	// With a buffer, the request can move to another connection before it is sent.
+	if !l.buffered && l.options.mayRejectConnections() && fitsBuffer(l.request, l.options.MaxBuffer) {
+		l.request.GetBody = nil // a middleware may have replaced only Body
 		if err := bufferBody(l.request, l.options.MaxBuffer); err != nil {
 			return nil, l.newError(0, nil, err)
 		}
@@ -51,9 +53,10 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 func (l *retryLoop) sendOnce() (a attempt) {
 	l.attempts++
 	defer l.record(&a)
+	isSentOnce := !l.keyed && !l.changesNothing && !isRead(l.request.Method)
 	for {
 		// Each round takes a connection out of the pool, so the loop ends at the latest with a new connection.
-		conns := &connectionFilter{rejectsIdle: l.buffered && !l.keyed && !l.changesNothing && !isRead(l.request.Method)}
+		conns := &connectionFilter{rejectsIdle: isSentOnce && l.buffered && l.options.mayRejectConnections()}
 		a = l.sendThrough(conns)
 		if a.err == nil || !conns.hasRejectedAll() {
 			return a
@@ -65,8 +68,9 @@ func (l *retryLoop) sendOnce() (a attempt) {
 func (l *retryLoop) sendThrough(conns *connectionFilter) (a attempt) {
 	var sent atomic.Int32
 	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), &httptrace.ClientTrace{
-		GotConn:      conns.check,
-		WroteHeaders: func() { sent.Add(1) },
+		GotConn:          conns.checkIdleTime,
+		WroteHeaderField: conns.checkProtocol,
+		WroteHeaders:     func() { sent.Add(1) },
 	}))
 	if timeout := l.timeout; timeout > 0 { // it ends with this call, because a large response may take longer
 		defer time.AfterFunc(timeout, func() { cancel(timeoutError{timeout}) }).Stop()

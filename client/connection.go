@@ -3,8 +3,10 @@ package client
 import (
 	"context"
 	"crypto/tls"
+	"net"
 	"net/http"
 	"net/http/httptrace"
+	"strings"
 	"sync/atomic"
 	"time"
 )
@@ -13,9 +15,14 @@ import (
 // connections: a NAT or a load balancer may have forgotten the old ones. The request itself continues.
 func (o *Options) roundTrip(r *http.Request) (*http.Response, error) {
 	var isHTTP2 atomic.Bool
-	ctx := httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
-		isHTTP2.Store(usesHTTP2(info))
-	}})
+	ctx := httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{
+		GotConn: func(info httptrace.GotConnInfo) { isHTTP2.Store(hasNegotiatedHTTP2(info)) },
+		WroteHeaderField: func(name string, _ []string) {
+			if isHTTP2Field(name) {
+				isHTTP2.Store(true)
+			}
+		},
+	})
 	// The connections must be gone before the next check or attempt, but not much earlier: a healthy catalog can need
 	// two seconds to check a token and load a large table.
 	patience := min(o.CheckInterval, o.AttemptTimeout, firstLoadTimeout) * 3 / 4
@@ -63,7 +70,11 @@ func (o *Options) retireHTTP2Connection(server, host string, timeout time.Durati
 	}
 }
 
-func usesHTTP2(info httptrace.GotConnInfo) bool {
+// isHTTP2Field reports whether a header field is one of those that begin each request in HTTP/2.
+// Without TLS, a trace has no earlier sign of the protocol.
+func isHTTP2Field(name string) bool { return strings.HasPrefix(name, ":") }
+
+func hasNegotiatedHTTP2(info httptrace.GotConnInfo) bool {
 	conn, ok := info.Conn.(interface{ ConnectionState() tls.ConnectionState })
 	return ok && conn.ConnectionState().NegotiatedProtocol == "h2"
 }
@@ -75,22 +86,43 @@ const maxIdleTime = 500 * time.Millisecond
 // that close looks like a lost response, so the outcome would be unknown. HTTP/2 names the requests that it has not processed.
 type connectionFilter struct {
 	rejectsIdle              bool
+	idle                     atomic.Pointer[net.Conn] // until its protocol is known
 	hasAccepted, hasRejected atomic.Bool
 }
 
-// check runs before net/http writes a request to the connection. net/http owns the connection, but a request has no other
-// way to refuse it than to close it. net/http treats that like any broken connection.
-func (f *connectionFilter) check(info httptrace.GotConnInfo) {
-	mayBeClosing := info.IdleTime > maxIdleTime && !usesHTTP2(info)
-	if !f.rejectsIdle || !mayBeClosing || f.hasAccepted.Load() {
+// mayRejectConnections reports whether a closed connection is harmless to Base. Another RoundTripper
+// could count it as a failure, or send requests of its own with the same context.
+func (o *Options) mayRejectConnections() bool {
+	_, isStandard := o.Base.(*http.Transport)
+	return isStandard
+}
+
+// checkIdleTime accepts a connection, or leaves the decision to checkProtocol.
+func (f *connectionFilter) checkIdleTime(info httptrace.GotConnInfo) {
+	if f.rejectsIdle && info.IdleTime > maxIdleTime && !f.hasAccepted.Load() {
+		f.idle.Store(&info.Conn)
+		return
+	}
+	f.idle.Store(nil)
+	f.hasAccepted.Store(true)
+}
+
+// checkProtocol decides at the first header field, when no server can act on the request yet. net/http owns the connection,
+// but a request has no other way to refuse it than to close it. net/http treats that like any broken connection.
+func (f *connectionFilter) checkProtocol(field string, _ []string) {
+	conn := f.idle.Swap(nil)
+	if conn == nil {
+		return
+	}
+	if isHTTP2Field(field) {
 		f.hasAccepted.Store(true)
 		return
 	}
-	_ = info.Conn.Close() // it is unusable after an error too
 	f.hasRejected.Store(true)
+	_ = (*conn).Close() // it is unusable after an error too
 }
 
-// hasRejectedAll reports whether the request has got only closed connections, so that the server has received no part of it.
+// hasRejectedAll reports whether the request has got only closed connections, so that the server cannot have processed it.
 func (f *connectionFilter) hasRejectedAll() bool {
 	return f.hasRejected.Load() && !f.hasAccepted.Load()
 }

@@ -43,7 +43,8 @@
 // A mutation is sent once. If its response is missing, incomplete or from a gateway, RoundTrip
 // returns an *Error. The catalog's own 5xx is returned as a response; its outcome is unknown too.
 // A gateway may close an idle connection just as a request arrives. So such a mutation uses no
-// HTTP/1 connection that has been idle for half a second, unless its body is a stream of unknown length.
+// HTTP/1 connection that has been idle for half a second. For that, Options.Base must be an
+// *http.Transport, and the body must have a known length within Options.MaxBuffer.
 //
 // With Options.ResolveCommits, that 5xx also becomes an *Error. And if a commit adds a snapshot or
 // creates a table, Transport loads the table after an unknown outcome or a refusal:

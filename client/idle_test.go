@@ -2,7 +2,9 @@ package client_test
 
 import (
 	"io"
+	"net"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -40,6 +42,72 @@ func TestIdleClose(t *testing.T) {
 				response.Body.Close()
 				<-time.After(time.Second)
 			}
+		})
+	}
+}
+
+// wrappedBase is a transport of the application.
+type wrappedBase struct{ *http.Transport }
+
+// Only net/http's own HTTP/1 connections are replaced, and the server always gets Body.
+func TestIdleConnectionOfEachBase(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		isHTTP2, isWrapped, isStream bool
+		connections                  int
+	}{
+		"HTTP/1":             {connections: 2},
+		"unencrypted HTTP/2": {isHTTP2: true, connections: 1},
+		"own transport":      {isWrapped: true, connections: 1},
+		"unknown length":     {isStream: true, connections: 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
+				var protocols http.Protocols
+				protocols.SetHTTP1(!test.isHTTP2)
+				protocols.SetUnencryptedHTTP2(test.isHTTP2)
+				var connections atomic.Int32
+				url := pipenet.Serve(t, &http.Server{
+					Protocols: &protocols,
+					ConnState: func(_ net.Conn, state http.ConnState) {
+						if state == http.StateNew {
+							connections.Add(1)
+						}
+					},
+					Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+						if body, _ := io.ReadAll(r.Body); r.Method == http.MethodPost && string(body) != `"new"` {
+							t.Errorf("the server gets %s", body)
+						}
+						io.WriteString(w, configWithKeys)
+					}),
+				})
+				base := &http.Transport{DialContext: pipenet.Dial, Protocols: &protocols}
+				transport := newNetworkTransport(t, base, func(o *client.Options) {
+					o.DisableKeys = true
+					if test.isWrapped {
+						o.Base = wrappedBase{base}
+					}
+				})
+
+				for range 2 {
+					r := newRequest(t, http.MethodPost, url+"/v1/namespaces", `"old"`)
+					r.Body = io.NopCloser(strings.NewReader(`"new"`))
+					if test.isStream {
+						r.ContentLength = -1
+						r.GetBody = nil
+					}
+					response, err := transport.RoundTrip(r)
+					if err != nil {
+						t.Fatal(err)
+					}
+					response.Body.Close()
+					<-time.After(time.Second)
+				}
+				if got := int(connections.Load()); got != test.connections {
+					t.Errorf("%d connections; want %d", got, test.connections)
+				}
+			})
 		})
 	}
 }

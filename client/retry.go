@@ -177,9 +177,9 @@ func (l *retryLoop) newError(attempts int, reason, cause error) *Error {
 	}
 }
 
-// fitsBuffer reports whether bufferBody is sure to accept the size of a request.
+// fitsBuffer reports whether the body of a request has a known size within the limit.
 func fitsBuffer(r *http.Request, limit int64) bool {
-	if r.Body == nil || r.Body == http.NoBody || r.GetBody != nil {
+	if r.Body == nil || r.Body == http.NoBody {
 		return true
 	}
 	return r.ContentLength > 0 && r.ContentLength <= limit
