@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"fmt"
 	"io"
 	"maps"
 	"net"
@@ -217,7 +218,7 @@ func (s *Client) sendWithToken(ctx context.Context, r Request, o SendOptions, to
 	switch {
 	case got.Err == nil:
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		got.Err = networkError{timeoutError{s.timeout}}
+		got.Err = networkError{fmt.Errorf("no response within %v", s.timeout)}
 	case o.Disconnect && network != nil && network.Timeout():
 		got.Err = errors.New("the client disconnected")
 	}
@@ -269,7 +270,7 @@ func (s *Client) newHTTPRequest(ctx context.Context, r Request, o SendOptions, t
 	}
 	if o.Keys != nil {
 		httpRequest.Header[generated.KeyHeader] = o.Keys
-		httpRequest = limitResends(httpRequest, text)
+		httpRequest = limitResends(httpRequest)
 	}
 	if s.Target.SigV4 == nil {
 		return httpRequest, nil

@@ -41,7 +41,12 @@ func Connect(ctx context.Context, target Target, o Limits) (*Client, error) {
 		Target: target, URL: strings.TrimSuffix(strings.TrimRight(target.URL, "/"), "/v1"), timeout: o.Timeout,
 		Transport: &http.Transport{
 			MaxIdleConnsPerHost: o.Connections, TLSClientConfig: target.TLS.Clone(), ForceAttemptHTTP2: true,
-			Proxy: func(r *http.Request) (*url.URL, error) { return proxy(r.URL) },
+			Proxy: func(r *http.Request) (*url.URL, error) {
+				if err := checkResend(r); err != nil {
+					return nil, err
+				}
+				return proxy(r.URL)
+			},
 		},
 		first: newPrincipal(target.Token, target.OAuth), second: newPrincipal(target.SecondToken, target.SecondOAuth),
 	}

@@ -1,12 +1,10 @@
 package rest
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptrace"
 	"sync/atomic"
@@ -24,11 +22,6 @@ const (
 type networkError struct{ error }
 
 func (e networkError) Unwrap() error { return e.error }
-
-// timeoutError is the cause of a networkError after Limits.Timeout.
-type timeoutError struct{ limit time.Duration }
-
-func (e timeoutError) Error() string { return fmt.Sprintf("no response within %v", e.limit) }
 
 // IsLost reports whether the connection has failed or stayed silent. That says nothing about the server:
 // a gateway may close an idle connection at the moment when a request arrives.
@@ -51,7 +44,7 @@ func (s *Client) Resend(ctx context.Context, r Request, o SendOptions) (got Resp
 		if !got.IsLost() || !fresh.Send(ctx, s.ConfigRequest(), SendOptions{}).OK() {
 			return got, false
 		}
-		if sends == maxSends || errors.As(got.Err, new(timeoutError)) {
+		if sends == maxSends {
 			got.Err = fmt.Errorf("no complete response on %d connections: %w", sends, got.Err)
 			return got, true
 		}
@@ -63,19 +56,25 @@ func (s *Client) Resend(ctx context.Context, r Request, o SendOptions) (got Resp
 
 var errClosed = errors.New("the connection was closed")
 
-// limitResends lets net/http send a body again only if the server has not processed the request. HTTP/2 states that when
+// usedHTTP1Key is the context key of an *atomic.Bool, which is true once the request has got a connection with HTTP/1.
+type usedHTTP1Key struct{}
+
+// limitResends lets net/http send a request again only if the server has not processed it. HTTP/2 states that when
 // it ends a connection. With HTTP/1, net/http would repeat any request with a key, and the case would not know of it.
-func limitResends(r *http.Request, body []byte) *http.Request {
-	var isHTTP2 atomic.Bool
-	r = r.WithContext(httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
+func limitResends(r *http.Request) *http.Request {
+	usedHTTP1 := new(atomic.Bool)
+	ctx := context.WithValue(r.Context(), usedHTTP1Key{}, usedHTTP1)
+	return r.WithContext(httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(info httptrace.GotConnInfo) {
 		conn, isTLS := info.Conn.(*tls.Conn)
-		isHTTP2.Store(isTLS && conn.ConnectionState().NegotiatedProtocol == "h2")
+		usedHTTP1.Store(!isTLS || conn.ConnectionState().NegotiatedProtocol != "h2")
 	}}))
-	r.GetBody = func() (io.ReadCloser, error) {
-		if !isHTTP2.Load() {
-			return nil, errClosed
-		}
-		return io.NopCloser(bytes.NewReader(body)), nil
+}
+
+// checkResend returns an error if limitResends forbids sending the request again. Transport.Proxy must call it,
+// because no other hook can stop the repetition of a request without a body.
+func checkResend(r *http.Request) error {
+	if usedHTTP1, ok := r.Context().Value(usedHTTP1Key{}).(*atomic.Bool); ok && usedHTTP1.Load() {
+		return errClosed
 	}
-	return r
+	return nil
 }
