@@ -88,7 +88,7 @@ func (r *caseRun) checkUndoneRetry(f undoneAttempt, when string) error {
 	}
 	if got.Status != f.response.Status {
 		return runner.WrongStatus.Failf("the retry of %s %s gets %v; the first response was %v", operation, when, got, f.response).At(runner.Should).
-			Wantf(likeFirst, f.response.Status)
+			Wantf("%s", likeFirst(f.response, got))
 	}
 	return nil
 }

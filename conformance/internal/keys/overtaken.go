@@ -58,10 +58,10 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 			return err
 		}
 		if got.Err != nil {
-			return runner.RefusedRequest.Failf("the retry after another client's commit gets %v", got).Wantf(likeFirst, first.Status)
+			return runner.RefusedRequest.Failf("the retry after another client's commit gets %v", got).Wantf("%s", likeFirst(first, got))
 		}
 		if !got.OK() { // the body may show the newer state
-			return runner.LostData.Failf("the commit was applied, but its retry after another client's commit gets %v", got).Wantf(likeFirst, first.Status)
+			return runner.LostData.Failf("the commit was applied, but its retry after another client's commit gets %v", got).Wantf("%s", likeFirst(first, got))
 		}
 	}
 	return nil

@@ -18,8 +18,13 @@ import (
 // before the retry.
 const disconnectPause = 100 * time.Millisecond
 
-// likeFirst describes the right response to a retry. It needs the first status.
-const likeFirst = "%d, like the first response"
+// likeFirst describes the right response to a retry. It names the status only if that is wrong.
+func likeFirst(first, retry rest.Response) string {
+	if retry.Status == first.Status {
+		return "the content of the first response"
+	}
+	return fmt.Sprintf("%d, like the first response", first.Status)
+}
 
 var compareWithoutKey = rest.SendOptions{Note: "without a key, to compare"}
 
@@ -181,7 +186,7 @@ func (r *caseRun) sendRetry(f *firstAttempt, label string) (rest.Response, error
 func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Response) error {
 	if f.response.Refused() {
 		if d := rest.Difference(f.response, got); d != "" {
-			return runner.Failf("%s gets another response: %s", label, d).About(got).Wantf(likeFirst, f.response.Status)
+			return runner.Failf("%s gets another response: %s", label, d).About(got).Wantf("%s", likeFirst(f.response, got))
 		}
 		return nil
 	}
@@ -193,14 +198,14 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 		if f.addsFiles && got.Refused() {
 			harm = runner.LostData
 		}
-		return harm.Failf("%s gets %v; the first response was %v", label, got, f.response).At(runner.Should).Wantf(likeFirst, f.response.Status)
+		return harm.Failf("%s gets %v; the first response was %v", label, got, f.response).At(runner.Should).Wantf("%s", likeFirst(f.response, got))
 	}
 	if d := rest.Difference(f.response, got); d != "" {
 		harm := runner.WrongDetail
 		if !got.OK() {
 			harm = r.harmOfRefusal(got)
 		}
-		return harm.Failf("%s gets another response than the first request: %s", label, d).About(got).Wantf(likeFirst, f.response.Status)
+		return harm.Failf("%s gets another response than the first request: %s", label, d).About(got).Wantf("%s", likeFirst(f.response, got))
 	}
 	return nil
 }

@@ -112,7 +112,7 @@ func testOtherPrincipal(r *caseRun) error {
 		return err
 	}
 	if again.Status != f.response.Status {
-		return runner.Failf("%s gets %v; the first response was %v", label, again, f.response).Wantf(likeFirst, f.response.Status)
+		return runner.Failf("%s gets %v; the first response was %v", label, again, f.response).Wantf("%s", likeFirst(f.response, again))
 	}
 	if after != before {
 		return runner.Passf("each principal has its own keys: the request of the second principal was executed")

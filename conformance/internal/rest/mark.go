@@ -31,6 +31,9 @@ func (m Mark) comment(c Call) string {
 	if !m.isOn(c) {
 		return status
 	}
+	if c.Response.IsLost() && c.Response.Status != 0 {
+		return status + WrongNote + "a complete response" // the status may be the expected one
+	}
 	return status + WrongNote + oneLine(c.Options.Via.MaskCredentials(m.Expected), maxExcerpt)
 }
 

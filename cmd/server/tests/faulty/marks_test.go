@@ -43,6 +43,24 @@ func TestWrongResponseIsMarked(t *testing.T) {
 	}
 }
 
+// The mark does not ask for the status that the response has.
+func TestWrongBodyIsMarked(t *testing.T) {
+	t.Parallel()
+	for length, want := range map[string]string{"0": "the content of the first response", "9": "a complete response"} {
+		emptiesReplays := addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+			if g.hasRecord(r) {
+				w.Header().Set("Content-Length", length)
+				return
+			}
+			g.ServeHTTP(w, r)
+		})
+		r := runSuite(t, &Fault{install: emptiesReplays}, "createTable/replay").Results[0]
+		if got := expectMark(t, r); !strings.HasSuffix(got, "# 200 <- WRONG, expected: "+want) {
+			t.Errorf("the mark is %q; want %s", got, want)
+		}
+	}
+}
+
 // Each format groups the findings with one status and one error type, before it shows any of them.
 func TestSameErrorsAreGrouped(t *testing.T) {
 	t.Parallel()
