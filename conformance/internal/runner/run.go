@@ -51,7 +51,8 @@ type Case struct {
 	AfterOthers bool
 	// Alone is true if no other case runs at the same time.
 	Alone bool
-	// Pauses is true if the case calls Session.Pause. It starts before all other cases.
+	// Pauses is true if the case waits in Session.Pause for the end of the other cases. It starts before them.
+	// A pause of a fixed length does not need it.
 	Pauses bool
 	// Originals are the names of cases that test the same member. If one fails with the same harm and error status, this case is skipped.
 	Originals []string
