@@ -10,6 +10,9 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 )
 
 // attempt is a single run of a mutation's handler. It is the http.ResponseWriter of the handler
@@ -39,7 +42,7 @@ type attempt struct {
 
 	// A handler behind a timeout middleware can set these values after the attempt has ended.
 	recorded  atomic.Pointer[error] // see RecordError
-	principal *principalWatch
+	principal *identity.Watch
 }
 
 // origin says which part of the server has sent a response, as far as the screening can tell.
@@ -67,7 +70,7 @@ type attemptKey struct{}
 // attachTo returns a context through which an existing server reports its error and its principal to the attempt.
 func (a *attempt) attachTo(ctx context.Context) context.Context {
 	ctx = context.WithValue(ctx, attemptKey{}, a)
-	ctx, a.principal = watchPrincipal(ctx)
+	ctx, a.principal = identity.WatchPrincipal(ctx)
 	return ctx
 }
 
@@ -156,7 +159,7 @@ func (a *attempt) normalizeHeader() {
 		delete(a.header, "Etag")
 		a.header["ETag"] = etag // the only spelling that Iceberg's Java client finds
 	}
-	if !bodyAllowed(a.status) {
+	if !httpmsg.AllowsBody(a.status) {
 		delete(a.header, "Content-Type")
 	}
 }
@@ -176,7 +179,7 @@ func (a *attempt) WriteHeader(status int) {
 // Write implements http.ResponseWriter.
 func (a *attempt) Write(p []byte) (int, error) {
 	a.WriteHeader(http.StatusOK)
-	if !bodyAllowed(a.status) {
+	if !httpmsg.AllowsBody(a.status) {
 		return 0, http.ErrBodyNotAllowed
 	}
 	return a.body.Write(p)
@@ -205,7 +208,7 @@ func DeferBodyParts(w http.ResponseWriter, r *http.Request, encode func() ([][]b
 		return false
 	}
 	status := ResponseStatus(r.Context())
-	if !isSuccess(status) || !bodyAllowed(status) {
+	if !httpmsg.IsSuccess(status) || !httpmsg.AllowsBody(status) {
 		return false
 	}
 	a.deferBody(encode)

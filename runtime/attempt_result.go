@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -18,30 +18,18 @@ import (
 // handler for a wrong Content-Type is not stored, so that the corrected request can have the same key.
 func IsFinal(status int) bool {
 	switch status {
-	case http.StatusUnauthorized, http.StatusForbidden, http.StatusRequestTimeout, statusAuthenticationTimeout,
-		http.StatusMisdirectedRequest, http.StatusTooEarly, http.StatusTooManyRequests, statusClientClosed:
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusRequestTimeout, httpmsg.StatusAuthenticationTimeout,
+		http.StatusMisdirectedRequest, http.StatusTooEarly, http.StatusTooManyRequests, httpmsg.StatusClientClosed:
 		return false
 	}
-	return isSuccess(status) || isClientError(status)
-}
-
-func isSuccess(status int) bool     { return status >= 200 && status <= 299 }
-func isClientError(status int) bool { return status >= 400 && status <= 499 }
-
-func isRedirect(status int) bool { return status >= 300 && status <= 399 }
-
-// statusClientClosed is the status that some frameworks send when the context of a request ends.
-const statusClientClosed = 499
-
-func isTimeout(status int) bool {
-	return status == http.StatusRequestTimeout || status == statusClientClosed
+	return httpmsg.IsSuccess(status) || httpmsg.IsClientError(status)
 }
 
 // isSuccessStatus reports whether a status means that the handler has applied the request. A wrapped
 // server also redirects requests before their handler, for example to remove a slash.
 func (x *exchange) isSuccessStatus(status int) bool {
-	if !isRedirect(status) || x.recovery.traits().hasPlainSuccess {
-		return isSuccess(status)
+	if !httpmsg.IsRedirect(status) || x.recovery.traits().hasPlainSuccess {
+		return httpmsg.IsSuccess(status)
 	}
 	s := x.state
 	if !s.position.wrapsServer() || !s.op.Idempotent {
@@ -55,11 +43,11 @@ func (x *exchange) isSuccessStatus(status int) bool {
 func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 	// The deadline may have caused a refusal after a change. In a transaction, the rollback makes it true.
 	isLate := isOverdue(ctx) && !isInTransaction(ctx)
-	isLateRefusal := isLate && isClientError(status)
+	isLateRefusal := isLate && httpmsg.IsClientError(status)
 	switch {
 	case status == 0 && ctx.Err() != nil:
 		return timeoutError()
-	case x.state.op.StateUnknown && (isTimeout(status) || isLateRefusal): // the client would delete the commit's files
+	case x.state.op.StateUnknown && (httpmsg.IsTimeout(status) || isLateRefusal): // the client would delete the commit's files
 		return timeoutError()
 	case status == 0 && x.state.position.isProtected && x.recovery.traits().needsBody:
 		return stateUnknownError("no-response", verdict.MessageNoResponse, nil)
@@ -92,7 +80,7 @@ func (a *attempt) reportsSuccess() bool { return a.succeeded && !a.isSilent }
 // failsAfterSuccess reports whether an error has followed a success response. That is how a middleware behind
 // the guard reports that it could not commit. Echo also returns an error if a 204 gets a body, which is harmless.
 func (a *attempt) failsAfterSuccess() bool {
-	if !isSuccess(a.status) {
+	if !httpmsg.IsSuccess(a.status) {
 		return false
 	}
 	hasReturnedError := a.state.cause != nil && !errors.Is(a.state.cause, http.ErrBodyNotAllowed)
@@ -141,9 +129,9 @@ func (a *attempt) classify(onlyAttempt bool) attemptResult {
 		return resultFinal
 	case a.isMarkedNotApplied(), a.isForeign():
 		return resultNotApplied
-	case a.timedOut, isTimeout(a.status):
+	case a.timedOut, httpmsg.IsTimeout(a.status):
 		return resultUnknown
-	case isClientError(a.status), a.asksForRetry(),
+	case httpmsg.IsClientError(a.status), a.asksForRetry(),
 		isOneOf(a.status, http.StatusMovedPermanently, http.StatusTemporaryRedirect, http.StatusPermanentRedirect):
 		return resultNotApplied
 	}
@@ -166,8 +154,8 @@ func (a *attempt) isFromTimeoutMiddleware(elapsed time.Duration) bool {
 		return true
 	}
 	// A catalog's own error is a JSON object, while these middlewares send text.
-	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
-	return len(body) > 0 && splitObject(body) == nil
+	body, _ := httpmsg.Decode(a.header, nil, a.body.Bytes(), httpmsg.MaxBody)
+	return len(body) > 0 && httpmsg.SplitObject(body) == nil
 }
 
 func (a *attempt) hasTimeoutStatus() bool {
@@ -180,12 +168,6 @@ func (a *attempt) looksLikeFailure() bool {
 	return !a.succeeded && (a.status < http.StatusInternalServerError || a.status == http.StatusNotImplemented)
 }
 
-// errorType returns the type in an error response of Iceberg's form, or an empty string.
-func (a *attempt) errorType() string {
-	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
-	return strings.Trim(string(splitObject(splitObject(body)["error"])["type"]), `"`)
-}
-
 // maxEmptyBody is more than the size of an empty body after any compression.
 const maxEmptyBody = 64
 
@@ -194,6 +176,6 @@ func (a *attempt) isEmpty200() bool {
 	if a.status != http.StatusOK || a.encode != nil || a.body.Len() > maxEmptyBody {
 		return false
 	}
-	body, err := decodeResponse(a.header, nil, a.body.Bytes(), maxEmptyBody)
+	body, err := httpmsg.Decode(a.header, nil, a.body.Bytes(), maxEmptyBody)
 	return err == nil && len(body) == 0
 }

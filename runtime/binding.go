@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 	"github.com/onceberg/onceberg/store"
 )
@@ -60,11 +61,11 @@ func hashRequest(r *http.Request, state *requestState, version string, body []by
 	h := newFieldHash()
 	h.add("operation", state.op.ID)
 	for _, v := range state.pathValues {
-		value, _, err := state.pathValue(v.name)
+		value, _, err := state.pathValue(v.Name)
 		if err != nil {
 			return store.Hash{}, err
 		}
-		h.add("path", v.name, value)
+		h.add("path", v.Name, value)
 	}
 	if r.URL.RawQuery != "" {
 		hashQuery(h, r.URL.RawQuery, state.op, version)
@@ -76,7 +77,7 @@ func hashRequest(r *http.Request, state *requestState, version string, body []by
 	}
 	var canonical []byte
 	ok := false
-	if len(body) > 0 && isJSON(r.Header) {
+	if len(body) > 0 && httpmsg.IsJSON(r.Header) {
 		canonical, ok = jsoncodec.AppendCanonical(make([]byte, 0, min(len(body), 4<<10)), body)
 	}
 	if ok {

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 	"github.com/onceberg/onceberg/store"
 )
@@ -21,14 +22,14 @@ import (
 func hashV1(r *http.Request, state *requestState) store.Hash {
 	out := appendWithLengths(nil, state.op.ID)
 	for _, v := range state.pathValues {
-		raw := v.raw
+		raw := v.Raw
 		for segment := range strings.SplitSeq(r.URL.EscapedPath(), "/") {
-			if strings.ReplaceAll(segment, "+", "%2B") == v.raw {
+			if strings.ReplaceAll(segment, "+", "%2B") == v.Raw {
 				raw = segment // version 1 reads "+" as a space for all clients
 			}
 		}
 		value, _ := url.QueryUnescape(raw) // newBinding has checked it
-		out = appendWithLengths(append(out, 'p'), v.name, value)
+		out = appendWithLengths(append(out, 'p'), v.Name, value)
 	}
 	if query, err := url.ParseQuery(r.URL.RawQuery); err != nil {
 		out = appendWithLengths(append(out, 'Q'), r.URL.RawQuery)
@@ -42,7 +43,7 @@ func hashV1(r *http.Request, state *requestState) store.Hash {
 	if len(state.body) == 0 {
 		return sha256.Sum256(append(out, 'E'))
 	}
-	if isJSON(r.Header) && jsoncodec.Validate(state.body) == nil {
+	if httpmsg.IsJSON(r.Header) && jsoncodec.Validate(state.body) == nil {
 		c := canonicalV1{tokens: json.NewDecoder(bytes.NewReader(state.body))}
 		c.tokens.UseNumber()
 		if value := c.value(1); !c.tooDeep {

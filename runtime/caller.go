@@ -4,6 +4,8 @@ import (
 	"hash/maphash"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 )
 
 // callerIdentity describes the sender of one request, and connects it to the guard's memory of recent callers.
@@ -22,7 +24,7 @@ func (c *callerIdentity) credentials() []string {
 	if c.hasCredentials {
 		return c.sentCredentials
 	}
-	credentials := credentialsOf(c.x.entryRequest())
+	credentials := identity.Credentials(c.x.entryRequest())
 	for _, declared := range c.declaredCredentials() {
 		if !slices.Contains(credentials, declared) {
 			credentials = append(credentials, declared)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -175,9 +176,6 @@ const (
 // DefaultMaxRequestBody is the default of Config.MaxRequestBody: 64 MiB.
 const DefaultMaxRequestBody = 64 << 20
 
-// maxStoredBody is the maximum of Config.MaxStoredBody.
-const maxStoredBody = 1 << 30
-
 func (cfg Config) withDefaults() Config {
 	cfg.Lifetime = cmp.Or(cfg.Lifetime, 30*time.Minute)
 	cfg.Grace = cmp.Or(cfg.Grace, 5*time.Minute)
@@ -233,7 +231,7 @@ func (cfg *Config) validate(s store.Store) error {
 		},
 		{isOneOf(cfg.StaleKey, StaleKeyExecute, StaleKeyReject), "StaleKey", cfg.StaleKey, "must be execute or reject"},
 		{isOneOf(cfg.OnStoreError, StoreErrorFail, StoreErrorBypass), "OnStoreError", cfg.OnStoreError, "must be fail or bypass"},
-		{cfg.MaxStoredBody >= 0 && cfg.MaxStoredBody <= maxStoredBody, "MaxStoredBody", cfg.MaxStoredBody, "must be between 0 and 1 GiB"},
+		{cfg.MaxStoredBody >= 0 && cfg.MaxStoredBody <= httpmsg.MaxBody, "MaxStoredBody", cfg.MaxStoredBody, "must be between 0 and 1 GiB"},
 		{cfg.MaxRequestBody >= 0, "MaxRequestBody", cfg.MaxRequestBody, "must not be negative"},
 		{isOneOf(cfg.Mode, ModeTwoPhase, ModeTransactional), "Mode", cfg.Mode, "must be two-phase or transactional"},
 		{!slices.ContainsFunc(cfg.TenantHeaders, isNoHeaderName), "TenantHeaders", cfg.TenantHeaders, "must have only names of headers"},

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
@@ -109,24 +110,21 @@ func (e *Error) typeName(op *Operation) string {
 }
 
 var typeNames = map[int]string{
-	http.StatusUnauthorized:          "NotAuthorizedException",
-	http.StatusForbidden:             "ForbiddenException",
-	http.StatusNotFound:              "NotFoundException",
-	http.StatusMethodNotAllowed:      "MethodNotAllowedException",
-	http.StatusNotAcceptable:         "UnsupportedOperationException",
-	http.StatusRequestTimeout:        "RequestTimeoutException",
-	http.StatusConflict:              "ConflictException",
-	http.StatusRequestEntityTooLarge: "PayloadTooLargeException",
-	http.StatusUnsupportedMediaType:  "UnsupportedMediaTypeException",
-	statusAuthenticationTimeout:      "AuthenticationTimeoutException",
-	http.StatusUnprocessableEntity:   "UnprocessableEntityException",
-	http.StatusTooManyRequests:       "TooManyRequestsException",
-	http.StatusNotImplemented:        "UnsupportedOperationException",
-	http.StatusServiceUnavailable:    "ServiceUnavailableException",
+	http.StatusUnauthorized:             "NotAuthorizedException",
+	http.StatusForbidden:                "ForbiddenException",
+	http.StatusNotFound:                 "NotFoundException",
+	http.StatusMethodNotAllowed:         "MethodNotAllowedException",
+	http.StatusNotAcceptable:            "UnsupportedOperationException",
+	http.StatusRequestTimeout:           "RequestTimeoutException",
+	http.StatusConflict:                 "ConflictException",
+	http.StatusRequestEntityTooLarge:    "PayloadTooLargeException",
+	http.StatusUnsupportedMediaType:     "UnsupportedMediaTypeException",
+	httpmsg.StatusAuthenticationTimeout: "AuthenticationTimeoutException",
+	http.StatusUnprocessableEntity:      "UnprocessableEntityException",
+	http.StatusTooManyRequests:          "TooManyRequestsException",
+	http.StatusNotImplemented:           "UnsupportedOperationException",
+	http.StatusServiceUnavailable:       "ServiceUnavailableException",
 }
-
-// statusAuthenticationTimeout is the status 419 of Iceberg's spec. net/http has no name for it.
-const statusAuthenticationTimeout = 419
 
 // WriteError writes err as the response, in Iceberg's form, and logs it to the logger of WithLogger
 // or to slog.Default. It is for middlewares and routers; handlers return their errors. Within the

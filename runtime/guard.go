@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 	"github.com/onceberg/onceberg/store"
 )
@@ -186,7 +187,7 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g := h.g
 	op := h.op
 	r = g.withErrorForm(r, op)
-	pathValues, ok := matchPath(h.template, escapedPath(r))
+	pathValues, ok := pathmatch.Match(h.template, escapedPath(r))
 	switch {
 	case !ok:
 		g.sendError(w, r, op, RouteNotFound(r))

@@ -5,29 +5,26 @@ import (
 	"context"
 	"net/http"
 	"slices"
+
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 )
 
 // Handler serves an operation. If it returns an error, the guard sends the error in Iceberg's
 // format; see Error.
 type Handler func(w http.ResponseWriter, r *http.Request) error
 
-type principalKey struct{}
-
 // WithPrincipal returns a context with the principal of a request. If your authentication calls it, a
 // key belongs to its principal. Otherwise a caller gets a replay only with the credentials of the
 // first request, or if it can read the same object. The name must identify the user or service, and
 // not its token, because tokens are renewed between retries.
 func WithPrincipal(ctx context.Context, name string) context.Context {
-	if watch, ok := ctx.Value(principalWatchKey{}).(*principalWatch); ok {
-		watch.seen.CompareAndSwap(nil, &name)
-	}
-	return context.WithValue(ctx, principalKey{}, name)
+	return identity.WithPrincipal(ctx, name)
 }
 
 // Principal returns the name that WithPrincipal has stored, or an empty string.
 func Principal(ctx context.Context) string {
-	name, _ := ctx.Value(principalKey{}).(string)
-	return name
+	return identity.Principal(ctx)
 }
 
 // Key returns the idempotency key of a handler's request. It is empty if the request has no
@@ -85,7 +82,7 @@ func PathValue(ctx context.Context, name string) (value string, ok bool, err err
 // url.QueryUnescape.
 func RawPathValue(ctx context.Context, name string) string {
 	if state := requestStateOf(ctx); state != nil {
-		return state.findPathValue(name).raw
+		return state.findPathValue(name).Raw
 	}
 	return ""
 }
@@ -163,7 +160,7 @@ func WriteResponse(w http.ResponseWriter, r *http.Request, contentType string, b
 		}
 	}
 	status := ResponseStatus(r.Context())
-	if !bodyAllowed(status) {
+	if !httpmsg.AllowsBody(status) {
 		w.WriteHeader(status)
 		return
 	}
@@ -172,8 +169,4 @@ func WriteResponse(w http.ResponseWriter, r *http.Request, contentType string, b
 	}
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // fails only if the client has disconnected
-}
-
-func bodyAllowed(status int) bool {
-	return status != http.StatusNoContent && status != http.StatusNotModified
 }

@@ -1,12 +1,8 @@
 package runtime
 
 import (
-	"cmp"
 	"net/http"
-	"net/url"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
@@ -39,27 +35,6 @@ func newEndpoint(op *Operation) endpoint {
 
 // hasRule reports whether the guard knows the load of the operation's object. It may not know the effect.
 func (e endpoint) hasRule() bool { return e.standard != nil && e.standard.Read != "" }
-
-// splitPath splits the escaped path of a request after its prefix.
-func (e endpoint) splitPath(u *url.URL) (base string, segments []string, ok bool) {
-	template := strings.Split(e.standard.Path, "/")[1:]
-	escaped := cmp.Or(u.RawPath, u.EscapedPath())
-	for _, variant := range pathVariants {
-		segments = strings.Split(variant(escaped), "/")
-		if _, ok := matchEnd(template, segments); ok {
-			start := len(segments) - len(template)
-			return strings.Join(segments[:start], "/"), segments[start:], true
-		}
-	}
-	return "", nil, false
-}
-
-// pathVariants are the forms of a path that routers commonly accept, the most common first.
-var pathVariants = []func(string) string{
-	func(escaped string) string { return escaped },
-	func(escaped string) string { return path.Clean("/" + escaped) },
-	slashDecoder.Replace,
-}
 
 // escapedPath returns the encoded path of a request, in which "+" means a space; see iceberg.EscapedPath.
 func escapedPath(r *http.Request) string { return iceberg.EscapedPath(r) }

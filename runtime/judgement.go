@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
 // The guard believes only what leaves the server. While a middleware's transaction is open, a read would see changes
@@ -179,7 +180,7 @@ func (j *judgement) isSuccessOverruled(result *middlewareResult) bool {
 		return false
 	}
 	status := result.response.status
-	hasFailureStatus := status != j.attempt.status && !isSuccess(status)
+	hasFailureStatus := status != j.attempt.status && !httpmsg.IsSuccess(status)
 	return hasFailureStatus || result.err != nil
 }
 
@@ -200,7 +201,7 @@ func (j *judgement) isErrorNowRefusal(response *attempt) bool {
 	if !j.hasPassedError || j.attempt.status < http.StatusInternalServerError {
 		return false
 	}
-	return isClientError(response.status) && !isTimeout(response.status)
+	return httpmsg.IsClientError(response.status) && !httpmsg.IsTimeout(response.status)
 }
 
 // failureAfterSuccess returns the result of a request in which a middleware has failed after the handler's success.
@@ -209,7 +210,7 @@ func (j *judgement) failureAfterSuccess(result *middlewareResult) *attempt {
 	failed := result.response
 	// After any other refusal than a conflict, the client would delete the files of a commit that may be applied.
 	isHarmfulRefusal := x.state.op.StateUnknown && failed.looksLikeFailure() && failed.status != http.StatusConflict
-	if isHarmfulRefusal || isSuccess(failed.status) {
+	if isHarmfulRefusal || httpmsg.IsSuccess(failed.status) {
 		return x.unconfirmedSuccess(result.err)
 	}
 	failed.estimateOverrun(time.Since(x.startedAt), x.g.cfg.ExecutionTimeout)

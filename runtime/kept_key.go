@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"sync/atomic"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -26,7 +27,7 @@ func (r *keptKey) isWaiting() bool { return r != nil && !r.isTaken.Load() }
 func (r *keptKey) refusalOfNextPass(status int) error {
 	if status == http.StatusTooManyRequests {
 		r.owner.caller.noteThrottled()
-	} else if isUnauthenticated(status) {
+	} else if httpmsg.IsUnauthenticated(status) {
 		r.owner.caller.noteUsedToken()
 	}
 	return waitedTooLongError()

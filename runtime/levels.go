@@ -113,7 +113,7 @@ func (r *Request) readConfig(_ context.Context, warehouse string) (status int, c
 	point := cmp.Or(r.state.position.entry, pointAt(r.http))
 	reads := reader{&exchange{g: r.state.wrapper, r: r.http, state: r.state}}
 	found := reads.readObject(inner, point, forState, configPathFor(warehouse), false)
-	return statusOfConfig(found), found.object.text(), nil
+	return statusOfConfig(found), found.object.Text(), nil
 }
 
 // SetSeparatorSource implements entry.Guarded.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -73,7 +74,7 @@ func (k *keyedRequest) decideRerun(ctx context.Context, evidence verdict.Evidenc
 // judgeRerun returns the response to a second run. onlyAttempt is true if the earlier attempt was not applied and never will be.
 func (k *keyedRequest) judgeRerun(ctx context.Context, a *attempt) (_ *attempt, onlyAttempt bool) {
 	var found finding
-	if isClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
+	if httpmsg.IsClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
 		found = k.recovery.findLostAttempt(ctx, k)
 	} else {
 		sent, stored := k.verify(ctx, a)
@@ -128,7 +129,7 @@ func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
 	response := x.state.response
 	return x.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
 		x.state.setResponse(response)
-		if body == nil && (x.state.op.Status == 0 || bodyAllowed(x.state.op.Status)) {
+		if body == nil && (x.state.op.Status == 0 || httpmsg.AllowsBody(x.state.op.Status)) {
 			return stateUnknownError("response-lost", "An earlier attempt of this request was applied, but its response is lost", nil)
 		}
 		return writeBody(w, r, body)

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/routers"
 )
 
@@ -130,7 +132,7 @@ func (m *middleware) isLeftToInner(route *endpoint) bool {
 }
 
 // serveGuarded does the work for a request in this layer. If the layer can be an entry point, the request gets one.
-func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathValue) {
+func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathmatch.Value) {
 	g := h.g
 	e := g.served.prefer(*route)
 	reads := h.reads
@@ -157,7 +159,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 			state.routeReadsTo(reads, r)
 		}
 		outer, handler := detectBypass(w, func(w http.ResponseWriter, r *http.Request) error {
-			h.next.ServeHTTP(w, withSupportedCodings(r))
+			h.next.ServeHTTP(w, httpmsg.WithSupportedCodings(r))
 			return nil
 		})
 		g.serveOperation(outer, r, state, handler)
@@ -169,7 +171,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 	case err != nil:
 		g.sendError(w, r, e.op, err)
 	case isConfig(e.op) && (g.Lifetime() > 0 || g.cfg.HideLifetime):
-		g.serveConfig(w, withSupportedCodings(authorized), h.next)
+		g.serveConfig(w, httpmsg.WithSupportedCodings(authorized), h.next)
 	default:
 		h.next.ServeHTTP(w, authorized)
 	}

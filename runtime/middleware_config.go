@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
+
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
 var configOperation = &Operation{ID: "getConfig", Method: http.MethodGet, Path: "/v1/config"}
@@ -34,7 +36,7 @@ func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Ha
 // only the guard knows how long it keeps records. outer has the headers of outer middlewares.
 // It also records the advertised namespace-separator.
 func (g *Guard) setLifetime(a *attempt, outer http.Header) error {
-	body, err := decodeResponse(a.header, outer, a.body.Bytes(), maxStoredBody)
+	body, err := httpmsg.Decode(a.header, outer, a.body.Bytes(), httpmsg.MaxBody)
 	if err != nil {
 		return err
 	}

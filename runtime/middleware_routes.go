@@ -3,12 +3,12 @@ package runtime
 import (
 	"cmp"
 	"net/http"
-	"net/url"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
 
 // route has the path template of an operation, as the segments before and after {prefix}. Without
@@ -54,7 +54,7 @@ func newRoutes(operations []*Operation) (routes routeTable) {
 
 // find returns the operation of a request and its path parameters, or nil. It also accepts the
 // variants of a request that routers commonly accept, because their keys must not be ignored.
-func (routes routeTable) find(method, escaped string) (*endpoint, []pathValue) {
+func (routes routeTable) find(method, escaped string) (*endpoint, []pathmatch.Value) {
 	segments := slices.AppendSeq(make([]string, 0, 16), strings.SplitSeq(escaped, "/"))[1:]
 	for i := range routes {
 		r := &routes[i]
@@ -73,29 +73,27 @@ func (routes routeTable) find(method, escaped string) (*endpoint, []pathValue) {
 			return op, values
 		}
 	}
-	if decoded := slashDecoder.Replace(escaped); decoded != escaped { // Gin and gorilla/mux route by the decoded path
+	if decoded := pathmatch.SlashDecoder.Replace(escaped); decoded != escaped { // Gin and gorilla/mux route by the decoded path
 		return routes.find(method, decoded)
 	}
 	return nil, nil
 }
 
-var slashDecoder = strings.NewReplacer("%2F", "/", "%2f", "/")
-
 // match returns the path parameters. It prefers the shortest prefix.
-func (r *route) match(segments []string) ([]pathValue, bool) {
-	values, ok := matchEnd(r.tail, segments)
+func (r *route) match(segments []string) ([]pathmatch.Value, bool) {
+	values, ok := pathmatch.MatchEnd(r.tail, segments)
 	if !ok || !r.hasPrefix {
 		return values, ok
 	}
 	segments = segments[:len(segments)-len(r.tail)]
 	for start := len(segments); start >= 0; start-- {
-		before, ok := matchEnd(r.head, segments[:start])
+		before, ok := pathmatch.MatchEnd(r.head, segments[:start])
 		isPrefixTooShort := len(r.head) == 0 && start > 0 // without a head, the prefix begins at the first segment
 		if !ok || isPrefixTooShort {
 			continue
 		}
 		if start < len(segments) {
-			before = append(before, pathValue{"prefix", strings.Join(segments[start:], "/")})
+			before = append(before, pathmatch.Value{Name: "prefix", Raw: strings.Join(segments[start:], "/")})
 		}
 		if len(before) == 0 {
 			return values, true
@@ -103,23 +101,4 @@ func (r *route) match(segments []string) ([]pathValue, bool) {
 		return append(before, values...), true
 	}
 	return nil, false
-}
-
-// matchEnd compares a part of a template with the last segments of a path. Most routes differ from a request
-// in a segment without a parameter, and matchEnd allocates nothing for them.
-func matchEnd(template, segments []string) ([]pathValue, bool) {
-	if len(segments) < len(template) {
-		return nil, false
-	}
-	segments = segments[len(segments)-len(template):]
-	for i, text := range template {
-		if strings.Contains(text, "{") {
-			if segments[i] == "" {
-				return nil, false
-			}
-		} else if decoded, _ := url.PathUnescape(segments[i]); decoded != text {
-			return nil, false
-		}
-	}
-	return parametersIn(template, segments)
 }

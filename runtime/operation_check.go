@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
 
 // CheckOperations returns an error if the guard would ignore keys or settings with these
@@ -63,7 +64,7 @@ func (op *Operation) checkRoute() error {
 		return fmt.Errorf("runtime: operation %q: Method must be an HTTP method in upper case, not %q", op.ID, op.Method)
 	}
 	isInvalid := func(segment string) bool {
-		name, _ := parameterName(segment)
+		name, _ := pathmatch.ParameterName(segment)
 		if mixedpath.IsMixed(segment) {
 			name = strings.ReplaceAll(mixedpath.WithoutNames(segment), "{}", "x")
 		}
@@ -78,13 +79,4 @@ func (op *Operation) checkRoute() error {
 // routeWithoutNames returns the method and the path, without the names of the parameters.
 func (op *Operation) routeWithoutNames() string {
 	return op.Method + " " + mixedpath.WithoutNames(op.Path)
-}
-
-// parameterName returns the name in a segment such as {table}. For other segments it returns the
-// segment and false.
-func parameterName(segment string) (string, bool) {
-	if strings.HasPrefix(segment, "{") && strings.HasSuffix(segment, "}") {
-		return segment[1 : len(segment)-1], true
-	}
-	return segment, false
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/metadata/compression"
 	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -50,9 +51,9 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 
 // bodyToStore returns the body of a response without its secrets, or false if the record must have no body.
 func (k *keyedRequest) bodyToStore(a *attempt, note *replayNote) (body []byte, ok bool) {
-	body, err := decodeResponse(a.header, k.w.Header(), a.body.Bytes(), maxStoredBody)
+	body, err := httpmsg.Decode(a.header, k.w.Header(), a.body.Bytes(), httpmsg.MaxBody)
 	ok = err == nil
-	if ok && k.state.position.wrapsServer() && isJSON(a.header) { // generated handlers have filtered their response
+	if ok && k.state.position.wrapsServer() && httpmsg.IsJSON(a.header) { // generated handlers have filtered their response
 		body = k.state.op.filter(a.status, body)
 	}
 	if ok && a.succeeded {
@@ -97,8 +98,8 @@ func setBody(o *store.Outcome, body []byte) {
 
 // hasInvalidJSON reports whether an uncompressed body is not the JSON that its media type promises.
 func hasInvalidJSON(o *store.Outcome) bool {
-	promisesJSON := len(o.Header["Content-Type"]) > 0 && isJSON(o.Header)
-	return promisesJSON && bodyAllowed(o.Status) && !json.Valid(o.Payload)
+	promisesJSON := len(o.Header["Content-Type"]) > 0 && httpmsg.IsJSON(o.Header)
+	return promisesJSON && httpmsg.AllowsBody(o.Status) && !json.Valid(o.Payload)
 }
 
 // minCompressedBody is the size in bytes from which bodies are compressed.
@@ -122,13 +123,6 @@ func storedBody(o *store.Outcome) ([]byte, error) {
 		return nil, errors.New("the response was too large to be stored")
 	}
 	return nil, errors.New("its kind is unknown")
-}
-
-// isJSON reports whether a body is JSON by its media type. A missing media type counts as JSON.
-func isJSON(header http.Header) bool {
-	mediaType, _, _ := strings.Cut(header.Get("Content-Type"), ";")
-	mediaType = strings.ToLower(strings.TrimSpace(mediaType))
-	return mediaType == "" || mediaType == "application/json" || strings.HasSuffix(mediaType, "+json")
 }
 
 // noteHeader is a stored header that is never sent. Its value is a replayNote, as a URL query.
@@ -193,7 +187,7 @@ func (k *keyedRequest) newNote(a *attempt) (note replayNote) {
 	if credentials := k.caller.credentials(); len(credentials) > 0 {
 		note.credentials = k.digest(credentials...)
 	}
-	if name := a.principal.name(); name != "" {
+	if name := a.principal.Name(); name != "" {
 		note.principal = k.digest(name)
 	}
 	return note

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
 // outerWriter is the writer that the outer layer gives the middlewares. It holds a response back if the inner layer asks
@@ -100,10 +101,10 @@ func describesResponse(name string, _ []string) bool {
 // after its client has left or its own check has timed out, and servers then send an empty 200.
 func (w *outerWriter) showsSuccess() bool {
 	status := w.response.status
-	if w.ctx.Err() != nil || isPage(status, w.Header()) {
+	if w.ctx.Err() != nil || httpmsg.IsPage(status, w.Header()) {
 		return false
 	}
-	return isSuccess(status) && !w.response.isEmpty200()
+	return httpmsg.IsSuccess(status) && !w.response.isEmpty200()
 }
 
 func (w *outerWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
@@ -143,7 +144,7 @@ func (w *outerWriter) Write(p []byte) (int, error) {
 }
 
 func (w *outerWriter) WriteHeader(status int) {
-	if isSuccess(w.response.status) && status >= http.StatusBadRequest {
+	if httpmsg.IsSuccess(w.response.status) && status >= http.StatusBadRequest {
 		w.handover.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
 	}
 	w.start(status)
@@ -152,9 +153,9 @@ func (w *outerWriter) WriteHeader(status int) {
 	}
 
 	isCommit := w.op.StateUnknown
-	isRefusal := isClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
+	isRefusal := httpmsg.IsClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
 	switch {
-	case isCommit && isTimeout(status):
+	case isCommit && httpmsg.IsTimeout(status):
 		x := w.newExchange()
 		w.discardResponse()
 		x.sendError(timeoutError())

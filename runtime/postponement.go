@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -83,7 +85,7 @@ func (p *postponement) canPassAgain() bool {
 	sent := x.entryPoint.Request
 	hasSameBody := sent.ContentLength == int64(len(x.state.body))
 	if sent.ContentLength < 0 {
-		hasSameBody = contentCoding(sent.Header) == ""
+		hasSameBody = httpmsg.ContentCoding(sent.Header) == ""
 	}
 	return hasSameBody && len(x.progress.handover.reads) < maxPostponedReads && !x.caller.hasCostlyReads()
 }
@@ -121,7 +123,7 @@ func (p *postponement) recheckOrPostpone(send readSender) reading {
 	}
 	// Each blocked read holds a connection for seconds, and so makes the next commits late too. A signature may be
 	// valid only once, so a signed request passes again only if it must.
-	if !isWithin(&x.g.lastBlockedRead, blockedReadMemory) || isSigned(x.entryRequest()) {
+	if !isWithin(&x.g.lastBlockedRead, blockedReadMemory) || identity.IsSigned(x.entryRequest()) {
 		if found := send(true); !found.isBlocked {
 			return found
 		}
@@ -156,7 +158,7 @@ func (p *postponement) prepareNextPass(result *middlewareResult) *nextPass {
 		return nil
 	}
 	hasNoResult := found.status == 0 && found.result == verdict.ReadUnsupported
-	if hasNoResult || isUnauthenticated(found.status) {
+	if hasNoResult || httpmsg.IsUnauthenticated(found.status) {
 		p.x.caller.noteUsedToken()
 		return nil
 	}

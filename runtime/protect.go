@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/routers"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
@@ -230,7 +231,7 @@ func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
 			if slices.Contains(s.template, "{prefix}") != hasPrefix && !isConfig(s.op) {
 				continue
 			}
-			_, matches := matchPath(s.template, path)
+			_, matches := pathmatch.Match(s.template, path)
 			isLongest := best == nil || len(s.template) > len(best.template)
 			if matches && isLongest {
 				best = s

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -95,8 +95,8 @@ type reading struct {
 	result    verdict.Read
 	status    int
 	header    http.Header
-	object    jsonObject // the body, for verdict.ReadFound
-	principal string     // set if the server has called WithPrincipal
+	object    httpmsg.Object // the body, for verdict.ReadFound
+	principal string         // set if the server has called WithPrincipal
 	// isUnverified is true if the server has denied the read behind the guard, although the caller's own request
 	// might pass. For example, its signature is valid only for that request.
 	isUnverified bool
@@ -127,15 +127,10 @@ func (r reading) refusesCaller() bool {
 		return true
 	}
 	isDenied := r.result == verdict.ReadDenied || r.status == http.StatusProxyAuthRequired
-	return isUnauthenticated(r.status) && isDenied
+	return httpmsg.IsUnauthenticated(r.status) && isDenied
 }
 
-func (r reading) isLoginPage() bool { return r.object == nil && isPage(r.status, r.header) }
-
-// isPage reports whether a response is a web page, which some servers send in place of a 401.
-func isPage(status int, header http.Header) bool {
-	return status == http.StatusOK && strings.HasPrefix(header.Get("Content-Type"), "text/html")
-}
+func (r reading) isLoginPage() bool { return r.object == nil && httpmsg.IsPage(r.status, r.header) }
 
 // finding is the result of looking for an attempt whose outcome is unknown.
 type finding struct {

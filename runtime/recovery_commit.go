@@ -7,6 +7,8 @@ import (
 
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -23,7 +25,7 @@ func (r *ruleRecovery) runWithKey(run func() error) error {
 	if r.isCheckedCommit() && r.engine().DeletesAfterAnyError() {
 		finish := r.g.commits.start(r.commitID(r.state.body))
 		defer r.progress.finally(func() {
-			succeeded := isSuccess(r.w.status)
+			succeeded := httpmsg.IsSuccess(r.w.status)
 			isUnknown := r.progress.isFinishing() && r.w.status >= http.StatusInternalServerError
 			finish(commitHistory{mayBeApplied: succeeded || isUnknown, succeeded: succeeded})
 		})
@@ -77,7 +79,7 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 	if !r.isCheckedCommit() {
 		return a
 	}
-	var table jsonObject
+	var table httpmsg.Object
 	facts := verdict.CommitFacts{
 		MarkedNotApplied:         a.isMarkedNotApplied(),
 		HasKey:                   r.state.key != "",
@@ -123,7 +125,7 @@ func (r *ruleRecovery) confirmConflict() {
 
 // searchCommit returns the facts about the commit in the catalog and on this node, and the last table
 // that it has loaded.
-func (r *ruleRecovery) searchCommit() (verdict.Search, jsonObject) {
+func (r *ruleRecovery) searchCommit() (verdict.Search, httpmsg.Object) {
 	request := r.parseCommit()
 	if request == nil || !request.IsRecognizable() {
 		return verdict.Search{Presence: verdict.Unrecognizable}, nil
@@ -153,14 +155,14 @@ func (r *ruleRecovery) searchCommit() (verdict.Search, jsonObject) {
 func (r *ruleRecovery) mayHaveExpired(found reading) bool {
 	isStoppedWithoutResult := found.isStopped && found.result == verdict.ReadUnsupported
 	isRefused := found.refusesCaller() || isStoppedWithoutResult
-	if !isRefused || isSigned(r.entryRequest()) {
+	if !isRefused || identity.IsSigned(r.entryRequest()) {
 		return false
 	}
 	return r.g.callers.hasReusableTokens.Load() || r.engine().DeletesAfterAnyError()
 }
 
 // commitSuccess returns the response for a commit that is in its tables. table may be nil.
-func (r *ruleRecovery) commitSuccess(ctx context.Context, table jsonObject) *attempt {
+func (r *ruleRecovery) commitSuccess(ctx context.Context, table httpmsg.Object) *attempt {
 	if r.rule.IsTransaction() {
 		return r.whenDurable(ctx, r.newSuccess(http.StatusNoContent, nil))
 	}
@@ -199,7 +201,7 @@ func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path
 		switch {
 		case state.last.result == verdict.ReadFailed, state.last.status == http.StatusUnauthorized:
 			return nil, errNotRead
-		case !state.last.object.isCommitted(): // the other tables of a transaction may still have a proof
+		case !isCommitted(state.last.object): // the other tables of a transaction may still have a proof
 			return nil, nil
 		}
 		state.tables[change.Commit] = state.last.object["metadata"]

@@ -8,6 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -41,7 +42,7 @@ func failsToLoad(found reading) bool {
 // isVersionBefore reports whether a table was last changed before a time in Unix milliseconds. If the read
 // before the attempt has shown another version of this table, then that read has lagged.
 func isVersionBefore(table reading, start int64) bool {
-	updated, err := strconv.ParseInt(string(splitObject(table.object["metadata"])["last-updated-ms"]), 10, 64)
+	updated, err := strconv.ParseInt(string(httpmsg.SplitObject(table.object["metadata"])["last-updated-ms"]), 10, 64)
 	return err == nil && updated < start
 }
 
@@ -60,7 +61,7 @@ func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (fou
 	switch {
 	case fingerprint != "" && isOld:
 		found.Trace = verdict.Unchanged
-		if now.object.isCommitted() {
+		if isCommitted(now.object) {
 			found.Trace = verdict.SameFile
 		}
 		replaceFirstState(k, firstState{first.start, fingerprint, fileDigest(k, now)})
@@ -115,7 +116,7 @@ func (r *ruleRecovery) unboundTables(k *keyedRequest, state commitState) string 
 	var uuids []string
 	for _, change := range unboundChanges(state.request) {
 		metadata := state.tables[change.Commit]
-		uuid := string(splitObject(metadata)["table-uuid"])
+		uuid := string(httpmsg.SplitObject(metadata)["table-uuid"])
 		if uuid == "" || !iceberg.ExistedBefore(metadata, state.request.Start) {
 			return ""
 		}

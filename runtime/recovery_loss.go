@@ -12,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -94,13 +95,13 @@ func (r *ruleRecovery) fingerprint(k *keyedRequest, found reading) string {
 
 // fileDigest returns a digest of the metadata location of a table or view, or an empty string.
 func fileDigest(k *keyedRequest, found reading) string {
-	if !found.object.isCommitted() {
+	if !isCommitted(found.object) {
 		return ""
 	}
 	return k.digest(string(found.object["metadata-location"]))
 }
 
-func propertiesOf(namespace jsonObject) (properties map[string]string) {
+func propertiesOf(namespace httpmsg.Object) (properties map[string]string) {
 	_ = json.Unmarshal(namespace["properties"], &properties) // the member is optional
 	return properties
 }
@@ -139,7 +140,7 @@ func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) 
 func (r *ruleRecovery) verifyChange(
 	ctx context.Context, k *keyedRequest, a *attempt, facts verdict.FailureFacts,
 ) (sent, stored *attempt, isUnobserved bool) {
-	isRefusal := isClientError(a.status) && a.classify(true) != resultUnknown
+	isRefusal := httpmsg.IsClientError(a.status) && a.classify(true) != resultUnknown
 	if isRefusal || a.isMarkedNotApplied() {
 		return a, a, false
 	}
@@ -204,8 +205,8 @@ func (r *ruleRecovery) showsCreation(a *attempt, now reading) bool {
 		return false
 	}
 
-	body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
-	created := splitObject(body)
+	body, _ := httpmsg.Decode(a.header, nil, a.body.Bytes(), httpmsg.MaxBody)
+	created := httpmsg.SplitObject(body)
 	isOtherObject := created != nil && r.uuidOf(now.object) != r.uuidOf(created)
 	return !isOtherObject && hasPropertiesOf(now.object, created)
 }
@@ -329,7 +330,7 @@ func (r *ruleRecovery) inspectObject(ctx context.Context, k *keyedRequest, first
 
 // hasFileOf reports whether a read has returned the metadata file that its table or view had at the start of the first attempt.
 func (s firstState) hasFileOf(k *keyedRequest, now reading) bool {
-	if !now.object.isCommitted() {
+	if !isCommitted(now.object) {
 		return false
 	}
 	return fileDigest(k, now) == s.file || isVersionBefore(now, s.start)
@@ -354,7 +355,7 @@ func (r *ruleRecovery) successOfChange(k *keyedRequest, before string, now readi
 		if r.r.Header.Get(delegationHeader) != "" { // the client needs credentials, and the read has asked for none
 			return nil
 		}
-		requested := splitObject(r.decodedBody())["metadata-location"]
+		requested := httpmsg.SplitObject(r.decodedBody())["metadata-location"]
 		if slices.Equal(now.object["metadata-location"], requested) {
 			return r.loadedSuccess(now.object)
 		}
@@ -383,5 +384,5 @@ func (r *ruleRecovery) successOfProperties(k *keyedRequest, now map[string]strin
 		response[list] = append(response[list], name)
 	}
 	text, _ := json.Marshal(response) // cannot fail on strings
-	return r.newSuccess(http.StatusOK, splitObject(text))
+	return r.newSuccess(http.StatusOK, httpmsg.SplitObject(text))
 }

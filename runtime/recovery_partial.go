@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -65,11 +66,11 @@ func (p partialRecovery) checkReplay(k *keyedRequest, o *store.Outcome) replayCh
 // partialFingerprint is ruleRecovery.fingerprint for a partial rule. It covers all metadata, because the request may
 // change any part of it. It is empty if equal loads would prove nothing: without a UUID the object may be a new one,
 // and without a metadata file a rival may have undone an update.
-func (r *ruleRecovery) partialFingerprint(k *keyedRequest, object jsonObject) string {
+func (r *ruleRecovery) partialFingerprint(k *keyedRequest, object httpmsg.Object) string {
 	if r.uuidOf(object) == "" {
 		return ""
 	}
-	if r.rule.Effect == iceberg.Update && !object.isCommitted() {
+	if r.rule.Effect == iceberg.Update && !isCommitted(object) {
 		return ""
 	}
 	return k.digest(string(object["metadata-location"]), string(object["metadata"]))

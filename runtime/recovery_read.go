@@ -13,6 +13,9 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/routers"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
@@ -236,7 +239,7 @@ func (r reader) readAt(target readTarget, mark *entry.Read, purpose readPurpose,
 	}
 	passesMiddlewares := !mark.HasReachedGuard.Load() && !isConfigRead(path) // the configuration may need no token
 	found := r.g.sendRead(target.server, request, givesUp)
-	if passesMiddlewares && isSuccess(found.status) && !found.isInconclusive {
+	if passesMiddlewares && httpmsg.IsSuccess(found.status) && !found.isInconclusive {
 		r.g.callers.hasReusableTokens.Store(true)
 	}
 	if isOneOf(found.status, http.StatusBadRequest, http.StatusUnprocessableEntity) && r.state.op.isInvalidRead(path) {
@@ -264,21 +267,21 @@ func (r reader) isStoppedBeforeGuard(found reading, mark *entry.Read) bool {
 	if mark.HasReachedGuard.Load() || r.state.position.isBeforeAuthentication() || !r.g.seesReads.Load() {
 		return false
 	}
-	if found.result == verdict.ReadDenied && isSigned(r.entryRequest()) {
+	if found.result == verdict.ReadDenied && identity.IsSigned(r.entryRequest()) {
 		return true
 	}
-	mayBeUsedUp := isUnauthenticated(found.status) && !r.g.callers.hasReusableTokens.Load()
+	mayBeUsedUp := httpmsg.IsUnauthenticated(found.status) && !r.g.callers.hasReusableTokens.Load()
 	return mayBeUsedUp || found.status == http.StatusTooManyRequests
 }
 
 // cannotReuseCredentials reports whether a read was denied with status although its caller may have the right. A
 // signature is valid only for its request, and a middleware may have removed a token that it has checked.
 func (r reader) cannotReuseCredentials(caller *http.Request, status int) bool {
-	if isSigned(caller) {
+	if identity.IsSigned(caller) {
 		return true
 	}
 	isAuthenticated := Principal(r.r.Context()) != ""
-	return isAuthenticated && status == http.StatusUnauthorized && len(credentialsOf(caller)) == 0
+	return isAuthenticated && status == http.StatusUnauthorized && len(identity.Credentials(caller)) == 0
 }
 
 // readTarget is a handler that may route a read, with the caller's request, context and URL at that handler.
@@ -320,7 +323,7 @@ func (r reader) targetsOf(inner, point *entry.Point) iter.Seq[readTarget] {
 // newRead returns a copy of the caller's request that reads another path. original is the URL of the
 // caller's request. The result is nil if that URL does not end with the path of the operation.
 func (r reader) newRead(ctx context.Context, caller *http.Request, original *url.URL, path string) *http.Request {
-	base, _, ok := r.state.splitPath(original)
+	base, _, ok := pathmatch.SplitBefore(r.state.standard.Path, original)
 	target, err := url.ParseRequestURI(r.baseFor(base, path) + path)
 	if !ok || err != nil {
 		return nil

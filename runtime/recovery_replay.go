@@ -5,6 +5,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -42,7 +43,7 @@ func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check rep
 
 // isRecordIncomplete reports whether a stored success lacks its body, or secrets that the client needs.
 func (r *ruleRecovery) isRecordIncomplete(o *store.Outcome, note replayNote) bool {
-	if !isSuccess(o.Status) || o.Kind == store.KindSummary { // Config.Replay completes a summary
+	if !httpmsg.IsSuccess(o.Status) || o.Kind == store.KindSummary { // Config.Replay completes a summary
 		return false
 	}
 	return o.Kind == store.KindOmitted || r.needsSecrets(note)
@@ -50,12 +51,12 @@ func (r *ruleRecovery) isRecordIncomplete(o *store.Outcome, note replayNote) boo
 
 // showsProperties reports whether a namespace has the properties in a stored response. Without a UUID, that is the
 // only sign that the response shows nothing of another tenant's namespace with the same name.
-func showsProperties(namespace jsonObject, o *store.Outcome) bool {
+func showsProperties(namespace httpmsg.Object, o *store.Outcome) bool {
 	body, _ := storedBody(o)
-	return hasPropertiesOf(namespace, splitObject(body))
+	return hasPropertiesOf(namespace, httpmsg.SplitObject(body))
 }
 
-func hasPropertiesOf(namespace, response jsonObject) bool {
+func hasPropertiesOf(namespace, response httpmsg.Object) bool {
 	loaded := propertiesOf(namespace)
 	for name, value := range propertiesOf(response) {
 		if loaded[name] != value {
@@ -156,7 +157,7 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, 
 // hasData reports whether a stored response is a success with a body.
 func hasData(o *store.Outcome) bool {
 	hasBody := len(o.Payload) > 0 || o.Kind == store.KindOmitted
-	return isSuccess(o.Status) && hasBody
+	return httpmsg.IsSuccess(o.Status) && hasBody
 }
 
 // callerOf compares the sender of a retry with that of the first attempt.

@@ -9,6 +9,9 @@ import (
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -31,14 +34,14 @@ func (r reader) readRights(loaded reading, hasData bool) (found reading, readsOb
 // showsRights reports whether a read decides about the caller, so that no other read may replace it.
 func (r reading) showsRights() bool {
 	isDenied := r.result == verdict.ReadDenied || r.isUnverified
-	return isDenied || r.leavesRightUnknown() || isSuccess(r.status)
+	return isDenied || r.leavesRightUnknown() || httpmsg.IsSuccess(r.status)
 }
 
 // isInvalidRead reports whether InvalidReads has the read of an escaped path below the prefix.
 func (op *Operation) isInvalidRead(path string) bool {
 	return slices.ContainsFunc(op.InvalidReads, func(template string) bool {
 		_, own := iceberg.SplitBase(template)
-		_, matches := matchPath(strings.Split(own, "/"), path)
+		_, matches := pathmatch.Match(strings.Split(own, "/"), path)
 		return matches && strings.Count(own, "/") == strings.Count(path, "/")
 	})
 }
@@ -76,7 +79,7 @@ func (r reader) readStatus(inner, point *entry.Point, path string, givesUp bool)
 		mark.HasReachedGuard.Store(inner != nil && p.isInnerDirect)
 		found := r.readAt(target, mark, forStatus, path, givesUp)
 		switch {
-		case isUnauthenticated(found.status) && r.isOnlyReadUnauthenticated(found, mark):
+		case httpmsg.IsUnauthenticated(found.status) && r.isOnlyReadUnauthenticated(found, mark):
 			return reading{isStopped: !mark.HasReachedGuard.Load()}
 		case found.status == http.StatusGone, found.status == http.StatusNotFound && r.r.Method == http.MethodDelete:
 			found.result = verdict.ReadMissing
@@ -91,13 +94,13 @@ func (r reader) readStatus(inner, point *entry.Point, path string, givesUp bool)
 // isOnlyReadUnauthenticated reports whether a read has got a 401 that the caller's own request would not get. A signature is
 // valid only for its request. An authentication that has just accepted the retry may have removed its token, or used it up.
 func (r reader) isOnlyReadUnauthenticated(found reading, mark *entry.Read) bool {
-	if hasSignature(r.r) || r.isStoppedBeforeGuard(found, mark) {
+	if identity.MayBeSigned(r.r) || r.isStoppedBeforeGuard(found, mark) {
 		return true
 	}
 	if r.g.callers.hasReusableTokens.Load() {
 		return false
 	}
-	hasPassedAuthentication := Principal(r.r.Context()) != "" || len(credentialsOf(r.r)) == 0
+	hasPassedAuthentication := Principal(r.r.Context()) != "" || len(identity.Credentials(r.r)) == 0
 	return hasPassedAuthentication && !mark.HasReachedGuard.Load() && !r.state.position.isBeforeAuthentication()
 }
 
@@ -129,28 +132,18 @@ func (w *statusWriter) Write(p []byte) (int, error) {
 // Flush implements http.Flusher, without which Echo panics if a handler flushes.
 func (w *statusWriter) Flush() { w.WriteHeader(http.StatusOK) }
 
-// hasSignature reports whether a request may be signed, in one of the many ways of other APIs.
-func hasSignature(r *http.Request) bool {
-	for name := range r.Header {
-		if strings.Contains(name, "Signature") || strings.Contains(name, "Hmac") {
-			return true
-		}
-	}
-	return isSigned(r)
-}
-
 // readablePathsUp returns the escaped paths of the GET operations up the path of a request, the nearest first. They
 // start after the prefix. For other APIs, see iceberg.ObjectsUp.
 func (r reader) readablePathsUp(received *http.Request, isCatalog bool) (paths []string) {
 	own := r.state.standard.Path
-	_, segments, ok := r.state.splitPath(received.URL)
+	_, segments, ok := pathmatch.SplitBefore(r.state.standard.Path, received.URL)
 	if !ok {
 		return nil
 	}
-	parameters, _ := parametersIn(strings.Split(own, "/")[1:], segments)
+	parameters, _ := pathmatch.ParametersIn(strings.Split(own, "/")[1:], segments)
 	var values []string
 	for _, parameter := range parameters {
-		values = append(values, parameter.raw)
+		values = append(values, parameter.Raw)
 	}
 	// A team may serve Iceberg's loads with its own code, and give the guard only its additions.
 	base := strings.TrimSuffix(r.state.op.Path, own)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
 
 // newRecovery returns the recovery for the operation of a request.
@@ -65,7 +67,7 @@ func (r *ruleRecovery) objectPaths() (before, after string) {
 
 // objectPathsAt is like objectPaths, for the request as a layer of the server has received it.
 func (r *ruleRecovery) objectPathsAt(received *http.Request) (before, after string) {
-	_, segments, ok := r.state.splitPath(received.URL)
+	_, segments, ok := pathmatch.SplitBefore(r.state.standard.Path, received.URL)
 	if !ok {
 		return "", ""
 	}
@@ -74,25 +76,25 @@ func (r *ruleRecovery) objectPathsAt(received *http.Request) (before, after stri
 
 // decodedBody returns the request body without its content codings.
 func (r *ruleRecovery) decodedBody() []byte {
-	body, _ := decodeResponse(r.r.Header, nil, r.state.body, r.state.maxBody)
+	body, _ := httpmsg.Decode(r.r.Header, nil, r.state.body, r.state.maxBody)
 	return body
 }
 
 func (r *ruleRecovery) isHarmless() bool { return r.rule.IsHarmless(r.decodedBody) }
 
 // newSuccess returns a response that the guard has built. body may be nil.
-func (r *ruleRecovery) newSuccess(status int, body jsonObject) *attempt {
+func (r *ruleRecovery) newSuccess(status int, body httpmsg.Object) *attempt {
 	a := &attempt{status: status, succeeded: true, header: r.w.Header().Clone()}
 	if body != nil {
 		a.header.Set("Content-Type", "application/json")
-		a.body.Write(body.text())
+		a.body.Write(body.Text())
 	}
 	return a
 }
 
 // loadedSuccess returns the response to the request with a table or view that a read has returned.
-func (r *ruleRecovery) loadedSuccess(loaded jsonObject) *attempt {
-	response := jsonObject{}
+func (r *ruleRecovery) loadedSuccess(loaded httpmsg.Object) *attempt {
+	response := httpmsg.Object{}
 	r.copyLoadedMembers(response, loaded)
 	return r.newSuccess(http.StatusOK, response)
 }
@@ -101,7 +103,7 @@ func (r *ruleRecovery) loadedSuccess(loaded jsonObject) *attempt {
 var loadedMembers = []string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config", "read-restrictions"}
 
 // copyLoadedMembers replaces the members of a response by those of a loaded table or view.
-func (r *ruleRecovery) copyLoadedMembers(response, loaded jsonObject) {
+func (r *ruleRecovery) copyLoadedMembers(response, loaded httpmsg.Object) {
 	for name, text := range loaded {
 		if r.rule.ReturnsMember(name) || r.declaresSecretIn(name) {
 			response[name] = text
@@ -110,7 +112,7 @@ func (r *ruleRecovery) copyLoadedMembers(response, loaded jsonObject) {
 }
 
 // uuidOf returns the UUID of the object in a response, in lower case, or an empty string.
-func (r *ruleRecovery) uuidOf(response jsonObject) string {
+func (r *ruleRecovery) uuidOf(response httpmsg.Object) string {
 	names := []string{"table-uuid", "view-uuid"}
 	if r.rule.Kind == iceberg.Other { // its metadata may also have the UUID of a table that it belongs to
 		names = []string{r.rule.UUID}
@@ -126,6 +128,6 @@ func (r *ruleRecovery) uuidOf(response jsonObject) string {
 }
 
 // isCommitted reports whether a response has a table or view with a metadata file. A staged table has no file.
-func (o jsonObject) isCommitted() bool {
+func isCommitted(o httpmsg.Object) bool {
 	return o["metadata"] != nil && !isOneOf(string(o["metadata-location"]), "", "null", `""`)
 }

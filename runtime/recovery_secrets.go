@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -43,20 +45,20 @@ func MetadataForSummary(ctx context.Context, location string, metadata []byte) (
 	}
 	limit := int64(maxStoredMetadata)
 	if state.hasRule() {
-		limit = storedMetadataLimit(&state.standard.Rule, maxStoredBody) // Config.MaxStoredBody does not limit a summary
+		limit = storedMetadataLimit(&state.standard.Rule, httpmsg.MaxBody) // Config.MaxStoredBody does not limit a summary
 	}
 	if location != "" && int64(len(metadata)) > limit {
 		return nil, false
 	}
 
-	response := jsonObject{"metadata": metadata}.text() // the pointers of secrets begin at the response
+	response := httpmsg.Object{"metadata": metadata}.Text() // the pointers of secrets begin at the response
 	isBesideMetadata := func(s Secret) bool { return !isOneOf(s.path()[0], "metadata", "*", "**", "") }
 	secrets := slices.DeleteFunc(secretsOf(state.op, response), isBesideMetadata)
 	if !hasSecret(response, secrets) {
 		return metadata, true
 	}
 	safe, _ := removeSecrets(response, secrets) // nil if the metadata is no JSON
-	return splitObject(safe)["metadata"], false
+	return httpmsg.SplitObject(safe)["metadata"], false
 }
 
 func (r reader) allSecrets(body []byte) []Secret { return secretsOf(r.state.op, body) }
@@ -72,7 +74,7 @@ func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Sec
 	if !r.rule.ReturnsDetails() && r.rule.Effect != iceberg.Plan {
 		return r.allSecrets(body), false
 	}
-	response := splitObject(body)
+	response := httpmsg.SplitObject(body)
 	note.uuid = r.uuidOf(response)
 	note.hadSecrets = r.vendsCredentials() && r.hasCredentials(response)
 	canLoad := r.canLoad(response)
@@ -92,7 +94,7 @@ func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Sec
 
 // canLoad reports whether a replay can load a response from the catalog. A partial rule does not rely on its
 // load, which the server may lack.
-func (r *ruleRecovery) canLoad(response jsonObject) bool {
+func (r *ruleRecovery) canLoad(response httpmsg.Object) bool {
 	if r.rule.IsPartial() {
 		return false
 	}
@@ -103,8 +105,8 @@ func (r *ruleRecovery) canLoad(response jsonObject) bool {
 		}
 	}
 
-	hasIdentifiableObject := r.rule.ReturnsObject() && response.isCommitted() && r.uuidOf(response) != ""
-	return hasIdentifiableObject && r.state.position.canRead && !isSigned(r.r)
+	hasIdentifiableObject := r.rule.ReturnsObject() && isCommitted(response) && r.uuidOf(response) != ""
+	return hasIdentifiableObject && r.state.position.canRead && !identity.IsSigned(r.r)
 }
 
 // vendsCredentials reports whether clients take credentials from the operation's response. Some servers
@@ -119,14 +121,14 @@ func (r *ruleRecovery) declaresSecretIn(member string) bool {
 }
 
 // hasCredentials reports whether a response has a secret beside the metadata and the properties of its object.
-func (r *ruleRecovery) hasCredentials(response jsonObject) bool {
-	rest := jsonObject{}
+func (r *ruleRecovery) hasCredentials(response httpmsg.Object) bool {
+	rest := httpmsg.Object{}
 	for name, text := range response {
 		if name != "metadata" && string(text) != "[]" {
 			rest[name] = text
 		}
 	}
-	text := rest.text()
+	text := rest.Text()
 	isProperty := func(s Secret) bool { return strings.Contains(s.Pointer, "/properties/") }
 	return hasSecret(text, slices.DeleteFunc(r.allSecrets(text), isProperty))
 }
@@ -178,9 +180,9 @@ func (r *ruleRecovery) needsSecrets(note replayNote) bool {
 // caller's read of path. The result is nil if that is another object, or if the credentials are missing.
 func (r *ruleRecovery) rebuild(o *store.Outcome, note replayNote, path string, found reading) *attempt {
 	body, _ := storedBody(o)
-	response := splitObject(body)
+	response := httpmsg.SplitObject(body)
 	if response == nil {
-		response = jsonObject{}
+		response = httpmsg.Object{}
 	} else if note.uuid == "" {
 		note.uuid = r.uuidOf(response)
 	}

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -15,11 +17,11 @@ import (
 // caller's request holds. Guard.Close waits for the handler.
 // If givesUp is true, it returns earlier when the read counts as blocked; see blockedAfter.
 func (g *Guard) sendRead(server http.Handler, r *http.Request, givesUp bool) reading {
-	ctx, principal := watchPrincipal(r.Context())
+	ctx, principal := identity.WatchPrincipal(r.Context())
 	*r = *r.WithContext(ctx)      // the guard has made r, so it needs no copy
 	done := make(chan reading, 2) // a statusWriter reports before the handler returns
 	report := func(found reading) {
-		found.principal = principal.name()
+		found.principal = principal.Name()
 		done <- found
 	}
 	isCounted := g.startWork()
@@ -93,24 +95,24 @@ func (a *attempt) toReading(mark *entry.Read) reading {
 	found := reading{status: a.status, header: a.header}
 	switch status := a.status; {
 	case status == http.StatusOK:
-		body, _ := decodeResponse(a.header, nil, a.body.Bytes(), maxStoredBody)
-		found.object = splitObject(body)
+		body, _ := httpmsg.Decode(a.header, nil, a.body.Bytes(), httpmsg.MaxBody)
+		found.object = httpmsg.SplitObject(body)
 		if found.object != nil {
 			found.result = verdict.ReadFound
 		}
 		// Some routers and middlewares turn silence into an empty 200.
 		isSilence := len(body) == 0 && !mark.EndsAtStatus
 		found.isInconclusive = isSilence || found.isLoginPage()
-	case isSuccess(status):
+	case httpmsg.IsSuccess(status):
 	case status == http.StatusNotFound: // a router sends it too, before any authentication
-		if strings.HasPrefix(a.errorType(), "NoSuch") {
+		if strings.HasPrefix(httpmsg.ErrorType(a.header, a.body.Bytes()), "NoSuch") {
 			found.result = verdict.ReadMissing
 		}
 	case status == http.StatusGone:
-	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, statusAuthenticationTimeout):
+	case isOneOf(status, http.StatusUnauthorized, http.StatusForbidden, httpmsg.StatusAuthenticationTimeout):
 		found.result = verdict.ReadDenied
 	case a.showsMissingRoute(mark):
-	case isTimeout(status), status == http.StatusGatewayTimeout:
+	case httpmsg.IsTimeout(status), status == http.StatusGatewayTimeout:
 		found.result = verdict.ReadFailed
 		found.hasTimedOut = true
 	case status == http.StatusTooManyRequests, status >= http.StatusInternalServerError:
@@ -127,7 +129,7 @@ func (a *attempt) showsMissingRoute(mark *entry.Read) bool {
 	case http.StatusMethodNotAllowed, http.StatusNotImplemented:
 		return true
 	case http.StatusNotAcceptable:
-		return a.errorType() == "UnsupportedOperationException"
+		return httpmsg.ErrorType(a.header, a.body.Bytes()) == "UnsupportedOperationException"
 	case http.StatusBadRequest:
 		return mark.HasNoRoute.Load()
 	}

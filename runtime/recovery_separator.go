@@ -24,7 +24,7 @@ func configPathFor(warehouse string) string {
 // configBase returns the base of GET /v1/config for the base of the request, which may end with a prefix.
 func (r reader) configBase(base string) string {
 	segments := 1 // the version
-	if prefix := r.state.findPathValue("prefix").raw; prefix != "" {
+	if prefix := r.state.findPathValue("prefix").Raw; prefix != "" {
 		segments += 1 + strings.Count(prefix, "/")
 	}
 	for range segments {
@@ -79,7 +79,7 @@ func (r reader) loadSeparator(inner *entry.Point) bool {
 	_, hasFailed := r.g.separators.Find(prefix, func(warehouse string) (int, []byte) {
 		found := r.readVia(inner, r.state.position.entry, forState, configPathFor(warehouse))
 		r.reads.addConfig(found)
-		return statusOfConfig(found), found.object.text()
+		return statusOfConfig(found), found.object.Text()
 	})
 	return !hasFailed
 }

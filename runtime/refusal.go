@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -45,7 +46,7 @@ func (g *Guard) refuse(r *http.Request, op *Operation, refusal error) error {
 		return refusal
 	}
 	isCommit := op.Idempotent && op.StateUnknown
-	if !isCommit || !isClientError(toError(refusal).Status) {
+	if !isCommit || !httpmsg.IsClientError(toError(refusal).Status) {
 		return refusal
 	}
 	if r.Context().Value(attemptKey{}) != nil { // the guard runs this attempt, and judges its response
@@ -86,7 +87,7 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, 
 	if name := Principal(ctx); name != "" && !isOneOf(record.Binding.Principal, sha256.Sum256([]byte(name)), sha256.Sum256(nil)) {
 		return false, nil
 	}
-	wasRefused := record.Final() && isClientError(record.Outcome.Status)
+	wasRefused := record.Final() && httpmsg.IsClientError(record.Outcome.Status)
 	return hasSamePath(record.Binding, r, op) && !wasRefused, nil
 }
 

@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -16,7 +17,7 @@ import (
 
 // judgeStatus is judgeRefusal for the response of a middleware. err is nil if that response can stay.
 func (x *exchange) judgeStatus(status int) (isSuccess bool, err error) {
-	if isRedirect(status) { // to a login
+	if httpmsg.IsRedirect(status) { // to a login
 		status = http.StatusUnauthorized
 	}
 	isSuccess, err = x.judgeRefusal(statusError(status))
@@ -65,7 +66,7 @@ func (x *exchange) judgeRefusal(refusal error) (isSuccess bool, err error) {
 
 // isFinalRefusal reports whether an engine gives a commit up after a status.
 func isFinalRefusal(status int, engine iceberg.Engine) bool {
-	if isOneOf(status, http.StatusUnauthorized, statusAuthenticationTimeout) {
+	if isOneOf(status, http.StatusUnauthorized, httpmsg.StatusAuthenticationTimeout) {
 		return engine.DeletesAfterExpiredToken() // unlike DuckDB and PyIceberg, Java does not renew its token
 	}
 	return status == http.StatusForbidden
@@ -103,7 +104,7 @@ func (x *exchange) earlierAttempts(waits bool) commitHistory {
 // mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, so that an equal body is its
 // repetition. It neither unpacks nor parses the body, because the server has refused the caller.
 func (x *exchange) mayHaveRandomIDs(body []byte) bool {
-	if contentCoding(x.r.Header) != "" {
+	if httpmsg.ContentCoding(x.r.Header) != "" {
 		return true
 	}
 	return bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -46,7 +47,7 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 // replayStored sends a recorded response. If the record is damaged, the client gets an error: the
 // request must not run again.
 func (k *keyedRequest) replayStored(o *store.Outcome) error {
-	isValidRedirect := isRedirect(o.Status) && !k.recovery.traits().hasPlainSuccess
+	isValidRedirect := httpmsg.IsRedirect(o.Status) && !k.recovery.traits().hasPlainSuccess
 	if !IsFinal(o.Status) && !isValidRedirect {
 		return k.notReplayableError("its status is invalid", fmt.Errorf("status %d", o.Status))
 	}
@@ -57,12 +58,12 @@ func (k *keyedRequest) replayStored(o *store.Outcome) error {
 	if err != nil {
 		return k.notReplayableError(err.Error(), fmt.Errorf("kind %q", o.Kind))
 	}
-	if len(body) > 0 && !bodyAllowed(o.Status) {
+	if len(body) > 0 && !httpmsg.AllowsBody(o.Status) {
 		return k.notReplayableError("it has a body, which its status does not allow", nil)
 	}
 	a := &attempt{status: o.Status, header: k.w.Header().Clone()}
 	a.body.Write(body)
-	if isClientError(o.Status) && k.g.transactional != nil { // a transaction stores a refusal before it is corrected
+	if httpmsg.IsClientError(o.Status) && k.g.transactional != nil { // a transaction stores a refusal before it is corrected
 		stored := a
 		if a = k.recovery.correct(stored, k.isKeyFresh()); a != stored && !a.succeeded {
 			k.observe(EventUnknown)
@@ -79,7 +80,7 @@ func (k *keyedRequest) replaySummary(o *store.Outcome) error {
 	a := k.runHandler(k.r.Context(), func(w http.ResponseWriter, r *http.Request) error {
 		SetStatus(r.Context(), o.Status)
 		body, err := k.g.cfg.Replay(r.Context(), newRequest(r, k.state), o.Payload)
-		if err == nil && body == nil && bodyAllowed(o.Status) {
+		if err == nil && body == nil && httpmsg.AllowsBody(o.Status) {
 			err = errors.New("Config.Replay returned no body")
 		}
 		if err != nil {
@@ -105,7 +106,7 @@ func (k *keyedRequest) replaySummary(o *store.Outcome) error {
 func (k *keyedRequest) sendReplay(a *attempt, stored http.Header) error {
 	k.observe(EventReplayed)
 	for name, values := range stored {
-		describesNoBody := name == "Content-Type" && !bodyAllowed(a.status)
+		describesNoBody := name == "Content-Type" && !httpmsg.AllowsBody(a.status)
 		if name == noteHeader || describesNoBody {
 			continue
 		}

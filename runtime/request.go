@@ -8,10 +8,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
-	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
@@ -36,7 +36,7 @@ func (r *Request) PathValue(name string) (value string, ok bool, err error) {
 }
 
 // RawPathValue returns a path parameter before decoding; see the function RawPathValue.
-func (r *Request) RawPathValue(name string) string { return r.state.findPathValue(name).raw }
+func (r *Request) RawPathValue(name string) string { return r.state.findPathValue(name).Raw }
 
 // Query returns the first value of a query parameter, or an empty string.
 func (r *Request) Query(name string) string { return r.http.URL.Query().Get(name) }
@@ -98,67 +98,27 @@ func requestStateOf(ctx context.Context) *requestState {
 	return state
 }
 
-type pathValue struct{ name, raw string }
-
-// matchPath compares a path template with the end of an escaped path, so that it works below
-// any base path. It returns the path parameters, or false if the path does not match.
-func matchPath(template []string, path string) ([]pathValue, bool) {
-	segments := strings.Split(path, "/")
-	if len(segments) < len(template) {
-		return nil, false
-	}
-	template = template[1:] // the text before the first slash is the base path
-	segments = segments[len(segments)-len(template):]
-	for i, text := range template {
-		if !strings.Contains(text, "{") && text != segments[i] {
-			return nil, false
-		}
-	}
-	return parametersIn(template, segments)
-}
-
-// parametersIn returns the path parameters of segments, which has the same length as template. It returns false if
-// a segment does not match a mixed one, such as {name}.json.
-func parametersIn(template, segments []string) ([]pathValue, bool) {
-	values := make([]pathValue, 0, len(template)/2) // in most paths, every second segment is a parameter
-	for i, text := range template {
-		if mixedpath.IsMixed(text) {
-			names := mixedpath.Names(text)
-			found := mixedpath.Match(text, segments[i])
-			if found == nil {
-				return nil, false
-			}
-			for j, raw := range found {
-				values = append(values, pathValue{names[j], raw})
-			}
-		} else if name, isParameter := parameterName(text); isParameter {
-			values = append(values, pathValue{name, segments[i]})
-		}
-	}
-	return values, true
-}
-
 // findPathValue returns the zero value if the path has no such parameter.
-func (s *requestState) findPathValue(name string) pathValue {
-	if i := slices.IndexFunc(s.pathValues, func(v pathValue) bool { return v.name == name }); i >= 0 {
+func (s *requestState) findPathValue(name string) pathmatch.Value {
+	if i := slices.IndexFunc(s.pathValues, func(v pathmatch.Value) bool { return v.Name == name }); i >= 0 {
 		return s.pathValues[i]
 	}
-	return pathValue{}
+	return pathmatch.Value{}
 }
 
 func (s *requestState) pathValue(name string) (value string, ok bool, err error) {
 	found := s.findPathValue(name)
-	if value, err = url.QueryUnescape(found.raw); err != nil {
-		return "", true, Errorf(http.StatusBadRequest, "", "Path parameter %s is not validly encoded: %q", name, found.raw)
+	if value, err = url.QueryUnescape(found.Raw); err != nil {
+		return "", true, Errorf(http.StatusBadRequest, "", "Path parameter %s is not validly encoded: %q", name, found.Raw)
 	}
-	return value, found != pathValue{}, nil
+	return value, found != pathmatch.Value{}, nil
 }
 
 func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error) {
 	if r.Body == nil || r.Body == http.NoBody || r.ContentLength == 0 {
 		return nil, nil
 	}
-	if coding := contentCoding(r.Header); coding != "" && !allowCoding {
+	if coding := httpmsg.ContentCoding(r.Header); coding != "" && !allowCoding {
 		return nil, Errorf(http.StatusUnsupportedMediaType, "",
 			"Request body has the content coding %.100q, and must be sent without one", coding)
 	}
@@ -214,18 +174,6 @@ func readAll(r io.Reader, announced int64) ([]byte, error) {
 	}
 	// The length is unknown, or a middleware has replaced the body.
 	return io.ReadAll(io.MultiReader(bytes.NewReader(body), r))
-}
-
-// contentCoding returns the first content coding other than "identity". Bodies with a coding
-// are refused, because a small compressed body can become huge.
-func contentCoding(header http.Header) string {
-	for coding := range strings.SplitSeq(strings.Join(header["Content-Encoding"], ","), ",") {
-		coding = strings.TrimSpace(coding)
-		if coding != "" && !strings.EqualFold(coding, "identity") {
-			return coding
-		}
-	}
-	return ""
 }
 
 func bodyTooLargeError(limit int64) *Error {

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
@@ -11,7 +12,7 @@ import (
 // the request's context.
 type requestState struct {
 	endpoint
-	pathValues []pathValue
+	pathValues []pathmatch.Value
 	maxBody    int64
 	position   position
 	separators *separators.Table // of the guard

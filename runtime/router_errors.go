@@ -13,6 +13,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/rollback"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -128,7 +129,7 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 	}
 	ownStatus, _ := entry.RouterStatus(chosen.Cause)
 	switch {
-	case isClientError(ownStatus): // the function itself has refused the request
+	case httpmsg.IsClientError(ownStatus): // the function itself has refused the request
 		return true
 	case isInTransaction(r.Context()):
 		return isSafeAfterRollback(r, op, handler, chosen)
@@ -173,7 +174,7 @@ func isEverydayRefusal(op *Operation, chosen *Error) bool {
 func isFailure(err error) bool {
 	status, _ := entry.RouterStatus(err)
 	if status != 0 {
-		return !isClientError(status)
+		return !httpmsg.IsClientError(status)
 	}
 	return isInterruption(err)
 }
@@ -190,7 +191,7 @@ func (e *Error) deniesChange() bool {
 	if e.Status == http.StatusServiceUnavailable {
 		return e.RetryAfter > 0
 	}
-	return isClientError(e.Status) || e.Status == http.StatusNotImplemented
+	return httpmsg.IsClientError(e.Status) || e.Status == http.StatusNotImplemented
 }
 
 // isInterruption reports whether a call has ended without a response, so that it may have made its change.

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -69,10 +70,10 @@ func (s *screening) findOrigin(ctx context.Context, a *attempt) {
 	case s.isLoginPage(ctx, a):
 		x.caller.noteRefused()
 		a.markForeign(fromAuthentication)
-	case isSuccess(status), isOneOf(status, http.StatusConflict, http.StatusUnprocessableEntity):
+	case httpmsg.IsSuccess(status), isOneOf(status, http.StatusConflict, http.StatusUnprocessableEntity):
 		x.caller.noteAccepted()
-	case status >= http.StatusInternalServerError, isTimeout(status), a.timedOut:
-	case isUnauthenticated(status):
+	case status >= http.StatusInternalServerError, httpmsg.IsTimeout(status), a.timedOut:
+	case httpmsg.IsUnauthenticated(status):
 		x.caller.noteRefused()
 		if s.mayPrecedeAuthentication() {
 			a.markForeign(fromAuthentication)
@@ -94,7 +95,7 @@ func (s *screening) findOrigin(ctx context.Context, a *attempt) {
 // so if the handler needs the unread body, or if a read of this caller gets a page too. In a transaction, that read may
 // wait in vain for the transaction's connection. The guard then rolls back, and replaces the page by an error.
 func (s *screening) isLoginPage(ctx context.Context, a *attempt) bool {
-	if !isPage(a.status, a.header) || a.request.wasRead.Load() || !s.mayPrecedeAuthentication() {
+	if !httpmsg.IsPage(a.status, a.header) || a.request.wasRead.Load() || !s.mayPrecedeAuthentication() {
 		return false
 	}
 	if s.x.recovery.traits().needsRequestBody {
@@ -115,14 +116,14 @@ func (s *screening) checkRefusal(ctx context.Context, a *attempt) {
 		x.caller.noteThrottled()
 		x.g.warnOfReads()
 	}
-	if isRedirect(a.status) || a.status == http.StatusRequestEntityTooLarge {
+	if httpmsg.IsRedirect(a.status) || a.status == http.StatusRequestEntityTooLarge {
 		a.markForeign(perhapsFromMiddleware)
 	}
 	if x.caller.isAccepted() {
 		return
 	}
 
-	errorType := a.errorType()
+	errorType := httpmsg.ErrorType(a.header, a.body.Bytes())
 	hasReadBody := a.request.wasRead.Load()
 	// If anybody may read, no read shows that the server accepts the caller, and the response may be the router's.
 	if !hasReadBody && errorType == "" && x.g.callers.hasPublicReads.Load() {
@@ -173,7 +174,7 @@ func (s *screening) forgiveUsedToken(ctx context.Context, a *attempt) {
 	if !x.reads.hasAccepted || x.state.takenOver || isInTransaction(ctx) {
 		return
 	}
-	if found := x.recovery.probe(); !isUnauthenticated(found.status) {
+	if found := x.recovery.probe(); !httpmsg.IsUnauthenticated(found.status) {
 		x.g.callers.hasPublicReads.CompareAndSwap(false, found.result == verdict.ReadFound)
 		return
 	}
@@ -185,10 +186,6 @@ func (s *screening) forgiveUsedToken(ctx context.Context, a *attempt) {
 // mayReadFirst reports whether a read before the attempt leaves the caller's own request unharmed, as far as the guard knows.
 func (s *screening) mayReadFirst() bool {
 	return !s.mayPrecedeAuthentication() || !s.x.caller.hasCostlyReads()
-}
-
-func isUnauthenticated(status int) bool {
-	return isOneOf(status, http.StatusUnauthorized, http.StatusProxyAuthRequired, statusAuthenticationTimeout)
 }
 
 // awaitPermit waits until the request may use the store. It returns false if the client has left.

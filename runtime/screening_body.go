@@ -8,6 +8,8 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -51,7 +53,7 @@ func (s *screening) isLarge() bool {
 		free += maxAnonymousBody
 	}
 	switch {
-	case free < 0, x.r.ContentLength != 0 && contentCoding(x.r.Header) != "":
+	case free < 0, x.r.ContentLength != 0 && httpmsg.ContentCoding(x.r.Header) != "":
 		return true
 	case x.r.ContentLength >= 0 || x.r.Body == nil:
 		return x.r.ContentLength > free
@@ -72,7 +74,7 @@ func (r failingReader) Read([]byte) (int, error) { return 0, r.err }
 // probeFirst sends a read before the caller's own request.
 func (s *screening) probeFirst() reading {
 	x := s.x
-	if isSigned(x.entryRequest()) && x.state.position.isBeforeAuthentication() { // the signature is not valid for a read
+	if identity.IsSigned(x.entryRequest()) && x.state.position.isBeforeAuthentication() { // the signature is not valid for a read
 		return reading{}
 	}
 	if x.g.callers.hasPublicReads.Load() { // the read would succeed for any caller
@@ -113,7 +115,7 @@ func (s *screening) tryWithoutBody(probe reading) (done bool, err error) {
 	case a.status >= http.StatusInternalServerError && probe.result != verdict.ReadFailed:
 		return s.admitUnchecked(probe)
 	// The handler ignores its body. Its response still needs a record.
-	case a.status == 0, isSuccess(a.status) && !probe.isLoginPage():
+	case a.status == 0, httpmsg.IsSuccess(a.status) && !probe.isLoginPage():
 		x.setHandler(func(w http.ResponseWriter, _ *http.Request) error {
 			a.copyTo(w)
 			return nil
@@ -132,8 +134,8 @@ func (a *attempt) isRefusalBeforeBody(probe reading) bool {
 	if a.request.wasRead.Load() {
 		return false
 	}
-	isLoginPage := isPage(a.status, a.header) && probe.isLoginPage()
-	return isLoginPage || isRedirect(a.status) || isClientError(a.status)
+	isLoginPage := httpmsg.IsPage(a.status, a.header) && probe.isLoginPage()
+	return isLoginPage || httpmsg.IsRedirect(a.status) || httpmsg.IsClientError(a.status)
 }
 
 // runWithoutBody calls the handler with a body that fails.
@@ -157,7 +159,7 @@ func (s *screening) admitUnchecked(probe reading) (done bool, err error) {
 	if mayBeTooLarge && probe.refusesCaller() {
 		return true, s.denyLargeRequest(probe)
 	}
-	if contentCoding(x.r.Header) != "" {
+	if httpmsg.ContentCoding(x.r.Header) != "" {
 		_, _ = x.state.readBody(x.r) // a later call returns the error
 		s.withheldLimit = x.state.maxBody
 		x.state.setMaxBody(min(x.state.maxBody, maxUnscreened))

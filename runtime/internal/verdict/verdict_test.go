@@ -72,7 +72,7 @@ func checkAll[S any](t *testing.T, build func(*chooser) S, decide func(S) Verdic
 		v := decide(s)
 		reached[v.Rule] = true
 		count++
-		if isOneOf(v.Action, StateUnknown, TryLater, Refuse, NotReplayable) && v.Message == "" {
+		if slices.Contains([]int{StateUnknown, TryLater, Refuse, NotReplayable}, v.Action) && v.Message == "" {
 			t.Fatalf("the error of rule %s has no message", v.Rule)
 		}
 		for _, i := range invariants {

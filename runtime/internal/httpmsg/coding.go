@@ -1,4 +1,4 @@
-package runtime
+package httpmsg
 
 import (
 	"bytes"
@@ -14,12 +14,27 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// decodeResponse returns the body of a handler's response without its content codings. A record
+// MaxBody is the size in bytes of the largest response that the guard unpacks or stores.
+const MaxBody = 1 << 30
+
+// ContentCoding returns the first content coding other than "identity". Bodies with a coding
+// are refused, because a small compressed body can become huge.
+func ContentCoding(header http.Header) string {
+	for coding := range strings.SplitSeq(strings.Join(header["Content-Encoding"], ","), ",") {
+		coding = strings.TrimSpace(coding)
+		if coding != "" && !strings.EqualFold(coding, "identity") {
+			return coding
+		}
+	}
+	return ""
+}
+
+// Decode returns the body of a handler's response without its content codings. A record
 // has the decoded body, because secrets must be removed and a retry may accept other codings.
 //
 // outer has the headers that were set before the handler ran. If they name a coding, an outer
 // middleware compresses the body later. The error is not nil if a decoded body exceeds limit.
-func decodeResponse(header, outer http.Header, body []byte, limit int64) ([]byte, error) {
+func Decode(header, outer http.Header, body []byte, limit int64) ([]byte, error) {
 	if len(body) == 0 || slices.Equal(header["Content-Encoding"], outer["Content-Encoding"]) {
 		return body, nil
 	}
@@ -63,9 +78,9 @@ func newDecoder(coding string, body []byte) (io.ReadCloser, error) {
 	return nil, fmt.Errorf("unsupported content coding %q", coding)
 }
 
-// withSupportedCodings returns a deep copy of a request, which accepts only the codings that decodeResponse
+// WithSupportedCodings returns a deep copy of a request, which accepts only the codings that Decode
 // supports, and so not br. A handler may change its copy, and still run again after a deadlock.
-func withSupportedCodings(r *http.Request) *http.Request {
+func WithSupportedCodings(r *http.Request) *http.Request {
 	r = r.Clone(r.Context())
 	if r.Header.Get("Accept-Encoding") == "" {
 		return r
@@ -73,7 +88,7 @@ func withSupportedCodings(r *http.Request) *http.Request {
 	offers := strings.Split(strings.Join(r.Header["Accept-Encoding"], ","), ",")
 	offers = slices.DeleteFunc(offers, func(offer string) bool {
 		coding, _, _ := strings.Cut(strings.ToLower(offer), ";")
-		return !isOneOf(strings.TrimSpace(coding), "identity", "gzip", "x-gzip", "deflate", "zstd")
+		return !slices.Contains([]string{"identity", "gzip", "x-gzip", "deflate", "zstd"}, strings.TrimSpace(coding))
 	})
 	if len(offers) == 0 {
 		offers = []string{"identity"}

@@ -1,0 +1,77 @@
+package identity
+
+import (
+	"crypto/rand"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/secretname"
+)
+
+// processSecret is a part of the digests of passwords. Without it, a copy of the records would let
+// an attacker test guesses.
+var processSecret = rand.Text()
+
+// Credentials returns the headers, query parameters and certificate of a request that identify its sender.
+func Credentials(r *http.Request) (credentials []string) {
+	add := func(fields map[string][]string) {
+		for name, values := range fields {
+			name = strings.ToLower(name)
+			if !isCredential(name) {
+				continue
+			}
+			credentials = append(credentials, name+"\n"+strings.Join(values, "\n"))
+			isBasicAuth := len(values) > 0 && schemeOf(values[0]) == "basic"
+			if isBasicAuth || strings.Contains(name, "pass") {
+				credentials = append(credentials, processSecret)
+			}
+		}
+	}
+	add(r.Header)
+	if r.URL.RawQuery != "" {
+		add(r.URL.Query())
+	}
+	if r.TLS != nil && len(r.TLS.PeerCertificates) > 0 {
+		credentials = append(credentials, string(r.TLS.PeerCertificates[0].Raw))
+	}
+	slices.Sort(credentials)
+	return credentials
+}
+
+// isCredential judges a header or a parameter by its name in lower case.
+func isCredential(name string) bool {
+	if name == "user-agent" || strings.Contains(name, "idempot") { // they contain "user" and "key"
+		return false
+	}
+	if strings.HasPrefix(name, "content-") || strings.HasPrefix(name, "accept") {
+		return false
+	}
+	for _, word := range []string{"auth", "user", "principal", "identity", "tenant", "email", "cert", "key"} {
+		if strings.Contains(name, word) {
+			return true
+		}
+	}
+	return secretname.Matches(name)
+}
+
+func schemeOf(authorization string) string {
+	scheme, _, _ := strings.Cut(authorization, " ")
+	return strings.ToLower(scheme)
+}
+
+// IsSigned reports whether the credentials of a request are valid only for this request.
+func IsSigned(r *http.Request) bool {
+	scheme := schemeOf(r.Header.Get("Authorization"))
+	return strings.HasPrefix(scheme, "aws4-") || slices.Contains([]string{"dpop", "digest", "negotiate", "signature"}, scheme)
+}
+
+// MayBeSigned reports whether a request may be signed, in one of the many ways of other APIs.
+func MayBeSigned(r *http.Request) bool {
+	for name := range r.Header {
+		if strings.Contains(name, "Signature") || strings.Contains(name, "Hmac") {
+			return true
+		}
+	}
+	return IsSigned(r)
+}

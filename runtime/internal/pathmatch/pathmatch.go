@@ -1,0 +1,105 @@
+// Package pathmatch compares the path of a request with the path template of an operation. It compares their ends,
+// so that a server can have any base path.
+package pathmatch
+
+import (
+	"cmp"
+	"net/url"
+	"path"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
+)
+
+// Value is a path parameter. Raw is its text before decoding.
+type Value struct{ Name, Raw string }
+
+// Match compares a path template with the end of an escaped path, so that it works below
+// any base path. It returns the path parameters, or false if the path does not match.
+func Match(template []string, path string) ([]Value, bool) {
+	segments := strings.Split(path, "/")
+	if len(segments) < len(template) {
+		return nil, false
+	}
+	template = template[1:] // the text before the first slash is the base path
+	segments = segments[len(segments)-len(template):]
+	for i, text := range template {
+		if !strings.Contains(text, "{") && text != segments[i] {
+			return nil, false
+		}
+	}
+	return ParametersIn(template, segments)
+}
+
+// MatchEnd compares a part of a template with the last segments of a path. Most routes differ from a request
+// in a segment without a parameter, and MatchEnd allocates nothing for them.
+func MatchEnd(template, segments []string) ([]Value, bool) {
+	if len(segments) < len(template) {
+		return nil, false
+	}
+	segments = segments[len(segments)-len(template):]
+	for i, text := range template {
+		if strings.Contains(text, "{") {
+			if segments[i] == "" {
+				return nil, false
+			}
+		} else if decoded, _ := url.PathUnescape(segments[i]); decoded != text {
+			return nil, false
+		}
+	}
+	return ParametersIn(template, segments)
+}
+
+// ParametersIn returns the path parameters of segments, which has the same length as template. It returns false if
+// a segment does not match a mixed one, such as {name}.json.
+func ParametersIn(template, segments []string) ([]Value, bool) {
+	values := make([]Value, 0, len(template)/2) // in most paths, every second segment is a parameter
+	for i, text := range template {
+		if mixedpath.IsMixed(text) {
+			names := mixedpath.Names(text)
+			found := mixedpath.Match(text, segments[i])
+			if found == nil {
+				return nil, false
+			}
+			for j, raw := range found {
+				values = append(values, Value{names[j], raw})
+			}
+		} else if name, isParameter := ParameterName(text); isParameter {
+			values = append(values, Value{name, segments[i]})
+		}
+	}
+	return values, true
+}
+
+// ParameterName returns the name in a segment such as {table}. For other segments it returns the
+// segment and false.
+func ParameterName(segment string) (string, bool) {
+	if strings.HasPrefix(segment, "{") && strings.HasSuffix(segment, "}") {
+		return segment[1 : len(segment)-1], true
+	}
+	return segment, false
+}
+
+// SlashDecoder decodes only the slashes in an escaped path.
+var SlashDecoder = strings.NewReplacer("%2F", "/", "%2f", "/")
+
+// pathVariants are the forms of a path that routers commonly accept, the most common first.
+var pathVariants = []func(string) string{
+	func(escaped string) string { return escaped },
+	func(escaped string) string { return path.Clean("/" + escaped) },
+	SlashDecoder.Replace,
+}
+
+// SplitBefore splits the escaped path of a request before the segments that match a template.
+func SplitBefore(pathTemplate string, u *url.URL) (base string, segments []string, ok bool) {
+	template := strings.Split(pathTemplate, "/")[1:]
+	escaped := cmp.Or(u.RawPath, u.EscapedPath())
+	for _, variant := range pathVariants {
+		segments = strings.Split(variant(escaped), "/")
+		if _, ok := MatchEnd(template, segments); ok {
+			start := len(segments) - len(template)
+			return strings.Join(segments[:start], "/"), segments[start:], true
+		}
+	}
+	return "", nil, false
+}
