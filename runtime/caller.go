@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
 )
 
@@ -38,7 +39,7 @@ func (c *callerIdentity) credentials() []string {
 // declaredCredentials returns the values for the security schemes of the spec.
 func (c *callerIdentity) declaredCredentials() (credentials []string) {
 	for _, field := range c.x.state.op.Credentials {
-		if value := strings.Join(field.values(c.x.entryRequest()), "\n"); value != "" {
+		if value := strings.Join(httpmsg.Field(field).Values(c.x.entryRequest()), "\n"); value != "" {
 			credentials = append(credentials, strings.ToLower(field.Name)+"\n"+value)
 		}
 	}

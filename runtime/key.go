@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/runtime/internal/binding"
 )
 
 // recordKey returns the key of a request's record. The error is a 400.
@@ -27,7 +29,7 @@ func recordKey(r *http.Request, op *Operation, values []string, anyVersion bool)
 	if id, err := parseKey(op.KeyHeader, []string{key}, true); err == nil {
 		return id, nil
 	}
-	return deriveKey(Principal(r.Context()), key), nil
+	return binding.DeriveKey(Principal(r.Context()), key), nil
 }
 
 // quotedKey matches a string of RFC 8941, which is the form of a key in the IETF draft.
@@ -35,19 +37,6 @@ var (
 	quotedKey  = regexp.MustCompile(`^"([^"\\]|\\["\\])*"$`)
 	keyEscapes = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
 )
-
-// deriveKey returns a text in the form of a UUID for a key such as order-1234, because stores keep only
-// that form. Several principals may choose the same key, so each gets another result. Records depend
-// on this function: it must not change.
-func deriveKey(principal, key string) string {
-	h := newFieldHash()
-	h.add("key", principal, key)
-	sum := h.sum()
-	id := uuid.UUID(sum[:16])
-	id[6] = id[6]&0x0f | 0x80 // version 8, which has no time
-	id[8] |= 0xe0             // a variant that parseKey refuses, so that no client can occupy another's key
-	return id.String()
-}
 
 // parseKey returns the idempotency key in lower case. The header must have a single value, which is
 // a UUID in the form 8-4-4-4-12. Its version must be 7 unless anyVersion is true.

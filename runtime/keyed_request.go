@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/keytime"
+	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -96,10 +97,9 @@ func (k *keyedRequest) serveKeyed() error {
 	if done, err := k.screening.checkLargeRequest(); done {
 		return err
 	}
-	if k.claim.Binding, err = newBinding(k.r, state); err != nil {
+	if k.claim.Binding, err = k.newBinding(); err != nil {
 		return g.refuse(r, state.op, ruled("unreadable-request", err))
 	}
-	k.claim.Binding.Operation += g.tenantOf(k.entryRequest())
 	k.claim.Lease = g.cfg.Lease
 	k.claim.Retain = g.cfg.Lifetime + g.cfg.Grace
 	k.claim.Retry = k.keyAge() > retryAge
@@ -226,7 +226,7 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	if !same && k.mayDifferOnlyByPosition(record) {
 		return true, k.g.refuse(k.r, k.state.op, k.keyReusedError())
 	}
-	if !same || !hasSameTenant(record.Binding.Operation, k.entryRequest()) {
+	if !same || !binding.HasSameTenant(record.Binding.Operation, k.entryRequest()) {
 		return true, k.keyReusedError()
 	}
 	if !record.Final() {

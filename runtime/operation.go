@@ -1,9 +1,10 @@
 package runtime
 
 import (
-	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
 // Operation describes an operation of the spec. Generated code has a table of them,
@@ -95,18 +96,12 @@ type RequestField struct {
 	Name string
 }
 
-// values returns the values of the field in a request.
-func (f RequestField) values(r *http.Request) (values []string) {
-	switch f.In {
-	case "query":
-		return r.URL.Query()[f.Name]
-	case "cookie":
-		for _, cookie := range r.CookiesNamed(f.Name) {
-			values = append(values, cookie.Value)
-		}
-		return values
+// fieldsOf converts fields for the internal packages.
+func fieldsOf(declared []RequestField) (fields []httpmsg.Field) {
+	for _, field := range declared {
+		fields = append(fields, httpmsg.Field(field))
 	}
-	return r.Header.Values(f.Name)
+	return fields
 }
 
 // filter applies FilterResponse if the operation has it. op may be nil.

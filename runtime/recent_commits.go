@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/runtime/internal/binding"
 )
 
 // recentCommits remembers the commits of this node that may be repeated without a key. The table usually
@@ -33,7 +34,7 @@ func (x *exchange) commitID(body []byte) commitID {
 // commitIDOfHash uses the request as it has entered the server, so that all layers get the same ID.
 func (x *exchange) commitIDOfHash(body uint64) commitID {
 	r := x.entryRequest()
-	return commitID(maphash.String(commitSeed, r.Host+fullPath(r)+"?"+r.URL.RawQuery+x.g.tenantOf(r))^body) | 1
+	return commitID(maphash.String(commitSeed, r.Host+binding.FullPath(r)+"?"+r.URL.RawQuery+binding.Tenant(r, x.g.cfg.TenantHeaders))^body) | 1
 }
 
 // start records that a commit runs. The caller must call finish with its result.

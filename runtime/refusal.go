@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
@@ -88,7 +89,7 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, 
 		return false, nil
 	}
 	wasRefused := record.Final() && httpmsg.IsClientError(record.Outcome.Status)
-	return hasSamePath(record.Binding, r, op) && !wasRefused, nil
+	return binding.HasSamePath(record.Binding, r, op.ID) && !wasRefused, nil
 }
 
 // maxAnonymousBody is the size of the largest body of a refused request that the guard recognises as a repetition.

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"slices"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
@@ -100,10 +99,7 @@ func requestStateOf(ctx context.Context) *requestState {
 
 // findPathValue returns the zero value if the path has no such parameter.
 func (s *requestState) findPathValue(name string) pathmatch.Value {
-	if i := slices.IndexFunc(s.pathValues, func(v pathmatch.Value) bool { return v.Name == name }); i >= 0 {
-		return s.pathValues[i]
-	}
-	return pathmatch.Value{}
+	return pathmatch.Find(s.pathValues, name)
 }
 
 func (s *requestState) pathValue(name string) (value string, ok bool, err error) {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"net/url"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
@@ -102,4 +103,12 @@ func SplitBefore(pathTemplate string, u *url.URL) (base string, segments []strin
 		}
 	}
 	return "", nil, false
+}
+
+// Find returns the first parameter with a name, or the zero value.
+func Find(values []Value, name string) Value {
+	if i := slices.IndexFunc(values, func(v Value) bool { return v.Name == name }); i >= 0 {
+		return values[i]
+	}
+	return Value{}
 }

@@ -1,4 +1,4 @@
-package runtime
+package binding
 
 import (
 	"crypto/sha256"
@@ -15,10 +15,11 @@ const tenantPrefix = " tenant="
 // knownTenantHeaders select a tenant in Polaris, in Lakekeeper and in many gateways. The names have the canonical form.
 var knownTenantHeaders = []string{"Polaris-Realm", "X-Project-Id", "X-Tenant", "X-Tenant-Id"}
 
-// tenantOf returns the text that binds a key to the tenant of a request. It is empty if there is no tenant.
-func (g *Guard) tenantOf(r *http.Request) string {
+// Tenant returns the text that binds a key to the tenant of a request. It is empty if there is no tenant.
+// headers is runtime.Config.TenantHeaders.
+func Tenant(r *http.Request, headers []string) string {
 	digests := url.Values{}
-	for _, name := range g.cfg.TenantHeaders {
+	for _, name := range headers {
 		digests.Set(http.CanonicalHeaderKey(name), headerDigest(r, name))
 	}
 	for _, name := range knownTenantHeaders {
@@ -37,8 +38,8 @@ func headerDigest(r *http.Request, name string) string {
 	return hex.EncodeToString(sum[:12])
 }
 
-// hasSameTenant reports whether a request has the value of each header that a stored operation names.
-func hasSameTenant(stored string, r *http.Request) bool {
+// HasSameTenant reports whether a request has the value of each header that a stored operation names.
+func HasSameTenant(stored string, r *http.Request) bool {
 	_, text, _ := strings.Cut(stored, tenantPrefix)
 	digests, _ := url.ParseQuery(text)
 	for name := range digests {

@@ -1,4 +1,4 @@
-package runtime
+package binding
 
 import (
 	"bytes"
@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"maps"
-	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -19,20 +18,20 @@ import (
 
 // hashV1 returns version 1 of the request hash, to recognise the retries for records of that
 // version. Its result must never change.
-func hashV1(r *http.Request, state *requestState) store.Hash {
-	out := appendWithLengths(nil, state.op.ID)
-	for _, v := range state.pathValues {
+func (r *Request) hashV1() store.Hash {
+	out := appendWithLengths(nil, r.OperationID)
+	for _, v := range r.PathValues {
 		raw := v.Raw
-		for segment := range strings.SplitSeq(r.URL.EscapedPath(), "/") {
+		for segment := range strings.SplitSeq(r.HTTP.URL.EscapedPath(), "/") {
 			if strings.ReplaceAll(segment, "+", "%2B") == v.Raw {
 				raw = segment // version 1 reads "+" as a space for all clients
 			}
 		}
-		value, _ := url.QueryUnescape(raw) // newBinding has checked it
+		value, _ := url.QueryUnescape(raw) // the guard has checked it
 		out = appendWithLengths(append(out, 'p'), v.Name, value)
 	}
-	if query, err := url.ParseQuery(r.URL.RawQuery); err != nil {
-		out = appendWithLengths(append(out, 'Q'), r.URL.RawQuery)
+	if query, err := url.ParseQuery(r.HTTP.URL.RawQuery); err != nil {
+		out = appendWithLengths(append(out, 'Q'), r.HTTP.URL.RawQuery)
 	} else {
 		for _, name := range slices.Sorted(maps.Keys(query)) {
 			for _, value := range query[name] {
@@ -40,17 +39,17 @@ func hashV1(r *http.Request, state *requestState) store.Hash {
 			}
 		}
 	}
-	if len(state.body) == 0 {
+	if len(r.Body) == 0 {
 		return sha256.Sum256(append(out, 'E'))
 	}
-	if httpmsg.IsJSON(r.Header) && jsoncodec.Validate(state.body) == nil {
-		c := canonicalV1{tokens: json.NewDecoder(bytes.NewReader(state.body))}
+	if httpmsg.IsJSON(r.HTTP.Header) && jsoncodec.Validate(r.Body) == nil {
+		c := canonicalV1{tokens: json.NewDecoder(bytes.NewReader(r.Body))}
 		c.tokens.UseNumber()
 		if value := c.value(1); !c.tooDeep {
 			return sha256.Sum256(append(append(out, 'J'), value...))
 		}
 	}
-	digest := sha256.Sum256(state.body)
+	digest := sha256.Sum256(r.Body)
 	return sha256.Sum256(append(append(out, 'R'), digest[:]...))
 }
 

@@ -1,0 +1,64 @@
+package binding
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"encoding/hex"
+	"hash"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// Digest returns a hash of values that differs for each key, so that records cannot be linked by it.
+func Digest(key string, values ...string) string {
+	h := newFieldHash()
+	h.add(key, values...)
+	sum := h.sum()
+	return hex.EncodeToString(sum[:12])
+}
+
+// DeriveKey returns a text in the form of a UUID for a key such as order-1234, because stores keep only
+// that form. Several principals may choose the same key, so each gets another result. Records depend
+// on this function: it must not change.
+func DeriveKey(principal, key string) string {
+	h := newFieldHash()
+	h.add("key", principal, key)
+	sum := h.sum()
+	id := uuid.UUID(sum[:16])
+	id[6] = id[6]&0x0f | 0x80 // version 8, which has no time
+	id[8] |= 0xe0             // a variant that the guard refuses in a header, so that no client can occupy another's key
+	return id.String()
+}
+
+// fieldHash hashes fields with their lengths, so that ("ab", "c") and ("a", "bc") differ.
+type fieldHash struct {
+	hash   hash.Hash
+	buffer [128]byte // for the encoding of one field
+}
+
+func newFieldHash() *fieldHash { return &fieldHash{hash: sha256.New()} }
+
+// add adds a field to the hash. kind distinguishes fields of different kinds with equal values.
+func (h *fieldHash) add(kind string, values ...string) {
+	field := binary.BigEndian.AppendUint64(h.buffer[:0], uint64(len(values)))
+	field = appendWithLength(field, kind)
+	for _, value := range values {
+		field = appendWithLength(field, value)
+	}
+	h.hash.Write(field)
+}
+
+// addBytes is like add for a single value, which it does not copy.
+func (h *fieldHash) addBytes(kind string, value []byte) {
+	field := appendWithLength(binary.BigEndian.AppendUint64(h.buffer[:0], 1), kind)
+	h.hash.Write(binary.BigEndian.AppendUint64(field, uint64(len(value))))
+	h.hash.Write(value)
+}
+
+func (h *fieldHash) sum() store.Hash { return store.Hash(h.hash.Sum(h.buffer[:0])) }
+
+func appendWithLength(out []byte, text string) []byte {
+	return append(binary.BigEndian.AppendUint64(out, uint64(len(text))), text...)
+}
