@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"github.com/onceberg/onceberg/runtime/internal/binding"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -51,7 +52,7 @@ func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
 // isPrincipalInNote reports whether a guard before the authentication has written the record for this principal.
 func (k *keyedRequest) isPrincipalInNote(record *store.Record) bool {
 	name := Principal(k.r.Context())
-	return name != "" && record.Final() && noteOf(record.Outcome).principal == k.digest(name)
+	return name != "" && record.Final() && outcome.NoteOf(record.Outcome).Principal == k.digest(name)
 }
 
 func (k *keyedRequest) digest(values ...string) string { return binding.Digest(k.claim.Key, values...) }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 )
 
 // IcebergOperations returns the operations of Iceberg's REST spec, for a server without a generated
@@ -18,6 +19,8 @@ type endpoint struct {
 	standard *iceberg.Operation
 	// route is equal for an element of IcebergOperations and its generated counterpart.
 	route string
+	// responses is nil without a guard.
+	responses *outcome.Policy
 }
 
 func newEndpoint(op *Operation) endpoint {
@@ -30,7 +33,7 @@ func newEndpoint(op *Operation) endpoint {
 	if standard.Effect == iceberg.NoChange { // no read can check such a request
 		standard.Rule = iceberg.Rule{}
 	}
-	return endpoint{op, &standard, op.routeWithoutNames()}
+	return endpoint{op, &standard, op.routeWithoutNames(), policyOf(op)}
 }
 
 // hasRule reports whether the guard knows the load of the operation's object. It may not know the effect.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/keytime"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -249,7 +250,7 @@ func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
 	if !record.Final() {
 		return true // a reservation does not show where the other guard runs
 	}
-	return noteOf(record.Outcome).principal != ""
+	return outcome.NoteOf(record.Outcome).Principal != ""
 }
 
 func (k *keyedRequest) keyReusedError() error {

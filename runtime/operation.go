@@ -1,9 +1,6 @@
 package runtime
 
 import (
-	"slices"
-	"strings"
-
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
@@ -110,11 +107,6 @@ func (op *Operation) filter(status int, body []byte) []byte {
 		return body
 	}
 	return op.FilterResponse(status, body)
-}
-
-// isStoredField reports whether StoredFields has a name.
-func (op *Operation) isStoredField(name string) bool {
-	return slices.ContainsFunc(op.StoredFields, func(stored string) bool { return strings.EqualFold(stored, name) })
 }
 
 // Secret is a field of a response body that must not be stored.

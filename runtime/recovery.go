@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -60,7 +61,7 @@ type recovery interface {
 
 	// findSecrets returns the parts of a successful response that must not be stored, and adds the facts
 	// about its object to note. If omit is true, a replay loads the whole body instead.
-	findSecrets(body []byte, note *replayNote) (secrets []Secret, omit bool)
+	findSecrets(body []byte, note *outcome.Note) (secrets []outcome.Secret, omit bool)
 	// checkReplay decides whether the caller gets a stored response.
 	checkReplay(k *keyedRequest, o *store.Outcome) replayCheck
 }

@@ -3,6 +3,7 @@ package runtime
 import (
 	"context"
 
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -58,26 +59,26 @@ func (opaqueRecovery) confirmConflict() {}
 
 func (opaqueRecovery) showsSuccess(*attempt) bool { return false }
 
-func (o opaqueRecovery) findSecrets(body []byte, _ *replayNote) (secrets []Secret, omit bool) {
+func (o opaqueRecovery) findSecrets(body []byte, _ *outcome.Note) (secrets []outcome.Secret, omit bool) {
 	if o.isEarlierCode() {
-		return o.state.op.Secrets, false
+		return o.state.responses.Secrets, false
 	}
-	return o.allSecrets(body), false
+	return o.state.responses.SecretsIn(body), false
 }
 
-func (o opaqueRecovery) checkReplay(k *keyedRequest, outcome *store.Outcome) replayCheck {
-	return o.checkReplayAfter(reading{}, k, outcome)
+func (o opaqueRecovery) checkReplay(k *keyedRequest, stored *store.Outcome) replayCheck {
+	return o.checkReplayAfter(reading{}, k, stored)
 }
 
 // checkReplayAfter is checkReplay if the guard has already sent the load of a rule. loaded may be the zero value.
-func (o opaqueRecovery) checkReplayAfter(loaded reading, k *keyedRequest, outcome *store.Outcome) replayCheck {
+func (o opaqueRecovery) checkReplayAfter(loaded reading, k *keyedRequest, stored *store.Outcome) replayCheck {
 	var found reading
 	readsObject := false
 	if !o.isAuthorized() {
-		found, readsObject = o.readRights(loaded, hasData(outcome))
+		found, readsObject = o.readRights(loaded, outcome.HasData(stored))
 	}
 
-	facts := o.replayFacts(k, outcome, noteOf(outcome), found)
+	facts := o.replayFacts(k, stored, outcome.NoteOf(stored), found)
 	facts.IsOpaque = true
 	facts.ReadsObject = readsObject
 	facts.ListsNamespaces = o.listsNamespaces

@@ -6,6 +6,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -52,7 +53,7 @@ func (p partialRecovery) checkReplay(k *keyedRequest, o *store.Outcome) replayCh
 	if check.Action == verdict.NotReplayable { // without new secrets from the load, the caller gets the same as without a rule
 		return p.opaque().checkReplayAfter(check.read, k, o)
 	}
-	uuid := noteOf(o).uuid
+	uuid := outcome.NoteOf(o).UUID
 	loadsSameData := p.rule.ReturnsObject() && uuid != "" && uuid == p.uuidOf(check.read.object)
 	if loadsSameData || !isOneOf(check.Action, verdict.Replay, verdict.Rebuild) {
 		return check

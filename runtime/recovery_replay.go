@@ -6,6 +6,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -14,7 +15,7 @@ import (
 // check the rights. So the guard reads the object of the request as the caller.
 
 func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check replayCheck) {
-	note := noteOf(o)
+	note := outcome.NoteOf(o)
 	isIncomplete := r.isRecordIncomplete(o, note)
 	_, path := r.objectPaths()
 	check.read = r.readForReplay(path, isIncomplete, func(found reading) bool { return r.isFirstCaller(k, note, found) })
@@ -25,8 +26,8 @@ func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check rep
 	facts.IsStaged = r.rule.IsStaged(r.decodedBody)
 	facts.DeletesAfterAnyError = r.rule.Effect == iceberg.Commit && r.engine().DeletesAfterAnyError()
 	facts.ReadsObject = path != ""
-	if check.read.result == verdict.ReadFound && r.uuidOf(check.read.object) == note.uuid {
-		facts.IsSameObject = note.uuid != "" || showsProperties(check.read.object, o)
+	if check.read.result == verdict.ReadFound && r.uuidOf(check.read.object) == note.UUID {
+		facts.IsSameObject = note.UUID != "" || showsProperties(check.read.object, o)
 	}
 	facts.ListsNamespaces = r.listsNamespaces
 	facts.CanRebuild = func() bool {
@@ -42,7 +43,7 @@ func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check rep
 }
 
 // isRecordIncomplete reports whether a stored success lacks its body, or secrets that the client needs.
-func (r *ruleRecovery) isRecordIncomplete(o *store.Outcome, note replayNote) bool {
+func (r *ruleRecovery) isRecordIncomplete(o *store.Outcome, note outcome.Note) bool {
 	if !httpmsg.IsSuccess(o.Status) || o.Kind == store.KindSummary { // Config.Replay completes a summary
 		return false
 	}
@@ -52,7 +53,7 @@ func (r *ruleRecovery) isRecordIncomplete(o *store.Outcome, note replayNote) boo
 // showsProperties reports whether a namespace has the properties in a stored response. Without a UUID, that is the
 // only sign that the response shows nothing of another tenant's namespace with the same name.
 func showsProperties(namespace httpmsg.Object, o *store.Outcome) bool {
-	body, _ := storedBody(o)
+	body, _ := outcome.Body(o)
 	return hasPropertiesOf(namespace, httpmsg.SplitObject(body))
 }
 
@@ -124,21 +125,21 @@ func (r reader) isAuthorized() bool {
 func (r reader) listsNamespaces() bool { return r.probe().result == verdict.ReadFound }
 
 // replayFacts returns the facts that do not depend on the rule of the operation. found is the caller's read.
-func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, found reading) verdict.ReplayFacts {
+func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note outcome.Note, found reading) verdict.ReplayFacts {
 	// A caller may have the right to an unknown operation without the right to the read. It would take a 403 or a 404 for a failure.
 	isHidden := found.status == http.StatusNotFound && found.result == verdict.ReadDenied
 	lacksRightToRead := found.status == http.StatusForbidden || isHidden
 	mayHaveRight := !r.state.standard.IsKnown() && lacksRightToRead
 	facts := verdict.ReplayFacts{
 		Status:            o.Status,
-		HasData:           hasData(o),
+		HasData:           outcome.HasData(o),
 		IsOmitted:         o.Kind == store.KindOmitted,
-		HadSecrets:        note.hadSecrets,
+		HadSecrets:        note.HadSecrets,
 		MisreadsRefusal:   r.state.op.StateUnknown || mayHaveRight,
 		IsDelete:          r.r.Method == http.MethodDelete,
 		IsAuthorized:      r.isAuthorized(),
 		Caller:            r.callerOf(k, note, found),
-		LacksRequiredAuth: r.caller.lacksRequiredAuth() && !note.wasAnonymous,
+		LacksRequiredAuth: r.caller.lacksRequiredAuth() && !note.WasAnonymous,
 		Read:              found.result,
 		ReadStatus:        found.status,
 	}
@@ -154,20 +155,14 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note replayNote, 
 	return facts
 }
 
-// hasData reports whether a stored response is a success with a body.
-func hasData(o *store.Outcome) bool {
-	hasBody := len(o.Payload) > 0 || o.Kind == store.KindOmitted
-	return httpmsg.IsSuccess(o.Status) && hasBody
-}
-
 // callerOf compares the sender of a retry with that of the first attempt.
-func (r reader) callerOf(k *keyedRequest, note replayNote, found reading) verdict.Caller {
+func (r reader) callerOf(k *keyedRequest, note outcome.Note, found reading) verdict.Caller {
 	switch {
 	case found.isUnverified: // the same token without its proof would look like the first caller
 		return verdict.OtherCredentials
 	case r.isFirstCaller(k, note, found):
 		return verdict.FirstCaller
-	case note.principal != "" && found.principal != "":
+	case note.Principal != "" && found.principal != "":
 		return verdict.OtherPrincipal
 	case len(r.caller.credentials()) == 0, r.caller.lacksRequiredAuth():
 		return verdict.NoCredentials
@@ -176,14 +171,14 @@ func (r reader) callerOf(k *keyedRequest, note replayNote, found reading) verdic
 }
 
 // isFirstCaller reports whether the retry has the principal or the credentials of the first attempt.
-func (r reader) isFirstCaller(k *keyedRequest, note replayNote, found reading) bool {
+func (r reader) isFirstCaller(k *keyedRequest, note outcome.Note, found reading) bool {
 	name := cmp.Or(found.principal, Principal(r.r.Context()))
-	hasOnlyCredentials := name == "" && note.credentials != ""
-	if note.principal != "" && !hasOnlyCredentials {
-		return note.principal == k.digest(name)
+	hasOnlyCredentials := name == "" && note.Credentials != ""
+	if note.Principal != "" && !hasOnlyCredentials {
+		return note.Principal == k.digest(name)
 	}
-	if note.credentials == "" { // also if an earlier release has written the record
+	if note.Credentials == "" { // also if an earlier release has written the record
 		return Principal(r.r.Context()) != "" || !r.mayBeRefused(found)
 	}
-	return note.credentials == k.digest(r.caller.credentials()...)
+	return note.Credentials == k.digest(r.caller.credentials()...)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -52,42 +53,33 @@ func MetadataForSummary(ctx context.Context, location string, metadata []byte) (
 	}
 
 	response := httpmsg.Object{"metadata": metadata}.Text() // the pointers of secrets begin at the response
-	isBesideMetadata := func(s Secret) bool { return !isOneOf(s.path()[0], "metadata", "*", "**", "") }
-	secrets := slices.DeleteFunc(secretsOf(state.op, response), isBesideMetadata)
-	if !hasSecret(response, secrets) {
+	isBesideMetadata := func(s outcome.Secret) bool { return !isOneOf(s.Path()[0], "metadata", "*", "**", "") }
+	secrets := slices.DeleteFunc(state.responses.SecretsIn(response), isBesideMetadata)
+	if !outcome.HasSecret(response, secrets) {
 		return metadata, true
 	}
-	safe, _ := removeSecrets(response, secrets) // nil if the metadata is no JSON
+	safe, _ := outcome.RemoveSecrets(response, secrets) // nil if the metadata is no JSON
 	return httpmsg.SplitObject(safe)["metadata"], false
 }
 
-func (r reader) allSecrets(body []byte) []Secret { return secretsOf(r.state.op, body) }
-
-// secretsOf returns the secrets that the spec declares for an operation, and the other secrets in body.
-func secretsOf(op *Operation, body []byte) []Secret {
-	isIceberg := op.CheckKey == nil // only other specs describe their keys
-	isStored := func(s Secret) bool { return slices.ContainsFunc(s.path(), op.isStoredField) }
-	return slices.Concat(op.Secrets, slices.DeleteFunc(undeclaredSecrets(body, isIceberg), isStored))
-}
-
-func (r *ruleRecovery) findSecrets(body []byte, note *replayNote) (secrets []Secret, omit bool) {
+func (r *ruleRecovery) findSecrets(body []byte, note *outcome.Note) (secrets []outcome.Secret, omit bool) {
 	if !r.rule.ReturnsDetails() && r.rule.Effect != iceberg.Plan {
-		return r.allSecrets(body), false
+		return r.state.responses.SecretsIn(body), false
 	}
 	response := httpmsg.SplitObject(body)
-	note.uuid = r.uuidOf(response)
-	note.hadSecrets = r.vendsCredentials() && r.hasCredentials(response)
+	note.UUID = r.uuidOf(response)
+	note.HadSecrets = r.vendsCredentials() && r.hasCredentials(response)
 	canLoad := r.canLoad(response)
 	if canLoad && int64(len(body)) > storedMetadataLimit(r.rule, r.g.cfg.MaxStoredBody) {
 		return nil, true
 	}
-	secrets = r.allSecrets(body)
+	secrets = r.state.responses.SecretsIn(body)
 	// Metadata or a scan plan without some of its values is wrong. So a replay loads it, or runs the handler again.
-	if hasSecret(body, slices.DeleteFunc(slices.Clone(secrets), r.isBesideData)) {
+	if outcome.HasSecret(body, slices.DeleteFunc(slices.Clone(secrets), r.isBesideData)) {
 		if canLoad || r.isHarmless() {
 			return nil, true
 		}
-		note.hasReducedMetadata = r.rule.ReturnsObject() // the record keeps the members that a load may lack
+		note.HasReducedMetadata = r.rule.ReturnsObject() // the record keeps the members that a load may lack
 	}
 	return secrets, false
 }
@@ -99,8 +91,8 @@ func (r *ruleRecovery) canLoad(response httpmsg.Object) bool {
 		return false
 	}
 	for name := range response {
-		isLoaded := slices.Contains(loadedMembers, name) || isCredentialsName(name)
-		if !isLoaded && !slices.Contains(r.state.op.Secrets, Secret{Pointer: "/" + name}) {
+		isLoaded := slices.Contains(loadedMembers, name) || outcome.IsCredentialsName(name)
+		if !isLoaded && !slices.Contains(r.state.responses.Secrets, outcome.Secret{Pointer: "/" + name}) {
 			return false
 		}
 	}
@@ -112,12 +104,12 @@ func (r *ruleRecovery) canLoad(response httpmsg.Object) bool {
 // vendsCredentials reports whether clients take credentials from the operation's response. Some servers
 // send credentials after a commit too, but no client reads them.
 func (r *ruleRecovery) vendsCredentials() bool {
-	return len(r.state.op.Secrets) > 0 || r.rule.Response == iceberg.Loaded || r.rule.Effect == iceberg.Plan
+	return len(r.state.responses.Secrets) > 0 || r.rule.Response == iceberg.Loaded || r.rule.Effect == iceberg.Plan
 }
 
 // declaresSecretIn reports whether the spec declares a secret in a member of the operation's response.
 func (r *ruleRecovery) declaresSecretIn(member string) bool {
-	return slices.ContainsFunc(r.state.op.Secrets, func(s Secret) bool { return strings.HasPrefix(s.Pointer+"/", "/"+member+"/") })
+	return slices.ContainsFunc(r.state.responses.Secrets, func(s outcome.Secret) bool { return strings.HasPrefix(s.Pointer+"/", "/"+member+"/") })
 }
 
 // hasCredentials reports whether a response has a secret beside the metadata and the properties of its object.
@@ -129,41 +121,32 @@ func (r *ruleRecovery) hasCredentials(response httpmsg.Object) bool {
 		}
 	}
 	text := rest.Text()
-	isProperty := func(s Secret) bool { return strings.Contains(s.Pointer, "/properties/") }
-	return hasSecret(text, slices.DeleteFunc(r.allSecrets(text), isProperty))
+	isProperty := func(s outcome.Secret) bool { return strings.Contains(s.Pointer, "/properties/") }
+	return outcome.HasSecret(text, slices.DeleteFunc(r.state.responses.SecretsIn(text), isProperty))
 }
 
 // isBesideData reports whether a response still has its whole metadata or scan plan without a secret.
-func (r *ruleRecovery) isBesideData(s Secret) bool {
-	member := s.path()[0]
+func (r *ruleRecovery) isBesideData(s outcome.Secret) bool {
+	member := s.Path()[0]
 	if r.rule.Effect == iceberg.Plan {
-		return isCredentialsName(member) || member == "config"
+		return outcome.IsCredentialsName(member) || member == "config"
 	}
 	return member != "metadata" && member != "metadata-location"
 }
 
-// hasSecret reports whether a body has one of secrets.
-func hasSecret(body []byte, secrets []Secret) bool {
-	if len(secrets) == 0 {
-		return false
-	}
-	safe, _ := removeSecrets(body, secrets)
-	return !slices.Equal(safe, body)
-}
-
 // needsSecrets reports whether the client cannot use the stored response, which has no secrets.
-func (r *ruleRecovery) needsSecrets(note replayNote) bool {
+func (r *ruleRecovery) needsSecrets(note outcome.Note) bool {
 	isDelegated := r.r.Header.Get(delegationHeader) != ""
 	canRead := r.state.position.canRead
-	if note.uuid == "" && !note.hadSecrets { // earlier releases did not record it
-		mayHaveHadSecrets := r.rule.ReturnsObject() && len(r.state.op.Secrets) > 0
+	if note.UUID == "" && !note.HadSecrets { // earlier releases did not record it
+		mayHaveHadSecrets := r.rule.ReturnsObject() && len(r.state.responses.Secrets) > 0
 		return isDelegated && canRead && mayHaveHadSecrets
 	}
 
-	if note.hasReducedMetadata && canRead {
+	if note.HasReducedMetadata && canRead {
 		return true // the record lacks a part of the metadata, and a load can restore it
 	}
-	if !note.hadSecrets {
+	if !note.HadSecrets {
 		return false
 	}
 	if isDelegated {
@@ -173,30 +156,30 @@ func (r *ruleRecovery) needsSecrets(note replayNote) bool {
 		return false
 	}
 	// New secrets come from a load of the same object, or from a second run.
-	return note.uuid != "" || r.isHarmless()
+	return note.UUID != "" || r.isHarmless()
 }
 
 // rebuild returns a stored success with the current state and new credentials of its object. found is the
 // caller's read of path. The result is nil if that is another object, or if the credentials are missing.
-func (r *ruleRecovery) rebuild(o *store.Outcome, note replayNote, path string, found reading) *attempt {
-	body, _ := storedBody(o)
+func (r *ruleRecovery) rebuild(o *store.Outcome, note outcome.Note, path string, found reading) *attempt {
+	body, _ := outcome.Body(o)
 	response := httpmsg.SplitObject(body)
 	if response == nil {
 		response = httpmsg.Object{}
-	} else if note.uuid == "" {
-		note.uuid = r.uuidOf(response)
+	} else if note.UUID == "" {
+		note.UUID = r.uuidOf(response)
 	}
 
 	if found.result != verdict.ReadFound || !r.rule.ReturnsObject() {
 		return nil
 	}
-	isSameObject := note.uuid != "" && r.uuidOf(found.object) == note.uuid
+	isSameObject := note.UUID != "" && r.uuidOf(found.object) == note.UUID
 	if !isSameObject {
 		return nil
 	}
 
 	r.copyLoadedMembers(response, found.object)
-	if note.hadSecrets && !r.hasCredentials(response) {
+	if note.HadSecrets && !r.hasCredentials(response) {
 		maps.Copy(response, r.readFor(forCredentials, path+"/credentials").object)
 		if !r.hasCredentials(response) {
 			return nil

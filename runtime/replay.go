@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -54,7 +55,7 @@ func (k *keyedRequest) replayStored(o *store.Outcome) error {
 	if o.Kind == store.KindSummary {
 		return k.replaySummary(o)
 	}
-	body, err := storedBody(o)
+	body, err := outcome.Body(o)
 	if err != nil {
 		return k.notReplayableError(err.Error(), fmt.Errorf("kind %q", o.Kind))
 	}
@@ -107,7 +108,7 @@ func (k *keyedRequest) sendReplay(a *attempt, stored http.Header) error {
 	k.observe(EventReplayed)
 	for name, values := range stored {
 		describesNoBody := name == "Content-Type" && !httpmsg.AllowsBody(a.status)
-		if name == noteHeader || describesNoBody {
+		if name == outcome.NoteHeader || describesNoBody {
 			continue
 		}
 		if _, exists := a.header[name]; !exists {

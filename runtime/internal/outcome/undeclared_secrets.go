@@ -1,8 +1,9 @@
-package runtime
+package outcome
 
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -39,7 +40,7 @@ type secretScan struct {
 func (s *secretScan) value() {
 	switch s.json.Peek() {
 	case '{':
-		isSettings := s.isIceberg && len(s.path) > 0 && isOneOf(string(s.path[len(s.path)-1]), "config", "properties", "headers")
+		isSettings := s.isIceberg && len(s.path) > 0 && slices.Contains([]string{"config", "properties", "headers"}, string(s.path[len(s.path)-1]))
 		for more := s.json.Open('}'); more; more = s.json.More('}') {
 			s.child(s.json.Name(), isSettings)
 		}
@@ -76,7 +77,7 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	next := s.json // reading from a copy does not advance s.json
 	isText := next.Peek() == '"'
 	// In a map of settings, each value but a boolean may be a secret. Elsewhere, only a text with the name of a setting may be.
-	mayBeSecretSetting := isSetting && !isOneOf(next.Peek(), 't', 'f')
+	mayBeSecretSetting := isSetting && !slices.Contains([]byte{'t', 'f'}, next.Peek())
 	if isText && !isSetting {
 		mayBeSecretSetting = secretname.IsSetting(name)
 	}
@@ -93,7 +94,7 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	if isText && len(s.path) == 1 && string(name) == "config" { // its settings cannot be told apart
 		return true
 	}
-	return isCredentialsName(string(name)) && !isOneOf(string(next.Value()), "null", "true", "false", "[]", "{}")
+	return IsCredentialsName(string(name)) && !slices.Contains([]string{"null", "true", "false", "[]", "{}"}, string(next.Value()))
 }
 
 // add records the current value as a secret.
@@ -105,5 +106,5 @@ func (s *secretScan) add() {
 	s.found = append(s.found, Secret{Pointer: pointer.String()})
 }
 
-// isCredentialsName reports whether a member has a name such as storage-credentials.
-func isCredentialsName(name string) bool { return strings.HasSuffix(name, "-credentials") }
+// IsCredentialsName reports whether a member has a name such as storage-credentials.
+func IsCredentialsName(name string) bool { return strings.HasSuffix(name, "-credentials") }

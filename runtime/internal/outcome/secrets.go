@@ -1,4 +1,4 @@
-package runtime
+package outcome
 
 import (
 	"bytes"
@@ -11,14 +11,20 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
+// Secret is a part of a body that must not be stored. It has the fields of runtime.Secret.
+type Secret struct {
+	Pointer string
+	Entries bool
+}
+
 // The segments of a JSON pointer have escapes for "~" and "/".
 var (
 	escapeSegment   = strings.NewReplacer("~", "~0", "/", "~1")
 	unescapeSegment = strings.NewReplacer("~1", "/", "~0", "~")
 )
 
-// path returns the segments of the pointer, without their escapes. There is at least one.
-func (s Secret) path() []string {
+// Path returns the segments of the pointer, without their escapes. There is at least one.
+func (s Secret) Path() []string {
 	path := strings.Split(strings.TrimPrefix(s.Pointer, "/"), "/")
 	for i, segment := range path {
 		path[i] = unescapeSegment.Replace(segment)
@@ -26,9 +32,18 @@ func (s Secret) path() []string {
 	return path
 }
 
-// removeSecrets returns a JSON body without the fields in secrets. It returns false if the body is no
+// HasSecret reports whether a body has one of secrets.
+func HasSecret(body []byte, secrets []Secret) bool {
+	if len(secrets) == 0 {
+		return false
+	}
+	safe, _ := RemoveSecrets(body, secrets)
+	return !slices.Equal(safe, body)
+}
+
+// RemoveSecrets returns a JSON body without the fields in secrets. It returns false if the body is no
 // JSON, or if the pointers do not describe a value of its kind. Such a body must not be stored.
-func removeSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
+func RemoveSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.UseNumber()
 	var value any
@@ -42,7 +57,7 @@ func removeSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
 
 	removed := false
 	for _, secret := range secrets {
-		removed = removeSecret(value, secret.path(), secret.Entries) || removed
+		removed = removeSecret(value, secret.Path(), secret.Entries) || removed
 	}
 	if !removed {
 		return body, true
@@ -58,7 +73,7 @@ func canLocate(secrets []Secret, body any) bool {
 		return false
 	case []any:
 		return slices.ContainsFunc(secrets, func(s Secret) bool {
-			_, err := strconv.Atoi(s.path()[0])
+			_, err := strconv.Atoi(s.Path()[0])
 			return err == nil || strings.HasPrefix(s.Pointer, "/*")
 		})
 	}

@@ -1,0 +1,63 @@
+package outcome
+
+import (
+	"net/url"
+	"strings"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// NoteHeader is a stored header that is never sent. Its value is a Note, as a URL query.
+const NoteHeader = "Onceberg-Replay"
+
+// Note has the facts about the first attempt that a replay needs.
+type Note struct {
+	Credentials, Principal string // digests; empty if the sender had none, or if the binding has the principal
+	UUID                   string // of the table or view in the response
+	HadSecrets             bool
+	HasReducedMetadata     bool // the record lacks a secret of the metadata
+	WasAnonymous           bool // the server has served it without the authentication that the spec requires
+}
+
+// NoteOf returns the note in an outcome.
+// It ignores names that it does not know. It needs no url.Values, whose map is a large part of a replay's cost.
+func NoteOf(o *store.Outcome) (n Note) {
+	for field := range strings.SplitSeq(o.Header.Get(NoteHeader), "&") {
+		name, escaped, _ := strings.Cut(field, "=")
+		value, _ := url.QueryUnescape(escaped)
+		switch name {
+		case "anonymous":
+			n.WasAnonymous = true
+		case "credentials":
+			n.Credentials = value
+		case "principal":
+			n.Principal = value
+		case "reload":
+			n.HasReducedMetadata = true
+		case "renew":
+			n.HadSecrets = true
+		case "uuid":
+			n.UUID = value
+		}
+	}
+	return n
+}
+
+// AddTo writes the note into an outcome.
+func (n Note) AddTo(o *store.Outcome) {
+	query := make([]byte, 0, 192)
+	add := func(name, value string, isSet bool) {
+		if isSet {
+			query = append(append(append(append(query, '&'), name...), '='), url.QueryEscape(value)...)
+		}
+	}
+	add("anonymous", "1", n.WasAnonymous)
+	add("credentials", n.Credentials, n.Credentials != "")
+	add("principal", n.Principal, n.Principal != "")
+	add("reload", "1", n.HasReducedMetadata)
+	add("renew", "1", n.HadSecrets)
+	add("uuid", n.UUID, n.UUID != "")
+	if len(query) > 0 {
+		o.Header.Set(NoteHeader, string(query[1:]))
+	}
+}

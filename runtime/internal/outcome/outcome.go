@@ -1,0 +1,127 @@
+// Package outcome converts a response to the store.Outcome in its record, and back. An outcome has only the headers
+// that a replay needs, a compressed body without secrets, and a [Note] about the first attempt.
+package outcome
+
+import (
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/store"
+)
+
+// replayedHeaders are the response headers that are stored for every operation. Iceberg's Java
+// client finds ETag only in this spelling.
+var replayedHeaders = []string{"Content-Type", "ETag", "Location"}
+
+// Policy says which parts of an operation's responses may be stored. For its lists, see runtime.Operation.
+type Policy struct {
+	Headers      []string
+	Secrets      []Secret
+	StoredFields []string
+	// IsIceberg is true if members such as "config" have the meaning that Iceberg's spec gives them.
+	IsIceberg bool
+}
+
+// New returns an outcome with the headers that a replay needs. It has no body yet; see SetBody.
+func (p *Policy) New(status int, header http.Header) *store.Outcome {
+	o := &store.Outcome{Status: status, Header: http.Header{}, Kind: store.KindOmitted}
+	for name, values := range header {
+		isReplayed := slices.Contains(replayedHeaders, name) || slices.Contains(p.Headers, http.CanonicalHeaderKey(name))
+		if !isReplayed {
+			continue
+		}
+		isSigned := func(value string) bool { return secretname.HasSignedURL([]byte(value)) }
+		if !slices.ContainsFunc(values, isSigned) || p.isStoredField(name) {
+			o.Header[name] = slices.Clone(values)
+		}
+	}
+	o.Header.Del("Content-Encoding")
+	o.Header.Del("Content-Length")
+	return o
+}
+
+// SecretsIn returns the secrets that the spec declares, and the other secrets in body.
+func (p *Policy) SecretsIn(body []byte) []Secret {
+	isStored := func(s Secret) bool { return slices.ContainsFunc(s.Path(), p.isStoredField) }
+	return slices.Concat(p.Secrets, slices.DeleteFunc(undeclaredSecrets(body, p.IsIceberg), isStored))
+}
+
+// isStoredField reports whether StoredFields has a name.
+func (p *Policy) isStoredField(name string) bool {
+	return slices.ContainsFunc(p.StoredFields, func(stored string) bool { return strings.EqualFold(stored, name) })
+}
+
+// SetBody puts a copy of a body into an outcome. It compresses a large body.
+func SetBody(o *store.Outcome, body []byte) {
+	o.Kind = store.KindBody
+	o.Payload = slices.Clone(body)
+	if len(body) >= minCompressedBody {
+		if compressed := compression.Zstd(body); len(compressed) < len(body) {
+			o.Kind = store.KindZstd
+			o.Payload = compressed
+		}
+	}
+	// A replay would take the handler's invalid JSON for a damaged record.
+	if o.Kind == store.KindBody && hasInvalidJSON(o) {
+		if len(body) == 0 {
+			o.Header.Del("Content-Type")
+		} else {
+			o.Kind = store.KindZstd
+			o.Payload = compression.Zstd(body)
+		}
+	}
+}
+
+// hasInvalidJSON reports whether an uncompressed body is not the JSON that its media type promises.
+func hasInvalidJSON(o *store.Outcome) bool {
+	promisesJSON := len(o.Header["Content-Type"]) > 0 && httpmsg.IsJSON(o.Header)
+	return promisesJSON && httpmsg.AllowsBody(o.Status) && !json.Valid(o.Payload)
+}
+
+// minCompressedBody is the size in bytes from which bodies are compressed.
+const minCompressedBody = 1 << 10
+
+// Body returns the body in an outcome, or the reason why it has no usable body.
+func Body(o *store.Outcome) ([]byte, error) {
+	switch o.Kind {
+	case store.KindBody:
+		if hasInvalidJSON(o) { // a compressed body has a checksum
+			return nil, errors.New("its body is not valid JSON")
+		}
+		return o.Payload, nil
+	case store.KindZstd:
+		body, err := decompress(o.Payload)
+		if err != nil || len(o.Payload) == 0 {
+			return nil, errors.New("its body cannot be decompressed")
+		}
+		return body, nil
+	case store.KindOmitted:
+		return nil, errors.New("the response was too large to be stored")
+	}
+	return nil, errors.New("its kind is unknown")
+}
+
+// decompress unpacks the body of a record. Requests share no decoder, because it contains a channel: if a test in
+// synctest.Test created that channel, the next test would crash.
+func decompress(compressed []byte) ([]byte, error) {
+	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(httpmsg.MaxBody))
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	return d.DecodeAll(compressed, nil)
+}
+
+// HasData reports whether a stored response is a success with a body.
+func HasData(o *store.Outcome) bool {
+	hasBody := len(o.Payload) > 0 || o.Kind == store.KindOmitted
+	return httpmsg.IsSuccess(o.Status) && hasBody
+}
