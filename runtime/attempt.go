@@ -23,7 +23,7 @@ type attempt struct {
 	body   bytes.Buffer
 	encode func() ([][]byte, error) // see DeferBodyParts
 
-	rule     string // set if the response is not the handler's; see exchange.report
+	reason   string // set if the response is not the handler's; see exchange.report
 	err      *Error // the error in the response, or nil
 	errLevel slog.Level
 	aborted  bool // the handler wants the connection to be closed
@@ -130,7 +130,7 @@ func (a *attempt) restartWithError(ctx context.Context, err error, header http.H
 	a.state.cause = err
 	a.aborted = isAbort(err)
 	a.err = toError(err)
-	a.rule = ruleOf(err)
+	a.reason = reasonOf(err)
 	a.errLevel = errorLevel(ctx, a.err)
 
 	a.header = header
@@ -147,10 +147,10 @@ func (a *attempt) failure() error {
 	return fmt.Errorf("the handler has responded with %d", a.status)
 }
 
-// byRule records the rule that has chosen a success. If that success has become an error, the rule of the
+// withReason records the rule that has chosen a success. If that success has become an error, the rule of the
 // error stays.
-func (a *attempt) byRule(rule string) *attempt {
-	a.rule = cmp.Or(a.rule, rule)
+func (a *attempt) withReason(rule string) *attempt {
+	a.reason = cmp.Or(a.reason, rule)
 	return a
 }
 

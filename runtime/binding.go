@@ -39,7 +39,7 @@ func (k *keyedRequest) boundRequest() binding.Request {
 // isSameRequest reports whether the binding of a record belongs to this request. It returns an
 // error if the record has an unknown version of the hash.
 func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
-	own := k.callID.binding
+	own := k.binding
 	stored := record.Binding
 	if stored.Principal != own.Principal && !k.isPrincipalInNote(record) {
 		return false, nil
@@ -55,4 +55,6 @@ func (k *keyedRequest) isPrincipalInNote(record *store.Record) bool {
 	return name != "" && record.Final() && outcome.NoteOf(record.Outcome).Principal == k.digest(name)
 }
 
-func (k *keyedRequest) digest(values ...string) string { return binding.Digest(k.claim.Key, values...) }
+func (k *keyedRequest) digest(values ...string) string {
+	return binding.Digest(k.key.Claim.Key, values...)
+}

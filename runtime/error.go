@@ -140,7 +140,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 
 // toError returns err as an Error with an error status.
 func toError(err error) *Error {
-	if e, ok := err.(*ruledError); ok { //nolint:errorlint // any other wrapper becomes the cause
+	if e, ok := err.(*reasonedError); ok { //nolint:errorlint // any other wrapper becomes the cause
 		err = e.response
 	}
 	e := &Error{Status: http.StatusInternalServerError, Message: "Internal server error", Cause: err}

@@ -25,6 +25,9 @@ type exchange struct {
 	handlerErr error // the error or panic of the handler; see judgement.passResponseOn
 	recovery   recovery
 
+	// commit is set while a commit without a key runs.
+	commit commitID
+
 	// These are the parts.
 	keyed        *keyedRequest // nil without a key
 	caller       callerIdentity
@@ -33,7 +36,7 @@ type exchange struct {
 	postponement postponement
 	progress     progress
 	lastEvent    lastEvent
-	judgement    *judgement // nil until an attempt waits for the middlewares
+	pending      *pendingAttempt // nil until an attempt waits for the middlewares
 }
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
@@ -50,9 +53,9 @@ func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *reque
 	x.screening = screening{x: x}
 
 	var postponed []postponedRead
-	if h := handoverOf(r.Context()); h != nil && h.entryPoint == x.entryPoint && h.guard == g {
+	if h := pendingResponseOf(r.Context()); h != nil && h.entryPoint == x.entryPoint && h.guard == g {
 		x.progress.join(h)
-		postponed = h.reads
+		postponed = h.previous.reads
 	}
 	x.postponement = postponement{x: x, unused: postponed}
 	return x
@@ -63,7 +66,7 @@ func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *re
 	x := g.newExchange(w, r, state)
 	x.handler = h
 	x.replaceRolledBack()
-	defer x.handOver()
+	defer x.leaveToOuterLayer()
 
 	if err := x.serve(); err != nil {
 		x.sendError(err)
@@ -71,8 +74,8 @@ func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *re
 	if x.postponement.isActive() {
 		x.progress.advanceTo(awaitingMiddlewares)
 	}
-	if x.judgement != nil && x.judgement.panicked != nil {
-		panic(x.judgement.panicked.value)
+	if x.pending != nil && x.pending.panicked != nil {
+		panic(x.pending.panicked.value)
 	}
 }
 
@@ -82,7 +85,7 @@ func (x *exchange) replaceRolledBack() {
 	if x.progress.stage != noOuterLayer { // this is the first exchange of the pass
 		return
 	}
-	h := handoverOf(x.r.Context())
+	h := pendingResponseOf(x.r.Context())
 	if h == nil || h.guard != x.g || !h.isFor(x.r) {
 		return
 	}
@@ -102,7 +105,7 @@ func (x *exchange) serve() (err error) {
 			err = newPanicError(value)
 			x.handlerErr = err
 			if hasKey && !x.lastEvent.isReported && !isAbort(err) { // the panic is not the handler's
-				err = ruled("panic", err)
+				err = withReason("panic", err)
 			}
 		}
 	}()
@@ -138,9 +141,9 @@ func (x *exchange) requestWithContext(ctx context.Context) *http.Request {
 	return r
 }
 
-// judgeLater leaves a judgement for finish.
-func (x *exchange) judgeLater(j *judgement) {
-	x.judgement = j
+// settleLater leaves a judgement for finish.
+func (x *exchange) settleLater(p *pendingAttempt) {
+	x.pending = p
 	x.progress.advanceTo(awaitingMiddlewares)
 }
 

@@ -8,12 +8,12 @@ import (
 
 // This file has the second half of a request, which runs when the middlewares have returned to the outer layer.
 
-// handOver leaves the exchange with the outer layer if work is left. handover.end then calls finish.
-func (x *exchange) handOver() {
+// leaveToOuterLayer leaves the exchange with the outer layer if work is left. handover.end then calls finish.
+func (x *exchange) leaveToOuterLayer() {
 	if !x.progress.endsInFinish() {
 		return
 	}
-	isAccepted := x.progress.handover.accept(x)
+	isAccepted := x.progress.response.accept(x)
 	if !isAccepted {
 		x.finishInBackground()
 	}
@@ -22,12 +22,12 @@ func (x *exchange) handOver() {
 // finishInBackground is for a request to which a timeout middleware has already responded. The work cannot run
 // at once, because the other middlewares end their transaction only after the inner layer has returned.
 func (x *exchange) finishInBackground() {
-	isCounted := x.g.startWork()
+	isCounted := x.g.work.Start()
 	go func() {
 		if isCounted {
-			defer x.g.endWork()
+			defer x.g.work.End()
 		}
-		_ = wait.For(x.g.backgroundContext, commitDelay) // the key must be freed also if the guard is closed
+		_ = wait.For(x.g.work.Context(), commitDelay) // the key must be freed also if the guard is closed
 		x.finish(nil)
 	}()
 }
@@ -40,11 +40,11 @@ func (x *exchange) finish(result *middlewareResult) nextStep {
 		defer cleanup()
 	}
 	isInBackground := result == nil
-	lifetime := x.progress.handover.lifetime
+	lifetime := x.progress.response.lifetime
 	if isInBackground {
-		lifetime = x.g.backgroundContext
+		lifetime = x.g.work.Context()
 	}
-	replacement := &attempt{header: x.progress.handover.header.Clone()}
+	replacement := &attempt{header: x.progress.response.header.Clone()}
 	x.leaveMiddlewares(lifetime, replacement)
 
 	pass, err := x.runRemainingWork(result)
@@ -71,5 +71,5 @@ func (x *exchange) runRemainingWork(result *middlewareResult) (pass *nextPass, e
 	if x.postponement.isActive() {
 		return x.postponement.prepareNextPass(result), nil
 	}
-	return nil, x.judgement.conclude(result)
+	return nil, x.pending.settle(result)
 }

@@ -3,7 +3,6 @@ package runtime
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"sync"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 	"github.com/onceberg/onceberg/store"
 )
@@ -39,17 +39,10 @@ type Guard struct {
 	callers           callers
 	arrivals          counter[string] // the commits, by key
 	commits           recentCommits
-	calls             inFlightCalls
 	waiting           atomic.Int64
 
-	mu       sync.Mutex
-	closed   bool
-	closing  chan struct{}  // closed when Close is called
-	running  sync.WaitGroup // keyed requests and background work
-	inFlight atomic.Int64   // the number of them
-
-	backgroundContext context.Context
-	stopBackground    context.CancelFunc
+	work *workGroup
+	keys reservation.Keys
 }
 
 // NewGuard returns a guard that stores its records in s. If s is nil, the guard ignores keys
@@ -65,9 +58,8 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		cfg:       cfg,
 		store:     withObserver(s, cfg.Observer),
 		createdAt: cfg.Now().Truncate(time.Millisecond), // the precision of the time in keys
-		calls:     inFlightCalls{byID: map[callID]*inFlightCall{}},
 		served:    newServedOperations(),
-		closing:   make(chan struct{}),
+		work:      newWorkGroup(),
 		callers:   callers{unknownLock: make(chan struct{}, 1), refusedLock: make(chan struct{}, 1)},
 	}
 	g.hasOwnTimeout = hasOwnTimeout
@@ -80,7 +72,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		g.transactional, _ = g.store.(store.Transactional)
 		g.exclusive, _ = s.(store.Exclusive)
 	}
-	g.backgroundContext, g.stopBackground = context.WithCancel(context.Background())
+	g.keys = reservation.Keys{Store: g.store, Lease: cfg.Lease, Lifetime: cfg.Lifetime, Background: g.work}
 	return g, nil
 }
 
@@ -92,42 +84,7 @@ func (g *Guard) Close(ctx context.Context) error {
 	if g == nil {
 		return nil
 	}
-	g.mu.Lock()
-	if !g.closed {
-		g.closed = true
-		close(g.closing)
-	}
-	g.mu.Unlock()
-	defer g.stopBackground()
-	finished := make(chan struct{})
-	go func() { // ends with the last handler
-		g.running.Wait()
-		close(finished)
-	}()
-	select {
-	case <-finished:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("close the guard: %w", ctx.Err())
-	}
-}
-
-// startWork adds a request or a background task to the running work, for which Close waits. The
-// caller must call endWork at the end. startWork returns false if the guard is closed.
-func (g *Guard) startWork() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.closed {
-		return false
-	}
-	g.running.Add(1)
-	g.inFlight.Add(1)
-	return true
-}
-
-func (g *Guard) endWork() {
-	g.inFlight.Add(-1)
-	g.running.Done()
+	return g.work.close(ctx)
 }
 
 // Lifetime returns how long clients may retry with a key, for GET /v1/config. It is zero if
@@ -145,7 +102,7 @@ func (g *Guard) InFlight() int {
 	if g == nil {
 		return 0
 	}
-	return int(g.inFlight.Load())
+	return int(g.work.inFlight.Load())
 }
 
 // Waiting returns the number of requests that wait for a concurrent duplicate.
@@ -164,7 +121,7 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	h = withRouterErrors(h)
 	if g == nil {
 		h = reportingMediaType(h)
-		withoutStore := &Guard{cfg: Config{}.withDefaults()}
+		withoutStore := &Guard{cfg: Config{}.withDefaults(), work: newWorkGroup()}
 		unguarded := &guardedHandler{endpoint: endpoint{op: op}, g: withoutStore, template: strings.Split(path, "/"), handler: h}
 		return http.HandlerFunc(unguarded.ServeHTTP)
 	}

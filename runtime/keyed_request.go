@@ -1,50 +1,37 @@
 package runtime
 
 import (
-	"context"
 	"errors"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/keytime"
+	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file has the steps of a request with an idempotency key:
+// This file has the steps of a request with an idempotency key that both modes share:
 //
 //	serveKeyed            authorize the request, read the key, hash the request
 //	runOrAwaitDuplicate   wait if a concurrent duplicate is running in this process
-//	runOrAwaitOtherNode   wait if another node holds the key
-//	tryTwoPhase           two-phase mode: reserve the key, and run the handler
-//	tryTransactional      transactional mode: the same, and commit the changes together with the outcome
-//	sendJudged            give the handler's response to the middlewares
+//	runOrAwaitOtherNode   replay a stored outcome, or wait while another node holds the key
 //
-// In two-phase mode, the outer layer continues when the middlewares have returned:
-//
-//	exchange.finish       let the recovery check a failure, and store the outcome (twoPhaseRun.storeResult)
-//	sendHeldResponse      send the response to the client
-//
-// The record of a key has these states. In transactional mode a lost attempt was rolled back.
-//
-//	absent    -- Reserve -->             held
-//	held      -- Finalize -->            final    the response is final, see IsFinal
-//	held      -- Release -->             absent   no change was made
-//	held      -- lease ends, Renew(0) -> expired  the outcome is unknown
-//	expired   -- Reserve -->             held     the lost attempt may have been applied
-//	final     -- retention ends -->      absent
+// The last step reserves the key and runs the handler through two_phase.go or transactional.go. Package reservation
+// describes the states of a key.
 
 // keyedRequest is a request with an idempotency key.
 type keyedRequest struct {
 	*exchange
-	claim   store.Claim
-	call    *inFlightCall // set while other requests wait for this request
-	callID  callID
-	waited  bool
-	earlier earlierAttempt
+	key reservation.Key
+	// binding identifies this request. The key's claim has the binding of a lost attempt instead, to take its key over.
+	binding  store.Binding
+	preImage string
+	waited   bool
+	earlier  earlierAttempt
 	// otherLeaseEnd is the end of the lease of another attempt, as the store has last returned it. It may be zero.
 	otherLeaseEnd time.Time
 	// wasUnobserved is true if no read right after the lost attempt has shown that it changed nothing.
@@ -58,7 +45,8 @@ type keyedRequest struct {
 
 	evidenceTime time.Duration // how long collectEvidence has taken
 	handlerStart time.Time     // set in two-phase mode
-	hasKeptKey   bool          // the previous pass has made the reservation
+	// transactionEvent is the event of an ended transaction, until settleTransaction reports it.
+	transactionEvent Event
 }
 
 // earlierAttempt says what a request has seen of another attempt with its key. It only moves forward.
@@ -73,40 +61,44 @@ const (
 func (k *keyedRequest) wasLost() bool { return k.earlier == earlierAttemptLost }
 
 // setEvidence replaces the evidence that the next reservation keeps.
-func (k *keyedRequest) setEvidence(text string) { k.claim.Audit = text }
+func (k *keyedRequest) setEvidence(text string) { k.preImage = text }
 
 // serveKeyed authorizes a request with an idempotency key and applies it once.
 func (k *keyedRequest) serveKeyed() error {
 	g := k.g
 	r := k.r
 	state := k.state
-	if !g.startWork() {
+	if !g.work.Start() {
 		return unavailableError("shutting-down", "The server is shutting down", nil)
 	}
-	defer k.progress.finally(g.endWork)
+	defer k.progress.finally(g.work.End)
 	authorized, err := g.authorize(r, state)
 	if err != nil {
-		return g.refuse(r, state.op, ruled("not-authorized", err))
+		return g.refuse(r, state.op, withReason("not-authorized", err))
 	}
 	k.setRequest(authorized)
 
 	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.recovery.traits().acceptsAnyUUID
-	if k.claim.Key, err = recordKey(k.r, state.op, state.sentKeys, anyVersion); err != nil {
+	key, err := recordKey(k.r, state.op, state.sentKeys, anyVersion)
+	if err != nil {
 		k.observe(EventInvalidKey)
-		return ruled("invalid-key", err)
+		return withReason("invalid-key", err)
 	}
 	if done, err := k.screening.checkLargeRequest(); done {
 		return err
 	}
-	if k.claim.Binding, err = k.newBinding(); err != nil {
-		return g.refuse(r, state.op, ruled("unreadable-request", err))
+	if k.binding, err = k.newBinding(); err != nil {
+		return g.refuse(r, state.op, withReason("unreadable-request", err))
 	}
-	k.claim.Lease = g.cfg.Lease
-	k.claim.Retain = g.cfg.Lifetime + g.cfg.Grace
-	k.claim.Retry = k.keyAge() > retryAge
-	k.claim.NoTakeover = true
-	k.callID = callID{k.claim.Key, k.claim.Binding}
-	return k.recovery.runWithKey(k.runOrAwaitDuplicate)
+	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: g.cfg.Lifetime + g.cfg.Grace, NoTakeover: true}
+	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
+	k.key.Claim.Retry = k.keyAge() > retryAge
+
+	// The key of DuckDB's commit is the proxy's, which can send a repetition without it.
+	if t := k.recovery.traits(); t.isCheckedCommit && t.deletesAfterAnyError {
+		defer k.progress.finally(k.startKeyedCommit())
+	}
+	return k.runOrAwaitDuplicate()
 }
 
 // If a key is older than retryAge, the request is probably a retry, and the store looks for a record
@@ -117,20 +109,19 @@ const retryAge = 1500 * time.Millisecond
 // process. In that case it waits, and replays the outcome of the other request.
 func (k *keyedRequest) runOrAwaitDuplicate() error {
 	for {
-		call, first := k.g.calls.join(k.callID)
-		if first {
-			k.call = call
-			defer k.progress.finally(func() { k.shareOutcome(nil) })
+		running, isFirst := k.key.Join()
+		if isFirst {
+			defer k.progress.finally(func() { k.key.Share(nil) })
 			break
 		}
-		if h := k.progress.handover; h != nil && h.key.isWaiting() { // the duplicate itself waits for the key of this request
+		if k.progress.keptKey().IsWaiting() { // the duplicate itself waits for the key of this request
 			break
 		}
-		if !k.waitFor(k.waitTimeLeft(), call.done) {
+		if !k.waitFor(k.waitTimeLeft(), running.Done()) {
 			return k.inProgressError()
 		}
-		if call.outcome != nil {
-			return k.replay(call.outcome)
+		if stored := running.Outcome(); stored != nil {
+			return k.replay(stored)
 		}
 	}
 
@@ -139,20 +130,10 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 	}
 	if k.g.transactional == nil && !k.keyPredatesGuard() {
 		start := time.Now()
-		k.claim.Audit = k.recovery.collectEvidence(k)
+		k.preImage = k.recovery.collectEvidence(k)
 		k.evidenceTime = time.Since(start)
 	}
 	return k.runOrAwaitOtherNode()
-}
-
-// shareOutcome passes the outcome to the concurrent duplicates, which replay it. If outcome is nil,
-// the next duplicate runs the request. Call it before sending the response, because the client
-// may read slowly.
-func (k *keyedRequest) shareOutcome(outcome *store.Outcome) {
-	if k.call != nil {
-		k.g.calls.finish(k.callID, k.call, outcome)
-		k.call = nil
-	}
 }
 
 // runOrAwaitOtherNode reserves the key and runs the handler. While another node holds the key, it
@@ -167,12 +148,12 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 			return err
 		}
 
-		k.claim.Retry = true
+		k.key.Claim.Retry = true
 		k.earlier = max(k.earlier, earlierAttemptHeldKey)
 		if holder.LeaseExpired && !k.wasLost() {
 			// The record may have another version of the hash, and stores compare only hashes.
-			k.claim.Binding = holder.Binding
-			k.claim.NoTakeover = false
+			k.key.Claim.Binding = holder.Binding
+			k.key.Claim.NoTakeover = false
 			k.earlier = earlierAttemptLost
 			if k.g.transactional == nil {
 				k.adoptEvidence(holder)
@@ -184,7 +165,7 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 		if left <= 0 {
 			return k.inProgressError()
 		}
-		if !k.waitFor(min(jitter(delay), left), nil) {
+		if !k.waitFor(min(wait.Jitter(delay), left), nil) {
 			return k.inProgressError()
 		}
 	}
@@ -207,15 +188,6 @@ const (
 	maxPollDelay = 250 * time.Millisecond
 )
 
-// loadRecord returns the record of a key, or nil if the store has no record.
-func (g *Guard) loadRecord(ctx context.Context, key string) (*store.Record, error) {
-	record, err := g.store.Load(ctx, key)
-	if errors.Is(err, store.ErrNotFound) {
-		return nil, nil //nolint:nilnil // documented
-	}
-	return record, err
-}
-
 // respondFromRecord sends the response that a record determines: the stored response, or the error
 // for a reused key. It returns false if the record has no outcome, because an attempt is running or
 // was lost.
@@ -234,14 +206,14 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 		k.otherLeaseEnd = record.LeaseExpiresAt
 		return false, nil
 	}
-	k.shareOutcome(record.Outcome)
+	k.key.Share(record.Outcome)
 	return true, k.replay(record.Outcome)
 }
 
 // mayDifferOnlyByPosition reports whether a record with another principal may still be that of this caller.
 // While a server moves from Middleware to Protect, only some of its nodes know the principal.
 func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
-	if record.Binding.Request != k.claim.Binding.Request {
+	if record.Binding.Request != k.key.Claim.Binding.Request {
 		return false
 	}
 	if k.state.position.isBeforeAuthentication() {
@@ -255,7 +227,7 @@ func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
 
 func (k *keyedRequest) keyReusedError() error {
 	k.observe(EventMismatch)
-	return ruled("key-reused", Errorf(http.StatusUnprocessableEntity, TypeKeyReused,
+	return withReason("key-reused", Errorf(http.StatusUnprocessableEntity, TypeKeyReused,
 		"%s was used before with another request, or by another principal", k.state.op.KeyHeader))
 }
 
@@ -274,10 +246,10 @@ func (k *keyedRequest) inProgressError() error {
 	pause := k.g.cfg.WaitTimeout
 	if client.hasFewRetries {
 		// The retries must outlast a slow handler, or the lease of a node that has crashed.
-		pause = max(pause, min(k.keyAge(), k.claim.Lease/2))
+		pause = max(pause, min(k.keyAge(), k.key.Claim.Lease/2))
 	}
 	e.RetryAfter = max(min(pause, remaining).Truncate(time.Second), time.Second)
-	return ruled("in-progress", e)
+	return withReason("in-progress", e)
 }
 
 func (k *keyedRequest) inProgressStatus(client traits) int {
@@ -311,7 +283,7 @@ func (k *keyedRequest) handleStoreError(err error) error {
 	}
 	k.log().Warn("store does not respond; the request runs without idempotency", slog.Any("cause", err))
 	k.observe(EventBypassed)
-	k.shareOutcome(nil)
+	k.key.Share(nil)
 	k.state.setKey("")
 	return k.runWithoutKey()
 }
@@ -323,7 +295,7 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 	if k.g.cfg.StaleKey != StaleKeyReject || k.isKeyFresh() {
 		return false, nil
 	}
-	record, err := k.g.loadRecord(k.r.Context(), k.claim.Key)
+	record, err := k.g.keys.Load(k.r.Context(), k.key.Claim.Key)
 	if err != nil {
 		return true, k.handleStoreError(err)
 	}
@@ -331,20 +303,20 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 		return false, nil
 	}
 	k.observe(EventStaleKey)
-	return true, ruled("stale-key", Errorf(http.StatusBadRequest, "", "%s is older than %s, and its record is deleted; use a new key",
-		k.state.op.KeyHeader, FormatDuration(k.claim.Retain)))
+	return true, withReason("stale-key", Errorf(http.StatusBadRequest, "", "%s is older than %s, and its record is deleted; use a new key",
+		k.state.op.KeyHeader, FormatDuration(k.key.Claim.Retain)))
 }
 
 // keyAge returns the time since the key was created. If the key contains no time, it returns zero.
 func (k *keyedRequest) keyAge() time.Duration {
-	if createdAt, ok := keytime.Of(k.claim.Key); ok {
+	if createdAt, ok := keytime.Of(k.key.Claim.Key); ok {
 		return k.g.cfg.Now().Sub(createdAt)
 	}
 	return 0
 }
 
 // isKeyFresh reports whether an earlier attempt with the key would still have its record.
-func (k *keyedRequest) isKeyFresh() bool { return k.keyAge() <= k.claim.Retain }
+func (k *keyedRequest) isKeyFresh() bool { return k.keyAge() <= k.key.Claim.Retain }
 
 // keyPredatesGuard reports whether an earlier process may have run the request and lost its
 // record; see Config.Volatile.
@@ -352,7 +324,7 @@ func (k *keyedRequest) keyPredatesGuard() bool {
 	if !k.g.cfg.Volatile {
 		return false
 	}
-	createdAt, hasTime := keytime.Of(k.claim.Key)
+	createdAt, hasTime := keytime.Of(k.key.Claim.Key)
 	return hasTime && k.isKeyFresh() && createdAt.Before(k.g.createdAt)
 }
 
@@ -382,10 +354,7 @@ func (k *keyedRequest) waitFor(d time.Duration, done <-chan struct{}) bool {
 	case <-timer.C:
 		return done == nil
 	case <-k.r.Context().Done():
-	case <-k.g.closing:
+	case <-k.g.work.closing:
 	}
 	return false
 }
-
-// jitter returns a random duration between d/2 and d, so that nodes do not retry at the same time.
-func jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }

@@ -14,13 +14,13 @@ func (x *exchange) serveWithoutKey() error {
 	op := x.state.op
 	authorized, err := g.authorize(x.r, x.state)
 	if err != nil {
-		return x.recovery.refuseWithoutKey(err)
+		return x.refuseWithoutKey(err)
 	}
 	x.setRequest(authorized)
 
 	if g.store != nil && g.cfg.requiresKey(op) {
 		x.observe(EventInvalidKey)
-		return ruled("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
+		return withReason("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
 	}
 	if done, err := x.screening.checkLargeRequest(); done {
 		return err
@@ -48,7 +48,7 @@ func (x *exchange) runWithoutKey() error {
 	if isOwnRouteWithoutKeys && hasUnreadBody && !isCorrected { // the guard needs no copy, so the handler can stream the body
 		x.setHandler(withRepeatableBody(x.handler, x.r.Body, x.state.maxBody))
 	} else if _, err := x.state.readBody(x.r); err != nil {
-		return ruled("unreadable-request", err)
+		return withReason("unreadable-request", err)
 	}
 
 	if x.state.op.Idempotent && x.g.store != nil {
@@ -59,7 +59,10 @@ func (x *exchange) runWithoutKey() error {
 	if !isCorrected && !x.needsTransaction(ctx) {
 		return x.runUnbuffered(x.withRequestDeadline(ctx))
 	}
-	return x.recovery.runWithoutKey(ctx)
+	if x.recovery.traits().isCheckedCommit {
+		return x.runKeylessCommit(ctx)
+	}
+	return x.settleAndSend(ctx, x.runBuffered(ctx), asItIs)
 }
 
 // isGuardedMutation reports whether the request changes data, and would get a transaction or a deadline

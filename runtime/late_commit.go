@@ -39,7 +39,7 @@ func (k *keyedRequest) checkLateCommit() error {
 	if time.Since(commit.at)-k.evidenceTime < lateAfter {
 		return nil
 	}
-	if k.hasKeptKey || k.state.position.isBeforeAuthentication() { // the authentication runs while the key is reserved
+	if k.key.IsKept() || k.state.position.isBeforeAuthentication() { // the authentication runs while the key is reserved
 		return nil
 	}
 	if cause := k.recheckRight(); cause != nil {
@@ -50,7 +50,7 @@ func (k *keyedRequest) checkLateCommit() error {
 	return nil
 }
 
-func waitedTooLongError() *ruledError {
+func waitedTooLongError() *reasonedError {
 	return notExecutedError("waited-too-long", "The request has waited too long, and was not executed")
 }
 

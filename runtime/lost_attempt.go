@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -33,26 +34,26 @@ const unobservedMark = "unobserved "
 
 // adoptEvidence takes over the evidence of a lost attempt. If its lease has run out, its node has crashed.
 func (k *keyedRequest) adoptEvidence(lost *store.Record) {
-	k.claim.Audit = lost.Audit
-	hasEndedItsLease := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < k.claim.Lease
+	k.preImage = lost.Audit
+	hasEndedItsLease := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < k.key.Claim.Lease
 	k.wasUnobserved = !hasEndedItsLease || strings.HasPrefix(lost.Audit, unobservedMark)
 }
 
 // discardEvidence is for a takeover that the guard has not asked for, because the store ignores NoTakeover.
 // The store has then replaced the evidence of the lost attempt by that of this attempt, which proves nothing.
 func (k *keyedRequest) discardEvidence() {
-	k.claim.Audit = ""
+	k.preImage = ""
 	k.earlier = earlierAttemptLost
 	k.wasUnobserved = true
 	k.hasFalseEvidence = true
 }
 
-// judgeLostAttempt returns the response to a request whose earlier attempt was lost, or nil if the handler runs again.
-func (k *keyedRequest) judgeLostAttempt(ctx context.Context) *attempt {
+// resolveLostAttempt returns the response to a request whose earlier attempt was lost, or nil if the handler runs again.
+func (k *keyedRequest) resolveLostAttempt(ctx context.Context) *attempt {
 	found := k.recovery.findLostAttempt(ctx, k)
 	switch v := k.decideRerun(ctx, found.Evidence); v.Action {
 	case verdict.Succeed:
-		return found.success.byRule(v.Rule)
+		return found.success.withReason(v.Rule)
 	case verdict.Run, verdict.RunAsFirst:
 		k.state.setTakenOver(v.Action == verdict.Run)
 		return nil
@@ -71,8 +72,8 @@ func (k *keyedRequest) decideRerun(ctx context.Context, evidence verdict.Evidenc
 	return verdict.AfterLoss(facts)
 }
 
-// judgeRerun returns the response to a second run. onlyAttempt is true if the earlier attempt was not applied and never will be.
-func (k *keyedRequest) judgeRerun(ctx context.Context, a *attempt) (_ *attempt, onlyAttempt bool) {
+// checkRerun returns the response to a second run. onlyAttempt is true if the earlier attempt was not applied and never will be.
+func (k *keyedRequest) checkRerun(ctx context.Context, a *attempt) (_ *attempt, onlyAttempt bool) {
 	var found finding
 	if httpmsg.IsClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
 		found = k.recovery.findLostAttempt(ctx, k)
@@ -93,7 +94,7 @@ func (k *keyedRequest) judgeRerun(ctx context.Context, a *attempt) (_ *attempt, 
 		return a, v.Action == verdict.Keep
 	case verdict.Succeed:
 		k.logUnsentError(a)
-		return found.success.byRule(v.Rule), false
+		return found.success.withReason(v.Rule), false
 	default:
 		k.logUnsentError(a)
 		return k.failedAttempt(ctx, verdictError(v, a.failure())), false
@@ -140,7 +141,7 @@ func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
 // attempt, or "commit state unknown" if that response looks like a failure.
 func (k *keyedRequest) withUnknownOutcome(ctx context.Context, a *attempt) *attempt {
 	k.observe(EventUnknown)
-	k.shareOutcome(nil)
+	k.key.Share(nil)
 	v := verdict.AfterRerun(verdict.RerunFacts{Succeeded: a.succeeded, Status: a.status})
 	if v.Action == verdict.Keep || v.Action == verdict.KeepUnknown {
 		return a
@@ -152,7 +153,7 @@ func (k *keyedRequest) withUnknownOutcome(ctx context.Context, a *attempt) *atte
 // whenDurable returns a success that a read has shown. A change is visible before it is replicated.
 func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
 	if x.g.durable != nil {
-		limited, cancel := x.detachedContext(storeTimeout)
+		limited, cancel := x.detachedContext(reservation.StoreTimeout)
 		defer cancel()
 		if err := x.g.durable.AwaitDurable(limited); err != nil {
 			const message = "The request was applied, but the database has not confirmed it"
@@ -160,4 +161,20 @@ func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
 		}
 	}
 	return success
+}
+
+// verify checks an attempt right after its end. It returns the response to send, and the attempt to store
+// for the retry.
+func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *attempt) {
+	k.mayRunFor = a.mayRunFor
+	sent, stored, k.isUnobserved = k.recovery.verify(ctx, k, a)
+	return sent, stored
+}
+
+func (k *keyedRequest) preImageForRetry() string {
+	isFirstUnobserved := k.isUnobserved && !k.wasUnobserved
+	if isFirstUnobserved || k.hasFalseEvidence {
+		return unobservedMark + k.preImage
+	}
+	return k.preImage
 }

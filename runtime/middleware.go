@@ -108,7 +108,7 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case route == nil || g.isWrapping(r, route.op):
 		h.next.ServeHTTP(w, r)
 	case h.isFiber:
-		g.sendError(w, r, route.op, ruled("wrong-set-up", Errorf(http.StatusInternalServerError, "",
+		g.sendError(w, r, route.op, withReason("wrong-set-up", Errorf(http.StatusInternalServerError, "",
 			"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; "+
 				"serve runtime.Protect(adaptor.FiberApp(app), guard)")))
 	case h.isLeftToInner(route):
@@ -187,7 +187,7 @@ func (op *Operation) isMutation() bool {
 // empty response for a success.
 func RecordError(ctx context.Context, err error) bool {
 	state := requestStateOf(ctx)
-	if h := handoverOf(ctx); h != nil && state == nil && !IsGuardRequest(ctx) {
+	if h := pendingResponseOf(ctx); h != nil && state == nil && !IsGuardRequest(ctx) {
 		h.fail(err)
 	}
 	if state == nil || !state.position.wrapsServer() || !state.op.isMutation() {

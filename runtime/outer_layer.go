@@ -22,7 +22,7 @@ import (
 func (g *Guard) serveOuterLayer(
 	w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler, pass nextPass,
 ) (isUnguarded bool) {
-	defer pass.key.release()
+	defer pass.key.Release()
 	entryPoint := entry.Of(r.Context())
 	if !op.Idempotent || entryPoint == nil {
 		server.ServeHTTP(w, r)
@@ -35,13 +35,12 @@ func (g *Guard) serveOuterLayer(
 		ResponseWriter: w,
 		op:             op,
 		r:              r,
-		handover: handover{
+		pending: pendingResponse{
 			guard:      g,
 			entryPoint: entryPoint,
 			lifetime:   ctx,
 			header:     w.Header().Clone(),
-			reads:      pass.reads,
-			key:        pass.key,
+			previous:   pass,
 		},
 		uncount: g.countKeylessCommit(r, op),
 	}
@@ -55,7 +54,7 @@ func (g *Guard) serveOuterLayer(
 	isGuarded := entryPoint.IsClaimed()
 	if next := outer.finish(); next != nil {
 		clear(w.Header())
-		maps.Copy(w.Header(), outer.handover.header)
+		maps.Copy(w.Header(), outer.pending.header)
 		g.serveOuterLayer(w, next.request(ctx, entryPoint), op, server, *next)
 	}
 	return !isGuarded && outer.showsSuccess()
@@ -77,8 +76,9 @@ func (g *Guard) countKeylessCommit(r *http.Request, op *Operation) (uncount func
 	if !isKeylessCommit || !iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
 		return nil
 	}
-	finish := g.commits.start(routeID(r))
-	return sync.OnceFunc(func() { finish(commitHistory{}) })
+	id := routeID(r)
+	g.commits.start(id)
+	return sync.OnceFunc(func() { g.commits.finish(id, commitHistory{}) })
 }
 
 // routeID stands for all commits to a path while they pass the server, because the outer layer reads no body.

@@ -20,7 +20,7 @@ type outerWriter struct {
 	ctx                 context.Context // that of r, with the handover
 	uncount             func()          // optional; see countKeylessCommit
 
-	handover handover
+	pending  pendingResponse
 	target   writeTarget
 	response attempt // it has the whole body only with the target toMemory
 }
@@ -37,19 +37,19 @@ const (
 // runMiddlewares lets the server handle the request. If the middlewares let a panic of the handler through, it sends
 // the response and returns false. Any other panic continues, after the exchange is finished.
 func (w *outerWriter) runMiddlewares(server http.Handler) (hasReturned bool) {
-	w.ctx = context.WithValue(w.handover.lifetime, handoverKey{}, &w.handover)
+	w.ctx = context.WithValue(w.pending.lifetime, pendingResponseKey{}, &w.pending)
 	defer func() {
 		if hasReturned {
 			return
 		}
-		if w.handover.hasHandlerPanic.Load() {
+		if w.pending.hasHandlerPanic.Load() {
 			if value := recover(); value != nil {
 				w.finish()
 				return
 			}
 		}
-		w.handover.fail(errMiddlewarePanicked)
-		w.handover.end(&attempt{status: http.StatusOK, header: http.Header{}})
+		w.pending.fail(errMiddlewarePanicked)
+		w.pending.end(&attempt{status: http.StatusOK, header: http.Header{}})
 	}()
 	entry.ServeWith(w.ctx, server, w, w.r)
 	return true
@@ -60,7 +60,7 @@ func (w *outerWriter) runMiddlewares(server http.Handler) (hasReturned bool) {
 func (w *outerWriter) finish() *nextPass {
 	w.response.setHeader(w.Header())
 	w.response.endResponse()
-	step := w.handover.end(&w.response)
+	step := w.pending.end(&w.response)
 	switch {
 	case step.replacement != nil:
 		w.discardResponse()
@@ -84,7 +84,7 @@ func (w *outerWriter) discardResponse() {
 		w.target = toNowhere
 	}
 	maps.DeleteFunc(w.Header(), describesResponse)
-	if coding := w.handover.header["Content-Encoding"]; coding != nil {
+	if coding := w.pending.header["Content-Encoding"]; coding != nil {
 		w.Header()["Content-Encoding"] = coding
 	}
 }
@@ -115,7 +115,7 @@ func (w *outerWriter) start(status int) {
 		return
 	}
 	w.response.WriteHeader(status)
-	if isHeld := w.handover.startResponse(); isHeld {
+	if isHeld := w.pending.startResponse(); isHeld {
 		w.target = toMemory
 	}
 }
@@ -136,7 +136,7 @@ func (w *outerWriter) Write(p []byte) (int, error) {
 	case toNowhere:
 		return len(p), nil
 	}
-	if !w.handover.entryPoint.IsClaimed() { // showsSuccess needs the start of the body
+	if !w.pending.entryPoint.IsClaimed() { // showsSuccess needs the start of the body
 		free := max(maxEmptyBody+1-w.response.body.Len(), 0)
 		w.response.body.Write(p[:min(len(p), free)])
 	}
@@ -145,7 +145,7 @@ func (w *outerWriter) Write(p []byte) (int, error) {
 
 func (w *outerWriter) WriteHeader(status int) {
 	if httpmsg.IsSuccess(w.response.status) && status >= http.StatusBadRequest {
-		w.handover.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
+		w.pending.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
 	}
 	w.start(status)
 	if w.target != toClient {
@@ -159,7 +159,7 @@ func (w *outerWriter) WriteHeader(status int) {
 		x := w.newExchange()
 		w.discardResponse()
 		x.sendError(timeoutError())
-	case isCommit && isRefusal && !w.handover.entryPoint.IsClaimed():
+	case isCommit && isRefusal && !w.pending.entryPoint.IsClaimed():
 		w.sendRefusal(status)
 	default:
 		w.ResponseWriter.WriteHeader(status)
@@ -169,17 +169,17 @@ func (w *outerWriter) WriteHeader(status int) {
 // sendRefusal sends the status with which a middleware has refused a commit, or another response if the commit may be applied.
 func (w *outerWriter) sendRefusal(status int) {
 	x := w.newExchange()
-	if w.handover.key.isWaiting() {
+	if w.pending.previous.key.IsWaiting() {
 		w.discardResponse()
-		x.sendError(w.handover.key.refusalOfNextPass(status))
+		x.sendError(w.pending.previous.refusalOfKeptKey(status))
 		return
 	}
 	if w.uncount != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
 		w.uncount()
-		w.handover.guard.awaitOtherAttempts(w.ctx, routeID(w.r))
+		w.pending.guard.awaitOtherAttempts(w.ctx, routeID(w.r))
 	}
 
-	isSuccess, err := x.judgeStatus(status)
+	isSuccess, err := x.checkRefusalStatus(status)
 	switch {
 	case isSuccess:
 		w.discardResponse()
@@ -194,8 +194,8 @@ func (w *outerWriter) sendRefusal(status int) {
 
 // newExchange returns an exchange without a handler, with which the outer layer responds to the client itself.
 func (w *outerWriter) newExchange() *exchange {
-	entryPoint := w.handover.entryPoint
-	x := w.handover.guard.newExchange(w.ResponseWriter, entryPoint.Request.WithContext(w.ctx), newState(w.op))
+	entryPoint := w.pending.entryPoint
+	x := w.pending.guard.newExchange(w.ResponseWriter, entryPoint.Request.WithContext(w.ctx), newState(w.op))
 	x.setEntryPoint(entryPoint)
 	return x
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -19,8 +20,8 @@ type postponement struct {
 	state postponementState
 	// unused has the results of reads that earlier passes have postponed, and that this pass has not needed yet.
 	unused  []postponedRead
-	pending *pendingRead // set in the state readPostponed
-	kept    *keptKey     // set in the state recheckPostponed
+	pending *pendingRead      // set in the state readPostponed
+	kept    *reservation.Kept // set in the state recheckPostponed
 }
 
 type postponementState int
@@ -52,9 +53,10 @@ type postponedRead struct {
 
 // nextPass has the values that a request takes into its next pass through the middlewares.
 type nextPass struct {
-	reads []postponedRead
-	body  []byte
-	key   *keptKey // optional
+	reads  []postponedRead
+	body   []byte
+	key    *reservation.Kept // optional
+	caller *callerIdentity   // set with key
 }
 
 const (
@@ -87,7 +89,7 @@ func (p *postponement) canPassAgain() bool {
 	if sent.ContentLength < 0 {
 		hasSameBody = httpmsg.ContentCoding(sent.Header) == ""
 	}
-	return hasSameBody && len(x.progress.handover.reads) < maxPostponedReads && !x.caller.hasCostlyReads()
+	return hasSameBody && len(x.progress.response.previous.reads) < maxPostponedReads && !x.caller.hasCostlyReads()
 }
 
 // readOrPostpone returns the result of a read that must precede the handler. If the read is blocked, this pass
@@ -105,7 +107,7 @@ func (p *postponement) readOrPostpone(id string, send readSender) reading {
 	if !found.isBlocked {
 		return found
 	}
-	if isHeld := p.x.progress.handover.hold(); !isHeld {
+	if isHeld := p.x.progress.response.hold(); !isHeld {
 		return found
 	}
 
@@ -129,12 +131,12 @@ func (p *postponement) recheckOrPostpone(send readSender) reading {
 		}
 		x.g.noteBlockedRead()
 	}
-	if isHeld := x.progress.handover.hold(); !isHeld {
+	if isHeld := x.progress.response.hold(); !isHeld {
 		return blockedRead
 	}
 
 	k := x.keyed
-	p.kept = &keptKey{owner: k, stopLease: k.renewLeaseInBackground(k.claim.Lease)}
+	p.kept = k.key.Keep(k.r.Context())
 	p.state = recheckPostponed
 	return blockedRead
 }
@@ -142,13 +144,13 @@ func (p *postponement) recheckOrPostpone(send readSender) reading {
 // prepareNextPass runs when the middlewares have returned, and sends the postponed read. It returns nil if
 // there is no next pass, so that the client gets the 503. result may be nil.
 func (p *postponement) prepareNextPass(result *middlewareResult) *nextPass {
-	h := p.x.progress.handover
+	h := p.x.progress.response
 	if !h.allowsNextPass(result) {
-		p.kept.release()
+		p.kept.Release()
 		return nil
 	}
 	if p.state == recheckPostponed {
-		return &nextPass{reads: h.reads, body: p.x.state.body, key: p.kept}
+		return &nextPass{reads: h.previous.reads, body: p.x.state.body, key: p.kept, caller: &p.x.caller}
 	}
 
 	// If the middlewares refuse the read, they would refuse the next pass too. The client's retry then postpones no read.
@@ -162,7 +164,7 @@ func (p *postponement) prepareNextPass(result *middlewareResult) *nextPass {
 		p.x.caller.noteUsedToken()
 		return nil
 	}
-	return &nextPass{reads: append(h.reads, postponedRead{p.pending.id, found}), body: p.x.state.body}
+	return &nextPass{reads: append(h.previous.reads, postponedRead{p.pending.id, found}), body: p.x.state.body}
 }
 
 // noteBlockedRead records the time of a blocked read, and warns of the first one.
@@ -172,4 +174,15 @@ func (g *Guard) noteBlockedRead() {
 		g.cfg.Logger.Warn("a read of the guard is slow or waits for its own request, so that request passes your middlewares again; " +
 			"if a middleware before the guard holds a transaction or a lock, move it behind the guard (logged once)")
 	}
+}
+
+// refusalOfKeptKey returns the response if a middleware has refused the next pass with a status. The first pass may
+// have used up the caller's token or quota, so the client's retry waits for its read, and does not postpone it.
+func (p *nextPass) refusalOfKeptKey(status int) error {
+	if status == http.StatusTooManyRequests {
+		p.caller.noteThrottled()
+	} else if httpmsg.IsUnauthenticated(status) {
+		p.caller.noteUsedToken()
+	}
+	return waitedTooLongError()
 }

@@ -1,10 +1,14 @@
 package runtime
 
+import (
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
+)
+
 // progress says how far an exchange has come on its way back to the outer layer.
 type progress struct {
 	stage    stage
-	handover *handover // nil at the stage noOuterLayer
-	cleanups []func()  // see finally
+	response *pendingResponse // nil at the stage noOuterLayer
+	cleanups []func()         // see finally
 }
 
 // stage is the state of a progress. An exchange goes through the stages in this order. If it leaves no work for
@@ -25,8 +29,8 @@ const (
 )
 
 // join connects the exchange with the outer layer.
-func (p *progress) join(h *handover) {
-	p.handover = h
+func (p *progress) join(h *pendingResponse) {
+	p.response = h
 	p.stage = inMiddlewares
 }
 
@@ -49,4 +53,12 @@ func (p *progress) finally(f func()) {
 	} else {
 		f()
 	}
+}
+
+// keptKey returns the reservation of the previous pass, or nil.
+func (p *progress) keptKey() *reservation.Kept {
+	if p.response == nil {
+		return nil
+	}
+	return p.response.previous.key
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/routers"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
@@ -160,9 +161,9 @@ func (p *protection) checkUnguardedSuccess(r *http.Request, route *endpoint) {
 		return
 	}
 	if key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), true); err == nil {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), storeTimeout)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), reservation.StoreTimeout)
 		defer cancel()
-		if record, err := g.loadRecord(ctx, key); record != nil || err != nil {
+		if record, err := g.keys.Load(ctx, key); record != nil || err != nil {
 			return
 		}
 	}

@@ -38,21 +38,21 @@ func (x *exchange) commitIDOfHash(body uint64) commitID {
 }
 
 // start records that a commit runs. The caller must call finish with its result.
-func (c *recentCommits) start(id commitID) (finish func(commitHistory)) {
-	c.running.add(id, 1)
-	return func(result commitHistory) {
-		defer c.running.add(id, -1) // last, so that others always finds the attempt in one of both places
-		if !result.mayBeApplied {
-			return
-		}
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		if c.newer == nil || len(c.newer) == maxRecentCommits {
-			c.older = c.newer
-			c.newer = map[commitID]commitHistory{}
-		}
-		c.newer[id] = commitHistory{mayBeApplied: true, succeeded: result.succeeded || c.newer[id].succeeded}
+func (c *recentCommits) start(id commitID) { c.running.add(id, 1) }
+
+// finish records the result of a commit.
+func (c *recentCommits) finish(id commitID, result commitHistory) {
+	defer c.running.add(id, -1) // last, so that others always finds the attempt in one of both places
+	if !result.mayBeApplied {
+		return
 	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.newer == nil || len(c.newer) == maxRecentCommits {
+		c.older = c.newer
+		c.newer = map[commitID]commitHistory{}
+	}
+	c.newer[id] = commitHistory{mayBeApplied: true, succeeded: result.succeeded || c.newer[id].succeeded}
 }
 
 // others returns the history of the running and finished attempts of a commit.

@@ -43,13 +43,6 @@ type recovery interface {
 	// lossFacts returns the facts about a second run that need no read.
 	lossFacts(k *keyedRequest) verdict.LossFacts
 
-	// runWithKey calls run, which sends the response to a request with a key or returns its error.
-	runWithKey(run func() error) error
-	// runWithoutKey calls exchange.runBuffered, and sends the response.
-	runWithoutKey(ctx context.Context) error
-	// refuseWithoutKey returns the error to send for a request without a key that Config.Authorize has
-	// refused. It returns nil if it has sent a success instead.
-	refuseWithoutKey(refusal error) error
 	// correct returns the response to send instead of one that would make the client delete live files, or
 	// else a. The attempt's transaction must have ended. For isFirst, see verdict.CommitFacts.
 	correct(a *attempt, isFirst bool) *attempt
@@ -77,6 +70,8 @@ type traits struct {
 	needsBody bool
 	// needsRequestBody is true if the handler cannot change anything before it has read the request's body.
 	needsRequestBody bool
+	// isCheckedCommit is true for a commit to tables that the recovery may look for.
+	isCheckedCommit bool
 	// isCorrectedWithoutKey is true if the response must be buffered and checked also without a key.
 	isCorrectedWithoutKey bool
 

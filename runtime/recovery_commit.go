@@ -20,61 +20,6 @@ func (r *ruleRecovery) isCheckedCommit() bool {
 	return r.rule.Effect == iceberg.Commit && r.state.position.entry != nil
 }
 
-// runWithKey remembers the commits of DuckDB. Their key is the proxy's, which can send a repetition without it.
-func (r *ruleRecovery) runWithKey(run func() error) error {
-	if r.isCheckedCommit() && r.engine().DeletesAfterAnyError() {
-		finish := r.g.commits.start(r.commitID(r.state.body))
-		defer r.progress.finally(func() {
-			succeeded := httpmsg.IsSuccess(r.w.status)
-			isUnknown := r.progress.isFinishing() && r.w.status >= http.StatusInternalServerError
-			finish(commitHistory{mayBeApplied: succeeded || isUnknown, succeeded: succeeded})
-		})
-	}
-	return run()
-}
-
-// runWithoutKey remembers each commit, because no record shows that a later request repeats it.
-func (r *ruleRecovery) runWithoutKey(ctx context.Context) error {
-	if !r.isCheckedCommit() {
-		return r.sendJudged(ctx, r.runBuffered(ctx), keepResult)
-	}
-	r.commit = r.commitID(r.state.body)
-	commit := keylessCommit{recovery: r, remember: r.g.commits.start(r.commit)}
-	a := r.runBuffered(ctx)
-	return r.sendJudged(ctx, a, commit.correct)
-}
-
-// keylessCommit is a running commit without a key.
-type keylessCommit struct {
-	recovery *ruleRecovery
-	remember func(commitHistory) // see recentCommits.start
-}
-
-// correct is the judge of a commit without a key.
-func (c keylessCommit) correct(_ context.Context, a *attempt) *attempt {
-	hasLostRace := a.followsSuccess && a.status == http.StatusConflict // a middleware could not commit its transaction
-	mayBeApplied := a.succeeded
-	if !a.succeeded {
-		mayBeApplied = a.classify(true) == resultUnknown && !hasLostRace
-	}
-	c.remember(commitHistory{mayBeApplied: mayBeApplied, succeeded: a.reportsSuccess()})
-	return c.recovery.correct(a, false)
-}
-
-func (r *ruleRecovery) refuseWithoutKey(refusal error) error {
-	if !r.isCheckedCommit() {
-		return refusal
-	}
-	if r.state.bodyRead { // by Config.Authorize
-		r.setRequest(r.requestWithContext(r.r.Context()))
-	}
-	isSuccess, err := r.judgeRefusal(refusal)
-	if isSuccess {
-		r.sendRememberedSuccess()
-	}
-	return err
-}
-
 func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 	if !r.isCheckedCommit() {
 		return a

@@ -37,7 +37,7 @@ const (
 // firstStateOf returns the zero value if the evidence is missing or damaged. If a store has cut off only the
 // digest of the file, the other values are still valid.
 func firstStateOf(k *keyedRequest) (s firstState) {
-	if n, _ := fmt.Sscanf(strings.TrimPrefix(k.claim.Audit, unobservedMark), evidenceFormat, &s.start, &s.before, &s.file); n < 2 {
+	if n, _ := fmt.Sscanf(strings.TrimPrefix(k.preImage, unobservedMark), evidenceFormat, &s.start, &s.before, &s.file); n < 2 {
 		return firstState{}
 	}
 	return s
@@ -47,7 +47,7 @@ func (s firstState) String() string { return fmt.Sprintf(evidenceFormat, s.start
 
 // replaceFirstState changes the evidence that the attempt leaves for its retry.
 func replaceFirstState(k *keyedRequest, s firstState) {
-	if strings.HasPrefix(k.claim.Audit, unobservedMark) {
+	if strings.HasPrefix(k.preImage, unobservedMark) {
 		k.setEvidence(unobservedMark + s.String())
 	} else {
 		k.setEvidence(s.String())
@@ -157,7 +157,7 @@ func (r *ruleRecovery) verifyChange(
 
 	switch v := verdict.AfterFailure(facts); v.Action {
 	case verdict.Succeed:
-		return found.success.byRule(v.Rule), found.success, false
+		return found.success.withReason(v.Rule), found.success, false
 	case verdict.KeepAndStoreSuccess:
 		found.success.inheritPrincipal(a)
 		return a, found.success, false
@@ -288,7 +288,7 @@ func (r *ruleRecovery) inspectCommit(ctx context.Context, k *keyedRequest, reque
 	found.Read = state.last.result
 	found.Creates = r.creates(request)
 	// The handler of a change without a snapshot has outlived its attempt, and may still apply the change.
-	mayStillRun := strings.HasPrefix(k.claim.Audit, unobservedMark) && !request.IsRecognizable() && !found.Creates
+	mayStillRun := strings.HasPrefix(k.preImage, unobservedMark) && !request.IsRecognizable() && !found.Creates
 	switch {
 	case state.InEffect:
 		found.Trace = verdict.ResultShown

@@ -45,14 +45,6 @@ func (o opaqueRecovery) lossFacts(k *keyedRequest) verdict.LossFacts {
 // Such code keeps its behaviour: for example, its handlers may rely on a second run.
 func (o opaqueRecovery) isEarlierCode() bool { return o.state.op.Rule == nil }
 
-func (opaqueRecovery) runWithKey(run func() error) error { return run() }
-
-func (o opaqueRecovery) runWithoutKey(ctx context.Context) error {
-	return o.sendJudged(ctx, o.runBuffered(ctx), keepResult)
-}
-
-func (opaqueRecovery) refuseWithoutKey(refusal error) error { return refusal }
-
 func (opaqueRecovery) correct(a *attempt, _ bool) *attempt { return a }
 
 func (opaqueRecovery) confirmConflict() {}

@@ -20,6 +20,7 @@ func (p partialRecovery) opaque() opaqueRecovery { return opaqueRecovery{p.reade
 
 func (p partialRecovery) traits() traits {
 	t := p.opaque().traits()
+	t.isCheckedCommit = p.isCheckedCommit()
 	t.needsBody = p.rule.ReturnsObject()
 	t.hasPlainSuccess = t.needsBody || p.state.op.Status == http.StatusNoContent
 	return t

@@ -32,7 +32,6 @@ func newRecovery(x *exchange) recovery {
 type ruleRecovery struct {
 	reader
 	rule     *iceberg.Rule
-	commit   commitID    // set for a commit without a key
 	before   reading     // the object before this attempt; see collectEvidence
 	conflict commitState // see confirmConflict
 }
@@ -42,6 +41,7 @@ func (r *ruleRecovery) traits() traits {
 	t.acceptsAnyUUID = r.rule.Effect == iceberg.Plan // DuckDB plans with version 4
 	t.hasPlainSuccess = true
 	t.needsRequestBody = r.r.Method == http.MethodPost && r.rule.Effect != iceberg.Drop
+	t.isCheckedCommit = r.isCheckedCommit()
 	t.needsBody = r.rule.ReturnsObject()
 	t.isCorrectedWithoutKey = r.isCheckedCommit()
 	return t

@@ -24,11 +24,11 @@ func (g *Guard) sendRead(server http.Handler, r *http.Request, givesUp bool) rea
 		found.principal = principal.Name()
 		done <- found
 	}
-	isCounted := g.startWork()
+	isCounted := g.work.Start()
 	go func() {
 		found := runRead(server, r, report)
 		if isCounted {
-			g.endWork()
+			g.work.End()
 		}
 		report(found)
 	}()

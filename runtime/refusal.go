@@ -8,6 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -21,7 +22,7 @@ import (
 // Refuse then logs the key, and reports an event to Config.Observer.
 func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	err := g.refuse(r, op, refusal)
-	if ruleOf(err) == "" {
+	if reasonOf(err) == "" {
 		return refusal
 	}
 	e := toError(err)
@@ -29,7 +30,7 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	if requestStateOf(r.Context()) != nil { // the guard serves this request, and counts it at its end
 		x.lastEvent.skip()
 	}
-	x.report(ruleOf(err), e.Status, e, errorLevel(r.Context(), e))
+	x.report(reasonOf(err), e.Status, e, errorLevel(r.Context(), e))
 	if e.Cause != nil {
 		e.Cause = loggedCause{e.Cause}
 	}
@@ -78,10 +79,10 @@ func refusedRetryError(refusal error) error {
 // mayBeApplied reports whether an attempt with the key may have applied the request, or may still
 // apply it. It does not read the body, because the sender has no rights.
 func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), storeTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), reservation.StoreTimeout)
 	defer cancel()
 	hasDuplicate := g.hasDuplicate(r, op) // first, because a duplicate writes its record before it leaves
-	record, err := g.loadRecord(ctx, key)
+	record, err := g.keys.Load(ctx, key)
 	if record == nil || err != nil {
 		return hasDuplicate, err
 	}

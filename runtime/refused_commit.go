@@ -15,33 +15,49 @@ import (
 // This file decides the response to a commit that the server has refused before its handler, for example with 401.
 // An earlier attempt may have applied that commit, and its client would then delete live files.
 
-// judgeStatus is judgeRefusal for the response of a middleware. err is nil if that response can stay.
-func (x *exchange) judgeStatus(status int) (isSuccess bool, err error) {
+// refuseWithoutKey returns the error to send for a request without a key that Config.Authorize has
+// refused. It returns nil if it has sent a success instead.
+func (x *exchange) refuseWithoutKey(refusal error) error {
+	if !x.recovery.traits().isCheckedCommit {
+		return refusal
+	}
+	if x.state.bodyRead { // by Config.Authorize
+		x.setRequest(x.requestWithContext(x.r.Context()))
+	}
+	isSuccess, err := x.checkRefusal(refusal)
+	if isSuccess {
+		x.sendRememberedSuccess()
+	}
+	return err
+}
+
+// checkRefusalStatus is checkRefusal for the response of a middleware. err is nil if that response can stay.
+func (x *exchange) checkRefusalStatus(status int) (isSuccess bool, err error) {
 	if httpmsg.IsRedirect(status) { // to a login
 		status = http.StatusUnauthorized
 	}
-	isSuccess, err = x.judgeRefusal(statusError(status))
-	if ruleOf(err) == "" {
+	isSuccess, err = x.checkRefusal(statusError(status))
+	if reasonOf(err) == "" {
 		return isSuccess, nil
 	}
 	return false, err
 }
 
-// correctRefusal is judgeStatus within the guard, for a request whose handler has not run. It sends a success itself.
+// correctRefusal is checkRefusalStatus within the guard, for a request whose handler has not run. It sends a success itself.
 func (x *exchange) correctRefusal(status int) (isSuccess bool, err error) {
 	if !x.state.op.StateUnknown || status >= http.StatusInternalServerError {
 		return false, nil
 	}
-	isSuccess, err = x.judgeStatus(status)
+	isSuccess, err = x.checkRefusalStatus(status)
 	if isSuccess {
 		x.sendRememberedSuccess()
 	}
 	return isSuccess, err
 }
 
-// judgeRefusal decides the response to a commit that a middleware or Config.Authorize has refused. That is
+// checkRefusal decides the response to a commit that a middleware or Config.Authorize has refused. That is
 // either a remembered success, or err. It may read the body of the request.
-func (x *exchange) judgeRefusal(refusal error) (isSuccess bool, err error) {
+func (x *exchange) checkRefusal(refusal error) (isSuccess bool, err error) {
 	status := toError(refusal).Status
 	engine := iceberg.EngineOf(x.r.Header)
 	hasKey := x.r.Header.Get(x.state.op.KeyHeader) != ""

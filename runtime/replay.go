@@ -25,15 +25,15 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 		delete(header, "ETag") // it describes the first response
 		return k.sendReplay(check.success, header)
 	case verdict.SucceedWithoutData:
-		return k.sendReplay(check.success.byRule(check.Rule), nil)
+		return k.sendReplay(check.success.withReason(check.Rule), nil)
 	case verdict.Run:
 		k.observe(EventExecuted)
-		k.state.setKey(k.claim.Key)
+		k.state.setKey(k.key.Claim.Key)
 		return k.runWithoutKey()
 	case verdict.KeyReused:
-		return ruled(check.Rule, k.keyReusedError())
+		return withReason(check.Rule, k.keyReusedError())
 	case verdict.NotReplayable:
-		return ruled(check.Rule, k.notReplayableError(check.Message, nil))
+		return withReason(check.Rule, k.notReplayableError(check.Message, nil))
 	case verdict.TryLater:
 		k.observe(EventInProgress)
 	default:
@@ -96,7 +96,7 @@ func (k *keyedRequest) replaySummary(o *store.Outcome) error {
 		return k.inProgressError()
 	case a.status == http.StatusServiceUnavailable: // the client should try again
 		k.observe(EventInProgress)
-		return ruled("summary-unavailable", a.err)
+		return withReason("summary-unavailable", a.err)
 	}
 	// Whatever the error is, the request was applied, so the client must not see a 4xx.
 	return k.notReplayableError("its response could not be rebuilt", a.err)
@@ -125,9 +125,9 @@ func (k *keyedRequest) notReplayableError(reason string, cause error) error {
 	k.observe(EventNotReplayable)
 	e := Errorf(http.StatusInternalServerError, "",
 		"This request was executed before and is not executed again, but its record cannot be replayed: %s", reason)
-	e.Cause = fmt.Errorf("record of key %s", k.claim.Key) // for a text key, this is the hash in the store
+	e.Cause = fmt.Errorf("record of key %s", k.key.Claim.Key) // for a text key, this is the hash in the store
 	if cause != nil {
 		e.Cause = fmt.Errorf("%w: %w", e.Cause, cause)
 	}
-	return ruled("record-unusable", e)
+	return withReason("record-unusable", e)
 }

@@ -20,51 +20,51 @@ import (
 // of a rule, and passes exchange.report on its way to the client. docs/troubleshooting.md has the next step for each name.
 // Package verdict explains the rules that depend on reads. The other rules stand where the protocol refuses a request.
 
-// ruledError is an error response of the guard, with the name of its rule.
-type ruledError struct {
-	rule     string
+// reasonedError is an error response of the guard, with the name of its rule.
+type reasonedError struct {
+	reason   string
 	response *Error
 }
 
-func (e *ruledError) Error() string { return e.response.Error() }
-func (e *ruledError) Unwrap() error { return e.response }
+func (e *reasonedError) Error() string { return e.response.Error() }
+func (e *reasonedError) Unwrap() error { return e.response }
 
-// ruled returns err as the response of a rule.
-func ruled(rule string, err error) *ruledError { return &ruledError{rule, toError(err)} }
+// withReason returns err as the response of a rule.
+func withReason(rule string, err error) *reasonedError { return &reasonedError{rule, toError(err)} }
 
-// ruleOf returns the name of the rule that has chosen an error. It is empty for the error of a handler,
+// reasonOf returns the name of the rule that has chosen an error. It is empty for the error of a handler,
 // also if that error wraps one of the guard.
-func ruleOf(err error) string {
-	if e, ok := err.(*ruledError); ok { //nolint:errorlint // see above
-		return e.rule
+func reasonOf(err error) string {
+	if e, ok := err.(*reasonedError); ok { //nolint:errorlint // see above
+		return e.reason
 	}
 	return ""
 }
 
 // unavailableError returns a 503 for a request that was not executed.
-func unavailableError(rule, message string, cause error) *ruledError {
-	return &ruledError{rule, &Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, Cause: cause}}
+func unavailableError(rule, message string, cause error) *reasonedError {
+	return &reasonedError{rule, &Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, Cause: cause}}
 }
 
 // notExecutedError is like unavailableError, for a request that already holds its key. The guard then releases the key.
-func notExecutedError(rule, message string) *ruledError {
+func notExecutedError(rule, message string) *reasonedError {
 	e := unavailableError(rule, message, nil)
 	e.response.NotApplied = true
 	return e
 }
 
 // stateUnknownError returns the 500 after which clients keep their files.
-func stateUnknownError(rule, message string, cause error) *ruledError {
-	return &ruledError{rule, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}
+func stateUnknownError(rule, message string, cause error) *reasonedError {
+	return &reasonedError{rule, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}
 }
 
 // verdictError returns the error response for a verdict that neither runs the handler nor sends a success.
-func verdictError(v verdict.Verdict, cause error) *ruledError {
+func verdictError(v verdict.Verdict, cause error) *reasonedError {
 	switch v.Action {
 	case verdict.TryLater:
 		return unavailableError(v.Rule, v.Message, cause)
 	case verdict.Refuse:
-		return &ruledError{v.Rule, &Error{Status: v.Status, Message: v.Message}}
+		return &reasonedError{v.Rule, &Error{Status: v.Status, Message: v.Message}}
 	}
 	return stateUnknownError(v.Rule, v.Message, cause)
 }
@@ -139,8 +139,17 @@ func (e *lastEvent) take(entryPoint *entry.Point) bool {
 func (e *lastEvent) skip() { e.isReported = true }
 
 // log returns a logger whose lines name the operation and the key of the request.
-func (x *exchange) log() *slog.Logger {
-	return slog.New(x.g.cfg.Logger.Handler().WithAttrs(x.state.logAttrs()))
+func (x *exchange) log() *slog.Logger { return requestLog{x.g.cfg.Logger, x.state}.Logger() }
+
+// requestLog implements reservation.Log.
+type requestLog struct {
+	logger *slog.Logger
+	state  *requestState
+}
+
+// Logger returns the same logger as exchange.log.
+func (l requestLog) Logger() *slog.Logger {
+	return slog.New(l.logger.Handler().WithAttrs(l.state.logAttrs()))
 }
 
 // logAttrs returns the fields by which an operator finds all lines of a request and its retries. The

@@ -58,7 +58,7 @@ func routeError(r *http.Request, err error) error {
 	}
 
 	isWrapped := state.position.wrapsServer() && state.op.isMutation()
-	if c := handoverOf(r.Context()); c != nil && c != handoverOf(handler.OuterContext()) {
+	if c := pendingResponseOf(r.Context()); c != nil && c != pendingResponseOf(handler.OuterContext()) {
 		isWrapped = true // the team has added the outer layer as a middleware
 	}
 	handler.Record(r, err, isWrapped)

@@ -78,7 +78,7 @@ func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
 func (x *exchange) replaceBySuccess(rule string, a, success *attempt) *attempt {
 	x.logUnsentError(a)
 	success.inheritPrincipal(a)
-	return success.byRule(rule)
+	return success.withReason(rule)
 }
 
 // unconfirmedSuccess returns the result in place of a success that a middleware may have rolled back.

@@ -66,7 +66,7 @@ func (s *screening) checkResponse(ctx context.Context, a *attempt) {
 func (s *screening) findOrigin(ctx context.Context, a *attempt) {
 	x := s.x
 	switch status := a.status; {
-	case a.request == nil, a.rule != "", x.g.store == nil:
+	case a.request == nil, a.reason != "", x.g.store == nil:
 	case s.isLoginPage(ctx, a):
 		x.caller.noteRefused()
 		a.markForeign(fromAuthentication)

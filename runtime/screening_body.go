@@ -91,7 +91,7 @@ func (s *screening) denyLargeRequest(probe reading) error {
 	x := s.x
 	x.caller.noteRefused()
 	x.copyChallenge(probe)
-	return x.g.refuse(x.r, x.state.op, ruled("large-request-denied", statusError(http.StatusUnauthorized)))
+	return x.g.refuse(x.r, x.state.op, withReason("large-request-denied", statusError(http.StatusUnauthorized)))
 }
 
 // tryWithoutBody gives the server the request with a body that fails, for a caller whom no read has shown as accepted.

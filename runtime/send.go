@@ -13,7 +13,7 @@ import (
 // sendResponse reports a response from memory, and writes it to the middlewares, or to the replacement within finish.
 // It panics with http.ErrAbortHandler if the handler aborted the connection.
 func (x *exchange) sendResponse(a *attempt) error {
-	x.report(a.rule, a.status, a.err, a.errLevel)
+	x.report(a.reason, a.status, a.err, a.errLevel)
 	if a.aborted {
 		panic(http.ErrAbortHandler)
 	}
@@ -30,7 +30,7 @@ func (x *exchange) canPassErrorOn(a *attempt) bool {
 	if failure == nil || failure.Writer != http.ResponseWriter(a) {
 		return false
 	}
-	if a.rule != "" || a.succeeded { // the response no longer stands for that error
+	if a.reason != "" || a.succeeded { // the response no longer stands for that error
 		return false
 	}
 	return x.progress.isInMiddlewares() && x.entryPoint.IsProtected
@@ -64,11 +64,11 @@ func (x *exchange) sendError(err error) {
 	}
 	ctx := x.r.Context()
 	if x.handlerErr != nil && !x.progress.endsInFinish() && !x.w.started { // the middlewares must get a panic as an error
-		_ = x.sendJudged(ctx, x.failedAttempt(ctx, err), keepResult) // it returns an error only for a success
+		_ = x.settleAndSend(ctx, x.failedAttempt(ctx, err), asItIs) // it returns an error only for a success
 		return
 	}
 	e := toError(err)
-	x.report(ruleOf(err), e.Status, e, errorLevel(ctx, e))
+	x.report(reasonOf(err), e.Status, e, errorLevel(ctx, e))
 	if x.w.started {
 		panic(http.ErrAbortHandler) // close the connection, so that the client notices
 	}

@@ -59,7 +59,7 @@ func (a *attempt) hasFailedAtDeadline() bool {
 	if _, isPanic := errors.AsType[*panicError](cause); isPanic {
 		return false
 	}
-	if own, ok := errors.AsType[*Error](cause); ok && own.Type != "" && a.rule != "timeout" {
+	if own, ok := errors.AsType[*Error](cause); ok && own.Type != "" && a.reason != "timeout" {
 		return false // the handler has chosen this response, for example for an unknown outcome in another system
 	}
 	return a.timedOut || errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, os.ErrDeadlineExceeded)

@@ -12,12 +12,16 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
+// This file has transactional mode, in the order of its steps. The store's Transact reserves the key, runs the handler, and
+// finalizes the key in the handler's own transaction. So a crash or a panic leaves neither a change nor an outcome. The store
+// gives the key to the retry, which runs like a first request.
+
 // tryTransactional reserves the key, runs the handler, and commits its changes together with the
 // outcome. If a record holds the key, it only returns that record.
 func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	ctx, cancel := k.executionContext()
 	defer cancel()
-	k.state.setKey(k.claim.Key)
+	k.state.setKey(k.key.Claim.Key)
 	k.state.setTakenOver(k.wasLost())
 	if k.wasLost() { // the lost attempt ran in two-phase mode
 		if v := k.decideRerun(ctx, verdict.Evidence{}); v.Action != verdict.Run {
@@ -25,13 +29,13 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 			return nil, verdictError(v, nil)
 		}
 	}
-	k.claim.Token = store.NewToken()
+	k.key.Claim.Token = store.NewToken()
 	if k.g.exclusive == nil {
 		// Such a store may run the handler although the key has a record, and replaces the reservation of a lost
 		// attempt without a sign. So the guard reads the record itself, and the store need not read it again.
-		k.claim.Retry = false
-		k.claim.NoTakeover = false
-		if holder, err = k.g.loadRecord(ctx, k.claim.Key); err != nil {
+		k.key.Claim.Retry = false
+		k.key.Claim.NoTakeover = false
+		if holder, err = k.g.keys.Load(ctx, k.key.Claim.Key); err != nil {
 			return nil, k.handleStoreError(err)
 		}
 		if holder != nil && !(k.wasLost() && holder.LeaseExpired) {
@@ -45,13 +49,13 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err error) {
 	var a *attempt
 	var outcome *store.Outcome
-	claim := k.claim
+	claim := k.key.Claim
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline && k.g.exclusive != nil {
 		// A store without heartbeats holds the key until the deadline. Without a deadline it needs a lease. That
 		// lease is long, because a renewal conflicts with the transaction at the isolation level REPEATABLE READ.
 		claim.Lease = max(claim.Lease, k.g.cfg.ExecutionTimeout)
-		stopLease := k.renewLeaseInBackground(claim.Lease)
-		defer stopLease()
+		k.key.StartRenewal(claim.Lease)
+		defer k.key.StopRenewal()
 	}
 	holder, err = k.g.transactional.Transact(ctx, claim, func(txCtx context.Context) (store.Outcome, store.Decision, error) {
 		if a == nil && k.followsLostAttempt(txCtx) {
@@ -125,7 +129,7 @@ func (k *keyedRequest) respondAfterTransaction(
 	hasEndedAsAsked := err == nil && holder == nil
 	if hasEndedAsAsked && a.looksLikeFailure() && !a.isFinal() {
 		// The client may clean up after this response. Check that no other attempt was applied.
-		holder, err = k.g.loadRecord(k.r.Context(), k.claim.Key)
+		holder, err = k.g.keys.Load(k.r.Context(), k.key.Claim.Key)
 	}
 	k.holdKeyWhileHandlerMayRun(a)
 	switch {
@@ -158,22 +162,14 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 		a.markForeign(perhapsFromMiddleware)
 		k.storeRefusal(a)
 	}
-	k.shareOutcome(outcome)
-	ended := endedTransaction{k: k, attempt: a, event: event}
-	return k.sendJudged(ctx, a, ended.correct)
+	k.key.Share(outcome)
+	k.transactionEvent = event
+	return k.settleAndSend(ctx, a, asTransaction)
 }
 
-// endedTransaction is an attempt whose transaction is committed or rolled back, and whose event is not reported yet.
-type endedTransaction struct {
-	k       *keyedRequest
-	attempt *attempt
-	event   Event
-}
-
-// correct is the judge in transactional mode.
-func (t endedTransaction) correct(_ context.Context, result *attempt) *attempt {
-	k := t.k
-	isFromHandler := result == t.attempt // otherwise a middleware has replaced the response
+// settleTransaction returns the response to send after the transaction has ended. isFromHandler is false if a middleware has
+// replaced the handler's response by result.
+func (k *keyedRequest) settleTransaction(result *attempt, isFromHandler bool) *attempt {
 	sent := k.recovery.correct(result, isFromHandler && k.isKeyFresh())
 	isCorrected := sent != result
 	if isCorrected && !sent.succeeded { // the transaction is rolled back, but an earlier attempt may have been applied
@@ -183,20 +179,13 @@ func (t endedTransaction) correct(_ context.Context, result *attempt) *attempt {
 	if !isCorrected && !isFromHandler && result.isFinal() {
 		k.storeRefusal(result)
 	}
-	k.observe(t.event)
+	k.observe(k.transactionEvent)
 	return sent
 }
 
 // storeRefusal stores a 4xx that has turned out to be final after the rollback. If that fails, a retry runs the handler again.
 func (k *keyedRequest) storeRefusal(a *attempt) {
-	ctx, cancel := k.detachedContext(storeTimeout)
-	defer cancel()
-	k.claim.Token = store.NewToken()
-	k.claim.NoTakeover = false
-	reservation, err := k.g.store.Reserve(ctx, k.claim)
-	if err == nil && reservation.Acquired {
-		err = k.g.store.Finalize(ctx, k.claim.Key, k.claim.Token, *k.outcomeOf(a), k.claim.Retain)
-	}
+	err := k.key.ReserveAndFinalize(k.r.Context(), func() *store.Outcome { return k.outcomeOf(a) })
 	if err != nil {
 		k.log().Warn("cannot store a refusal after the rollback, so its retry runs again", slog.Any("cause", err))
 	}
@@ -210,10 +199,10 @@ func (k *keyedRequest) holdKeyWhileHandlerMayRun(a *attempt) {
 	if a.mayRunFor == 0 {
 		return
 	}
-	k.claim.Lease += a.mayRunFor
-	k.claim.NoTakeover = true
-	if reservation, err := k.reserve(); err != nil || reservation.Acquired {
-		k.releaseInBackground(a.mayRunFor)
+	k.key.Claim.Lease += a.mayRunFor
+	k.key.Claim.NoTakeover = true
+	if reserved, err := k.key.Reserve(k.r.Context(), nil); err != nil || reserved.Acquired {
+		k.key.ReleaseInBackground(a.mayRunFor)
 	}
 }
 
@@ -237,7 +226,7 @@ func transactionError(err error) error {
 	}
 	if errors.Is(err, store.ErrRefused) { // a retry would meet the same reason, such as a deferred constraint
 		const message = "The database has refused the change; this attempt has changed nothing"
-		return ruled("transaction-refused", &Error{Status: http.StatusInternalServerError, Message: message, Cause: err})
+		return withReason("transaction-refused", &Error{Status: http.StatusInternalServerError, Message: message, Cause: err})
 	}
 	return unavailableError("transaction-failed", "The database is busy or unavailable; this attempt has changed nothing", err)
 }

@@ -10,21 +10,20 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// handover connects the outer layer with the inner layer, for one pass of a request. A middleware between them may hold a
+// pendingResponse connects the outer layer with the inner layer, for one pass of a request. A middleware between them may hold a
 // transaction, which it commits or rolls back after the handler. So the inner layer leaves its unfinished exchange here,
 // and the outer layer finishes it when the middlewares have returned.
 //
 // Behind a timeout middleware, the inner layer runs in another goroutine, and the outer layer can end first.
-type handover struct {
+type pendingResponse struct {
 	guard      *Guard
 	entryPoint *entry.Point
 	// lifetime is the context of the request at the outer layer. Middlewares cancel their own contexts when they return.
 	lifetime context.Context
 	// header has the response headers that were set before the outer layer.
 	header http.Header
-	// reads and key come from the previous pass, if there was one; see postponement.
-	reads []postponedRead
-	key   *keptKey
+	// previous comes from the previous pass, if there was one.
+	previous nextPass
 	// hasHandlerPanic is true if the inner layer has given the middlewares a panic of the handler.
 	hasHandlerPanic atomic.Bool
 
@@ -69,68 +68,68 @@ var (
 	errMiddlewareRepeats  = errors.New("a middleware has sent the request to the guard again")
 )
 
-type handoverKey struct{}
+type pendingResponseKey struct{}
 
-// handoverOf returns nil if the request has passed no outer layer.
-func handoverOf(ctx context.Context) *handover {
-	h, _ := ctx.Value(handoverKey{}).(*handover)
-	return h
+// pendingResponseOf returns nil if the request has passed no outer layer.
+func pendingResponseOf(ctx context.Context) *pendingResponse {
+	p, _ := ctx.Value(pendingResponseKey{}).(*pendingResponse)
+	return p
 }
 
 // hold makes the outer layer keep the response in memory until the middlewares have returned.
 // It returns false if it is too late for that.
-func (h *handover) hold() bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.state == undecided {
-		h.state = holding
+func (p *pendingResponse) hold() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.state == undecided {
+		p.state = holding
 	}
-	return h.state != tooLateToHold
+	return p.state != tooLateToHold
 }
 
 // startResponse records that the response begins, and reports whether the outer layer must hold it back.
-func (h *handover) startResponse() (isHeld bool) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.state == undecided {
-		h.state = tooLateToHold
+func (p *pendingResponse) startResponse() (isHeld bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.state == undecided {
+		p.state = tooLateToHold
 	}
-	return h.state != tooLateToHold
+	return p.state != tooLateToHold
 }
 
 // fail records the error of a middleware, if an exchange waits.
-func (h *handover) fail(err error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.waiting != nil {
-		h.err = err
+func (p *pendingResponse) fail(err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.waiting != nil {
+		p.err = err
 	}
 }
 
 // accept keeps an exchange until the outer layer calls end. It returns false if a middleware has already responded.
-func (h *handover) accept(x *exchange) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if h.state != holding {
+func (p *pendingResponse) accept(x *exchange) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.state != holding {
 		return false
 	}
-	h.waiting = x
+	p.waiting = x
 	return true
 }
 
 // end finishes the waiting exchange, if there is one. The outer layer calls it with the response of the middlewares.
-func (h *handover) end(response *attempt) nextStep {
-	h.mu.Lock()
-	switch h.state {
+func (p *pendingResponse) end(response *attempt) nextStep {
+	p.mu.Lock()
+	switch p.state {
 	case undecided:
-		h.state = tooLateToHold
+		p.state = tooLateToHold
 	case holding:
-		h.state = holdEnded
+		p.state = holdEnded
 	}
-	err := h.err
-	waiting := h.waiting
-	h.waiting = nil
-	h.mu.Unlock()
+	err := p.err
+	waiting := p.waiting
+	p.waiting = nil
+	p.mu.Unlock()
 
 	if waiting == nil {
 		return nextStep{}
@@ -140,12 +139,12 @@ func (h *handover) end(response *attempt) nextStep {
 
 // endRolledBack finishes the waiting exchange as rolled back, because a middleware repeats its request.
 // It returns false if no exchange waits.
-func (h *handover) endRolledBack() bool {
-	h.mu.Lock()
-	waiting := h.waiting
-	h.waiting = nil
-	h.err = nil
-	h.mu.Unlock()
+func (p *pendingResponse) endRolledBack() bool {
+	p.mu.Lock()
+	waiting := p.waiting
+	p.waiting = nil
+	p.err = nil
+	p.mu.Unlock()
 
 	if waiting == nil {
 		return false
@@ -156,17 +155,17 @@ func (h *handover) endRolledBack() bool {
 }
 
 // isFor reports whether r is the request of this handover, and not another one that a handler or a middleware has sent.
-func (h *handover) isFor(r *http.Request) bool {
+func (p *pendingResponse) isFor(r *http.Request) bool {
 	if requestStateOf(r.Context()) != nil {
 		return false
 	}
-	entered := h.entryPoint.Request
+	entered := p.entryPoint.Request
 	return r.Method == entered.Method && r.RequestURI == entered.RequestURI
 }
 
 // allowsNextPass reports whether the middlewares have returned normally, and the client still waits. result may be nil.
-func (h *handover) allowsNextPass(result *middlewareResult) bool {
-	if result == nil || h.lifetime.Err() != nil {
+func (p *pendingResponse) allowsNextPass(result *middlewareResult) bool {
+	if result == nil || p.lifetime.Err() != nil {
 		return false
 	}
 	return !errors.Is(result.err, errMiddlewarePanicked) && !errors.Is(result.err, errMiddlewareRepeats)

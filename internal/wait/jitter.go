@@ -1,0 +1,9 @@
+package wait
+
+import (
+	"math/rand/v2"
+	"time"
+)
+
+// Jitter returns a random duration between d/2 and d, so that nodes do not retry at the same time.
+func Jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }

@@ -1,0 +1,87 @@
+package reservation
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/store"
+)
+
+// repeatInBackground repeats a failed call of the store in the background, after the handler
+// has run. If the handler has an outcome, no other request may use the key until the outcome is
+// stored. So concurrent duplicates keep waiting, and the lease is renewed.
+func (k *Key) repeatInBackground(e ending, cause error) {
+	outcome := e.outcome
+	limit := k.Claim.Lease
+	finish := func(*store.Outcome) {}
+	if outcome != nil {
+		limit = k.keys.Lifetime
+	}
+	if call := k.call; outcome != nil && call != nil {
+		k.call = nil
+		finish = func(outcome *store.Outcome) { k.keys.calls.finish(k.id, call, outcome) }
+	}
+	log := k.log.Logger()
+	log.Error("outcome not stored yet; trying again", slog.Any("cause", cause))
+	k.keys.retryInBackground(0, limit, func(ctx context.Context) bool {
+		err := k.write(ctx, e)
+		switch {
+		case err == nil:
+			log.Info("outcome stored")
+			finish(outcome)
+			return true
+		case errors.Is(err, store.ErrLeaseLost), errors.Is(err, store.ErrCorrupt), errors.Is(err, store.ErrClosed):
+			log.Error("outcome could not be stored", slog.Any("cause", err))
+			finish(nil)
+			return true
+		}
+		if outcome != nil {
+			_ = k.keys.Store.Renew(ctx, k.Claim.Key, k.Claim.Token, k.Claim.Lease) // the next write shows whether it is lost
+		}
+		return false
+	}, func() { finish(nil) })
+}
+
+// ReleaseInBackground releases the key after a delay, if the claim holds it. That is unknown after Reserve
+// has failed. No handler has changed data under this claim. If the reservation was taken over from a
+// lost attempt, ReleaseInBackground ends its lease instead: the next request then takes it over,
+// too, and knows that the lost attempt may have been applied.
+func (k *Key) ReleaseInBackground(delay time.Duration) {
+	claim := k.Claim
+	k.keys.retryInBackground(delay, claim.Lease, func(ctx context.Context) bool {
+		reservation, err := k.keys.Store.Reserve(ctx, claim)
+		switch {
+		case err != nil:
+			return false
+		case !reservation.Acquired:
+			return true
+		case reservation.TakenOver:
+			err = k.keys.Store.Renew(ctx, claim.Key, claim.Token, 0)
+		default:
+			err = k.keys.Store.Release(ctx, claim.Key, claim.Token)
+		}
+		return err == nil || errors.Is(err, store.ErrLeaseLost)
+	}, func() {})
+}
+
+// retryInBackground waits for delay, and calls try until it returns true, with growing pauses. It calls giveUp
+// after the limit, or when the background work must stop.
+func (keys *Keys) retryInBackground(delay, limit time.Duration, try func(context.Context) bool, giveUp func()) {
+	keys.Background.Go(func() {
+		ctx, cancel := context.WithTimeout(keys.Background.Context(), limit)
+		defer cancel()
+		_ = wait.For(ctx, delay) // the loop notices an error, too
+		for pause := 50 * time.Millisecond; wait.For(ctx, wait.Jitter(pause)) == nil; pause = min(2*pause, 2*time.Second) {
+			call, cancel := context.WithTimeout(ctx, StoreTimeout)
+			done := try(call)
+			cancel()
+			if done {
+				return
+			}
+		}
+		giveUp()
+	})
+}

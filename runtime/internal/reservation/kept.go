@@ -1,0 +1,48 @@
+package reservation
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/onceberg/onceberg/store"
+)
+
+// Kept is a reservation that outlives its Key, because the request will reach the guard a second time. A nil Kept has no reservation.
+type Kept struct {
+	ctx         context.Context // only for its values
+	owner       *Key
+	stopRenewal func() (isLost bool)
+	isTaken     atomic.Bool
+}
+
+// Keep renews the lease until Reserve of another Key continues the reservation, or until Kept.Release.
+func (k *Key) Keep(ctx context.Context) *Kept {
+	return &Kept{ctx: ctx, owner: k, stopRenewal: k.renewLeaseInBackground(k.Claim.Lease)}
+}
+
+// IsKept reports whether Reserve has continued a kept reservation.
+func (k *Key) IsKept() bool { return k.isKept }
+
+// IsWaiting reports whether the reservation exists, and no Key has continued it.
+func (r *Kept) IsWaiting() bool { return r != nil && !r.isTaken.Load() }
+
+// take returns the token of the reservation. It returns false if there is none, or if it is lost or already taken.
+func (r *Kept) take() (store.Token, bool) {
+	if r == nil || r.isTaken.Swap(true) {
+		return "", false
+	}
+	isLost := r.stopRenewal()
+	return r.owner.Claim.Token, !isLost
+}
+
+// Release frees the key, unless another Key has continued the reservation.
+func (r *Kept) Release() {
+	if _, isHeld := r.take(); !isHeld {
+		return
+	}
+	ctx, cancel := detach(r.ctx)
+	defer cancel()
+	if err := r.owner.write(ctx, ending{isRelease: true}); err != nil {
+		r.owner.log.Logger().Warn("cannot release a key, so its retry waits until the lease ends", "cause", err)
+	}
+}

@@ -1,0 +1,50 @@
+package reservation
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/store"
+)
+
+// StartRenewal keeps the key reserved until StopRenewal. initial is the lease that the reservation begins with.
+func (k *Key) StartRenewal(initial time.Duration) { k.stopRenewal = k.renewLeaseInBackground(initial) }
+
+// StopRenewal reports whether another attempt has taken the key over. It may be called more than once.
+func (k *Key) StopRenewal() (isLost bool) { return k.stopRenewal != nil && k.stopRenewal() }
+
+// renewLeaseInBackground starts a renewal, and returns the function that stops it.
+func (k *Key) renewLeaseInBackground(initial time.Duration) (stop func() (lost bool)) {
+	key := k.Claim.Key
+	token := k.Claim.Token
+	period := k.keys.Lease / 4
+	stopRenewals := make(chan func() (lost bool), 1)
+	first := time.AfterFunc(initial-3*period, func() { // most handlers end before it
+		ctx, cancel := context.WithCancel(k.keys.Background.Context())
+		result := make(chan bool, 1)
+		stopRenewals <- func() bool {
+			cancel()
+			return <-result
+		}
+		result <- k.renewUntilDone(ctx, key, token, period)
+	})
+	return sync.OnceValue(func() bool { return !first.Stop() && (<-stopRenewals)() })
+}
+
+// renewUntilDone renews a lease once in each period, until ctx ends or another attempt has taken over the key.
+func (k *Key) renewUntilDone(ctx context.Context, key string, token store.Token, period time.Duration) (lost bool) {
+	for err := ctx.Err(); err == nil && !lost; err = wait.For(ctx, period) {
+		renewal, cancel := context.WithTimeout(ctx, min(StoreTimeout, period))
+		failure := k.keys.Store.Renew(renewal, key, token, k.keys.Lease)
+		cancel()
+		lost = errors.Is(failure, store.ErrLeaseLost)
+		if failure != nil && ctx.Err() == nil {
+			k.log.Logger().Warn("lease not renewed", slog.Any("cause", failure))
+		}
+	}
+	return lost
+}
