@@ -32,7 +32,7 @@ func (x *exchange) isSuccessStatus(status int) bool {
 		return httpmsg.IsSuccess(status)
 	}
 	s := x.state
-	if !s.position.wrapsServer() || !s.op.Idempotent {
+	if !s.position.WrapsServer() || !s.op.Idempotent {
 		return true
 	}
 	return isOneOf(status, s.op.Status, s.response.status, http.StatusFound, http.StatusSeeOther)
@@ -49,7 +49,7 @@ func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 		return timeoutError()
 	case x.state.op.StateUnknown && (httpmsg.IsTimeout(status) || isLateRefusal): // the client would delete the commit's files
 		return timeoutError()
-	case status == 0 && x.state.position.isProtected && x.recovery.traits().needsBody:
+	case status == 0 && x.state.position.IsProtected && x.recovery.traits().needsBody:
 		return stateUnknownError("no-response", verdict.MessageNoResponse, nil)
 	}
 	return nil
@@ -67,7 +67,7 @@ func isOverdue(ctx context.Context) bool {
 // mayBeSilence reports whether a status without a body counts as no response. Gin and Fiber send 200 for a
 // handler that has not responded.
 func (x *exchange) mayBeSilence(status int) bool {
-	return status == http.StatusOK && x.state.position.wrapsServer() && x.recovery.traits().hasPlainSuccess
+	return status == http.StatusOK && x.state.position.WrapsServer() && x.recovery.traits().hasPlainSuccess
 }
 
 func timeoutError() error {

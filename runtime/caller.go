@@ -74,8 +74,8 @@ func (c *callerIdentity) id() callerID {
 
 func (c *callerIdentity) recent() *callers { return &c.x.g.callers }
 
-// isAccepted reports whether the server's authentication has recently accepted the credentials of the request.
-func (c *callerIdentity) isAccepted() bool {
+// IsAccepted reports whether the server's authentication has recently accepted the credentials of the request.
+func (c *callerIdentity) IsAccepted() bool {
 	if Principal(c.x.r.Context()) != "" {
 		return true
 	}
@@ -97,13 +97,13 @@ func (c *callerIdentity) noteRefused() {
 	setNow(&c.recent().lastRefusal)
 }
 
-// noteThrottled records that a read of the guard has used up the quota of this caller.
-func (c *callerIdentity) noteThrottled() { c.recent().throttled.add(c.id()) }
+// NoteThrottled records that a read of the guard has used up the quota of this caller.
+func (c *callerIdentity) NoteThrottled() { c.recent().throttled.add(c.id()) }
 
-// noteUsedToken records that a read of the guard has used up a token. The server then treats the tokens of all callers so.
-func (c *callerIdentity) noteUsedToken() { setNow(&c.recent().lastUsedToken) }
+// NoteUsedToken records that a read of the guard has used up a token. The server then treats the tokens of all callers so.
+func (c *callerIdentity) NoteUsedToken() { setNow(&c.recent().lastUsedToken) }
 
-// hasCostlyReads reports whether a read has recently used up a token, or the quota of this caller.
-func (c *callerIdentity) hasCostlyReads() bool {
+// HasCostlySubrequests reports whether a read has recently used up a token, or the quota of this caller.
+func (c *callerIdentity) HasCostlySubrequests() bool {
 	return isWithin(&c.recent().lastUsedToken, callerMemory) || c.recent().throttled.has(c.id())
 }

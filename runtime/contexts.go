@@ -25,7 +25,7 @@ func (x *exchange) detachedContext(timeout time.Duration) (context.Context, cont
 // server may rely on the disconnect to roll back a change whose client has given up and deleted its files.
 func (x *exchange) executionContext() (context.Context, context.CancelFunc) {
 	timeout := x.g.cfg.ExecutionTimeout
-	wrapsServer := x.state.position.wrapsServer()
+	wrapsServer := x.state.position.WrapsServer()
 	keepsContext := wrapsServer && x.keyed == nil && x.g.transactional == nil
 	switch {
 	case keepsContext && x.g.hasOwnTimeout:

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
 // exchange is one pass of a request through the inner layer. Only this file changes its fields. The
@@ -29,14 +31,14 @@ type exchange struct {
 	commit commitID
 
 	// These are the parts.
-	keyed        *keyedRequest // nil without a key
-	caller       callerIdentity
-	screening    screening
-	reads        readHistory
-	postponement postponement
-	progress     progress
-	lastEvent    lastEvent
-	pending      *pendingAttempt // nil until an attempt waits for the middlewares
+	keyed          *keyedRequest // nil without a key
+	caller         callerIdentity
+	screening      screening
+	sender         subrequest.Sender // to send a subrequest, use the method subrequests
+	keyForNextPass *reservation.Kept
+	progress       progress
+	lastEvent      lastEvent
+	pending        *pendingAttempt // nil until an attempt waits for the middlewares
 }
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
@@ -52,12 +54,10 @@ func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *reque
 	x.caller = callerIdentity{x: x}
 	x.screening = screening{x: x}
 
-	var postponed []postponedRead
 	if h := pendingResponseOf(r.Context()); h != nil && h.entryPoint == x.entryPoint && h.guard == g {
 		x.progress.join(h)
-		postponed = h.previous.reads
+		x.sender.Resume(h.previous.postponed)
 	}
-	x.postponement = postponement{x: x, unused: postponed}
 	return x
 }
 
@@ -71,8 +71,8 @@ func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *re
 	if err := x.serve(); err != nil {
 		x.sendError(err)
 	}
-	if x.postponement.isActive() {
-		x.progress.advanceTo(awaitingMiddlewares)
+	if x.sender.IsPostponed() {
+		x.progress.advanceTo(subrequest.AwaitingMiddlewares)
 	}
 	if x.pending != nil && x.pending.panicked != nil {
 		panic(x.pending.panicked.value)
@@ -82,7 +82,7 @@ func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *re
 // replaceRolledBack handles a middleware that runs its transaction again, for example after a serialization failure.
 // It finishes the earlier exchange, which still holds the key, and lets this one take its place at the outer layer.
 func (x *exchange) replaceRolledBack() {
-	if x.progress.stage != noOuterLayer { // this is the first exchange of the pass
+	if x.progress.stage != subrequest.NoOuterLayer { // this is the first exchange of the pass
 		return
 	}
 	h := pendingResponseOf(x.r.Context())
@@ -127,12 +127,7 @@ func (x *exchange) serve() (err error) {
 	return x.serveWithoutKey()
 }
 
-func (x *exchange) entryRequest() *http.Request {
-	if x.state.position.entry != nil {
-		return x.state.position.entry.Request
-	}
-	return x.r
-}
+func (x *exchange) entryRequest() *http.Request { return x.state.position.Entered(x.r) }
 
 // requestWithContext returns a copy of the request with the context ctx and an unread body.
 func (x *exchange) requestWithContext(ctx context.Context) *http.Request {
@@ -144,7 +139,7 @@ func (x *exchange) requestWithContext(ctx context.Context) *http.Request {
 // settleLater leaves a judgement for finish.
 func (x *exchange) settleLater(p *pendingAttempt) {
 	x.pending = p
-	x.progress.advanceTo(awaitingMiddlewares)
+	x.progress.advanceTo(subrequest.AwaitingMiddlewares)
 }
 
 // leaveMiddlewares replaces the writer and the context of the middlewares, which have ended with their return.
@@ -152,7 +147,7 @@ func (x *exchange) leaveMiddlewares(lifetime context.Context, w http.ResponseWri
 	x.w = &responseWriter{ResponseWriter: w}
 	x.r = x.r.WithContext(withLifetime{lifetime, x.r.Context()})
 	x.handlerErr = nil
-	x.progress.advanceTo(finishing)
+	x.progress.advanceTo(subrequest.Finishing)
 }
 
 func (x *exchange) setEntryPoint(p *entry.Point) { x.entryPoint = p }

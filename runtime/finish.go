@@ -68,8 +68,8 @@ func (x *exchange) runRemainingWork(result *middlewareResult) (pass *nextPass, e
 			err = newPanicError(value)
 		}
 	}()
-	if x.postponement.isActive() {
-		return x.postponement.prepareNextPass(result), nil
+	if x.sender.IsPostponed() {
+		return x.prepareNextPass(result), nil
 	}
 	return nil, x.pending.settle(result)
 }

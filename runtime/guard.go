@@ -9,9 +9,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -27,22 +29,20 @@ type Guard struct {
 	hasOwnTimeout bool // the team has set Config.ExecutionTimeout
 
 	served            servedOperations
-	hasWarned         atomic.Bool               // see warnOfPosition
-	hasIgnoredKey     atomic.Bool               // see warnOfIgnoredKeys
-	hasCostlyReads    atomic.Bool               // see warnOfReads
-	hasOtherSeparator atomic.Bool               // see warnOfSeparator
-	lastBlockedRead   atomic.Pointer[time.Time] // see noteBlockedRead
-	seesReads         atomic.Bool               // a GET request has reached the guard within the server
-	reportedUnused    sync.Map                  // the IDs of operations; see reportUnusedTransaction
-	usingTransaction  sync.Map                  // the operations that have used their transaction; see mayBypassTransaction
+	hasWarned         atomic.Bool // see warnOfPosition
+	hasIgnoredKey     atomic.Bool // see warnOfIgnoredKeys
+	hasOtherSeparator atomic.Bool // see warnOfSeparator
+	reportedUnused    sync.Map    // the IDs of operations; see reportUnusedTransaction
+	usingTransaction  sync.Map    // the operations that have used their transaction; see mayBypassTransaction
 	separators        separators.Table
 	callers           callers
 	arrivals          counter[string] // the commits, by key
 	commits           recentCommits
 	waiting           atomic.Int64
 
-	work *workGroup
-	keys reservation.Keys
+	work        *workGroup
+	keys        reservation.Keys
+	subrequests subrequest.Server
 }
 
 // NewGuard returns a guard that stores its records in s. If s is nil, the guard ignores keys
@@ -73,6 +73,14 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		g.exclusive, _ = s.(store.Exclusive)
 	}
 	g.keys = reservation.Keys{Store: g.store, Lease: cfg.Lease, Lifetime: cfg.Lifetime, Background: g.work}
+	g.subrequests = subrequest.Server{
+		Logger:          cfg.Logger,
+		Work:            g.work,
+		Routes:          &g.served,
+		Separators:      &g.separators,
+		IcebergPaths:    pathsOfGET(icebergTable),
+		IsTransactional: g.transactional != nil,
+	}
 	return g, nil
 }
 
@@ -136,7 +144,7 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 		}
 	}
 	e := newEndpoint(op)
-	g.served.add(e, inHandler)
+	g.served.add(e, entry.InHandler)
 	return &guardedHandler{endpoint: e, g: g, template: strings.Split(path, "/"), handler: h}
 }
 
@@ -148,7 +156,7 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !ok:
 		g.sendError(w, r, op, RouteNotFound(r))
-	case g.endsHere(w, r):
+	case g.subrequests.EndsHere(w, r):
 	case g.isWrapping(r, op): // Middleware already guards the request
 		if err := callHandler(h.handler, w, r); err != nil {
 			RecordError(r.Context(), err)

@@ -37,7 +37,7 @@ func newEndpoint(op *Operation) endpoint {
 }
 
 // hasRule reports whether the guard knows the load of the operation's object. It may not know the effect.
-func (e endpoint) hasRule() bool { return e.standard != nil && e.standard.Read != "" }
+func (e endpoint) hasRule() bool { return e.standard.HasLoad() }
 
 // escapedPath returns the encoded path of a request, in which "+" means a space; see iceberg.EscapedPath.
 func escapedPath(r *http.Request) string { return iceberg.EscapedPath(r) }

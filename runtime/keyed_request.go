@@ -216,7 +216,7 @@ func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
 	if record.Binding.Request != k.key.Claim.Binding.Request {
 		return false
 	}
-	if k.state.position.isBeforeAuthentication() {
+	if k.state.position.IsBeforeAuthentication() {
 		return true // this node does not know the principal
 	}
 	if !record.Final() {

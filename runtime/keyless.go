@@ -31,7 +31,7 @@ func (x *exchange) serveWithoutKey() error {
 // runWithoutKey runs the handler of a request without a record. A mutation gets the same body,
 // context and transaction as with a key.
 func (x *exchange) runWithoutKey() error {
-	if x.postponement.isActive() {
+	if x.sender.IsPostponed() {
 		return waitedTooLongError()
 	}
 	ctx := x.r.Context()
@@ -43,7 +43,7 @@ func (x *exchange) runWithoutKey() error {
 		return x.handler(x.w, x.r)
 	}
 
-	isOwnRouteWithoutKeys := !x.state.op.Idempotent && !x.state.position.wrapsServer()
+	isOwnRouteWithoutKeys := !x.state.op.Idempotent && !x.state.position.WrapsServer()
 	hasUnreadBody := !x.state.bodyRead && x.r.Body != nil
 	if isOwnRouteWithoutKeys && hasUnreadBody && !isCorrected { // the guard needs no copy, so the handler can stream the body
 		x.setHandler(withRepeatableBody(x.handler, x.r.Body, x.state.maxBody))
@@ -118,7 +118,7 @@ type lateWriter struct {
 
 // PassError is for entry.PassError. Without Protect, earlier middlewares never get the error of a mutation.
 func (w *lateWriter) PassError() bool {
-	w.hasPassedError = w.x.state.position.isProtected && w.ctx.Err() == nil
+	w.hasPassedError = w.x.state.position.IsProtected && w.ctx.Err() == nil
 	return w.hasPassedError
 }
 

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -39,7 +40,7 @@ func (k *keyedRequest) checkLateCommit() error {
 	if time.Since(commit.at)-k.evidenceTime < lateAfter {
 		return nil
 	}
-	if k.key.IsKept() || k.state.position.isBeforeAuthentication() { // the authentication runs while the key is reserved
+	if k.key.IsKept() || k.state.position.IsBeforeAuthentication() { // the authentication runs while the key is reserved
 		return nil
 	}
 	if cause := k.recheckRight(); cause != nil {
@@ -56,7 +57,7 @@ func waitedTooLongError() *reasonedError {
 
 // recheckRight returns an error if the caller has lost its right, or if the check has no result.
 func (k *keyedRequest) recheckRight() error {
-	ctx, cancel := k.detachedContext(readTimeout)
+	ctx, cancel := k.detachedContext(subrequest.Timeout)
 	defer cancel()
 	if _, err := k.g.authorize(k.r.WithContext(ctx), k.state); err != nil {
 		// The text of the hook's error may quote a token.
@@ -67,11 +68,11 @@ func (k *keyedRequest) recheckRight() error {
 	}
 
 	found := k.recovery.recheck()
-	if found.status == http.StatusForbidden && k.g.cfg.Authorize != nil { // the caller lacks only the right to read
+	if found.Status == http.StatusForbidden && k.g.cfg.Authorize != nil { // the caller lacks only the right to read
 		return nil
 	}
-	if found.result == verdict.ReadDenied || found.leavesRightUnknown() {
-		return fmt.Errorf("a second check of the caller's token has failed: %w", found.failure())
+	if found.Result == verdict.ReadDenied || found.LeavesRightUnknown() {
+		return fmt.Errorf("a second check of the caller's token has failed: %w", found.Failure())
 	}
 	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
 // This file splits a namespace into its levels. Config.Authorize and the generated handlers both get them from here.
@@ -109,11 +110,11 @@ func (r *Request) separatorSource() *separators.Source {
 
 // readConfig sends GET /v1/config to the server behind Middleware.
 func (r *Request) readConfig(_ context.Context, warehouse string) (status int, config []byte, cause error) {
-	inner := cmp.Or(r.state.position.inner, &entry.Point{Server: r.state.router, Request: r.http})
-	point := cmp.Or(r.state.position.entry, pointAt(r.http))
-	reads := reader{&exchange{g: r.state.wrapper, r: r.http, state: r.state}}
-	found := reads.readObject(inner, point, forState, configPathFor(warehouse), false)
-	return statusOfConfig(found), found.object.Text(), nil
+	inner := cmp.Or(r.state.position.Inner, &entry.Point{Server: r.state.router, Request: r.http})
+	point := cmp.Or(r.state.position.Entry, entry.PointAt(r.http))
+	sender := subrequest.Sender{Request: r.state.wrapper.describeForSubrequests(r.http, r.state)}
+	status, config = sender.GetConfig(inner, point, warehouse)
+	return status, config, nil
 }
 
 // SetSeparatorSource implements entry.Guarded.

@@ -43,17 +43,17 @@ import (
 //
 // Like http.ServeMux.Handle, Middleware panics if it is set up wrongly; see Guard.CheckOperations.
 func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.Handler {
-	return g.newMiddleware(operations, inMiddleware).wrap
+	return g.newMiddleware(operations, entry.InMiddleware).wrap
 }
 
 // middleware is the guard in a layer of an existing server.
 type middleware struct {
 	g      *Guard
-	layer  layer
+	layer  entry.Layer
 	routes routeTable
 }
 
-func (g *Guard) newMiddleware(operations []*Operation, l layer) *middleware {
+func (g *Guard) newMiddleware(operations []*Operation, l entry.Layer) *middleware {
 	if err := g.CheckOperations(operations); err != nil {
 		panic(err)
 	}
@@ -81,7 +81,7 @@ func (m *middleware) wrap(next http.Handler) http.Handler {
 		return h
 	}
 	h.isFiber = routers.IsFiberMiddleware()
-	if m.layer != inProtect && routers.IsRouter(next) {
+	if m.layer != entry.InProtect && routers.IsRouter(next) {
 		h.reads = h // and not next, because the reads need Config.Authorize
 		h.nextIsRouter = true
 	}
@@ -100,7 +100,7 @@ type wrappedHandler struct {
 
 func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g := h.g
-	if read := entry.ReadOf(r.Context()); read != nil && read.Layer == int(h.layer) {
+	if read := entry.SubrequestOf(r.Context()); read != nil && read.Layer == h.layer {
 		read.HasReachedGuard.Store(true) // also if this layer does not serve the read, because a later refusal counts
 	}
 	route, pathValues := h.routes.find(r.Method, escapedPath(r))
@@ -116,7 +116,7 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
 		}
 		h.next.ServeHTTP(w, r)
-	case h.layer != inProtect && g.endsHere(w, r): // the read has only checked the authentication
+	case h.layer != entry.InProtect && g.subrequests.EndsHere(w, r): // the read has only checked the authentication
 	default:
 		h.serveGuarded(w, r, route, pathValues)
 	}
@@ -125,7 +125,7 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // isLeftToInner reports whether the layer in an adapter's router leaves an operation to a later layer, such as
 // Middleware on a group. It never does with Config.Authorize: a route without that layer would be open.
 func (m *middleware) isLeftToInner(route *endpoint) bool {
-	if m.layer != inRouter || m.g.cfg.Authorize != nil {
+	if m.layer != entry.InRouter || m.g.cfg.Authorize != nil {
 		return false
 	}
 	return !isConfig(route.op) && m.g.served.hasInner(*route)
@@ -137,7 +137,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 	e := g.served.prefer(*route)
 	reads := h.reads
 	r = g.withErrorForm(r, route.op)
-	if h.layer == inProtect {
+	if h.layer == entry.InProtect {
 		r = entry.Mark(r, routerOf(h.next, r))
 	} else if h.nextIsRouter {
 		reads = routerOf(h, r)
@@ -147,7 +147,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 		endpoint:   e,
 		pathValues: pathValues,
 		maxBody:    g.cfg.maxRequestBody(e.op),
-		position:   position{layer: h.layer},
+		position:   entry.Position{Layer: h.layer},
 		separators: &g.separators,
 		router:     cmp.Or(reads, h.router),
 		wrapper:    g,
@@ -190,7 +190,7 @@ func RecordError(ctx context.Context, err error) bool {
 	if h := pendingResponseOf(ctx); h != nil && state == nil && !IsGuardRequest(ctx) {
 		h.fail(err)
 	}
-	if state == nil || !state.position.wrapsServer() || !state.op.isMutation() {
+	if state == nil || !state.position.WrapsServer() || !state.op.isMutation() {
 		return false
 	}
 	recordInAttempt(ctx, err)

@@ -44,7 +44,7 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 func (k *keyedRequest) bodyToStore(a *attempt, note *outcome.Note) (body []byte, ok bool) {
 	body, err := httpmsg.Decode(a.header, k.w.Header(), a.body.Bytes(), httpmsg.MaxBody)
 	ok = err == nil
-	if ok && k.state.position.wrapsServer() && httpmsg.IsJSON(a.header) { // generated handlers have filtered their response
+	if ok && k.state.position.WrapsServer() && httpmsg.IsJSON(a.header) { // generated handlers have filtered their response
 		body = k.state.op.filter(a.status, body)
 	}
 	if ok && a.succeeded {

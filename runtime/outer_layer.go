@@ -1,10 +1,7 @@
 package runtime
 
 import (
-	"bytes"
-	"context"
 	"hash/maphash"
-	"io"
 	"maps"
 	"net/http"
 	"sync"
@@ -58,15 +55,6 @@ func (g *Guard) serveOuterLayer(
 		g.serveOuterLayer(w, next.request(ctx, entryPoint), op, server, *next)
 	}
 	return !isGuarded && outer.showsSuccess()
-}
-
-// request returns the request as it has entered the server at first, with an unread body and a new entry point.
-func (p *nextPass) request(ctx context.Context, first *entry.Point) *http.Request {
-	r := first.Request.WithContext(ctx)
-	r.Body = io.NopCloser(bytes.NewReader(p.body))
-	r = entry.Mark(r, first.Server)
-	entry.Of(r.Context()).IsProtected = first.IsProtected
-	return r
 }
 
 // countKeylessCommit counts a commit without a key under its routeID, if its engine deletes files after any error.

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
 // The guard believes only what leaves the server. While a middleware's transaction is open, a read would see changes
@@ -31,7 +33,7 @@ func (x *exchange) settleAndSend(ctx context.Context, a *attempt, as settlement)
 	if !x.dependsOnMiddlewares(a) {
 		return x.sendResponse(x.settle(ctx, as, a, a))
 	}
-	x.progress.response.hold()
+	x.progress.response.Hold()
 	p := &pendingAttempt{x: x, attempt: a, settlement: as, handlerErr: x.handlerErr}
 	x.settleLater(p)
 	p.respondToMiddlewares()
@@ -56,7 +58,7 @@ func (x *exchange) settle(ctx context.Context, as settlement, original, result *
 // dependsOnMiddlewares reports whether the middlewares before the inner layer can still change the result of an attempt.
 func (x *exchange) dependsOnMiddlewares(a *attempt) bool {
 	switch {
-	case !x.progress.isInMiddlewares(), a.origin == fromAuthentication, x.postponement.isActive():
+	case !x.progress.stage.IsInMiddlewares(), a.origin == fromAuthentication, x.sender.IsPostponed():
 		return false
 	case x.g.transactional != nil: // the guard has ended the transaction itself, but a middleware may turn an error into a 4xx
 		return a.status >= http.StatusInternalServerError && x.canPassErrorOn(a) && !x.state.takenOver
@@ -106,7 +108,7 @@ func (p *pendingAttempt) respondToMiddlewares() {
 // router then writes a response of its own, so the guard must send the attempt's response again.
 func (p *pendingAttempt) passResponseOn() (isIntact bool) {
 	x := p.x
-	if p.handlerErr == nil || p.attempt.succeeded || !x.state.position.wrapsServer() {
+	if p.handlerErr == nil || p.attempt.succeeded || !x.state.position.WrapsServer() {
 		err := x.writeResponse(p.attempt)
 		return err == nil
 	}
@@ -125,7 +127,7 @@ func (p *pendingAttempt) passResponseOn() (isIntact bool) {
 func (p *pendingAttempt) settle(result *middlewareResult) error {
 	x := p.x
 	if p.haveAllReturned(result) {
-		x.progress.advanceTo(finishingAlone)
+		x.progress.advanceTo(subrequest.FinishingAlone)
 	}
 	ctx := x.r.Context()
 	if !p.attempt.reportsSuccess() { // the search for the true outcome must continue if the client has left
@@ -174,7 +176,7 @@ func (p *pendingAttempt) attemptAfter(result *middlewareResult) *attempt {
 	case result == nil:
 		return p.attemptAfterTimeout()
 	case errors.Is(result.err, errMiddlewareRepeats): // the attempt is rolled back, so it needs no read and no event
-		p.x.state.setPosition(position{layer: p.x.state.position.layer})
+		p.x.state.setPosition(entry.Position{Layer: p.x.state.position.Layer})
 		p.x.lastEvent.skip()
 		result.response.markRolledBack()
 		return result.response

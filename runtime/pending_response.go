@@ -76,9 +76,9 @@ func pendingResponseOf(ctx context.Context) *pendingResponse {
 	return p
 }
 
-// hold makes the outer layer keep the response in memory until the middlewares have returned.
+// Hold makes the outer layer keep the response in memory until the middlewares have returned.
 // It returns false if it is too late for that.
-func (p *pendingResponse) hold() bool {
+func (p *pendingResponse) Hold() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.state == undecided {

@@ -65,13 +65,13 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	served := g.served.list() // before middleware adds the operations
 	if pass, ok := server.(*entry.SecondPass); ok {
 		p.hasRouterLayer = true
-		pass.Inner = g.newMiddleware(operations, inRouter).wrap
+		pass.Inner = g.newMiddleware(operations, entry.InRouter).wrap
 		pass.Log = g.cfg.Logger
 	} else {
 		g.checkOutermost(operations, served)
 	}
 	if g.cfg.Authorize == nil {
-		p.outermost = g.newMiddleware(operations, inProtect).wrap(server)
+		p.outermost = g.newMiddleware(operations, entry.InProtect).wrap(server)
 	}
 	p.routes = newRoutes(slices.Concat(operations, served, []*Operation{configOperation}))
 	if p.hasRouterLayer || routers.IsRouter(server) {

@@ -69,9 +69,6 @@ type callers struct {
 	// hasPublicReads is true if the server has allowed the read of a caller whose mutation got a 401.
 	// Anybody may read on such a server, so a successful read does not show that it accepts a caller.
 	hasPublicReads atomic.Bool
-	// hasReusableTokens is true if the middlewares have accepted a read with the token of its caller. From then on,
-	// the 401 of a read means that a token has expired, and not that it was valid only once.
-	hasReusableTokens atomic.Bool
 
 	// A request holds these locks while it has a permit. A caller whom the server has not seen yet needs only
 	// unknownLock. A caller whom it has refused must get refusedLock first. So a flood of refused requests waits

@@ -2,13 +2,9 @@ package runtime
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"net/http"
-	"time"
 
-	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -26,11 +22,9 @@ type recovery interface {
 	// isHarmless reports whether the request is known to leave the catalog unchanged, as a scan plan does.
 	isHarmless() bool
 
-	// probe sends a read for which every authenticated caller usually has the right.
-	probe() reading
 	// recheck sends a read of the request's object that ends at the guard. It shows only whether the
 	// server's authentication still accepts the caller.
-	recheck() reading
+	recheck() subrequest.Response
 
 	// collectEvidence describes the state before the first attempt in two-phase mode. The reservation keeps
 	// the text as store.Claim.Audit.
@@ -83,51 +77,6 @@ type traits struct {
 	deletesAfterAnyError bool
 }
 
-// readTimeout limits a read of the guard, and the second check of a late commit. Both then count as failed.
-const readTimeout = 10 * time.Second
-
-// reading is the response to a read that the guard has sent to its own server.
-type reading struct {
-	result    verdict.Read
-	status    int
-	header    http.Header
-	object    httpmsg.Object // the body, for verdict.ReadFound
-	principal string         // set if the server has called WithPrincipal
-	// isUnverified is true if the server has denied the read behind the guard, although the caller's own request
-	// might pass. For example, its signature is valid only for that request.
-	isUnverified bool
-	// isStopped is true if a middleware before the guard has refused the read. For isBlocked, see postponement.
-	isStopped, isBlocked bool
-	// hasTimedOut is true if the read has failed because it was slow.
-	hasTimedOut bool
-	// isInconclusive is true if the server may have the route, but has neither served the read nor denied it.
-	// For example, it has responded with 400 or with a redirect.
-	isInconclusive bool
-}
-
-// leavesRightUnknown reports whether the read has neither allowed nor refused its caller, although the server has such a read.
-func (r reading) leavesRightUnknown() bool { return r.result == verdict.ReadFailed || r.isInconclusive }
-
-// failure describes an unsuccessful read for the log.
-func (r reading) failure() error {
-	if r.status == 0 || r.isBlocked {
-		return errors.New("the guard's read has got no response")
-	}
-	return fmt.Errorf("the guard's read has got the status %d", r.status)
-}
-
-// refusesCaller reports whether the response asks for a login.
-func (r reading) refusesCaller() bool {
-	isRedirectToLogin := isOneOf(r.status, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect)
-	if r.isLoginPage() || isRedirectToLogin {
-		return true
-	}
-	isDenied := r.result == verdict.ReadDenied || r.status == http.StatusProxyAuthRequired
-	return httpmsg.IsUnauthenticated(r.status) && isDenied
-}
-
-func (r reading) isLoginPage() bool { return r.object == nil && httpmsg.IsPage(r.status, r.header) }
-
 // finding is the result of looking for an attempt whose outcome is unknown.
 type finding struct {
 	verdict.Evidence
@@ -137,6 +86,6 @@ type finding struct {
 // replayCheck is the decision about a replay, with the results of the reads that its response needs.
 type replayCheck struct {
 	verdict.Verdict
-	read    reading
+	read    subrequest.Response
 	success *attempt // for verdict.Rebuild and verdict.SucceedWithoutData
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -17,7 +18,7 @@ import (
 
 // isCheckedCommit reports whether the request is a commit to tables that the guard may look for with reads.
 func (r *ruleRecovery) isCheckedCommit() bool {
-	return r.rule.Effect == iceberg.Commit && r.state.position.entry != nil
+	return r.rule.Effect == iceberg.Commit && r.state.position.Entry != nil
 }
 
 func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
@@ -58,11 +59,11 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 // confirmConflict reads from the inner layer, which uses up no quota of the caller. That read may see the
 // request's own uncommitted writes. So it counts only if it shows that the tables have moved on without the commit.
 func (r *ruleRecovery) confirmConflict() {
-	if !r.isCheckedCommit() || !r.state.position.isInnerDirect || r.state.takenOver {
+	if !r.isCheckedCommit() || !r.state.position.IsInnerDirect || r.state.takenOver {
 		return
 	}
 	if request := r.parseCommit(); request != nil && request.IsRecognizable() {
-		if state := r.findCommitBy(request, r.readDirectly); state.failsRequirement() {
+		if state := r.findCommitBy(request, r.subrequests().GetDirectly); state.failsRequirement() {
 			r.conflict = state
 		}
 	}
@@ -85,25 +86,25 @@ func (r *ruleRecovery) searchCommit() (verdict.Search, httpmsg.Object) {
 	others := r.g.commits.others(r.commit)
 	return verdict.Search{
 		Presence:         state.presence(),
-		Read:             state.last.result,
+		Read:             state.last.Result,
 		MayHaveExpired:   r.mayHaveExpired(state.last),
 		TableByTable:     len(request.Changes) > 1 && r.g.transactional == nil,
 		OtherMayApply:    others.mayBeApplied,
 		OtherSucceeded:   others.succeeded,
 		FailsRequirement: state.failsRequirement,
-	}, state.last.object
+	}, state.last.Object
 }
 
 // mayHaveExpired reports whether a read counts as refused because the caller's token has expired during the request.
 // A token that is valid only once looks the same, and its client needs the 409 to make a new commit. DuckDB makes no
 // new commit, so it loses nothing if the guard is wrong.
-func (r *ruleRecovery) mayHaveExpired(found reading) bool {
-	isStoppedWithoutResult := found.isStopped && found.result == verdict.ReadUnsupported
-	isRefused := found.refusesCaller() || isStoppedWithoutResult
+func (r *ruleRecovery) mayHaveExpired(found subrequest.Response) bool {
+	isStoppedWithoutResult := found.IsStopped && found.Result == verdict.ReadUnsupported
+	isRefused := found.RefusesCaller() || isStoppedWithoutResult
 	if !isRefused || identity.IsSigned(r.entryRequest()) {
 		return false
 	}
-	return r.g.callers.hasReusableTokens.Load() || r.engine().DeletesAfterAnyError()
+	return r.g.subrequests.HasReusableTokens() || r.engine().DeletesAfterAnyError()
 }
 
 // commitSuccess returns the response for a commit that is in its tables. table may be nil.
@@ -131,10 +132,10 @@ var errNotRead = errors.New("the table cannot be read")
 
 // findCommit looks for a commit in its tables. The state is unknown if a table cannot be read.
 func (r *ruleRecovery) findCommit(request *commitcheck.Request) commitState {
-	return r.findCommitBy(request, r.readPatiently)
+	return r.findCommitBy(request, r.subrequests().GetPatiently)
 }
 
-func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path string) reading) commitState {
+func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path string) subrequest.Response) commitState {
 	state := commitState{request: request, tables: map[*commitcheck.Commit][]byte{}}
 	state.Finding, _ = request.Find(func(change commitcheck.Change) ([]byte, error) {
 		path := r.rule.PathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, iceberg.DefaultSeparator)
@@ -144,12 +145,12 @@ func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path
 
 		state.last = read(path)
 		switch {
-		case state.last.result == verdict.ReadFailed, state.last.status == http.StatusUnauthorized:
+		case state.last.Result == verdict.ReadFailed, state.last.Status == http.StatusUnauthorized:
 			return nil, errNotRead
-		case !isCommitted(state.last.object): // the other tables of a transaction may still have a proof
+		case !isCommitted(state.last.Object): // the other tables of a transaction may still have a proof
 			return nil, nil
 		}
-		state.tables[change.Commit] = state.last.object["metadata"]
+		state.tables[change.Commit] = state.last.Object["metadata"]
 		return state.tables[change.Commit], nil
 	})
 	return state
@@ -159,7 +160,7 @@ func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path
 type commitState struct {
 	commitcheck.Finding
 	request *commitcheck.Request
-	last    reading // of the last table
+	last    subrequest.Response // of the last table
 	tables  map[*commitcheck.Commit][]byte
 }
 
@@ -186,7 +187,7 @@ func (s commitState) presence() verdict.Presence {
 // isBehind reports whether the tables lack the commit, but are too old to confirm a conflict.
 func (s commitState) isBehind() bool {
 	isSameTable := s.State == commitcheck.NotApplied || s.KeepFiles
-	return isSameTable && s.last.result == verdict.ReadFound && !s.ConfirmsRefusal(commitcheck.Attempts{IsConflict: true})
+	return isSameTable && s.last.Result == verdict.ReadFound && !s.ConfirmsRefusal(commitcheck.Attempts{IsConflict: true})
 }
 
 // failsRequirement reports whether the tables have moved on without the commit. An attempt that still runs must then fail.

@@ -9,6 +9,7 @@ import (
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -35,14 +36,14 @@ func (r *ruleRecovery) isDrop() bool {
 }
 
 // failsToLoad reports whether the server could not load an object. A 429 or a timeout says nothing about the object.
-func failsToLoad(found reading) bool {
-	return found.result == verdict.ReadFailed && found.status != http.StatusTooManyRequests && !found.hasTimedOut
+func failsToLoad(found subrequest.Response) bool {
+	return found.Result == verdict.ReadFailed && found.Status != http.StatusTooManyRequests && !found.HasTimedOut
 }
 
 // isVersionBefore reports whether a table was last changed before a time in Unix milliseconds. If the read
 // before the attempt has shown another version of this table, then that read has lagged.
-func isVersionBefore(table reading, start int64) bool {
-	updated, err := strconv.ParseInt(string(httpmsg.SplitObject(table.object["metadata"])["last-updated-ms"]), 10, 64)
+func isVersionBefore(table subrequest.Response, start int64) bool {
+	updated, err := strconv.ParseInt(string(httpmsg.SplitObject(table.Object["metadata"])["last-updated-ms"]), 10, 64)
 	return err == nil && updated < start
 }
 
@@ -50,18 +51,18 @@ func isVersionBefore(table reading, start int64) bool {
 func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (found finding) {
 	path, _ := r.objectPaths()
 	readAt := r.g.cfg.Now() // the duration of a slow read must not count as a part of the outage
-	now := r.readPatiently(path)
-	found.Read = now.result
+	now := r.subrequests().GetPatiently(path)
+	found.Read = now.Result
 	start := time.UnixMilli(first.start)
 	// A namespace has no age, but a catalog drops only an empty namespace.
-	isOld := r.rule.Kind == iceberg.Namespace || iceberg.ExistedBefore(now.object["metadata"], start)
+	isOld := r.rule.Kind == iceberg.Namespace || iceberg.ExistedBefore(now.Object["metadata"], start)
 	fingerprint := r.fingerprint(k, now)
-	hasVanished := now.result == verdict.ReadMissing && first.file == unreadableFile
+	hasVanished := now.Result == verdict.ReadMissing && first.file == unreadableFile
 
 	switch {
 	case fingerprint != "" && isOld:
 		found.Trace = verdict.Unchanged
-		if isCommitted(now.object) {
+		if isCommitted(now.Object) {
 			found.Trace = verdict.SameFile
 		}
 		replaceFirstState(k, firstState{first.start, fingerprint, fileDigest(k, now)})

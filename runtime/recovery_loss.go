@@ -13,6 +13,7 @@ import (
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -55,12 +56,12 @@ func replaceFirstState(k *keyedRequest, s firstState) {
 }
 
 func (r *ruleRecovery) collectEvidence(k *keyedRequest) string {
-	if !r.state.position.canRead {
+	if !r.state.position.CanSend {
 		return ""
 	}
 	if r.rule.Effect != iceberg.Commit && !r.isSafeToRepeat() && r.screening.mayReadFirst() {
 		path, _ := r.objectPaths()
-		r.before = r.read(path)
+		r.before = r.subrequests().Get(path)
 	}
 	first := firstState{r.g.cfg.Now().UnixMilli(), r.fingerprint(k, r.before), fileDigest(k, r.before)}
 	if failsToLoad(r.before) {
@@ -75,17 +76,17 @@ func (r *ruleRecovery) isSafeToRepeat() bool {
 
 // fingerprint returns a digest of the part of an object that the request changes. It is empty if the
 // read has not returned a valid object.
-func (r *ruleRecovery) fingerprint(k *keyedRequest, found reading) string {
-	if found.result != verdict.ReadFound {
+func (r *ruleRecovery) fingerprint(k *keyedRequest, found subrequest.Response) string {
+	if found.Result != verdict.ReadFound {
 		return ""
 	}
 	if r.rule.IsPartial() {
-		return r.partialFingerprint(k, found.object)
+		return r.partialFingerprint(k, found.Object)
 	}
 	object := commitcheck.Object{
-		Location:   found.object["metadata-location"],
-		Metadata:   found.object["metadata"],
-		Properties: propertiesOf(found.object),
+		Location:   found.Object["metadata-location"],
+		Metadata:   found.Object["metadata"],
+		Properties: propertiesOf(found.Object),
 	}
 	if footprint := object.Footprint(r.rule.StandardID(), r.decodedBody()); footprint != "" {
 		return k.digest(footprint)
@@ -94,11 +95,11 @@ func (r *ruleRecovery) fingerprint(k *keyedRequest, found reading) string {
 }
 
 // fileDigest returns a digest of the metadata location of a table or view, or an empty string.
-func fileDigest(k *keyedRequest, found reading) string {
-	if !isCommitted(found.object) {
+func fileDigest(k *keyedRequest, found subrequest.Response) string {
+	if !isCommitted(found.Object) {
 		return ""
 	}
-	return k.digest(string(found.object["metadata-location"]))
+	return k.digest(string(found.Object["metadata-location"]))
 }
 
 func propertiesOf(namespace httpmsg.Object) (properties map[string]string) {
@@ -111,7 +112,7 @@ func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) 
 	if a.origin == fromAuthentication && k.isKeyFresh() { // the handler has not run
 		return a, a, false
 	}
-	if a.reportsSuccess() || !r.state.position.canRead || r.isHarmless() {
+	if a.reportsSuccess() || !r.state.position.CanSend || r.isHarmless() {
 		return a, a, false
 	}
 
@@ -151,7 +152,7 @@ func (r *ruleRecovery) verifyChange(
 	facts.SafeToRepeat = r.isSafeToRepeat()
 	facts.Evidence = found.Evidence
 	if r.isDrop() {
-		wasNeverSeen := found.Read == verdict.ReadMissing && r.before.result == verdict.ReadMissing
+		wasNeverSeen := found.Read == verdict.ReadMissing && r.before.Result == verdict.ReadMissing
 		facts.IsUncheckedDrop = found.Read == verdict.ReadFailed || wasNeverSeen
 	}
 
@@ -184,31 +185,31 @@ func (r *ruleRecovery) showsSuccess(a *attempt) bool {
 	// These changes have no random ID, so a rival may have made a similar one after a rollback. A transaction
 	// that has ended usually shows itself: a read from the inner layer has it in its context, and fails.
 	path, _ := r.objectPaths()
-	if r.state.position.isInnerDirect && r.readDirectly(path).result == verdict.ReadFailed {
+	if r.state.position.IsInnerDirect && r.subrequests().GetDirectly(path).Result == verdict.ReadFailed {
 		return false
 	}
 
-	now := r.readPatiently(path)
+	now := r.subrequests().GetPatiently(path)
 	switch {
 	case r.rule.Effect == iceberg.Create || r.creates(nil):
 		return r.showsCreation(a, now)
 	case r.rule.Effect == iceberg.Drop: // the object may also have been renamed, so a transaction must be ruled out
-		return now.result == verdict.ReadMissing && r.state.position.isInnerDirect
+		return now.Result == verdict.ReadMissing && r.state.position.IsInnerDirect
 	default:
 		return r.successOfChange(k, firstStateOf(k).before, now) != nil
 	}
 }
 
 // showsCreation reports whether a read has returned the object that the handler has reported as created in a.
-func (r *ruleRecovery) showsCreation(a *attempt, now reading) bool {
-	if now.result != verdict.ReadFound {
+func (r *ruleRecovery) showsCreation(a *attempt, now subrequest.Response) bool {
+	if now.Result != verdict.ReadFound {
 		return false
 	}
 
 	body, _ := httpmsg.Decode(a.header, nil, a.body.Bytes(), httpmsg.MaxBody)
 	created := httpmsg.SplitObject(body)
-	isOtherObject := created != nil && r.uuidOf(now.object) != r.uuidOf(created)
-	return !isOtherObject && hasPropertiesOf(now.object, created)
+	isOtherObject := created != nil && r.uuidOf(now.Object) != r.uuidOf(created)
+	return !isOtherObject && hasPropertiesOf(now.Object, created)
 }
 
 func (r *ruleRecovery) lossFacts(*keyedRequest) verdict.LossFacts {
@@ -250,12 +251,12 @@ func isLossUnobserved(k *keyedRequest) bool {
 // no result, and reads may find one. path loads the object of the request, and may be empty.
 func (r reader) askReconcile(ctx context.Context, k *keyedRequest, path string) (_ finding, isFinal bool) {
 	if r.g.cfg.Reconcile != nil && r.g.cfg.Authorize == nil { // the hook's response needs the same right as a replay
-		found := r.read(path)
+		found := r.subrequests().Get(path)
 		if path == "" || r.state.standard.IsPartial() {
 			found, _ = r.readRights(found, true)
 		}
-		if found.leavesRightUnknown() || r.mayBeRefused(found) {
-			return finding{Evidence: verdict.Evidence{Read: found.result}}, true
+		if found.LeavesRightUnknown() || r.subrequests().MayBeRefused(found) {
+			return finding{Evidence: verdict.Evidence{Read: found.Result}}, true
 		}
 	}
 	found := k.reconcile(ctx)
@@ -269,7 +270,7 @@ func (r *ruleRecovery) inspect(ctx context.Context, k *keyedRequest) (found find
 	} else if r.creates(nil) {
 		_, path := r.objectPaths()
 		found.Creates = true
-		found.Read = r.readPatiently(path).result
+		found.Read = r.subrequests().GetPatiently(path).Result
 	} else if first := firstStateOf(k); first.before != "" {
 		found = r.inspectObject(ctx, k, first)
 	} else if r.isDrop() && first.start != 0 {
@@ -285,14 +286,14 @@ func (r *ruleRecovery) inspectCommit(ctx context.Context, k *keyedRequest, reque
 		request.Start = time.UnixMilli(start)
 	}
 	state := r.findCommit(request)
-	found.Read = state.last.result
+	found.Read = state.last.Result
 	found.Creates = r.creates(request)
 	// The handler of a change without a snapshot has outlived its attempt, and may still apply the change.
 	mayStillRun := strings.HasPrefix(k.preImage, unobservedMark) && !request.IsRecognizable() && !found.Creates
 	switch {
 	case state.InEffect:
 		found.Trace = verdict.ResultShown
-		found.success = r.commitSuccess(ctx, state.last.object)
+		found.success = r.commitSuccess(ctx, state.last.Object)
 	case state.KeepFiles:
 		found.Trace = verdict.FilesInUse
 	case state.Superseded:
@@ -310,11 +311,11 @@ func (r *ruleRecovery) inspectCommit(ctx context.Context, k *keyedRequest, reque
 
 func (r *ruleRecovery) inspectObject(ctx context.Context, k *keyedRequest, first firstState) (found finding) {
 	source, _ := r.objectPaths()
-	now := r.readPatiently(source)
-	found.Read = now.result
+	now := r.subrequests().GetPatiently(source)
+	found.Read = now.Result
 	found.MayBeOld = r.rule.Effect != iceberg.Drop && !r.g.cfg.ConsistentReads
 	switch {
-	case now.result != verdict.ReadFound && now.result != verdict.ReadMissing:
+	case now.Result != verdict.ReadFound && now.Result != verdict.ReadMissing:
 	case r.fingerprint(k, now) != first.before:
 		if success := r.successOfChange(k, first.before, now); success != nil {
 			found.Trace = verdict.ResultShown
@@ -329,8 +330,8 @@ func (r *ruleRecovery) inspectObject(ctx context.Context, k *keyedRequest, first
 }
 
 // hasFileOf reports whether a read has returned the metadata file that its table or view had at the start of the first attempt.
-func (s firstState) hasFileOf(k *keyedRequest, now reading) bool {
-	if !isCommitted(now.object) {
+func (s firstState) hasFileOf(k *keyedRequest, now subrequest.Response) bool {
+	if !isCommitted(now.Object) {
 		return false
 	}
 	return fileDigest(k, now) == s.file || isVersionBefore(now, s.start)
@@ -338,30 +339,30 @@ func (s firstState) hasFileOf(k *keyedRequest, now reading) bool {
 
 // successOfChange returns the response to a request if the changed object shows its result, or nil.
 // No read shows the result of a drop: a missing table may have been renamed.
-func (r *ruleRecovery) successOfChange(k *keyedRequest, before string, now reading) *attempt {
+func (r *ruleRecovery) successOfChange(k *keyedRequest, before string, now subrequest.Response) *attempt {
 	switch r.rule.Effect {
 	case iceberg.Rename:
 		_, destination := r.objectPaths()
-		if r.fingerprint(k, r.readPatiently(destination)) == before {
+		if r.fingerprint(k, r.subrequests().GetPatiently(destination)) == before {
 			return r.newSuccess(http.StatusNoContent, nil)
 		}
 	case iceberg.Replace:
 		if commit, err := commitcheck.Parse(r.decodedBody()); err == nil {
-			if inEffect, _ := commit.IsInEffect(now.object["metadata"]); inEffect {
-				return r.loadedSuccess(now.object)
+			if inEffect, _ := commit.IsInEffect(now.Object["metadata"]); inEffect {
+				return r.loadedSuccess(now.Object)
 			}
 		}
 	case iceberg.Register:
-		if r.r.Header.Get(delegationHeader) != "" { // the client needs credentials, and the read has asked for none
+		if r.r.Header.Get(subrequest.DelegationHeader) != "" { // the client needs credentials, and the read has asked for none
 			return nil
 		}
 		requested := httpmsg.SplitObject(r.decodedBody())["metadata-location"]
-		if slices.Equal(now.object["metadata-location"], requested) {
-			return r.loadedSuccess(now.object)
+		if slices.Equal(now.Object["metadata-location"], requested) {
+			return r.loadedSuccess(now.Object)
 		}
 	case iceberg.SetProperties:
-		if now.result == verdict.ReadFound {
-			return r.successOfProperties(k, propertiesOf(now.object))
+		if now.Result == verdict.ReadFound {
+			return r.successOfProperties(k, propertiesOf(now.Object))
 		}
 	}
 	return nil
@@ -373,7 +374,7 @@ func (r *ruleRecovery) successOfProperties(k *keyedRequest, now map[string]strin
 		return nil
 	}
 	request := iceberg.ParsePropertyChanges(r.decodedBody())
-	before := propertiesOf(r.before.object)
+	before := propertiesOf(r.before.Object)
 	response := map[string][]string{"updated": {}, "removed": {}}
 	response["updated"] = append(response["updated"], slices.Sorted(maps.Keys(request.Updates))...)
 	for _, name := range request.Removals {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -16,7 +17,7 @@ func (o opaqueRecovery) traits() traits { return o.engineTraits() }
 
 func (opaqueRecovery) isHarmless() bool { return false }
 
-func (opaqueRecovery) recheck() reading { return reading{} }
+func (opaqueRecovery) recheck() subrequest.Response { return subrequest.Response{} }
 
 func (opaqueRecovery) collectEvidence(*keyedRequest) string { return "" }
 
@@ -37,7 +38,7 @@ func (o opaqueRecovery) lossFacts(k *keyedRequest) verdict.LossFacts {
 		ReadOnly:     o.g.cfg.isReadOnly(op),
 		HasReconcile: o.isEarlierCode() && o.g.cfg.Reconcile != nil,
 		MayBeFirst:   acceptsOldKey && !k.wasLost() && k.keyPredatesGuard(),
-		ExpectsRerun: o.isEarlierCode() && !isOtherAPI && !o.state.position.isProtected,
+		ExpectsRerun: o.isEarlierCode() && !isOtherAPI && !o.state.position.IsProtected,
 	}
 }
 
@@ -59,12 +60,12 @@ func (o opaqueRecovery) findSecrets(body []byte, _ *outcome.Note) (secrets []out
 }
 
 func (o opaqueRecovery) checkReplay(k *keyedRequest, stored *store.Outcome) replayCheck {
-	return o.checkReplayAfter(reading{}, k, stored)
+	return o.checkReplayAfter(subrequest.Response{}, k, stored)
 }
 
 // checkReplayAfter is checkReplay if the guard has already sent the load of a rule. loaded may be the zero value.
-func (o opaqueRecovery) checkReplayAfter(loaded reading, k *keyedRequest, stored *store.Outcome) replayCheck {
-	var found reading
+func (o opaqueRecovery) checkReplayAfter(loaded subrequest.Response, k *keyedRequest, stored *store.Outcome) replayCheck {
+	var found subrequest.Response
 	readsObject := false
 	if !o.isAuthorized() {
 		found, readsObject = o.readRights(loaded, outcome.HasData(stored))
@@ -75,7 +76,7 @@ func (o opaqueRecovery) checkReplayAfter(loaded reading, k *keyedRequest, stored
 	facts.ReadsObject = readsObject
 	facts.ListsNamespaces = o.listsNamespaces
 	if !o.isEarlierCode() && !o.state.op.needsPrincipal() {
-		facts.HandlerMayAuthenticate = len(o.caller.credentials()) > 0 && !o.knowsPrincipal(found)
+		facts.HandlerMayAuthenticate = len(o.caller.credentials()) > 0 && !o.subrequests().KnowsPrincipal(found)
 	}
 	return replayCheck{Verdict: verdict.OnReplay(facts), read: found}
 }

@@ -55,7 +55,7 @@ func (p partialRecovery) checkReplay(k *keyedRequest, o *store.Outcome) replayCh
 		return p.opaque().checkReplayAfter(check.read, k, o)
 	}
 	uuid := outcome.NoteOf(o).UUID
-	loadsSameData := p.rule.ReturnsObject() && uuid != "" && uuid == p.uuidOf(check.read.object)
+	loadsSameData := p.rule.ReturnsObject() && uuid != "" && uuid == p.uuidOf(check.read.Object)
 	if loadsSameData || !isOneOf(check.Action, verdict.Replay, verdict.Rebuild) {
 		return check
 	}

@@ -5,8 +5,10 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -18,7 +20,7 @@ func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check rep
 	note := outcome.NoteOf(o)
 	isIncomplete := r.isRecordIncomplete(o, note)
 	_, path := r.objectPaths()
-	check.read = r.readForReplay(path, isIncomplete, func(found reading) bool { return r.isFirstCaller(k, note, found) })
+	check.read = r.readForReplay(path, isIncomplete, func(found subrequest.Response) bool { return r.isFirstCaller(k, note, found) })
 
 	facts := r.replayFacts(k, o, note, check.read)
 	facts.IsIncomplete = isIncomplete
@@ -26,8 +28,8 @@ func (r *ruleRecovery) checkReplay(k *keyedRequest, o *store.Outcome) (check rep
 	facts.IsStaged = r.rule.IsStaged(r.decodedBody)
 	facts.DeletesAfterAnyError = r.rule.Effect == iceberg.Commit && r.engine().DeletesAfterAnyError()
 	facts.ReadsObject = path != ""
-	if check.read.result == verdict.ReadFound && r.uuidOf(check.read.object) == note.UUID {
-		facts.IsSameObject = note.UUID != "" || showsProperties(check.read.object, o)
+	if check.read.Result == verdict.ReadFound && r.uuidOf(check.read.Object) == note.UUID {
+		facts.IsSameObject = note.UUID != "" || showsProperties(check.read.Object, o)
 	}
 	facts.ListsNamespaces = r.listsNamespaces
 	facts.CanRebuild = func() bool {
@@ -68,15 +70,15 @@ func hasPropertiesOf(namespace, response httpmsg.Object) bool {
 }
 
 // readForReplay reads the object at path, if the caller's right or an incomplete record needs it.
-func (r *ruleRecovery) readForReplay(path string, isIncomplete bool, isFirstCaller func(reading) bool) (found reading) {
+func (r *ruleRecovery) readForReplay(path string, isIncomplete bool, isFirstCaller func(subrequest.Response) bool) (found subrequest.Response) {
 	isAuthorized := r.isAuthorized()
 	if isIncomplete {
-		found = r.readFor(forCredentials, cmp.Or(path, iceberg.NamespacesPath))
+		found = r.subrequests().GetWithCredentials(cmp.Or(path, iceberg.NamespacesPath))
 	} else if !isAuthorized {
-		found = r.read(cmp.Or(path, iceberg.NamespacesPath))
+		found = r.subrequests().Get(cmp.Or(path, iceberg.NamespacesPath))
 	}
 
-	if isAuthorized || found.result != verdict.ReadFound || !r.mayHaveRightsOutside() {
+	if isAuthorized || found.Result != verdict.ReadFound || !r.mayHaveRightsOutside() {
 		return found
 	}
 	// The first caller has already been sent the stored response, so only newer data needs a further check.
@@ -84,18 +86,18 @@ func (r *ruleRecovery) readForReplay(path string, isIncomplete bool, isFirstCall
 		return found
 	}
 
-	outermost := pointAt(r.entryRequest())
-	if httpServerOf(r.r) == nil {
-		outermost = r.state.position.entry
+	outermost := entry.PointAt(r.entryRequest())
+	if entry.HTTPServerOf(r.r) == nil {
+		outermost = r.state.position.Entry
 	}
-	outer := r.readVia(nil, outermost, forState, path)
+	outer := r.subrequests().GetFrom(outermost, path)
 	// The retry may have used up the caller's quota. These middlewares have just allowed the creation to its first caller.
-	isThrottled := outer.isStopped && outer.status == http.StatusTooManyRequests
+	isThrottled := outer.IsStopped && outer.Status == http.StatusTooManyRequests
 	if isThrottled && isFirstCaller(found) {
 		return found
 	}
-	isForbidden := outer.result == verdict.ReadDenied && outer.status == http.StatusForbidden
-	if isForbidden || outer.leavesRightUnknown() {
+	isForbidden := outer.Result == verdict.ReadDenied && outer.Status == http.StatusForbidden
+	if isForbidden || outer.LeavesRightUnknown() {
 		return outer
 	}
 	return found
@@ -109,8 +111,8 @@ func (r *ruleRecovery) mayHaveRightsOutside() bool {
 	}
 
 	p := r.state.position
-	hasEnteredAtRouter := p.entry != nil && p.entry.Server != nil && httpServerOf(r.r) != nil
-	hasSkipped := p.inner != nil || hasEnteredAtRouter
+	hasEnteredAtRouter := p.Entry != nil && p.Entry.Server != nil && entry.HTTPServerOf(r.r) != nil
+	hasSkipped := p.Inner != nil || hasEnteredAtRouter
 	return hasSkipped && len(r.caller.credentials()) > 0
 }
 
@@ -119,16 +121,16 @@ func (r reader) isAuthorized() bool {
 	if r.g.cfg.Authorize == nil {
 		return false
 	}
-	return Principal(r.r.Context()) != "" || !r.state.position.canRead
+	return Principal(r.r.Context()) != "" || !r.state.position.CanSend
 }
 
-func (r reader) listsNamespaces() bool { return r.probe().result == verdict.ReadFound }
+func (r reader) listsNamespaces() bool { return r.subrequests().Probe().Result == verdict.ReadFound }
 
 // replayFacts returns the facts that do not depend on the rule of the operation. found is the caller's read.
-func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note outcome.Note, found reading) verdict.ReplayFacts {
+func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note outcome.Note, found subrequest.Response) verdict.ReplayFacts {
 	// A caller may have the right to an unknown operation without the right to the read. It would take a 403 or a 404 for a failure.
-	isHidden := found.status == http.StatusNotFound && found.result == verdict.ReadDenied
-	lacksRightToRead := found.status == http.StatusForbidden || isHidden
+	isHidden := found.Status == http.StatusNotFound && found.Result == verdict.ReadDenied
+	lacksRightToRead := found.Status == http.StatusForbidden || isHidden
 	mayHaveRight := !r.state.standard.IsKnown() && lacksRightToRead
 	facts := verdict.ReplayFacts{
 		Status:            o.Status,
@@ -140,14 +142,14 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note outcome.Note
 		IsAuthorized:      r.isAuthorized(),
 		Caller:            r.callerOf(k, note, found),
 		LacksRequiredAuth: r.caller.lacksRequiredAuth() && !note.WasAnonymous,
-		Read:              found.result,
-		ReadStatus:        found.status,
+		Read:              found.Result,
+		ReadStatus:        found.Status,
 	}
 	// A response without data needs no right to its object, but the server must still accept the caller.
-	if found.isInconclusive {
-		facts.IsInconclusive = facts.HasData || r.mayBeRefused(found)
+	if found.IsInconclusive {
+		facts.IsInconclusive = facts.HasData || r.subrequests().MayBeRefused(found)
 	}
-	if found.isInconclusive && found.refusesCaller() && r.mayBeRefused(found) { // such as a redirect to a login
+	if found.IsInconclusive && found.RefusesCaller() && r.subrequests().MayBeRefused(found) { // such as a redirect to a login
 		facts.IsInconclusive = false
 		facts.Read = verdict.ReadDenied
 		facts.ReadStatus = http.StatusUnauthorized
@@ -156,13 +158,13 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note outcome.Note
 }
 
 // callerOf compares the sender of a retry with that of the first attempt.
-func (r reader) callerOf(k *keyedRequest, note outcome.Note, found reading) verdict.Caller {
+func (r reader) callerOf(k *keyedRequest, note outcome.Note, found subrequest.Response) verdict.Caller {
 	switch {
-	case found.isUnverified: // the same token without its proof would look like the first caller
+	case found.IsUnverified: // the same token without its proof would look like the first caller
 		return verdict.OtherCredentials
 	case r.isFirstCaller(k, note, found):
 		return verdict.FirstCaller
-	case note.Principal != "" && found.principal != "":
+	case note.Principal != "" && found.Principal != "":
 		return verdict.OtherPrincipal
 	case len(r.caller.credentials()) == 0, r.caller.lacksRequiredAuth():
 		return verdict.NoCredentials
@@ -171,14 +173,14 @@ func (r reader) callerOf(k *keyedRequest, note outcome.Note, found reading) verd
 }
 
 // isFirstCaller reports whether the retry has the principal or the credentials of the first attempt.
-func (r reader) isFirstCaller(k *keyedRequest, note outcome.Note, found reading) bool {
-	name := cmp.Or(found.principal, Principal(r.r.Context()))
+func (r reader) isFirstCaller(k *keyedRequest, note outcome.Note, found subrequest.Response) bool {
+	name := cmp.Or(found.Principal, Principal(r.r.Context()))
 	hasOnlyCredentials := name == "" && note.Credentials != ""
 	if note.Principal != "" && !hasOnlyCredentials {
 		return note.Principal == k.digest(name)
 	}
 	if note.Credentials == "" { // also if an earlier release has written the record
-		return Principal(r.r.Context()) != "" || !r.mayBeRefused(found)
+		return Principal(r.r.Context()) != "" || !r.subrequests().MayBeRefused(found)
 	}
 	return note.Credentials == k.digest(r.caller.credentials()...)
 }

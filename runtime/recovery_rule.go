@@ -6,8 +6,10 @@ import (
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/jsonread"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
 // newRecovery returns the recovery for the operation of a request.
@@ -32,8 +34,8 @@ func newRecovery(x *exchange) recovery {
 type ruleRecovery struct {
 	reader
 	rule     *iceberg.Rule
-	before   reading     // the object before this attempt; see collectEvidence
-	conflict commitState // see confirmConflict
+	before   subrequest.Response // the object before this attempt; see collectEvidence
+	conflict commitState         // see confirmConflict
 }
 
 func (r *ruleRecovery) traits() traits {
@@ -47,22 +49,22 @@ func (r *ruleRecovery) traits() traits {
 	return t
 }
 
-func (r *ruleRecovery) recheck() reading {
-	point := r.state.position.entry
+func (r *ruleRecovery) recheck() subrequest.Response {
+	point := r.state.position.Entry
 	if point == nil { // the hooks of Config replace all other reads
-		point = pointAt(r.r)
+		point = entry.PointAt(r.r)
 	}
 	_, path := r.objectPathsAt(point.Request)
-	return r.readVia(nil, point, forAuthentication, path)
+	return r.subrequests().Recheck(point, path)
 }
 
 // objectPaths returns the path of the request's object before and after the request. Both are empty if
 // there is no object, or if the guard sends no reads.
 func (r *ruleRecovery) objectPaths() (before, after string) {
-	if r.state.position.entry == nil {
+	if r.state.position.Entry == nil {
 		return "", ""
 	}
-	return r.objectPathsAt(r.state.position.entry.Request)
+	return r.objectPathsAt(r.state.position.Entry.Request)
 }
 
 // objectPathsAt is like objectPaths, for the request as a layer of the server has received it.

@@ -10,6 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -98,7 +99,7 @@ func (r *ruleRecovery) canLoad(response httpmsg.Object) bool {
 	}
 
 	hasIdentifiableObject := r.rule.ReturnsObject() && isCommitted(response) && r.uuidOf(response) != ""
-	return hasIdentifiableObject && r.state.position.canRead && !identity.IsSigned(r.r)
+	return hasIdentifiableObject && r.state.position.CanSend && !identity.IsSigned(r.r)
 }
 
 // vendsCredentials reports whether clients take credentials from the operation's response. Some servers
@@ -136,8 +137,8 @@ func (r *ruleRecovery) isBesideData(s outcome.Secret) bool {
 
 // needsSecrets reports whether the client cannot use the stored response, which has no secrets.
 func (r *ruleRecovery) needsSecrets(note outcome.Note) bool {
-	isDelegated := r.r.Header.Get(delegationHeader) != ""
-	canRead := r.state.position.canRead
+	isDelegated := r.r.Header.Get(subrequest.DelegationHeader) != ""
+	canRead := r.state.position.CanSend
 	if note.UUID == "" && !note.HadSecrets { // earlier releases did not record it
 		mayHaveHadSecrets := r.rule.ReturnsObject() && len(r.state.responses.Secrets) > 0
 		return isDelegated && canRead && mayHaveHadSecrets
@@ -161,7 +162,7 @@ func (r *ruleRecovery) needsSecrets(note outcome.Note) bool {
 
 // rebuild returns a stored success with the current state and new credentials of its object. found is the
 // caller's read of path. The result is nil if that is another object, or if the credentials are missing.
-func (r *ruleRecovery) rebuild(o *store.Outcome, note outcome.Note, path string, found reading) *attempt {
+func (r *ruleRecovery) rebuild(o *store.Outcome, note outcome.Note, path string, found subrequest.Response) *attempt {
 	body, _ := outcome.Body(o)
 	response := httpmsg.SplitObject(body)
 	if response == nil {
@@ -170,17 +171,17 @@ func (r *ruleRecovery) rebuild(o *store.Outcome, note outcome.Note, path string,
 		note.UUID = r.uuidOf(response)
 	}
 
-	if found.result != verdict.ReadFound || !r.rule.ReturnsObject() {
+	if found.Result != verdict.ReadFound || !r.rule.ReturnsObject() {
 		return nil
 	}
-	isSameObject := note.UUID != "" && r.uuidOf(found.object) == note.UUID
+	isSameObject := note.UUID != "" && r.uuidOf(found.Object) == note.UUID
 	if !isSameObject {
 		return nil
 	}
 
-	r.copyLoadedMembers(response, found.object)
+	r.copyLoadedMembers(response, found.Object)
 	if note.HadSecrets && !r.hasCredentials(response) {
-		maps.Copy(response, r.readFor(forCredentials, path+"/credentials").object)
+		maps.Copy(response, r.subrequests().GetWithCredentials(path+"/credentials").Object)
 		if !r.hasCredentials(response) {
 			return nil
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -97,8 +98,8 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, 
 const maxAnonymousBody = 1 << 20
 
 // copyChallenge tells a caller whose read was denied how to authenticate.
-func (x *exchange) copyChallenge(found reading) {
-	if challenge := found.header["Www-Authenticate"]; challenge != nil && found.result == verdict.ReadDenied {
+func (x *exchange) copyChallenge(found subrequest.Response) {
+	if challenge := found.Header["Www-Authenticate"]; challenge != nil && found.Result == verdict.ReadDenied {
 		x.w.Header()["Www-Authenticate"] = challenge
 	}
 }

@@ -34,7 +34,7 @@ func (x *exchange) startKeyedCommit() (finish func()) {
 	x.g.commits.start(id)
 	return func() {
 		succeeded := httpmsg.IsSuccess(x.w.status)
-		isUnknown := x.progress.isFinishing() && x.w.status >= http.StatusInternalServerError
+		isUnknown := x.progress.stage.IsFinishing() && x.w.status >= http.StatusInternalServerError
 		x.g.commits.finish(id, commitHistory{mayBeApplied: succeeded || isUnknown, succeeded: succeeded})
 	}
 }

@@ -16,7 +16,7 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 	check := k.recovery.checkReplay(k, o)
 	switch check.Action {
 	case verdict.Replay:
-		if name := check.read.principal; name != "" && Principal(k.r.Context()) == "" { // for Config.Replay
+		if name := check.read.Principal; name != "" && Principal(k.r.Context()) == "" { // for Config.Replay
 			k.setRequest(k.r.WithContext(WithPrincipal(k.r.Context(), name)))
 		}
 		return k.replayStored(o)
@@ -39,8 +39,8 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 	default:
 		k.copyChallenge(check.read)
 	}
-	if check.read.leavesRightUnknown() {
-		return verdictError(check.Verdict, check.read.failure())
+	if check.read.LeavesRightUnknown() {
+		return verdictError(check.Verdict, check.read.Failure())
 	}
 	return verdictError(check.Verdict, nil)
 }

@@ -73,7 +73,7 @@ func verdictError(v verdict.Verdict, cause error) *reasonedError {
 // If rule is empty, the response is the handler's, and report only logs its error.
 func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
 	switch {
-	case rule == "" && e == nil, x.postponement.isActive():
+	case rule == "" && e == nil, x.sender.IsPostponed():
 	case rule == "":
 		logError(x.r, x.g.cfg.Logger, level, x.state, e)
 	case e == nil:
@@ -110,7 +110,7 @@ func (k *keyedRequest) logTakeover() {
 // protocol can report a precise event before report adds a general one. The outer layer shares this count: if it
 // has responded to a timeout, the later outcome of the handler is no further event.
 func (x *exchange) observe(event Event) {
-	if x.postponement.isActive() {
+	if x.sender.IsPostponed() {
 		return
 	}
 	if !isOneOf(event, EventWaited, EventTakenOver, EventStoreError, EventLeaseLost, EventOmitted) {

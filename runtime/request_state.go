@@ -14,7 +14,7 @@ type requestState struct {
 	endpoint
 	pathValues []pathmatch.Value
 	maxBody    int64
-	position   position
+	position   entry.Position
 	separators *separators.Table // of the guard
 	// separatorSource belongs to the generated API. It is nil in Middleware, and if the API has no function for the configuration.
 	separatorSource *separators.Source
@@ -40,10 +40,10 @@ func (s *requestState) copyKeys(header http.Header) { s.sentKeys = header.Values
 
 // routeReadsTo lets the guard's reads start at a router behind the middlewares, which has received r.
 func (s *requestState) routeReadsTo(router http.Handler, r *http.Request) {
-	s.position.inner = &entry.Point{Server: router, Request: r}
+	s.position.Inner = &entry.Point{Server: router, Request: r}
 }
 
-func (s *requestState) setPosition(p position) { s.position = p }
+func (s *requestState) setPosition(p entry.Position) { s.position = p }
 
 func (s *requestState) setKey(key string) { s.key = key }
 
@@ -70,7 +70,7 @@ func (s *requestState) forgetBody() {
 func (s *requestState) readBody(r *http.Request) ([]byte, error) {
 	if !s.bodyRead {
 		s.bodyRead = true
-		s.body, s.bodyErr = readLimited(r, s.maxBody, s.position.wrapsServer())
+		s.body, s.bodyErr = readLimited(r, s.maxBody, s.position.WrapsServer())
 	}
 	return s.body, s.bodyErr
 }

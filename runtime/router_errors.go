@@ -57,7 +57,7 @@ func routeError(r *http.Request, err error) error {
 		return withRouterStatus(err)
 	}
 
-	isWrapped := state.position.wrapsServer() && state.op.isMutation()
+	isWrapped := state.position.WrapsServer() && state.op.isMutation()
 	if c := pendingResponseOf(r.Context()); c != nil && c != pendingResponseOf(handler.OuterContext()) {
 		isWrapped = true // the team has added the outer layer as a middleware
 	}

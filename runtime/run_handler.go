@@ -8,14 +8,14 @@ import (
 
 // runHandler runs a handler. An error or a panic becomes the response of the attempt.
 func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
-	if x.postponement.isActive() {
+	if x.sender.IsPostponed() {
 		return x.failedAttempt(ctx, waitedTooLongError())
 	}
-	x.postponement.noteHandlerStart()
+	x.sender.NoteHandlerStart()
 
 	a := &attempt{header: x.w.Header().Clone()}
 	ctx = x.withRequestDeadline(ctx)
-	wrapsServer := x.state.position.wrapsServer()
+	wrapsServer := x.state.position.WrapsServer()
 	if wrapsServer {
 		ctx = a.attachTo(ctx)
 	}

@@ -25,7 +25,7 @@ type screening struct {
 
 // mayPrecedeAuthentication reports whether the server may still refuse the caller without reading the body.
 func (s *screening) mayPrecedeAuthentication() bool {
-	return s.x.state.position.wrapsServer() && Principal(s.x.r.Context()) == "" && !s.x.state.op.needsPrincipal()
+	return s.x.state.position.WrapsServer() && Principal(s.x.r.Context()) == "" && !s.x.state.op.needsPrincipal()
 }
 
 // watchedBody records whether the server has started to read a request body.
@@ -86,12 +86,12 @@ func (s *screening) findOrigin(ctx context.Context, a *attempt) {
 	case s.mayPrecedeAuthentication():
 		s.checkRefusal(ctx, a)
 	// A server without credentials forbids only the request, and not the caller.
-	case status == http.StatusForbidden && x.caller.id() != 0 && !x.caller.isAccepted():
+	case status == http.StatusForbidden && x.caller.id() != 0 && !x.caller.IsAccepted():
 		x.caller.noteRefused()
 	}
 }
 
-// isLoginPage reports whether a 200 is a web page that the server has sent in place of the handler's response. That is
+// IsLoginPage reports whether a 200 is a web page that the server has sent in place of the handler's response. That is
 // so if the handler needs the unread body, or if a read of this caller gets a page too. In a transaction, that read may
 // wait in vain for the transaction's connection. The guard then rolls back, and replaces the page by an error.
 func (s *screening) isLoginPage(ctx context.Context, a *attempt) bool {
@@ -101,25 +101,25 @@ func (s *screening) isLoginPage(ctx context.Context, a *attempt) bool {
 	if s.x.recovery.traits().needsRequestBody {
 		return true
 	}
-	found := s.x.recovery.probe()
-	if found.result == verdict.ReadFailed && isInTransaction(ctx) && bytes.Contains(a.body.Bytes(), []byte("<")) {
+	found := s.x.subrequests().Probe()
+	if found.Result == verdict.ReadFailed && isInTransaction(ctx) && bytes.Contains(a.body.Bytes(), []byte("<")) {
 		s.x.fail(ctx, a, unavailableError("catalog-unreadable", "The response may be a login page; this attempt has changed nothing", nil))
 		return true
 	}
-	return found.refusesCaller()
+	return found.RefusesCaller()
 }
 
 // checkRefusal is findOrigin for a status that a handler, a middleware or the router may have sent.
 func (s *screening) checkRefusal(ctx context.Context, a *attempt) {
 	x := s.x
-	if a.status == http.StatusTooManyRequests && x.reads.hasAccepted {
-		x.caller.noteThrottled()
-		x.g.warnOfReads()
+	if a.status == http.StatusTooManyRequests && x.sender.WasAccepted() {
+		x.caller.NoteThrottled()
+		x.g.subrequests.WarnOfCost()
 	}
 	if httpmsg.IsRedirect(a.status) || a.status == http.StatusRequestEntityTooLarge {
 		a.markForeign(perhapsFromMiddleware)
 	}
-	if x.caller.isAccepted() {
+	if x.caller.IsAccepted() {
 		return
 	}
 
@@ -143,13 +143,13 @@ func (s *screening) checkRefusal(ctx context.Context, a *attempt) {
 
 // checkRedirect checks a redirect, with which an operation without a rule may succeed. It is no success if it leads to a login.
 func (s *screening) checkRedirect(ctx context.Context, a *attempt) {
-	if s.x.caller.isAccepted() && a.request.wasRead.Load() {
+	if s.x.caller.IsAccepted() && a.request.wasRead.Load() {
 		return
 	}
 	if isInTransaction(ctx) { // a read might wait for the connection of the transaction
 		return
 	}
-	if s.x.recovery.probe().refusesCaller() {
+	if s.x.subrequests().Probe().RefusesCaller() {
 		a.markForeign(perhapsFromMiddleware)
 	}
 }
@@ -160,32 +160,32 @@ func (s *screening) isRefusalOfCaller(ctx context.Context, a *attempt, namesMiss
 	if isInTransaction(ctx) { // a read might wait for the connection of the transaction
 		return !namesMissingObject && !a.request.wasRead.Load()
 	}
-	found := s.x.recovery.probe()
-	if found.refusesCaller() {
+	found := s.x.subrequests().Probe()
+	if found.RefusesCaller() {
 		return true
 	}
-	return found.status == a.status && !namesMissingObject
+	return found.Status == a.status && !namesMissingObject
 }
 
 // forgiveUsedToken replaces a 401 if the guard's own read has used up the caller's token. The retry has a new
 // token, and no read precedes it.
 func (s *screening) forgiveUsedToken(ctx context.Context, a *attempt) {
 	x := s.x
-	if !x.reads.hasAccepted || x.state.takenOver || isInTransaction(ctx) {
+	if !x.sender.WasAccepted() || x.state.takenOver || isInTransaction(ctx) {
 		return
 	}
-	if found := x.recovery.probe(); !httpmsg.IsUnauthenticated(found.status) {
-		x.g.callers.hasPublicReads.CompareAndSwap(false, found.result == verdict.ReadFound)
+	if found := x.subrequests().Probe(); !httpmsg.IsUnauthenticated(found.Status) {
+		x.g.callers.hasPublicReads.CompareAndSwap(false, found.Result == verdict.ReadFound)
 		return
 	}
-	x.caller.noteUsedToken()
-	x.g.warnOfReads()
+	x.caller.NoteUsedToken()
+	x.g.subrequests.WarnOfCost()
 	x.fail(ctx, a, notExecutedError("token-used-by-read", "The request was not executed; send it again with a new token"))
 }
 
 // mayReadFirst reports whether a read before the attempt leaves the caller's own request unharmed, as far as the guard knows.
 func (s *screening) mayReadFirst() bool {
-	return !s.mayPrecedeAuthentication() || !s.x.caller.hasCostlyReads()
+	return !s.mayPrecedeAuthentication() || !s.x.caller.HasCostlySubrequests()
 }
 
 // awaitPermit waits until the request may use the store. It returns false if the client has left.
@@ -194,7 +194,7 @@ func (s *screening) awaitPermit() (ok bool) {
 	ctx := x.r.Context()
 	recent := &x.g.callers
 	switch {
-	case !isWithin(&recent.lastRefusal, permitsNeededFor), isInTransaction(ctx), x.caller.isAccepted():
+	case !isWithin(&recent.lastRefusal, permitsNeededFor), isInTransaction(ctx), x.caller.IsAccepted():
 		s.permit = nil
 		return true
 	case x.caller.isRefused():

@@ -10,6 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -26,18 +27,18 @@ func (s *screening) checkLargeRequest() (done bool, err error) {
 	if !readsBody || x.state.bodyRead {
 		return false, nil
 	}
-	if !s.mayPrecedeAuthentication() || !s.isLarge() || x.caller.isAccepted() {
+	if !s.mayPrecedeAuthentication() || !s.isLarge() || x.caller.IsAccepted() {
 		return false, nil
 	}
 
 	found := s.probeFirst()
 	switch {
-	case found.result == verdict.ReadFound:
+	case found.Result == verdict.ReadFound:
 		x.caller.noteAccepted()
 		return false, nil
 	case x.recovery.traits().needsRequestBody:
 		return s.tryWithoutBody(found)
-	case found.refusesCaller():
+	case found.RefusesCaller():
 		return true, s.denyLargeRequest(found)
 	case x.recovery.traits().hasPlainSuccess && x.r.ContentLength != 0: // Iceberg's operation has no body
 		x.state.setMaxBody(min(x.state.maxBody, maxUnscreened))
@@ -72,22 +73,22 @@ type failingReader struct{ err error }
 func (r failingReader) Read([]byte) (int, error) { return 0, r.err }
 
 // probeFirst sends a read before the caller's own request.
-func (s *screening) probeFirst() reading {
+func (s *screening) probeFirst() subrequest.Response {
 	x := s.x
-	if identity.IsSigned(x.entryRequest()) && x.state.position.isBeforeAuthentication() { // the signature is not valid for a read
-		return reading{}
+	if identity.IsSigned(x.entryRequest()) && x.state.position.IsBeforeAuthentication() { // the signature is not valid for a read
+		return subrequest.Response{}
 	}
 	if x.g.callers.hasPublicReads.Load() { // the read would succeed for any caller
-		return reading{}
+		return subrequest.Response{}
 	}
-	return x.recovery.probe()
+	return x.subrequests().Probe()
 }
 
 var errBodyWithheld = errors.New("the guard checks the caller before it passes on a large body, and then sends this request again")
 
 // denyLargeRequest returns the error for a large request whose caller the server has refused in a read.
 // A request counts as large if it is compressed or exceeds maxUnscreened.
-func (s *screening) denyLargeRequest(probe reading) error {
+func (s *screening) denyLargeRequest(probe subrequest.Response) error {
 	x := s.x
 	x.caller.noteRefused()
 	x.copyChallenge(probe)
@@ -97,14 +98,14 @@ func (s *screening) denyLargeRequest(probe reading) error {
 // tryWithoutBody gives the server the request with a body that fails, for a caller whom no read has shown as accepted.
 // The handler cannot change anything without the body. If the server tries to read it, the request continues.
 // Otherwise its response does not depend on the body, and the caller gets it.
-func (s *screening) tryWithoutBody(probe reading) (done bool, err error) {
+func (s *screening) tryWithoutBody(probe subrequest.Response) (done bool, err error) {
 	x := s.x
-	a := s.runWithoutBody(entry.WithRead(x.r.Context(), &entry.Read{})) // a request of the guard, although it is no read
+	a := s.runWithoutBody(entry.WithSubrequest(x.r.Context(), &entry.Subrequest{})) // a request of the guard, although it is no read
 	if a.isRefusalBeforeBody(probe) {
 		// The team's log and rate limit may ignore the guard's requests, and must count each refusal that a caller gets.
 		a = s.runWithoutBody(x.r.Context())
 	}
-	x.reads.addTrial(!probe.refusesCaller())
+	x.sender.SetAccepted(!probe.RefusesCaller())
 	switch {
 	// The authentication may have ended without a result, so its response or its silence says nothing about the caller.
 	case x.r.Context().Err() != nil:
@@ -112,10 +113,10 @@ func (s *screening) tryWithoutBody(probe reading) (done bool, err error) {
 	case a.request.wasRead.Load():
 		return s.admitUnchecked(probe)
 	// A handler may have failed only because it had no transaction.
-	case a.status >= http.StatusInternalServerError && probe.result != verdict.ReadFailed:
+	case a.status >= http.StatusInternalServerError && probe.Result != verdict.ReadFailed:
 		return s.admitUnchecked(probe)
 	// The handler ignores its body. Its response still needs a record.
-	case a.status == 0, httpmsg.IsSuccess(a.status) && !probe.isLoginPage():
+	case a.status == 0, httpmsg.IsSuccess(a.status) && !probe.IsLoginPage():
 		x.setHandler(func(w http.ResponseWriter, _ *http.Request) error {
 			a.copyTo(w)
 			return nil
@@ -130,11 +131,11 @@ func (s *screening) tryWithoutBody(probe reading) (done bool, err error) {
 }
 
 // isRefusalBeforeBody reports whether the server has refused a request without reading its body.
-func (a *attempt) isRefusalBeforeBody(probe reading) bool {
+func (a *attempt) isRefusalBeforeBody(probe subrequest.Response) bool {
 	if a.request.wasRead.Load() {
 		return false
 	}
-	isLoginPage := httpmsg.IsPage(a.status, a.header) && probe.isLoginPage()
+	isLoginPage := httpmsg.IsPage(a.status, a.header) && probe.IsLoginPage()
 	return isLoginPage || httpmsg.IsRedirect(a.status) || httpmsg.IsClientError(a.status)
 }
 
@@ -153,10 +154,10 @@ func (s *screening) runWithoutBody(ctx context.Context) *attempt {
 
 // admitUnchecked continues with a large request whose caller the server has neither accepted nor refused. Some
 // servers read the body before they authenticate, so the guard unpacks little of it until the server has responded.
-func (s *screening) admitUnchecked(probe reading) (done bool, err error) {
+func (s *screening) admitUnchecked(probe subrequest.Response) (done bool, err error) {
 	x := s.x
 	mayBeTooLarge := x.r.ContentLength < 0 || x.r.ContentLength > maxAnonymousBody
-	if mayBeTooLarge && probe.refusesCaller() {
+	if mayBeTooLarge && probe.RefusesCaller() {
 		return true, s.denyLargeRequest(probe)
 	}
 	if httpmsg.ContentCoding(x.r.Header) != "" {

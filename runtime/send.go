@@ -33,7 +33,7 @@ func (x *exchange) canPassErrorOn(a *attempt) bool {
 	if a.reason != "" || a.succeeded { // the response no longer stands for that error
 		return false
 	}
-	return x.progress.isInMiddlewares() && x.entryPoint.IsProtected
+	return x.progress.stage.IsInMiddlewares() && x.entryPoint.IsProtected
 }
 
 func (x *exchange) writeResponse(a *attempt) error {

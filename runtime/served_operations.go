@@ -1,10 +1,12 @@
 package runtime
 
 import (
+	"net/http"
 	"slices"
 	"sync"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // servedOperations has the operations for which a guard has made a handler or a middleware.
@@ -68,13 +70,13 @@ func (s *servedOperations) lacksFunction(op *Operation) bool {
 	return len(s.implemented) > 0 && !s.implemented[op.Endpoint()]
 }
 
-func (s *servedOperations) add(e endpoint, l layer) {
+func (s *servedOperations) add(e endpoint, l entry.Layer) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch l {
-	case inHandler:
+	case entry.InHandler:
 		s.inHandler[e.route] = e.op
-	case inMiddleware:
+	case entry.InMiddleware:
 		s.inMiddleware[e.route] = true
 	}
 	if slices.Contains(s.operations, e.op) {
@@ -160,4 +162,16 @@ func isSameOperation(a, b *Operation) bool {
 
 func containsOperation(operations []*Operation, op *Operation) bool {
 	return slices.ContainsFunc(operations, func(other *Operation) bool { return isSameOperation(other, op) })
+}
+
+// PathsOfGET implements subrequest.Routes.
+func (s *servedOperations) PathsOfGET() []string { return pathsOfGET(s.list()) }
+
+func pathsOfGET(operations []*Operation) (paths []string) {
+	for _, op := range operations {
+		if op.Method == http.MethodGet {
+			paths = append(paths, op.Path)
+		}
+	}
+	return paths
 }

@@ -62,7 +62,8 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 
 func (k *keyedRequest) runFirstAttempt(ctx context.Context) error {
 	handler := k.unlessAbandoned()
-	if k.postponement.state == recheckPostponed { // the next pass continues the reservation
+	if k.sender.IsRecheckPostponed() {
+		k.keyForNextPass = k.key.Keep(k.r.Context())
 		return waitedTooLongError() // only the middlewares get this response
 	}
 	k.handlerStart = time.Now()

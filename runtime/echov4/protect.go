@@ -65,7 +65,7 @@ func readsOf(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http
 		read.SetRequest(r.WithContext(context.WithValue(r.Context(), readHandlerKey{}, read.Handler())))
 		read.Set(entry.ContextName, read.Request().Context())
 		if err := serve(read, pass.Inner, next, nil); err != nil {
-			entry.ReadOf(r.Context()).HasError.Store(true)
+			entry.SubrequestOf(r.Context()).HasError.Store(true)
 			e.HTTPErrorHandler(err, read)
 		}
 	})

@@ -68,7 +68,7 @@ func readsOf(c *echo.Context, pass *entry.SecondPass, later func() echo.HandlerF
 		read.Set(readHandlerName, e.Router().Route(read))
 		read.Set(entry.ContextName, r.Context())
 		if err := serve(read, pass.Inner, later(), nil); err != nil {
-			entry.ReadOf(r.Context()).HasError.Store(true)
+			entry.SubrequestOf(r.Context()).HasError.Store(true)
 			e.HTTPErrorHandler(read, err)
 		}
 	})

@@ -17,14 +17,14 @@ type Chain struct {
 	Failure Failure
 }
 
-// Read is in the context of a request that the guard has sent itself.
-type Read struct {
+// Subrequest is in the context of a request that the guard has sent itself.
+type Subrequest struct {
 	// EndsAtGuard is true if the read only checks the authentication, and must not reach its handler.
 	EndsAtGuard bool
 	// EndsAtStatus is true if the guard cancels the read as soon as it has a status.
 	EndsAtStatus bool
 	// Layer is the layer of the guard that has sent the read.
-	Layer int
+	Layer Layer
 	// HasReachedGuard is true once the read has passed all middlewares before the guard.
 	HasReachedGuard atomic.Bool
 	// HasError is true if the read has skipped these middlewares, and its handler has returned an error or panicked.
@@ -34,16 +34,16 @@ type Read struct {
 	HasNoRoute atomic.Bool
 }
 
-type readKey struct{}
+type subrequestKey struct{}
 
-// WithRead returns the context for a read of the guard.
-func WithRead(ctx context.Context, read *Read) context.Context {
-	return context.WithValue(ctx, readKey{}, read)
+// WithSubrequest returns the context for a read of the guard.
+func WithSubrequest(ctx context.Context, read *Subrequest) context.Context {
+	return context.WithValue(ctx, subrequestKey{}, read)
 }
 
-// ReadOf returns nil for the request of a client.
-func ReadOf(ctx context.Context) *Read {
-	read, _ := ctx.Value(readKey{}).(*Read)
+// SubrequestOf returns nil for the request of a client.
+func SubrequestOf(ctx context.Context) *Subrequest {
+	read, _ := ctx.Value(subrequestKey{}).(*Subrequest)
 	return read
 }
 

@@ -1,4 +1,4 @@
-package runtime
+package subrequest
 
 import (
 	"net/http"
@@ -22,9 +22,9 @@ func configPathFor(warehouse string) string {
 }
 
 // configBase returns the base of GET /v1/config for the base of the request, which may end with a prefix.
-func (r reader) configBase(base string) string {
+func (s *Sender) configBase(base string) string {
 	segments := 1 // the version
-	if prefix := r.state.findPathValue("prefix").Raw; prefix != "" {
+	if prefix := s.rawPrefix(); prefix != "" {
 		segments += 1 + strings.Count(prefix, "/")
 	}
 	for range segments {
@@ -34,71 +34,71 @@ func (r reader) configBase(base string) string {
 }
 
 // hasJoinedLevels reports whether the guard has joined several levels from the body for a path.
-func (r reader) hasJoinedLevels(path string) bool {
-	return strings.Contains(path, "%1F") && r.state.hasRule() && r.state.standard.HasNamespaceInBody()
+func (s *Sender) hasJoinedLevels(path string) bool {
+	return strings.Contains(path, "%1F") && s.Operation.Iceberg.HasLoad() && s.Operation.Iceberg.HasNamespaceInBody()
 }
 
 // withKnownSeparator returns a path with the separator of the request's prefix, if this node knows that separator.
-func (r reader) withKnownSeparator(path string) string {
-	if !r.hasJoinedLevels(path) {
+func (s *Sender) withKnownSeparator(path string) string {
+	if !s.hasJoinedLevels(path) {
 		return path
 	}
-	prefix, _, _ := r.state.pathValue("prefix")
-	separator, _ := r.g.separators.Known(prefix)
-	return r.state.standard.WithSeparator(path, separator)
+	prefix, _ := url.QueryUnescape(s.rawPrefix())
+	separator, _ := s.Server.Separators.Known(prefix)
+	return s.Operation.Iceberg.WithSeparator(path, separator)
 }
 
-// readWithSeparator sends a read. While the advertised separator is unknown, the read has the default separator, which
+// getWithSeparator sends a read. While the advertised separator is unknown, the read has the default separator, which
 // the spec requires each server to accept. The guard loads the configuration only if that read finds no object. So a refused
 // caller costs no further read, and the read of the object comes first if a token is valid only once.
-func (r reader) readWithSeparator(inner *entry.Point, purpose readPurpose, path string) reading {
-	point := r.state.position.entry
-	sent := r.withKnownSeparator(path)
-	found := r.readVia(inner, point, purpose, sent)
-	mayBeMisread := found.result == verdict.ReadMissing || found.status == http.StatusBadRequest
-	if !mayBeMisread || !r.hasJoinedLevels(sent) || r.mayBeRefused(found) {
+func (s *Sender) getWithSeparator(inner *entry.Point, purpose purpose, path string) Response {
+	point := s.Position.Entry
+	sent := s.withKnownSeparator(path)
+	found := s.send(call{inner, point, purpose, sent})
+	mayBeMisread := found.Result == verdict.ReadMissing || found.Status == http.StatusBadRequest
+	if !mayBeMisread || !s.hasJoinedLevels(sent) || s.MayBeRefused(found) {
 		return found
 	}
-	if !r.loadSeparator(inner) { // the server may have looked in another namespace
-		return *r.reads.config
+	if !s.loadSeparator(inner) { // the server may have looked in another namespace
+		return *s.config
 	}
-	advertised := r.withKnownSeparator(path)
+	advertised := s.withKnownSeparator(path)
 	if advertised == sent {
 		return found
 	}
-	return r.readVia(inner, point, purpose, advertised)
+	return s.send(call{inner, point, purpose, advertised})
 }
 
 // loadSeparator reads the configuration if the separator is unknown. It returns false after a temporary failure. After any
 // other result, it sends no more reads for this request.
-func (r reader) loadSeparator(inner *entry.Point) bool {
-	if r.reads.config != nil && !separators.IsTemporary(statusOfConfig(*r.reads.config)) {
+func (s *Sender) loadSeparator(inner *entry.Point) bool {
+	if s.config != nil && !separators.IsTemporary(statusOfConfig(*s.config)) {
 		return true
 	}
-	prefix, _, _ := r.state.pathValue("prefix")
-	_, hasFailed := r.g.separators.Find(prefix, func(warehouse string) (int, []byte) {
-		found := r.readVia(inner, r.state.position.entry, forState, configPathFor(warehouse))
-		r.reads.addConfig(found)
-		return statusOfConfig(found), found.object.Text()
+	prefix, _ := url.QueryUnescape(s.rawPrefix())
+	_, hasFailed := s.Server.Separators.Find(prefix, func(warehouse string) (int, []byte) {
+		found := s.send(call{inner, s.Position.Entry, forState, configPathFor(warehouse)})
+		s.config = &found
+		return statusOfConfig(found), found.Object.Text()
 	})
 	return !hasFailed
 }
 
 // statusOfConfig returns the status that a separators.Loader reports for a read.
-func statusOfConfig(found reading) int {
+func statusOfConfig(found Response) int {
 	switch {
-	case found.result == verdict.ReadFound:
+	case found.Result == verdict.ReadFound:
 		return http.StatusOK
-	case found.result == verdict.ReadDenied, found.isStopped:
+	case found.Result == verdict.ReadDenied, found.IsStopped:
 		return http.StatusForbidden
-	case found.hasTimedOut:
+	case found.HasTimedOut:
 		return http.StatusGatewayTimeout
-	case found.result == verdict.ReadFailed:
-		return found.status
+	case found.Result == verdict.ReadFailed:
+		return found.Status
 	}
 	return http.StatusNotFound
 }
 
-func isConfigRead(path string) bool {
+func isConfigPath(path string) bool {
 	return path == configPath || strings.HasPrefix(path, configPath+"?")
 }

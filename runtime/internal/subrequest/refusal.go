@@ -1,0 +1,100 @@
+package subrequest
+
+import (
+	"net/http"
+	"slices"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// MayBeRefused reports whether the server may have refused the caller of a read. Anybody can claim to have
+// a signature, and some authentications respond with 400 or with a redirect to their login.
+func (s *Sender) MayBeRefused(found Response) bool {
+	if found.Result == verdict.ReadDenied || found.IsUnverified {
+		return true
+	}
+	if s.KnowsPrincipal(found) { // the authentication has accepted the caller
+		return false
+	}
+
+	// With generated handlers or without a rule, a 400 may be RouteNotFound.
+	isBadRequest := found.Status == http.StatusBadRequest && s.Position.WrapsServer() && s.Operation.Iceberg.HasLoad()
+	return isBadRequest || found.RefusesCaller()
+}
+
+// KnowsPrincipal reports whether the server has called WithPrincipal for the request or for its read.
+func (s *Sender) KnowsPrincipal(found Response) bool {
+	return identity.Principal(s.HTTP.Context()) != "" || found.Principal != ""
+}
+
+// afterUselessRefusal handles a read that was refused for a reason other than the caller's rights. For example, a
+// rate limit has stopped it, or the caller's signature is valid only for the caller's own request. Such a refusal must
+// not count as a denied read, so this function returns the result to use in its place, and isRefused is true.
+// next is the result of the latest read, and earlier is the result of the same read at the previous target.
+func (s *Sender) afterUselessRefusal(earlier, next Response, mark *entry.Subrequest, caller *http.Request) (_ Response, isRefused bool) {
+	switch {
+	case s.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request
+		if !s.Stage.IsFinishing() { // otherwise the order of the middlewares is not the cause
+			s.Server.WarnOfCost()
+		}
+		if earlier.Status == 0 && next.Result == verdict.ReadFailed {
+			return next, true
+		}
+		return earlier, true
+	case next.Result == verdict.ReadDenied && s.cannotReuseCredentials(caller, next.Status):
+		next.Result = verdict.ReadUnsupported
+		isForbiddenBehindGuard := next.Status == http.StatusForbidden && mark.HasReachedGuard.Load()
+		next.IsUnverified = identity.Principal(s.HTTP.Context()) == "" || isForbiddenBehindGuard
+		return next, true
+	}
+	return Response{}, false
+}
+
+// isHiddenBeforeGuard reports whether a check of the authentication has ended before the guard without a clear refusal.
+// Some middlewares refuse a caller with 404. If no read has ever reached the guard, the response may be the handler's.
+func (s *Sender) isHiddenBeforeGuard(found Response, mark *entry.Subrequest) bool {
+	hasEndedEarly := mark.EndsAtGuard && !mark.HasReachedGuard.Load() && s.Server.seesGET.Load()
+	return hasEndedEarly && found.Status != 0 && slices.Contains([]verdict.Read{verdict.ReadUnsupported, verdict.ReadMissing}, found.Result)
+}
+
+// isStoppedBeforeGuard reports whether a middleware before the guard has stopped a read for a reason that says nothing
+// about the caller's rights. If no read has ever reached the guard, it may wrap only the routes of mutations.
+func (s *Sender) isStoppedBeforeGuard(found Response, mark *entry.Subrequest) bool {
+	if mark.EndsAtGuard { // this read tests the middlewares, so their refusal counts
+		return false
+	}
+	if mark.HasReachedGuard.Load() || s.Position.IsBeforeAuthentication() || !s.Server.seesGET.Load() {
+		return false
+	}
+	if found.Result == verdict.ReadDenied && identity.IsSigned(s.Entered()) {
+		return true
+	}
+	mayBeUsedUp := httpmsg.IsUnauthenticated(found.Status) && !s.Server.hasReusableTokens.Load()
+	return mayBeUsedUp || found.Status == http.StatusTooManyRequests
+}
+
+// cannotReuseCredentials reports whether a read was denied with status although its caller may have the right. A
+// signature is valid only for its request, and a middleware may have removed a token that it has checked.
+func (s *Sender) cannotReuseCredentials(caller *http.Request, status int) bool {
+	if identity.IsSigned(caller) {
+		return true
+	}
+	isAuthenticated := identity.Principal(s.HTTP.Context()) != ""
+	return isAuthenticated && status == http.StatusUnauthorized && len(identity.Credentials(caller)) == 0
+}
+
+// isOnlySubrequestUnauthenticated reports whether a read has got a 401 that the caller's own request would not get. A signature is
+// valid only for its request. An authentication that has just accepted the retry may have removed its token, or used it up.
+func (s *Sender) isOnlySubrequestUnauthenticated(found Response, mark *entry.Subrequest) bool {
+	if identity.MayBeSigned(s.HTTP) || s.isStoppedBeforeGuard(found, mark) {
+		return true
+	}
+	if s.Server.hasReusableTokens.Load() {
+		return false
+	}
+	hasPassedAuthentication := identity.Principal(s.HTTP.Context()) != "" || len(identity.Credentials(s.HTTP)) == 0
+	return hasPassedAuthentication && !mark.HasReachedGuard.Load() && !s.Position.IsBeforeAuthentication()
+}

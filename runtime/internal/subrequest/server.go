@@ -1,0 +1,85 @@
+package subrequest
+
+import (
+	"log/slog"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/separators"
+)
+
+// Server has what the subrequests of one guard share. It is safe for concurrent use.
+type Server struct {
+	Logger     *slog.Logger
+	Work       Work
+	Routes     Routes
+	Separators *separators.Table
+	// IcebergPaths has the path templates of the GET operations in Iceberg's spec.
+	IcebergPaths []string
+	// IsTransactional is true in transactional mode. The guard then owns the transaction, so no subrequest is postponed.
+	IsTransactional bool
+
+	seesGET           atomic.Bool // a GET request has reached the guard within the server
+	hasReusableTokens atomic.Bool
+	hasWarnedOfCost   atomic.Bool
+	lastBlocked       atomic.Pointer[time.Time]
+}
+
+// Work owns the goroutine of a subrequest. End follows each call of Start that has returned true.
+type Work interface {
+	Start() bool
+	End()
+}
+
+// Routes lists the path templates of the GET operations that the guard serves.
+type Routes interface{ PathsOfGET() []string }
+
+// HasReusableTokens reports whether the middlewares have accepted a subrequest with the token of its caller. From then on,
+// the 401 of a subrequest means that a token has expired, and not that it was valid only once.
+func (s *Server) HasReusableTokens() bool { return s.hasReusableTokens.Load() }
+
+// EndsHere records that a read has reached the guard within the server. It reports whether that is all that the read checks,
+// and then responds, so that an access log has a status.
+func (s *Server) EndsHere(w http.ResponseWriter, r *http.Request) bool {
+	if r.Method != http.MethodGet {
+		return false
+	}
+	if !s.seesGET.Load() {
+		s.seesGET.Store(true)
+	}
+	read := entry.SubrequestOf(r.Context())
+	if read == nil {
+		return false
+	}
+	read.HasReachedGuard.Store(true)
+	if read.EndsAtGuard {
+		w.WriteHeader(http.StatusOK)
+	}
+	return read.EndsAtGuard
+}
+
+// WarnOfCost logs once that the guard's reads pass a middleware that counts them.
+func (s *Server) WarnOfCost() {
+	if !s.hasWarnedOfCost.Swap(true) {
+		s.Logger.Warn("the guard's reads pass your rate limit or authentication, and use up the quota or the token of a client; " +
+			"move the guard behind them: call echov4.Protect(e, guard) after e.Use, or put " +
+			"runtime.Middleware(guard, runtime.IcebergOperations())(router) directly around the router; " +
+			"a middleware can also recognise the reads with runtime.IsGuardRequest (logged once)")
+	}
+}
+
+// noteBlocked records the time of a blocked read, and warns of the first one.
+func (s *Server) noteBlocked() {
+	now := time.Now()
+	if s.lastBlocked.Swap(&now) == nil {
+		s.Logger.Warn("a read of the guard is slow or waits for its own request, so that request passes your middlewares again; " +
+			"if a middleware before the guard holds a transaction or a lock, move it behind the guard (logged once)")
+	}
+}
+
+func (s *Server) wasBlockedRecently() bool {
+	last := s.lastBlocked.Load()
+	return last != nil && time.Since(*last) < blockedMemory
+}

@@ -1,0 +1,205 @@
+package subrequest
+
+import (
+	"context"
+	"iter"
+	"maps"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/routers"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// sendForObject is sendAlong for a read whose body counts.
+func (s *Sender) sendForObject(inner, point *entry.Point, purpose purpose, path string, givesUp bool) (found Response) {
+	isDirect := inner != nil && s.Position.IsInnerDirect
+	for target := range s.targetsOf(inner, point) {
+		mark := &entry.Subrequest{EndsAtGuard: purpose == forAuthentication, Layer: s.Position.Layer}
+		mark.HasReachedGuard.Store(isDirect)
+		isDirect = false
+		next := s.sendTo(target, mark, purpose, path, givesUp)
+		if next.isBlocked {
+			return next
+		}
+
+		next.IsStopped = !mark.HasReachedGuard.Load() && next.isRefusedOrThrottled()
+		if last, isRefused := s.afterUselessRefusal(found, next, mark, point.Request); isRefused {
+			last.IsStopped = next.IsStopped
+			return last
+		}
+
+		showsMore := next.Result != verdict.ReadUnsupported || next.IsInconclusive
+		if showsMore || found.Status == 0 || found.Result == verdict.ReadFailed {
+			found = next
+		}
+		if next.RefusesCaller() || !found.needsNextTarget(mark) {
+			break
+		}
+	}
+	return found
+}
+
+// sendForStatus is sendAlong for an API that is no catalog. Its 404 may be the handler's, so only the nearest target gets the read.
+func (s *Sender) sendForStatus(inner, point *entry.Point, path string, givesUp bool) Response {
+	p := s.Position
+	for target := range s.targetsOf(inner, point) {
+		mark := &entry.Subrequest{EndsAtStatus: true, Layer: p.Layer}
+		mark.HasReachedGuard.Store(inner != nil && p.IsInnerDirect)
+		found := s.sendTo(target, mark, forStatus, path, givesUp)
+		switch {
+		case httpmsg.IsUnauthenticated(found.Status) && s.isOnlySubrequestUnauthenticated(found, mark):
+			return Response{IsStopped: !mark.HasReachedGuard.Load()}
+		case found.Status == http.StatusGone, found.Status == http.StatusNotFound && s.HTTP.Method == http.MethodDelete:
+			found.Result = verdict.ReadMissing
+		case found.Status == http.StatusNotFound: // many APIs hide an object from a caller without the right to it
+			found.Result = verdict.ReadDenied
+		}
+		return found
+	}
+	return Response{}
+}
+
+// needsNextTarget reports whether another target may serve a read: this one lacks the route, or has ended with a Go error or a panic.
+func (r Response) needsNextTarget(mark *entry.Subrequest) bool {
+	if r.Result == verdict.ReadFailed {
+		return mark.HasError.Load()
+	}
+	return r.Result == verdict.ReadUnsupported
+}
+
+func (s *Sender) sendTo(target target, mark *entry.Subrequest, purpose purpose, path string, givesUp bool) Response {
+	timeout := Timeout
+	if purpose == forConflict {
+		timeout = blockedAfter
+	}
+	ctx, cancel := context.WithTimeout(entry.WithSubrequest(target.ctx, mark), timeout)
+	defer cancel()
+	request := s.newRequest(ctx, target.caller, target.url, path)
+	if request == nil {
+		return Response{}
+	}
+	if purpose != forCredentials {
+		request.Header.Del(DelegationHeader)
+	}
+	passesMiddlewares := !mark.HasReachedGuard.Load() && !isConfigPath(path) // the configuration may need no token
+	found := s.Server.run(target.server, request, givesUp)
+	if passesMiddlewares && httpmsg.IsSuccess(found.Status) && !found.IsInconclusive {
+		s.Server.hasReusableTokens.Store(true)
+	}
+	if slices.Contains([]int{http.StatusBadRequest, http.StatusUnprocessableEntity}, found.Status) && s.Operation.isInvalid(path) {
+		return Response{}
+	}
+	if s.isHiddenBeforeGuard(found, mark) {
+		found.IsInconclusive = true
+	}
+	return found
+}
+
+// target is a handler that may route a read, with the caller's request, context and URL at that handler.
+type target struct {
+	ctx    context.Context
+	server http.Handler
+	caller *http.Request
+	url    *url.URL
+}
+
+func targetAt(p *entry.Point) target {
+	return target{routers.WithoutChiRoute(context.WithoutCancel(p.Request.Context())), p.Server, p.Request, p.Request.URL}
+}
+
+// targetsOf returns the routers of its two arguments, and then the handler of the http.Server.
+// Each may be only a part of the next.
+func (s *Sender) targetsOf(inner, point *entry.Point) iter.Seq[target] {
+	return func(yield func(target) bool) {
+		for _, p := range []*entry.Point{inner, point} {
+			if p != nil && p.Server != nil && !yield(targetAt(p)) {
+				return
+			}
+		}
+		server := entry.HTTPServerOf(s.HTTP)
+		sent, err := url.ParseRequestURI(point.Request.RequestURI)
+		if server == nil || err != nil {
+			return
+		}
+		ctx := context.WithValue(context.Background(), http.ServerContextKey, server)
+		ctx = context.WithValue(ctx, http.LocalAddrContextKey, s.HTTP.Context().Value(http.LocalAddrContextKey))
+		handler := server.Handler
+		if handler == nil {
+			handler = http.DefaultServeMux
+		}
+		yield(target{ctx, handler, point.Request, sent})
+	}
+}
+
+// newRequest returns a copy of the caller's request that reads another path. original is the URL of the
+// caller's request. The result is nil if that URL does not end with the path of the operation.
+func (s *Sender) newRequest(ctx context.Context, caller *http.Request, original *url.URL, path string) *http.Request {
+	base, _, ok := pathmatch.SplitBefore(s.Operation.Iceberg.Path, original)
+	target, err := url.ParseRequestURI(s.baseFor(base, path) + path)
+	if !ok || err != nil {
+		return nil
+	}
+	if original.RawQuery != "" { // it may select the tenant
+		query := original.Query()
+		maps.DeleteFunc(query, func(name string, _ []string) bool { return !iceberg.IsQueryOfRead(name) })
+		maps.Copy(query, target.Query())
+		target.RawQuery = query.Encode()
+	}
+	request := &http.Request{
+		Method: http.MethodGet, URL: target, RequestURI: target.RequestURI(), Header: http.Header{}, Body: http.NoBody,
+		Proto: caller.Proto, ProtoMajor: caller.ProtoMajor, ProtoMinor: caller.ProtoMinor,
+		Host: caller.Host, RemoteAddr: caller.RemoteAddr, TLS: caller.TLS,
+	}
+	for name, values := range caller.Header {
+		if name != s.Operation.KeyHeader && iceberg.IsHeaderOfRead(name) {
+			request.Header[name] = slices.Clone(values)
+		}
+	}
+	request.Header.Set("Cache-Control", "no-cache")
+	return request.WithContext(ctx)
+}
+
+// baseFor returns the start of the URL path for a read of path. base is that of the caller's request, up to its prefix.
+// An object is always loaded below base, because the load of another version may not see it. The list of namespaces
+// may exist only in another version: a spec can add tables below /v2, and leave the namespaces below /v1.
+func (s *Sender) baseFor(base, path string) string {
+	if isConfigPath(path) {
+		return s.configBase(base)
+	}
+	if path != iceberg.NamespacesPath {
+		return base
+	}
+	own, _ := iceberg.SplitBase(s.Operation.Path)
+	listed := own
+	for _, template := range s.Server.Routes.PathsOfGET() {
+		if other, rest := iceberg.SplitBase(template); rest == path {
+			if iceberg.IsSamePath(other, own) {
+				return base
+			}
+			listed = other
+		}
+	}
+	from := strings.TrimSuffix(own, "/{prefix}")
+	to := strings.TrimSuffix(listed, "/{prefix}")
+	before, after, ok := strings.Cut(base+"/", from+"/")
+	if !ok || strings.Contains(to, "{") {
+		return base
+	}
+	return strings.TrimSuffix(before+to+"/"+after, "/")
+}
+
+// isInvalid reports whether InvalidReads has the read of an escaped path below the prefix.
+func (op *Operation) isInvalid(path string) bool {
+	return slices.ContainsFunc(op.InvalidReads, func(template string) bool {
+		_, own := iceberg.SplitBase(template)
+		_, matches := pathmatch.Match(strings.Split(own, "/"), path)
+		return matches && strings.Count(own, "/") == strings.Count(path, "/")
+	})
+}

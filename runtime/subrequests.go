@@ -1,0 +1,54 @@
+package runtime
+
+import (
+	"context"
+	"net/http"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
+)
+
+// This file gives package subrequest the values of a request.
+
+// subrequests returns the sender with the present state of the request.
+func (x *exchange) subrequests() *subrequest.Sender {
+	request := x.g.describeForSubrequests(x.r, x.state)
+	request.Caller = &x.caller
+	request.Stage = x.progress.stage
+	if response := x.progress.response; response != nil {
+		request.Pass = subrequest.Pass{
+			Response:    response,
+			Sent:        x.entryPoint.Request,
+			HasReadBody: x.state.bodyRead,
+			BodySize:    len(x.state.body),
+			Earlier:     response.previous.postponed,
+		}
+	}
+	x.sender.Request = request
+	return &x.sender
+}
+
+func (g *Guard) describeForSubrequests(r *http.Request, state *requestState) subrequest.Request {
+	op := state.op
+	return subrequest.Request{
+		Server: &g.subrequests,
+		HTTP:   r,
+		Operation: subrequest.Operation{
+			Method: op.Method, Path: op.Path, KeyHeader: op.KeyHeader, InvalidReads: op.InvalidReads, Iceberg: state.standard,
+		},
+		PathValues: state.pathValues,
+		Position:   state.position,
+	}
+}
+
+// IsGuardRequest reports whether the guard has sent a request itself, such as the loadTable that looks for a
+// failed commit. Use it to leave such requests out of your access log, metrics and quotas. The mark is in the
+// context, so no client can forge it. The request has the headers of a client, so you must still check its rights.
+func IsGuardRequest(ctx context.Context) bool { return entry.SubrequestOf(ctx) != nil }
+
+// noteMissingRoute tells the guard that the 400 of its read only means that the server has no such route.
+func noteMissingRoute(ctx context.Context) {
+	if read := entry.SubrequestOf(ctx); read != nil {
+		read.HasNoRoute.Store(true)
+	}
+}
