@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
 )
@@ -35,8 +36,8 @@ type attempt struct {
 	// followsSuccess is true for the failure of a middleware after the handler has succeeded.
 	followsSuccess  bool
 	hasLaterFailure bool // an error status was written after the first status
-	origin          origin
-	request         *watchedBody // the body that the server has got; nil if the caller has a principal
+	origin          admission.Origin
+	request         *admission.Body // the body that the server has got; nil if the caller has a principal
 	// mayRunFor is how much longer the handler may run, after a timeout middleware has responded for it.
 	mayRunFor time.Duration
 
@@ -45,22 +46,11 @@ type attempt struct {
 	principal *identity.Watch
 }
 
-// origin says which part of the server has sent a response, as far as the screening can tell.
-type origin int
-
-const (
-	fromHandler origin = iota
-	// perhapsFromMiddleware means that a middleware or the router may have sent the response.
-	perhapsFromMiddleware
-	// fromAuthentication means that the server has refused the caller, so the handler counts as not run.
-	fromAuthentication
-)
-
 // isForeign reports whether the response may not be the handler's.
-func (a *attempt) isForeign() bool { return a.origin != fromHandler }
+func (a *attempt) isForeign() bool { return a.origin != admission.FromHandler }
 
 // markForeign records that the response may not be the handler's. Such a response is never a success.
-func (a *attempt) markForeign(from origin) {
+func (a *attempt) markForeign(from admission.Origin) {
 	a.origin = from
 	a.succeeded = false
 }
@@ -72,12 +62,6 @@ func (a *attempt) attachTo(ctx context.Context) context.Context {
 	ctx = context.WithValue(ctx, attemptKey{}, a)
 	ctx, a.principal = identity.WatchPrincipal(ctx)
 	return ctx
-}
-
-// watchBody replaces the body of r, so that the attempt shows whether the server has read it. The first read releases held.
-func (a *attempt) watchBody(r *http.Request, held *permit) {
-	a.request = &watchedBody{Reader: r.Body, permit: held}
-	r.Body = a.request
 }
 
 // endRun records what the handler has reported through ctx, and whether ctx has ended before the handler.

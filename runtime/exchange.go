@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
@@ -27,13 +28,14 @@ type exchange struct {
 	handlerErr error // the error or panic of the handler; see judgement.passResponseOn
 	recovery   recovery
 
+	// withheldLimit is the original value of requestState.maxBody if admitUnchecked has ever lowered it, and otherwise zero.
+	withheldLimit int64
 	// commit is set while a commit without a key runs.
 	commit commitID
 
 	// These are the parts.
 	keyed          *keyedRequest // nil without a key
-	caller         callerIdentity
-	screening      screening
+	caller         admission.Caller
 	sender         subrequest.Sender // to send a subrequest, use the method subrequests
 	keyForNextPass *reservation.Kept
 	progress       progress
@@ -46,13 +48,12 @@ func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *reque
 	x := &exchange{
 		g:          g,
 		w:          &responseWriter{ResponseWriter: w},
-		r:          r,
 		state:      state,
 		entryPoint: entry.Of(r.Context()),
 		startedAt:  time.Now(),
 	}
-	x.caller = callerIdentity{x: x}
-	x.screening = screening{x: x}
+	x.caller = admission.Caller{Recent: g.callers, Schemes: fieldsOf(state.op.Credentials), RequiresAuth: state.op.RequiresAuth}
+	x.setRequest(r)
 
 	if h := pendingResponseOf(r.Context()); h != nil && h.entryPoint == x.entryPoint && h.guard == g {
 		x.progress.join(h)
@@ -119,7 +120,7 @@ func (x *exchange) serve() (err error) {
 
 	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header}, x.r.Header, op)
 	defer leave()
-	x.r = x.r.WithContext(ctx)
+	x.setRequest(x.r.WithContext(ctx))
 	if hasKey {
 		x.keyed = &keyedRequest{exchange: x}
 		return x.keyed.serveKeyed()
@@ -145,7 +146,7 @@ func (x *exchange) settleLater(p *pendingAttempt) {
 // leaveMiddlewares replaces the writer and the context of the middlewares, which have ended with their return.
 func (x *exchange) leaveMiddlewares(lifetime context.Context, w http.ResponseWriter) {
 	x.w = &responseWriter{ResponseWriter: w}
-	x.r = x.r.WithContext(withLifetime{lifetime, x.r.Context()})
+	x.setRequest(x.r.WithContext(withLifetime{lifetime, x.r.Context()}))
 	x.handlerErr = nil
 	x.progress.advanceTo(subrequest.Finishing)
 }
@@ -153,11 +154,12 @@ func (x *exchange) leaveMiddlewares(lifetime context.Context, w http.ResponseWri
 func (x *exchange) setEntryPoint(p *entry.Point) { x.entryPoint = p }
 
 // setRequest continues with a copy of the request that has further context values, or an unread body.
-func (x *exchange) setRequest(r *http.Request) { x.r = r }
+func (x *exchange) setRequest(r *http.Request) {
+	x.r = r
+	x.caller.Request = r
+	x.caller.Entered = x.entryRequest()
+}
 
 func (x *exchange) setHandler(h Handler) { x.handler = h }
 
 func (x *exchange) setHandlerError(err error) { x.handlerErr = err }
-
-// setBodyReader replaces a body of which the guard has read the start.
-func (x *exchange) setBodyReader(body io.Reader) { x.r.Body = io.NopCloser(body) }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
@@ -35,7 +36,7 @@ type Guard struct {
 	reportedUnused    sync.Map    // the IDs of operations; see reportUnusedTransaction
 	usingTransaction  sync.Map    // the operations that have used their transaction; see mayBypassTransaction
 	separators        separators.Table
-	callers           callers
+	callers           *admission.Callers
 	arrivals          counter[string] // the commits, by key
 	commits           recentCommits
 	waiting           atomic.Int64
@@ -60,7 +61,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		createdAt: cfg.Now().Truncate(time.Millisecond), // the precision of the time in keys
 		served:    newServedOperations(),
 		work:      newWorkGroup(),
-		callers:   callers{unknownLock: make(chan struct{}, 1), refusedLock: make(chan struct{}, 1)},
+		callers:   admission.NewCallers(),
 	}
 	g.hasOwnTimeout = hasOwnTimeout
 	g.separators.OnOtherSeparator = g.warnOfSeparator
@@ -129,7 +130,7 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	h = withRouterErrors(h)
 	if g == nil {
 		h = reportingMediaType(h)
-		withoutStore := &Guard{cfg: Config{}.withDefaults(), work: newWorkGroup()}
+		withoutStore := &Guard{cfg: Config{}.withDefaults(), work: newWorkGroup(), callers: admission.NewCallers()}
 		unguarded := &guardedHandler{endpoint: endpoint{op: op}, g: withoutStore, template: strings.Split(path, "/"), handler: h}
 		return http.HandlerFunc(unguarded.ServeHTTP)
 	}

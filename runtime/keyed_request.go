@@ -84,7 +84,7 @@ func (k *keyedRequest) serveKeyed() error {
 		k.observe(EventInvalidKey)
 		return withReason("invalid-key", err)
 	}
-	if done, err := k.screening.checkLargeRequest(); done {
+	if done, err := k.checkLargeRequest(); done {
 		return err
 	}
 	if k.binding, err = k.newBinding(); err != nil {
@@ -173,10 +173,10 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 
 // try reserves the key and runs the handler. If a record holds the key, it only returns that record.
 func (k *keyedRequest) try() (holder *store.Record, err error) {
-	if !k.screening.awaitPermit() {
+	if !k.awaitPermit() {
 		return nil, unavailableError("client-disconnected", "The request was not executed", nil)
 	}
-	defer k.screening.releasePermit()
+	defer k.caller.ReleasePermit()
 	if k.g.transactional != nil {
 		return k.tryTransactional()
 	}

@@ -22,7 +22,7 @@ func (x *exchange) serveWithoutKey() error {
 		x.observe(EventInvalidKey)
 		return withReason("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
 	}
-	if done, err := x.screening.checkLargeRequest(); done {
+	if done, err := x.checkLargeRequest(); done {
 		return err
 	}
 	return x.runWithoutKey()
@@ -87,10 +87,10 @@ func (x *exchange) needsTransaction(ctx context.Context) bool {
 // runBuffered runs the handler of a request without a key, and keeps its response in memory.
 func (x *exchange) runBuffered(ctx context.Context) *attempt {
 	if x.needsTransaction(ctx) {
-		if !x.screening.awaitPermit() {
+		if !x.awaitPermit() {
 			return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
 		}
-		defer x.screening.releasePermit()
+		defer x.caller.ReleasePermit()
 		return x.runInTransaction(ctx)
 	}
 	return x.runHandler(ctx, x.handler)

@@ -63,7 +63,7 @@ func (k *keyedRequest) recheckRight() error {
 		// The text of the hook's error may quote a token.
 		return fmt.Errorf("a second call of Config.Authorize has ended with the status %d", toError(err).Status)
 	}
-	if len(k.caller.credentials()) == 0 {
+	if len(k.caller.Credentials()) == 0 {
 		return nil
 	}
 

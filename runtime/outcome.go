@@ -71,8 +71,8 @@ func (k *keyedRequest) newNote(a *attempt) (note outcome.Note) {
 	if Principal(k.r.Context()) != "" {
 		return note
 	}
-	note.WasAnonymous = k.caller.lacksRequiredAuth()
-	if credentials := k.caller.credentials(); len(credentials) > 0 {
+	note.WasAnonymous = k.caller.LacksRequiredAuth()
+	if credentials := k.caller.Credentials(); len(credentials) > 0 {
 		note.Credentials = k.digest(credentials...)
 	}
 	if name := a.principal.Name(); name != "" {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
@@ -58,7 +59,7 @@ func (x *exchange) settle(ctx context.Context, as settlement, original, result *
 // dependsOnMiddlewares reports whether the middlewares before the inner layer can still change the result of an attempt.
 func (x *exchange) dependsOnMiddlewares(a *attempt) bool {
 	switch {
-	case !x.progress.stage.IsInMiddlewares(), a.origin == fromAuthentication, x.sender.IsPostponed():
+	case !x.progress.stage.IsInMiddlewares(), a.origin == admission.FromAuthentication, x.sender.IsPostponed():
 		return false
 	case x.g.transactional != nil: // the guard has ended the transaction itself, but a middleware may turn an error into a 4xx
 		return a.status >= http.StatusInternalServerError && x.canPassErrorOn(a) && !x.state.takenOver

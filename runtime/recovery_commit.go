@@ -7,6 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
@@ -33,7 +34,7 @@ func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
 		DeletesAfterAnyError:     r.engine().DeletesAfterAnyError(),
 		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
 		Search: func() (found verdict.Search) {
-			if a.origin == fromAuthentication && (isFirst || r.state.key == "") {
+			if a.origin == admission.FromAuthentication && (isFirst || r.state.key == "") {
 				return r.searchForRefusedCaller()
 			}
 			found, table = r.searchCommit()

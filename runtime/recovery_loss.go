@@ -12,6 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
@@ -59,7 +60,7 @@ func (r *ruleRecovery) collectEvidence(k *keyedRequest) string {
 	if !r.state.position.CanSend {
 		return ""
 	}
-	if r.rule.Effect != iceberg.Commit && !r.isSafeToRepeat() && r.screening.mayReadFirst() {
+	if r.rule.Effect != iceberg.Commit && !r.isSafeToRepeat() && r.mayLoadFirst() {
 		path, _ := r.objectPaths()
 		r.before = r.subrequests().Get(path)
 	}
@@ -109,7 +110,7 @@ func propertiesOf(namespace httpmsg.Object) (properties map[string]string) {
 
 // verify reads at once, because other requests may hide the change before the retry arrives.
 func (r *ruleRecovery) verify(ctx context.Context, k *keyedRequest, a *attempt) (sent, stored *attempt, isUnobserved bool) {
-	if a.origin == fromAuthentication && k.isKeyFresh() { // the handler has not run
+	if a.origin == admission.FromAuthentication && k.isKeyFresh() { // the handler has not run
 		return a, a, false
 	}
 	if a.reportsSuccess() || !r.state.position.CanSend || r.isHarmless() {

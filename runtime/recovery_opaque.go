@@ -76,7 +76,7 @@ func (o opaqueRecovery) checkReplayAfter(loaded subrequest.Response, k *keyedReq
 	facts.ReadsObject = readsObject
 	facts.ListsNamespaces = o.listsNamespaces
 	if !o.isEarlierCode() && !o.state.op.needsPrincipal() {
-		facts.HandlerMayAuthenticate = len(o.caller.credentials()) > 0 && !o.subrequests().KnowsPrincipal(found)
+		facts.HandlerMayAuthenticate = len(o.caller.Credentials()) > 0 && !o.subrequests().KnowsPrincipal(found)
 	}
 	return replayCheck{Verdict: verdict.OnReplay(facts), read: found}
 }

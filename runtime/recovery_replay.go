@@ -113,7 +113,7 @@ func (r *ruleRecovery) mayHaveRightsOutside() bool {
 	p := r.state.position
 	hasEnteredAtRouter := p.Entry != nil && p.Entry.Server != nil && entry.HTTPServerOf(r.r) != nil
 	hasSkipped := p.Inner != nil || hasEnteredAtRouter
-	return hasSkipped && len(r.caller.credentials()) > 0
+	return hasSkipped && len(r.caller.Credentials()) > 0
 }
 
 // isAuthorized reports whether Config.Authorize replaces the read before a replay.
@@ -141,7 +141,7 @@ func (r reader) replayFacts(k *keyedRequest, o *store.Outcome, note outcome.Note
 		IsDelete:          r.r.Method == http.MethodDelete,
 		IsAuthorized:      r.isAuthorized(),
 		Caller:            r.callerOf(k, note, found),
-		LacksRequiredAuth: r.caller.lacksRequiredAuth() && !note.WasAnonymous,
+		LacksRequiredAuth: r.caller.LacksRequiredAuth() && !note.WasAnonymous,
 		Read:              found.Result,
 		ReadStatus:        found.Status,
 	}
@@ -166,7 +166,7 @@ func (r reader) callerOf(k *keyedRequest, note outcome.Note, found subrequest.Re
 		return verdict.FirstCaller
 	case note.Principal != "" && found.Principal != "":
 		return verdict.OtherPrincipal
-	case len(r.caller.credentials()) == 0, r.caller.lacksRequiredAuth():
+	case len(r.caller.Credentials()) == 0, r.caller.LacksRequiredAuth():
 		return verdict.NoCredentials
 	}
 	return verdict.OtherCredentials
@@ -182,5 +182,5 @@ func (r reader) isFirstCaller(k *keyedRequest, note outcome.Note, found subreque
 	if note.Credentials == "" { // also if an earlier release has written the record
 		return Principal(r.r.Context()) != "" || !r.subrequests().MayBeRefused(found)
 	}
-	return note.Credentials == k.digest(r.caller.credentials()...)
+	return note.Credentials == k.digest(r.caller.Credentials()...)
 }

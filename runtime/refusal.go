@@ -94,9 +94,6 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, 
 	return binding.HasSamePath(record.Binding, r, op.ID) && !wasRefused, nil
 }
 
-// maxAnonymousBody is the size of the largest body of a refused request that the guard recognises as a repetition.
-const maxAnonymousBody = 1 << 20
-
 // copyChallenge tells a caller whose read was denied how to authenticate.
 func (x *exchange) copyChallenge(found subrequest.Response) {
 	if challenge := found.Header["Www-Authenticate"]; challenge != nil && found.Result == verdict.ReadDenied {

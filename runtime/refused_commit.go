@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
@@ -74,8 +75,8 @@ func (x *exchange) checkRefusal(refusal error) (isSuccess bool, err error) {
 	}
 
 	if x.g.store != nil && hasKey && !isInTransaction(x.r.Context()) {
-		held, _ := takePermit(x.r.Context(), x.g.callers.refusedLock) // if the client has left, the store is not read
-		defer held.releaseAfterPause()
+		release := x.g.callers.AwaitRefusedPermit(x.r.Context()) // if the client has left, the store is not read
+		defer release()
 	}
 	return false, x.g.refuse(x.r, x.state.op, refusal)
 }
@@ -102,8 +103,8 @@ func (x *exchange) earlierAttempts(waits bool) commitHistory {
 	}
 	var hash maphash.Hash
 	hash.SetSeed(commitSeed)
-	body := &limitedCopy{free: maxUnscreened}
-	_, _ = io.Copy(io.MultiWriter(&hash, body), io.LimitReader(x.r.Body, maxAnonymousBody)) // a part of the body has another ID
+	body := &limitedCopy{free: admission.MaxSmallRequest}
+	_, _ = io.Copy(io.MultiWriter(&hash, body), io.LimitReader(x.r.Body, admission.MaxAnonymousBody)) // a part of the body has another ID
 	id := x.commitIDOfHash(hash.Sum64())
 	if waits {
 		x.g.awaitOtherAttempts(x.entryRequest().Context(), id)

@@ -22,7 +22,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	x.state.setResponse(responseState{})
 
 	start := time.Now()
-	err := x.screening.callWatched(h, a, x.requestWithContext(ctx))
+	err := x.callWatched(h, a, x.requestWithContext(ctx))
 	a.endRun(ctx, x.state.response)
 	if err != nil {
 		x.fail(ctx, a, err)
@@ -46,7 +46,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if x.isSuccessStatus(a.status) {
 		a.markSucceeded()
 	}
-	x.screening.checkResponse(ctx, a)
+	x.checkOrigin(ctx, a)
 	a.normalizeHeader()
 	return a
 }

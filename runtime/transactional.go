@@ -8,6 +8,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/internal/rollback"
+	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -157,9 +158,9 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 		outcome = nil
 	}
 	// Within the transaction, no read could test whether this 404 has refused the caller.
-	if a.origin == fromAuthentication && a.status == http.StatusNotFound && !k.screening.isRefusalOfCaller(ctx, a, false) {
+	if a.origin == admission.FromAuthentication && a.status == http.StatusNotFound && !k.admission(ctx).IsRefusalOfCaller(a.forAdmission(), false) {
 		event = EventExecuted
-		a.markForeign(perhapsFromMiddleware)
+		a.markForeign(admission.PerhapsFromMiddleware)
 		k.storeRefusal(a)
 	}
 	k.key.Share(outcome)

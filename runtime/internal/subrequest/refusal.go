@@ -38,7 +38,7 @@ func (s *Sender) afterUselessRefusal(earlier, next Response, mark *entry.Subrequ
 	switch {
 	case s.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request
 		if !s.Stage.IsFinishing() { // otherwise the order of the middlewares is not the cause
-			s.Server.WarnOfCost()
+			s.WarnOfCost()
 		}
 		if earlier.Status == 0 && next.Result == verdict.ReadFailed {
 			return next, true
@@ -97,4 +97,14 @@ func (s *Sender) isOnlySubrequestUnauthenticated(found Response, mark *entry.Sub
 	}
 	hasPassedAuthentication := identity.Principal(s.HTTP.Context()) != "" || len(identity.Credentials(s.HTTP)) == 0
 	return hasPassedAuthentication && !mark.HasReachedGuard.Load() && !s.Position.IsBeforeAuthentication()
+}
+
+// WarnOfCost logs once that the guard's reads pass a middleware that counts them.
+func (s *Sender) WarnOfCost() {
+	if !s.Server.hasWarnedOfCost.Swap(true) {
+		s.Server.Logger.Warn("the guard's reads pass your rate limit or authentication, and use up the quota or the token of a client; " +
+			"move the guard behind them: call echov4.Protect(e, guard) after e.Use, or put " +
+			"runtime.Middleware(guard, runtime.IcebergOperations())(router) directly around the router; " +
+			"a middleware can also recognise the reads with runtime.IsGuardRequest (logged once)")
+	}
 }

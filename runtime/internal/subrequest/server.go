@@ -60,16 +60,6 @@ func (s *Server) EndsHere(w http.ResponseWriter, r *http.Request) bool {
 	return read.EndsAtGuard
 }
 
-// WarnOfCost logs once that the guard's reads pass a middleware that counts them.
-func (s *Server) WarnOfCost() {
-	if !s.hasWarnedOfCost.Swap(true) {
-		s.Logger.Warn("the guard's reads pass your rate limit or authentication, and use up the quota or the token of a client; " +
-			"move the guard behind them: call echov4.Protect(e, guard) after e.Use, or put " +
-			"runtime.Middleware(guard, runtime.IcebergOperations())(router) directly around the router; " +
-			"a middleware can also recognise the reads with runtime.IsGuardRequest (logged once)")
-	}
-}
-
 // noteBlocked records the time of a blocked read, and warns of the first one.
 func (s *Server) noteBlocked() {
 	now := time.Now()

@@ -1,10 +1,51 @@
-package runtime
+package admission
 
 import (
 	"context"
+	"io"
 	"sync"
 	"time"
 )
+
+// AwaitPermit waits until the request may use the store. It returns false if the client has left.
+func (c *Caller) AwaitPermit() (ok bool) {
+	ctx := c.Request.Context()
+	switch {
+	case !isWithin(&c.Recent.lastRefusal, permitsNeededFor), c.IsAccepted():
+		c.permit = nil
+		return true
+	case c.isRefused():
+		c.permit, ok = takePermit(ctx, c.Recent.refusedLock, c.Recent.unknownLock)
+	default:
+		c.permit, ok = takePermit(ctx, c.Recent.unknownLock)
+	}
+	return ok
+}
+
+// ReleasePermit lets the next caller begin. If the server has refused this caller, the next one must wait for a pause first.
+func (c *Caller) ReleasePermit() {
+	if c.permit != nil && c.isRefused() {
+		c.permit.releaseAfterPause()
+	} else {
+		c.permit.release()
+	}
+}
+
+// EnterHandler shortens the permit, because the authentication and the handler may be slow. It returns the body for
+// the handler. The first read of that body ends the permit.
+func (c *Caller) EnterHandler(body io.Reader) *Body {
+	c.permit.endAfter(maxPermitInHandler)
+	return &Body{Reader: body, permit: c.permit}
+}
+
+// LeaveHandler gives the permit its usual time again.
+func (c *Caller) LeaveHandler() { c.permit.endAfter(maxPermitTime) }
+
+// AwaitRefusedPermit waits until a request that the server has just refused may use the store, or until ctx ends.
+func (c *Callers) AwaitRefusedPermit(ctx context.Context) (release func()) {
+	held, _ := takePermit(ctx, c.refusedLock)
+	return held.releaseAfterPause
+}
 
 // permit lets a request use the store before the server has accepted its caller. Other such requests wait
 // until the permit ends. A request that need not wait has a nil permit, whose methods do nothing.

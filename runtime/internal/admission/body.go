@@ -1,0 +1,69 @@
+package admission
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"sync/atomic"
+
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+)
+
+// MaxSmallRequest is the size of the largest request that the guard hashes before the server has accepted its caller.
+const MaxSmallRequest = 16 << 10
+
+// MaxAnonymousBody is the size of the largest body of a refused request that the guard recognises as a repetition.
+const MaxAnonymousBody = 1 << 20
+
+// IsLarge reports whether a request may be larger than the guard takes from anybody. It reads the start of a body of unknown size,
+// and gives the request a body that begins with these bytes again.
+func (c *Caller) IsLarge() bool {
+	r := c.Request
+	free := int64(MaxSmallRequest - len(r.URL.Path) - len(r.URL.RawQuery))
+	if isWithin(&c.Recent.lastUsedToken, callerMemory) { // a check would use up the token of each attempt
+		free += MaxAnonymousBody
+	}
+	switch {
+	case free < 0, r.ContentLength != 0 && httpmsg.ContentCoding(r.Header) != "":
+		return true
+	case r.ContentLength >= 0 || r.Body == nil:
+		return r.ContentLength > free
+	}
+	start, err := io.ReadAll(io.LimitReader(r.Body, free+1))
+	rest := io.Reader(r.Body)
+	if err != nil {
+		rest = failingReader{err}
+	}
+	r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(start), rest))
+	return err != nil || int64(len(start)) > free
+}
+
+// Body records whether the server has started to read a request body.
+type Body struct {
+	io.Reader
+	wasRead atomic.Bool
+	permit  *permit
+}
+
+// WithheldBody returns a body whose Read fails.
+func WithheldBody() *Body { return &Body{Reader: failingReader{errBodyWithheld}} }
+
+// WasRead reports whether the server has called Read.
+func (b *Body) WasRead() bool { return b.wasRead.Load() }
+
+// Read implements io.Reader.
+func (b *Body) Read(p []byte) (int, error) {
+	if !b.wasRead.Swap(true) {
+		b.permit.release()
+	}
+	return b.Reader.Read(p)
+}
+
+// Close implements io.Closer.
+func (*Body) Close() error { return nil }
+
+var errBodyWithheld = errors.New("the guard checks the caller before it passes on a large body, and then sends this request again")
+
+type failingReader struct{ err error }
+
+func (r failingReader) Read([]byte) (int, error) { return 0, r.err }

@@ -1,0 +1,117 @@
+package admission
+
+import (
+	"hash/maphash"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
+)
+
+// Caller describes the sender of one request, and connects it to the guard's memory of recent callers.
+// It computes its credentials at their first use, because most requests do not need them.
+type Caller struct {
+	Recent *Callers
+	// Schemes has the fields of the spec's security schemes. RequiresAuth is true if the spec allows no request without them.
+	Schemes      []httpmsg.Field
+	RequiresAuth bool
+	// Request is the request at the guard, and Entered is the same request as it has entered the server.
+	Request, Entered *http.Request
+
+	permit *permit // set while a caller who is not accepted uses the store
+
+	sentCredentials []string
+	hash            callerID
+	hasCredentials  bool
+	hasHash         bool
+}
+
+// Credentials returns the credentials that the request had when it entered the server.
+func (c *Caller) Credentials() []string {
+	if c.hasCredentials {
+		return c.sentCredentials
+	}
+	credentials := identity.Credentials(c.Entered)
+	for _, declared := range c.declaredCredentials() {
+		if !slices.Contains(credentials, declared) {
+			credentials = append(credentials, declared)
+		}
+	}
+	c.sentCredentials = credentials
+	c.hasCredentials = true
+	return credentials
+}
+
+// declaredCredentials returns the values for the security schemes of the spec.
+func (c *Caller) declaredCredentials() (credentials []string) {
+	for _, field := range c.Schemes {
+		if value := strings.Join(field.Values(c.Entered), "\n"); value != "" {
+			credentials = append(credentials, strings.ToLower(field.Name)+"\n"+value)
+		}
+	}
+	return credentials
+}
+
+// LacksRequiredAuth reports whether the spec requires authentication, and the request shows none.
+func (c *Caller) LacksRequiredAuth() bool {
+	r := c.Request
+	if !c.RequiresAuth || identity.Principal(r.Context()) != "" {
+		return false
+	}
+	hasCertificate := r.TLS != nil && len(r.TLS.PeerCertificates) > 0
+	return !hasCertificate && c.declaredCredentials() == nil
+}
+
+// id returns the hash under which the guard remembers this caller.
+func (c *Caller) id() callerID {
+	if c.hasHash {
+		return c.hash
+	}
+	for _, credential := range c.Credentials() {
+		pair := [2]uint64{uint64(c.hash), maphash.String(callerSeed, credential)}
+		c.hash = callerID(maphash.Comparable(callerSeed, pair)) | 1 // zero means no credentials
+	}
+	if proof := c.Entered.Header.Get("Dpop"); proof != "" { // the token is valid only with its proof
+		c.hash ^= callerID(maphash.String(callerSeed, proof))
+	}
+	c.hasHash = true
+	return c.hash
+}
+
+// IsAccepted reports whether the server's authentication has recently accepted the credentials of the request.
+func (c *Caller) IsAccepted() bool {
+	if identity.Principal(c.Request.Context()) != "" {
+		return true
+	}
+	return c.Recent.accepted.has(c.id()) && !c.isRefused()
+}
+
+// isRefused reports whether the server has recently refused the credentials of the request.
+func (c *Caller) isRefused() bool { return c.Recent.refused.has(c.id()) }
+
+// NoteAccepted records that the server has accepted the credentials of the request.
+func (c *Caller) NoteAccepted() {
+	c.Recent.accepted.add(c.id())
+	if c.id() != 0 { // all callers without credentials share the ID 0, so one success must not clear the others
+		c.Recent.refused.remove(c.id())
+	}
+}
+
+// NoteRefused records that the server has refused the credentials of the request.
+func (c *Caller) NoteRefused() {
+	c.Recent.refused.add(c.id())
+	setNow(&c.Recent.lastRefusal)
+}
+
+// NoteThrottled records that a read of the guard has used up the quota of this caller.
+func (c *Caller) NoteThrottled() { c.Recent.throttled.add(c.id()) }
+
+// NoteUsedToken records that a read of the guard has used up a token. The server then treats the tokens of all callers so.
+func (c *Caller) NoteUsedToken() { setNow(&c.Recent.lastUsedToken) }
+
+// HasCostlySubrequests reports whether a read has recently used up a token, or the quota of this caller.
+func (c *Caller) HasCostlySubrequests() bool {
+	return isWithin(&c.Recent.lastUsedToken, callerMemory) || c.Recent.throttled.has(c.id())
+}
