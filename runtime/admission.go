@@ -59,7 +59,7 @@ func (x *exchange) admission(ctx context.Context) admission.Request {
 		Caller:                   &x.caller,
 		Prober:                   x.subrequests(),
 		MayPrecedeAuthentication: x.mayPrecedeAuthentication(),
-		NeedsBody:                x.recovery.traits().needsRequestBody,
+		NeedsBody:                x.traits.NeedsRequestBody,
 		IsUnchecked:              x.withheldLimit > 0,
 		IsInTransaction:          isInTransaction(ctx),
 		IsTakenOver:              x.state.takenOver,

@@ -28,7 +28,7 @@ func IsFinal(status int) bool {
 // isSuccessStatus reports whether a status means that the handler has applied the request. A wrapped
 // server also redirects requests before their handler, for example to remove a slash.
 func (x *exchange) isSuccessStatus(status int) bool {
-	if !httpmsg.IsRedirect(status) || x.recovery.traits().hasPlainSuccess {
+	if !httpmsg.IsRedirect(status) || x.traits.HasPlainSuccess {
 		return httpmsg.IsSuccess(status)
 	}
 	s := x.state
@@ -49,7 +49,7 @@ func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 		return timeoutError()
 	case x.state.op.StateUnknown && (httpmsg.IsTimeout(status) || isLateRefusal): // the client would delete the commit's files
 		return timeoutError()
-	case status == 0 && x.state.position.IsProtected && x.recovery.traits().needsBody:
+	case status == 0 && x.state.position.IsProtected && x.traits.NeedsBody:
 		return stateUnknownError("no-response", verdict.MessageNoResponse, nil)
 	}
 	return nil
@@ -67,7 +67,7 @@ func isOverdue(ctx context.Context) bool {
 // mayBeSilence reports whether a status without a body counts as no response. Gin and Fiber send 200 for a
 // handler that has not responded.
 func (x *exchange) mayBeSilence(status int) bool {
-	return status == http.StatusOK && x.state.position.WrapsServer() && x.recovery.traits().hasPlainSuccess
+	return status == http.StatusOK && x.state.position.WrapsServer() && x.traits.HasPlainSuccess
 }
 
 func timeoutError() error {

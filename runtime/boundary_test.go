@@ -13,12 +13,16 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// parseSources parses the files that match a pattern, without the tests.
-func parseSources(t *testing.T, pattern string) (*token.FileSet, []*ast.File) {
+// parseSources parses the files that match some patterns, without the tests.
+func parseSources(t *testing.T, patterns ...string) (*token.FileSet, []*ast.File) {
 	t.Helper()
-	names, err := filepath.Glob(pattern)
-	if err != nil || len(names) == 0 {
-		t.Fatalf("no file matches %s: %v", pattern, err)
+	var names []string
+	for _, pattern := range patterns {
+		matches, err := filepath.Glob(pattern)
+		if err != nil || len(matches) == 0 {
+			t.Fatalf("no file matches %s: %v", pattern, err)
+		}
+		names = append(names, matches...)
 	}
 	set := token.NewFileSet()
 	var files []*ast.File
@@ -40,7 +44,7 @@ func importsOf(file *ast.File) (paths []string) {
 	return paths
 }
 
-// An operation's ID or an engine's name in a string would avoid the imports that the other tests check.
+// An operation's ID or an engine's name in a string would bring knowledge of Iceberg past the boundaries of the packages.
 func TestOnlyTheTableNamesOperationsAndEngines(t *testing.T) {
 	t.Parallel()
 	names := []string{"User-Agent", "X-Client-Version"}
@@ -49,7 +53,7 @@ func TestOnlyTheTableNamesOperationsAndEngines(t *testing.T) {
 			names = append(names, op.ID)
 		}
 	}
-	set, files := parseSources(t, "*.go")
+	set, files := parseSources(t, "*.go", "internal/*/*.go")
 	for _, file := range files {
 		ast.Inspect(file, func(node ast.Node) bool {
 			var text string

@@ -10,12 +10,12 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
-// exchange is one pass of a request through the inner layer. Only this file changes its fields. The
-// fields of its parts are changed only by the methods of each part.
+// exchange is one pass of a request through the inner layer. The internal packages get values from it, and never the exchange itself.
 type exchange struct {
 	g          *Guard
 	w          *responseWriter
@@ -23,24 +23,24 @@ type exchange struct {
 	state      *requestState
 	entryPoint *entry.Point // shared with the outer layer; nil if the request has none
 	startedAt  time.Time
+	traits     recovery.Traits
 
 	handler    Handler
-	handlerErr error // the error or panic of the handler; see judgement.passResponseOn
-	recovery   recovery
+	handlerErr error // the error or panic of the handler; see pendingAttempt.passResponseOn
 
+	keyed  *keyedRequest     // nil without a key
+	commit recovery.CommitID // set for a commit without a key
+
+	caller admission.Caller
 	// withheldLimit is the original value of requestState.maxBody if admitUnchecked has ever lowered it, and otherwise zero.
 	withheldLimit int64
-	// commit is set while a commit without a key runs.
-	commit commitID
+	sender        subrequest.Sender  // see the method subrequests
+	recoveryState *recovery.Recovery // see the method recovery
 
-	// These are the parts.
-	keyed          *keyedRequest // nil without a key
-	caller         admission.Caller
-	sender         subrequest.Sender // to send a subrequest, use the method subrequests
-	keyForNextPass *reservation.Kept
 	progress       progress
+	pending        *pendingAttempt   // nil until an attempt waits for the middlewares
+	keyForNextPass *reservation.Kept // see nextPass
 	lastEvent      lastEvent
-	pending        *pendingAttempt // nil until an attempt waits for the middlewares
 }
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
@@ -114,8 +114,8 @@ func (x *exchange) serve() (err error) {
 	if reached, ok := x.r.Context().Value(reachedGuardKey{}).(*atomic.Bool); ok {
 		reached.Store(true)
 	}
-	state.setPosition(g.locate(x.r, x.entryPoint, state, state.hasRule()))
-	x.recovery = newRecovery(x)
+	state.setPosition(g.locate(x.r, x.entryPoint, state, state.rule() != nil))
+	x.traits = recovery.TraitsOf(x.r, state.rule(), op.Status, state.position.Entry != nil)
 	g.warnOfPosition(x.r, state)
 
 	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header}, x.r.Header, op)

@@ -12,6 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
@@ -37,8 +38,9 @@ type Guard struct {
 	usingTransaction  sync.Map    // the operations that have used their transaction; see mayBypassTransaction
 	separators        separators.Table
 	callers           *admission.Callers
-	arrivals          counter[string] // the commits, by key
-	commits           recentCommits
+	arrivals          recovery.Arrivals
+	commits           recovery.RecentCommits
+	recoverySettings  recovery.Settings
 	waiting           atomic.Int64
 
 	work        *workGroup
@@ -74,6 +76,8 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		g.exclusive, _ = s.(store.Exclusive)
 	}
 	g.keys = reservation.Keys{Store: g.store, Lease: cfg.Lease, Lifetime: cfg.Lifetime, Background: g.work}
+	g.commits.MaxWait = cfg.ExecutionTimeout
+	g.recoverySettings = g.newRecoverySettings()
 	g.subrequests = subrequest.Server{
 		Logger:          cfg.Logger,
 		Work:            g.work,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
 )
 
 // Handler serves an operation. If it returns an error, the guard sends the error in Iceberg's
@@ -127,6 +128,20 @@ func Summarize(ctx context.Context, summary []byte) {
 		state.response.summary = summary
 		state.response.summarized = true
 	}
+}
+
+// MetadataForSummary returns the part of a table's or view's metadata that a summary may contain; see [Summarize].
+// With it, Config.Replay can build the response after the metadata file at location was deleted.
+//
+// It follows the rule for the responses that the guard stores itself. The result has no secrets, and isWhole is false
+// if it lacks one. The result is nil if the request has no key, or if the metadata has more than 32 KiB (256 KiB for
+// a creation). A staged table has no location and cannot be loaded, so these limits do not apply to it.
+func MetadataForSummary(ctx context.Context, location string, metadata []byte) (stored []byte, isWhole bool) {
+	state := requestStateOf(ctx)
+	if state == nil || state.key == "" {
+		return nil, false
+	}
+	return recovery.MetadataToStore(state.rule(), state.responses, location, metadata)
 }
 
 // ReadBody returns the request body. Only a Handler may call it. Generated code calls it. The error is a

@@ -36,8 +36,13 @@ func newEndpoint(op *Operation) endpoint {
 	return endpoint{op, &standard, op.routeWithoutNames(), policyOf(op)}
 }
 
-// hasRule reports whether the guard knows the load of the operation's object. It may not know the effect.
-func (e endpoint) hasRule() bool { return e.standard.HasLoad() }
+// rule returns nil unless the guard knows the load of the operation's object. It may not know the effect.
+func (e endpoint) rule() *iceberg.Rule {
+	if !e.standard.HasLoad() {
+		return nil
+	}
+	return &e.standard.Rule
+}
 
 // escapedPath returns the encoded path of a request, in which "+" means a space; see iceberg.EscapedPath.
 func escapedPath(r *http.Request) string { return iceberg.EscapedPath(r) }

@@ -10,6 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/store"
 )
@@ -27,41 +28,23 @@ import (
 type keyedRequest struct {
 	*exchange
 	key reservation.Key
-	// binding identifies this request. The key's claim has the binding of a lost attempt instead, to take its key over.
-	binding  store.Binding
-	preImage string
-	waited   bool
-	earlier  earlierAttempt
-	// otherLeaseEnd is the end of the lease of another attempt, as the store has last returned it. It may be zero.
-	otherLeaseEnd time.Time
-	// wasUnobserved is true if no read right after the lost attempt has shown that it changed nothing.
-	// Other requests may have undone its change since, so an unchanged catalog is no proof.
-	wasUnobserved bool
-	// isUnobserved is the same for this attempt.
-	isUnobserved bool
-	// hasFalseEvidence is true if the record describes the state before this attempt as that before the first.
-	hasFalseEvidence bool
-	mayRunFor        time.Duration // see attempt.mayRunFor
+	// binding identifies this request. To take the key over, its claim gets the binding of the lost attempt instead.
+	binding store.Binding
+	history recovery.History
 
-	evidenceTime time.Duration // how long collectEvidence has taken
-	handlerStart time.Time     // set in two-phase mode
+	waited bool
+	// hasMetOtherAttempt is true if the store has returned the reservation of another attempt. otherLeaseEnd is the end of its lease.
+	hasMetOtherAttempt bool
+	otherLeaseEnd      time.Time
+
+	// These fields belong to two-phase mode.
+	preImageTime time.Duration // how long Recovery.TakePreImage has taken
+	handlerStart time.Time
+	mayRunFor    time.Duration // see attempt.mayRunFor
+
 	// transactionEvent is the event of an ended transaction, until settleTransaction reports it.
 	transactionEvent Event
 }
-
-// earlierAttempt says what a request has seen of another attempt with its key. It only moves forward.
-type earlierAttempt int
-
-const (
-	noEarlierAttempt earlierAttempt = iota
-	earlierAttemptHeldKey
-	earlierAttemptLost // its lease has expired
-)
-
-func (k *keyedRequest) wasLost() bool { return k.earlier == earlierAttemptLost }
-
-// setEvidence replaces the evidence that the next reservation keeps.
-func (k *keyedRequest) setEvidence(text string) { k.preImage = text }
 
 // serveKeyed authorizes a request with an idempotency key and applies it once.
 func (k *keyedRequest) serveKeyed() error {
@@ -78,7 +61,7 @@ func (k *keyedRequest) serveKeyed() error {
 	}
 	k.setRequest(authorized)
 
-	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.recovery.traits().acceptsAnyUUID
+	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.traits.AcceptsAnyUUID
 	key, err := recordKey(k.r, state.op, state.sentKeys, anyVersion)
 	if err != nil {
 		k.observe(EventInvalidKey)
@@ -93,9 +76,10 @@ func (k *keyedRequest) serveKeyed() error {
 	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: g.cfg.Lifetime + g.cfg.Grace, NoTakeover: true}
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
 	k.key.Claim.Retry = k.keyAge() > retryAge
+	k.history = recovery.History{Key: key, PredatesGuard: k.keyPredatesGuard()}
 
 	// The key of DuckDB's commit is the proxy's, which can send a repetition without it.
-	if t := k.recovery.traits(); t.isCheckedCommit && t.deletesAfterAnyError {
+	if k.traits.IsCheckedCommit && k.traits.DeletesAfterAnyError {
 		defer k.progress.finally(k.startKeyedCommit())
 	}
 	return k.runOrAwaitDuplicate()
@@ -128,10 +112,10 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 	if done, err := k.checkStaleKey(); done {
 		return err
 	}
-	if k.g.transactional == nil && !k.keyPredatesGuard() {
+	if k.g.transactional == nil && !k.history.PredatesGuard {
 		start := time.Now()
-		k.preImage = k.recovery.collectEvidence(k)
-		k.evidenceTime = time.Since(start)
+		k.recovery().TakePreImage(&k.history, k.mayLoadFirst())
+		k.preImageTime = time.Since(start)
 	}
 	return k.runOrAwaitOtherNode()
 }
@@ -149,14 +133,14 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 		}
 
 		k.key.Claim.Retry = true
-		k.earlier = max(k.earlier, earlierAttemptHeldKey)
-		if holder.LeaseExpired && !k.wasLost() {
+		k.hasMetOtherAttempt = true
+		if holder.LeaseExpired && !k.history.WasLost {
 			// The record may have another version of the hash, and stores compare only hashes.
 			k.key.Claim.Binding = holder.Binding
 			k.key.Claim.NoTakeover = false
-			k.earlier = earlierAttemptLost
+			k.history.WasLost = true
 			if k.g.transactional == nil {
-				k.adoptEvidence(holder)
+				k.history.Adopt(holder, k.key.Claim.Lease)
 			}
 			continue
 		}
@@ -236,7 +220,7 @@ func (k *keyedRequest) keyReusedError() error {
 // the files of the commit.
 func (k *keyedRequest) inProgressError() error {
 	k.observe(EventInProgress)
-	client := k.recovery.traits()
+	client := k.traits
 	status := k.inProgressStatus(client)
 	e := Errorf(status, TypeInProgress, "The first request with this %s is still in progress", k.state.op.KeyHeader)
 
@@ -244,7 +228,7 @@ func (k *keyedRequest) inProgressError() error {
 	// depends on the client's clock, so it may be wrong.
 	remaining := k.g.cfg.Lifetime - max(k.keyAge(), 0) - time.Second
 	pause := k.g.cfg.WaitTimeout
-	if client.hasFewRetries {
+	if client.HasFewRetries {
 		// The retries must outlast a slow handler, or the lease of a node that has crashed.
 		pause = max(pause, min(k.keyAge(), k.key.Claim.Lease/2))
 	}
@@ -252,12 +236,12 @@ func (k *keyedRequest) inProgressError() error {
 	return withReason("in-progress", e)
 }
 
-func (k *keyedRequest) inProgressStatus(client traits) int {
+func (k *keyedRequest) inProgressStatus(client recovery.Traits) int {
 	switch k.g.cfg.InProgressStatus {
 	case InProgress503:
 		return http.StatusServiceUnavailable
 	case InProgressAuto:
-		if k.state.op.StateUnknown || client.takesConflictAsFinal {
+		if k.state.op.StateUnknown || client.TakesConflictAsFinal {
 			return http.StatusServiceUnavailable
 		}
 	}
@@ -277,7 +261,7 @@ func (k *keyedRequest) handleStoreError(err error) error {
 		return unavailableError("store-full", "The store of idempotency records is full; this attempt was not executed", err)
 	}
 	k.observe(EventStoreError)
-	if k.g.cfg.OnStoreError != StoreErrorBypass || k.earlier != noEarlierAttempt {
+	if k.g.cfg.OnStoreError != StoreErrorBypass || k.hasMetOtherAttempt {
 		return unavailableError("store-unavailable",
 			"The store of idempotency records does not respond; this attempt was not executed", err)
 	}

@@ -6,6 +6,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
 // serveWithoutKey authorizes a request that has no idempotency key, and runs it.
@@ -35,7 +37,7 @@ func (x *exchange) runWithoutKey() error {
 		return waitedTooLongError()
 	}
 	ctx := x.r.Context()
-	isCorrected := x.recovery.traits().isCorrectedWithoutKey
+	isCorrected := x.traits.IsCorrectedWithoutKey
 	if !isCorrected && !x.isGuardedMutation() {
 		if x.state.body != nil { // Config.Authorize has read it
 			x.setRequest(x.requestWithContext(ctx))
@@ -59,7 +61,7 @@ func (x *exchange) runWithoutKey() error {
 	if !isCorrected && !x.needsTransaction(ctx) {
 		return x.runUnbuffered(x.withRequestDeadline(ctx))
 	}
-	if x.recovery.traits().isCheckedCommit {
+	if x.traits.IsCheckedCommit {
 		return x.runKeylessCommit(ctx)
 	}
 	return x.settleAndSend(ctx, x.runBuffered(ctx), asItIs)
@@ -163,30 +165,13 @@ func isInTransaction(ctx context.Context) bool { return ctx.Value(transactionKey
 // withRepeatableBody lets a handler read a body of any size as a stream. It can still run again
 // after a rollback, unless it has read more than limit bytes.
 func withRepeatableBody(h Handler, body io.Reader, limit int64) Handler {
-	read := &limitedCopy{free: limit}
+	read := &httpmsg.LimitedCopy{Free: limit}
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if read.free < 0 {
+		if read.Free < 0 {
 			return unavailableError("body-not-repeatable",
 				"The transaction was rolled back, and the request body is too large to be read again", nil)
 		}
-		r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(read.data), io.TeeReader(body, read)))
+		r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(read.Data), io.TeeReader(body, read)))
 		return h(w, r)
 	}
-}
-
-// limitedCopy keeps the bytes that are written to it. If they do not fit, free is negative.
-type limitedCopy struct {
-	data []byte
-	free int64
-}
-
-// Write implements io.Writer.
-func (c *limitedCopy) Write(p []byte) (int, error) {
-	c.free -= int64(len(p))
-	if c.free < 0 {
-		c.data = nil
-	} else {
-		c.data = append(c.data, p...)
-	}
-	return len(p), nil
 }

@@ -30,11 +30,11 @@ func (x *exchange) checkLargeRequest() (done bool, err error) {
 	case found.Result == verdict.ReadFound:
 		x.caller.NoteAccepted()
 		return false, nil
-	case x.recovery.traits().needsRequestBody:
+	case x.traits.NeedsRequestBody:
 		return x.tryWithoutBody(found)
 	case found.RefusesCaller():
 		return true, x.denyLargeRequest(found)
-	case x.recovery.traits().hasPlainSuccess && x.r.ContentLength != 0: // Iceberg's operation has no body
+	case x.traits.HasPlainSuccess && x.r.ContentLength != 0: // Iceberg's operation has no body
 		x.state.setMaxBody(min(x.state.maxBody, admission.MaxSmallRequest))
 	}
 	return false, nil

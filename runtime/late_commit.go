@@ -1,6 +1,7 @@
 package runtime
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"time"
@@ -17,6 +18,14 @@ import (
 // for which Iceberg's Java client pauses before it retries after an error response.
 const lateAfter = 750 * time.Millisecond
 
+// arrive records the arrival of a commit with a key, until leave is called.
+func (g *Guard) arrive(ctx context.Context, header http.Header, op *Operation) (_ context.Context, leave func()) {
+	if !op.StateUnknown {
+		return ctx, func() {}
+	}
+	return g.arrivals.Arrive(ctx, header.Get(op.KeyHeader))
+}
+
 // unlessAbandoned returns the handler for a request that has just reserved its key. If the client may have
 // given the request up, that handler only responds with 503.
 func (k *keyedRequest) unlessAbandoned() Handler {
@@ -28,7 +37,7 @@ func (k *keyedRequest) unlessAbandoned() Handler {
 
 // checkLateCommit returns nil if the request may run.
 func (k *keyedRequest) checkLateCommit() error {
-	commit, isCounted := k.g.arrivalOf(k.r.Context(), k.r.Header, k.state.op)
+	arrivedAt, isCounted := k.g.arrivals.TimeOf(k.r.Context(), k.r.Header.Get(k.state.op.KeyHeader))
 	if !isCounted {
 		return nil
 	}
@@ -37,7 +46,7 @@ func (k *keyedRequest) checkLateCommit() error {
 	}
 	// The guard loads a view before it is replaced, and that time would make each such request late. It need not count,
 	// because a view has no files that its client could delete. A commit to tables has no such load.
-	if time.Since(commit.at)-k.evidenceTime < lateAfter {
+	if time.Since(arrivedAt)-k.preImageTime < lateAfter {
 		return nil
 	}
 	if k.key.IsKept() || k.state.position.IsBeforeAuthentication() { // the authentication runs while the key is reserved
@@ -67,7 +76,7 @@ func (k *keyedRequest) recheckRight() error {
 		return nil
 	}
 
-	found := k.recovery.recheck()
+	found := k.recovery().Recheck()
 	if found.Status == http.StatusForbidden && k.g.cfg.Authorize != nil { // the caller lacks only the right to read
 		return nil
 	}

@@ -4,12 +4,9 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
-	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
-	"github.com/onceberg/onceberg/store"
 )
 
 // ReconcileResult tells whether a lost attempt was applied.
@@ -29,28 +26,9 @@ const (
 	ReconcileApplied
 )
 
-// unobservedMark starts store.Claim.Audit if the attempt is unobserved; see verdict.Evidence.
-const unobservedMark = "unobserved "
-
-// adoptEvidence takes over the evidence of a lost attempt. If its lease has run out, its node has crashed.
-func (k *keyedRequest) adoptEvidence(lost *store.Record) {
-	k.preImage = lost.Audit
-	hasEndedItsLease := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < k.key.Claim.Lease
-	k.wasUnobserved = !hasEndedItsLease || strings.HasPrefix(lost.Audit, unobservedMark)
-}
-
-// discardEvidence is for a takeover that the guard has not asked for, because the store ignores NoTakeover.
-// The store has then replaced the evidence of the lost attempt by that of this attempt, which proves nothing.
-func (k *keyedRequest) discardEvidence() {
-	k.preImage = ""
-	k.earlier = earlierAttemptLost
-	k.wasUnobserved = true
-	k.hasFalseEvidence = true
-}
-
 // resolveLostAttempt returns the response to a request whose earlier attempt was lost, or nil if the handler runs again.
 func (k *keyedRequest) resolveLostAttempt(ctx context.Context) *attempt {
-	found := k.recovery.findLostAttempt(ctx, k)
+	found := k.findLostAttempt(ctx)
 	switch v := k.decideRerun(ctx, found.Evidence); v.Action {
 	case verdict.Succeed:
 		return found.success.withReason(v.Rule)
@@ -62,9 +40,29 @@ func (k *keyedRequest) resolveLostAttempt(ctx context.Context) *attempt {
 	}
 }
 
+// finding is a recovery.Finding with a response that can be sent.
+type finding struct {
+	verdict.Evidence
+	success *attempt // for verdict.ResultShown
+}
+
+// findLostAttempt finds out whether an earlier attempt with the key was applied. It asks Config.Reconcile first, and then the recovery.
+func (k *keyedRequest) findLostAttempt(ctx context.Context) finding {
+	if k.g.cfg.Reconcile != nil && k.g.cfg.Authorize == nil {
+		if result, isAllowed := k.recovery().MayGetResult(); !isAllowed {
+			return finding{Evidence: k.recovery().Complete(&k.history, verdict.Evidence{Read: result})}
+		}
+	}
+	if found := k.reconcile(ctx); found.Trace != verdict.NoProof {
+		return finding{k.recovery().Complete(&k.history, found.Evidence), found.success}
+	}
+	found := k.recovery().FindLostAttempt(&k.history)
+	return finding{found.Evidence, k.durableSuccess(ctx, found.Success)}
+}
+
 // decideRerun decides whether a request runs again after a lost attempt.
 func (k *keyedRequest) decideRerun(ctx context.Context, evidence verdict.Evidence) verdict.Verdict {
-	facts := k.recovery.lossFacts(k)
+	facts := k.recovery().LossFacts(&k.history, k.g.cfg.isReadOnly(k.state.op))
 	facts.Evidence = evidence
 	if hook := k.g.cfg.RefuseRerun; hook != nil {
 		facts.RefuseRerun = func() bool { return hook(ctx, newRequest(k.r.WithContext(ctx), k.state)) }
@@ -76,7 +74,7 @@ func (k *keyedRequest) decideRerun(ctx context.Context, evidence verdict.Evidenc
 func (k *keyedRequest) checkRerun(ctx context.Context, a *attempt) (_ *attempt, onlyAttempt bool) {
 	var found finding
 	if httpmsg.IsClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
-		found = k.recovery.findLostAttempt(ctx, k)
+		found = k.findLostAttempt(ctx)
 	} else {
 		sent, stored := k.verify(ctx, a)
 		a = sent
@@ -148,33 +146,4 @@ func (k *keyedRequest) withUnknownOutcome(ctx context.Context, a *attempt) *atte
 	}
 	k.logUnsentError(a)
 	return k.failedAttempt(ctx, verdictError(v, a.failure()))
-}
-
-// whenDurable returns a success that a read has shown. A change is visible before it is replicated.
-func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
-	if x.g.durable != nil {
-		limited, cancel := x.detachedContext(reservation.StoreTimeout)
-		defer cancel()
-		if err := x.g.durable.AwaitDurable(limited); err != nil {
-			const message = "The request was applied, but the database has not confirmed it"
-			return x.failedAttempt(ctx, stateUnknownError("not-durable", message, err))
-		}
-	}
-	return success
-}
-
-// verify checks an attempt right after its end. It returns the response to send, and the attempt to store
-// for the retry.
-func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *attempt) {
-	k.mayRunFor = a.mayRunFor
-	sent, stored, k.isUnobserved = k.recovery.verify(ctx, k, a)
-	return sent, stored
-}
-
-func (k *keyedRequest) preImageForRetry() string {
-	isFirstUnobserved := k.isUnobserved && !k.wasUnobserved
-	if isFirstUnobserved || k.hasFalseEvidence {
-		return unobservedMark + k.preImage
-	}
-	return k.preImage
 }

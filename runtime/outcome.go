@@ -48,7 +48,7 @@ func (k *keyedRequest) bodyToStore(a *attempt, note *outcome.Note) (body []byte,
 		body = k.state.op.filter(a.status, body)
 	}
 	if ok && a.succeeded {
-		secrets, omit := k.recovery.findSecrets(body, note)
+		secrets, omit := k.recovery().FindSecrets(body, note)
 		if omit {
 			return nil, false
 		}

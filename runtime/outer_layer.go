@@ -1,12 +1,9 @@
 package runtime
 
 import (
-	"hash/maphash"
 	"maps"
 	"net/http"
-	"sync"
 
-	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
@@ -56,18 +53,3 @@ func (g *Guard) serveOuterLayer(
 	}
 	return !isGuarded && outer.showsSuccess()
 }
-
-// countKeylessCommit counts a commit without a key under its routeID, if its engine deletes files after any error.
-// The refusal of a repetition then waits for it. The result ends the count, and is nil for any other request.
-func (g *Guard) countKeylessCommit(r *http.Request, op *Operation) (uncount func()) {
-	isKeylessCommit := op.StateUnknown && r.Header.Get(op.KeyHeader) == ""
-	if !isKeylessCommit || !iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
-		return nil
-	}
-	id := routeID(r)
-	g.commits.start(id)
-	return sync.OnceFunc(func() { g.commits.finish(id, commitHistory{}) })
-}
-
-// routeID stands for all commits to a path while they pass the server, because the outer layer reads no body.
-func routeID(r *http.Request) commitID { return commitID(maphash.String(commitSeed, r.URL.Path)) &^ 1 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
 )
 
 // outerWriter is the writer that the outer layer gives the middlewares. It holds a response back if the inner layer asks
@@ -176,7 +177,7 @@ func (w *outerWriter) sendRefusal(status int) {
 	}
 	if w.uncount != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
 		w.uncount()
-		w.pending.guard.awaitOtherAttempts(w.ctx, routeID(w.r))
+		w.pending.guard.commits.Await(w.ctx, recovery.RouteID(w.r))
 	}
 
 	isSuccess, err := x.checkRefusalStatus(status)

@@ -90,7 +90,7 @@ func (p *pendingAttempt) respondToMiddlewares() {
 		x.state.passErrorOn()
 	}
 	if p.hasPassedError || p.attempt.status == http.StatusConflict {
-		x.recovery.confirmConflict()
+		x.recovery().ConfirmConflict()
 	}
 
 	isCompressedLater := x.w.Header()["Content-Encoding"] != nil
@@ -249,11 +249,11 @@ func (p *pendingAttempt) attemptAfterTimeout() *attempt {
 	if !p.attempt.succeeded || x.g.cfg.isReadOnly(x.state.op) {
 		return p.attempt
 	}
-	if x.recovery.showsSuccess(p.attempt) {
+	if x.showsSuccess(p.attempt) {
 		return p.attempt
 	}
 	err := wait.For(x.r.Context(), slowCommitDelay)
-	if err == nil && x.recovery.showsSuccess(p.attempt) {
+	if err == nil && x.showsSuccess(p.attempt) {
 		return p.attempt
 	}
 	return x.unconfirmedSuccess(nil)

@@ -106,8 +106,9 @@ func (g *Guard) warnOfPosition(r *http.Request, state *requestState) {
 	if !isCommitWithToken {
 		return
 	}
-	commit, hasOuterLayer := g.arrivalOf(r.Context(), r.Header, state.op)
-	if commit.key == "" || hasOuterLayer {
+	key := r.Header.Get(state.op.KeyHeader)
+	_, hasOuterLayer := g.arrivals.TimeOf(r.Context(), key)
+	if key == "" || hasOuterLayer {
 		return
 	}
 	if !g.hasWarned.Swap(true) {

@@ -2,90 +2,154 @@ package runtime
 
 import (
 	"context"
+	"time"
 
-	"github.com/onceberg/onceberg/runtime/internal/outcome"
-	"github.com/onceberg/onceberg/runtime/internal/subrequest"
+	"github.com/onceberg/onceberg/runtime/internal/admission"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
-	"github.com/onceberg/onceberg/store"
 )
 
-// recovery is the boundary between the protocol and Iceberg. The protocol reserves a key, runs the handler,
-// stores its outcome and replays it, and knows no operation and no engine. Whenever it needs such knowledge,
-// or a read of the catalog, it calls the recovery of the request.
-//
-// newRecovery chooses the implementation once for each request: ruleRecovery for an operation on a namespace,
-// table or view, partialRecovery if its rule describes only its shape, and opaqueRecovery without a rule. A test
-// checks that the protocol uses nothing else of the files recovery_*.go.
-type recovery interface {
-	// traits returns the facts about the operation and its client that need no read.
-	traits() traits
-	// isHarmless reports whether the request is known to leave the catalog unchanged, as a scan plan does.
-	isHarmless() bool
+// This file gives package recovery the values of a request, and turns its results into responses.
 
-	// recheck sends a read of the request's object that ends at the guard. It shows only whether the
-	// server's authentication still accepts the caller.
-	recheck() subrequest.Response
-
-	// collectEvidence describes the state before the first attempt in two-phase mode. The reservation keeps
-	// the text as store.Claim.Audit.
-	collectEvidence(k *keyedRequest) string
-	// verify checks an attempt in two-phase mode right after its end. It returns the response to send, and
-	// the attempt to store for the retry. For isUnobserved, see verdict.Evidence.
-	verify(ctx context.Context, k *keyedRequest, a *attempt) (sent, stored *attempt, isUnobserved bool)
-	// findLostAttempt finds out whether an earlier attempt with the key was applied.
-	findLostAttempt(ctx context.Context, k *keyedRequest) finding
-	// lossFacts returns the facts about a second run that need no read.
-	lossFacts(k *keyedRequest) verdict.LossFacts
-
-	// correct returns the response to send instead of one that would make the client delete live files, or
-	// else a. The attempt's transaction must have ended. For isFirst, see verdict.CommitFacts.
-	correct(a *attempt, isFirst bool) *attempt
-
-	// confirmConflict may read while the request is still open, so that correct needs no read for an ordinary conflict.
-	confirmConflict()
-	// showsSuccess reports whether a read shows the change that the handler has reported in a.
-	showsSuccess(a *attempt) bool
-
-	// findSecrets returns the parts of a successful response that must not be stored, and adds the facts
-	// about its object to note. If omit is true, a replay loads the whole body instead.
-	findSecrets(body []byte, note *outcome.Note) (secrets []outcome.Secret, omit bool)
-	// checkReplay decides whether the caller gets a stored response.
-	checkReplay(k *keyedRequest, o *store.Outcome) replayCheck
+// recovery returns the recovery with the present state of the request.
+func (x *exchange) recovery() *recovery.Recovery {
+	if x.recoveryState == nil { // a request that only reads needs none
+		x.recoveryState = new(recovery.Recovery)
+	}
+	state := x.state
+	x.recoveryState.Request = recovery.Request{
+		Settings: &x.g.recoverySettings,
+		Operation: recovery.Operation{
+			Responses:     state.responses,
+			IsCommit:      state.op.StateUnknown,
+			IsOtherAPI:    state.op.CheckKey != nil,
+			IsEarlierCode: state.op.Rule == nil,
+		},
+		Rule:        state.rule(),
+		HTTP:        x.r,
+		Body:        state.body,
+		MaxBody:     state.maxBody,
+		HasKey:      state.key != "",
+		IsTakenOver: state.takenOver,
+		Position:    state.position,
+		Subrequests: x.subrequests(),
+		Caller:      &x.caller,
+		Commits:     &x.g.commits,
+		Commit:      x.commit,
+	}
+	return x.recoveryState
 }
 
-// traits has the facts about an operation and its client that the protocol needs. The zero value describes
-// an unknown operation and an unknown client.
-type traits struct {
-	// acceptsAnyUUID is true if clients send keys of other UUID versions than 7.
-	acceptsAnyUUID bool
-	// hasPlainSuccess is true if a success of the operation is never a redirect and never an empty 200.
-	hasPlainSuccess bool
-	// needsBody is true if a success without a body is useless for the client.
-	needsBody bool
-	// needsRequestBody is true if the handler cannot change anything before it has read the request's body.
-	needsRequestBody bool
-	// isCheckedCommit is true for a commit to tables that the recovery may look for.
-	isCheckedCommit bool
-	// isCorrectedWithoutKey is true if the response must be buffered and checked also without a key.
-	isCorrectedWithoutKey bool
-
-	// takesConflictAsFinal is true if the client does not retry after a 409.
-	takesConflictAsFinal bool
-	// hasFewRetries is true if short pauses would use up the client's retries.
-	hasFewRetries bool
-	// deletesAfterAnyError is true if the client deletes its files also after an unknown outcome.
-	deletesAfterAnyError bool
+func (g *Guard) newRecoverySettings() recovery.Settings {
+	return recovery.Settings{
+		Now:             g.cfg.Now,
+		MaxStoredBody:   g.cfg.MaxStoredBody,
+		ConsistentReads: g.cfg.ConsistentReads,
+		IsTransactional: g.transactional != nil,
+		HasAuthorize:    g.cfg.Authorize != nil,
+		HasReconcile:    g.cfg.Reconcile != nil,
+	}
 }
 
-// finding is the result of looking for an attempt whose outcome is unknown.
-type finding struct {
-	verdict.Evidence
-	success *attempt // the response to the request, for verdict.ResultShown
+func (a *attempt) forRecovery() recovery.Attempt {
+	return recovery.Attempt{
+		Status:             a.status,
+		Header:             a.header,
+		Body:               a.body.Bytes(),
+		Succeeded:          a.succeeded,
+		IsSilent:           a.isSilent,
+		MayBeApplied:       a.classify(true) == resultUnknown,
+		IsMarkedNotApplied: a.isMarkedNotApplied(),
+		IsRefusalOfCaller:  a.origin == admission.FromAuthentication,
+		MayStillRun:        a.mayRunFor > 0,
+	}
 }
 
-// replayCheck is the decision about a replay, with the results of the reads that its response needs.
-type replayCheck struct {
-	verdict.Verdict
-	read    subrequest.Response
-	success *attempt // for verdict.Rebuild and verdict.SucceedWithoutData
+// verify checks an attempt in two-phase mode right after its end. It returns the response to send, and the attempt to store
+// for the retry.
+func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *attempt) {
+	k.mayRunFor = a.mayRunFor
+	if a.reportsSuccess() {
+		return a, a
+	}
+
+	failure := a.forRecovery()
+	failure.Duration = time.Since(k.handlerStart)
+	decision, isCommit := k.recovery().Verify(&k.history, failure, k.isKeyFresh())
+	if isCommit {
+		a = k.applyToCommit(decision, a)
+		if !a.succeeded {
+			k.recovery().VerifyCreation(&k.history, failure)
+		}
+		return a, a
+	}
+
+	success := k.durableSuccess(ctx, decision.Success)
+	switch decision.Action {
+	case verdict.Succeed:
+		return success.withReason(decision.Rule), success
+	case verdict.KeepAndStoreSuccess:
+		success.inheritPrincipal(a)
+		return a, success
+	case verdict.StateUnknown:
+		a = k.failedAttempt(ctx, verdictError(decision.Verdict, nil))
+	}
+	return a, a
+}
+
+// correctCommit returns the response to send instead of one that would make the client delete live files, or else a.
+// For isFirst, see verdict.CommitFacts.
+func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
+	return x.applyToCommit(x.recovery().CheckCommit(a.forRecovery(), isFirst), a)
+}
+
+func (x *exchange) applyToCommit(decision recovery.Decision, a *attempt) *attempt {
+	switch decision.Action {
+	case verdict.Keep:
+		return a
+	case verdict.Succeed, verdict.SucceedWithoutData:
+		return x.replaceBySuccess(decision.Rule, a, x.durableSuccess(x.r.Context(), decision.Success))
+	}
+	return x.failedAttempt(x.r.Context(), verdictError(decision.Verdict, a.failure()))
+}
+
+// showsSuccess reports whether a subrequest shows the change that the handler has reported in a.
+func (x *exchange) showsSuccess(a *attempt) bool {
+	var history *recovery.History
+	if x.keyed != nil {
+		history = &x.keyed.history
+	}
+	return x.recovery().ShowsSuccess(history, a.forRecovery(), time.Since(x.startedAt))
+}
+
+// newSuccess returns a success of the recovery as a response.
+func (x *exchange) newSuccess(success *recovery.Success) *attempt {
+	a := &attempt{status: success.Status, succeeded: true, header: x.w.Header().Clone()}
+	if success.Body != nil {
+		a.header.Set("Content-Type", "application/json")
+		a.body.Write(success.Body.Text())
+	}
+	return a
+}
+
+// durableSuccess is newSuccess for a change that only a subrequest has shown. It returns nil for nil.
+func (x *exchange) durableSuccess(ctx context.Context, success *recovery.Success) *attempt {
+	if success == nil {
+		return nil
+	}
+	return x.whenDurable(ctx, x.newSuccess(success))
+}
+
+// whenDurable returns a success that a read has shown. A change is visible before it is replicated.
+func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
+	if x.g.durable != nil {
+		limited, cancel := x.detachedContext(reservation.StoreTimeout)
+		defer cancel()
+		if err := x.g.durable.AwaitDurable(limited); err != nil {
+			const message = "The request was applied, but the database has not confirmed it"
+			return x.failedAttempt(ctx, stateUnknownError("not-durable", message, err))
+		}
+	}
+	return success
 }

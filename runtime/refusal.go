@@ -77,12 +77,12 @@ func refusedRetryError(refusal error) error {
 	return stateUnknownError("refused-retry", verdict.MessageRefusedRetry+toError(refusal).Message, refusal)
 }
 
-// mayBeApplied reports whether an attempt with the key may have applied the request, or may still
+// MayBeApplied reports whether an attempt with the key may have applied the request, or may still
 // apply it. It does not read the body, because the sender has no rights.
 func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), reservation.StoreTimeout)
 	defer cancel()
-	hasDuplicate := g.hasDuplicate(r, op) // first, because a duplicate writes its record before it leaves
+	hasDuplicate := g.arrivals.HasDuplicate(ctx, r.Header.Get(op.KeyHeader)) // first, because a duplicate writes its record before it leaves
 	record, err := g.keys.Load(ctx, key)
 	if record == nil || err != nil {
 		return hasDuplicate, err

@@ -3,16 +3,20 @@ package runtime
 import (
 	"context"
 	"net/http"
+	"sync"
 
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
 )
 
 // No record shows that a commit without a key is a repetition. So this node remembers such commits in its memory.
 
 // runKeylessCommit runs a commit that has no key, and sends the response.
 func (x *exchange) runKeylessCommit(ctx context.Context) error {
-	x.commit = x.commitID(x.state.body)
-	x.g.commits.start(x.commit)
+	x.commit = recovery.CommitIDOf(x.commitTarget(), x.state.body)
+	x.g.commits.Start(x.commit)
 	a := x.runBuffered(ctx)
 	return x.settleAndSend(ctx, a, asKeylessCommit)
 }
@@ -24,17 +28,36 @@ func (x *exchange) settleKeylessCommit(a *attempt) *attempt {
 	if !a.succeeded {
 		mayBeApplied = a.classify(true) == resultUnknown && !hasLostRace
 	}
-	x.g.commits.finish(x.commit, commitHistory{mayBeApplied: mayBeApplied, succeeded: a.reportsSuccess()})
-	return x.recovery.correct(a, false)
+	x.g.commits.Finish(x.commit, recovery.CommitHistory{MayBeApplied: mayBeApplied, Succeeded: a.reportsSuccess()})
+	return x.correctCommit(a, false)
 }
 
 // startKeyedCommit remembers a commit whose repetition may lack the key. Call finish after the response.
 func (x *exchange) startKeyedCommit() (finish func()) {
-	id := x.commitID(x.state.body)
-	x.g.commits.start(id)
+	id := recovery.CommitIDOf(x.commitTarget(), x.state.body)
+	x.g.commits.Start(id)
 	return func() {
 		succeeded := httpmsg.IsSuccess(x.w.status)
 		isUnknown := x.progress.stage.IsFinishing() && x.w.status >= http.StatusInternalServerError
-		x.g.commits.finish(id, commitHistory{mayBeApplied: succeeded || isUnknown, succeeded: succeeded})
+		x.g.commits.Finish(id, recovery.CommitHistory{MayBeApplied: succeeded || isUnknown, Succeeded: succeeded})
 	}
+}
+
+// commitTarget returns the text that identifies a commit together with its body. It uses the request as it has entered the
+// server, so that all layers get the same text.
+func (x *exchange) commitTarget() string {
+	r := x.entryRequest()
+	return r.Host + binding.FullPath(r) + "?" + r.URL.RawQuery + binding.Tenant(r, x.g.cfg.TenantHeaders)
+}
+
+// countKeylessCommit counts a commit without a key under its recovery.RouteID, if its engine deletes files after any error.
+// The refusal of a repetition then waits for it. The result ends the count, and is nil for any other request.
+func (g *Guard) countKeylessCommit(r *http.Request, op *Operation) (uncount func()) {
+	isKeylessCommit := op.StateUnknown && r.Header.Get(op.KeyHeader) == ""
+	if !isKeylessCommit || !iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
+		return nil
+	}
+	id := recovery.RouteID(r)
+	g.commits.Start(id)
+	return sync.OnceFunc(func() { g.commits.Finish(id, recovery.CommitHistory{}) })
 }

@@ -13,19 +13,20 @@ import (
 
 // replay sends a recorded response, if the caller may see it.
 func (k *keyedRequest) replay(o *store.Outcome) error {
-	check := k.recovery.checkReplay(k, o)
+	check := k.recovery().CheckReplay(&k.history, o)
 	switch check.Action {
 	case verdict.Replay:
-		if name := check.read.Principal; name != "" && Principal(k.r.Context()) == "" { // for Config.Replay
+		if name := check.Subrequest.Principal; name != "" && Principal(k.r.Context()) == "" { // for Config.Replay
 			k.setRequest(k.r.WithContext(WithPrincipal(k.r.Context(), name)))
 		}
 		return k.replayStored(o)
 	case verdict.Rebuild:
 		header := o.Header.Clone()
 		delete(header, "ETag") // it describes the first response
-		return k.sendReplay(check.success, header)
+		return k.sendReplay(k.newSuccess(check.Success), header)
 	case verdict.SucceedWithoutData:
-		return k.sendReplay(check.success.withReason(check.Rule), nil)
+		success := k.durableSuccess(k.r.Context(), check.Success)
+		return k.sendReplay(success.withReason(check.Rule), nil)
 	case verdict.Run:
 		k.observe(EventExecuted)
 		k.state.setKey(k.key.Claim.Key)
@@ -37,10 +38,10 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 	case verdict.TryLater:
 		k.observe(EventInProgress)
 	default:
-		k.copyChallenge(check.read)
+		k.copyChallenge(check.Subrequest)
 	}
-	if check.read.LeavesRightUnknown() {
-		return verdictError(check.Verdict, check.read.Failure())
+	if check.Subrequest.LeavesRightUnknown() {
+		return verdictError(check.Verdict, check.Subrequest.Failure())
 	}
 	return verdictError(check.Verdict, nil)
 }
@@ -48,7 +49,7 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 // replayStored sends a recorded response. If the record is damaged, the client gets an error: the
 // request must not run again.
 func (k *keyedRequest) replayStored(o *store.Outcome) error {
-	isValidRedirect := httpmsg.IsRedirect(o.Status) && !k.recovery.traits().hasPlainSuccess
+	isValidRedirect := httpmsg.IsRedirect(o.Status) && !k.traits.HasPlainSuccess
 	if !IsFinal(o.Status) && !isValidRedirect {
 		return k.notReplayableError("its status is invalid", fmt.Errorf("status %d", o.Status))
 	}
@@ -66,7 +67,7 @@ func (k *keyedRequest) replayStored(o *store.Outcome) error {
 	a.body.Write(body)
 	if httpmsg.IsClientError(o.Status) && k.g.transactional != nil { // a transaction stores a refusal before it is corrected
 		stored := a
-		if a = k.recovery.correct(stored, k.isKeyFresh()); a != stored && !a.succeeded {
+		if a = k.correctCommit(stored, k.isKeyFresh()); a != stored && !a.succeeded {
 			k.observe(EventUnknown)
 		}
 	}

@@ -46,7 +46,7 @@ func (x *exchange) mustRunOnce() bool {
 	if op.Rule != nil && op.Rule.Effect == "none" {
 		return false
 	}
-	return op.Idempotent && !x.recovery.isHarmless()
+	return op.Idempotent && !x.recovery().IsHarmless()
 }
 
 // hasFailedAtDeadline reports whether a deadline has caused a 500, or a 503 that does not ask the client to retry.

@@ -23,8 +23,8 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	ctx, cancel := k.executionContext()
 	defer cancel()
 	k.state.setKey(k.key.Claim.Key)
-	k.state.setTakenOver(k.wasLost())
-	if k.wasLost() { // the lost attempt ran in two-phase mode
+	k.state.setTakenOver(k.history.WasLost)
+	if k.history.WasLost { // the lost attempt ran in two-phase mode
 		if v := k.decideRerun(ctx, verdict.Evidence{}); v.Action != verdict.Run {
 			k.observe(EventUnknown)
 			return nil, verdictError(v, nil)
@@ -39,7 +39,7 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 		if holder, err = k.g.keys.Load(ctx, k.key.Claim.Key); err != nil {
 			return nil, k.handleStoreError(err)
 		}
-		if holder != nil && !(k.wasLost() && holder.LeaseExpired) {
+		if holder != nil && !(k.history.WasLost && holder.LeaseExpired) {
 			return holder, nil
 		}
 	}
@@ -92,7 +92,7 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 
 // followsLostAttempt reports whether the store has taken the key over for the transaction in ctx.
 func (k *keyedRequest) followsLostAttempt(ctx context.Context) bool {
-	return k.wasLost() || rollback.IsAfterLostAttempt(ctx)
+	return k.history.WasLost || rollback.IsAfterLostAttempt(ctx)
 }
 
 // runTransactionalHandler runs a handler with a context from the store, which has the transaction.
@@ -115,7 +115,7 @@ func (x *exchange) failIfAbandoned(ctx context.Context, a *attempt) *attempt {
 // the server's entry, because a client still waits after the deadline of a middleware further in.
 func (x *exchange) isAbandoned() bool {
 	err := x.entryRequest().Context().Err()
-	if x.recovery.traits().deletesAfterAnyError {
+	if x.traits.DeletesAfterAnyError {
 		return err != nil
 	}
 	// Other clients keep their files after a timeout, and with a key their retry gets the outcome.
@@ -171,7 +171,7 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 // settleTransaction returns the response to send after the transaction has ended. isFromHandler is false if a middleware has
 // replaced the handler's response by result.
 func (k *keyedRequest) settleTransaction(result *attempt, isFromHandler bool) *attempt {
-	sent := k.recovery.correct(result, isFromHandler && k.isKeyFresh())
+	sent := k.correctCommit(result, isFromHandler && k.isKeyFresh())
 	isCorrected := sent != result
 	if isCorrected && !sent.succeeded { // the transaction is rolled back, but an earlier attempt may have been applied
 		k.observe(EventUnknown)

@@ -21,7 +21,7 @@ import (
 
 // tryTwoPhase reserves the key and runs the handler. If a record holds the key, it only returns that record.
 func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
-	k.key.Claim.Audit = k.preImage
+	k.key.Claim.Audit = k.history.Audit()
 	reserved, err := k.key.Reserve(k.r.Context(), k.progress.keptKey())
 	if errors.Is(err, context.DeadlineExceeded) { // the store may have reserved the key
 		k.key.ReleaseInBackground(0)
@@ -45,16 +45,16 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	defer cancel()
 	k.state.setKey(k.key.Claim.Key)
 
-	if takenOver || k.wasLost() { // a store reports no takeover from a transaction, which was rolled back
+	if takenOver || k.history.WasLost { // a store reports no takeover from a transaction, which was rolled back
 		k.logTakeover()
 	}
 	if takenOver {
 		k.observe(EventTakenOver)
-		if !k.wasLost() {
-			k.discardEvidence()
+		if !k.history.WasLost {
+			k.history.DiscardPreImage()
 		}
 	}
-	if takenOver || k.keyPredatesGuard() {
+	if takenOver || k.history.PredatesGuard {
 		return k.runAfterLostAttempt(ctx)
 	}
 	return k.runFirstAttempt(ctx)
@@ -113,7 +113,7 @@ func (k *keyedRequest) endReservation(ctx context.Context, sent, stored *attempt
 		err = k.key.Release(k.r.Context())
 	case resultUnknown:
 		event = EventUnknown
-		err = k.key.Expire(k.r.Context(), k.preImageForRetry(), k.mayRunFor)
+		err = k.key.Expire(k.r.Context(), k.history.AuditForRetry(), k.mayRunFor)
 	}
 
 	isLeaseLost := errors.Is(err, store.ErrLeaseLost)

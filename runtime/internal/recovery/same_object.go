@@ -1,7 +1,8 @@
-package runtime
+package recovery
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -17,7 +18,7 @@ import (
 // before the first attempt. The read before a drop can fail or lag, and a commit has no such read. The first later
 // read then takes its place, provided that its object is older than the attempt.
 
-// These values stand in firstState in place of a digest. Earlier releases take them for the digests of another object.
+// These values stand in preImage in place of a digest. Earlier releases take them for the digests of another object.
 const (
 	// unreadableFile means that no read has loaded the object so far.
 	unreadableFile = "unreadable"
@@ -30,9 +31,9 @@ const (
 const shortOutage = 2 * time.Second
 
 // isDrop reports whether the request drops a namespace, a table or a view. Clients repeat these without a key too.
-func (r *ruleRecovery) isDrop() bool {
-	isDelete := r.rule.Effect == iceberg.Drop && r.r.Method == http.MethodDelete
-	return isDelete && isOneOf(r.rule.Kind, iceberg.Namespace, iceberg.Table, iceberg.View)
+func (r *Recovery) isDrop() bool {
+	isDelete := r.Rule.Effect == iceberg.Drop && r.HTTP.Method == http.MethodDelete
+	return isDelete && slices.Contains([]iceberg.Kind{iceberg.Namespace, iceberg.Table, iceberg.View}, r.Rule.Kind)
 }
 
 // failsToLoad reports whether the server could not load an object. A 429 or a timeout says nothing about the object.
@@ -48,15 +49,15 @@ func isVersionBefore(table subrequest.Response, start int64) bool {
 }
 
 // inspectUnseenDrop is inspectObject for a drop whose object no read has returned so far.
-func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (found finding) {
+func (r *Recovery) inspectUnseenDrop(h *History, first preImage) (found Finding) {
 	path, _ := r.objectPaths()
-	readAt := r.g.cfg.Now() // the duration of a slow read must not count as a part of the outage
-	now := r.subrequests().GetPatiently(path)
+	readAt := r.Settings.Now() // the duration of a slow read must not count as a part of the outage
+	now := r.Subrequests.GetPatiently(path)
 	found.Read = now.Result
 	start := time.UnixMilli(first.start)
 	// A namespace has no age, but a catalog drops only an empty namespace.
-	isOld := r.rule.Kind == iceberg.Namespace || iceberg.ExistedBefore(now.Object["metadata"], start)
-	fingerprint := r.fingerprint(k, now)
+	isOld := r.Rule.Kind == iceberg.Namespace || iceberg.ExistedBefore(now.Object["metadata"], start)
+	fingerprint := r.fingerprint(h, now)
 	hasVanished := now.Result == verdict.ReadMissing && first.file == unreadableFile
 
 	switch {
@@ -65,9 +66,9 @@ func (r *ruleRecovery) inspectUnseenDrop(k *keyedRequest, first firstState) (fou
 		if isCommitted(now.Object) {
 			found.Trace = verdict.SameFile
 		}
-		replaceFirstState(k, firstState{first.start, fingerprint, fileDigest(k, now)})
+		replacePreImage(h, preImage{first.start, fingerprint, fileDigest(h, now)})
 	case fingerprint != "", hasVanished:
-		replaceFirstState(k, firstState{start: first.start, before: goneObject})
+		replacePreImage(h, preImage{start: first.start, before: goneObject})
 	case failsToLoad(now) && first.file == unreadableFile && readAt.Sub(start) >= shortOutage:
 		found.Trace = verdict.NeverLoads
 	}
@@ -91,29 +92,29 @@ func unboundChanges(request *commitcheck.Request) (unbound []commitcheck.Change)
 
 // rememberTables keeps the UUIDs of the tables that a failed commit does not identify itself. A retry must not
 // supply them, because any table may have got the name in the meantime.
-func (r *ruleRecovery) rememberTables(k *keyedRequest, request *commitcheck.Request) {
-	first := firstStateOf(k)
-	if first.start == 0 || k.wasLost() || len(unboundChanges(request)) == 0 {
+func (r *Recovery) rememberTables(h *History, request *commitcheck.Request) {
+	first := preImageOf(h)
+	if first.start == 0 || h.WasLost || len(unboundChanges(request)) == 0 {
 		return
 	}
 	dated := *request
 	dated.Start = time.UnixMilli(first.start) // otherwise a commit without a snapshot loads no table
-	first.before = r.unboundTables(k, r.findCommit(&dated))
-	replaceFirstState(k, first)
+	first.before = r.unboundTables(h, r.findCommit(&dated))
+	replacePreImage(h, first)
 }
 
 // hasSameTables reports whether a second run of a commit would reach the same tables as the first.
-func (r *ruleRecovery) hasSameTables(k *keyedRequest, state commitState) bool {
+func (r *Recovery) hasSameTables(h *History, state commitState) bool {
 	if len(unboundChanges(state.request)) == 0 {
 		return true
 	}
-	before := firstStateOf(k).before
-	return before != "" && before == r.unboundTables(k, state)
+	before := preImageOf(h).before
+	return before != "" && before == r.unboundTables(h, state)
 }
 
 // unboundTables returns a digest of the UUIDs of the tables of unboundChanges. It is empty if one of these
 // tables was not loaded, or was created after the start of the first attempt.
-func (r *ruleRecovery) unboundTables(k *keyedRequest, state commitState) string {
+func (r *Recovery) unboundTables(h *History, state commitState) string {
 	var uuids []string
 	for _, change := range unboundChanges(state.request) {
 		metadata := state.tables[change.Commit]
@@ -123,5 +124,5 @@ func (r *ruleRecovery) unboundTables(k *keyedRequest, state commitState) string 
 		}
 		uuids = append(uuids, strings.ToLower(uuid))
 	}
-	return k.digest(uuids...)
+	return h.digest(uuids...)
 }

@@ -1,13 +1,11 @@
-package runtime
+package recovery
 
 import (
-	"context"
 	"errors"
 	"net/http"
 
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/iceberg"
-	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/identity"
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
@@ -17,54 +15,50 @@ import (
 // This file finds the true outcome of a commit whose handler has not reported a success. Clients
 // delete the files of a commit after a 4xx, and DuckDB after any error.
 
-// isCheckedCommit reports whether the request is a commit to tables that the guard may look for with reads.
-func (r *ruleRecovery) isCheckedCommit() bool {
-	return r.rule.Effect == iceberg.Commit && r.state.position.Entry != nil
-}
-
-func (r *ruleRecovery) correct(a *attempt, isFirst bool) *attempt {
-	if !r.isCheckedCommit() {
-		return a
+// CheckCommit decides whether the client gets another response than that of a, which could make it delete live files. The
+// attempt's transaction must have ended. For isFirst, see verdict.CommitFacts.
+func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
+	if !isCheckedCommit(r.Rule, r.Position.Entry != nil) {
+		return keep
 	}
 	var table httpmsg.Object
 	facts := verdict.CommitFacts{
-		MarkedNotApplied:         a.isMarkedNotApplied(),
-		HasKey:                   r.state.key != "",
+		MarkedNotApplied:         a.IsMarkedNotApplied,
+		HasKey:                   r.HasKey,
 		IsFirst:                  isFirst,
 		DeletesAfterAnyError:     r.engine().DeletesAfterAnyError(),
 		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
 		Search: func() (found verdict.Search) {
-			if a.origin == admission.FromAuthentication && (isFirst || r.state.key == "") {
+			if a.IsRefusalOfCaller && (isFirst || !r.HasKey) {
 				return r.searchForRefusedCaller()
 			}
 			found, table = r.searchCommit()
 			return found
 		},
 	}
-	if !a.isSilent {
-		facts.Status = a.status
+	if !a.IsSilent {
+		facts.Status = a.Status
 	}
 
-	switch v := verdict.AfterCommit(facts); v.Action {
-	case verdict.Keep:
-		return a
+	d := Decision{Verdict: verdict.AfterCommit(facts)}
+	switch d.Action {
 	case verdict.SucceedWithoutData:
-		return r.replaceBySuccess(v.Rule, a, r.commitSuccess(r.r.Context(), nil))
+		d.Success = r.commitSuccess(nil)
 	case verdict.Succeed:
-		return r.replaceBySuccess(v.Rule, a, r.commitSuccess(r.r.Context(), table))
-	default:
-		return r.failedAttempt(r.r.Context(), verdictError(v, a.failure()))
+		d.Success = r.commitSuccess(table)
 	}
+	return d
 }
 
-// confirmConflict reads from the inner layer, which uses up no quota of the caller. That read may see the
+// ConfirmConflict loads the tables while the request is still open, so that CheckCommit needs no subrequest for an ordinary conflict.
+// It reads from the inner layer, which uses up no quota of the caller. That read may see the
 // request's own uncommitted writes. So it counts only if it shows that the tables have moved on without the commit.
-func (r *ruleRecovery) confirmConflict() {
-	if !r.isCheckedCommit() || !r.state.position.IsInnerDirect || r.state.takenOver {
+func (r *Recovery) ConfirmConflict() {
+	if !isCheckedCommit(r.Rule, r.Position.Entry != nil) || !r.Position.IsInnerDirect || r.IsTakenOver {
 		return
 	}
 	if request := r.parseCommit(); request != nil && request.IsRecognizable() {
-		if state := r.findCommitBy(request, r.subrequests().GetDirectly); state.failsRequirement() {
+		if state := r.findCommitBy(request, r.Subrequests.GetDirectly); state.failsRequirement() {
 			r.conflict = state
 		}
 	}
@@ -72,7 +66,7 @@ func (r *ruleRecovery) confirmConflict() {
 
 // searchCommit returns the facts about the commit in the catalog and on this node, and the last table
 // that it has loaded.
-func (r *ruleRecovery) searchCommit() (verdict.Search, httpmsg.Object) {
+func (r *Recovery) searchCommit() (verdict.Search, httpmsg.Object) {
 	request := r.parseCommit()
 	if request == nil || !request.IsRecognizable() {
 		return verdict.Search{Presence: verdict.Unrecognizable}, nil
@@ -81,17 +75,17 @@ func (r *ruleRecovery) searchCommit() (verdict.Search, httpmsg.Object) {
 	if state.request == nil {
 		state = r.findCommit(request)
 	}
-	if !state.InEffect && r.engine().DeletesAfterAnyError() && r.g.awaitOtherAttempts(r.r.Context(), r.commit) {
+	if !state.InEffect && r.engine().DeletesAfterAnyError() && r.Commits.Await(r.HTTP.Context(), r.Commit) {
 		state = r.findCommit(request)
 	}
-	others := r.g.commits.others(r.commit)
+	others := r.Commits.others(r.Commit)
 	return verdict.Search{
 		Presence:         state.presence(),
 		Read:             state.last.Result,
 		MayHaveExpired:   r.mayHaveExpired(state.last),
-		TableByTable:     len(request.Changes) > 1 && r.g.transactional == nil,
-		OtherMayApply:    others.mayBeApplied,
-		OtherSucceeded:   others.succeeded,
+		TableByTable:     len(request.Changes) > 1 && !r.Settings.IsTransactional,
+		OtherMayApply:    others.MayBeApplied,
+		OtherSucceeded:   others.Succeeded,
 		FailsRequirement: state.failsRequirement,
 	}, state.last.Object
 }
@@ -99,30 +93,30 @@ func (r *ruleRecovery) searchCommit() (verdict.Search, httpmsg.Object) {
 // mayHaveExpired reports whether a read counts as refused because the caller's token has expired during the request.
 // A token that is valid only once looks the same, and its client needs the 409 to make a new commit. DuckDB makes no
 // new commit, so it loses nothing if the guard is wrong.
-func (r *ruleRecovery) mayHaveExpired(found subrequest.Response) bool {
+func (r *Recovery) mayHaveExpired(found subrequest.Response) bool {
 	isStoppedWithoutResult := found.IsStopped && found.Result == verdict.ReadUnsupported
 	isRefused := found.RefusesCaller() || isStoppedWithoutResult
-	if !isRefused || identity.IsSigned(r.entryRequest()) {
+	if !isRefused || identity.IsSigned(r.Subrequests.Entered()) {
 		return false
 	}
-	return r.g.subrequests.HasReusableTokens() || r.engine().DeletesAfterAnyError()
+	return r.Subrequests.Server.HasReusableTokens() || r.engine().DeletesAfterAnyError()
 }
 
 // commitSuccess returns the response for a commit that is in its tables. table may be nil.
-func (r *ruleRecovery) commitSuccess(ctx context.Context, table httpmsg.Object) *attempt {
-	if r.rule.IsTransaction() {
-		return r.whenDurable(ctx, r.newSuccess(http.StatusNoContent, nil))
+func (r *Recovery) commitSuccess(table httpmsg.Object) *Success {
+	if r.Rule.IsTransaction() {
+		return &Success{Status: http.StatusNoContent}
 	}
-	return r.whenDurable(ctx, r.loadedSuccess(table))
+	return r.loadedSuccess(table)
 }
 
 // parseCommit returns nil if the request is no commit to tables, or if its body is invalid.
-func (r *ruleRecovery) parseCommit() *commitcheck.Request {
-	if r.rule.Effect != iceberg.Commit {
+func (r *Recovery) parseCommit() *commitcheck.Request {
+	if r.Rule.Effect != iceberg.Commit {
 		return nil
 	}
 	parse := commitcheck.ParseUpdateTable
-	if r.rule.IsTransaction() {
+	if r.Rule.IsTransaction() {
 		parse = commitcheck.ParseTransaction
 	}
 	request, _ := parse(r.decodedBody())
@@ -132,14 +126,14 @@ func (r *ruleRecovery) parseCommit() *commitcheck.Request {
 var errNotRead = errors.New("the table cannot be read")
 
 // findCommit looks for a commit in its tables. The state is unknown if a table cannot be read.
-func (r *ruleRecovery) findCommit(request *commitcheck.Request) commitState {
-	return r.findCommitBy(request, r.subrequests().GetPatiently)
+func (r *Recovery) findCommit(request *commitcheck.Request) commitState {
+	return r.findCommitBy(request, r.Subrequests.GetPatiently)
 }
 
-func (r *ruleRecovery) findCommitBy(request *commitcheck.Request, read func(path string) subrequest.Response) commitState {
+func (r *Recovery) findCommitBy(request *commitcheck.Request, read func(path string) subrequest.Response) commitState {
 	state := commitState{request: request, tables: map[*commitcheck.Commit][]byte{}}
 	state.Finding, _ = request.Find(func(change commitcheck.Change) ([]byte, error) {
-		path := r.rule.PathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, iceberg.DefaultSeparator)
+		path := r.Rule.PathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, iceberg.DefaultSeparator)
 		if change.Name == "" {
 			_, path = r.objectPaths()
 		}

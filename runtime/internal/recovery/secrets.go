@@ -1,7 +1,6 @@
-package runtime
+package recovery
 
 import (
-	"context"
 	"maps"
 	"slices"
 	"strings"
@@ -34,28 +33,19 @@ func storedMetadataLimit(rule *iceberg.Rule, maxBody int64) int64 {
 	return maxStoredMetadata
 }
 
-// MetadataForSummary returns the part of a table's or view's metadata that a summary may contain; see [Summarize].
-// With it, Config.Replay can build the response after the metadata file at location was deleted.
-//
-// It follows the rule for the responses that the guard stores itself. The result has no secrets, and isWhole is false
-// if it lacks one. The result is nil if the request has no key, or if the metadata has more than 32 KiB (256 KiB for
-// a creation). A staged table has no location and cannot be loaded, so these limits do not apply to it.
-func MetadataForSummary(ctx context.Context, location string, metadata []byte) (stored []byte, isWhole bool) {
-	state := requestStateOf(ctx)
-	if state == nil || state.key == "" {
-		return nil, false
-	}
+// MetadataToStore implements runtime.MetadataForSummary. rule may be nil.
+func MetadataToStore(rule *iceberg.Rule, responses *outcome.Policy, location string, metadata []byte) (stored []byte, isWhole bool) {
 	limit := int64(maxStoredMetadata)
-	if state.hasRule() {
-		limit = storedMetadataLimit(&state.standard.Rule, httpmsg.MaxBody) // Config.MaxStoredBody does not limit a summary
+	if rule != nil {
+		limit = storedMetadataLimit(rule, httpmsg.MaxBody) // Config.MaxStoredBody does not limit a summary
 	}
 	if location != "" && int64(len(metadata)) > limit {
 		return nil, false
 	}
 
 	response := httpmsg.Object{"metadata": metadata}.Text() // the pointers of secrets begin at the response
-	isBesideMetadata := func(s outcome.Secret) bool { return !isOneOf(s.Path()[0], "metadata", "*", "**", "") }
-	secrets := slices.DeleteFunc(state.responses.SecretsIn(response), isBesideMetadata)
+	isBesideMetadata := func(s outcome.Secret) bool { return !slices.Contains([]string{"metadata", "*", "**", ""}, s.Path()[0]) }
+	secrets := slices.DeleteFunc(responses.SecretsIn(response), isBesideMetadata)
 	if !outcome.HasSecret(response, secrets) {
 		return metadata, true
 	}
@@ -63,58 +53,63 @@ func MetadataForSummary(ctx context.Context, location string, metadata []byte) (
 	return httpmsg.SplitObject(safe)["metadata"], false
 }
 
-func (r *ruleRecovery) findSecrets(body []byte, note *outcome.Note) (secrets []outcome.Secret, omit bool) {
-	if !r.rule.ReturnsDetails() && r.rule.Effect != iceberg.Plan {
-		return r.state.responses.SecretsIn(body), false
+// FindSecrets returns the parts of a successful response that must not be stored, and adds the facts
+// about its object to note. If omit is true, a replay loads the whole body instead.
+func (r *Recovery) FindSecrets(body []byte, note *outcome.Note) (secrets []outcome.Secret, omit bool) {
+	if r.Rule == nil {
+		return r.secretsWithoutRule(body), false
+	}
+	if !r.Rule.ReturnsDetails() && r.Rule.Effect != iceberg.Plan {
+		return r.Operation.Responses.SecretsIn(body), false
 	}
 	response := httpmsg.SplitObject(body)
 	note.UUID = r.uuidOf(response)
 	note.HadSecrets = r.vendsCredentials() && r.hasCredentials(response)
 	canLoad := r.canLoad(response)
-	if canLoad && int64(len(body)) > storedMetadataLimit(r.rule, r.g.cfg.MaxStoredBody) {
+	if canLoad && int64(len(body)) > storedMetadataLimit(r.Rule, r.Settings.MaxStoredBody) {
 		return nil, true
 	}
-	secrets = r.state.responses.SecretsIn(body)
+	secrets = r.Operation.Responses.SecretsIn(body)
 	// Metadata or a scan plan without some of its values is wrong. So a replay loads it, or runs the handler again.
 	if outcome.HasSecret(body, slices.DeleteFunc(slices.Clone(secrets), r.isBesideData)) {
-		if canLoad || r.isHarmless() {
+		if canLoad || r.IsHarmless() {
 			return nil, true
 		}
-		note.HasReducedMetadata = r.rule.ReturnsObject() // the record keeps the members that a load may lack
+		note.HasReducedMetadata = r.Rule.ReturnsObject() // the record keeps the members that a load may lack
 	}
 	return secrets, false
 }
 
 // canLoad reports whether a replay can load a response from the catalog. A partial rule does not rely on its
 // load, which the server may lack.
-func (r *ruleRecovery) canLoad(response httpmsg.Object) bool {
-	if r.rule.IsPartial() {
+func (r *Recovery) canLoad(response httpmsg.Object) bool {
+	if r.Rule.IsPartial() {
 		return false
 	}
 	for name := range response {
 		isLoaded := slices.Contains(loadedMembers, name) || outcome.IsCredentialsName(name)
-		if !isLoaded && !slices.Contains(r.state.responses.Secrets, outcome.Secret{Pointer: "/" + name}) {
+		if !isLoaded && !slices.Contains(r.Operation.Responses.Secrets, outcome.Secret{Pointer: "/" + name}) {
 			return false
 		}
 	}
 
-	hasIdentifiableObject := r.rule.ReturnsObject() && isCommitted(response) && r.uuidOf(response) != ""
-	return hasIdentifiableObject && r.state.position.CanSend && !identity.IsSigned(r.r)
+	hasIdentifiableObject := r.Rule.ReturnsObject() && isCommitted(response) && r.uuidOf(response) != ""
+	return hasIdentifiableObject && r.Position.CanSend && !identity.IsSigned(r.HTTP)
 }
 
 // vendsCredentials reports whether clients take credentials from the operation's response. Some servers
 // send credentials after a commit too, but no client reads them.
-func (r *ruleRecovery) vendsCredentials() bool {
-	return len(r.state.responses.Secrets) > 0 || r.rule.Response == iceberg.Loaded || r.rule.Effect == iceberg.Plan
+func (r *Recovery) vendsCredentials() bool {
+	return len(r.Operation.Responses.Secrets) > 0 || r.Rule.Response == iceberg.Loaded || r.Rule.Effect == iceberg.Plan
 }
 
 // declaresSecretIn reports whether the spec declares a secret in a member of the operation's response.
-func (r *ruleRecovery) declaresSecretIn(member string) bool {
-	return slices.ContainsFunc(r.state.responses.Secrets, func(s outcome.Secret) bool { return strings.HasPrefix(s.Pointer+"/", "/"+member+"/") })
+func (r *Recovery) declaresSecretIn(member string) bool {
+	return slices.ContainsFunc(r.Operation.Responses.Secrets, func(s outcome.Secret) bool { return strings.HasPrefix(s.Pointer+"/", "/"+member+"/") })
 }
 
 // hasCredentials reports whether a response has a secret beside the metadata and the properties of its object.
-func (r *ruleRecovery) hasCredentials(response httpmsg.Object) bool {
+func (r *Recovery) hasCredentials(response httpmsg.Object) bool {
 	rest := httpmsg.Object{}
 	for name, text := range response {
 		if name != "metadata" && string(text) != "[]" {
@@ -123,24 +118,24 @@ func (r *ruleRecovery) hasCredentials(response httpmsg.Object) bool {
 	}
 	text := rest.Text()
 	isProperty := func(s outcome.Secret) bool { return strings.Contains(s.Pointer, "/properties/") }
-	return outcome.HasSecret(text, slices.DeleteFunc(r.state.responses.SecretsIn(text), isProperty))
+	return outcome.HasSecret(text, slices.DeleteFunc(r.Operation.Responses.SecretsIn(text), isProperty))
 }
 
 // isBesideData reports whether a response still has its whole metadata or scan plan without a secret.
-func (r *ruleRecovery) isBesideData(s outcome.Secret) bool {
+func (r *Recovery) isBesideData(s outcome.Secret) bool {
 	member := s.Path()[0]
-	if r.rule.Effect == iceberg.Plan {
+	if r.Rule.Effect == iceberg.Plan {
 		return outcome.IsCredentialsName(member) || member == "config"
 	}
 	return member != "metadata" && member != "metadata-location"
 }
 
 // needsSecrets reports whether the client cannot use the stored response, which has no secrets.
-func (r *ruleRecovery) needsSecrets(note outcome.Note) bool {
-	isDelegated := r.r.Header.Get(subrequest.DelegationHeader) != ""
-	canRead := r.state.position.CanSend
+func (r *Recovery) needsSecrets(note outcome.Note) bool {
+	isDelegated := r.HTTP.Header.Get(subrequest.DelegationHeader) != ""
+	canRead := r.Position.CanSend
 	if note.UUID == "" && !note.HadSecrets { // earlier releases did not record it
-		mayHaveHadSecrets := r.rule.ReturnsObject() && len(r.state.responses.Secrets) > 0
+		mayHaveHadSecrets := r.Rule.ReturnsObject() && len(r.Operation.Responses.Secrets) > 0
 		return isDelegated && canRead && mayHaveHadSecrets
 	}
 
@@ -157,12 +152,12 @@ func (r *ruleRecovery) needsSecrets(note outcome.Note) bool {
 		return false
 	}
 	// New secrets come from a load of the same object, or from a second run.
-	return note.UUID != "" || r.isHarmless()
+	return note.UUID != "" || r.IsHarmless()
 }
 
 // rebuild returns a stored success with the current state and new credentials of its object. found is the
 // caller's read of path. The result is nil if that is another object, or if the credentials are missing.
-func (r *ruleRecovery) rebuild(o *store.Outcome, note outcome.Note, path string, found subrequest.Response) *attempt {
+func (r *Recovery) rebuild(o *store.Outcome, note outcome.Note, path string, found subrequest.Response) *Success {
 	body, _ := outcome.Body(o)
 	response := httpmsg.SplitObject(body)
 	if response == nil {
@@ -171,7 +166,7 @@ func (r *ruleRecovery) rebuild(o *store.Outcome, note outcome.Note, path string,
 		note.UUID = r.uuidOf(response)
 	}
 
-	if found.Result != verdict.ReadFound || !r.rule.ReturnsObject() {
+	if found.Result != verdict.ReadFound || !r.Rule.ReturnsObject() {
 		return nil
 	}
 	isSameObject := note.UUID != "" && r.uuidOf(found.Object) == note.UUID
@@ -181,10 +176,10 @@ func (r *ruleRecovery) rebuild(o *store.Outcome, note outcome.Note, path string,
 
 	r.copyLoadedMembers(response, found.Object)
 	if note.HadSecrets && !r.hasCredentials(response) {
-		maps.Copy(response, r.subrequests().GetWithCredentials(path+"/credentials").Object)
+		maps.Copy(response, r.Subrequests.GetWithCredentials(path+"/credentials").Object)
 		if !r.hasCredentials(response) {
 			return nil
 		}
 	}
-	return r.newSuccess(o.Status, response)
+	return &Success{o.Status, response}
 }

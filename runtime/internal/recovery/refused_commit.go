@@ -1,0 +1,92 @@
+package recovery
+
+import (
+	"bytes"
+	"context"
+	"hash/maphash"
+	"io"
+	"net/http"
+	"slices"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/admission"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// If the server refuses the caller of a commit, it would refuse the subrequests too. So only this node's memory can show
+// that an earlier attempt may have applied the commit.
+
+// RefusedCommit is a commit that the server has refused before its handler.
+type RefusedCommit struct {
+	HTTP   *http.Request
+	Target string // see CommitIDOf
+	Status int
+	HasKey bool
+}
+
+// AfterRefusal returns the facts that forbid a refusal. With Succeeded, the client needs a success, and with MayBeApplied it needs
+// "state unknown". AfterRefusal may read the body of the request, and wait for a running attempt until ctx ends.
+func (c *RecentCommits) AfterRefusal(ctx context.Context, refused RefusedCommit) CommitHistory {
+	engine := iceberg.EngineOf(refused.HTTP.Header)
+	wantsSuccess := refused.Status == http.StatusForbidden && engine.DeletesAfterAnyError()
+	isFinalWithoutKey := !refused.HasKey && isFinalRefusal(refused.Status, engine)
+	if !wantsSuccess && !isFinalWithoutKey {
+		return CommitHistory{}
+	}
+	earlier := c.earlierAttempts(ctx, refused, wantsSuccess)
+	return CommitHistory{Succeeded: wantsSuccess && earlier.Succeeded, MayBeApplied: !refused.HasKey && earlier.MayBeApplied}
+}
+
+// isFinalRefusal reports whether an engine gives a commit up after a status.
+func isFinalRefusal(status int, engine iceberg.Engine) bool {
+	if slices.Contains([]int{http.StatusUnauthorized, httpmsg.StatusAuthenticationTimeout}, status) {
+		return engine.DeletesAfterExpiredToken() // unlike DuckDB and PyIceberg, Java does not renew its token
+	}
+	return status == http.StatusForbidden
+}
+
+// earlierAttempts returns what this node knows of the commit in a refused request. Only its writer knows the
+// commit's random IDs. If waits is true, it first waits for the attempts that still run.
+func (c *RecentCommits) earlierAttempts(ctx context.Context, refused RefusedCommit, waits bool) CommitHistory {
+	if refused.HTTP.Body == nil {
+		return CommitHistory{}
+	}
+	var hash maphash.Hash
+	hash.SetSeed(commitSeed)
+	body := &httpmsg.LimitedCopy{Free: admission.MaxSmallRequest}
+	_, _ = io.Copy(io.MultiWriter(&hash, body), io.LimitReader(refused.HTTP.Body, admission.MaxAnonymousBody)) // a part of the body has another ID
+	id := commitIDOfHash(refused.Target, hash.Sum64())
+	if waits {
+		c.Await(ctx, id)
+	}
+
+	history := c.others(id)
+	isTooLargeToSearch := body.Free < 0
+	if history.MayBeApplied && (isTooLargeToSearch || mayHaveRandomIDs(refused.HTTP.Header, body.Data)) {
+		return history
+	}
+	return CommitHistory{}
+}
+
+// mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, so that an equal body is its
+// repetition. It neither unpacks nor parses the body, because the server has refused the caller.
+func mayHaveRandomIDs(header http.Header, body []byte) bool {
+	if httpmsg.ContentCoding(header) != "" {
+		return true
+	}
+	return bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
+}
+
+// searchForRefusedCaller replaces the search for a commit whose caller the server has refused. The reads would be
+// refused too, so only this node's memory counts.
+func (r *Recovery) searchForRefusedCaller() verdict.Search {
+	if !mayHaveRandomIDs(r.HTTP.Header, r.Body) {
+		return verdict.Search{Presence: verdict.Unrecognizable}
+	}
+	if r.engine().DeletesAfterAnyError() {
+		r.Commits.Await(r.HTTP.Context(), r.Commit)
+	}
+	others := r.Commits.others(r.Commit)
+	return verdict.Search{Read: verdict.ReadDenied, OtherMayApply: others.MayBeApplied, OtherSucceeded: others.Succeeded}
+}

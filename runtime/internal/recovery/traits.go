@@ -1,0 +1,62 @@
+package recovery
+
+import (
+	"net/http"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+)
+
+// Traits has the facts about an operation and its client that the protocol needs. The zero value describes
+// an unknown operation and an unknown client.
+type Traits struct {
+	// AcceptsAnyUUID is true if clients send keys of other UUID versions than 7.
+	AcceptsAnyUUID bool
+	// HasPlainSuccess is true if a success of the operation is never a redirect and never an empty 200.
+	HasPlainSuccess bool
+	// NeedsBody is true if a success without a body is useless for the client.
+	NeedsBody bool
+	// NeedsRequestBody is true if the handler cannot change anything before it has read the request's body.
+	NeedsRequestBody bool
+	// IsCheckedCommit is true for a commit to tables that the recovery may look for.
+	IsCheckedCommit bool
+	// IsCorrectedWithoutKey is true if the response must be buffered and checked also without a key.
+	IsCorrectedWithoutKey bool
+
+	// TakesConflictAsFinal is true if the client does not retry after a 409.
+	TakesConflictAsFinal bool
+	// HasFewRetries is true if short pauses would use up the client's retries.
+	HasFewRetries bool
+	// DeletesAfterAnyError is true if the client deletes its files also after an unknown outcome.
+	DeletesAfterAnyError bool
+}
+
+// TraitsOf returns the traits of a request. rule may be nil, and status is that of the operation's success. hasEntry is true if
+// the guard's position has an entry point for subrequests.
+func TraitsOf(request *http.Request, rule *iceberg.Rule, status int, hasEntry bool) Traits {
+	engine := iceberg.EngineOf(request.Header)
+	t := Traits{
+		TakesConflictAsFinal: engine.TakesConflictAsFinal(),
+		HasFewRetries:        engine.HasFewRetries(),
+		DeletesAfterAnyError: engine.DeletesAfterAnyError(),
+	}
+	if rule == nil {
+		return t
+	}
+
+	t.IsCheckedCommit = isCheckedCommit(rule, hasEntry)
+	t.NeedsBody = rule.ReturnsObject()
+	if rule.IsPartial() {
+		t.HasPlainSuccess = t.NeedsBody || status == http.StatusNoContent
+		return t
+	}
+	t.AcceptsAnyUUID = rule.Effect == iceberg.Plan // DuckDB plans with version 4
+	t.HasPlainSuccess = true
+	t.NeedsRequestBody = request.Method == http.MethodPost && rule.Effect != iceberg.Drop
+	t.IsCorrectedWithoutKey = t.IsCheckedCommit
+	return t
+}
+
+// isCheckedCommit reports whether a request is a commit to tables that the recovery may look for.
+func isCheckedCommit(rule *iceberg.Rule, hasEntry bool) bool {
+	return rule != nil && rule.Effect == iceberg.Commit && hasEntry
+}

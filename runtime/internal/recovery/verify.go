@@ -1,0 +1,121 @@
+package recovery
+
+import (
+	"time"
+
+	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// This file checks an attempt in two-phase mode right after its end, because other requests may hide its change
+// before the retry arrives.
+
+// slowAttempt is the duration from which other requests may have undone a change during its attempt.
+const slowAttempt = 5 * time.Second
+
+// Verify checks an attempt that has not reported a success. isKeyFresh is true if an earlier attempt would still have its record.
+//
+// If isCommit is true, the decision is that of CheckCommit. Call VerifyCreation afterwards, unless the client gets a success.
+func (r *Recovery) Verify(h *History, a Attempt, isKeyFresh bool) (_ Decision, isCommit bool) {
+	if a.IsRefusalOfCaller && isKeyFresh { // the handler has not run
+		return keep, false
+	}
+	if r.Rule == nil || !r.Position.CanSend || r.IsHarmless() {
+		return keep, false
+	}
+
+	request := r.parseCommit()
+	isUnknown := a.IsSilent || a.MayBeApplied
+	if request != nil && isUnknown {
+		r.rememberTables(h, request)
+	}
+	if request == nil || !request.IsRecognizable() {
+		return r.verifyChange(h, a, verdict.FailureFacts{IsSlow: a.Duration > slowAttempt, IsCommit: request != nil}), false
+	}
+	r.isCreatingCommit = r.creates(request)
+	return r.CheckCommit(a, isKeyFresh), true
+}
+
+// VerifyCreation completes Verify for a failed commit. The history of a table shows a commit later too, but a new table
+// may get another name. So if the commit creates a table, VerifyCreation checks now that the table is missing.
+func (r *Recovery) VerifyCreation(h *History, a Attempt) {
+	if r.isCreatingCommit {
+		h.isUnverified = a.Duration > slowAttempt || r.inspect(h).Read != verdict.ReadMissing
+	}
+}
+
+// verifyChange is Verify for a request that has no random ID to look for.
+func (r *Recovery) verifyChange(h *History, a Attempt, facts verdict.FailureFacts) Decision {
+	isRefusal := httpmsg.IsClientError(a.Status) && !a.MayBeApplied
+	if isRefusal || a.IsMarkedNotApplied {
+		return keep
+	}
+
+	found := r.inspect(h)
+	facts.IsSilent = a.Succeeded
+	facts.MayStillRun = a.MayStillRun
+	facts.SafeToRepeat = r.isSafeToRepeat()
+	facts.Evidence = found.Evidence
+	if r.isDrop() {
+		wasNeverSeen := found.Read == verdict.ReadMissing && r.before.Result == verdict.ReadMissing
+		facts.IsUncheckedDrop = found.Read == verdict.ReadFailed || wasNeverSeen
+	}
+
+	v := verdict.AfterFailure(facts)
+	if v.Action != verdict.Succeed && v.Action != verdict.KeepAndStoreSuccess {
+		h.isUnverified = facts.LeavesUnobserved()
+	}
+	return Decision{v, found.Success}
+}
+
+// ShowsSuccess reports whether a subrequest shows the change that the handler has reported in a. h is nil without a key, and
+// elapsed is the age of the request.
+//
+// It needs less proof than inspect, because the handler has made its change. The only question is
+// whether that change was rolled back a moment ago.
+func (r *Recovery) ShowsSuccess(h *History, a Attempt, elapsed time.Duration) bool {
+	if r.Rule == nil {
+		return false
+	}
+	if r.IsHarmless() {
+		return true
+	}
+	if request := r.parseCommit(); request != nil {
+		request.Start = r.Settings.Now().Add(-elapsed)
+		return r.findCommit(request).State == commitcheck.Applied
+	}
+	if h == nil { // nothing is stored
+		return true
+	}
+	// These changes have no random ID, so a rival may have made a similar one after a rollback. A transaction
+	// that has ended usually shows itself: a read from the inner layer has it in its context, and fails.
+	path, _ := r.objectPaths()
+	if r.Position.IsInnerDirect && r.Subrequests.GetDirectly(path).Result == verdict.ReadFailed {
+		return false
+	}
+
+	now := r.Subrequests.GetPatiently(path)
+	switch {
+	case r.Rule.Effect == iceberg.Create || r.creates(nil):
+		return r.showsCreation(a, now)
+	case r.Rule.Effect == iceberg.Drop: // the object may also have been renamed, so a transaction must be ruled out
+		return now.Result == verdict.ReadMissing && r.Position.IsInnerDirect
+	default:
+		return r.successOfChange(h, preImageOf(h).before, now) != nil
+	}
+}
+
+// showsCreation reports whether a read has returned the object that the handler has reported as created in a.
+func (r *Recovery) showsCreation(a Attempt, now subrequest.Response) bool {
+	if now.Result != verdict.ReadFound {
+		return false
+	}
+
+	body, _ := httpmsg.Decode(a.Header, nil, a.Body, httpmsg.MaxBody)
+	created := httpmsg.SplitObject(body)
+	isOtherObject := created != nil && r.uuidOf(now.Object) != r.uuidOf(created)
+	return !isOtherObject && hasPropertiesOf(now.Object, created)
+}
