@@ -131,10 +131,10 @@ func (a *attempt) failure() error {
 	return fmt.Errorf("the handler has responded with %d", a.status)
 }
 
-// withReason records the rule that has chosen a success. If that success has become an error, the rule of the
+// withReason records the reason that has chosen a success. If that success has become an error, the reason of the
 // error stays.
-func (a *attempt) withReason(rule string) *attempt {
-	a.reason = cmp.Or(a.reason, rule)
+func (a *attempt) withReason(reason string) *attempt {
+	a.reason = cmp.Or(a.reason, reason)
 	return a
 }
 

@@ -176,7 +176,7 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			separatorSource: h.separatorSource,
 		}
 		if h.reads != nil && op.Idempotent {
-			state.routeReadsTo(h.reads, r)
+			state.routeSubrequestsTo(h.reads, r)
 		}
 		g.serveOperation(w, r, state, h.handler)
 	}

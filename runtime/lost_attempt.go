@@ -31,7 +31,7 @@ func (k *keyedRequest) resolveLostAttempt(ctx context.Context) *attempt {
 	found := k.findLostAttempt(ctx)
 	switch v := k.decideRerun(ctx, found.Evidence); v.Action {
 	case verdict.Succeed:
-		return found.success.withReason(v.Rule)
+		return found.success.withReason(v.Reason)
 	case verdict.Run, verdict.RunAsFirst:
 		k.state.setTakenOver(v.Action == verdict.Run)
 		return nil
@@ -92,7 +92,7 @@ func (k *keyedRequest) checkRerun(ctx context.Context, a *attempt) (_ *attempt, 
 		return a, v.Action == verdict.Keep
 	case verdict.Succeed:
 		k.logUnsentError(a)
-		return found.success.withReason(v.Rule), false
+		return found.success.withReason(v.Reason), false
 	default:
 		k.logUnsentError(a)
 		return k.failedAttempt(ctx, verdictError(v, a.failure())), false

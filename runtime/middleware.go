@@ -156,7 +156,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 	}
 	if e.op.isMutation() {
 		if reads != nil {
-			state.routeReadsTo(reads, r)
+			state.routeSubrequestsTo(reads, r)
 		}
 		outer, handler := detectBypass(w, func(w http.ResponseWriter, r *http.Request) error {
 			h.next.ServeHTTP(w, httpmsg.WithSupportedCodings(r))

@@ -88,7 +88,7 @@ func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *at
 	success := k.durableSuccess(ctx, decision.Success)
 	switch decision.Action {
 	case verdict.Succeed:
-		return success.withReason(decision.Rule), success
+		return success.withReason(decision.Reason), success
 	case verdict.KeepAndStoreSuccess:
 		success.inheritPrincipal(a)
 		return a, success
@@ -109,7 +109,7 @@ func (x *exchange) applyToCommit(decision recovery.Decision, a *attempt) *attemp
 	case verdict.Keep:
 		return a
 	case verdict.Succeed, verdict.SucceedWithoutData:
-		return x.replaceBySuccess(decision.Rule, a, x.durableSuccess(x.r.Context(), decision.Success))
+		return x.replaceBySuccess(decision.Reason, a, x.durableSuccess(x.r.Context(), decision.Success))
 	}
 	return x.failedAttempt(x.r.Context(), verdictError(decision.Verdict, a.failure()))
 }

@@ -26,15 +26,15 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 		return k.sendReplay(k.newSuccess(check.Success), header)
 	case verdict.SucceedWithoutData:
 		success := k.durableSuccess(k.r.Context(), check.Success)
-		return k.sendReplay(success.withReason(check.Rule), nil)
+		return k.sendReplay(success.withReason(check.Reason), nil)
 	case verdict.Run:
 		k.observe(EventExecuted)
 		k.state.setKey(k.key.Claim.Key)
 		return k.runWithoutKey()
 	case verdict.KeyReused:
-		return withReason(check.Rule, k.keyReusedError())
+		return withReason(check.Reason, k.keyReusedError())
 	case verdict.NotReplayable:
-		return withReason(check.Rule, k.notReplayableError(check.Message, nil))
+		return withReason(check.Reason, k.notReplayableError(check.Message, nil))
 	case verdict.TryLater:
 		k.observe(EventInProgress)
 	default:

@@ -17,10 +17,10 @@ import (
 )
 
 // This file lets an operator follow a key. Each response that the guard replaces or refuses has the name
-// of a rule, and passes exchange.report on its way to the client. docs/troubleshooting.md has the next step for each name.
-// Package verdict explains the rules that depend on reads. The other rules stand where the protocol refuses a request.
+// of a reason, and passes exchange.report on its way to the client. docs/troubleshooting.md has the next step for each name.
+// Package verdict explains the reasons that depend on reads. The other reasons stand where the protocol refuses a request.
 
-// reasonedError is an error response of the guard, with the name of its rule.
+// reasonedError is an error response of the guard, with the name of its reason.
 type reasonedError struct {
 	reason   string
 	response *Error
@@ -29,10 +29,10 @@ type reasonedError struct {
 func (e *reasonedError) Error() string { return e.response.Error() }
 func (e *reasonedError) Unwrap() error { return e.response }
 
-// withReason returns err as the response of a rule.
-func withReason(rule string, err error) *reasonedError { return &reasonedError{rule, toError(err)} }
+// withReason returns err as the response of a reason.
+func withReason(reason string, err error) *reasonedError { return &reasonedError{reason, toError(err)} }
 
-// reasonOf returns the name of the rule that has chosen an error. It is empty for the error of a handler,
+// reasonOf returns the name of the reason that has chosen an error. It is empty for the error of a handler,
 // also if that error wraps one of the guard.
 func reasonOf(err error) string {
 	if e, ok := err.(*reasonedError); ok { //nolint:errorlint // see above
@@ -42,44 +42,44 @@ func reasonOf(err error) string {
 }
 
 // unavailableError returns a 503 for a request that was not executed.
-func unavailableError(rule, message string, cause error) *reasonedError {
-	return &reasonedError{rule, &Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, Cause: cause}}
+func unavailableError(reason, message string, cause error) *reasonedError {
+	return &reasonedError{reason, &Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, Cause: cause}}
 }
 
 // notExecutedError is like unavailableError, for a request that already holds its key. The guard then releases the key.
-func notExecutedError(rule, message string) *reasonedError {
-	e := unavailableError(rule, message, nil)
+func notExecutedError(reason, message string) *reasonedError {
+	e := unavailableError(reason, message, nil)
 	e.response.NotApplied = true
 	return e
 }
 
 // stateUnknownError returns the 500 after which clients keep their files.
-func stateUnknownError(rule, message string, cause error) *reasonedError {
-	return &reasonedError{rule, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}
+func stateUnknownError(reason, message string, cause error) *reasonedError {
+	return &reasonedError{reason, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}
 }
 
 // verdictError returns the error response for a verdict that neither runs the handler nor sends a success.
 func verdictError(v verdict.Verdict, cause error) *reasonedError {
 	switch v.Action {
 	case verdict.TryLater:
-		return unavailableError(v.Rule, v.Message, cause)
+		return unavailableError(v.Reason, v.Message, cause)
 	case verdict.Refuse:
-		return &reasonedError{v.Rule, &Error{Status: v.Status, Message: v.Message}}
+		return &reasonedError{v.Reason, &Error{Status: v.Status, Message: v.Message}}
 	}
-	return stateUnknownError(v.Rule, v.Message, cause)
+	return stateUnknownError(v.Reason, v.Message, cause)
 }
 
 // report logs and counts a response before it is sent. e is nil for a success, and level is the level of e.
-// If rule is empty, the response is the handler's, and report only logs its error.
-func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
+// If reason is empty, the response is the handler's, and report only logs its error.
+func (x *exchange) report(reason string, status int, e *Error, level slog.Level) {
 	switch {
-	case rule == "" && e == nil, x.sender.IsPostponed():
-	case rule == "":
+	case reason == "" && e == nil, x.sender.IsPostponed():
+	case reason == "":
 		logError(x.r, x.g.cfg.Logger, level, x.state, e)
 	case e == nil:
 		x.observe(EventCorrected)
 		x.log().LogAttrs(x.r.Context(), slog.LevelInfo, "response replaced by a success",
-			slog.String("method", x.r.Method), slog.Int("status", status), slog.String("rule", rule))
+			slog.String("method", x.r.Method), slog.Int("status", status), slog.String("rule", reason))
 	default:
 		if e.Type == TypeStateUnknown {
 			x.observe(EventUnknown)
@@ -92,7 +92,7 @@ func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
 			logError(x.r, x.g.cfg.Logger, level, x.state, &safe)
 			safe.Cause = nil
 		}
-		attrs := []slog.Attr{slog.String("rule", rule)}
+		attrs := []slog.Attr{slog.String("rule", reason)}
 		if e.Type == TypeInProgress && x.keyed != nil && !x.keyed.otherLeaseEnd.IsZero() {
 			attrs = append(attrs, slog.Time("lease-ends", x.keyed.otherLeaseEnd))
 		}

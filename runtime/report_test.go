@@ -442,7 +442,7 @@ func isSilentRule(node ast.Node) bool {
 }
 
 // loggedRules returns the names of all rules that the log can show: the texts in the form of a name in package verdict,
-// except silent rules, and the first arguments of the functions of package runtime that have a parameter "rule".
+// except silent rules, and the first arguments of the functions of package runtime that have a parameter "reason".
 func loggedRules(t *testing.T) map[string]bool {
 	names, isName := map[string]bool{}, regexp.MustCompile(`^"[a-z]+(-[a-z]+)*"$`).MatchString
 	add := func(node ast.Node) bool {
@@ -463,7 +463,7 @@ func loggedRules(t *testing.T) map[string]bool {
 	for _, file := range files {
 		for node := range ast.Preorder(file) {
 			if f, ok := node.(*ast.FuncDecl); ok && f.Type.Params.NumFields() > 0 && len(f.Type.Params.List[0].Names) > 0 {
-				takesRule[f.Name.Name] = takesRule[f.Name.Name] || f.Type.Params.List[0].Names[0].Name == "rule"
+				takesRule[f.Name.Name] = takesRule[f.Name.Name] || f.Type.Params.List[0].Names[0].Name == "reason"
 			} else if call, ok := node.(*ast.CallExpr); ok && len(call.Args) > 0 {
 				calls = append(calls, call)
 			}

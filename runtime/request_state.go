@@ -38,8 +38,8 @@ type requestState struct {
 
 func (s *requestState) copyKeys(header http.Header) { s.sentKeys = header.Values(s.op.KeyHeader) }
 
-// routeReadsTo lets the guard's reads start at a router behind the middlewares, which has received r.
-func (s *requestState) routeReadsTo(router http.Handler, r *http.Request) {
+// routeSubrequestsTo lets the guard's reads start at a router behind the middlewares, which has received r.
+func (s *requestState) routeSubrequestsTo(router http.Handler, r *http.Request) {
 	s.position.Inner = &entry.Point{Server: router, Request: r}
 }
 

@@ -74,11 +74,11 @@ func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
 	writeError(a, x.r, x.state.op, a.err)
 }
 
-// replaceBySuccess returns success, which a rule has chosen, as the response instead of that of a.
-func (x *exchange) replaceBySuccess(rule string, a, success *attempt) *attempt {
+// replaceBySuccess returns success, which a reason has chosen, as the response instead of that of a.
+func (x *exchange) replaceBySuccess(reason string, a, success *attempt) *attempt {
 	x.logUnsentError(a)
 	success.inheritPrincipal(a)
-	return success.withReason(rule)
+	return success.withReason(reason)
 }
 
 // unconfirmedSuccess returns the result in place of a success that a middleware may have rolled back.

@@ -50,7 +50,7 @@ func (r *Recovery) inspect(h *History) (found Finding) {
 		found = r.inspectUnseenDrop(h, first)
 	}
 	found.Overwrites = !slices.Contains([]iceberg.Effect{iceberg.Create, iceberg.Drop, iceberg.Rename}, r.Rule.Effect) && !r.isSafeToRepeat()
-	found.Unobserved = isLossUnverified(h)
+	found.Unverified = isLossUnverified(h)
 	return found
 }
 

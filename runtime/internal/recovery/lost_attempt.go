@@ -29,7 +29,7 @@ func (r *Recovery) MayGetResult() (_ verdict.Read, isAllowed bool) {
 	}
 	found := r.Subrequests.Get(path)
 	if path == "" || r.Rule.IsPartial() {
-		found, _ = r.readRights(found, true)
+		found, _ = r.checkRights(found, true)
 	}
 	return found.Result, !found.LeavesRightUnknown() && !r.Subrequests.MayBeRefused(found)
 }
@@ -41,7 +41,7 @@ func (r *Recovery) Complete(h *History, found verdict.Evidence) verdict.Evidence
 	}
 	request := r.parseCommit()
 	found.Creates = r.creates(request)
-	found.Unobserved = isLossUnverified(h)
+	found.Unverified = isLossUnverified(h)
 	found.MayBeOtherTable = found.Trace == verdict.NoProof && len(unboundChanges(request)) > 0
 	return found
 }

@@ -32,7 +32,7 @@ func (r *Recovery) checkReplayWithRule(h *History, o *store.Outcome) (check Repl
 	note := outcome.NoteOf(o)
 	isIncomplete := r.isRecordIncomplete(o, note)
 	_, path := r.objectPaths()
-	check.Subrequest = r.readForReplay(path, isIncomplete, func(found subrequest.Response) bool { return r.isFirstCaller(h, note, found) })
+	check.Subrequest = r.loadForReplay(path, isIncomplete, func(found subrequest.Response) bool { return r.isFirstCaller(h, note, found) })
 
 	facts := r.replayFacts(h, o, note, check.Subrequest)
 	facts.IsIncomplete = isIncomplete
@@ -81,8 +81,8 @@ func hasPropertiesOf(namespace, response httpmsg.Object) bool {
 	return true
 }
 
-// readForReplay reads the object at path, if the caller's right or an incomplete record needs it.
-func (r *Recovery) readForReplay(path string, isIncomplete bool, isFirstCaller func(subrequest.Response) bool) (found subrequest.Response) {
+// loadForReplay reads the object at path, if the caller's right or an incomplete record needs it.
+func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller func(subrequest.Response) bool) (found subrequest.Response) {
 	isAuthorized := r.isAuthorized()
 	if isIncomplete {
 		found = r.Subrequests.GetWithCredentials(cmp.Or(path, iceberg.NamespacesPath))

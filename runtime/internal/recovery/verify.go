@@ -66,7 +66,7 @@ func (r *Recovery) verifyChange(h *History, a Attempt, facts verdict.FailureFact
 
 	v := verdict.AfterFailure(facts)
 	if v.Action != verdict.Succeed && v.Action != verdict.KeepAndStoreSuccess {
-		h.isUnverified = facts.LeavesUnobserved()
+		h.isUnverified = facts.LeavesUnverified()
 	}
 	return Decision{v, found.Success}
 }

@@ -94,11 +94,11 @@ func AfterCommit(f CommitFacts) Verdict {
 	switch {
 	// The handler knows best that it has applied the commit.
 	case is2xx(f.Status):
-		return Verdict{Action: Keep, Rule: "handler-succeeded"}
+		return Verdict{Action: Keep, Reason: "handler-succeeded"}
 
 	// DuckDB and PyIceberg need the 401 to renew their token. They then send the commit again, and keep its files.
 	case asksForToken && !f.HasKey && !f.DeletesAfterExpiredToken:
-		return Verdict{Action: Keep, Rule: "token-renewal"}
+		return Verdict{Action: Keep, Reason: "token-renewal"}
 	}
 
 	s := f.Search()
@@ -109,95 +109,95 @@ func AfterCommit(f CommitFacts) Verdict {
 	switch {
 	// The commit has no files that a wrong refusal could destroy, and no table can show it.
 	case s.Presence == Unrecognizable:
-		return Verdict{Action: Keep, Rule: "commit-without-files"}
+		return Verdict{Action: Keep, Reason: "commit-without-files"}
 
 	// The server has refused this caller. Anybody who can read the table can write a commit that the table seems to have.
 	case s.Presence == InEffect && !s.OtherSucceeded && refusesCaller(f.Status):
-		return Verdict{Action: StateUnknown, Rule: "refused-retry", Message: messageMayBeApplied}
+		return Verdict{Action: StateUnknown, Reason: "refused-retry", Message: messageMayBeApplied}
 
 	// The commit was applied, by this run or by an earlier one. After an error the client would delete live files.
 	case s.Presence == InEffect:
-		return Verdict{Action: Succeed, Rule: "commit-in-effect"}
+		return Verdict{Action: Succeed, Reason: "commit-in-effect"}
 
 	// This node has seen the commit succeed, and the client would delete live files after any error. The
 	// read may lag, or the table's name may belong to another table now, so the response shows no table.
 	case f.DeletesAfterAnyError && s.OtherSucceeded && !isOtherRuledOut:
-		return Verdict{Action: SucceedWithoutData, Rule: "success-remembered"}
+		return Verdict{Action: SucceedWithoutData, Reason: "success-remembered"}
 
 	// The client would take an empty 200 for a success, but the tables do not confirm it.
 	case f.Status == 0 && s.Presence != Undone && s.Read != ReadUnsupported:
-		return Verdict{Action: StateUnknown, Rule: "no-response", Message: MessageNoResponse}
+		return Verdict{Action: StateUnknown, Reason: "no-response", Message: MessageNoResponse}
 
 	// After a 502 this client deletes its files at once. After a 500 it first repeats the commit.
 	case f.Status == http.StatusBadGateway && f.DeletesAfterAnyError:
-		return Verdict{Action: StateUnknown, Rule: "bad-gateway", Message: "The commit has failed; it is unknown whether it was applied"}
+		return Verdict{Action: StateUnknown, Reason: "bad-gateway", Message: "The commit has failed; it is unknown whether it was applied"}
 
 	// The response is a 5xx or an empty 200. It does not claim that the commit has failed.
 	case !is3xx4xxOr501(f.Status):
-		return Verdict{Action: Keep, Rule: "no-refusal"}
+		return Verdict{Action: Keep, Reason: "no-refusal"}
 
 	// From here on, the response is a refusal: the client deletes the commit's files if it gets it.
 
 	// The tables lack the commit, and can never accept it. So the client may delete its files.
 	case s.Presence == Superseded:
-		return Verdict{Action: Keep, Rule: "commit-superseded"}
+		return Verdict{Action: Keep, Reason: "commit-superseded"}
 
 	// The tables lack the commit, and no run that has not ended can add it. The 409 alone does not rule
 	// out such a run, because the reason for the 409 may be a lock that this other run holds.
 	case isConflict && s.Presence == Absent && !canOtherAdd:
-		return Verdict{Action: Keep, Rule: "true-conflict"}
+		return Verdict{Action: Keep, Reason: "true-conflict"}
 
 	// A table uses the commit's files, so they must stay. But a success would promise updates that are not in effect.
 	case s.Presence == Undone, s.Presence == InPart:
 		return Verdict{
-			Action: StateUnknown, Rule: "commit-not-in-effect",
+			Action: StateUnknown, Reason: "commit-not-in-effect",
 			Message: "This commit was applied before, but not all of its updates are in effect",
 		}
 
 	// This run may have changed some tables before its conflict, and the reads do not rule that out.
 	case isConflict && s.TableByTable && s.mayMissCommit():
 		return Verdict{
-			Action: StateUnknown, Rule: "transaction-unchecked",
+			Action: StateUnknown, Reason: "transaction-unchecked",
 			Message: "The transaction is refused, but some of its tables may have been changed",
 		}
 
 	// A handler that repeats its own write after a lost response conflicts with itself, and only a read shows
 	// that. A 503 would release the key, so the retry would not know that the commit may have been applied.
 	case isConflict && f.IsFirst && s.Read == ReadFailed:
-		return Verdict{Action: StateUnknown, Rule: "conflict-unchecked", Message: messageUnchecked}
+		return Verdict{Action: StateUnknown, Reason: "conflict-unchecked", Message: messageUnchecked}
 
 	// The key rules out an unknown earlier attempt, so the refusal needs no other proof.
 	case f.IsFirst && !s.OtherMayApply:
-		return Verdict{Action: Keep, Rule: "only-attempt"}
+		return Verdict{Action: Keep, Reason: "only-attempt"}
 
 	// The request may be the repetition of an applied commit. A later read can tell.
 	case s.Read == ReadFailed:
-		return Verdict{Action: TryLater, Rule: "table-unreadable", Message: messageUnchecked}
+		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 
 	// The conflict may be with an earlier run on another node, which the read is too old to show.
 	case isConflict && s.Presence == Behind:
-		return Verdict{Action: TryLater, Rule: "table-behind", Message: messageUnchecked}
+		return Verdict{Action: TryLater, Reason: "table-behind", Message: messageUnchecked}
 
 	// A client that gives up after a 429 deletes the files. After a 503 it waits too, but keeps them.
 	case f.Status == http.StatusTooManyRequests && s.OtherMayApply:
-		return Verdict{Action: TryLater, Rule: "throttled-retry", Message: messageUnchecked}
+		return Verdict{Action: TryLater, Reason: "throttled-retry", Message: messageUnchecked}
 
 	// Another run may have applied the commit to a table that has a new name now, or may still apply it.
 	case s.OtherMayApply:
-		return Verdict{Action: StateUnknown, Rule: "other-run-may-apply", Message: messageMayBeApplied}
+		return Verdict{Action: StateUnknown, Reason: "other-run-may-apply", Message: messageMayBeApplied}
 
 	// An earlier run may have applied the commit, and newer snapshots may have inherited its files.
 	case s.Presence == Hidden && !f.MarkedNotApplied:
-		return Verdict{Action: StateUnknown, Rule: "history-expired", Message: messageMayBeApplied}
+		return Verdict{Action: StateUnknown, Reason: "history-expired", Message: messageMayBeApplied}
 
 	// The request may be the repetition of a commit that another node has applied. A read with a new token can tell.
 	case s.MayHaveExpired && !refusesCaller(f.Status):
-		return Verdict{Action: TryLater, Rule: "table-unreadable", Message: messageUnchecked}
+		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 	}
 
 	// Neither the tables nor this node show an earlier run. Without this rule, a client without keys would
 	// never learn that its table is missing or that it lacks a right.
-	return Verdict{Action: Keep, Rule: "no-sign-of-commit"}
+	return Verdict{Action: Keep, Reason: "no-sign-of-commit"}
 }
 
 // rulesOutOtherRuns reports whether the tables lack the commit, and cannot accept it from another run either.

@@ -16,10 +16,10 @@ type Evidence struct {
 	Trace Trace
 	// Read is the result of the read. A 401 or 403 is ReadDenied. A timeout, a 429 or a 5xx is ReadFailed.
 	Read Read
-	// Unobserved is false only if a read right after the attempt has proved that it changed nothing. So it is
+	// Unverified is false only if a read right after the attempt has proved that it changed nothing. So it is
 	// true after a crash, after an attempt of more than 5 seconds, and if that read has brought no proof.
 	// Other clients may have undone the attempt's change since, so an unchanged object is then no proof.
-	Unobserved bool
+	Unverified bool
 	// Creates is true if the request creates a namespace, table or view, and cannot replace an object.
 	Creates bool
 	// MayBeOld is true if the read does not show that it is newer than the attempt. A replica or a cache that lags
@@ -75,7 +75,7 @@ func (e Evidence) showsNoChange() bool {
 	case NotInHistory, RuledOut, SameFile:
 		return true
 	case Unchanged:
-		return !e.Unobserved
+		return !e.Unverified
 	}
 	return false
 }
@@ -120,34 +120,34 @@ func AfterLoss(f LossFacts) Verdict {
 	switch {
 	// The request was applied. A second run would fail, or would apply it twice.
 	case f.Trace == ResultShown:
-		return Verdict{Action: Succeed, Rule: "lost-attempt-applied"}
+		return Verdict{Action: Succeed, Reason: "lost-attempt-applied"}
 
 	// The lost attempt has no effect, now or later. So it cannot be the cause of an error of the second run.
 	case f.Trace == RuledOut:
-		return Verdict{Action: RunAsFirst, Rule: "lost-attempt-ruled-out"}
+		return Verdict{Action: RunAsFirst, Reason: "lost-attempt-ruled-out"}
 
 	// The commit was not applied. If the read lags and it was, the catalog refuses the second run.
 	case f.Trace == NotInHistory && !mayUndoRival:
-		return Verdict{Action: Run, Rule: "commit-not-in-history"}
+		return Verdict{Action: Run, Reason: "commit-not-in-history"}
 
 	// The object was unchanged right after the attempt, and is unchanged now. So the attempt has failed
 	// before its change.
-	case f.Trace == Unchanged && !f.Unobserved && !mayUndoRival:
-		return Verdict{Action: Run, Rule: "object-unchanged"}
+	case f.Trace == Unchanged && !f.Unverified && !mayUndoRival:
+		return Verdict{Action: Run, Reason: "object-unchanged"}
 
 	// It is exactly the table or view that the client wants to drop. Somebody may have registered its file
 	// again since, but a client without a key repeats its drop too.
 	case f.Trace == SameFile:
-		return Verdict{Action: Run, Rule: "same-metadata-file"}
+		return Verdict{Action: Run, Reason: "same-metadata-file"}
 
 	// A damaged table never loads, and must still be dropped. A new table of the same name would load.
 	case f.Trace == NeverLoads:
-		return Verdict{Action: Run, Rule: "object-never-loads"}
+		return Verdict{Action: Run, Reason: "object-never-loads"}
 
 	// A later read may bring a proof, so a decision now could be needlessly unsafe or needlessly final.
 	case f.Read == ReadFailed:
 		return Verdict{
-			Action: TryLater, Rule: "catalog-unreadable",
+			Action: TryLater, Reason: "catalog-unreadable",
 			Message: "An earlier attempt of this request was lost, and the catalog cannot be read",
 		}
 
@@ -155,42 +155,42 @@ func AfterLoss(f LossFacts) Verdict {
 
 	// The team knows its handlers, and its hook replaces all following rules.
 	case f.RefuseRerun != nil && f.RefuseRerun():
-		return Verdict{Action: StateUnknown, Rule: "rerun-refused-by-hook", Message: messageNoRerun}
+		return Verdict{Action: StateUnknown, Reason: "rerun-refused-by-hook", Message: messageNoRerun}
 	case f.RefuseRerun != nil:
-		return Verdict{Action: Run, Rule: "rerun-allowed-by-hook"}
+		return Verdict{Action: Run, Reason: "rerun-allowed-by-hook"}
 
 	// A second run could add the same rows again, or could undo a rollback.
 	case f.Trace == FilesInUse:
-		return Verdict{Action: StateUnknown, Rule: "files-may-be-in-use", Message: messageNoRerun}
+		return Verdict{Action: StateUnknown, Reason: "files-may-be-in-use", Message: messageNoRerun}
 
 	// A second run could add the rows of a dropped table to a new table of the same name.
 	case f.MayBeOtherTable:
-		return Verdict{Action: StateUnknown, Rule: "table-may-be-replaced", Message: messageNoRerun}
+		return Verdict{Action: StateUnknown, Reason: "table-may-be-replaced", Message: messageNoRerun}
 
 	// The object looks unchanged, but so would it in a read that lags.
 	case mayUndoRival && f.showsNoChange():
-		return Verdict{Action: StateUnknown, Rule: "read-may-lag", Message: messageNoRerun}
+		return Verdict{Action: StateUnknown, Reason: "read-may-lag", Message: messageNoRerun}
 
 	// The attempt may have created the object, and somebody may have renamed or dropped it since. A second
 	// run would then create it again.
-	case f.Creates && f.Unobserved && f.Read != ReadUnsupported:
-		return Verdict{Action: StateUnknown, Rule: "creation-unobserved", Message: messageNoRerun}
+	case f.Creates && f.Unverified && f.Read != ReadUnsupported:
+		return Verdict{Action: StateUnknown, Reason: "creation-unobserved", Message: messageNoRerun}
 
 	// If the first attempt was applied, the second run fails or changes nothing.
 	case f.SafeToRepeat, f.ReadOnly:
-		return Verdict{Action: Run, Rule: "safe-to-repeat"}
+		return Verdict{Action: Run, Reason: "safe-to-repeat"}
 
 	// The request may be a first request, which must not fail only because the server has restarted.
 	case f.MayBeFirst:
-		return Verdict{Action: Run, Rule: "may-be-first-request"}
+		return Verdict{Action: Run, Reason: "may-be-first-request"}
 
 	// The team's handler is written for a second run, in which it sees TakenOver.
 	case f.HasReconcile, f.ExpectsRerun:
-		return Verdict{Action: Run, Rule: "handler-expects-rerun"}
+		return Verdict{Action: Run, Reason: "handler-expects-rerun"}
 	}
 
 	// A second run could drop, rename or overwrite newer work, such as a new table of the same name.
-	return Verdict{Action: StateUnknown, Rule: "unsafe-to-repeat", Message: messageNoRerun}
+	return Verdict{Action: StateUnknown, Reason: "unsafe-to-repeat", Message: messageNoRerun}
 }
 
 const messageNoRerun = "An earlier attempt of this request was lost and may have been applied; the request is not executed again"
@@ -220,33 +220,33 @@ func AfterRerun(f RerunFacts) Verdict {
 	switch {
 	// The request is applied, whatever the lost attempt has done.
 	case f.Succeeded:
-		return Verdict{Action: Keep, Rule: "handler-succeeded"}
+		return Verdict{Action: Keep, Reason: "handler-succeeded"}
 
 	// The lost attempt was still running, and has been applied in the meantime.
 	case f.Trace == ResultShown:
-		return Verdict{Action: Succeed, Rule: "lost-attempt-applied"}
+		return Verdict{Action: Succeed, Reason: "lost-attempt-applied"}
 
 	// The lost attempt has no effect, so the error is the true outcome.
 	case f.Trace == RuledOut:
-		return Verdict{Action: Keep, Rule: "lost-attempt-ruled-out"}
+		return Verdict{Action: Keep, Reason: "lost-attempt-ruled-out"}
 
 	// The lost attempt was not applied, and would meet the same conflict. The client needs the 409 to make
 	// a new commit. An old read cannot tell this from a conflict with the lost attempt itself.
 	case f.Status == http.StatusConflict && otherHasNoEffect:
-		return Verdict{Action: Keep, Rule: "true-conflict"}
+		return Verdict{Action: Keep, Reason: "true-conflict"}
 
 	// The response is a 5xx. It does not claim that the request has failed.
 	case !is3xx4xxOr501(f.Status):
-		return Verdict{Action: KeepUnknown, Rule: "no-refusal"}
+		return Verdict{Action: KeepUnknown, Reason: "no-refusal"}
 
 	// A client that gives up after a 429 deletes its files. After a 503 it waits too, but keeps them.
 	case f.Status == http.StatusTooManyRequests:
-		return Verdict{Action: TryLater, Rule: "throttled-retry", Message: MessageThrottled}
+		return Verdict{Action: TryLater, Reason: "throttled-retry", Message: MessageThrottled}
 	}
 
 	// The client would conclude that the request has failed, although the lost attempt may have applied it.
 	return Verdict{
-		Action: StateUnknown, Rule: "rerun-refused",
+		Action: StateUnknown, Reason: "rerun-refused",
 		Message: "An earlier attempt of this request was lost; it is unknown whether it was applied",
 	}
 }
@@ -283,24 +283,24 @@ func AfterFailure(f FailureFacts) Verdict {
 	switch {
 	// The request was applied, and the client needs the body that the handler has not written.
 	case f.Trace == ResultShown && f.IsSilent:
-		return Verdict{Action: Succeed, Rule: "silent-attempt-applied"}
+		return Verdict{Action: Succeed, Reason: "silent-attempt-applied"}
 
 	// The request was applied. Other clients may hide its result before the retry arrives.
 	case f.Trace == ResultShown:
-		return Verdict{Action: KeepAndStoreSuccess, Rule: "failed-attempt-applied"}
+		return Verdict{Action: KeepAndStoreSuccess, Reason: "failed-attempt-applied"}
 
 	// The client would take the missing response for a success, but the catalog does not confirm it.
 	case f.IsSilent && isUnconfirmed:
-		return Verdict{Action: StateUnknown, Rule: "no-response", Message: MessageNoResponse}
+		return Verdict{Action: StateUnknown, Reason: "no-response", Message: MessageNoResponse}
 	}
 
 	// The response does not claim that the request has failed.
-	return Verdict{Action: Keep, Rule: "no-refusal"}
+	return Verdict{Action: Keep, Reason: "no-refusal"}
 }
 
-// LeavesUnobserved reports whether the retry of an attempt with the verdict Keep or StateUnknown must
-// distrust an unchanged catalog; see Evidence.Unobserved.
-func (f FailureFacts) LeavesUnobserved() bool {
+// LeavesUnverified reports whether the retry of an attempt with the verdict Keep or StateUnknown must
+// distrust an unchanged catalog; see Evidence.Unverified.
+func (f FailureFacts) LeavesUnverified() bool {
 	switch {
 	// The history of a table shows a commit later too, unless the commit is yet to be applied.
 	case f.IsCommit:

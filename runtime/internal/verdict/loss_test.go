@@ -19,7 +19,7 @@ const (
 
 // anyEvidence returns evidence that Config.Reconcile or a read can give for a request.
 func anyEvidence(c *chooser, kind request) (e Evidence) {
-	e.Unobserved = c.either()
+	e.Unverified = c.either()
 	e.Creates = kind == creation || kind == commitWithFiles && c.either()
 	traces := []Trace{NoProof, ResultShown, RuledOut}
 	switch kind {
@@ -50,7 +50,7 @@ func anySafety(c *chooser, kind request) bool {
 
 // looksNotApplied reports whether the attempt was not applied in the state that the read shows.
 func looksNotApplied(e Evidence) bool {
-	return slices.Contains([]int{NotInHistory, RuledOut}, e.Trace) || slices.Contains([]int{Unchanged, SameFile}, e.Trace) && !e.Unobserved
+	return slices.Contains([]int{NotInHistory, RuledOut}, e.Trace) || slices.Contains([]int{Unchanged, SameFile}, e.Trace) && !e.Unverified
 }
 
 // isProvenNotApplied reports whether the evidence proves that the attempt has not been applied so far.
@@ -75,7 +75,7 @@ func anyLoss(c *chooser) (s lossSituation) {
 
 // isHarmlessToRepeat reports whether a second run changes nothing if the lost attempt was applied.
 func (s lossSituation) isHarmlessToRepeat() bool {
-	mayBeUndone := s.Trace == FilesInUse || s.MayBeOtherTable || s.Creates && s.Unobserved
+	mayBeUndone := s.Trace == FilesInUse || s.MayBeOtherTable || s.Creates && s.Unverified
 	return s.ReadOnly || s.SafeToRepeat && !mayBeUndone
 }
 
@@ -211,7 +211,7 @@ func TestAfterFailure(t *testing.T) {
 			promise: "rule 2: a retry trusts an unchanged catalog only if the attempt has ended, and a timely read has shown no change",
 			isBroken: func(f FailureFacts, _ Verdict) bool {
 				showsNoChange := looksNotApplied(f.Evidence) || f.Creates && f.Read == ReadMissing
-				return f.Trace != ResultShown && !f.LeavesUnobserved() && (f.IsSlow || f.MayStillRun || !showsNoChange)
+				return f.Trace != ResultShown && !f.LeavesUnverified() && (f.IsSlow || f.MayStillRun || !showsNoChange)
 			},
 			exceptions: map[string]func(FailureFacts) bool{
 				"the history of a table shows a commit later too":      func(f FailureFacts) bool { return f.IsCommit && !f.MayStillRun },

@@ -104,18 +104,18 @@ func OnReplay(f ReplayFacts) Verdict {
 	switch {
 	// This client would delete live files after any error. It has sent the commit, and it gets no data.
 	case needsSuccess && f.Caller == FirstCaller && isUnconfirmed:
-		return Verdict{Action: SucceedWithoutData, Rule: "success-without-read"}
+		return Verdict{Action: SucceedWithoutData, Reason: "success-without-read"}
 
 	// The caller may have lost its right, and only a later read can tell.
 	case f.Read == ReadFailed:
 		return Verdict{
-			Action: TryLater, Rule: "replay-unchecked",
+			Action: TryLater, Reason: "replay-unchecked",
 			Message: "This request was executed before, but a read that its replay needs has failed",
 		}
 
 	// A key belongs to its principal. A copy of the key must give no access.
 	case f.Caller == OtherPrincipal:
-		return Verdict{Action: KeyReused, Rule: "other-principal"}
+		return Verdict{Action: KeyReused, Reason: "other-principal"}
 
 	// The server would refuse this request if it had no key.
 	case f.LacksRequiredAuth:
@@ -129,7 +129,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	// The read has neither allowed nor refused the caller, and a later read would get the same response.
 	case f.IsInconclusive:
 		return Verdict{
-			Action: StateUnknown, Rule: "right-unknown",
+			Action: StateUnknown, Reason: "right-unknown",
 			Message: "This request was executed before, but the read that checks the right to its replay has no result",
 		}
 
@@ -140,7 +140,7 @@ func OnReplay(f ReplayFacts) Verdict {
 
 	// Nobody has rights on a table that does not exist yet. Only the handler can check the right to create it.
 	case f.IsStaged && isSuccess && isObjectForbidden:
-		return Verdict{Action: Run, Rule: "harmless-rerun"}
+		return Verdict{Action: Run, Reason: "harmless-rerun"}
 
 	// The token has expired, or the right was revoked. This rule leaves out a 403 for the list of namespaces,
 	// because a caller can lack that right and still have the right to its request.
@@ -154,7 +154,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	// The token may have been revoked, and neither a middleware nor a read shows that the server still accepts it.
 	case isTokenUnchecked && f.HasData && f.Caller == FirstCaller:
 		return Verdict{
-			Action: StateUnknown, Rule: "caller-unchecked",
+			Action: StateUnknown, Reason: "caller-unchecked",
 			Message: "This request was executed before; its replay needs a server that calls WithPrincipal or implements listNamespaces",
 		}
 
@@ -184,24 +184,24 @@ func (f ReplayFacts) replay(rule string) Verdict {
 	switch {
 	// The client cannot use a table without its metadata or credentials. The spec allows a newer state.
 	case f.IsIncomplete && f.CanRebuild():
-		return Verdict{Action: Rebuild, Rule: rule}
+		return Verdict{Action: Rebuild, Reason: rule}
 
 	// Only the handler can give credentials for a plan or a staged table. A second run changes nothing.
 	case f.IsIncomplete && (f.IsPlan || f.IsStaged):
-		return Verdict{Action: Run, Rule: "harmless-rerun"}
+		return Verdict{Action: Run, Reason: "harmless-rerun"}
 
 	// The name may belong to another table now. Its credentials would let the client write to the wrong place.
 	case f.IsIncomplete && f.HadSecrets:
 		return Verdict{
-			Action: NotReplayable, Rule: "no-new-credentials",
+			Action: NotReplayable, Reason: "no-new-credentials",
 			Message: "the catalog returns no new credentials for the same object",
 		}
 
 	// The request must not run again, although its response is lost.
 	case f.IsOmitted:
-		return Verdict{Action: NotReplayable, Rule: "body-not-stored", Message: "the response was too large to be stored, or had secrets"}
+		return Verdict{Action: NotReplayable, Reason: "body-not-stored", Message: "the response was too large to be stored, or had secrets"}
 	}
-	return Verdict{Action: Replay, Rule: rule}
+	return Verdict{Action: Replay, Reason: rule}
 }
 
 // withhold decides the response for a caller who has not proven its right to the stored response.
@@ -209,7 +209,7 @@ func (f ReplayFacts) withhold() Verdict {
 	switch {
 	// A second run changes nothing, and its handler checks the caller's right.
 	case is2xx(f.Status) && (f.IsPlan || f.IsStaged):
-		return Verdict{Action: Run, Rule: "harmless-rerun"}
+		return Verdict{Action: Run, Reason: "harmless-rerun"}
 
 	// The key alone must give no access.
 	case f.Caller == NoCredentials:
@@ -218,7 +218,7 @@ func (f ReplayFacts) withhold() Verdict {
 
 	// The first caller may have renewed its token. It must not conclude that the request has failed.
 	return Verdict{
-		Action: StateUnknown, Rule: "other-credentials",
+		Action: StateUnknown, Reason: "other-credentials",
 		Message: "This request was executed before with other credentials; its response is not replayed",
 	}
 }
@@ -226,7 +226,7 @@ func (f ReplayFacts) withhold() Verdict {
 // refuse returns a refusal with a 4xx, unless the request was applied and its client would misread that status.
 func (f ReplayFacts) refuse(status int, rule, message string) Verdict {
 	if f.MisreadsRefusal && !is4xx(f.Status) {
-		return Verdict{Action: StateUnknown, Rule: "refused-retry", Message: MessageRefusedRetry + message}
+		return Verdict{Action: StateUnknown, Reason: "refused-retry", Message: MessageRefusedRetry + message}
 	}
-	return Verdict{Action: Refuse, Rule: rule, Message: message, Status: status}
+	return Verdict{Action: Refuse, Reason: rule, Message: message, Status: status}
 }

@@ -27,8 +27,8 @@ import "net/http"
 // Verdict is the result of a decision.
 type Verdict struct {
 	Action Action
-	// Rule is the name of the rule that has matched.
-	Rule string
+	// Reason is the name of the rule that has matched.
+	Reason string
 	// Message is the text for the client if the response is an error of the guard.
 	Message string
 	// Status is the HTTP status for Refuse.

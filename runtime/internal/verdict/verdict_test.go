@@ -70,10 +70,10 @@ func checkAll[S any](t *testing.T, build func(*chooser) S, decide func(S) Verdic
 	for c, more := new(chooser), true; more; more = c.next() {
 		s := build(c)
 		v := decide(s)
-		reached[v.Rule] = true
+		reached[v.Reason] = true
 		count++
 		if slices.Contains([]int{StateUnknown, TryLater, Refuse, NotReplayable}, v.Action) && v.Message == "" {
-			t.Fatalf("the error of rule %s has no message", v.Rule)
+			t.Fatalf("the error of rule %s has no message", v.Reason)
 		}
 		for _, i := range invariants {
 			if !i.isBroken(s, v) {
@@ -83,9 +83,9 @@ func checkAll[S any](t *testing.T, build func(*chooser) S, decide func(S) Verdic
 			if len(reasons) == 1 {
 				needed[reasons[0]] = true
 			}
-			if len(reasons) == 0 && !broken[i.promise+v.Rule] {
-				broken[i.promise+v.Rule] = true
-				t.Errorf("rule %s breaks the promise %q, for example with %+v", v.Rule, i.promise, s)
+			if len(reasons) == 0 && !broken[i.promise+v.Reason] {
+				broken[i.promise+v.Reason] = true
+				t.Errorf("rule %s breaks the promise %q, for example with %+v", v.Reason, i.promise, s)
 			}
 		}
 	}
