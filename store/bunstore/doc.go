@@ -4,6 +4,12 @@
 //
 // [New] returns the store, and [Migrate] creates its table.
 //
+// # The SQL
+//
+// The folder sql shows each statement as the database gets it: [sql/postgres-pgdriver.sql],
+// [sql/postgres-pgx.sql], [sql/mysql.sql] and [sql/sqlite.sql]. In each file, the section "reserve"
+// has the reservation of two-phase mode, and the section "begin" that of transactional mode.
+//
 // # Transactions
 //
 // With [Store.Transact], the backend's writes and the record share a transaction. The backend gets it
@@ -209,4 +215,9 @@
 // must be your first statement. Run this statement on [DB]. The store does not see statements that
 // you run on [Tx], so it would not know that the transaction has become read-only. The request
 // would then get "state unknown", with or without a key.
+//
+// [sql/postgres-pgdriver.sql]: https://github.com/onceberg/onceberg/blob/main/store/bunstore/sql/postgres-pgdriver.sql
+// [sql/postgres-pgx.sql]: https://github.com/onceberg/onceberg/blob/main/store/bunstore/sql/postgres-pgx.sql
+// [sql/mysql.sql]: https://github.com/onceberg/onceberg/blob/main/store/bunstore/sql/mysql.sql
+// [sql/sqlite.sql]: https://github.com/onceberg/onceberg/blob/main/store/bunstore/sql/sqlite.sql
 package bunstore

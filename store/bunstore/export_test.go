@@ -3,7 +3,9 @@ package bunstore
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/uptrace/bun"
@@ -83,3 +85,45 @@ func (s *Store) PurgeableKeysSQL() string {
 
 // StopHeartbeats makes all heartbeats fail, on a pool of sqlstore.OpenDB.
 func (s *Store) StopHeartbeats() { s.pool.Heartbeats.Close() }
+
+// CheckMySQLSession is the part of CheckMigrations that reads the settings of the application's own pool.
+var CheckMySQLSession = checkMySQLSession
+
+// SendHeartbeat writes one heartbeat now.
+func (s *Store) SendHeartbeat(ctx context.Context) error {
+	var background sync.WaitGroup
+	defer background.Wait()
+	return s.heartbeats.send(ctx, &background)
+}
+
+// Confirm confirms a final record as if the database had a standby.
+func (s *Store) Confirm(ctx context.Context, claim store.Claim) error {
+	return s.confirm(ctx, &row{Key: claim.Key, Owner: string(claim.Token), Status: new(int64), MayBeLost: true, Horizon: 3})
+}
+
+// ProbeCommit acts as if the response to the commit of an attempt was lost.
+func (s *Store) ProbeCommit(ctx context.Context, claim store.Claim) error {
+	_, err := s.newReservation(ctx, claim).probeCommit(ctx)
+	return err
+}
+
+// UsedStatements returns the source text of each statement that the store has bound to arguments.
+func (s *Store) UsedStatements() (texts []string) {
+	for text := range s.firstSession.Load().texts.Range {
+		texts = append(texts, text.(string))
+	}
+	return texts
+}
+
+// DialectStatements returns the source texts in the struct statements for a database, by the names of their fields.
+func DialectStatements(database string) map[string]string {
+	texts := map[string]string{}
+	for dialect, all := range statementsByDialect {
+		for field, text := range reflect.ValueOf(*all).Fields() {
+			if dialect.Name == database && text.String() != "" {
+				texts[field.Name] = text.String()
+			}
+		}
+	}
+	return texts
+}

@@ -6,6 +6,10 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
+// The folder sql shows these statements as each database gets them. After a change, update its files:
+//
+//	go test ./store/bunstore -run TestSQLFiles -update
+//
 // The statements have arguments such as ?key, and these placeholders for SQL; see session.go:
 //
 //	?table    the table, with its schema
