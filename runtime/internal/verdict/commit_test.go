@@ -30,7 +30,7 @@ func anyCommit(c *chooser) (s commitSituation) {
 		s.found.Read = ReadFound
 	default:
 		s.found.Read = pick(c, allReads...)
-		s.found.MayHaveExpired = slices.Contains([]int{ReadDenied, ReadUnsupported}, s.found.Read) && c.either()
+		s.found.MayHaveExpired = isOneOf(s.found.Read, ReadDenied, ReadUnsupported) && c.either()
 	}
 	s.found.TableByTable = c.either()
 	s.found.OtherMayApply = !s.HasKey && c.either()
@@ -40,9 +40,7 @@ func anyCommit(c *chooser) (s commitSituation) {
 }
 
 // isApplied reports whether a table has the commit, or a part of it.
-func (s commitSituation) isApplied() bool {
-	return slices.Contains([]int{InEffect, Undone, InPart}, s.found.Presence)
-}
+func (s commitSituation) isApplied() bool { return isOneOf(s.found.Presence, InEffect, Undone, InPart) }
 
 // isNeverApplied reports whether the facts prove that no table has the commit, and that no run will add it.
 func (s commitSituation) isNeverApplied() bool {
@@ -67,12 +65,8 @@ func TestAfterCommit(t *testing.T) {
 		return AfterCommit(s.CommitFacts)
 	}
 	isRefused := func(s situation, v Verdict) bool { return v.Action == Keep && slices.Contains(refusals, s.Status) }
-	needsNewToken := func(s situation) bool {
-		return slices.Contains([]int{401, 419}, s.Status) && !s.HasKey && !s.DeletesAfterExpiredToken
-	}
-	isUnseenAndDenied := func(s situation) bool {
-		return slices.Contains([]int{401, 403, 419}, s.Status) && !s.found.OtherSucceeded
-	}
+	needsNewToken := func(s situation) bool { return isOneOf(s.Status, 401, 419) && !s.HasKey && !s.DeletesAfterExpiredToken }
+	isUnseenAndDenied := func(s situation) bool { return isOneOf(s.Status, 401, 403, 419) && !s.found.OtherSucceeded }
 
 	checkAll(t, anyCommit, decide, rulesIn(t, "commit.go", "AfterCommit"), []invariant[situation]{
 		{
@@ -95,7 +89,7 @@ func TestAfterCommit(t *testing.T) {
 		{
 			promise: "rule 5: a 401 or 403 becomes a success only if the guard has seen the same commit succeed",
 			isBroken: func(s situation, v Verdict) bool {
-				return isUnseenAndDenied(s) && slices.Contains([]int{Succeed, SucceedWithoutData}, v.Action)
+				return isUnseenAndDenied(s) && isOneOf(v.Action, Succeed, SucceedWithoutData)
 			},
 		},
 		{
@@ -119,7 +113,7 @@ func TestAfterCommit(t *testing.T) {
 					return s.IsFirst && !s.isApplied() && s.Status != 409
 				},
 				"half of a transaction cannot be found if the changed table has a new name, or if the server has no reads": func(s situation) bool {
-					return s.IsFirst && s.found.Presence == Unproven && !slices.Contains([]int{ReadFailed, ReadDenied}, s.found.Read)
+					return s.IsFirst && s.found.Presence == Unproven && !isOneOf(s.found.Read, ReadFailed, ReadDenied)
 				},
 			},
 		},
@@ -127,7 +121,7 @@ func TestAfterCommit(t *testing.T) {
 			promise: "rule 2: a success needs a proof",
 			isBroken: func(s situation, v Verdict) bool {
 				isProven := s.found.Presence == InEffect || s.found.OtherSucceeded && !s.isNeverApplied()
-				return !isProven && (slices.Contains([]int{Succeed, SucceedWithoutData}, v.Action) || v.Action == Keep && s.Status == 0)
+				return !isProven && (isOneOf(v.Action, Succeed, SucceedWithoutData) || v.Action == Keep && s.Status == 0)
 			},
 			exceptions: map[string]func(situation) bool{
 				"in net/http a handler without a response means 200, and no read can contradict it": func(s situation) bool {
@@ -145,13 +139,13 @@ func TestAfterCommit(t *testing.T) {
 		{
 			promise: "a proven conflict stays a 409, so that the client can make a new commit",
 			isBroken: func(s situation, v Verdict) bool {
-				return s.Status == 409 && slices.Contains([]int{Absent, Superseded}, s.found.Presence) && s.isNeverApplied() && v.Action != Keep
+				return s.Status == 409 && isOneOf(s.found.Presence, Absent, Superseded) && s.isNeverApplied() && v.Action != Keep
 			},
 		},
 		{
 			promise: "the guard knows what to do with the action",
 			isBroken: func(_ situation, v Verdict) bool {
-				return !slices.Contains([]int{Keep, Succeed, SucceedWithoutData, TryLater, StateUnknown}, v.Action)
+				return !isOneOf(v.Action, Keep, Succeed, SucceedWithoutData, TryLater, StateUnknown)
 			},
 		},
 	})

@@ -38,19 +38,19 @@ func anyEvidence(c *chooser, kind request) (e Evidence) {
 	default:
 		e.Read = ReadFound
 	}
-	e.MayBeOld = slices.Contains([]int{NotInHistory, Unchanged}, e.Trace) && c.either()
-	e.MayBeOtherTable = slices.Contains([]int{commitWithFiles, otherCommit}, kind) && e.Trace == NoProof && c.either()
+	e.MayBeOld = isOneOf(e.Trace, NotInHistory, Unchanged) && c.either()
+	e.MayBeOtherTable = isOneOf(kind, commitWithFiles, otherCommit) && e.Trace == NoProof && c.either()
 	e.MayStillApply = kind == commitWithFiles && e.Trace == NotInHistory && c.either()
 	return e
 }
 
 func anySafety(c *chooser, kind request) bool {
-	return slices.Contains([]int{creation, commitWithFiles, scanPlan}, kind) || kind == otherCommit && c.either()
+	return isOneOf(kind, creation, commitWithFiles, scanPlan) || kind == otherCommit && c.either()
 }
 
 // looksNotApplied reports whether the attempt was not applied in the state that the read shows.
 func looksNotApplied(e Evidence) bool {
-	return slices.Contains([]int{NotInHistory, RuledOut}, e.Trace) || slices.Contains([]int{Unchanged, SameFile}, e.Trace) && !e.Unverified
+	return isOneOf(e.Trace, NotInHistory, RuledOut) || isOneOf(e.Trace, Unchanged, SameFile) && !e.Unverified
 }
 
 // isProvenNotApplied reports whether the evidence proves that the attempt has not been applied so far.
@@ -64,7 +64,7 @@ type lossSituation struct {
 func anyLoss(c *chooser) (s lossSituation) {
 	kind := pick(c, opaque, creation, commitWithFiles, otherCommit, change, scanPlan)
 	s.Evidence, s.SafeToRepeat = anyEvidence(c, kind), anySafety(c, kind)
-	s.Overwrites = !s.SafeToRepeat && (kind == otherCommit || kind == change && !slices.Contains([]int{SameFile, NeverLoads}, s.Trace) && c.either())
+	s.Overwrites = !s.SafeToRepeat && (kind == otherCommit || kind == change && !isOneOf(s.Trace, SameFile, NeverLoads) && c.either())
 	s.hasHook = c.either()
 	s.hookRefuses = s.hasHook && c.either()
 	if kind == opaque {
@@ -88,7 +88,7 @@ func TestAfterLoss(t *testing.T) {
 		}
 		return AfterLoss(s.LossFacts)
 	}
-	runs := func(v Verdict) bool { return slices.Contains([]int{Run, RunAsFirst}, v.Action) }
+	runs := func(v Verdict) bool { return isOneOf(v.Action, Run, RunAsFirst) }
 
 	checkAll(t, anyLoss, decide, rulesIn(t, "loss.go", "AfterLoss"), []invariant[situation]{
 		{
@@ -122,7 +122,7 @@ func TestAfterLoss(t *testing.T) {
 		{
 			promise: "rule 2: no request runs again without proof if Config.RefuseRerun refuses it, or while a later read may bring proof",
 			isBroken: func(s situation, v Verdict) bool {
-				return runs(v) && (s.hookRefuses || s.Read == ReadFailed) && !looksNotApplied(s.Evidence) && !slices.Contains([]int{SameFile, NeverLoads}, s.Trace)
+				return runs(v) && (s.hookRefuses || s.Read == ReadFailed) && !looksNotApplied(s.Evidence) && !isOneOf(s.Trace, SameFile, NeverLoads)
 			},
 		},
 		{
@@ -134,7 +134,7 @@ func TestAfterLoss(t *testing.T) {
 		{
 			promise: "rule 4: a retry can get a 4xx only if the lost attempt has no effect",
 			isBroken: func(s situation, v Verdict) bool {
-				return !slices.Contains([]int{Succeed, Run, TryLater, StateUnknown}, v.Action) && (v.Action != RunAsFirst || s.Trace != RuledOut)
+				return !isOneOf(v.Action, Succeed, Run, TryLater, StateUnknown) && (v.Action != RunAsFirst || s.Trace != RuledOut)
 			},
 		},
 		{
@@ -159,7 +159,7 @@ func TestAfterRerun(t *testing.T) {
 		{
 			promise: "rule 4: a second run is refused only with proof that the lost attempt is never applied",
 			isBroken: func(f RerunFacts, v Verdict) bool {
-				return slices.Contains([]int{Keep, KeepUnknown}, v.Action) && !f.Succeeded && slices.Contains(refusals, f.Status) && !isNeverApplied(f)
+				return isOneOf(v.Action, Keep, KeepUnknown) && !f.Succeeded && slices.Contains(refusals, f.Status) && !isNeverApplied(f)
 			},
 			exceptions: map[string]func(RerunFacts) bool{
 				"a drop has no files to delete, and its table is still there": func(f RerunFacts) bool { return f.Trace == SameFile },
@@ -191,7 +191,7 @@ func TestAfterFailure(t *testing.T) {
 		f.Evidence, f.SafeToRepeat, f.IsCommit = anyEvidence(c, kind), anySafety(c, kind), kind == otherCommit
 		f.IsSilent, f.IsSlow = c.either(), c.either()
 		f.MayStillRun = !f.IsSilent && c.either()
-		f.IsUncheckedDrop = kind == change && slices.Contains([]int{ReadFailed, ReadMissing}, f.Read) && c.either()
+		f.IsUncheckedDrop = kind == change && isOneOf(f.Read, ReadFailed, ReadMissing) && c.either()
 		return f
 	}
 
@@ -199,11 +199,11 @@ func TestAfterFailure(t *testing.T) {
 		{
 			promise: "rule 2: a success needs a proof",
 			isBroken: func(f FailureFacts, v Verdict) bool {
-				return f.Trace != ResultShown && (slices.Contains([]int{Succeed, KeepAndStoreSuccess}, v.Action) || v.Action == Keep && f.IsSilent)
+				return f.Trace != ResultShown && (isOneOf(v.Action, Succeed, KeepAndStoreSuccess) || v.Action == Keep && f.IsSilent)
 			},
 			exceptions: map[string]func(FailureFacts) bool{
 				"in net/http a handler without a response means success, and the catalog does not contradict it": func(f FailureFacts) bool {
-					return f.IsSilent && slices.Contains([]int{NoProof, FilesInUse}, f.Trace) && f.Read != ReadFailed && !(f.Creates && f.Read == ReadMissing)
+					return f.IsSilent && isOneOf(f.Trace, NoProof, FilesInUse) && f.Read != ReadFailed && !(f.Creates && f.Read == ReadMissing)
 				},
 			},
 		},
@@ -224,7 +224,7 @@ func TestAfterFailure(t *testing.T) {
 		{
 			promise: "rule 4: the guard adds no refusal",
 			isBroken: func(_ FailureFacts, v Verdict) bool {
-				return !slices.Contains([]int{Keep, KeepAndStoreSuccess, Succeed, StateUnknown}, v.Action)
+				return !isOneOf(v.Action, Keep, KeepAndStoreSuccess, Succeed, StateUnknown)
 			},
 		},
 	})

@@ -1,7 +1,6 @@
 package verdict
 
 import (
-	"slices"
 	"testing"
 )
 
@@ -33,7 +32,7 @@ func anyReplay(c *chooser) (s replaySituation) {
 	switch s.Read = pick(c, allReads...); s.Read {
 	case ReadUnsupported:
 		s.ReadStatus = pick(c, 0, 302, 400, 401, 403, 404) // the read of a signed request is always denied
-		s.IsInconclusive = slices.Contains([]int{302, 400}, s.ReadStatus)
+		s.IsInconclusive = isOneOf(s.ReadStatus, 302, 400)
 	case ReadFound:
 		s.ReadStatus, s.IsSameObject = 200, s.ReadsObject && c.either()
 	case ReadMissing:
@@ -51,7 +50,7 @@ func anyReplay(c *chooser) (s replaySituation) {
 // isAccepted reports whether a read has shown that the server accepts the credentials of the retry.
 // For an operation without a rule, Read is already the list of namespaces.
 func (s replaySituation) isAccepted() bool {
-	return slices.Contains([]int{ReadFound, ReadMissing}, s.Read) || s.Read == ReadUnsupported && s.listsNamespaces && !s.IsOpaque && !s.IsInconclusive
+	return isOneOf(s.Read, ReadFound, ReadMissing) || s.Read == ReadUnsupported && s.listsNamespaces && !s.IsOpaque && !s.IsInconclusive
 }
 
 // hasRight reports whether the facts prove that the sender of the retry may see the stored response.
@@ -67,7 +66,7 @@ func TestOnReplay(t *testing.T) {
 		s.ListsNamespaces, s.CanRebuild = once(t, s.listsNamespaces), once(t, s.canRebuild)
 		return OnReplay(s.ReplayFacts)
 	}
-	replays := func(v Verdict) bool { return slices.Contains([]int{Replay, Rebuild}, v.Action) }
+	replays := func(v Verdict) bool { return isOneOf(v.Action, Replay, Rebuild) }
 
 	checkAll(t, anyReplay, decide, rulesIn(t, "replay.go", "OnReplay", "replay", "withhold", "refuse"), []invariant[situation]{
 		{
@@ -106,7 +105,7 @@ func TestOnReplay(t *testing.T) {
 		{
 			promise: "rule 4: the retry of an applied commit gets no 4xx",
 			isBroken: func(s situation, v Verdict) bool {
-				return s.MisreadsRefusal && is2xx(s.Status) && slices.Contains([]int{Refuse, KeyReused, Run}, v.Action)
+				return s.MisreadsRefusal && is2xx(s.Status) && isOneOf(v.Action, Refuse, KeyReused, Run)
 			},
 			exceptions: map[string]func(situation) bool{
 				"another principal has not written the commit's files": func(s situation) bool { return s.Caller == OtherPrincipal },

@@ -72,7 +72,7 @@ func checkAll[S any](t *testing.T, build func(*chooser) S, decide func(S) Verdic
 		v := decide(s)
 		reached[v.Reason] = true
 		count++
-		if slices.Contains([]int{StateUnknown, TryLater, Refuse, NotReplayable}, v.Action) && v.Message == "" {
+		if isOneOf(v.Action, StateUnknown, TryLater, Refuse, NotReplayable) && v.Message == "" {
 			t.Fatalf("the error of rule %s has no message", v.Reason)
 		}
 		for _, i := range invariants {
