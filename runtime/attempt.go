@@ -131,7 +131,7 @@ func (a *attempt) failure() error {
 	return fmt.Errorf("the handler has responded with %d", a.status)
 }
 
-// withReason records the reason that has chosen a success. If that success has become an error, the reason of the
+// withReason records why the guard has chosen a success. If that success has become an error, the reason of the
 // error stays.
 func (a *attempt) withReason(reason string) *attempt {
 	a.reason = cmp.Or(a.reason, reason)

@@ -19,7 +19,7 @@ func (x *exchange) detachedContext(timeout time.Duration) (context.Context, cont
 // Like that of detachedContext, it continues when the client disconnects.
 //
 // The handlers of an existing server were written without a deadline, and a purge may need minutes. So unless the
-// team has set Config.ExecutionTimeout, their time begins to count only when the client has disconnected.
+// application has set Config.ExecutionTimeout, their time begins to count only when the client has disconnected.
 //
 // Without a key, such a handler keeps its own context in two-phase mode. No retry can ask for its result, and the
 // server may rely on the disconnect to roll back a change whose client has given up and deleted its files.

@@ -53,21 +53,10 @@
 //
 // # Terms
 //
-// The comments in the source use these terms. docs/architecture.md follows a request through the code.
+// docs/architecture.md follows a request through the code. The comments in the source use these terms:
 //
-//   - The outer layer is the part of the guard that runs before the server's own middlewares, and sees the response
-//     that leaves the server. The inner layer runs around the handler, and applies the key. "Before the guard" and
-//     "behind the guard" refer to the inner layer, and the position is its place in the server.
-//   - A pass is one trip of a request through the middlewares. Most requests need only one.
-//   - The caller is the sender of a request, also if the server has not authenticated it yet.
-//     Its engine is the program that it uses, such as DuckDB.
+//   - The outer layer runs before the application's middlewares, and the inner layer around the handler.
+//     "Before the guard" and "behind the guard" refer to the inner layer.
 //   - An attempt is one run of the handler. It is lost if its reservation has expired without an outcome.
-//   - A record is the store's entry for a key. It is a reservation at first, and then has the outcome.
-//     A reservation expires when its lease ends. Its evidence describes the catalog before the first attempt.
-//   - A judge is the method that checks the response of an attempt, and chooses the response to send.
-//   - A read is a GET request that the guard sends to its own server, with the caller's headers.
-//     The entry point is the handler at which the caller's request has entered that server.
-//   - The recovery is the code that knows Iceberg. It gathers facts with reads, and a verdict is the decision from these facts.
-//   - The rule of a verdict is its name in the log. The rule of an operation says what that operation changes.
-//   - Screening limits the work for a caller until the server has accepted that caller.
+//   - A subrequest is a GET that the guard sends to its own server. The manual and the log call it a read.
 package runtime

@@ -55,9 +55,9 @@ func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *reque
 	x.caller = admission.Caller{Recent: g.callers, Schemes: fieldsOf(state.op.Credentials), RequiresAuth: state.op.RequiresAuth}
 	x.setRequest(r)
 
-	if h := pendingResponseOf(r.Context()); h != nil && h.entryPoint == x.entryPoint && h.guard == g {
-		x.progress.join(h)
-		x.sender.Resume(h.previous.postponed)
+	if response := pendingResponseOf(r.Context()); response != nil && response.entryPoint == x.entryPoint && response.guard == g {
+		x.progress.join(response)
+		x.sender.Resume(response.previous.postponed)
 	}
 	return x
 }
@@ -86,13 +86,13 @@ func (x *exchange) replaceRolledBack() {
 	if x.progress.stage != subrequest.NoOuterLayer { // this is the first exchange of the pass
 		return
 	}
-	h := pendingResponseOf(x.r.Context())
-	if h == nil || h.guard != x.g || !h.isFor(x.r) {
+	response := pendingResponseOf(x.r.Context())
+	if response == nil || response.guard != x.g || !response.isFor(x.r) {
 		return
 	}
-	if hasEnded := h.endRolledBack(); hasEnded {
-		x.progress.join(h)
-		x.entryPoint = h.entryPoint
+	if hasEnded := response.endRolledBack(); hasEnded {
+		x.progress.join(response)
+		x.entryPoint = response.entryPoint
 	}
 }
 
@@ -137,7 +137,7 @@ func (x *exchange) requestWithContext(ctx context.Context) *http.Request {
 	return r
 }
 
-// settleLater leaves a judgement for finish.
+// settleLater leaves a pending attempt for finish.
 func (x *exchange) settleLater(p *pendingAttempt) {
 	x.pending = p
 	x.progress.advanceTo(subrequest.AwaitingMiddlewares)

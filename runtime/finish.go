@@ -8,7 +8,7 @@ import (
 
 // This file has the second half of a request, which runs when the middlewares have returned to the outer layer.
 
-// leaveToOuterLayer leaves the exchange with the outer layer if work is left. handover.end then calls finish.
+// leaveToOuterLayer leaves the exchange with the outer layer if work is left. pendingResponse.end then calls finish.
 func (x *exchange) leaveToOuterLayer() {
 	if !x.progress.endsInFinish() {
 		return
@@ -32,8 +32,8 @@ func (x *exchange) finishInBackground() {
 	}()
 }
 
-// finish does the work that has waited for the middlewares: usually it judges and stores the response. From now on, the
-// exchange writes to a replacement of the server's response, and its reads enter the server like new requests.
+// finish does the work that has waited for the middlewares: usually it settles the attempt and finalizes the key. From now on, the
+// exchange writes to a replacement of the server's response, and its subrequests enter the server like new requests.
 // result is nil if a timeout middleware has responded first.
 func (x *exchange) finish(result *middlewareResult) nextStep {
 	for _, cleanup := range slices.Backward(x.progress.cleanups) {
@@ -61,7 +61,7 @@ func (x *exchange) finish(result *middlewareResult) nextStep {
 	return nextStep{pass: pass, replacement: replacement}
 }
 
-// runRemainingWork concludes the judgement of the attempt, or prepares the next pass. A panic becomes an error.
+// runRemainingWork settles the pending attempt, or prepares the next pass. A panic becomes an error.
 func (x *exchange) runRemainingWork(result *middlewareResult) (pass *nextPass, err error) {
 	defer func() {
 		if value := recover(); value != nil {

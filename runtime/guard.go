@@ -28,7 +28,7 @@ type Guard struct {
 	exclusive     store.Exclusive     // the same store if it implements this interface too, else nil
 	durable       store.Durable       // likewise, in both modes
 	createdAt     time.Time
-	hasOwnTimeout bool // the team has set Config.ExecutionTimeout
+	hasOwnTimeout bool // the application has set Config.ExecutionTimeout
 
 	served            servedOperations
 	hasWarned         atomic.Bool // see warnOfPosition
@@ -141,7 +141,7 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	if err := op.checkKey(); err != nil && op.Idempotent && g.store != nil {
 		panic(err)
 	}
-	if g.cfg.HideLifetime && isConfig(op) { // the team's function may set a lifetime
+	if g.cfg.HideLifetime && isConfig(op) { // the application's function may set a lifetime
 		own := h
 		h = func(w http.ResponseWriter, r *http.Request) (err error) {
 			g.serveConfig(w, r, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { err = own(w, r) }))
@@ -175,8 +175,8 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			separators:      &g.separators,
 			separatorSource: h.separatorSource,
 		}
-		if h.reads != nil && op.Idempotent {
-			state.routeSubrequestsTo(h.reads, r)
+		if h.subrequestRouter != nil && op.Idempotent {
+			state.routeSubrequestsTo(h.subrequestRouter, r)
 		}
 		g.serveOperation(w, r, state, h.handler)
 	}

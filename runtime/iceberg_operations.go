@@ -30,7 +30,7 @@ func newEndpoint(op *Operation) endpoint {
 		standard.Path = declared.Path
 		standard.Rule = declared.Rule
 	}
-	if standard.Effect == iceberg.NoChange { // no read can check such a request
+	if standard.Effect == iceberg.NoChange { // no subrequest can check such a request
 		standard.Rule = iceberg.Rule{}
 	}
 	return endpoint{op, &standard, op.routeWithoutNames(), policyOf(op)}

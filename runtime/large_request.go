@@ -40,32 +40,32 @@ func (x *exchange) checkLargeRequest() (done bool, err error) {
 	return false, nil
 }
 
-// probeFirst sends a read before the caller's own request.
+// probeFirst sends a subrequest before the caller's own request.
 func (x *exchange) probeFirst() subrequest.Response {
-	if identity.IsSigned(x.entryRequest()) && x.state.position.IsBeforeAuthentication() { // the signature is not valid for a read
+	if identity.IsSigned(x.entryRequest()) && x.state.position.IsBeforeAuthentication() { // the signature is not valid for a subrequest
 		return subrequest.Response{}
 	}
-	if x.g.callers.HasPublicReads() { // the read would succeed for any caller
+	if x.g.callers.HasPublicReads() { // the subrequest would succeed for any caller
 		return subrequest.Response{}
 	}
 	return x.subrequests().Probe()
 }
 
-// denyLargeRequest returns the error for a large request whose caller the server has refused in a read.
-// A request counts as large if it is compressed or exceeds MaxSmallRequest.
+// denyLargeRequest returns the error for a large request whose caller the server has refused in a subrequest.
+// A request counts as large if it is compressed or exceeds admission.MaxSmallRequest.
 func (x *exchange) denyLargeRequest(probe subrequest.Response) error {
 	x.caller.NoteRefused()
 	x.copyChallenge(probe)
 	return x.g.refuse(x.r, x.state.op, withReason("large-request-denied", statusError(http.StatusUnauthorized)))
 }
 
-// tryWithoutBody gives the server the request with a body that fails, for a caller whom no read has shown as accepted.
+// tryWithoutBody gives the server the request with a body that fails, for a caller whom no subrequest has shown as accepted.
 // The handler cannot change anything without the body. If the server tries to read it, the request continues.
 // Otherwise its response does not depend on the body, and the caller gets it.
 func (x *exchange) tryWithoutBody(probe subrequest.Response) (done bool, err error) {
-	a := x.runWithoutBody(entry.WithSubrequest(x.r.Context(), &entry.Subrequest{})) // a request of the guard, although it is no read
+	a := x.runWithoutBody(entry.WithSubrequest(x.r.Context(), &entry.Subrequest{})) // a request of the guard, although it is no GET
 	if a.isRefusalBeforeBody(probe) {
-		// The team's log and rate limit may ignore the guard's requests, and must count each refusal that a caller gets.
+		// The application's log and rate limit may ignore the guard's requests, and must count each refusal that a caller gets.
 		a = x.runWithoutBody(x.r.Context())
 	}
 	x.sender.SetAccepted(!probe.RefusesCaller())

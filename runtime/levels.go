@@ -97,7 +97,7 @@ func (s *requestState) SplitNamespace(r *http.Request, n separators.Namespace, s
 }
 
 // separatorSource returns the source of the generated API that serves the request, which may be nil. If the guard
-// knows no such API, the source reads the configuration from the server.
+// knows no such API, the source loads the configuration from the server.
 func (r *Request) separatorSource() *separators.Source {
 	if r.state.wrapper == nil {
 		return r.state.separatorSource
@@ -105,11 +105,11 @@ func (r *Request) separatorSource() *separators.Source {
 	if h := r.state.wrapper.served.onlyHandlerOf(r.state.endpoint); h != nil {
 		return h.separatorSource
 	}
-	return &separators.Source{Table: r.state.separators, Load: r.readConfig, HasOwnSplit: true}
+	return &separators.Source{Table: r.state.separators, Load: r.loadConfig, HasOwnSplit: true}
 }
 
-// readConfig sends GET /v1/config to the server behind Middleware.
-func (r *Request) readConfig(_ context.Context, warehouse string) (status int, config []byte, cause error) {
+// loadConfig sends GET /v1/config to the server behind Middleware.
+func (r *Request) loadConfig(_ context.Context, warehouse string) (status int, config []byte, cause error) {
 	inner := cmp.Or(r.state.position.Inner, &entry.Point{Server: r.state.router, Request: r.http})
 	point := cmp.Or(r.state.position.Entry, entry.PointAt(r.http))
 	sender := subrequest.Sender{Request: r.state.wrapper.describeForSubrequests(r.http, r.state)}

@@ -75,14 +75,14 @@ func (m *middleware) wrap(next http.Handler) http.Handler {
 	}
 	h := &wrappedHandler{middleware: m, next: next}
 	if chain, isChain := next.(*entry.Chain); isChain {
-		h.reads = chain.Reads
+		h.subrequestRouter = chain.Subrequests
 		h.router = chain.Router
 		h.failure = &chain.Failure
 		return h
 	}
 	h.isFiber = routers.IsFiberMiddleware()
 	if m.layer != entry.InProtect && routers.IsRouter(next) {
-		h.reads = h // and not next, because the reads need Config.Authorize
+		h.subrequestRouter = h // and not next, because the subrequests need Config.Authorize
 		h.nextIsRouter = true
 	}
 	return h
@@ -92,7 +92,7 @@ func (m *middleware) wrap(next http.Handler) http.Handler {
 type wrappedHandler struct {
 	*middleware
 	next                  http.Handler
-	reads                 http.Handler   // see position.inner
+	subrequestRouter      http.Handler   // see entry.Position.Inner
 	router                http.Handler   // see entry.Chain
 	failure               *entry.Failure // see requestState.failure
 	isFiber, nextIsRouter bool
@@ -100,8 +100,8 @@ type wrappedHandler struct {
 
 func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g := h.g
-	if read := entry.SubrequestOf(r.Context()); read != nil && read.Layer == h.layer {
-		read.HasReachedGuard.Store(true) // also if this layer does not serve the read, because a later refusal counts
+	if mark := entry.SubrequestOf(r.Context()); mark != nil && mark.Layer == h.layer {
+		mark.HasReachedGuard.Store(true) // also if this layer does not serve the subrequest, because a later refusal counts
 	}
 	route, pathValues := h.routes.find(r.Method, escapedPath(r))
 	switch {
@@ -112,11 +112,11 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; "+
 				"serve runtime.Protect(adaptor.FiberApp(app), guard)")))
 	case h.isLeftToInner(route):
-		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() { // the later layer sends its reads to this position
-			point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
+		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() { // the later layer sends its subrequests to this position
+			point.Inner.Store(&entry.Point{Server: h.subrequestRouter, Request: r.Clone(r.Context())})
 		}
 		h.next.ServeHTTP(w, r)
-	case h.layer != entry.InProtect && g.subrequests.EndsHere(w, r): // the read has only checked the authentication
+	case h.layer != entry.InProtect && g.subrequests.EndsHere(w, r): // the subrequest has only checked the authentication
 	default:
 		h.serveGuarded(w, r, route, pathValues)
 	}
@@ -135,13 +135,13 @@ func (m *middleware) isLeftToInner(route *endpoint) bool {
 func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathmatch.Value) {
 	g := h.g
 	e := g.served.prefer(*route)
-	reads := h.reads
+	subrequestRouter := h.subrequestRouter
 	r = g.withErrorForm(r, route.op)
 	if h.layer == entry.InProtect {
 		r = entry.Mark(r, routerOf(h.next, r))
 	} else if h.nextIsRouter {
-		reads = routerOf(h, r)
-		r = entry.Mark(r, reads)
+		subrequestRouter = routerOf(h, r)
+		r = entry.Mark(r, subrequestRouter)
 	}
 	state := &requestState{
 		endpoint:   e,
@@ -149,14 +149,14 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 		maxBody:    g.cfg.maxRequestBody(e.op),
 		position:   entry.Position{Layer: h.layer},
 		separators: &g.separators,
-		router:     cmp.Or(reads, h.router),
+		router:     cmp.Or(subrequestRouter, h.router),
 		wrapper:    g,
 		matched:    route.op,
 		failure:    h.failure,
 	}
 	if e.op.isMutation() {
-		if reads != nil {
-			state.routeSubrequestsTo(reads, r)
+		if subrequestRouter != nil {
+			state.routeSubrequestsTo(subrequestRouter, r)
 		}
 		outer, handler := detectBypass(w, func(w http.ResponseWriter, r *http.Request) error {
 			h.next.ServeHTTP(w, httpmsg.WithSupportedCodings(r))
@@ -165,7 +165,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 		g.serveOperation(outer, r, state, handler)
 		return
 	}
-	// A read keeps its writer, so that it can stream, and the server handles its panics.
+	// A request that only reads keeps its writer, so that it can stream, and the server handles its panics.
 	authorized, err := g.authorize(r.WithContext(&stateContext{r.Context(), state, r.Header}), state)
 	switch {
 	case err != nil:
@@ -187,8 +187,8 @@ func (op *Operation) isMutation() bool {
 // empty response for a success.
 func RecordError(ctx context.Context, err error) bool {
 	state := requestStateOf(ctx)
-	if h := pendingResponseOf(ctx); h != nil && state == nil && !IsGuardRequest(ctx) {
-		h.fail(err)
+	if response := pendingResponseOf(ctx); response != nil && state == nil && !IsGuardRequest(ctx) {
+		response.fail(err)
 	}
 	if state == nil || !state.position.WrapsServer() || !state.op.isMutation() {
 		return false

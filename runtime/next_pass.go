@@ -55,7 +55,7 @@ func (p *nextPass) request(ctx context.Context, first *entry.Point) *http.Reques
 }
 
 // refusalOfKeptKey returns the response if a middleware has refused the next pass with a status. The first pass may
-// have used up the caller's token or quota, so the client's retry waits for its read, and does not postpone it.
+// have used up the caller's token or quota, so the client's retry waits for its subrequest, and does not postpone it.
 func (p *nextPass) refusalOfKeptKey(status int) error {
 	if status == http.StatusTooManyRequests {
 		p.caller.NoteThrottled()

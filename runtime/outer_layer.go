@@ -8,11 +8,11 @@ import (
 )
 
 // The outer layer runs before the middlewares, so it sees the response that leaves the server. It has two jobs. It finishes
-// the exchange when the middlewares have returned; see handover. And it corrects the refusals of commits that do not
+// the exchange when the middlewares have returned; see pendingResponse. And it corrects the refusals of commits that do not
 // reach the inner layer, such as the 401 of an authentication.
 
 // serveOuterLayer gives a mutation with an entry point to the server. It reports whether the server has sent a success
-// that has not passed the inner layer. pass is the zero value at the first pass; see postponement.
+// that has not passed the inner layer. pass is the zero value at the first pass; see next_pass.go.
 func (g *Guard) serveOuterLayer(
 	w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler, pass nextPass,
 ) (isUnguarded bool) {

@@ -18,12 +18,12 @@ type outerWriter struct {
 	http.ResponseWriter // the client's
 	op                  *Operation
 	r                   *http.Request
-	ctx                 context.Context // that of r, with the handover
+	ctx                 context.Context // that of r, with the pending response
 	uncount             func()          // optional; see countKeylessCommit
 
 	pending  pendingResponse
 	target   writeTarget
-	response attempt // it has the whole body only with the target toMemory
+	response attempt // it has the whole body only if target is toMemory
 }
 
 // writeTarget says where an outerWriter puts the response of the middlewares.

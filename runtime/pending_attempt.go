@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
-// The guard believes only what leaves the server. While a middleware's transaction is open, a read would see changes
+// The guard believes only what leaves the server. While a middleware's transaction is open, a subrequest would see changes
 // that may still be rolled back, and a corrected response would make the middleware commit them. So the handler's
 // response passes the middlewares unchanged, and the guard settles the attempt when they have returned.
 
@@ -176,7 +176,7 @@ func (p *pendingAttempt) attemptAfter(result *middlewareResult) *attempt {
 	switch {
 	case result == nil:
 		return p.attemptAfterTimeout()
-	case errors.Is(result.err, errMiddlewareRepeats): // the attempt is rolled back, so it needs no read and no event
+	case errors.Is(result.err, errMiddlewareRepeats): // the attempt is rolled back, so it needs no subrequest and no event
 		p.x.state.setPosition(entry.Position{Layer: p.x.state.position.Layer})
 		p.x.lastEvent.skip()
 		result.response.markRolledBack()
@@ -243,7 +243,7 @@ const (
 )
 
 // attemptAfterTimeout returns the result of an attempt for which a timeout middleware has responded.
-// Only a read can show that the middlewares behind that timeout have kept a success.
+// Only a subrequest can show that the middlewares behind that timeout have kept a success.
 func (p *pendingAttempt) attemptAfterTimeout() *attempt {
 	x := p.x
 	if !p.attempt.succeeded || x.g.cfg.isReadOnly(x.state.op) {

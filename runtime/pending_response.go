@@ -35,7 +35,7 @@ type pendingResponse struct {
 
 // holdState says whether the outer layer holds the response back.
 //
-//	undecided -- hold -->                 holding -- end --> holdEnded
+//	undecided -- Hold -->                 holding -- end --> holdEnded
 //	undecided -- startResponse or end --> tooLateToHold
 type holdState int
 
@@ -154,7 +154,7 @@ func (p *pendingResponse) endRolledBack() bool {
 	return true
 }
 
-// isFor reports whether r is the request of this handover, and not another one that a handler or a middleware has sent.
+// isFor reports whether r is the request of this pending response, and not another one that a handler or a middleware has sent.
 func (p *pendingResponse) isFor(r *http.Request) bool {
 	if requestStateOf(r.Context()) != nil {
 		return false

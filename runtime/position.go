@@ -25,8 +25,8 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 		}
 	}
 
-	hooksReplaceReads := point == nil && g.hasAllHooks()
-	if !state.op.isMutation() || isInTransaction(r.Context()) || hooksReplaceReads {
+	hooksReplaceSubrequests := point == nil && g.hasAllHooks()
+	if !state.op.isMutation() || isInTransaction(r.Context()) || hooksReplaceSubrequests {
 		return entry.Position{Layer: p.Layer, IsProtected: p.IsProtected}
 	}
 	if point == nil {
@@ -46,7 +46,7 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 	return p
 }
 
-// countsAsCatalog reports whether the guard may send the reads of a catalog for an operation that has no rule.
+// countsAsCatalog reports whether the guard may send the subrequests of a catalog for an operation that has no rule.
 func countsAsCatalog(p entry.Position, op *Operation) bool {
 	if op.needsPrincipal() { // it does not belong to Iceberg's API
 		return false
@@ -54,13 +54,13 @@ func countsAsCatalog(p entry.Position, op *Operation) bool {
 	return p.IsProtected || op.Rule != nil
 }
 
-// hasAllHooks reports whether the team's hooks can replace all reads of the guard.
+// hasAllHooks reports whether the application's hooks can replace all subrequests.
 func (g *Guard) hasAllHooks() bool {
 	return g.cfg.Authorize != nil && g.cfg.Reconcile != nil && g.cfg.Replay != nil
 }
 
-// routerOf returns a server for the guard's reads. It returns nil if the server is mounted for a single
-// method: it may then take a read for the mutation.
+// routerOf returns a server for the guard's subrequests. It returns nil if the server is mounted for a single
+// method: it may then take a subrequest for the mutation.
 func routerOf(server http.Handler, r *http.Request) http.Handler {
 	if strings.Contains(r.Pattern, " ") {
 		return nil
@@ -69,8 +69,8 @@ func routerOf(server http.Handler, r *http.Request) http.Handler {
 }
 
 // protectedServer is the result of Protect for a handler that may not be a router. The method Use of a
-// router passes the handler of a single route, and a read that reached dropTable would drop the table. So the
-// guard's reads go to the http.Server, unless the protectedServer is itself the handler of that server.
+// router passes the handler of a single route, and a subrequest that reached dropTable would drop the table. So the
+// guard's subrequests go to the http.Server, unless the protectedServer is itself the handler of that server.
 type protectedServer struct{ guarded http.Handler }
 
 func (p *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {

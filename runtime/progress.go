@@ -13,8 +13,8 @@ type progress struct {
 }
 
 // join connects the exchange with the outer layer.
-func (p *progress) join(h *pendingResponse) {
-	p.response = h
+func (p *progress) join(response *pendingResponse) {
+	p.response = response
 	p.stage = subrequest.InMiddlewares
 }
 

@@ -62,7 +62,7 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 		operations = icebergTable
 	}
 	p := &protection{g: g, server: server}
-	served := g.served.list() // before middleware adds the operations
+	served := g.served.list() // before newMiddleware adds the operations
 	if pass, ok := server.(*entry.SecondPass); ok {
 		p.hasRouterLayer = true
 		pass.Inner = g.newMiddleware(operations, entry.InRouter).wrap
@@ -81,7 +81,7 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 }
 
 // needsPrincipal reports whether the guard must run after the authentication. That is so for other specs than
-// Iceberg's: a key such as order-1234 is separate for each principal, and no read shows that a token is revoked.
+// Iceberg's: a key such as order-1234 is separate for each principal, and no subrequest shows that a token is revoked.
 func (op *Operation) needsPrincipal() bool { return op != nil && op.Idempotent && op.CheckKey != nil }
 
 // checkOutermost panics if Protect would have to do work that is safe only after the authentication.
@@ -102,7 +102,7 @@ func (g *Guard) checkOutermost(operations, served []*Operation) {
 }
 
 // protection is a server with Protect. For each request, the innermost of up to three layers does the work:
-// the team's Middleware or a generated handler, the layer that an adapter has added to its router, or Protect itself.
+// the application's Middleware or a generated handler, the layer that an adapter has added to its router, or Protect itself.
 type protection struct {
 	g      *Guard
 	server http.Handler
@@ -111,7 +111,7 @@ type protection struct {
 	outermost      http.Handler
 	hasRouterLayer bool
 	// unguarded has the operations, by endpoint.route, of which a request has missed the inner layer. A guard knows
-	// that the team has made a Middleware, but not which routes have it.
+	// that the application has made a Middleware, but not which routes have it.
 	unguarded sync.Map
 }
 
@@ -128,7 +128,7 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.server.ServeHTTP(w, r)
 	case p.runsOutermost(r, route):
 		p.outermost.ServeHTTP(w, r)
-	case isOneOf(r.Method, http.MethodGet, http.MethodHead): // the guard sends no reads for these
+	case isOneOf(r.Method, http.MethodGet, http.MethodHead): // the guard sends no subrequests for these
 		p.server.ServeHTTP(w, r)
 	default:
 		r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
@@ -147,7 +147,8 @@ func (p *protection) runsOutermost(r *http.Request, route *endpoint) bool {
 	if _, isUnguarded := p.unguarded.Load(route.route); isUnguarded || p.hasRouterLayer {
 		return isUnguarded
 	}
-	// The team may serve the configuration without the generated handler. Around a single route, Protect is itself the inner layer.
+	// The application may serve the configuration without the generated handler. Around a single route, Protect
+	// is itself the inner layer.
 	return isConfig(route.op) || routerOf(p.server, r) == nil || !p.g.served.hasInner(*route)
 }
 
@@ -181,9 +182,9 @@ type guardedHandler struct {
 	g        *Guard
 	template []string
 	handler  Handler
-	// reads has the GET handlers of the same API, for the guard's own reads. It is nil if they are unknown.
-	reads           http.Handler
-	separatorSource *separators.Source // see requestState
+	// subrequestRouter has the GET handlers of the same API, for the guard's own subrequests. It is nil if they are unknown.
+	subrequestRouter http.Handler
+	separatorSource  *separators.Source // see requestState
 }
 
 // WrapServer implements entry.Guarded. The outer layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
@@ -213,14 +214,14 @@ func (h *guardedHandler) LacksFunction() bool { return h.g.served.lacksFunction(
 // Logger implements entry.Guarded.
 func (h *guardedHandler) Logger() *slog.Logger { return h.g.cfg.Logger }
 
-// SetSiblings implements entry.Guarded. A read goes to the GET handler with the longest template that matches its
+// SetSiblings implements entry.Guarded. A subrequest goes to the GET handler with the longest template that matches its
 // path. It has a prefix only if the request of h has one.
 func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
-	h.reads = nil
+	h.subrequestRouter = nil
 	if siblings == nil {
 		return
 	}
-	h.reads = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	h.subrequestRouter = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var best *guardedHandler
 		path := escapedPath(r)
 		hasPrefix := slices.Contains(h.template, "{prefix}")

@@ -141,7 +141,7 @@ func (x *exchange) durableSuccess(ctx context.Context, success *recovery.Success
 	return x.whenDurable(ctx, x.newSuccess(success))
 }
 
-// whenDurable returns a success that a read has shown. A change is visible before it is replicated.
+// whenDurable returns a success that a subrequest has shown. A change is visible before it is replicated.
 func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
 	if x.g.durable != nil {
 		limited, cancel := x.detachedContext(reservation.StoreTimeout)

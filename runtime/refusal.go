@@ -52,7 +52,7 @@ func (g *Guard) refuse(r *http.Request, op *Operation, refusal error) error {
 	if !isCommit || !httpmsg.IsClientError(toError(refusal).Status) {
 		return refusal
 	}
-	if r.Context().Value(attemptKey{}) != nil { // the guard runs this attempt, and judges its response
+	if r.Context().Value(attemptKey{}) != nil { // the guard runs this attempt, and settles it
 		return refusal
 	}
 	key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)
@@ -77,7 +77,7 @@ func refusedRetryError(refusal error) error {
 	return stateUnknownError("refused-retry", verdict.MessageRefusedRetry+toError(refusal).Message, refusal)
 }
 
-// MayBeApplied reports whether an attempt with the key may have applied the request, or may still
+// mayBeApplied reports whether an attempt with the key may have applied the request, or may still
 // apply it. It does not read the body, because the sender has no rights.
 func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), reservation.StoreTimeout)
@@ -94,7 +94,7 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, 
 	return binding.HasSamePath(record.Binding, r, op.ID) && !wasRefused, nil
 }
 
-// copyChallenge tells a caller whose read was denied how to authenticate.
+// copyChallenge tells a caller whose subrequest was denied how to authenticate.
 func (x *exchange) copyChallenge(found subrequest.Response) {
 	if challenge := found.Header["Www-Authenticate"]; challenge != nil && found.Result == verdict.ReadDenied {
 		x.w.Header()["Www-Authenticate"] = challenge

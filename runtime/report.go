@@ -16,11 +16,12 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file lets an operator follow a key. Each response that the guard replaces or refuses has the name
-// of a reason, and passes exchange.report on its way to the client. docs/troubleshooting.md has the next step for each name.
-// Package verdict explains the reasons that depend on reads. The other reasons stand where the protocol refuses a request.
+// This file lets an operator follow a key. Each response that the guard replaces or refuses has a reason, and passes
+// exchange.report on its way to the client. docs/troubleshooting.md has the next step for each reason, which the log has in
+// its field "rule". Package verdict explains the reasons that depend on subrequests. The other reasons stand where the
+// protocol refuses a request.
 
-// reasonedError is an error response of the guard, with the name of its reason.
+// reasonedError is an error response of the guard, with its reason for the log.
 type reasonedError struct {
 	reason   string
 	response *Error
@@ -29,10 +30,10 @@ type reasonedError struct {
 func (e *reasonedError) Error() string { return e.response.Error() }
 func (e *reasonedError) Unwrap() error { return e.response }
 
-// withReason returns err as the response of a reason.
+// withReason returns err as an error response of the guard, which report logs with the reason.
 func withReason(reason string, err error) *reasonedError { return &reasonedError{reason, toError(err)} }
 
-// reasonOf returns the name of the reason that has chosen an error. It is empty for the error of a handler,
+// reasonOf returns the reason why the guard has chosen an error. It is empty for the error of a handler,
 // also if that error wraps one of the guard.
 func reasonOf(err error) string {
 	if e, ok := err.(*reasonedError); ok { //nolint:errorlint // see above

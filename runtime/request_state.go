@@ -38,7 +38,7 @@ type requestState struct {
 
 func (s *requestState) copyKeys(header http.Header) { s.sentKeys = header.Values(s.op.KeyHeader) }
 
-// routeSubrequestsTo lets the guard's reads start at a router behind the middlewares, which has received r.
+// routeSubrequestsTo lets the guard's subrequests start at a router behind the middlewares, which has received r.
 func (s *requestState) routeSubrequestsTo(router http.Handler, r *http.Request) {
 	s.position.Inner = &entry.Point{Server: router, Request: r}
 }

@@ -17,8 +17,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file lets the team's router choose the status of an error. That happens before the guard sees the error, so
-// the guard judges and stores the same status that the client gets.
+// This file lets the application's router choose the status of an error. That happens before the guard sees the error, so
+// the guard checks and stores the same status that the client gets.
 
 // withRouterErrors returns a handler whose errors have passed routeError.
 func withRouterErrors(h Handler) Handler {
@@ -36,7 +36,7 @@ func errorHandlerOf(r *http.Request) entry.ErrorHandler {
 	return handler
 }
 
-// withRouterStatus turns an error of the team's router, such as an *echo.HTTPError, into an Error with the same
+// withRouterStatus turns an error of the application's router, such as an *echo.HTTPError, into an Error with the same
 // status and message. It returns other errors unchanged.
 func withRouterStatus(err error) error {
 	if _, isOwn := errors.AsType[*Error](err); err == nil || isOwn {
@@ -58,8 +58,8 @@ func routeError(r *http.Request, err error) error {
 	}
 
 	isWrapped := state.position.WrapsServer() && state.op.isMutation()
-	if c := pendingResponseOf(r.Context()); c != nil && c != pendingResponseOf(handler.OuterContext()) {
-		isWrapped = true // the team has added the outer layer as a middleware
+	if response := pendingResponseOf(r.Context()); response != nil && response != pendingResponseOf(handler.OuterContext()) {
+		isWrapped = true // the application has added the outer layer as a middleware
 	}
 	handler.Record(r, err, isWrapped)
 	if isWrapped && state.failure != nil {
@@ -120,8 +120,8 @@ func quotesError(message string, err error) bool {
 	return quotesError(message, errors.Unwrap(err))
 }
 
-// isSafeChoice reports whether the guard can act on the response of an error handler. The team has written that handler
-// for its own routes, where a wrong refusal neither deletes files nor lets a request run twice.
+// isSafeChoice reports whether the guard can act on the response of an error handler. That handler was written for the
+// application's own routes, where a wrong refusal neither deletes files nor lets a request run twice.
 func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, chosen *Error) bool {
 	isUsedByGuard := op.isMutation() || IsGuardRequest(r.Context())
 	if !isUsedByGuard || !chosen.deniesChange() {
@@ -142,7 +142,7 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 	if isEverydayRefusal(op, chosen) {
 		return true
 	}
-	// The guard confirms the conflict of a commit with a read.
+	// The guard confirms the conflict of a commit with a subrequest.
 	if chosen.Status != http.StatusConflict && hasStatusCode(chosen.Cause, chosen.Status) {
 		return false
 	}

@@ -74,7 +74,7 @@ func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
 	writeError(a, x.r, x.state.op, a.err)
 }
 
-// replaceBySuccess returns success, which a reason has chosen, as the response instead of that of a.
+// replaceBySuccess returns success as the response instead of that of a. reason is for the log.
 func (x *exchange) replaceBySuccess(reason string, a, success *attempt) *attempt {
 	x.logUnsentError(a)
 	success.inheritPrincipal(a)

@@ -48,8 +48,8 @@ func (s *servedOperations) markImplemented(endpoints []string) {
 	}
 }
 
-// hasInner reports whether the team has made a Middleware or a generated handler for an operation. A handler
-// without a function does not count, because the team may still serve that operation with its own handler.
+// hasInner reports whether the application has made a Middleware or a generated handler for an operation. A handler
+// without a function does not count, because the application may still serve that operation with its own handler.
 func (s *servedOperations) hasInner(e endpoint) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -136,7 +136,7 @@ func (s *servedOperations) routes() routeTable {
 }
 
 // prefer replaces an element of IcebergOperations by the server's generated operation, whose spec
-// may declare more secrets and headers, and whose team may have corrected the rule.
+// may declare more secrets and headers, and whose rule the application may have corrected.
 func (s *servedOperations) prefer(e endpoint) endpoint {
 	s.mu.RLock()
 	defer s.mu.RUnlock()

@@ -46,9 +46,9 @@ func (g *Guard) describeForSubrequests(r *http.Request, state *requestState) sub
 // context, so no client can forge it. The request has the headers of a client, so you must still check its rights.
 func IsGuardRequest(ctx context.Context) bool { return entry.SubrequestOf(ctx) != nil }
 
-// noteMissingRoute tells the guard that the 400 of its read only means that the server has no such route.
+// noteMissingRoute tells the guard that the 400 of its subrequest only means that the server has no such route.
 func noteMissingRoute(ctx context.Context) {
-	if read := entry.SubrequestOf(ctx); read != nil {
-		read.HasNoRoute.Store(true)
+	if mark := entry.SubrequestOf(ctx); mark != nil {
+		mark.HasNoRoute.Store(true)
 	}
 }

@@ -157,7 +157,7 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 		event = EventReleased
 		outcome = nil
 	}
-	// Within the transaction, no read could test whether this 404 has refused the caller.
+	// Within the transaction, no subrequest could test whether this 404 has refused the caller.
 	if a.origin == admission.FromAuthentication && a.status == http.StatusNotFound && !k.admission(ctx).IsRefusalOfCaller(a.forAdmission(), false) {
 		event = EventExecuted
 		a.markForeign(admission.PerhapsFromMiddleware)

@@ -95,7 +95,7 @@ func (k *keyedRequest) settleRerun(ctx context.Context, a *attempt) *attempt {
 	return k.endReservation(ctx, sent, sent, onlyAttempt)
 }
 
-// endReservation finalizes, releases or expires the key, as the attempt stored requires. It returns the response for this
+// endReservation finalizes, releases or expires the key, according to the result of stored. It returns the response for this
 // request. That is sent, unless it is a failure and another attempt may have been applied. sent and stored are usually
 // the same attempt. onlyAttempt is true if no earlier attempt can have been applied.
 func (k *keyedRequest) endReservation(ctx context.Context, sent, stored *attempt, onlyAttempt bool) *attempt {

@@ -26,13 +26,13 @@ func Middleware(guard *runtime.Guard, operations []*runtime.Operation) echo.Midd
 	}
 }
 
-// serve lets a request pass the guard on its way to next. reads is optional; see entry.Chain.
-func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.HandlerFunc, reads http.Handler) error {
+// serve lets a request pass the guard on its way to next. subrequests is optional; see entry.Chain.
+func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.HandlerFunc, subrequests http.Handler) error {
 	if passed, ok := c.Get(entry.ContextName).(context.Context); ok {
 		c.SetRequest(entry.Restore(passed, c.Request()))
 	}
 	p := &passage{c: c, next: next, request: entry.Mark(c.Request(), c.Echo()), response: c.Response()}
-	p.chain = entry.Chain{Handler: p, Reads: reads, Router: c.Echo()}
+	p.chain = entry.Chain{Handler: p, Subrequests: subrequests, Router: c.Echo()}
 	wrap(&p.chain).ServeHTTP(p.response, p.request)
 	if p.chain.Failure.IsPassedOn {
 		maps.Copy(p.response.Header(), p.header)

@@ -53,15 +53,15 @@ func Mount(e *echo.Echo, group *echo.Group, routes []codec.Route, middlewares ..
 func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares []Middlewares) mounted {
 	m := mounted{mount.Add[echo.Context](router{e, group}, routes, mount.Wrappers[echo.Context, echo.HandlerFunc](middlewares)), e}
 	e.Pre(m.layer)
-	teams := e.HTTPErrorHandler
+	applicationHandler := e.HTTPErrorHandler
 	e.HTTPErrorHandler = func(err error, c echo.Context) {
 		switch {
 		case mount.IsRecorder(c.Response()):
-			teams(err, c)
+			applicationHandler(err, c)
 		case m.NeedsErrorWriter(c):
 			m.serve(c, func(echo.Context) error { return err })
 		case !m.HandleError(c, err):
-			teams(err, c)
+			applicationHandler(err, c)
 			m.ShowStatus(c)
 		}
 	}

@@ -28,25 +28,25 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 	pass := &entry.SecondPass{Router: e}
 	outer := runtime.Protect(pass, guard, operations...)
 	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
-		return func(c echo.Context) error { return serve(c, pass.Inner, next, readsOf(c, pass, next)) }
+		return func(c echo.Context) error { return serve(c, pass.Inner, next, subrequestRouter(c, pass, next)) }
 	})
 	// All requests pass the outer layer before Echo reads its list of middlewares, so the first one can still extend it.
-	addDispatch := sync.OnceFunc(func() { e.Use(dispatchReads) })
+	addDispatch := sync.OnceFunc(func() { e.Use(dispatchSubrequests) })
 	wrapEcho(e, pass, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		addDispatch()
 		outer.ServeHTTP(w, r)
 	}))
 }
 
-// readHandlerName is the name under which the context of a read has the handler of its route.
-const readHandlerName = "onceberg.read"
+// subrequestHandlerName is the name under which the context of a subrequest has the handler of its route.
+const subrequestHandlerName = "onceberg.read"
 
-// readHandlerKey is the key of that handler in the context of the read's request.
-type readHandlerKey struct{}
+// subrequestHandlerKey is the key of that handler in the context of the subrequest's request.
+type subrequestHandlerKey struct{}
 
-// readsOf returns the handler that gives a read to the middlewares after the guard, with the values that earlier
-// middlewares have set in c. It returns nil if c has a type of the team, which only those middlewares can make.
-func readsOf(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http.Handler {
+// subrequestRouter returns the handler that gives a subrequest to the middlewares after the guard, with the values that earlier
+// middlewares have set in c. It returns nil if c has a type of the application, which only those middlewares can make.
+func subrequestRouter(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http.Handler {
 	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
 		return nil
 	}
@@ -56,29 +56,29 @@ func readsOf(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http
 	}
 	e := c.Echo()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		read := e.NewContext(r, w)
+		sub := e.NewContext(r, w)
 		for _, v := range values {
-			read.Set(v.Name, v.Value)
+			sub.Set(v.Name, v.Value)
 		}
-		route(e, read)
-		read.Set(readHandlerName, read.Handler())
-		read.SetRequest(r.WithContext(context.WithValue(r.Context(), readHandlerKey{}, read.Handler())))
-		read.Set(entry.ContextName, read.Request().Context())
-		if err := serve(read, pass.Inner, next, nil); err != nil {
+		route(e, sub)
+		sub.Set(subrequestHandlerName, sub.Handler())
+		sub.SetRequest(r.WithContext(context.WithValue(r.Context(), subrequestHandlerKey{}, sub.Handler())))
+		sub.Set(entry.ContextName, sub.Request().Context())
+		if err := serve(sub, pass.Inner, next, nil); err != nil {
 			entry.SubrequestOf(r.Context()).HasError.Store(true)
-			e.HTTPErrorHandler(err, read)
+			e.HTTPErrorHandler(err, sub)
 		}
 	})
 }
 
-// dispatchReads is the last middleware. A read has taken the chain of the caller's request, which ends in the
+// dispatchSubrequests is the last middleware. A subrequest has taken the chain of the caller's request, which ends in the
 // handler of the mutation.
-func dispatchReads(next echo.HandlerFunc) echo.HandlerFunc {
+func dispatchSubrequests(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
-		if handler, ok := c.Get(readHandlerName).(echo.HandlerFunc); ok {
+		if handler, ok := c.Get(subrequestHandlerName).(echo.HandlerFunc); ok {
 			return handler(c)
 		}
-		if handler, ok := c.Request().Context().Value(readHandlerKey{}).(echo.HandlerFunc); ok && c.Get(entry.ContextName) == nil {
+		if handler, ok := c.Request().Context().Value(subrequestHandlerKey{}).(echo.HandlerFunc); ok && c.Get(entry.ContextName) == nil {
 			return handler(c) // a middleware has replaced c
 		}
 		return next(c)

@@ -41,7 +41,7 @@ func init() { entry.AddRouterErrors(statusOf) }
 
 // statusOf returns the status and the message of an *echo.HTTPError, or of one of Echo's errors such as echo.ErrNotFound.
 // The status is zero for other errors, also if they have the method StatusCode. The clients of other services return
-// such errors, and their 404 does not mean that a table is missing. Only the team's error handler can give them a status.
+// such errors, and their 404 does not mean that a table is missing. Only the application's error handler can give them a status.
 func statusOf(err error) (status int, message string) {
 	if e, ok := errors.AsType[*echo.HTTPError](err); ok && e != nil {
 		return e.Code, cmp.Or(e.Message, http.StatusText(e.Code))

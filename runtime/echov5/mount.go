@@ -54,15 +54,15 @@ func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares [
 	m := mounted{mount.Add[*echo.Context](router{e, group}, routes, mount.Wrappers[*echo.Context, echo.HandlerFunc](middlewares)), e}
 	e.Pre(m.layer)
 	e.Use(m.reportUnknownPath)
-	teams := e.HTTPErrorHandler
+	applicationHandler := e.HTTPErrorHandler
 	e.HTTPErrorHandler = func(c *echo.Context, err error) {
 		switch {
 		case mount.IsRecorder(c.Response()):
-			teams(c, err)
+			applicationHandler(c, err)
 		case m.NeedsErrorWriter(c):
 			m.serve(c, func(*echo.Context) error { return err })
 		case !m.HandleError(c, err):
-			teams(c, err)
+			applicationHandler(c, err)
 			m.ShowStatus(c)
 		}
 	}

@@ -27,10 +27,10 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 	pass := &entry.SecondPass{Router: e}
 	outer := runtime.Protect(pass, guard, operations...)
 	position := len(e.Middlewares())
-	// later is the chain of a read: the middlewares after the guard, and the handler of the read's route.
+	// later is the chain of a subrequest: the middlewares after the guard, and the handler of the subrequest's route.
 	later := sync.OnceValue(func() echo.HandlerFunc {
 		h := func(c *echo.Context) error {
-			if handler, ok := c.Get(readHandlerName).(echo.HandlerFunc); ok {
+			if handler, ok := c.Get(subrequestHandlerName).(echo.HandlerFunc); ok {
 				return handler(c)
 			}
 			return echo.ErrNotFound
@@ -41,17 +41,17 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 		return h
 	})
 	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
-		return func(c *echo.Context) error { return serve(c, pass.Inner, next, readsOf(c, pass, later)) }
+		return func(c *echo.Context) error { return serve(c, pass.Inner, next, subrequestRouter(c, pass, later)) }
 	})
 	wrapEcho(e, pass, outer)
 }
 
-// readHandlerName is the name under which the context of a read has the handler of its route.
-const readHandlerName = "onceberg.read"
+// subrequestHandlerName is the name under which the context of a subrequest has the handler of its route.
+const subrequestHandlerName = "onceberg.read"
 
-// readsOf returns the handler that gives a read to the middlewares after the guard, with the values that earlier
+// subrequestRouter returns the handler that gives a subrequest to the middlewares after the guard, with the values that earlier
 // middlewares have set in c. It returns nil if these values are unknown.
-func readsOf(c *echo.Context, pass *entry.SecondPass, later func() echo.HandlerFunc) http.Handler {
+func subrequestRouter(c *echo.Context, pass *entry.SecondPass, later func() echo.HandlerFunc) http.Handler {
 	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
 		return nil
 	}
@@ -61,15 +61,15 @@ func readsOf(c *echo.Context, pass *entry.SecondPass, later func() echo.HandlerF
 	}
 	e := c.Echo()
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		read := e.NewContext(r, w)
+		sub := e.NewContext(r, w)
 		for _, v := range values {
-			read.Set(v.Name, v.Value)
+			sub.Set(v.Name, v.Value)
 		}
-		read.Set(readHandlerName, e.Router().Route(read))
-		read.Set(entry.ContextName, r.Context())
-		if err := serve(read, pass.Inner, later(), nil); err != nil {
+		sub.Set(subrequestHandlerName, e.Router().Route(sub))
+		sub.Set(entry.ContextName, r.Context())
+		if err := serve(sub, pass.Inner, later(), nil); err != nil {
 			entry.SubrequestOf(r.Context()).HasError.Store(true)
-			e.HTTPErrorHandler(read, err)
+			e.HTTPErrorHandler(sub, err)
 		}
 	})
 }

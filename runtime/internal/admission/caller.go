@@ -105,13 +105,13 @@ func (c *Caller) NoteRefused() {
 	setNow(&c.Recent.lastRefusal)
 }
 
-// NoteThrottled records that a read of the guard has used up the quota of this caller.
+// NoteThrottled records that a subrequest has used up the quota of this caller.
 func (c *Caller) NoteThrottled() { c.Recent.throttled.add(c.id()) }
 
-// NoteUsedToken records that a read of the guard has used up a token. The server then treats the tokens of all callers so.
+// NoteUsedToken records that a subrequest has used up a token. The server then treats the tokens of all callers so.
 func (c *Caller) NoteUsedToken() { setNow(&c.Recent.lastUsedToken) }
 
-// HasCostlySubrequests reports whether a read has recently used up a token, or the quota of this caller.
+// HasCostlySubrequests reports whether a subrequest has recently used up a token, or the quota of this caller.
 func (c *Caller) HasCostlySubrequests() bool {
 	return isWithin(&c.Recent.lastUsedToken, callerMemory) || c.Recent.throttled.has(c.id())
 }

@@ -17,14 +17,14 @@ import (
 // invalid tokens cannot push the valid ones out.
 type Callers struct {
 	accepted, refused callerSet
-	// throttled has the callers whose own request got a 429 after a read of the guard.
+	// throttled has the callers whose own request got a 429 after a subrequest.
 	throttled callerSet
 	// lastRefusal is when the server has last refused a request that the guard had let through, and lastUsedToken is
-	// when a read of the guard has last used up a token.
+	// when a subrequest has last used up a token.
 	lastRefusal, lastUsedToken atomic.Pointer[time.Time]
 
-	// hasPublicReads is true if the server has allowed the read of a caller whose mutation got a 401.
-	// Anybody may read on such a server, so a successful read does not show that it accepts a caller.
+	// hasPublicReads is true if the server has served a subrequest for a caller whose mutation got a 401.
+	// Anybody may read on such a server, so a successful subrequest does not show that it accepts a caller.
 	hasPublicReads atomic.Bool
 
 	// A request holds these locks while it has a permit. A caller whom the server has not seen yet needs only

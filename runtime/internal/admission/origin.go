@@ -22,7 +22,7 @@ const (
 	FromAuthentication
 )
 
-// Request has the facts about a request that decide what its response shows.
+// Request has the facts about a request that Classify needs to find the sender of its response.
 type Request struct {
 	Caller *Caller
 	Prober Prober
@@ -40,8 +40,11 @@ type Request struct {
 
 // Prober tests whether the server accepts a caller; see subrequest.Sender.
 type Prober interface {
+	// Probe sends a subrequest for which every authenticated caller usually has the right.
 	Probe() subrequest.Response
+	// WasAccepted reports whether the server has accepted an earlier subrequest for this request.
 	WasAccepted() bool
+	// WarnOfCost logs that subrequests use up the tokens or quotas of callers.
 	WarnOfCost()
 }
 
@@ -56,7 +59,7 @@ type Response struct {
 	HasReadBody bool
 }
 
-// Result says what a response shows.
+// Result says who has sent a response, and whether the guard must replace it.
 type Result struct {
 	Origin Origin
 	// MayBeLoginPage is true for a 200 that the guard could not check. The attempt must be rolled back.

@@ -32,7 +32,7 @@ func (c *Caller) ReleasePermit() {
 }
 
 // EnterHandler shortens the permit, because the authentication and the handler may be slow. It returns the body for
-// the handler. The first read of that body ends the permit.
+// the handler. The first call of Read on that body ends the permit.
 func (c *Caller) EnterHandler(body io.Reader) *Body {
 	c.permit.endAfter(maxPermitInHandler)
 	return &Body{Reader: body, permit: c.permit}

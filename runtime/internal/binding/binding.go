@@ -20,7 +20,7 @@ import (
 const (
 	versionPrefix = " hash="
 	hashVersion   = "2"
-	// Version 3 adds Operation.Selectors, and leaves out the credentials in the query. Only operations
+	// Version 3 adds Request.Selectors, and leaves out the credentials in the query. Only operations
 	// with such fields use it, so that earlier releases can read all other records.
 	hashVersionWithFields = "3"
 	// A multipart form has a second hash after the version, which leaves out the boundary. So earlier releases
@@ -36,7 +36,8 @@ type Request struct {
 	PathValues  []pathmatch.Value // validly encoded
 	Body        []byte
 	Principal   string
-	// Selectors belong to the request, and Credentials do not; see runtime.Operation.
+	// Selectors are the headers and cookies that the hash includes. Credentials are the fields of the spec's security schemes. The
+	// hash leaves them out, because a retry may have a new token.
 	Selectors, Credentials []httpmsg.Field
 }
 

@@ -16,7 +16,7 @@ const tenantPrefix = " tenant="
 var knownTenantHeaders = []string{"Polaris-Realm", "X-Project-Id", "X-Tenant", "X-Tenant-Id"}
 
 // Tenant returns the text that binds a key to the tenant of a request. It is empty if there is no tenant.
-// headers is runtime.Config.TenantHeaders.
+// headers names the application's own tenant headers, which count also if the request lacks them.
 func Tenant(r *http.Request, headers []string) string {
 	digests := url.Values{}
 	for _, name := range headers {

@@ -1,4 +1,4 @@
-// Package entry records where a request has entered a server. The guard sends its own reads to the
+// Package entry records where a request has entered a server. The guard sends its own subrequests to the
 // same place, so that they pass the server's authentication and routing.
 package entry
 
@@ -17,7 +17,7 @@ type Point struct {
 	Server http.Handler
 	// Request is a copy, because middlewares may change the path or remove credentials.
 	Request *http.Request
-	// IsProtected is true if the point is that of Protect.
+	// IsProtected is true if runtime.Protect has made the point, around the whole server.
 	IsProtected bool
 	// Inner is the position of the router's layer, if that layer has left the request to a later one.
 	Inner atomic.Pointer[Point]
@@ -28,7 +28,7 @@ type Point struct {
 type pointKey struct{}
 
 // Mark returns the request with an entry point in its context. It keeps the point of an outer layer.
-// Reads get no point.
+// GET and HEAD requests get no point.
 func Mark(r *http.Request, server http.Handler) *http.Request {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead || Of(r.Context()) != nil {
 		return r
@@ -77,7 +77,7 @@ type Guarded interface {
 	WrapServer(server http.Handler) http.Handler
 	// WithErrorForm returns a request for which runtime.WriteError writes the errors of this handler's spec.
 	WithErrorForm(r *http.Request) *http.Request
-	// SetSiblings names all handlers of the API, so that the guard's reads need not pass the server's middlewares.
+	// SetSiblings names all handlers of the API, so that the guard's subrequests need not pass the server's middlewares.
 	// After a call with nil, they do pass them.
 	SetSiblings(siblings []Guarded)
 	// SetSeparatorSource lets Config.Authorize split a namespace as the functions of the API do. source may be nil.

@@ -9,8 +9,8 @@ import (
 // Chain is the rest of a router's chain of middlewares for one request, from the guard's position on.
 type Chain struct {
 	http.Handler
-	// Reads routes a read of the guard from the same position. It is nil if the adapter cannot do that.
-	Reads http.Handler
+	// Subrequests routes a subrequest from the same position. It is nil if the adapter cannot do that.
+	Subrequests http.Handler
 	// Router is the whole router, with all its middlewares.
 	Router http.Handler
 	// Failure tells the guard about the error of the handler, and the adapter about the guard's decision.
@@ -19,36 +19,36 @@ type Chain struct {
 
 // Subrequest is in the context of a request that the guard has sent itself.
 type Subrequest struct {
-	// EndsAtGuard is true if the read only checks the authentication, and must not reach its handler.
+	// EndsAtGuard is true if the subrequest only checks the authentication, and must not reach its handler.
 	EndsAtGuard bool
-	// EndsAtStatus is true if the guard cancels the read as soon as it has a status.
+	// EndsAtStatus is true if the guard cancels the subrequest as soon as it has a status.
 	EndsAtStatus bool
-	// Layer is the layer of the guard that has sent the read.
+	// Layer is the layer of the guard that has sent the subrequest.
 	Layer Layer
-	// HasReachedGuard is true once the read has passed all middlewares before the guard.
+	// HasReachedGuard is true once the subrequest has passed all middlewares before the guard.
 	HasReachedGuard atomic.Bool
-	// HasError is true if the read has skipped these middlewares, and its handler has returned an error or panicked.
+	// HasError is true if the subrequest has skipped these middlewares, and its handler has returned an error or panicked.
 	// One of them may turn that error into another response, or prepare a value that the handler needs.
 	HasError atomic.Bool
-	// HasNoRoute is true if the 400 of the read comes from runtime.RouteNotFound.
+	// HasNoRoute is true if the 400 of the subrequest comes from runtime.RouteNotFound.
 	HasNoRoute atomic.Bool
 }
 
 type subrequestKey struct{}
 
-// WithSubrequest returns the context for a read of the guard.
-func WithSubrequest(ctx context.Context, read *Subrequest) context.Context {
-	return context.WithValue(ctx, subrequestKey{}, read)
+// WithSubrequest returns the context for a subrequest.
+func WithSubrequest(ctx context.Context, mark *Subrequest) context.Context {
+	return context.WithValue(ctx, subrequestKey{}, mark)
 }
 
 // SubrequestOf returns nil for the request of a client.
 func SubrequestOf(ctx context.Context) *Subrequest {
-	read, _ := ctx.Value(subrequestKey{}).(*Subrequest)
-	return read
+	mark, _ := ctx.Value(subrequestKey{}).(*Subrequest)
+	return mark
 }
 
 // Failure is an error that a handler has returned to its router. The adapter lets the router's error handler write
-// a response for the guard to judge. If the guard keeps that response, it sends none, and the adapter returns the
+// a response for the guard to check. If the guard keeps that response, it sends none, and the adapter returns the
 // error instead. So the middlewares before the guard get the same errors as without the guard.
 type Failure struct {
 	// Writer has received the response of the error handler.

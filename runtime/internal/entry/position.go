@@ -5,22 +5,22 @@ import "net/http"
 // Position is the place of the guard in the server, for one request.
 type Position struct {
 	Layer Layer
-	// Entry is where the guard sends its reads to a catalog. It is nil if the guard sends none.
+	// Entry is where the guard sends its subrequests to a catalog. It is nil if the guard sends none.
 	Entry *Point
-	// StatusEntry takes the place of entry in other APIs. They get only the read that checks the right to a replay.
+	// StatusEntry takes the place of Entry in other APIs. They get only the subrequest that checks the right to a replay.
 	StatusEntry *Point
-	// CanSend is true if these reads reach the server's router.
+	// CanSend is true if these subrequests reach the server's router.
 	CanSend bool
-	// Inner routes a read from the guard's own position, so that it passes no earlier middleware and uses up
+	// Inner routes a subrequest from the guard's own position, so that it passes no earlier middleware and uses up
 	// no quota and no token. It is nil if the guard knows only the entry point.
 	Inner *Point
-	// IsInnerDirect is false if inner is the position of an earlier layer, from which a read passes the middlewares of a group.
+	// IsInnerDirect is false if Inner is the position of an earlier layer, from which a subrequest passes the middlewares of a group.
 	IsInnerDirect bool
-	// IsProtected is true if the server has Protect.
+	// IsProtected is true if runtime.Protect wraps the server, so that the guard sees the responses of all middlewares.
 	IsProtected bool
 }
 
-// Layer is the function through which a request has reached the guard.
+// Layer is the function of package runtime or of an adapter through which a request has reached the guard.
 type Layer int
 
 // These are the layers, from the innermost to the outermost.
@@ -37,7 +37,7 @@ func (p Position) WrapsServer() bool { return p.Layer != InHandler }
 // IsBeforeAuthentication reports whether all of the server's middlewares run within the handler.
 func (p Position) IsBeforeAuthentication() bool { return p.Layer == InProtect }
 
-// PointAt returns an entry point whose reads go to the handler of the http.Server.
+// PointAt returns an entry point whose subrequests go to the handler of the http.Server.
 func PointAt(r *http.Request) *Point { return &Point{Request: r} }
 
 // HTTPServerOf returns the server that has received a request, or nil.

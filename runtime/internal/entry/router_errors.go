@@ -26,7 +26,7 @@ func RouterStatus(err error) (status int, message string) {
 	return status, message
 }
 
-// ErrorHandler is the error handler of a team's router. An adapter puts it into the context of a request for
+// ErrorHandler is the error handler of an application's router. An adapter puts it into the context of a request for
 // a generated API, so that the guard knows the status of an error before it stores the response.
 type ErrorHandler interface {
 	// Choose gives the error of a request to the error handler, and returns that handler's response without sending it.

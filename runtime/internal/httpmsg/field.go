@@ -2,8 +2,9 @@ package httpmsg
 
 import "net/http"
 
-// Field is a header, a cookie, or an entry of the query. It has the fields of runtime.RequestField.
+// Field is a header, a cookie, or an entry of the query. runtime.RequestField converts to it, so both need the same fields.
 type Field struct {
+	// In is "header", "cookie" or "query".
 	In   string
 	Name string
 }

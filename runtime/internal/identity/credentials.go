@@ -39,7 +39,7 @@ func Credentials(r *http.Request) (credentials []string) {
 	return credentials
 }
 
-// isCredential judges a header or a parameter by its name in lower case.
+// isCredential reports whether a header or a parameter looks like a credential. name is in lower case.
 func isCredential(name string) bool {
 	if name == "user-agent" || strings.Contains(name, "idempot") { // they contain "user" and "key"
 		return false

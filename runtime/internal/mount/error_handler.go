@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// This file asks the team's error handler for the status of a function's error.
+// This file asks the application's error handler for the status of a function's error.
 
 // Choose implements entry.ErrorHandler.
 func (o *operationCall[C]) Choose(r *http.Request, err error) entry.Choice {
@@ -54,7 +54,7 @@ func (o *operationCall[C]) OuterContext() context.Context {
 	return o.writer.r.Context()
 }
 
-// isOwn reports whether r is a copy of the request that Echo has routed. The guard's reads have the same context,
+// isOwn reports whether r is a copy of the request that Echo has routed. The guard's subrequests have the same context,
 // and so may the requests that a function sends to another handler.
 func (o *operationCall[C]) isOwn(r *http.Request) bool { return r.URL == o.request.URL }
 
@@ -70,7 +70,7 @@ func (o *operationCall[C]) runErrorHandler(r *http.Request, err error) *recorder
 	}
 
 	c := o.c
-	// A read of the guard has its own goroutine, and so has a function behind a timeout middleware. Both can outlast
+	// A subrequest has its own goroutine, and so has a function behind a timeout middleware. Both can outlast
 	// the request, whose context Echo then reuses.
 	if !isOwn || o.Err() != nil {
 		c = router.NewContext(r)
@@ -82,7 +82,7 @@ func (o *operationCall[C]) runErrorHandler(r *http.Request, err error) *recorder
 	return recorded
 }
 
-// recorder keeps the response of the team's error handler.
+// recorder keeps the response of the application's error handler.
 type recorder struct {
 	header http.Header
 	status int
@@ -110,7 +110,7 @@ func (r *recorder) Flush() {}
 func (r *recorder) choice() entry.Choice {
 	choice := readError(r.header, r.body)
 	choice.Status = r.status
-	if !strings.HasSuffix(choice.Type, "Exception") { // the team's own form may have a type that Iceberg's clients do not know
+	if !strings.HasSuffix(choice.Type, "Exception") { // the application's own form may have a type that Iceberg's clients do not know
 		choice.Type = ""
 	}
 	if r.direct != nil {

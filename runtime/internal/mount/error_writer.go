@@ -19,7 +19,7 @@ import (
 // unless a middleware has returned an error.
 const maxHeldBody = 64 << 10
 
-// ErrorWriter gives Iceberg's form to an error response that a middleware or the team's error handler writes for
+// ErrorWriter gives Iceberg's form to an error response that a middleware or the application's error handler writes for
 // a route of the API. It holds such a response back until Finish. A handler of the API marks its own response, which then passes
 // directly. It cannot do that behind a writer without the method Unwrap, so Finish also recognises Iceberg's form.
 type ErrorWriter struct {
@@ -132,7 +132,7 @@ func (w *ErrorWriter) WriteHeader(status int) {
 }
 
 func (w *ErrorWriter) mayReplace() bool {
-	return w.api != nil && !w.isFinished.Load() && w.api.ownerOf(w.r) != ownerTeam
+	return w.api != nil && !w.isFinished.Load() && w.api.ownerOf(w.r) != ownerApplication
 }
 
 // Fail records the error that a middleware has returned.
@@ -209,7 +209,7 @@ func (w *ErrorWriter) replacement() error {
 		return nil
 	case strings.HasSuffix(w.r.URL.Path, "/oauth/tokens"): // its errors have the form of OAuth
 		return nil
-	case hasForm, routerStatus != 0 && w.status == http.StatusInternalServerError: // the team's handler does not know this error
+	case hasForm, routerStatus != 0 && w.status == http.StatusInternalServerError: // the application's handler does not know this error
 		return responseTo(w.r, who, cause)
 	}
 	return statusError(w.r, who, w.status, cmp.Or(routerMessage, written.Message, http.StatusText(w.status)), cause)

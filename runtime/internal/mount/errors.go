@@ -15,10 +15,11 @@ func (a *API[C]) NeedsErrorWriter(c C) bool {
 	if a.router.IsCommitted(c) || a.errorWriterOf(c).HasFailure() {
 		return false
 	}
-	return findErrorWriter(a.router.Response(c)) == nil && a.Covers(c.Request()) && a.ownerOf(c.Request()) != ownerTeam
+	return findErrorWriter(a.router.Response(c)) == nil && a.Covers(c.Request()) && a.ownerOf(c.Request()) != ownerApplication
 }
 
-// HandleError handles an error of a middleware or of the router. It returns false if the team's error handler must get the error.
+// HandleError handles an error of a middleware or of the router. It returns false if the application's error
+// handler must get the error.
 //
 // That handler also gets most errors on the routes of Iceberg's API, because it may log them, choose their status or add headers. The
 // ErrorWriter then replaces its body.
@@ -28,7 +29,7 @@ func (a *API[C]) HandleError(c C, err error) bool {
 		return true
 	}
 	who := a.ownerOf(r)
-	if who == ownerTeam {
+	if who == ownerApplication {
 		return false
 	}
 	writer := findErrorWriter(w)
@@ -49,7 +50,7 @@ func (a *API[C]) HandleError(c C, err error) bool {
 }
 
 // handleFailure handles an error that follows the error of a function, and reports whether a function has failed.
-// The team's error handler has then run already.
+// The application's error handler has then run already.
 func (a *API[C]) handleFailure(c C, err error) bool {
 	writer := a.errorWriterOf(c)
 	failed := writer.loadFailure()

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// After an error of a function, the team's middlewares get both the guard's response and the error, because some roll
+// After an error of a function, the application's middlewares get both the guard's response and the error, because some roll
 // back by the status and others by the error. They may then write a second response, or drop the first. So the ErrorWriter
 // gets a copy of the guard's response.
 
@@ -72,7 +72,7 @@ func (f *failure) writeTo(w http.ResponseWriter) {
 }
 
 // replacementBy returns the response for the error into which a middleware has turned the function's error, such
-// as the 503 of Echo's ContextTimeout. It returns nil if the guard's response stays. The guard has not judged
+// as the 503 of Echo's ContextTimeout. It returns nil if the guard's response stays. The guard has not checked
 // the new status, so for a mutation it counts only if it leaves the outcome open.
 func (f *failure) replacementBy(r *http.Request, later error) *runtime.Error {
 	if f.status != http.StatusInternalServerError || f.isWrapped {

@@ -115,7 +115,7 @@ func (o *operationCall[C]) Value(key any) any {
 	return value
 }
 
-// liveValues returns the values of an Echo context that cannot be listed, because that context has a team's own type.
+// liveValues returns the values of an Echo context that cannot be listed, because that context has an application's own type.
 type liveValues struct {
 	context.Context
 	mu  sync.RWMutex

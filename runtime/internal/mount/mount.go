@@ -1,5 +1,5 @@
-// Package mount puts the routes of a generated API into a team's Echo application, and keeps them apart from the
-// team's own routes. It has the code that the adapters for Echo v4 and v5 share, and imports neither version.
+// Package mount puts the routes of a generated API into an Echo application, and keeps them apart from the
+// application's own routes. It has the code that the adapters for Echo v4 and v5 share, and imports neither version.
 package mount
 
 import (
@@ -52,7 +52,7 @@ type Router[C Context] interface {
 	HandleError(c C, w http.ResponseWriter, err error)
 }
 
-// Wrapper applies the team's middlewares for one operation to its handler.
+// Wrapper applies the application's middlewares for one operation to its handler.
 type Wrapper[C Context] func(handler func(C) error) func(C) error
 
 // Wrappers returns a Wrapper for each operation that has middlewares. H and M are Echo's types of handlers and middlewares.
@@ -84,13 +84,13 @@ type API[C Context] struct {
 	// host and base are the host and the path of the group.
 	host, base string
 	routes     map[Route]bool
-	// conflicts has the team's routes that routes of the API have replaced, such as "GET /v1/config".
+	// conflicts has the application's routes that routes of the API have replaced, such as "GET /v1/config".
 	conflicts []string
 	// roots has the segments of each path that is below no other path of the API.
 	roots [][]string
-	// hasIcebergErrors is true if the API has operations of Iceberg's spec, and the team has chosen no other form for errors.
+	// hasIcebergErrors is true if the API has operations of Iceberg's spec, and the application has chosen no other form for errors.
 	hasIcebergErrors bool
-	// defaultStatus is the status of the team's error handler for unknown errors. It is nil until the guard needs it.
+	// defaultStatus is the status of the application's error handler for unknown errors. It is nil until the guard needs it.
 	defaultStatus atomic.Pointer[int]
 }
 
@@ -98,20 +98,20 @@ type API[C Context] struct {
 // middleware that checks rights would then never run.
 func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtime.Operation]Wrapper[C]) *API[C] {
 	a := &API[C]{router: router, routes: map[Route]bool{}}
-	hasWrappedRead := false
+	hasWrappedGET := false
 	lacksFunction := map[*runtime.Operation]bool{}
 	for op := range wrappers {
 		if !slices.ContainsFunc(routes, func(route codec.Route) bool { return route.Operation == op }) {
 			panic(fmt.Sprintf("Mount has middlewares for the operation %s, which is not among its routes", op.ID))
 		}
-		hasWrappedRead = hasWrappedRead || op.Method == http.MethodGet
+		hasWrappedGET = hasWrappedGET || op.Method == http.MethodGet
 	}
 	routes = slices.Clone(routes)
 	for i, route := range routes {
 		if guarded, ok := route.Handler.(entry.Guarded); ok {
 			a.Guarded = guarded
 			lacksFunction[route.Operation] = guarded.LacksFunction()
-			if hasWrappedRead { // the guard's reads must pass these middlewares, which may check rights
+			if hasWrappedGET { // the guard's subrequests must pass these middlewares, which may check rights
 				guarded.SetSiblings(nil)
 			}
 		}
@@ -126,14 +126,15 @@ func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtim
 	return a
 }
 
-// addRoutes adds the routes to the group. If the team has the same route for an operation without a function, that route stays.
+// addRoutes adds the routes to the group. If the application has the same route for an operation without a
+// function, that route stays.
 func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Operation]bool) {
 	existing := map[Route]bool{}
 	for _, route := range a.router.Routes() {
 		existing[withoutNames(route)] = true
 	}
 	// Echo shows the path and the host of a group only when a route is added, so the first route is added without a check.
-	// That is the longest one, which a team is least likely to have.
+	// That is the longest one, which an application is least likely to have.
 	slices.SortStableFunc(routes, func(a, b codec.Route) int { return len(b.Path) - len(a.Path) })
 	for i, route := range routes {
 		op := route.Operation
@@ -156,14 +157,14 @@ func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Oper
 	}
 }
 
-// RefuseConflicts panics if the API has replaced a route of the team.
+// RefuseConflicts panics if the API has replaced a route of the application.
 func (a *API[C]) RefuseConflicts() {
 	if len(a.conflicts) > 0 {
 		panic("Mount would replace your routes " + strings.Join(a.conflicts, ", ") + "; remove them, or choose a group with another path")
 	}
 }
 
-// LogConflicts logs a warning if the API has replaced a route of the team.
+// LogConflicts logs a warning if the API has replaced a route of the application.
 func (a *API[C]) LogConflicts() {
 	if len(a.conflicts) > 0 {
 		a.logger().Warn("the generated API has replaced routes of your own", "routes", strings.Join(a.conflicts, ", "))
@@ -192,7 +193,7 @@ func (a *API[C]) logger() *slog.Logger {
 }
 
 // Covers reports whether the path of a request is a path of the API, or is below one. It does not use the router, so
-// the request may still be for a route of the team.
+// the request may still be for a route of the application.
 func (a *API[C]) Covers(r *http.Request) bool {
 	path := routedPath(r)
 	return slices.ContainsFunc(a.roots, func(root []string) bool { return beginsWith(path, root) })
@@ -222,7 +223,7 @@ func routedPath(r *http.Request) string { return cmp.Or(r.URL.RawPath, r.URL.Pat
 type owner int
 
 const (
-	ownerTeam owner = iota
+	ownerApplication owner = iota
 	ownerAPI
 	// ownerNobody means that no route matches a request whose client expects an error of the API.
 	ownerNobody
@@ -233,7 +234,7 @@ func (a *API[C]) ownerOf(r *http.Request) owner {
 		if len(a.router.Routes()) == len(a.routes) { // the router has nothing but the API
 			return ownerNobody
 		}
-		return ownerTeam
+		return ownerApplication
 	}
 	found := a.router.Find(r)
 	if a.routes[found] {
@@ -241,7 +242,7 @@ func (a *API[C]) ownerOf(r *http.Request) owner {
 	}
 	forAnyMethod := Route{found.Host, anyMethod, found.Path}
 	if routes := a.router.Routes(); found.Host != a.host || slices.Contains(routes, found) || slices.Contains(routes, forAnyMethod) {
-		return ownerTeam
+		return ownerApplication
 	}
 	return ownerNobody
 }

@@ -21,7 +21,7 @@ func (a *API[C]) DecodedParameters(c C) map[string]string {
 	segments := strings.Split(iceberg.EscapedPath(r), "/")
 	for i, segment := range strings.Split(c.Path(), "/") {
 		name, isParameter := strings.CutPrefix(segment, ":")
-		if isOurs := i > strings.Count(a.base, "/"); isParameter && isOurs && i < len(segments) {
+		if belongsToAPI := i > strings.Count(a.base, "/"); isParameter && belongsToAPI && i < len(segments) {
 			values[name], _ = url.QueryUnescape(segments[i]) // the handler refuses an invalid encoding
 		}
 	}

@@ -21,10 +21,13 @@ import (
 // client finds ETag only in this spelling.
 var replayedHeaders = []string{"Content-Type", "ETag", "Location"}
 
-// Policy says which parts of an operation's responses may be stored. For its lists, see runtime.Operation.
+// Policy says which parts of an operation's responses may be stored.
 type Policy struct {
-	Headers      []string
-	Secrets      []Secret
+	// Headers has the canonical names of the headers that are stored beside Content-Type, ETag and Location.
+	Headers []string
+	// Secrets has the parts of a successful body that the spec declares as secret.
+	Secrets []Secret
+	// StoredFields names the members and headers that are stored even if they look like a secret. It has no effect on Secrets.
 	StoredFields []string
 	// IsIceberg is true if members such as "config" have the meaning that Iceberg's spec gives them.
 	IsIceberg bool

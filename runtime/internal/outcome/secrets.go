@@ -11,9 +11,11 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// Secret is a part of a body that must not be stored. It has the fields of runtime.Secret.
+// Secret is a part of a body that must not be stored. runtime.Secret converts to it, so both need the same fields.
 type Secret struct {
+	// Pointer is a JSON pointer. The segment "*" matches each member or element, and "**" matches any number of segments.
 	Pointer string
+	// Entries is true if the value is a map of settings, of which only the secret ones are removed.
 	Entries bool
 }
 

@@ -51,7 +51,7 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 }
 
 // ConfirmConflict loads the tables while the request is still open, so that CheckCommit needs no subrequest for an ordinary conflict.
-// It reads from the inner layer, which uses up no quota of the caller. That read may see the
+// Its subrequest starts at the inner layer, and so uses up no quota of the caller. It may see the
 // request's own uncommitted writes. So it counts only if it shows that the tables have moved on without the commit.
 func (r *Recovery) ConfirmConflict() {
 	if !isCheckedCommit(r.Rule, r.Position.Entry != nil) || !r.Position.IsInnerDirect || r.IsTakenOver {
@@ -90,7 +90,7 @@ func (r *Recovery) searchCommit() (verdict.Search, httpmsg.Object) {
 	}, state.last.Object
 }
 
-// mayHaveExpired reports whether a read counts as refused because the caller's token has expired during the request.
+// mayHaveExpired reports whether a subrequest counts as refused because the caller's token has expired during the request.
 // A token that is valid only once looks the same, and its client needs the 409 to make a new commit. DuckDB makes no
 // new commit, so it loses nothing if the guard is wrong.
 func (r *Recovery) mayHaveExpired(found subrequest.Response) bool {
@@ -123,14 +123,14 @@ func (r *Recovery) parseCommit() *commitcheck.Request {
 	return request
 }
 
-var errNotRead = errors.New("the table cannot be read")
+var errNotLoaded = errors.New("the table cannot be read")
 
 // findCommit looks for a commit in its tables. The state is unknown if a table cannot be read.
 func (r *Recovery) findCommit(request *commitcheck.Request) commitState {
 	return r.findCommitBy(request, r.Subrequests.GetPatiently)
 }
 
-func (r *Recovery) findCommitBy(request *commitcheck.Request, read func(path string) subrequest.Response) commitState {
+func (r *Recovery) findCommitBy(request *commitcheck.Request, get func(path string) subrequest.Response) commitState {
 	state := commitState{request: request, tables: map[*commitcheck.Commit][]byte{}}
 	state.Finding, _ = request.Find(func(change commitcheck.Change) ([]byte, error) {
 		path := r.Rule.PathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, iceberg.DefaultSeparator)
@@ -138,10 +138,10 @@ func (r *Recovery) findCommitBy(request *commitcheck.Request, read func(path str
 			_, path = r.objectPaths()
 		}
 
-		state.last = read(path)
+		state.last = get(path)
 		switch {
 		case state.last.Result == verdict.ReadFailed, state.last.Status == http.StatusUnauthorized:
-			return nil, errNotRead
+			return nil, errNotLoaded
 		case !isCommitted(state.last.Object): // the other tables of a transaction may still have a proof
 			return nil, nil
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file uses reads to find out whether a failed attempt has changed an Iceberg catalog. It is
+// This file uses subrequests to find out whether a failed attempt has changed an Iceberg catalog. It is
 // needed only in two-phase mode. A commit can be found in its table. For a drop, a rename and other
 // requests that must not run twice, the guard compares the object before and after the attempt.
 
@@ -36,7 +36,7 @@ func (r *Recovery) creates(commit *commitcheck.Request) bool {
 	return r.isSafeToRepeat() && !r.IsHarmless()
 }
 
-// inspect reads the object of the request, and compares it with the state before the first attempt.
+// inspect loads the object of the request, and compares it with the state before the first attempt.
 func (r *Recovery) inspect(h *History) (found Finding) {
 	if request := r.parseCommit(); request != nil {
 		found = r.inspectCommit(h, request)
@@ -102,7 +102,8 @@ func (r *Recovery) inspectObject(h *History, first preImage) (found Finding) {
 	return found
 }
 
-// hasFileOf reports whether a read has returned the metadata file that its table or view had at the start of the first attempt.
+// hasFileOf reports whether a subrequest has returned the metadata file that its table or view had at the
+// start of the first attempt.
 func (s preImage) hasFileOf(h *History, now subrequest.Response) bool {
 	if !isCommitted(now.Object) {
 		return false
@@ -111,7 +112,7 @@ func (s preImage) hasFileOf(h *History, now subrequest.Response) bool {
 }
 
 // successOfChange returns the response to a request if the changed object shows its result, or nil.
-// No read shows the result of a drop: a missing table may have been renamed.
+// No subrequest shows the result of a drop: a missing table may have been renamed.
 func (r *Recovery) successOfChange(h *History, before string, now subrequest.Response) *Success {
 	switch r.Rule.Effect {
 	case iceberg.Rename:
@@ -126,7 +127,7 @@ func (r *Recovery) successOfChange(h *History, before string, now subrequest.Res
 			}
 		}
 	case iceberg.Register:
-		if r.HTTP.Header.Get(subrequest.DelegationHeader) != "" { // the client needs credentials, and the read has asked for none
+		if r.HTTP.Header.Get(subrequest.DelegationHeader) != "" { // the client needs credentials, and the subrequest has asked for none
 			return nil
 		}
 		requested := httpmsg.SplitObject(r.decodedBody())["metadata-location"]

@@ -38,8 +38,8 @@ func (r *Recovery) checkReplayWithoutRule(loaded subrequest.Response, h *History
 	return ReplayCheck{Verdict: verdict.OnReplay(facts), Subrequest: found}
 }
 
-// checkRights returns the read that shows the caller's rights. loaded is the result of the rule's load, or the zero
-// value. If readsObject is false, the server has no such GET or its object is missing, and the result is that of probe.
+// checkRights returns the subrequest that shows the caller's rights. loaded is the result of the rule's load, or the zero
+// value. If readsObject is false, the server has no such GET or its object is missing, and the result is that of Sender.Probe.
 func (r *Recovery) checkRights(loaded subrequest.Response, hasData bool) (found subrequest.Response, readsObject bool) {
 	found = loaded
 	if !found.ShowsRights() {

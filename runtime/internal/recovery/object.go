@@ -14,7 +14,7 @@ import (
 // This file finds the object of a request, and reads the response to its load.
 
 // objectPaths returns the path of the request's object before and after the request. Both are empty if
-// there is no object, or if the guard sends no reads.
+// there is no object, or if the guard sends no subrequests.
 func (r *Recovery) objectPaths() (before, after string) {
 	if r.Position.Entry == nil {
 		return "", ""
@@ -37,7 +37,7 @@ func (r *Recovery) decodedBody() []byte {
 	return body
 }
 
-// loadedSuccess returns the response to the request with a table or view that a read has returned.
+// loadedSuccess returns the response to the request with a table or view that a subrequest has returned.
 func (r *Recovery) loadedSuccess(loaded httpmsg.Object) *Success {
 	response := httpmsg.Object{}
 	r.copyLoadedMembers(response, loaded)

@@ -57,7 +57,7 @@ func (h *History) Adopt(lost *store.Record, lease time.Duration) {
 	h.wasUnverified = !hasEndedItsLease || strings.HasPrefix(lost.Audit, unverifiedMark)
 }
 
-// DiscardPreImage is for a takeover that the guard has not asked for, because the store ignores NoTakeover.
+// DiscardPreImage is for a takeover that the guard has not asked for, because the store ignores Claim.NoTakeover.
 // The store has then replaced the pre-image of the lost attempt by that of this attempt, which proves nothing.
 func (h *History) DiscardPreImage() {
 	h.WasLost = true
@@ -68,25 +68,25 @@ func (h *History) DiscardPreImage() {
 
 func (h *History) digest(values ...string) string { return binding.Digest(h.Key, values...) }
 
-// isLossUnverified reports whether the lost attempt is unobserved. A store that has lost the evidence may also
-// have lost its mark. A key that is older than a volatile store has no evidence in the first place.
+// isLossUnverified reports whether the lost attempt is unverified. A store that has lost the pre-image may also
+// have lost its mark. A key that is older than a volatile store has no pre-image in the first place.
 func isLossUnverified(h *History) bool {
 	if h.wasUnverified {
 		return true
 	}
-	expectsEvidence := h.WasLost && !h.PredatesGuard
-	return expectsEvidence && preImageOf(h) == preImage{}
+	expectsPreImage := h.WasLost && !h.PredatesGuard
+	return expectsPreImage && preImageOf(h) == preImage{}
 }
 
-// preImage describes the start of the first attempt. The reservation keeps it as store.Claim.Audit. If no read
-// has returned the object before the attempt, a later read may supply it; see same_object.go.
+// preImage describes the start of the first attempt. The reservation keeps it as store.Claim.Audit. If no subrequest
+// has returned the object before the attempt, a later subrequest may supply it; see same_object.go.
 type preImage struct {
 	start  int64  // in Unix milliseconds, by the clock of the node
 	before string // see fingerprint
 	file   string // see fileDigest
 }
 
-// preImageOf returns the zero value if the evidence is missing or damaged. If a store has cut off only the
+// preImageOf returns the zero value if the pre-image is missing or damaged. If a store has cut off only the
 // digest of the file, the other values are still valid.
 func preImageOf(h *History) (s preImage) {
 	if n, _ := fmt.Sscanf(strings.TrimPrefix(h.audit, unverifiedMark), preImageFormat, &s.start, &s.before, &s.file); n < 2 {
@@ -97,7 +97,7 @@ func preImageOf(h *History) (s preImage) {
 
 func (s preImage) String() string { return fmt.Sprintf(preImageFormat, s.start, s.before, s.file) }
 
-// replacePreImage changes the evidence that the attempt leaves for its retry.
+// replacePreImage changes the pre-image that the attempt leaves for its retry.
 func replacePreImage(h *History, s preImage) {
 	if strings.HasPrefix(h.audit, unverifiedMark) {
 		h.audit = unverifiedMark + s.String()
@@ -127,7 +127,7 @@ func (r *Recovery) TakePreImage(h *History, mayLoad bool) {
 }
 
 // fingerprint returns a digest of the part of an object that the request changes. It is empty if the
-// read has not returned a valid object.
+// subrequest has not returned a valid object.
 func (r *Recovery) fingerprint(h *History, found subrequest.Response) string {
 	if found.Result != verdict.ReadFound {
 		return ""

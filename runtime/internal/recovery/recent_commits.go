@@ -40,7 +40,7 @@ func commitIDOfHash(target string, body uint64) CommitID {
 	return CommitID(maphash.String(commitSeed, target)^body) | 1
 }
 
-// RouteID stands for all commits to a path while they pass the server, because the outer layer reads no body.
+// RouteID returns an ID that stands for all commits to a path while they pass the server, because the outer layer reads no body.
 func RouteID(r *http.Request) CommitID { return CommitID(maphash.String(commitSeed, r.URL.Path)) &^ 1 }
 
 // Start records that a commit runs. The caller must call Finish with its result.

@@ -6,7 +6,7 @@
 //
 // The protocol calls a [Recovery] at these points:
 //
-//	before the handler     TakePreImage; Recheck for a late commit
+//	before the handler     TakePreImage; Recheck for a commit that has reserved its key late
 //	after a success        FindSecrets; ShowsSuccess if a timeout middleware has responded
 //	after a failure        ConfirmConflict; Verify and VerifyCreation with a key in two-phase mode, otherwise CheckCommit
 //	after a lost attempt   FindLostAttempt and LossFacts; MayGetResult and Complete around the application's Reconcile
@@ -57,14 +57,19 @@ type Request struct {
 	Commit CommitID
 }
 
-// Settings has the parts of runtime.Config that change what counts as proof.
+// Settings has the parts of the guard's configuration that change what counts as proof.
 type Settings struct {
-	Now             func() time.Time
-	MaxStoredBody   int64
+	Now func() time.Time
+	// MaxStoredBody is the size in bytes of the largest body in a record.
+	MaxStoredBody int64
+	// ConsistentReads is true if loads never come from a replica or a cache that lags.
 	ConsistentReads bool
+	// IsTransactional is true if a change and its record are stored in one transaction.
 	IsTransactional bool
-	HasAuthorize    bool
-	HasReconcile    bool
+	// HasAuthorize is true if a hook of the application checks the caller's right for each request, also for a retry.
+	HasAuthorize bool
+	// HasReconcile is true if a hook of the application can tell whether a lost attempt was applied.
+	HasReconcile bool
 }
 
 // Operation has the facts about an operation beside its rule.
@@ -119,7 +124,7 @@ type Finding struct {
 	Success *Success // the response to the request, for verdict.ResultShown
 }
 
-// ReplayCheck is the decision about a replay, with the results of the reads that its response needs.
+// ReplayCheck is the decision about a replay, with the results of the subrequests that its response needs.
 type ReplayCheck struct {
 	verdict.Verdict
 	Subrequest subrequest.Response

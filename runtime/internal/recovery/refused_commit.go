@@ -78,7 +78,7 @@ func mayHaveRandomIDs(header http.Header, body []byte) bool {
 	return bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
 }
 
-// searchForRefusedCaller replaces the search for a commit whose caller the server has refused. The reads would be
+// searchForRefusedCaller replaces the search for a commit whose caller the server has refused. The subrequests would be
 // refused too, so only this node's memory counts.
 func (r *Recovery) searchForRefusedCaller() verdict.Search {
 	if !mayHaveRandomIDs(r.HTTP.Header, r.Body) {

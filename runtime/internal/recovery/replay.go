@@ -15,7 +15,7 @@ import (
 )
 
 // This file gathers the facts about the right to a replay. A replay does not reach the handler, which may
-// check the rights. So the guard reads the object of the request as the caller.
+// check the rights. So the guard loads the object of the request as the caller.
 
 // CheckReplay decides whether the caller gets a stored response.
 func (r *Recovery) CheckReplay(h *History, o *store.Outcome) ReplayCheck {
@@ -81,7 +81,7 @@ func hasPropertiesOf(namespace, response httpmsg.Object) bool {
 	return true
 }
 
-// loadForReplay reads the object at path, if the caller's right or an incomplete record needs it.
+// loadForReplay loads the object at path, if the caller's right or an incomplete record needs it.
 func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller func(subrequest.Response) bool) (found subrequest.Response) {
 	isAuthorized := r.isAuthorized()
 	if isIncomplete {
@@ -115,8 +115,8 @@ func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller f
 	return found
 }
 
-// mayHaveRightsOutside reports whether a middleware that the read has skipped may allow this creation, but
-// forbid the read of its object. The replay would have new storage credentials.
+// mayHaveRightsOutside reports whether a middleware that the subrequest has skipped may allow this creation, but
+// forbid the load of its object. The replay would have new storage credentials.
 func (r *Recovery) mayHaveRightsOutside() bool {
 	if !r.Rule.ReturnsObject() || r.Operation.IsCommit { // it is no creation
 		return false
@@ -128,7 +128,7 @@ func (r *Recovery) mayHaveRightsOutside() bool {
 	return hasSkipped && len(r.Caller.Credentials()) > 0
 }
 
-// isAuthorized reports whether Config.Authorize replaces the read before a replay.
+// isAuthorized reports whether Config.Authorize replaces the subrequest before a replay.
 func (r *Recovery) isAuthorized() bool {
 	if !r.Settings.HasAuthorize {
 		return false
@@ -138,9 +138,10 @@ func (r *Recovery) isAuthorized() bool {
 
 func (r *Recovery) listsNamespaces() bool { return r.Subrequests.Probe().Result == verdict.ReadFound }
 
-// replayFacts returns the facts that do not depend on the rule of the operation. found is the caller's read.
+// replayFacts returns the facts that do not depend on the rule of the operation. found is the result of the caller's subrequest.
 func (r *Recovery) replayFacts(h *History, o *store.Outcome, note outcome.Note, found subrequest.Response) verdict.ReplayFacts {
-	// A caller may have the right to an unknown operation without the right to the read. It would take a 403 or a 404 for a failure.
+	// A caller may have the right to an unknown operation without the right to load its object. It would take a
+	// 403 or a 404 for a failure.
 	isHidden := found.Status == http.StatusNotFound && found.Result == verdict.ReadDenied
 	lacksRightToRead := found.Status == http.StatusForbidden || isHidden
 	mayHaveRight := !r.Subrequests.Operation.Iceberg.IsKnown() && lacksRightToRead

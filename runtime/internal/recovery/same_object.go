@@ -14,19 +14,19 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file finds out whether a name still belongs to the same object, if no read has returned that object
-// before the first attempt. The read before a drop can fail or lag, and a commit has no such read. The first later
-// read then takes its place, provided that its object is older than the attempt.
+// This file finds out whether a name still belongs to the same object, if no subrequest has returned that object
+// before the first attempt. The subrequest before a drop can fail or lag, and a commit has no such subrequest. The first later
+// subrequest then takes its place, provided that its object is older than the attempt.
 
 // These values stand in preImage in place of a digest. Earlier releases take them for the digests of another object.
 const (
-	// unreadableFile means that no read has loaded the object so far.
+	// unreadableFile means that no subrequest has loaded the object so far.
 	unreadableFile = "unreadable"
 	// goneObject means that the name was free after the attempt, or belonged to a new object.
 	goneObject = "gone"
 )
 
-// shortOutage is how long reads must fail before their object counts as damaged. It is well below the five
+// shortOutage is how long subrequests must fail before their object counts as damaged. It is well below the five
 // seconds in which Java uses up its retries after 503.
 const shortOutage = 2 * time.Second
 
@@ -41,17 +41,17 @@ func failsToLoad(found subrequest.Response) bool {
 	return found.Result == verdict.ReadFailed && found.Status != http.StatusTooManyRequests && !found.HasTimedOut
 }
 
-// isVersionBefore reports whether a table was last changed before a time in Unix milliseconds. If the read
-// before the attempt has shown another version of this table, then that read has lagged.
+// isVersionBefore reports whether a table was last changed before a time in Unix milliseconds. If the subrequest
+// before the attempt has shown another version of this table, then that subrequest has lagged.
 func isVersionBefore(table subrequest.Response, start int64) bool {
 	updated, err := strconv.ParseInt(string(httpmsg.SplitObject(table.Object["metadata"])["last-updated-ms"]), 10, 64)
 	return err == nil && updated < start
 }
 
-// inspectUnseenDrop is inspectObject for a drop whose object no read has returned so far.
+// inspectUnseenDrop is inspectObject for a drop whose object no subrequest has returned so far.
 func (r *Recovery) inspectUnseenDrop(h *History, first preImage) (found Finding) {
 	path, _ := r.objectPaths()
-	readAt := r.Settings.Now() // the duration of a slow read must not count as a part of the outage
+	sentAt := r.Settings.Now() // the duration of a slow subrequest must not count as a part of the outage
 	now := r.Subrequests.GetPatiently(path)
 	found.Read = now.Result
 	start := time.UnixMilli(first.start)
@@ -69,7 +69,7 @@ func (r *Recovery) inspectUnseenDrop(h *History, first preImage) (found Finding)
 		replacePreImage(h, preImage{first.start, fingerprint, fileDigest(h, now)})
 	case fingerprint != "", hasVanished:
 		replacePreImage(h, preImage{start: first.start, before: goneObject})
-	case failsToLoad(now) && first.file == unreadableFile && readAt.Sub(start) >= shortOutage:
+	case failsToLoad(now) && first.file == unreadableFile && sentAt.Sub(start) >= shortOutage:
 		found.Trace = verdict.NeverLoads
 	}
 	return found

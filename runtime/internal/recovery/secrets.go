@@ -33,7 +33,8 @@ func storedMetadataLimit(rule *iceberg.Rule, maxBody int64) int64 {
 	return maxStoredMetadata
 }
 
-// MetadataToStore implements runtime.MetadataForSummary. rule may be nil.
+// MetadataToStore returns the metadata of a table or view without its secrets. isWhole is false if a secret was removed. The
+// result is nil if the metadata is too large for a record, and a replay can load it from location. rule may be nil.
 func MetadataToStore(rule *iceberg.Rule, responses *outcome.Policy, location string, metadata []byte) (stored []byte, isWhole bool) {
 	limit := int64(maxStoredMetadata)
 	if rule != nil {
@@ -133,13 +134,13 @@ func (r *Recovery) isBesideData(s outcome.Secret) bool {
 // needsSecrets reports whether the client cannot use the stored response, which has no secrets.
 func (r *Recovery) needsSecrets(note outcome.Note) bool {
 	isDelegated := r.HTTP.Header.Get(subrequest.DelegationHeader) != ""
-	canRead := r.Position.CanSend
+	canSend := r.Position.CanSend
 	if note.UUID == "" && !note.HadSecrets { // earlier releases did not record it
 		mayHaveHadSecrets := r.Rule.ReturnsObject() && len(r.Operation.Responses.Secrets) > 0
-		return isDelegated && canRead && mayHaveHadSecrets
+		return isDelegated && canSend && mayHaveHadSecrets
 	}
 
-	if note.HasReducedMetadata && canRead {
+	if note.HasReducedMetadata && canSend {
 		return true // the record lacks a part of the metadata, and a load can restore it
 	}
 	if !note.HadSecrets {
@@ -148,7 +149,7 @@ func (r *Recovery) needsSecrets(note outcome.Note) bool {
 	if isDelegated {
 		return true // the client has asked for credentials, so it has none of its own
 	}
-	if !canRead {
+	if !canSend {
 		return false
 	}
 	// New secrets come from a load of the same object, or from a second run.
@@ -156,7 +157,7 @@ func (r *Recovery) needsSecrets(note outcome.Note) bool {
 }
 
 // rebuild returns a stored success with the current state and new credentials of its object. found is the
-// caller's read of path. The result is nil if that is another object, or if the credentials are missing.
+// response to the subrequest for path. The result is nil if that is another object, or if the credentials are missing.
 func (r *Recovery) rebuild(o *store.Outcome, note outcome.Note, path string, found subrequest.Response) *Success {
 	body, _ := outcome.Body(o)
 	response := httpmsg.SplitObject(body)

@@ -91,7 +91,7 @@ func (r *Recovery) ShowsSuccess(h *History, a Attempt, elapsed time.Duration) bo
 		return true
 	}
 	// These changes have no random ID, so a rival may have made a similar one after a rollback. A transaction
-	// that has ended usually shows itself: a read from the inner layer has it in its context, and fails.
+	// that has ended usually shows itself: a subrequest from the inner layer has it in its context, and fails.
 	path, _ := r.objectPaths()
 	if r.Position.IsInnerDirect && r.Subrequests.GetDirectly(path).Result == verdict.ReadFailed {
 		return false
@@ -108,7 +108,7 @@ func (r *Recovery) ShowsSuccess(h *History, a Attempt, elapsed time.Duration) bo
 	}
 }
 
-// showsCreation reports whether a read has returned the object that the handler has reported as created in a.
+// showsCreation reports whether a subrequest has returned the object that the handler has reported as created in a.
 func (r *Recovery) showsCreation(a Attempt, now subrequest.Response) bool {
 	if now.Result != verdict.ReadFound {
 		return false

@@ -26,7 +26,7 @@ func (k *Key) Share(outcome *store.Outcome) {
 	}
 }
 
-// Duplicate is a running request.
+// Duplicate is an equal request with the same key that runs in this process.
 type Duplicate struct{ call *inFlightCall }
 
 // Done is closed when the request has ended.

@@ -23,7 +23,7 @@ import (
 // StoreTimeout limits calls of the store that do not depend on the client's connection.
 const StoreTimeout = 5 * time.Second
 
-// Keys has what all keys of a guard share. It is safe for concurrent use.
+// Keys has the store and the settings that all keys of a guard share. It is safe for concurrent use.
 type Keys struct {
 	Store store.Store
 	// Lease is the time that each renewal adds, and Lifetime is how long a failed Finalize is repeated.

@@ -21,7 +21,7 @@ import (
 )
 
 // IsRouter reports whether a handler certainly chooses a route by the method and the path of each request. Any other
-// handler may serve a single route, and take a read for its mutation.
+// handler may serve a single route, and take a subrequest for its mutation.
 func IsRouter(h http.Handler) bool {
 	if _, isMux := h.(*http.ServeMux); isMux {
 		return true
@@ -45,7 +45,7 @@ type Value struct {
 }
 
 // ValuesOf returns the values in a context of Echo, which has no method for this. It omits the values of the adapters.
-// It returns false if the context has another type, such as a team's own context, or if Echo has changed its fields.
+// It returns false if the context has another type, such as an application's own context, or if Echo has changed its fields.
 func ValuesOf(c interface{ Get(name string) any }) (values []Value, ok bool) {
 	v := reflect.ValueOf(c)
 	index := storeIndex(v.Type())
@@ -90,7 +90,7 @@ func storeIndex(t reflect.Type) (index []int) {
 }
 
 // WithoutChiRoute returns a context that hides the result of an outer chi router. An inner chi router would
-// take the method and the path from it, and run the mutation's handler for a read.
+// take the method and the path from it, and run the mutation's handler for a subrequest.
 func WithoutChiRoute(ctx context.Context) context.Context { return unroutedContext{ctx} }
 
 type unroutedContext struct{ context.Context }

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// Timeout limits a read of the guard, and the second check of a late commit. Both then count as failed.
+// Timeout limits a subrequest, and the second check of a late commit. Both then count as failed.
 const Timeout = 10 * time.Second
 
 // DelegationHeader asks a catalog for storage credentials.
@@ -22,7 +22,7 @@ func (s *Sender) Probe() Response { return s.Get(iceberg.NamespacesPath) }
 // Get sends a GET request for an escaped path below the prefix. It asks for no storage credentials.
 func (s *Sender) Get(path string) Response { return s.getFor(forState, path) }
 
-// GetPatiently sends a read up to three times if it fails, because some clients do not retry. A read that is
+// GetPatiently sends a subrequest up to three times if it fails, because some clients do not retry. A subrequest that is
 // blocked or has timed out is not repeated, because the client would not wait for it.
 func (s *Sender) GetPatiently(path string) Response {
 	start := time.Now()
@@ -39,7 +39,7 @@ func (s *Sender) GetPatiently(path string) Response {
 	return found
 }
 
-// GetDirectly sends a read only from the inner layer, so that it skips the middlewares before that layer.
+// GetDirectly sends a subrequest only from the inner layer, so that it skips the middlewares before that layer.
 func (s *Sender) GetDirectly(path string) Response {
 	path = s.withKnownSeparator(path)
 	return s.sendTo(targetAt(s.Position.Inner), &entry.Subrequest{Layer: s.Position.Layer}, forConflict, path, false)
@@ -65,7 +65,7 @@ func (s *Sender) GetConfig(inner, point *entry.Point, warehouse string) (status 
 	return statusOfConfig(found), found.Object.Text()
 }
 
-// purpose selects the form of a read.
+// purpose selects the form of a subrequest.
 type purpose int
 
 const (
@@ -79,7 +79,8 @@ const (
 	forStatus
 )
 
-// maxDenied bounds the reads for a caller whom the server has not accepted, because a transaction can name any number of tables.
+// maxDenied bounds the subrequests for a caller whom the server has not accepted, because a transaction can
+// name any number of tables.
 const maxDenied = 4
 
 func (s *Sender) getFor(purpose purpose, path string) Response {

@@ -19,7 +19,7 @@ func (s *Sender) GetNearest(hasData bool) (found Response) {
 	if point == nil {
 		return Response{}
 	}
-	if !isCatalog && !hasData { // other servers get a read only to protect data
+	if !isCatalog && !hasData { // other servers get a subrequest only to protect data
 		return Response{}
 	}
 
@@ -49,7 +49,7 @@ func (s *Sender) pathsUp(received *http.Request, isCatalog bool) (paths []string
 	for _, parameter := range parameters {
 		values = append(values, parameter.Raw)
 	}
-	// A team may serve Iceberg's loads with its own code, and give the guard only its additions.
+	// An application may serve Iceberg's loads with its own code, and give the guard only its additions.
 	base := strings.TrimSuffix(s.Operation.Path, own)
 	known := slices.Concat(s.Server.Routes.PathsOfGET(), s.Server.IcebergPaths)
 	templates := iceberg.PathsUp(own)

@@ -58,17 +58,17 @@ const (
 	recheckPostponed
 )
 
-// blockedResponse is like a read that a rate limit has stopped: it shows nothing about its object.
+// blockedResponse is like a subrequest that a rate limit has stopped: it shows nothing about its object.
 var blockedResponse = Response{Result: verdict.ReadFailed, Status: http.StatusTooManyRequests, isBlocked: true}
 
 const (
-	// A read counts as blocked if it has not reached the guard after blockedInMiddlewareAfter, or has not returned
+	// A subrequest counts as blocked if it has not reached the guard after blockedInMiddlewareAfter, or has not returned
 	// after blockedAfter. A slow authentication and a slow load look the same, so both are longer than ordinary ones.
 	blockedInMiddlewareAfter = 2 * time.Second
 	blockedAfter             = 3 * time.Second
-	// maxPostponed bounds the passes of a request. A transaction needs a read for each of its tables.
+	// maxPostponed bounds the passes of a request. A transaction needs a subrequest for each of its tables.
 	maxPostponed = 64
-	// blockedMemory is how long after a blocked read a late commit postpones its second check without trying it.
+	// blockedMemory is how long after a blocked subrequest a late commit postpones its second check without trying it.
 	blockedMemory = 10 * time.Second
 )
 

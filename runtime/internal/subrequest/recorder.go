@@ -35,7 +35,8 @@ func (a *recorder) Write(p []byte) (int, error) {
 // Flush implements http.Flusher, without which Echo panics if a handler flushes.
 func (a *recorder) Flush() { a.WriteHeader(http.StatusOK) }
 
-// statusWriter reports the status and the headers of a read at once. It discards the body, which may be a large file or an endless stream.
+// statusWriter reports the status and the headers of a subrequest at once. It discards the body, which may be a large
+// file or an endless stream.
 type statusWriter struct {
 	status int
 	header http.Header

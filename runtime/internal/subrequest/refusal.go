@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// MayBeRefused reports whether the server may have refused the caller of a read. Anybody can claim to have
+// MayBeRefused reports whether the server may have refused the caller of a subrequest. Anybody can claim to have
 // a signature, and some authentications respond with 400 or with a redirect to their login.
 func (s *Sender) MayBeRefused(found Response) bool {
 	if found.Result == verdict.ReadDenied || found.IsUnverified {
@@ -20,20 +20,20 @@ func (s *Sender) MayBeRefused(found Response) bool {
 		return false
 	}
 
-	// With generated handlers or without a rule, a 400 may be RouteNotFound.
+	// With generated handlers or without a rule, a 400 may come from runtime.RouteNotFound.
 	isBadRequest := found.Status == http.StatusBadRequest && s.Position.WrapsServer() && s.Operation.Iceberg.HasLoad()
 	return isBadRequest || found.RefusesCaller()
 }
 
-// KnowsPrincipal reports whether the server has called WithPrincipal for the request or for its read.
+// KnowsPrincipal reports whether the server has named a principal for the request or for its subrequest.
 func (s *Sender) KnowsPrincipal(found Response) bool {
 	return identity.Principal(s.HTTP.Context()) != "" || found.Principal != ""
 }
 
-// afterUselessRefusal handles a read that was refused for a reason other than the caller's rights. For example, a
+// afterUselessRefusal handles a subrequest that was refused for a reason other than the caller's rights. For example, a
 // rate limit has stopped it, or the caller's signature is valid only for the caller's own request. Such a refusal must
-// not count as a denied read, so this function returns the result to use in its place, and isRefused is true.
-// next is the result of the latest read, and earlier is the result of the same read at the previous target.
+// not count as a denied subrequest, so this function returns the result to use in its place, and isRefused is true.
+// next is the result of the latest subrequest, and earlier is the result of the same subrequest at the previous target.
 func (s *Sender) afterUselessRefusal(earlier, next Response, mark *entry.Subrequest, caller *http.Request) (_ Response, isRefused bool) {
 	switch {
 	case s.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request
@@ -54,16 +54,16 @@ func (s *Sender) afterUselessRefusal(earlier, next Response, mark *entry.Subrequ
 }
 
 // isHiddenBeforeGuard reports whether a check of the authentication has ended before the guard without a clear refusal.
-// Some middlewares refuse a caller with 404. If no read has ever reached the guard, the response may be the handler's.
+// Some middlewares refuse a caller with 404. If no subrequest has ever reached the guard, the response may be the handler's.
 func (s *Sender) isHiddenBeforeGuard(found Response, mark *entry.Subrequest) bool {
 	hasEndedEarly := mark.EndsAtGuard && !mark.HasReachedGuard.Load() && s.Server.seesGET.Load()
 	return hasEndedEarly && found.Status != 0 && slices.Contains([]verdict.Read{verdict.ReadUnsupported, verdict.ReadMissing}, found.Result)
 }
 
-// isStoppedBeforeGuard reports whether a middleware before the guard has stopped a read for a reason that says nothing
-// about the caller's rights. If no read has ever reached the guard, it may wrap only the routes of mutations.
+// isStoppedBeforeGuard reports whether a middleware before the guard has stopped a subrequest for a reason that says nothing
+// about the caller's rights. If no subrequest has ever reached the guard, it may wrap only the routes of mutations.
 func (s *Sender) isStoppedBeforeGuard(found Response, mark *entry.Subrequest) bool {
-	if mark.EndsAtGuard { // this read tests the middlewares, so their refusal counts
+	if mark.EndsAtGuard { // this subrequest tests the middlewares, so their refusal counts
 		return false
 	}
 	if mark.HasReachedGuard.Load() || s.Position.IsBeforeAuthentication() || !s.Server.seesGET.Load() {
@@ -76,7 +76,7 @@ func (s *Sender) isStoppedBeforeGuard(found Response, mark *entry.Subrequest) bo
 	return mayBeUsedUp || found.Status == http.StatusTooManyRequests
 }
 
-// cannotReuseCredentials reports whether a read was denied with status although its caller may have the right. A
+// cannotReuseCredentials reports whether a subrequest was denied with status although its caller may have the right. A
 // signature is valid only for its request, and a middleware may have removed a token that it has checked.
 func (s *Sender) cannotReuseCredentials(caller *http.Request, status int) bool {
 	if identity.IsSigned(caller) {
@@ -86,8 +86,9 @@ func (s *Sender) cannotReuseCredentials(caller *http.Request, status int) bool {
 	return isAuthenticated && status == http.StatusUnauthorized && len(identity.Credentials(caller)) == 0
 }
 
-// isOnlySubrequestUnauthenticated reports whether a read has got a 401 that the caller's own request would not get. A signature is
-// valid only for its request. An authentication that has just accepted the retry may have removed its token, or used it up.
+// isOnlySubrequestUnauthenticated reports whether a subrequest has got a 401 that the caller's own request would not
+// get. A signature is valid only for its request. An authentication that has just accepted the retry may have removed
+// its token, or used it up.
 func (s *Sender) isOnlySubrequestUnauthenticated(found Response, mark *entry.Subrequest) bool {
 	if identity.MayBeSigned(s.HTTP) || s.isStoppedBeforeGuard(found, mark) {
 		return true
@@ -99,7 +100,7 @@ func (s *Sender) isOnlySubrequestUnauthenticated(found Response, mark *entry.Sub
 	return hasPassedAuthentication && !mark.HasReachedGuard.Load() && !s.Position.IsBeforeAuthentication()
 }
 
-// WarnOfCost logs once that the guard's reads pass a middleware that counts them.
+// WarnOfCost logs once that the guard's subrequests pass a middleware that counts them.
 func (s *Sender) WarnOfCost() {
 	if !s.Server.hasWarnedOfCost.Swap(true) {
 		s.Server.Logger.Warn("the guard's reads pass your rate limit or authentication, and use up the quota or the token of a client; " +

@@ -12,37 +12,38 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// Response is the response to a read that the guard has sent to its own server.
+// Response is the result of a subrequest. The zero value means that none was sent, or that it shows nothing.
 type Response struct {
 	Result    verdict.Read
 	Status    int
 	Header    http.Header
 	Object    httpmsg.Object // the body, for verdict.ReadFound
-	Principal string         // set if the server has called WithPrincipal
-	// IsUnverified is true if the server has denied the read behind the guard, although the caller's own request
+	Principal string         // set if the server's authentication has named a principal
+	// IsUnverified is true if the server has denied the subrequest behind the guard, although the caller's own request
 	// might pass. For example, its signature is valid only for that request.
 	IsUnverified bool
-	// IsStopped is true if a middleware before the guard has refused the read. For isBlocked, see postponement.
+	// IsStopped is true if a middleware before the guard has refused the subrequest. For isBlocked, see postponement.go.
 	IsStopped, isBlocked bool
-	// HasTimedOut is true if the read has failed because it was slow.
+	// HasTimedOut is true if the subrequest has failed because it was slow.
 	HasTimedOut bool
-	// IsInconclusive is true if the server may have the route, but has neither served the read nor denied it.
+	// IsInconclusive is true if the server may have the route, but has neither served the subrequest nor denied it.
 	// For example, it has responded with 400 or with a redirect.
 	IsInconclusive bool
 }
 
-// LeavesRightUnknown reports whether the read has neither allowed nor refused its caller, although the server has such a read.
+// LeavesRightUnknown reports whether the subrequest has neither allowed nor refused its caller, although the
+// server has the route.
 func (r Response) LeavesRightUnknown() bool {
 	return r.Result == verdict.ReadFailed || r.IsInconclusive
 }
 
-// ShowsRights reports whether a read decides about the caller, so that no other read may replace it.
+// ShowsRights reports whether a subrequest decides about the caller, so that no other subrequest may replace it.
 func (r Response) ShowsRights() bool {
 	isDenied := r.Result == verdict.ReadDenied || r.IsUnverified
 	return isDenied || r.LeavesRightUnknown() || httpmsg.IsSuccess(r.Status)
 }
 
-// Failure describes an unsuccessful read for the log.
+// Failure describes an unsuccessful subrequest for the log.
 func (r Response) Failure() error {
 	if r.Status == 0 || r.isBlocked {
 		return errors.New("the guard's read has got no response")
@@ -60,6 +61,7 @@ func (r Response) RefusesCaller() bool {
 	return httpmsg.IsUnauthenticated(r.Status) && isDenied
 }
 
+// IsLoginPage reports whether the response is a 200 with a web page, which some servers send in place of a 401.
 func (r Response) IsLoginPage() bool { return r.Object == nil && httpmsg.IsPage(r.Status, r.Header) }
 
 // isRefusedOrThrottled reports whether the response may come from an authentication, a check of rights or a rate limit.
@@ -67,7 +69,7 @@ func (r Response) isRefusedOrThrottled() bool {
 	return r.RefusesCaller() || slices.Contains([]int{http.StatusForbidden, http.StatusTooManyRequests}, r.Status)
 }
 
-// toResponse says what the response to a read shows.
+// toResponse says what the response to a subrequest shows.
 func (a *recorder) toResponse(mark *entry.Subrequest) Response {
 	found := Response{Status: a.status, Header: a.header}
 	switch status := a.status; {
@@ -100,7 +102,7 @@ func (a *recorder) toResponse(mark *entry.Subrequest) Response {
 	return found
 }
 
-// showsMissingRoute reports whether a response says that the server does not implement the read.
+// showsMissingRoute reports whether a response says that the server lacks the route of the subrequest.
 func (a *recorder) showsMissingRoute(mark *entry.Subrequest) bool {
 	switch a.status {
 	case http.StatusMethodNotAllowed, http.StatusNotImplemented:

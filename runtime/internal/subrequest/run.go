@@ -12,7 +12,7 @@ import (
 
 // run returns when the context of r ends, also if a middleware waits for a lock that the
 // caller's request holds. Guard.Close waits for the handler.
-// If givesUp is true, it returns earlier when the read counts as blocked; see blockedAfter.
+// If givesUp is true, it returns earlier when the subrequest counts as blocked; see blockedAfter.
 func (s *Server) run(server http.Handler, r *http.Request, givesUp bool) Response {
 	ctx, principal := identity.WatchPrincipal(r.Context())
 	*r = *r.WithContext(ctx)       // the guard has made r, so it needs no copy
@@ -59,7 +59,7 @@ func (s *Server) run(server http.Handler, r *http.Request, givesUp bool) Respons
 // failure, after which a retry may succeed. Earlier silence grants no right either.
 const silentTimeoutAfter = 500 * time.Millisecond
 
-// serve lets the server handle a read. If only the status counts, reportStatus gets it before the body is written.
+// serve lets the server handle a subrequest. If only the status counts, reportStatus gets it before the body is written.
 func serve(server http.Handler, r *http.Request, reportStatus func(Response)) Response {
 	mark := entry.SubrequestOf(r.Context())
 	a := &recorder{header: http.Header{}}

@@ -39,10 +39,12 @@ type Request struct {
 	Pass Pass
 }
 
-// Operation has the facts about an operation that decide the paths and headers of its subrequests; see runtime.Operation.
+// Operation has the facts about an operation that decide the paths and headers of its subrequests.
 type Operation struct {
 	Method, Path, KeyHeader string
-	InvalidReads            []string
+	// InvalidReads has the path templates of the GET operations that require a parameter which this operation lacks. Their 400 or
+	// 422 counts as a missing route.
+	InvalidReads []string
 	// Iceberg has the path after the prefix, and the rule.
 	Iceberg *iceberg.Operation
 }
@@ -60,7 +62,7 @@ func (r *Request) Entered() *http.Request { return r.Position.Entered(r.HTTP) }
 
 func (r *Request) rawPrefix() string { return pathmatch.Find(r.PathValues, "prefix").Raw }
 
-// WasAccepted reports whether the server has accepted a request of the guard, which may have used up the caller's token or quota.
+// WasAccepted reports whether the server has accepted a subrequest, which may have used up the caller's token or quota.
 func (s *Sender) WasAccepted() bool { return s.wasAccepted }
 
 // SetAccepted records the result of a request that the guard has sent without this Sender.

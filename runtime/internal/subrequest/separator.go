@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// configPath is the path of GET /v1/config after the version. Unlike other reads, it has no prefix.
+// configPath is the path of GET /v1/config after the version. Unlike other subrequests, it has no prefix.
 const configPath = "/config"
 
 // configPathFor returns configPath with the query for a warehouse, which may be empty.
@@ -48,9 +48,9 @@ func (s *Sender) withKnownSeparator(path string) string {
 	return s.Operation.Iceberg.WithSeparator(path, separator)
 }
 
-// getWithSeparator sends a read. While the advertised separator is unknown, the read has the default separator, which
-// the spec requires each server to accept. The guard loads the configuration only if that read finds no object. So a refused
-// caller costs no further read, and the read of the object comes first if a token is valid only once.
+// getWithSeparator sends a subrequest. While the advertised separator is unknown, the subrequest has the default separator, which
+// the spec requires each server to accept. The guard loads the configuration only if that subrequest finds no object. So a refused
+// caller costs no further subrequest, and the load of the object comes first if a token is valid only once.
 func (s *Sender) getWithSeparator(inner *entry.Point, purpose purpose, path string) Response {
 	point := s.Position.Entry
 	sent := s.withKnownSeparator(path)
@@ -69,8 +69,8 @@ func (s *Sender) getWithSeparator(inner *entry.Point, purpose purpose, path stri
 	return s.send(call{inner, point, purpose, advertised})
 }
 
-// loadSeparator reads the configuration if the separator is unknown. It returns false after a temporary failure. After any
-// other result, it sends no more reads for this request.
+// loadSeparator loads the configuration if the separator is unknown. It returns false after a temporary failure. After any
+// other result, it sends no more subrequests for this request.
 func (s *Sender) loadSeparator(inner *entry.Point) bool {
 	if s.config != nil && !separators.IsTemporary(statusOfConfig(*s.config)) {
 		return true
@@ -84,7 +84,7 @@ func (s *Sender) loadSeparator(inner *entry.Point) bool {
 	return !hasFailed
 }
 
-// statusOfConfig returns the status that a separators.Loader reports for a read.
+// statusOfConfig returns the status that a separators.Loader reports for a subrequest.
 func statusOfConfig(found Response) int {
 	switch {
 	case found.Result == verdict.ReadFound:

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
-// Server has what the subrequests of one guard share. It is safe for concurrent use.
+// Server has the settings and the memory that the subrequests of one guard share. It is safe for concurrent use.
 type Server struct {
 	Logger     *slog.Logger
 	Work       Work
@@ -40,8 +40,8 @@ type Routes interface{ PathsOfGET() []string }
 // the 401 of a subrequest means that a token has expired, and not that it was valid only once.
 func (s *Server) HasReusableTokens() bool { return s.hasReusableTokens.Load() }
 
-// EndsHere records that a read has reached the guard within the server. It reports whether that is all that the read checks,
-// and then responds, so that an access log has a status.
+// EndsHere records that a GET request has reached the guard within the server. It returns true for a subrequest that checks only
+// the authentication. It then responds with 200, so that an access log has a status.
 func (s *Server) EndsHere(w http.ResponseWriter, r *http.Request) bool {
 	if r.Method != http.MethodGet {
 		return false
@@ -49,18 +49,18 @@ func (s *Server) EndsHere(w http.ResponseWriter, r *http.Request) bool {
 	if !s.seesGET.Load() {
 		s.seesGET.Store(true)
 	}
-	read := entry.SubrequestOf(r.Context())
-	if read == nil {
+	mark := entry.SubrequestOf(r.Context())
+	if mark == nil {
 		return false
 	}
-	read.HasReachedGuard.Store(true)
-	if read.EndsAtGuard {
+	mark.HasReachedGuard.Store(true)
+	if mark.EndsAtGuard {
 		w.WriteHeader(http.StatusOK)
 	}
-	return read.EndsAtGuard
+	return mark.EndsAtGuard
 }
 
-// noteBlocked records the time of a blocked read, and warns of the first one.
+// noteBlocked records the time of a blocked subrequest, and warns of the first one.
 func (s *Server) noteBlocked() {
 	now := time.Now()
 	if s.lastBlocked.Swap(&now) == nil {

@@ -17,7 +17,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// sendForObject is sendAlong for a read whose body counts.
+// sendForObject is sendAlong for a subrequest whose body counts.
 func (s *Sender) sendForObject(inner, point *entry.Point, purpose purpose, path string, givesUp bool) (found Response) {
 	isDirect := inner != nil && s.Position.IsInnerDirect
 	for target := range s.targetsOf(inner, point) {
@@ -46,7 +46,8 @@ func (s *Sender) sendForObject(inner, point *entry.Point, purpose purpose, path 
 	return found
 }
 
-// sendForStatus is sendAlong for an API that is no catalog. Its 404 may be the handler's, so only the nearest target gets the read.
+// sendForStatus is sendAlong for an API that is no catalog. Its 404 may be the handler's, so only the nearest
+// target gets the subrequest.
 func (s *Sender) sendForStatus(inner, point *entry.Point, path string, givesUp bool) Response {
 	p := s.Position
 	for target := range s.targetsOf(inner, point) {
@@ -66,7 +67,8 @@ func (s *Sender) sendForStatus(inner, point *entry.Point, path string, givesUp b
 	return Response{}
 }
 
-// needsNextTarget reports whether another target may serve a read: this one lacks the route, or has ended with a Go error or a panic.
+// needsNextTarget reports whether another target may serve a subrequest: this one lacks the route, or has ended
+// with a Go error or a panic.
 func (r Response) needsNextTarget(mark *entry.Subrequest) bool {
 	if r.Result == verdict.ReadFailed {
 		return mark.HasError.Load()
@@ -102,7 +104,7 @@ func (s *Sender) sendTo(target target, mark *entry.Subrequest, purpose purpose, 
 	return found
 }
 
-// target is a handler that may route a read, with the caller's request, context and URL at that handler.
+// target is a handler that may route a subrequest, with the caller's request, context and URL at that handler.
 type target struct {
 	ctx    context.Context
 	server http.Handler
@@ -166,7 +168,7 @@ func (s *Sender) newRequest(ctx context.Context, caller *http.Request, original 
 	return request.WithContext(ctx)
 }
 
-// baseFor returns the start of the URL path for a read of path. base is that of the caller's request, up to its prefix.
+// baseFor returns the start of the URL path for a subrequest to path. base is that of the caller's request, up to its prefix.
 // An object is always loaded below base, because the load of another version may not see it. The list of namespaces
 // may exist only in another version: a spec can add tables below /v2, and leave the namespaces below /v1.
 func (s *Sender) baseFor(base, path string) string {
@@ -195,7 +197,7 @@ func (s *Sender) baseFor(base, path string) string {
 	return strings.TrimSuffix(before+to+"/"+after, "/")
 }
 
-// isInvalid reports whether InvalidReads has the read of an escaped path below the prefix.
+// isInvalid reports whether InvalidReads has the template of an escaped path below the prefix.
 func (op *Operation) isInvalid(path string) bool {
 	return slices.ContainsFunc(op.InvalidReads, func(template string) bool {
 		_, own := iceberg.SplitBase(template)

@@ -68,7 +68,7 @@ const (
 	// Hidden means that a table does not show the commit, but may use its files. For example, the snapshots
 	// that would show the commit have expired.
 	Hidden
-	// Behind means that a table lacks snapshots that the client had seen before its commit. So the read has come
+	// Behind means that a table lacks snapshots that the client had seen before its commit. So the table has come
 	// from a replica or a cache that lags, and proves nothing.
 	Behind
 	// Absent means that the history of the loaded tables lacks the commit. Unless they also fail a requirement,
@@ -103,7 +103,7 @@ func AfterCommit(f CommitFacts) Verdict {
 
 	s := f.Search()
 	isConflict := f.Status == http.StatusConflict
-	// Another run may have applied the commit after the version that the read shows, or may still apply it.
+	// Another run may have applied the commit after the version that the subrequest shows, or may still apply it.
 	isOtherRuledOut := s.rulesOutOtherRuns()
 	canOtherAdd := s.OtherMayApply && !isOtherRuledOut
 	switch {
@@ -120,7 +120,7 @@ func AfterCommit(f CommitFacts) Verdict {
 		return Verdict{Action: Succeed, Reason: "commit-in-effect"}
 
 	// This node has seen the commit succeed, and the client would delete live files after any error. The
-	// read may lag, or the table's name may belong to another table now, so the response shows no table.
+	// subrequest may lag, or the table's name may belong to another table now, so the response shows no table.
 	case f.DeletesAfterAnyError && s.OtherSucceeded && !isOtherRuledOut:
 		return Verdict{Action: SucceedWithoutData, Reason: "success-remembered"}
 
@@ -154,14 +154,14 @@ func AfterCommit(f CommitFacts) Verdict {
 			Message: "This commit was applied before, but not all of its updates are in effect",
 		}
 
-	// This run may have changed some tables before its conflict, and the reads do not rule that out.
+	// This run may have changed some tables before its conflict, and the subrequests do not rule that out.
 	case isConflict && s.TableByTable && s.mayMissCommit():
 		return Verdict{
 			Action: StateUnknown, Reason: "transaction-unchecked",
 			Message: "The transaction is refused, but some of its tables may have been changed",
 		}
 
-	// A handler that repeats its own write after a lost response conflicts with itself, and only a read shows
+	// A handler that repeats its own write after a lost response conflicts with itself, and only a subrequest shows
 	// that. A 503 would release the key, so the retry would not know that the commit may have been applied.
 	case isConflict && f.IsFirst && s.Read == ReadFailed:
 		return Verdict{Action: StateUnknown, Reason: "conflict-unchecked", Message: messageUnchecked}
@@ -170,11 +170,11 @@ func AfterCommit(f CommitFacts) Verdict {
 	case f.IsFirst && !s.OtherMayApply:
 		return Verdict{Action: Keep, Reason: "only-attempt"}
 
-	// The request may be the repetition of an applied commit. A later read can tell.
+	// The request may be the repetition of an applied commit. A later subrequest can tell.
 	case s.Read == ReadFailed:
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 
-	// The conflict may be with an earlier run on another node, which the read is too old to show.
+	// The conflict may be with an earlier run on another node, which the loaded table is too old to show.
 	case isConflict && s.Presence == Behind:
 		return Verdict{Action: TryLater, Reason: "table-behind", Message: messageUnchecked}
 
@@ -190,7 +190,7 @@ func AfterCommit(f CommitFacts) Verdict {
 	case s.Presence == Hidden && !f.MarkedNotApplied:
 		return Verdict{Action: StateUnknown, Reason: "history-expired", Message: messageMayBeApplied}
 
-	// The request may be the repetition of a commit that another node has applied. A read with a new token can tell.
+	// The request may be the repetition of a commit that another node has applied. A subrequest with a new token can tell.
 	case s.MayHaveExpired && !refusesCaller(f.Status):
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 	}
@@ -208,7 +208,7 @@ func (s Search) rulesOutOtherRuns() bool {
 	return s.Presence == Superseded
 }
 
-// mayMissCommit reports whether the reads could overlook an applied commit.
+// mayMissCommit reports whether the subrequests could overlook an applied commit.
 func (s Search) mayMissCommit() bool {
 	if s.Read == ReadFailed || s.Read == ReadDenied {
 		return true

@@ -10,19 +10,19 @@ import "net/http"
 //	AfterLoss     when the retry arrives
 //	AfterRerun    after the handler has run a second time
 
-// Evidence is the knowledge about a lost attempt. It comes from Config.Reconcile, or else from a read of
+// Evidence is the knowledge about a lost attempt. It comes from Config.Reconcile, or else from a subrequest for
 // the request's object.
 type Evidence struct {
 	Trace Trace
-	// Read is the result of the read. A 401 or 403 is ReadDenied. A timeout, a 429 or a 5xx is ReadFailed.
+	// Read is the result of the subrequest. A 401 or 403 is ReadDenied. A timeout, a 429 or a 5xx is ReadFailed.
 	Read Read
-	// Unverified is false only if a read right after the attempt has proved that it changed nothing. So it is
-	// true after a crash, after an attempt of more than 5 seconds, and if that read has brought no proof.
+	// Unverified is false only if a subrequest right after the attempt has proved that it changed nothing. So it is
+	// true after a crash, after an attempt of more than 5 seconds, and if that subrequest has brought no proof.
 	// Other clients may have undone the attempt's change since, so an unchanged object is then no proof.
 	Unverified bool
 	// Creates is true if the request creates a namespace, table or view, and cannot replace an object.
 	Creates bool
-	// MayBeOld is true if the read does not show that it is newer than the attempt. A replica or a cache that lags
+	// MayBeOld is true if the loaded object does not show that it is newer than the attempt. A replica or a cache that lags
 	// shows an unchanged object although the attempt was applied. It is false with Config.ConsistentReads, and
 	// for a drop, which clients repeat without a key too.
 	MayBeOld bool
@@ -43,7 +43,7 @@ type Trace int
 const (
 	// NoProof means that the catalog proves neither outcome. That is always so for a creation other than
 	// a commit, because somebody else may have created the object. It is also so if the object of a drop is
-	// missing, because it may have been renamed, if the object is not Unchanged, and if the read is denied.
+	// missing, because it may have been renamed, if the object is not Unchanged, and if the subrequest is denied.
 	NoProof Trace = iota
 	// ResultShown means that the catalog shows the result of the request: a commit is in effect, a renamed
 	// object has its new name, or a view, a registration or properties have the requested state. It also
@@ -59,17 +59,17 @@ const (
 	RuledOut
 	// Unchanged means that the object of a drop, a rename or a similar request is as before the attempt.
 	// Only the part that the request would destroy is compared. For the drop or rename of a table, that is its
-	// UUID, so a rival's commit to the table does not count as a change. If no read has returned the object of a
+	// UUID, so a rival's commit to the table does not count as a change. If no subrequest has returned the object of a
 	// drop before the attempt, it counts as unchanged unless its metadata shows that it was created since.
 	Unchanged
 	// SameFile is like Unchanged, for the drop of a table or view. The object also has the
-	// same metadata file as before the attempt. If the read before it has failed or lagged, its age decides.
+	// same metadata file as before the attempt. If the subrequest before it has failed or lagged, its age decides.
 	SameFile
 	// NeverLoads means that the object of a drop could not be loaded before the attempt, or at any time since.
 	NeverLoads
 )
 
-// showsNoChange reports whether the attempt was not applied in the state that the read shows.
+// showsNoChange reports whether the attempt was not applied in the state that the subrequest shows.
 func (e Evidence) showsNoChange() bool {
 	switch e.Trace {
 	case NotInHistory, RuledOut, SameFile:
@@ -87,19 +87,19 @@ type LossFacts struct {
 	// that adds a snapshot or is protected by its requirements. It is false for a drop, a rename, the
 	// replacement of a view, a change of properties, and an operation that Iceberg's spec does not have.
 	SafeToRepeat bool
-	// RefuseRerun calls Config.RefuseRerun. It is nil if the team has not set that hook.
+	// RefuseRerun calls Config.RefuseRerun. It is nil if the application has not set that hook.
 	RefuseRerun func() bool
 
 	// The remaining facts are true only for an operation that Iceberg's spec does not have.
 
 	// ReadOnly is true if Config.ReadOnly has the operation.
 	ReadOnly bool
-	// HasReconcile is true if the team has set Config.Reconcile.
+	// HasReconcile is true if the application has set Config.Reconcile.
 	HasReconcile bool
 	// MayBeFirst is true if the key has no record, but is older than a store that loses its records at a
 	// restart; see Config.Volatile.
 	MayBeFirst bool
-	// ExpectsRerun is true for a team's addition to Iceberg's spec if the guard does not run in Protect, and
+	// ExpectsRerun is true for an application's addition to Iceberg's spec if the guard does not run in Protect, and
 	// for code that earlier releases have generated.
 	ExpectsRerun bool
 }
@@ -115,7 +115,7 @@ type LossFacts struct {
 //
 //nolint:gocyclo // a flat list of named rules
 func AfterLoss(f LossFacts) Verdict {
-	// If the read lags, the attempt may have been applied, and a rival may have written a newer value since.
+	// If the subrequest lags, the attempt may have been applied, and a rival may have written a newer value since.
 	mayUndoRival := f.Overwrites && f.MayBeOld
 	switch {
 	// The request was applied. A second run would fail, or would apply it twice.
@@ -126,7 +126,7 @@ func AfterLoss(f LossFacts) Verdict {
 	case f.Trace == RuledOut:
 		return Verdict{Action: RunAsFirst, Reason: "lost-attempt-ruled-out"}
 
-	// The commit was not applied. If the read lags and it was, the catalog refuses the second run.
+	// The commit was not applied. If the subrequest lags and it was, the catalog refuses the second run.
 	case f.Trace == NotInHistory && !mayUndoRival:
 		return Verdict{Action: Run, Reason: "commit-not-in-history"}
 
@@ -144,7 +144,7 @@ func AfterLoss(f LossFacts) Verdict {
 	case f.Trace == NeverLoads:
 		return Verdict{Action: Run, Reason: "object-never-loads"}
 
-	// A later read may bring a proof, so a decision now could be needlessly unsafe or needlessly final.
+	// A later subrequest may bring a proof, so a decision now could be needlessly unsafe or needlessly final.
 	case f.Read == ReadFailed:
 		return Verdict{
 			Action: TryLater, Reason: "catalog-unreadable",
@@ -153,7 +153,7 @@ func AfterLoss(f LossFacts) Verdict {
 
 	// From here on, the lost attempt may have been applied.
 
-	// The team knows its handlers, and its hook replaces all following rules.
+	// The application knows its handlers, and its hook replaces all following rules.
 	case f.RefuseRerun != nil && f.RefuseRerun():
 		return Verdict{Action: StateUnknown, Reason: "rerun-refused-by-hook", Message: messageNoRerun}
 	case f.RefuseRerun != nil:
@@ -167,7 +167,7 @@ func AfterLoss(f LossFacts) Verdict {
 	case f.MayBeOtherTable:
 		return Verdict{Action: StateUnknown, Reason: "table-may-be-replaced", Message: messageNoRerun}
 
-	// The object looks unchanged, but so would it in a read that lags.
+	// The object looks unchanged, but so would it in a subrequest that lags.
 	case mayUndoRival && f.showsNoChange():
 		return Verdict{Action: StateUnknown, Reason: "read-may-lag", Message: messageNoRerun}
 
@@ -184,7 +184,7 @@ func AfterLoss(f LossFacts) Verdict {
 	case f.MayBeFirst:
 		return Verdict{Action: Run, Reason: "may-be-first-request"}
 
-	// The team's handler is written for a second run, in which it sees TakenOver.
+	// The application's handler is written for a second run, in which it sees runtime.TakenOver.
 	case f.HasReconcile, f.ExpectsRerun:
 		return Verdict{Action: Run, Reason: "handler-expects-rerun"}
 	}
@@ -202,7 +202,7 @@ type RerunFacts struct {
 	// Status is the status of the response.
 	Status int
 	// Evidence is about the other attempt. After a 4xx that would be stored, such as 404 or 409, it comes
-	// from a new read. After other responses there is no new read: Trace is RuledOut if AfterLoss has found
+	// from a new subrequest. After other responses there is no new subrequest: Trace is RuledOut if AfterLoss has found
 	// that, and otherwise NoProof.
 	Evidence
 }
@@ -231,7 +231,7 @@ func AfterRerun(f RerunFacts) Verdict {
 		return Verdict{Action: Keep, Reason: "lost-attempt-ruled-out"}
 
 	// The lost attempt was not applied, and would meet the same conflict. The client needs the 409 to make
-	// a new commit. An old read cannot tell this from a conflict with the lost attempt itself.
+	// a new commit. A subrequest that lags cannot tell this from a conflict with the lost attempt itself.
 	case f.Status == http.StatusConflict && otherHasNoEffect:
 		return Verdict{Action: Keep, Reason: "true-conflict"}
 
@@ -266,7 +266,7 @@ type FailureFacts struct {
 	IsUncheckedDrop bool
 	// SafeToRepeat is as in LossFacts.
 	SafeToRepeat bool
-	// Evidence comes from a read right after the attempt, before other clients can hide its change.
+	// Evidence comes from a subrequest right after the attempt, before other clients can hide its change.
 	Evidence
 }
 
@@ -305,7 +305,7 @@ func (f FailureFacts) LeavesUnverified() bool {
 	// The history of a table shows a commit later too, unless the commit is yet to be applied.
 	case f.IsCommit:
 		return f.MayStillRun
-	// The name of a creation must be free. A server without reads can show nothing, and must still make progress.
+	// The name of a creation must be free. A server without GET routes can show nothing, and must still make progress.
 	case f.SafeToRepeat:
 		nameMayBeTaken := f.Read != ReadMissing && f.Read != ReadUnsupported
 		return f.IsSlow || nameMayBeTaken

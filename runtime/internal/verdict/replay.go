@@ -6,7 +6,7 @@ import (
 )
 
 // ReplayFacts describes a retry whose key has a stored response. Config.Authorize has accepted the retry
-// if the team has set that hook, and the retry has the same path, query and body as the first request.
+// if the application has set that hook, and the retry has the same path, query and body as the first request.
 type ReplayFacts struct {
 	// Status is the status of the stored response.
 	Status int
@@ -26,7 +26,7 @@ type ReplayFacts struct {
 	// middleware has named its principal. The check of the credentials may then be in the handler.
 	HandlerMayAuthenticate bool
 	// MisreadsRefusal is true if the client would conclude from a 4xx that its applied request has failed. After a
-	// commit, it would delete live files. For an unknown effect, the caller may lack only the right to the read.
+	// commit, it would delete live files. For an unknown effect, the caller may lack only the right to load the object.
 	MisreadsRefusal bool
 	// IsDelete is true if the method is DELETE, as for a drop.
 	IsDelete bool
@@ -37,28 +37,28 @@ type ReplayFacts struct {
 	// the key. These versions keep their files only after a success.
 	DeletesAfterAnyError bool
 
-	// IsAuthorized is true if the team has set Config.Authorize, and the request has a principal or the guard
-	// cannot read. The guard then reads only for an incomplete record.
+	// IsAuthorized is true if the application has set Config.Authorize, and the request has a principal or the guard
+	// cannot send subrequests. The guard then sends one only for an incomplete record.
 	IsAuthorized bool
 	Caller       Caller
 	// LacksRequiredAuth is true if the spec requires authentication, and the retry has none, although the
 	// first request had.
 	LacksRequiredAuth bool
 
-	// Read is the result of a read with the retry's credentials, and ReadStatus is its HTTP status.
+	// Read is the result of a subrequest with the retry's credentials, and ReadStatus is its HTTP status.
 	Read       Read
 	ReadStatus int
 	// IsInconclusive is true if Read is ReadUnsupported although the server may have the route, as after a 400.
 	IsInconclusive bool
-	// ReadsObject is false if that read only lists the namespaces. It is true if the read loads the object of the
+	// ReadsObject is false if that subrequest only lists the namespaces. It is true if the subrequest loads the object of the
 	// request (after a rename, under its new name), or is the nearest GET up the path.
 	ReadsObject bool
-	// IsSameObject is true if the read has returned an object with the UUID of the stored response. For a
-	// namespace, it is enough that the read has returned it.
+	// IsSameObject is true if the subrequest has returned an object with the UUID of the stored response. For a
+	// namespace, it is enough that the subrequest has returned it.
 	IsSameObject bool
 	// ListsNamespaces reports whether the caller can list the namespaces, and so has access to the catalog.
 	ListsNamespaces func() bool
-	// CanRebuild reports whether the read has returned the table or view of the stored response. If the
+	// CanRebuild reports whether the subrequest has returned the table or view of the stored response. If the
 	// first response had credentials, the catalog must also return new ones.
 	CanRebuild func() bool
 }
@@ -106,7 +106,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case needsSuccess && f.Caller == FirstCaller && isUnconfirmed:
 		return Verdict{Action: SucceedWithoutData, Reason: "success-without-read"}
 
-	// The caller may have lost its right, and only a later read can tell.
+	// The caller may have lost its right, and only a later subrequest can tell.
 	case f.Read == ReadFailed:
 		return Verdict{
 			Action: TryLater, Reason: "replay-unchecked",
@@ -122,18 +122,18 @@ func OnReplay(f ReplayFacts) Verdict {
 		f.Caller = NoCredentials
 		return f.withhold()
 
-	// The team's hook has checked the right of this retry.
+	// The application's hook has checked the right of this retry.
 	case f.IsAuthorized:
 		return f.replay("authorized")
 
-	// The read has neither allowed nor refused the caller, and a later read would get the same response.
+	// The subrequest has neither allowed nor refused the caller, and a later subrequest would get the same response.
 	case f.IsInconclusive:
 		return Verdict{
 			Action: StateUnknown, Reason: "right-unknown",
 			Message: "This request was executed before, but the read that checks the right to its replay has no result",
 		}
 
-	// Catalogs delete the grants of an object with the object, and then forbid its read. Without this rule,
+	// Catalogs delete the grants of an object with the object, and then forbid its load. Without this rule,
 	// the retry of a successful drop would fail.
 	case hasDroppedObject && isForbidden && f.ListsNamespaces():
 		return f.replay("rights-dropped-with-object")
@@ -151,7 +151,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	case f.IsOpaque && f.Read == ReadDenied && f.Caller == FirstCaller:
 		return f.withhold()
 
-	// The token may have been revoked, and neither a middleware nor a read shows that the server still accepts it.
+	// The token may have been revoked, and neither a middleware nor a subrequest shows that the server still accepts it.
 	case isTokenUnchecked && f.HasData && f.Caller == FirstCaller:
 		return Verdict{
 			Action: StateUnknown, Reason: "caller-unchecked",
@@ -164,7 +164,7 @@ func OnReplay(f ReplayFacts) Verdict {
 
 	// From here on, the caller has other credentials, and must prove that it may see the response.
 
-	// No read shows the right to this response. A scan plan may depend on its caller's row filters.
+	// No subrequest shows the right to this response. A scan plan may depend on its caller's row filters.
 	case f.IsOpaque, f.IsPlan && f.Status == http.StatusOK:
 		return f.withhold()
 
@@ -179,12 +179,12 @@ func OnReplay(f ReplayFacts) Verdict {
 	return f.withhold()
 }
 
-// replay decides the form of the response for a caller who may see it. rule is the reason why it may.
-func (f ReplayFacts) replay(rule string) Verdict {
+// replay decides the form of the response for a caller who may see it. reason says why it may.
+func (f ReplayFacts) replay(reason string) Verdict {
 	switch {
 	// The client cannot use a table without its metadata or credentials. The spec allows a newer state.
 	case f.IsIncomplete && f.CanRebuild():
-		return Verdict{Action: Rebuild, Reason: rule}
+		return Verdict{Action: Rebuild, Reason: reason}
 
 	// Only the handler can give credentials for a plan or a staged table. A second run changes nothing.
 	case f.IsIncomplete && (f.IsPlan || f.IsStaged):
@@ -201,7 +201,7 @@ func (f ReplayFacts) replay(rule string) Verdict {
 	case f.IsOmitted:
 		return Verdict{Action: NotReplayable, Reason: "body-not-stored", Message: "the response was too large to be stored, or had secrets"}
 	}
-	return Verdict{Action: Replay, Reason: rule}
+	return Verdict{Action: Replay, Reason: reason}
 }
 
 // withhold decides the response for a caller who has not proven its right to the stored response.
@@ -224,9 +224,9 @@ func (f ReplayFacts) withhold() Verdict {
 }
 
 // refuse returns a refusal with a 4xx, unless the request was applied and its client would misread that status.
-func (f ReplayFacts) refuse(status int, rule, message string) Verdict {
+func (f ReplayFacts) refuse(status int, reason, message string) Verdict {
 	if f.MisreadsRefusal && !is4xx(f.Status) {
 		return Verdict{Action: StateUnknown, Reason: "refused-retry", Message: MessageRefusedRetry + message}
 	}
-	return Verdict{Action: Refuse, Reason: rule, Message: message, Status: status}
+	return Verdict{Action: Refuse, Reason: reason, Message: message, Status: status}
 }

@@ -6,16 +6,16 @@
 //     [AfterFailure] comes before it, and [AfterRerun] after it.
 //   - [OnReplay] decides who gets a stored response.
 //
-// Each function is a list of rules, and the first rule that matches wins. A rule has the same name here,
-// in the log and in docs/troubleshooting.md. A fact that costs a read is a function, which is called
-// at most once, and only if the decision depends on it.
+// Each function is a list of rules, and the first rule that matches wins. The reason in its verdict is the same here, in the
+// log's field "rule" and in docs/troubleshooting.md. A fact that costs a subrequest is a function, which is called at most once,
+// and only if the decision depends on it.
 //
-// A read may come from a replica or a cache that lags. So the rules draw only conclusions that are true even if it is old:
+// A replica or a cache that lags may serve a subrequest. So the rules draw only conclusions that hold for old data too:
 //
 //   - If the table has the commit, the commit was applied.
 //   - If the table has another snapshot with the commit's sequence number, the commit can never be applied,
 //     because a table uses each number only once.
-//   - A failed requirement proves a conflict only if the read is newer than the table that the client has loaded.
+//   - A failed requirement proves a conflict only if the table is newer than the version that the client has loaded.
 //     For an append, the table must contain the parent of the new snapshot, and must have changed since.
 //     For a requirement about the schema, the table must have a higher schema ID than the requirement names.
 //   - An unchanged object proves nothing, so a request that overwrites values does not run again. Creations, drops
@@ -27,7 +27,7 @@ import "net/http"
 // Verdict is the result of a decision.
 type Verdict struct {
 	Action Action
-	// Reason is the name of the rule that has matched.
+	// Reason names the case that has matched, such as "true-conflict". The log has it in the field "rule".
 	Reason string
 	// Message is the text for the client if the response is an error of the guard.
 	Message string
@@ -57,7 +57,7 @@ const (
 	KeepUnknown
 	// KeepAndStoreSuccess sends the handler's error, but stores a success for the retry.
 	KeepAndStoreSuccess
-	// Succeed responds with a success that the guard has built from a read, or with Config.Reconcile.
+	// Succeed responds with a success that the guard has built from a subrequest, or with Config.Reconcile.
 	Succeed
 	// SucceedWithoutData responds with a success that shows no table.
 	SucceedWithoutData
@@ -73,11 +73,11 @@ const (
 	Rebuild
 )
 
-// Read is the result of a read that the guard has sent to its own server, with the caller's credentials.
+// Read is the result of a subrequest that the guard has sent to its own server, with the caller's credentials.
 type Read int
 
 const (
-	// ReadUnsupported means that the guard has sent no read, or that the response shows neither the object
+	// ReadUnsupported means that the guard has sent no subrequest, or that the response shows neither the object
 	// nor the caller's rights. For example, the server has no such route.
 	ReadUnsupported Read = iota
 	// ReadFound means that the server has returned the object.
@@ -86,7 +86,7 @@ const (
 	ReadMissing
 	// ReadDenied means that the server has refused the caller with 401, 403 or 419.
 	ReadDenied
-	// ReadFailed means a timeout, a 429 or a 5xx. A later read may succeed.
+	// ReadFailed means a timeout, a 429 or a 5xx. A later subrequest may succeed.
 	ReadFailed
 )
 
