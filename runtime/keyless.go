@@ -45,9 +45,7 @@ func (x *exchange) runWithoutKey() error {
 		return x.handler(x.w, x.r)
 	}
 
-	isOwnRouteWithoutKeys := !x.state.op.Idempotent && !x.state.position.WrapsServer()
-	hasUnreadBody := !x.state.bodyRead && x.r.Body != nil
-	if isOwnRouteWithoutKeys && hasUnreadBody && !isCorrected { // the guard needs no copy, so the handler can stream the body
+	if x.hasStreamableBody() && !isCorrected { // the guard needs no copy, so the handler can stream the body
 		x.setHandler(withRepeatableBody(x.handler, x.r.Body, x.state.maxBody))
 	} else if _, err := x.state.readBody(x.r); err != nil {
 		return withReason("unreadable-request", err)
@@ -65,6 +63,13 @@ func (x *exchange) runWithoutKey() error {
 		return x.runKeylessCommit(ctx)
 	}
 	return x.settleAndSend(ctx, x.runBuffered(ctx), asItIs)
+}
+
+// hasStreamableBody reports whether the body is unread, and goes to a generated handler that accepts no keys.
+func (x *exchange) hasStreamableBody() bool {
+	isOwnRouteWithoutKeys := !x.state.op.Idempotent && !x.state.position.WrapsServer()
+	hasUnreadBody := !x.state.bodyRead && x.r.Body != nil
+	return isOwnRouteWithoutKeys && hasUnreadBody
 }
 
 // isGuardedMutation reports whether the request changes data, and would get a transaction or a deadline
