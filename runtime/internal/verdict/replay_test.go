@@ -1,8 +1,6 @@
 package verdict
 
-import (
-	"testing"
-)
+import "testing"
 
 // replaySituation has the value of each fact, also of those that OnReplay does not ask for.
 type replaySituation struct {
