@@ -1,0 +1,75 @@
+package admission_test
+
+import (
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/admission"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
+)
+
+func newCaller(recent *admission.Callers, token string) *admission.Caller {
+	r := httptest.NewRequest("POST", "/", nil)
+	if token != "" {
+		r.Header.Set("Authorization", "Bearer "+token)
+	}
+	return &admission.Caller{Recent: recent, Request: r, Entered: r}
+}
+
+func equal[T comparable](t *testing.T, name string, got, want T) {
+	t.Helper()
+	if got != want {
+		t.Errorf("%s = %+v, want %+v", name, got, want)
+	}
+}
+
+func TestACallerIsAcceptedUntilARefusalOrForFiveMinutes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		recent := admission.NewCallers()
+		alice := newCaller(recent, "alice")
+		alice.NoteAccepted()
+		equal(t, "the same token", newCaller(recent, "alice").IsAccepted(), true)
+		equal(t, "another token", newCaller(recent, "bob").IsAccepted(), false)
+		alice.NoteRefused()
+		equal(t, "after a refusal", alice.IsAccepted(), false)
+		alice.NoteAccepted()
+		equal(t, "after a new success", alice.IsAccepted(), true)
+		<-time.After(5 * time.Minute)
+		equal(t, "after five minutes", alice.IsAccepted(), false)
+	})
+}
+
+func TestASuccessDoesNotClearOtherAnonymousCallers(t *testing.T) {
+	anonymous := newCaller(admission.NewCallers(), "")
+	anonymous.NoteRefused()
+	anonymous.NoteAccepted()
+	equal(t, "IsAccepted", anonymous.IsAccepted(), false)
+	anonymous.Request = anonymous.Request.WithContext(identity.WithPrincipal(t.Context(), "alice"))
+	equal(t, "IsAccepted with a principal", anonymous.IsAccepted(), true)
+}
+
+func TestAQuotaConcernsOneCallerAndAUsedTokenAll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		recent := admission.NewCallers()
+		alice, bob := newCaller(recent, "alice"), newCaller(recent, "bob")
+		alice.NoteThrottled()
+		equal(t, "costly for Alice", alice.HasCostlySubrequests(), true)
+		equal(t, "costly for Bob", bob.HasCostlySubrequests(), false)
+		alice.NoteUsedToken()
+		equal(t, "costly for Bob after a used token", bob.HasCostlySubrequests(), true)
+	})
+}
+
+func TestTheSpecDeclaresFurtherCredentials(t *testing.T) {
+	c := newCaller(admission.NewCallers(), "")
+	c.RequiresAuth = true
+	c.Schemes = []httpmsg.Field{{In: "header", Name: "X-Badge"}}
+	equal(t, "LacksRequiredAuth", c.LacksRequiredAuth(), true)
+	c.Entered.Header.Set("X-Badge", "7")
+	equal(t, "LacksRequiredAuth with the header", c.LacksRequiredAuth(), false)
+	equal(t, "credentials", strings.Join(c.Credentials(), ","), "x-badge\n7")
+}

@@ -1,0 +1,82 @@
+package binding_test
+
+import (
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/runtime/internal/binding"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+)
+
+const tables = "/v1/namespaces/ns/tables"
+
+func newRequest(target, body string) *binding.Request {
+	r := httptest.NewRequest("POST", target, nil)
+	values, _ := pathmatch.Match(strings.Split("/v1/namespaces/{namespace}/tables", "/"), r.URL.EscapedPath())
+	return &binding.Request{HTTP: r, OperationID: "createTable", PathValues: values, Body: []byte(body), Principal: "alice"}
+}
+
+// withFields returns a request with a selector, and with a credential in its query.
+func withFields(branch, token string) *binding.Request {
+	r := newRequest(tables+"?a=1&token="+token, "")
+	r.HTTP.Header.Set("X-Branch", branch)
+	r.Selectors = []httpmsg.Field{{In: "header", Name: "X-Branch"}}
+	r.Credentials = []httpmsg.Field{{In: "query", Name: "token"}}
+	return r
+}
+
+func newForm(boundary, content string) *binding.Request {
+	r := newRequest(tables, "--"+boundary+"\r\nContent-Disposition: form-data; name=f\r\n\r\n"+content+"\r\n--"+boundary+"--")
+	r.HTTP.Header.Set("Content-Type", "multipart/form-data; boundary="+boundary)
+	return r
+}
+
+func TestWhichRequestIsARetry(t *testing.T) {
+	plain := newRequest(tables, "")
+	otherOperation := newRequest(tables, "")
+	otherOperation.OperationID = "other"
+	stripped := newRequest("/base"+tables, "")
+	stripped.HTTP.URL.Path = tables
+	for name, c := range map[string]struct {
+		first, second *binding.Request
+		want          bool
+	}{
+		"another spelling of JSON":     {newRequest(tables, `{"a":1,"b":"x"}`), newRequest(tables, `{ "b":"\u0078", "a":1.0 }`), true},
+		"another order of the query":   {newRequest(tables+"?a=1&b=2", ""), newRequest(tables+"?b=2&a=1", ""), true},
+		"another encoding of the path": {plain, newRequest("/v1/namespaces/%6Es/tables", ""), true},
+		"another token":                {withFields("main", "x"), withFields("main", "y"), true},
+		"another boundary":             {newForm("a", "x"), newForm("b", "x"), true},
+		"a record without selectors":   {newRequest(tables+"?a=1&token=x", ""), withFields("main", "x"), true},
+		"another operation":            {plain, otherOperation, false},
+		"another large number":         {newRequest(tables, "9007199254740992"), newRequest(tables, "9007199254740993"), false},
+		"another query":                {newRequest(tables+"?ab=c", ""), newRequest(tables+"?a=bc", ""), false},
+		"another base path":            {plain, newRequest("/base"+tables, ""), false},
+		"a stripped base path":         {plain, stripped, false},
+		"another selector":             {withFields("main", "x"), withFields("test", "x"), false},
+		"another form":                 {newForm("a", "x"), newForm("a", "y"), false},
+	} {
+		if got, err := c.second.Matches(c.second.Binding(), c.first.Binding()); got != c.want || err != nil {
+			t.Errorf("%s: Matches = %v, %v, want %v", name, got, err, c.want)
+		}
+	}
+}
+
+func TestAKeyBelongsToItsTenant(t *testing.T) {
+	r := newRequest(tables, "").HTTP
+	unbound := binding.Tenant(r, nil)
+	withoutHeader := binding.Tenant(r, []string{"x-org"})
+	r.Header.Set("X-Org", "a")
+	other := binding.Tenant(r, []string{"x-org"})
+	r.Header.Set("X-Org", "b")
+	own := binding.Tenant(r, []string{"x-org"})
+	for _, c := range []struct {
+		stored string
+		want   bool
+	}{{unbound, true}, {own, true}, {withoutHeader, false}, {other, false}} {
+		if got := binding.HasSameTenant("createTable / hash=2"+c.stored, r); got != c.want {
+			t.Errorf("HasSameTenant(%q) = %v", c.stored, got)
+		}
+	}
+}

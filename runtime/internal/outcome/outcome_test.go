@@ -1,0 +1,94 @@
+package outcome_test
+
+import (
+	"net/http"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/store"
+)
+
+func jsonHeader() http.Header { return http.Header{"Content-Type": {"application/json"}} }
+
+func TestOnlyTheHeadersForAReplayAreStored(t *testing.T) {
+	policy := outcome.Policy{Headers: []string{"X-Declared", "Content-Length"}}
+	header := http.Header{"ETag": {"1"}, "X-Declared": {"2"}, "Set-Cookie": {"3"}, "Content-Length": {"4"}, "Location": {signedURL}}
+	got := policy.New(201, header)
+	header["ETag"][0] = "changed later"
+	want := &store.Outcome{Status: 201, Kind: "omitted", Header: http.Header{"ETag": {"1"}, "X-Declared": {"2"}}}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("New = %+v, want %+v", got, want)
+	}
+	policy.StoredFields = []string{"location"}
+	if policy.New(201, header).Header.Get("Location") != signedURL {
+		t.Error("a header in StoredFields is not stored")
+	}
+}
+
+func TestABodyReturnsUnchanged(t *testing.T) {
+	for body, kind := range map[string]store.Kind{
+		"":                        "body",
+		`{ "a": 1 }`:              "body",
+		`{"invalid`:               "zstd",
+		strings.Repeat("1", 1023): "body",
+		strings.Repeat("1", 1024): "zstd",
+	} {
+		o := &store.Outcome{Status: 200, Header: jsonHeader()}
+		buffer := []byte(body)
+		outcome.SetBody(o, buffer)
+		clear(buffer)
+		if got, err := outcome.Body(o); err != nil || string(got) != body || o.Kind != kind {
+			t.Errorf("Body = %.20q, %v from kind %s, want %.20q from kind %s", got, err, o.Kind, body, kind)
+		}
+		if got := outcome.HasData(o); got != (body != "") {
+			t.Errorf("HasData = %v for %.20q", got, body)
+		}
+	}
+}
+
+func TestStoredFormsOfABody(t *testing.T) {
+	const frame = "\x28\xb5\x2f\xfd\x20\x02\x11\x00\x00{}"
+	for _, c := range []struct {
+		kind     store.Kind
+		payload  string
+		isUsable bool
+	}{
+		{"body", "{}", true},
+		{"zstd", frame, true},
+		{"body", "{", false},
+		{"zstd", frame[:10], false},
+		{"zstd", "", false},
+		{"omitted", "", false},
+		{"newer", "{}", false},
+	} {
+		got, err := outcome.Body(&store.Outcome{Status: 200, Header: jsonHeader(), Kind: c.kind, Payload: []byte(c.payload)})
+		if (err == nil) != c.isUsable || (string(got) == "{}") != c.isUsable {
+			t.Errorf("Body of %s %q = %q, %v", c.kind, c.payload, got, err)
+		}
+	}
+}
+
+// Records outlive an upgrade, so these texts must not change.
+func TestStoredFormOfANote(t *testing.T) {
+	for text, note := range map[string]outcome.Note{
+		"":                                     {},
+		"anonymous=1":                          {WasAnonymous: true},
+		"reload=1":                             {HasReducedMetadata: true},
+		"renew=1":                              {HadSecrets: true},
+		"credentials=c&principal=p&uuid=a%26b": {Credentials: "c", Principal: "p", UUID: "a&b"},
+	} {
+		o := &store.Outcome{Header: http.Header{}}
+		note.AddTo(o)
+		if got := o.Header.Get("Onceberg-Replay"); got != text {
+			t.Errorf("%+v is stored as %q, want %q", note, got, text)
+		}
+		for _, stored := range []string{text, "newer=1&" + text} {
+			o.Header.Set("Onceberg-Replay", stored)
+			if got := outcome.NoteOf(o); got != note {
+				t.Errorf("%q is read as %+v, want %+v", stored, got, note)
+			}
+		}
+	}
+}

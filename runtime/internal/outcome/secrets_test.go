@@ -1,0 +1,55 @@
+package outcome_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
+)
+
+const signedURL = "https://bucket.example/file?X-Amz-Signature=0123456789abcdef"
+
+func TestRemoveSecrets(t *testing.T) {
+	for _, c := range []struct {
+		pointer    string
+		entries    bool
+		body, want string // An empty result means that the body must not be stored.
+	}{
+		{"/s", false, `{"n":9007199254740993,"s":1}`, `{"n":9007199254740993}`},
+		{"/s", false, `{ "z":1, "a":2 }`, `{ "z":1, "a":2 }`},
+		{"/a~1b~0", false, `{"a/b~":1}`, `{}`},
+		{"/1", false, `[1,2,3]`, `[1,null,3]`},
+		{"/*/s", false, `[{"s":1},{"s":2}]`, `[{},{}]`},
+		{"/**/s", false, `{"a":[{"s":1}],"s":2}`, `{"a":[{}]}`},
+		{"/c", true, `{"c":{"region":"r","token":"x"}}`, `{"c":{"region":"r"}}`},
+		{"/s", false, `s=1`, ""},
+		{"/s", false, `{} {"s":1}`, ""},
+		{"/s", false, `[{"s":1}]`, ""},
+		{"/s", false, `"text"`, ""},
+	} {
+		secrets := []outcome.Secret{{Pointer: c.pointer, Entries: c.entries}}
+		if got, ok := outcome.RemoveSecrets([]byte(c.body), secrets); string(got) != c.want || ok != (c.want != "") {
+			t.Errorf("%s without %s = %s, %v, want %s", c.body, c.pointer, got, ok, c.want)
+		}
+		if got := outcome.HasSecret([]byte(c.body), secrets); got != (c.body != c.want) {
+			t.Errorf("HasSecret(%s, %s) = %v", c.body, c.pointer, got)
+		}
+	}
+}
+
+func TestThePolicyDecidesWhichMembersAreSecrets(t *testing.T) {
+	const body = `{"a/b":["plain","` + signedURL + `"],"s3.secret-access-key":"x","config":{"token":"x","region":"r"},"storage-credentials":[{}]}`
+	for want, policy := range map[string]outcome.Policy{
+		"/a~1b/1 /s3.secret-access-key":                                    {},
+		"/a~1b/1 /s3.secret-access-key /config/token /storage-credentials": {IsIceberg: true},
+		"/declared /s3.secret-access-key":                                  {Secrets: []outcome.Secret{{Pointer: "/declared"}}, StoredFields: []string{"a/b"}},
+	} {
+		var pointers []string
+		for _, secret := range policy.SecretsIn([]byte(body)) {
+			pointers = append(pointers, secret.Pointer)
+		}
+		if got := strings.Join(pointers, " "); got != want {
+			t.Errorf("%+v finds %s, want %s", policy, got, want)
+		}
+	}
+}

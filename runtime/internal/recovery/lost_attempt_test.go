@@ -1,0 +1,101 @@
+package recovery_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+	"github.com/onceberg/onceberg/store"
+)
+
+const (
+	lease   = time.Minute
+	rename  = `{"source":{"namespace":["n"],"name":"t"},"destination":{"namespace":["n"],"name":"u"}}`
+	renamed = "/namespaces/n/tables/u"
+)
+
+// retryOf returns the history that a retry finds in the record of an attempt.
+func retryOf(first *recovery.History, heldFor time.Duration) *recovery.History {
+	retry := &recovery.History{Key: first.Key, WasLost: true}
+	now := time.Now()
+	retry.Adopt(&store.Record{Audit: first.AuditForRetry(), CreatedAt: now.Add(-heldFor), LeaseExpiresAt: now}, lease)
+	return retry
+}
+
+func TestARetryComparesTheCatalogWithThePreImage(t *testing.T) {
+	for name, test := range map[string]struct {
+		operation, body string
+		path, loaded    string // They describe the only table after the attempt.
+		want            verdict.Trace
+	}{
+		"commit applied":          {"updateTable", commit, table, tableAt("a", 2), verdict.ResultShown},
+		"commit not applied":      {"updateTable", commit, table, tableAt("a", 1), verdict.NotInHistory},
+		"commit of a rival":       {"updateTable", commit, table, tableAt("a", 3), verdict.RuledOut},
+		"rename applied":          {"renameTable", rename, renamed, tableAt("a", 1), verdict.ResultShown},
+		"rename not applied":      {"renameTable", rename, table, tableAt("a", 1), verdict.Unchanged},
+		"rename of another table": {"renameTable", rename, renamed, tableAt("b", 1), verdict.NoProof},
+		"drop not applied":        {"dropTable", "", table, tableAt("a", 1), verdict.SameFile},
+		"drop and a new table":    {"dropTable", "", table, tableAt("b", 1), verdict.NoProof},
+		"drop of a renamed table": {"dropTable", "", renamed, tableAt("a", 1), verdict.NoProof},
+	} {
+		withCatalog(t, name, func(t *testing.T, c *catalog) {
+			first := &recovery.History{Key: "key"}
+			c.receive(test.operation, test.body).TakePreImage(first, true)
+			c.tables = map[string]string{test.path: test.loaded}
+			got := c.receive(test.operation, test.body).FindLostAttempt(retryOf(first, lease))
+			equal(t, "trace", got.Trace, test.want)
+			equal(t, "has a success", got.Success != nil, test.want == verdict.ResultShown)
+		})
+	}
+}
+
+func TestOnlyAPromptCheckVerifiesAFailure(t *testing.T) {
+	for name, test := range map[string]struct {
+		duration, heldFor time.Duration
+		loadStatus        int
+		isUnverified      bool
+	}{
+		"checked":      {},
+		"slow attempt": {duration: 10 * time.Second, isUnverified: true},
+		"failed load":  {loadStatus: 500, isUnverified: true},
+		"crash":        {heldFor: lease, isUnverified: true},
+	} {
+		withCatalog(t, name, func(t *testing.T, c *catalog) {
+			first := &recovery.History{Key: "key"}
+			r := c.receive("renameTable", rename)
+			r.TakePreImage(first, true)
+			c.status = test.loadStatus
+			r.Verify(first, recovery.Attempt{Status: 500, MayBeApplied: true, Duration: test.duration}, true)
+			c.status = 0
+			got := c.receive("renameTable", rename).FindLostAttempt(retryOf(first, test.heldFor))
+			equal(t, "Unverified", got.Unverified, test.isUnverified)
+		})
+	}
+}
+
+func TestStoredFormOfThePreImage(t *testing.T) {
+	withCatalog(t, "without a load", func(t *testing.T, c *catalog) {
+		h := &recovery.History{Key: "key"}
+		c.receive("dropTable", "").TakePreImage(h, false)
+		equal(t, "audit", h.Audit(), `start=946684800000 before="" file=""`)
+		h.DiscardPreImage()
+		equal(t, "discarded audit", h.AuditForRetry(), "unobserved ")
+	})
+	withCatalog(t, "after a failed load", func(t *testing.T, c *catalog) {
+		h := &recovery.History{Key: "key"}
+		c.status = 500
+		c.receive("dropTable", "").TakePreImage(h, true)
+		equal(t, "audit", h.Audit(), `start=946684800000 before="" file="unreadable"`)
+	})
+}
+
+func TestARepetitionIsSafeOnlyWithARule(t *testing.T) {
+	withCatalog(t, "createTable", func(t *testing.T, c *catalog) {
+		h := &recovery.History{WasLost: true}
+		r := c.receive("createTable", `{"name":"t"}`)
+		equal(t, "with a rule", r.LossFacts(h, false).SafeToRepeat, true)
+		r.Rule = nil
+		equal(t, "without a rule", r.LossFacts(h, false).SafeToRepeat, false)
+	})
+}
