@@ -161,7 +161,7 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case !ok:
 		g.sendError(w, r, op, RouteNotFound(r))
-	case g.subrequests.EndsHere(w, r):
+	case g.endsHere(w, r):
 	case g.isWrapping(r, op): // Middleware already guards the request
 		if err := callHandler(h.handler, w, r); err != nil {
 			RecordError(r.Context(), err)

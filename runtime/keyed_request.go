@@ -76,10 +76,10 @@ func (k *keyedRequest) serveKeyed() error {
 	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: g.cfg.Lifetime + g.cfg.Grace, NoTakeover: true}
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
 	k.key.Claim.Retry = k.keyAge() > retryAge
-	k.history = recovery.History{Key: key, PredatesGuard: k.keyPredatesGuard()}
+	k.history.Key = key
 
 	// The key of DuckDB's commit is the proxy's, which can send a repetition without it.
-	if k.traits.IsCheckedCommit && k.traits.DeletesAfterAnyError {
+	if k.traits.IsCheckedCommit && recovery.ClientOf(k.r.Header).DeletesAfterAnyError {
 		defer k.progress.finally(k.startKeyedCommit())
 	}
 	return k.runOrAwaitDuplicate()
@@ -112,7 +112,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 	if done, err := k.checkStaleKey(); done {
 		return err
 	}
-	if k.g.transactional == nil && !k.history.PredatesGuard {
+	if k.g.transactional == nil && !k.keyPredatesGuard() {
 		start := time.Now()
 		k.recovery().TakePreImage(&k.history, k.mayLoadFirst())
 		k.preImageTime = time.Since(start)
@@ -135,9 +135,7 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 		k.key.Claim.Retry = true
 		k.hasMetOtherAttempt = true
 		if holder.LeaseExpired && !k.history.WasLost {
-			// The record may have another version of the hash, and stores compare only hashes.
-			k.key.Claim.Binding = holder.Binding
-			k.key.Claim.NoTakeover = false
+			k.key.AllowTakeover(holder)
 			k.history.WasLost = true
 			if k.g.transactional == nil {
 				k.history.Adopt(holder, k.key.Claim.Lease)
@@ -220,7 +218,7 @@ func (k *keyedRequest) keyReusedError() error {
 // the files of the commit.
 func (k *keyedRequest) inProgressError() error {
 	k.observe(EventInProgress)
-	client := k.traits
+	client := recovery.ClientOf(k.r.Header)
 	status := k.inProgressStatus(client)
 	e := Errorf(status, TypeInProgress, "The first request with this %s is still in progress", k.state.op.KeyHeader)
 
@@ -236,7 +234,7 @@ func (k *keyedRequest) inProgressError() error {
 	return withReason("in-progress", e)
 }
 
-func (k *keyedRequest) inProgressStatus(client recovery.Traits) int {
+func (k *keyedRequest) inProgressStatus(client recovery.Client) int {
 	switch k.g.cfg.InProgressStatus {
 	case InProgress503:
 		return http.StatusServiceUnavailable

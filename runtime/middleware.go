@@ -116,7 +116,7 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			point.Inner.Store(&entry.Point{Server: h.subrequestRouter, Request: r.Clone(r.Context())})
 		}
 		h.next.ServeHTTP(w, r)
-	case h.layer != entry.InProtect && g.subrequests.EndsHere(w, r): // the subrequest has only checked the authentication
+	case h.layer != entry.InProtect && g.endsHere(w, r): // the subrequest has only checked the authentication
 	default:
 		h.serveGuarded(w, r, route, pathValues)
 	}

@@ -21,6 +21,7 @@ func (x *exchange) recovery() *recovery.Recovery {
 	x.recoveryState.Request = recovery.Request{
 		Settings: &x.g.recoverySettings,
 		Operation: recovery.Operation{
+			Iceberg:       state.standard,
 			Responses:     state.responses,
 			IsCommit:      state.op.StateUnknown,
 			IsOtherAPI:    state.op.CheckKey != nil,
@@ -78,7 +79,7 @@ func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *at
 	failure.Duration = time.Since(k.handlerStart)
 	decision, isCommit := k.recovery().Verify(&k.history, failure, k.isKeyFresh())
 	if isCommit {
-		a = k.applyToCommit(decision, a)
+		a = k.correctCommit(a, k.isKeyFresh())
 		if !a.succeeded {
 			k.recovery().VerifyCreation(&k.history, failure)
 		}
@@ -101,10 +102,7 @@ func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *at
 // correctCommit returns the response to send instead of one that would make the client delete live files, or else a.
 // For isFirst, see verdict.CommitFacts.
 func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
-	return x.applyToCommit(x.recovery().CheckCommit(a.forRecovery(), isFirst), a)
-}
-
-func (x *exchange) applyToCommit(decision recovery.Decision, a *attempt) *attempt {
+	decision := x.recovery().CheckCommit(a.forRecovery(), isFirst)
 	switch decision.Action {
 	case verdict.Keep:
 		return a

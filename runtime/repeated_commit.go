@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"sync"
 
-	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
@@ -54,7 +53,7 @@ func (x *exchange) commitTarget() string {
 // The refusal of a repetition then waits for it. The result ends the count, and is nil for any other request.
 func (g *Guard) countKeylessCommit(r *http.Request, op *Operation) (uncount func()) {
 	isKeylessCommit := op.StateUnknown && r.Header.Get(op.KeyHeader) == ""
-	if !isKeylessCommit || !iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
+	if !isKeylessCommit || !recovery.ClientOf(r.Header).DeletesAfterAnyError {
 		return nil
 	}
 	id := recovery.RouteID(r)

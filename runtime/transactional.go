@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/rollback"
 	"github.com/onceberg/onceberg/runtime/internal/admission"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
@@ -115,7 +116,7 @@ func (x *exchange) failIfAbandoned(ctx context.Context, a *attempt) *attempt {
 // the server's entry, because a client still waits after the deadline of a middleware further in.
 func (x *exchange) isAbandoned() bool {
 	err := x.entryRequest().Context().Err()
-	if x.traits.DeletesAfterAnyError {
+	if recovery.ClientOf(x.r.Header).DeletesAfterAnyError {
 		return err != nil
 	}
 	// Other clients keep their files after a timeout, and with a key their retry gets the outcome.
@@ -165,7 +166,7 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 	}
 	k.key.Share(outcome)
 	k.transactionEvent = event
-	return k.settleAndSend(ctx, a, asTransaction)
+	return k.settleAndSend(ctx, a, asTransaction) // continues in settleTransaction
 }
 
 // settleTransaction returns the response to send after the transaction has ended. isFromHandler is false if a middleware has
@@ -197,13 +198,8 @@ func (k *keyedRequest) storeRefusal(a *attempt) {
 // the transaction would keep its locks. The key is later released, because an expired lease would make the
 // retry look for a change that was rolled back.
 func (k *keyedRequest) holdKeyWhileHandlerMayRun(a *attempt) {
-	if a.mayRunFor == 0 {
-		return
-	}
-	k.key.Claim.Lease += a.mayRunFor
-	k.key.Claim.NoTakeover = true
-	if reserved, err := k.key.Reserve(k.r.Context(), nil); err != nil || reserved.Acquired {
-		k.key.ReleaseInBackground(a.mayRunFor)
+	if a.mayRunFor > 0 {
+		k.key.HoldFor(k.r.Context(), a.mayRunFor)
 	}
 }
 

@@ -54,6 +54,7 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 			k.history.DiscardPreImage()
 		}
 	}
+	k.history.PredatesGuard = k.keyPredatesGuard()
 	if takenOver || k.history.PredatesGuard {
 		return k.runAfterLostAttempt(ctx)
 	}
@@ -68,7 +69,7 @@ func (k *keyedRequest) runFirstAttempt(ctx context.Context) error {
 	}
 	k.handlerStart = time.Now()
 	a := k.runHandler(ctx, handler)
-	return k.settleAndSend(ctx, a, asFirstAttempt)
+	return k.settleAndSend(ctx, a, asFirstAttempt) // continues in settleFirstAttempt
 }
 
 // runAfterLostAttempt runs the handler again if that is safe. Otherwise it sends the success that the recovery has
@@ -80,7 +81,7 @@ func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) error {
 	}
 	k.handlerStart = time.Now()
 	a := k.runHandler(ctx, k.handler)
-	return k.settleAndSend(ctx, a, asRerun)
+	return k.settleAndSend(ctx, a, asRerun) // continues in settleRerun
 }
 
 // settleFirstAttempt lets the recovery check a failure, ends the reservation, and returns the response to send.
@@ -99,6 +100,8 @@ func (k *keyedRequest) settleRerun(ctx context.Context, a *attempt) *attempt {
 // request. That is sent, unless it is a failure and another attempt may have been applied. sent and stored are usually
 // the same attempt. onlyAttempt is true if no earlier attempt can have been applied.
 func (k *keyedRequest) endReservation(ctx context.Context, sent, stored *attempt, onlyAttempt bool) *attempt {
+	k.key.StopRenewal()
+
 	var final *store.Outcome
 	var event Event
 	var err error

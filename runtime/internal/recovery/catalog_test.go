@@ -81,7 +81,7 @@ func (c *catalog) receive(operationID, body string) *recovery.Recovery {
 	caller := &admission.Caller{Recent: admission.NewCallers(), Request: r, Entered: r}
 	return &recovery.Recovery{Request: recovery.Request{
 		Settings:  &recovery.Settings{Now: time.Now, MaxStoredBody: 1 << 20},
-		Operation: recovery.Operation{Responses: &outcome.Policy{IsIceberg: true}, IsCommit: op.Effect == iceberg.Commit},
+		Operation: recovery.Operation{Iceberg: &op, Responses: &outcome.Policy{IsIceberg: true}, IsCommit: op.Effect == iceberg.Commit},
 		Rule:      &op.Rule,
 		HTTP:      r,
 		Body:      []byte(body),

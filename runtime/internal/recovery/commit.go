@@ -99,7 +99,7 @@ func (r *Recovery) mayHaveExpired(found subrequest.Response) bool {
 	if !isRefused || identity.IsSigned(r.Subrequests.Entered()) {
 		return false
 	}
-	return r.Subrequests.Server.HasReusableTokens() || r.engine().DeletesAfterAnyError()
+	return r.Subrequests.HasReusableTokens() || r.engine().DeletesAfterAnyError()
 }
 
 // commitSuccess returns the response for a commit that is in its tables. table may be nil.

@@ -24,7 +24,7 @@ func (r *Recovery) objectPaths() (before, after string) {
 
 // objectPathsAt is like objectPaths, for the request as a layer of the server has received it.
 func (r *Recovery) objectPathsAt(received *http.Request) (before, after string) {
-	_, segments, ok := pathmatch.SplitBefore(r.Subrequests.Operation.Iceberg.Path, received.URL)
+	_, segments, ok := pathmatch.SplitBefore(r.Operation.Iceberg.Path, received.URL)
 	if !ok {
 		return "", ""
 	}

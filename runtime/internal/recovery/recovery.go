@@ -18,7 +18,6 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
-	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
@@ -51,10 +50,16 @@ type Request struct {
 
 	Position    entry.Position
 	Subrequests *subrequest.Sender
-	Caller      *admission.Caller
+	Caller      Caller
 	Commits     *RecentCommits
 	// Commit is the ID of the request in Commits. It is zero unless the request is a commit without a key.
 	Commit CommitID
+}
+
+// Caller describes the sender of the request; see admission.Caller.
+type Caller interface {
+	Credentials() []string
+	LacksRequiredAuth() bool
 }
 
 // Settings has the parts of the guard's configuration that change what counts as proof.
@@ -74,6 +79,8 @@ type Settings struct {
 
 // Operation has the facts about an operation beside its rule.
 type Operation struct {
+	// Iceberg has the path after the prefix.
+	Iceberg   *iceberg.Operation
 	Responses *outcome.Policy
 	// IsCommit is true if clients delete files after a refusal.
 	IsCommit bool

@@ -144,7 +144,7 @@ func (r *Recovery) replayFacts(h *History, o *store.Outcome, note outcome.Note, 
 	// 403 or a 404 for a failure.
 	isHidden := found.Status == http.StatusNotFound && found.Result == verdict.ReadDenied
 	lacksRightToRead := found.Status == http.StatusForbidden || isHidden
-	mayHaveRight := !r.Subrequests.Operation.Iceberg.IsKnown() && lacksRightToRead
+	mayHaveRight := !r.Operation.Iceberg.IsKnown() && lacksRightToRead
 	facts := verdict.ReplayFacts{
 		Status:            o.Status,
 		HasData:           outcome.HasData(o),

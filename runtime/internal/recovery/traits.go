@@ -6,8 +6,8 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// Traits has the facts about an operation and its client that the protocol needs. The zero value describes
-// an unknown operation and an unknown client.
+// Traits has the facts about an operation that the protocol needs. The zero value describes
+// an unknown operation.
 type Traits struct {
 	// AcceptsAnyUUID is true if clients send keys of other UUID versions than 7.
 	AcceptsAnyUUID bool
@@ -21,24 +21,12 @@ type Traits struct {
 	IsCheckedCommit bool
 	// IsCorrectedWithoutKey is true if the response must be buffered and checked also without a key.
 	IsCorrectedWithoutKey bool
-
-	// TakesConflictAsFinal is true if the client does not retry after a 409.
-	TakesConflictAsFinal bool
-	// HasFewRetries is true if short pauses would use up the client's retries.
-	HasFewRetries bool
-	// DeletesAfterAnyError is true if the client deletes its files also after an unknown outcome.
-	DeletesAfterAnyError bool
 }
 
 // TraitsOf returns the traits of a request. rule may be nil, and status is that of the operation's success. hasEntry is true if
 // the guard's position has an entry point for subrequests.
-func TraitsOf(request *http.Request, rule *iceberg.Rule, status int, hasEntry bool) Traits {
-	engine := iceberg.EngineOf(request.Header)
-	t := Traits{
-		TakesConflictAsFinal: engine.TakesConflictAsFinal(),
-		HasFewRetries:        engine.HasFewRetries(),
-		DeletesAfterAnyError: engine.DeletesAfterAnyError(),
-	}
+func TraitsOf(method string, rule *iceberg.Rule, status int, hasEntry bool) Traits {
+	var t Traits
 	if rule == nil {
 		return t
 	}
@@ -51,7 +39,7 @@ func TraitsOf(request *http.Request, rule *iceberg.Rule, status int, hasEntry bo
 	}
 	t.AcceptsAnyUUID = rule.Effect == iceberg.Plan // DuckDB plans with version 4
 	t.HasPlainSuccess = true
-	t.NeedsRequestBody = request.Method == http.MethodPost && rule.Effect != iceberg.Drop
+	t.NeedsRequestBody = method == http.MethodPost && rule.Effect != iceberg.Drop
 	t.IsCorrectedWithoutKey = t.IsCheckedCommit
 	return t
 }
@@ -59,4 +47,24 @@ func TraitsOf(request *http.Request, rule *iceberg.Rule, status int, hasEntry bo
 // isCheckedCommit reports whether a request is a commit to tables that the recovery may look for.
 func isCheckedCommit(rule *iceberg.Rule, hasEntry bool) bool {
 	return rule != nil && rule.Effect == iceberg.Commit && hasEntry
+}
+
+// Client has the habits of an engine that the protocol needs. The zero value describes an unknown client.
+type Client struct {
+	// TakesConflictAsFinal is true if the client does not retry after a 409.
+	TakesConflictAsFinal bool
+	// HasFewRetries is true if short pauses would use up the client's retries.
+	HasFewRetries bool
+	// DeletesAfterAnyError is true if the client deletes its files also after an unknown outcome.
+	DeletesAfterAnyError bool
+}
+
+// ClientOf recognises the client by the headers of its request.
+func ClientOf(header http.Header) Client {
+	engine := iceberg.EngineOf(header)
+	return Client{
+		TakesConflictAsFinal: engine.TakesConflictAsFinal(),
+		HasFewRetries:        engine.HasFewRetries(),
+		DeletesAfterAnyError: engine.DeletesAfterAnyError(),
+	}
 }

@@ -18,7 +18,7 @@ const slowAttempt = 5 * time.Second
 
 // Verify checks an attempt that has not reported a success. isKeyFresh is true if an earlier attempt would still have its record.
 //
-// If isCommit is true, the decision is that of CheckCommit. Call VerifyCreation afterwards, unless the client gets a success.
+// If isCommit is true, CheckCommit makes the decision. Call VerifyCreation afterwards, unless the client gets a success.
 func (r *Recovery) Verify(h *History, a Attempt, isKeyFresh bool) (_ Decision, isCommit bool) {
 	if a.IsRefusalOfCaller && isKeyFresh { // the handler has not run
 		return keep, false
@@ -36,7 +36,7 @@ func (r *Recovery) Verify(h *History, a Attempt, isKeyFresh bool) (_ Decision, i
 		return r.verifyChange(h, a, verdict.FailureFacts{IsSlow: a.Duration > slowAttempt, IsCommit: request != nil}), false
 	}
 	r.isCreatingCommit = r.creates(request)
-	return r.CheckCommit(a, isKeyFresh), true
+	return keep, true
 }
 
 // VerifyCreation completes Verify for a failed commit. The history of a table shows a commit later too, but a new table

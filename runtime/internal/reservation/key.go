@@ -85,6 +85,12 @@ func (k *Key) Reserve(ctx context.Context, kept *Kept) (store.Reservation, error
 	return k.keys.Store.Reserve(ctx, k.Claim)
 }
 
+// AllowTakeover lets the next reservation replace that of a lost attempt of the same request.
+func (k *Key) AllowTakeover(lost *store.Record) {
+	k.Claim.Binding = lost.Binding // the record may have another version of the hash, and stores compare only hashes
+	k.Claim.NoTakeover = false
+}
+
 // Finalize stores the outcome for all retries.
 //
 // Like Release and Expire, it returns store.ErrLeaseLost if another attempt has taken the key over. After any other
@@ -164,6 +170,15 @@ func (k *Key) ReserveAndFinalize(ctx context.Context, outcome func() *store.Outc
 		return err
 	}
 	return k.write(ctx, ending{outcome: outcome()})
+}
+
+// HoldFor reserves a key that a rollback has freed, and releases it after the duration d.
+func (k *Key) HoldFor(ctx context.Context, d time.Duration) {
+	k.Claim.Lease += d
+	k.Claim.NoTakeover = true
+	if reserved, err := k.Reserve(ctx, nil); err != nil || reserved.Acquired {
+		k.ReleaseInBackground(d)
+	}
 }
 
 // detach returns the context for a call of the store.

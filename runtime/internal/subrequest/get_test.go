@@ -145,7 +145,7 @@ func TestRecheckEndsAtTheGuard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s *subrequest.Sender
 		s, _ = newSender(func(w http.ResponseWriter, r *http.Request) {
-			if !s.Server.EndsHere(w, r) {
+			if !s.Server.EndsHere(r) {
 				w.WriteHeader(500)
 			}
 		})

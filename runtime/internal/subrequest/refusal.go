@@ -109,3 +109,7 @@ func (s *Sender) WarnOfCost() {
 			"a middleware can also recognise the reads with runtime.IsGuardRequest (logged once)")
 	}
 }
+
+// HasReusableTokens reports whether the middlewares have accepted a subrequest with the token of its caller. From then on,
+// the 401 of a subrequest means that a token has expired, and not that it was valid only once.
+func (s *Sender) HasReusableTokens() bool { return s.Server.hasReusableTokens.Load() }

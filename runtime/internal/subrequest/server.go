@@ -36,13 +36,9 @@ type Work interface {
 // Routes lists the path templates of the GET operations that the guard serves.
 type Routes interface{ PathsOfGET() []string }
 
-// HasReusableTokens reports whether the middlewares have accepted a subrequest with the token of its caller. From then on,
-// the 401 of a subrequest means that a token has expired, and not that it was valid only once.
-func (s *Server) HasReusableTokens() bool { return s.hasReusableTokens.Load() }
-
 // EndsHere records that a GET request has reached the guard within the server. It returns true for a subrequest that checks only
-// the authentication. It then responds with 200, so that an access log has a status.
-func (s *Server) EndsHere(w http.ResponseWriter, r *http.Request) bool {
+// the authentication. That subrequest must not reach its handler.
+func (s *Server) EndsHere(r *http.Request) bool {
 	if r.Method != http.MethodGet {
 		return false
 	}
@@ -54,9 +50,6 @@ func (s *Server) EndsHere(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	mark.HasReachedGuard.Store(true)
-	if mark.EndsAtGuard {
-		w.WriteHeader(http.StatusOK)
-	}
 	return mark.EndsAtGuard
 }
 
