@@ -14,9 +14,9 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file has transactional mode, in the order of its steps. The store's Transact reserves the key, runs the handler, and
-// finalizes the key in the handler's own transaction. So a crash or a panic leaves neither a change nor an outcome. The store
-// gives the key to the retry, which runs like a first request.
+// This file has transactional mode, in the order of its steps. The store's Transact first commits a reservation of the key. Then
+// it runs the handler, and finalizes the key in the handler's own transaction. So a crash or a panic leaves neither a change
+// nor an outcome. The store gives the key to the retry, which runs like a first request.
 
 // tryTransactional reserves the key, runs the handler, and commits its changes together with the
 // outcome. If a record holds the key, it only returns that record.

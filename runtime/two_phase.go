@@ -37,7 +37,8 @@ func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
 	return reserved.Existing, nil
 }
 
-// runWithReservation runs the handler while this request holds the key.
+// runWithReservation runs the handler while this request holds the key. takenOver is true if the store has replaced
+// the reservation of a lost attempt. History.WasLost is true if this request has seen that reservation before.
 func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	k.key.StartRenewal(k.key.Claim.Lease)
 	defer k.progress.finally(func() { k.key.StopRenewal() })
@@ -50,7 +51,7 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	}
 	if takenOver {
 		k.observe(EventTakenOver)
-		if !k.history.WasLost {
+		if !k.history.WasLost { // the store has ignored Claim.NoTakeover
 			k.history.DiscardPreImage()
 		}
 	}
@@ -86,30 +87,30 @@ func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) error {
 
 // settleFirstAttempt lets the recovery check a failure, ends the reservation, and returns the response to send.
 func (k *keyedRequest) settleFirstAttempt(ctx context.Context, a *attempt) *attempt {
-	sent, stored := k.verify(ctx, a)
-	return k.endReservation(ctx, sent, stored, true)
+	forClient, forRetry := k.verify(ctx, a)
+	return k.endReservation(ctx, forClient, forRetry, true)
 }
 
 // settleRerun is settleFirstAttempt for an attempt that follows a lost one.
 func (k *keyedRequest) settleRerun(ctx context.Context, a *attempt) *attempt {
-	sent, onlyAttempt := k.checkRerun(ctx, a)
-	return k.endReservation(ctx, sent, sent, onlyAttempt)
+	forClient, onlyAttempt := k.checkRerun(ctx, a)
+	return k.endReservation(ctx, forClient, forClient, onlyAttempt)
 }
 
-// endReservation finalizes, releases or expires the key, according to the result of stored. It returns the response for this
-// request. That is sent, unless it is a failure and another attempt may have been applied. sent and stored are usually
-// the same attempt. onlyAttempt is true if no earlier attempt can have been applied.
-func (k *keyedRequest) endReservation(ctx context.Context, sent, stored *attempt, onlyAttempt bool) *attempt {
+// endReservation finalizes, releases or expires the key, depending on the response forRetry. It returns the response
+// forClient, unless that is a failure and another attempt may have been applied. Both are usually the same attempt.
+// onlyAttempt is true if no earlier attempt can have been applied.
+func (k *keyedRequest) endReservation(ctx context.Context, forClient, forRetry *attempt, onlyAttempt bool) *attempt {
 	k.key.StopRenewal()
 
 	var final *store.Outcome
 	var event Event
 	var err error
-	result := stored.classify(onlyAttempt)
+	result := forRetry.classify(onlyAttempt)
 	switch result {
 	case resultFinal:
 		event = EventExecuted
-		final = k.outcomeOf(stored)
+		final = k.outcomeOf(forRetry)
 		err = k.key.Finalize(k.r.Context(), final)
 	case resultNotApplied:
 		event = EventReleased
@@ -129,12 +130,12 @@ func (k *keyedRequest) endReservation(ctx context.Context, sent, stored *attempt
 
 	isFailedRerun := !onlyAttempt && result == resultUnknown
 	if isLeaseLost || isFailedRerun {
-		return k.withUnknownOutcome(ctx, sent)
+		return k.withUnknownOutcome(ctx, forClient)
 	}
-	if result == resultUnknown && sent.err == nil { // the handler has written its own failure, which sendResponse does not log
-		k.log().Warn("outcome unknown", slog.Int("status", sent.status), slog.Any("cause", sent.failure()))
+	if result == resultUnknown && forClient.err == nil { // the handler has written its own failure, which sendResponse does not log
+		k.log().Warn("outcome unknown", slog.Int("status", forClient.status), slog.Any("cause", forClient.failure()))
 	}
 	k.observe(event)
 	k.key.Share(final)
-	return sent
+	return forClient
 }

@@ -15,7 +15,7 @@ import (
 // reservation holds a key during a call of Transact. It is a row and not a lock, so that it needs no
 // connection while the mutation reads files, and works behind a pooler.
 //
-// Its row differs from that of Reserve in three columns:
+// Its row differs from that of Reserve in the meaning of three columns:
 //
 //   - attempt is 0: if the attempt is lost, it was rolled back.
 //   - audit_info names the heartbeat of the node; see marker.
