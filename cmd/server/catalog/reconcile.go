@@ -123,7 +123,7 @@ func (c *Catalog) currentTable(ctx context.Context, r *database.Reader, id entry
 	if err != nil || e == nil || e.Kind != database.Table {
 		return nil, err
 	}
-	file, err := entry.Subrequest(ctx, c.files, database.Table, e.MetadataLocation)
+	file, err := entry.Read(ctx, c.files, database.Table, e.MetadataLocation)
 	if fault.Is(err, fault.NotFound) {
 		return nil, missingMetadataError(ctx, e.MetadataLocation)
 	}

@@ -110,7 +110,7 @@ func (c *Catalog) readFirstOrCurrentFile(ctx context.Context, s replaySummary, k
 	if err == nil && e != nil && e.Kind == kind && e.MetadataLocation == s.Location {
 		file, err = c.contentOf(ctx, e)
 	} else {
-		file, err = entry.Subrequest(ctx, c.files, kind, s.Location)
+		file, err = entry.Read(ctx, c.files, kind, s.Location)
 	}
 	for attempt := 0; fault.Is(err, fault.NotFound); attempt++ { // commits may delete the current file too, before it is read
 		if attempt == maxAttempts {

@@ -31,7 +31,7 @@ func (c *Catalog) contentOf(ctx context.Context, e *database.Entry) (entry.Conte
 	if err != nil {
 		return entry.Content{}, err
 	}
-	return c.cache.Get(ctx, key, func() (entry.Content, error) { return entry.Subrequest(ctx, c.files, e.Kind, e.MetadataLocation) })
+	return c.cache.Get(ctx, key, func() (entry.Content, error) { return entry.Read(ctx, c.files, e.Kind, e.MetadataLocation) })
 }
 
 // baseOfCommit is contentOf for a commit. It reserves memory for the new version, which has about the same size.

@@ -112,7 +112,7 @@ func (k *Keeper) findReleasable(ctx context.Context, r *database.Reader, idOrFol
 
 // checkUnused returns an error if a snapshot of the table may have a file that only this claim covers.
 func (k *Keeper) checkUnused(ctx context.Context, finder outside.HistoryFinder, e *database.Entry, claim database.Claim) error {
-	stored, err := entry.Subrequest(ctx, k.files, database.Table, e.MetadataLocation)
+	stored, err := entry.Read(ctx, k.files, database.Table, e.MetadataLocation)
 	if err != nil {
 		return fmt.Errorf("read the table %s: %w", ownerName(claim), err)
 	}

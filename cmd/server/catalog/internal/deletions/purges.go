@@ -99,7 +99,7 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 
 	metadataLocation := d.Location
 	file, release, err := work.Hold(ctx, func(ctx context.Context) (entry.Content, error) {
-		content, err := entry.Subrequest(ctx, q.config.Files, database.Table, metadataLocation)
+		content, err := entry.Read(ctx, q.config.Files, database.Table, metadataLocation)
 		if err == nil && !work.HasReserved(ctx) {
 			onSmall()
 		}
