@@ -31,13 +31,15 @@ type sqlVariant struct {
 	intro    string
 }
 
-const divisionNote = "\n-- A division such as 1 / length(owner) fails on purpose if the reservation is gone, which undoes the statement."
+const postgresNotes = "\n-- A division such as 1 / length(owner) fails on purpose if the reservation is gone, which undoes the statement." +
+	"\n-- A call of generate_series only makes the planner use the index, also while the table is almost empty." +
+	"\n-- The section \"begin\" turns synchronous_commit off for its INSERT, because the later commit makes that row durable."
 
 var sqlVariants = []sqlVariant{
 	{"postgres-pgdriver", databases[0], false, `PostgreSQL through pgdriver, the default driver.
--- With lib/pq, the statements on records are the same.` + divisionNote},
+-- With lib/pq, the statements on records are the same.` + postgresNotes},
 	{"postgres-pgx", databases[0], true, `PostgreSQL through pgx.
--- On the application's own pgx pool, the section "commit" has the form in postgres-pgdriver.sql.` + divisionNote},
+-- On the application's own pgx pool, the section "commit" has the form in postgres-pgdriver.sql.` + postgresNotes},
 	{"mysql", databases[1], false, `MySQL.
 -- MariaDB gets the same SQL, but its older versions have @@tx_isolation and @@tx_read_only.
 -- The sum with 18446744073709551615 overflows on purpose if a setting of the session would harm the record.`},

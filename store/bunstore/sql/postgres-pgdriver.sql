@@ -1,6 +1,8 @@
 -- The SQL that package bunstore sends to PostgreSQL through pgdriver, the default driver.
 -- With lib/pq, the statements on records are the same.
 -- A division such as 1 / length(owner) fails on purpose if the reservation is gone, which undoes the statement.
+-- A call of generate_series only makes the planner use the index, also while the table is almost empty.
+-- The section "begin" turns synchronous_commit off for its INSERT, because the later commit makes that row durable.
 --
 --                         reserves the key     stores the response
 --   two-phase mode        section "reserve"    section "finalize"
