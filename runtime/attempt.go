@@ -10,6 +10,10 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/admission"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
 )
 
 // attempt is a single run of a mutation's handler. It is the http.ResponseWriter of the handler
@@ -20,7 +24,7 @@ type attempt struct {
 	body   bytes.Buffer
 	encode func() ([][]byte, error) // see DeferBodyParts
 
-	rule     string // set if the response is not the handler's; see exchange.report
+	reason   string // set if the response is not the handler's; see exchange.report
 	err      *Error // the error in the response, or nil
 	errLevel slog.Level
 	aborted  bool // the handler wants the connection to be closed
@@ -32,32 +36,21 @@ type attempt struct {
 	// followsSuccess is true for the failure of a middleware after the handler has succeeded.
 	followsSuccess  bool
 	hasLaterFailure bool // an error status was written after the first status
-	origin          origin
-	request         *watchedBody // the body that the server has got; nil if the caller has a principal
+	origin          admission.Origin
+	request         *admission.Body // the body that the server has got; nil if the caller has a principal
 	// mayRunFor is how much longer the handler may run, after a timeout middleware has responded for it.
 	mayRunFor time.Duration
 
 	// A handler behind a timeout middleware can set these values after the attempt has ended.
 	recorded  atomic.Pointer[error] // see RecordError
-	principal *principalWatch
+	principal *identity.Watch
 }
 
-// origin says which part of the server has sent a response, as far as the screening can tell.
-type origin int
-
-const (
-	fromHandler origin = iota
-	// perhapsFromMiddleware means that a middleware or the router may have sent the response.
-	perhapsFromMiddleware
-	// fromAuthentication means that the server has refused the caller, so the handler counts as not run.
-	fromAuthentication
-)
-
 // isForeign reports whether the response may not be the handler's.
-func (a *attempt) isForeign() bool { return a.origin != fromHandler }
+func (a *attempt) isForeign() bool { return a.origin != admission.FromHandler }
 
 // markForeign records that the response may not be the handler's. Such a response is never a success.
-func (a *attempt) markForeign(from origin) {
+func (a *attempt) markForeign(from admission.Origin) {
 	a.origin = from
 	a.succeeded = false
 }
@@ -67,14 +60,8 @@ type attemptKey struct{}
 // attachTo returns a context through which an existing server reports its error and its principal to the attempt.
 func (a *attempt) attachTo(ctx context.Context) context.Context {
 	ctx = context.WithValue(ctx, attemptKey{}, a)
-	ctx, a.principal = watchPrincipal(ctx)
+	ctx, a.principal = identity.WatchPrincipal(ctx)
 	return ctx
-}
-
-// watchBody replaces the body of r, so that the attempt shows whether the server has read it. The first read releases held.
-func (a *attempt) watchBody(r *http.Request, held *permit) {
-	a.request = &watchedBody{Reader: r.Body, permit: held}
-	r.Body = a.request
 }
 
 // endRun records what the handler has reported through ctx, and whether ctx has ended before the handler.
@@ -127,7 +114,7 @@ func (a *attempt) restartWithError(ctx context.Context, err error, header http.H
 	a.state.cause = err
 	a.aborted = isAbort(err)
 	a.err = toError(err)
-	a.rule = ruleOf(err)
+	a.reason = reasonOf(err)
 	a.errLevel = errorLevel(ctx, a.err)
 
 	a.header = header
@@ -144,10 +131,10 @@ func (a *attempt) failure() error {
 	return fmt.Errorf("the handler has responded with %d", a.status)
 }
 
-// byRule records the rule that has chosen a success. If that success has become an error, the rule of the
+// withReason records why the guard has chosen a success. If that success has become an error, the reason of the
 // error stays.
-func (a *attempt) byRule(rule string) *attempt {
-	a.rule = cmp.Or(a.rule, rule)
+func (a *attempt) withReason(reason string) *attempt {
+	a.reason = cmp.Or(a.reason, reason)
 	return a
 }
 
@@ -156,7 +143,7 @@ func (a *attempt) normalizeHeader() {
 		delete(a.header, "Etag")
 		a.header["ETag"] = etag // the only spelling that Iceberg's Java client finds
 	}
-	if !bodyAllowed(a.status) {
+	if !httpmsg.AllowsBody(a.status) {
 		delete(a.header, "Content-Type")
 	}
 }
@@ -176,7 +163,7 @@ func (a *attempt) WriteHeader(status int) {
 // Write implements http.ResponseWriter.
 func (a *attempt) Write(p []byte) (int, error) {
 	a.WriteHeader(http.StatusOK)
-	if !bodyAllowed(a.status) {
+	if !httpmsg.AllowsBody(a.status) {
 		return 0, http.ErrBodyNotAllowed
 	}
 	return a.body.Write(p)
@@ -205,7 +192,7 @@ func DeferBodyParts(w http.ResponseWriter, r *http.Request, encode func() ([][]b
 		return false
 	}
 	status := ResponseStatus(r.Context())
-	if !isSuccess(status) || !bodyAllowed(status) {
+	if !httpmsg.IsSuccess(status) || !httpmsg.AllowsBody(status) {
 		return false
 	}
 	a.deferBody(encode)

@@ -8,11 +8,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
-// exchange is one pass of a request through the inner layer. Only this file changes its fields. The
-// fields of its parts are changed only by the methods of each part.
+// exchange is one pass of a request through the inner layer. The internal packages get values from it, and never the exchange itself.
 type exchange struct {
 	g          *Guard
 	w          *responseWriter
@@ -20,20 +23,24 @@ type exchange struct {
 	state      *requestState
 	entryPoint *entry.Point // shared with the outer layer; nil if the request has none
 	startedAt  time.Time
+	traits     recovery.Traits
 
 	handler    Handler
-	handlerErr error // the error or panic of the handler; see judgement.passResponseOn
-	recovery   recovery
+	handlerErr error // the error or panic of the handler; see pendingAttempt.passResponseOn
 
-	// These are the parts.
-	keyed        *keyedRequest // nil without a key
-	caller       callerIdentity
-	screening    screening
-	reads        readHistory
-	postponement postponement
-	progress     progress
-	lastEvent    lastEvent
-	judgement    *judgement // nil until an attempt waits for the middlewares
+	keyed  *keyedRequest     // nil without a key
+	commit recovery.CommitID // set for a commit without a key
+
+	caller admission.Caller
+	// withheldLimit is the original value of requestState.maxBody if admitUnchecked has ever lowered it, and otherwise zero.
+	withheldLimit int64
+	sender        subrequest.Sender  // see the method subrequests
+	recoveryState *recovery.Recovery // see the method recovery
+
+	progress       progress
+	pending        *pendingAttempt   // nil until an attempt waits for the middlewares
+	keyForNextPass *reservation.Kept // see nextPass
+	lastEvent      lastEvent
 }
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
@@ -41,20 +48,17 @@ func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *reque
 	x := &exchange{
 		g:          g,
 		w:          &responseWriter{ResponseWriter: w},
-		r:          r,
 		state:      state,
 		entryPoint: entry.Of(r.Context()),
 		startedAt:  time.Now(),
 	}
-	x.caller = callerIdentity{x: x}
-	x.screening = screening{x: x}
+	x.caller = admission.Caller{Recent: g.callers, Schemes: fieldsOf(state.op.Credentials), RequiresAuth: state.op.RequiresAuth}
+	x.setRequest(r)
 
-	var postponed []postponedRead
-	if h := handoverOf(r.Context()); h != nil && h.entryPoint == x.entryPoint && h.guard == g {
-		x.progress.join(h)
-		postponed = h.reads
+	if response := pendingResponseOf(r.Context()); response != nil && response.entryPoint == x.entryPoint && response.guard == g {
+		x.progress.join(response)
+		x.sender.Resume(response.previous.postponed)
 	}
-	x.postponement = postponement{x: x, unused: postponed}
 	return x
 }
 
@@ -63,32 +67,32 @@ func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *re
 	x := g.newExchange(w, r, state)
 	x.handler = h
 	x.replaceRolledBack()
-	defer x.handOver()
+	defer x.leaveToOuterLayer()
 
 	if err := x.serve(); err != nil {
 		x.sendError(err)
 	}
-	if x.postponement.isActive() {
-		x.progress.advanceTo(awaitingMiddlewares)
+	if x.sender.IsPostponed() {
+		x.progress.advanceTo(subrequest.AwaitingMiddlewares)
 	}
-	if x.judgement != nil && x.judgement.panicked != nil {
-		panic(x.judgement.panicked.value)
+	if x.pending != nil && x.pending.panicked != nil {
+		panic(x.pending.panicked.value)
 	}
 }
 
 // replaceRolledBack handles a middleware that runs its transaction again, for example after a serialization failure.
 // It finishes the earlier exchange, which still holds the key, and lets this one take its place at the outer layer.
 func (x *exchange) replaceRolledBack() {
-	if x.progress.stage != noOuterLayer { // this is the first exchange of the pass
+	if x.progress.stage != subrequest.NoOuterLayer { // this is the first exchange of the pass
 		return
 	}
-	h := handoverOf(x.r.Context())
-	if h == nil || h.guard != x.g || !h.isFor(x.r) {
+	response := pendingResponseOf(x.r.Context())
+	if response == nil || response.guard != x.g || !response.isFor(x.r) {
 		return
 	}
-	if hasEnded := h.endRolledBack(); hasEnded {
-		x.progress.join(h)
-		x.entryPoint = h.entryPoint
+	if hasEnded := response.endRolledBack(); hasEnded {
+		x.progress.join(response)
+		x.entryPoint = response.entryPoint
 	}
 }
 
@@ -102,7 +106,7 @@ func (x *exchange) serve() (err error) {
 			err = newPanicError(value)
 			x.handlerErr = err
 			if hasKey && !x.lastEvent.isReported && !isAbort(err) { // the panic is not the handler's
-				err = ruled("panic", err)
+				err = withReason("panic", err)
 			}
 		}
 	}()
@@ -110,13 +114,13 @@ func (x *exchange) serve() (err error) {
 	if reached, ok := x.r.Context().Value(reachedGuardKey{}).(*atomic.Bool); ok {
 		reached.Store(true)
 	}
-	state.setPosition(g.locate(x.r, x.entryPoint, state, state.hasRule()))
-	x.recovery = newRecovery(x)
+	state.setPosition(g.locate(x.r, x.entryPoint, state, state.rule() != nil))
+	x.traits = recovery.TraitsOf(x.r.Method, state.rule(), op.Status, state.position.Entry != nil)
 	g.warnOfPosition(x.r, state)
 
 	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header}, x.r.Header, op)
 	defer leave()
-	x.r = x.r.WithContext(ctx)
+	x.setRequest(x.r.WithContext(ctx))
 	if hasKey {
 		x.keyed = &keyedRequest{exchange: x}
 		return x.keyed.serveKeyed()
@@ -124,12 +128,7 @@ func (x *exchange) serve() (err error) {
 	return x.serveWithoutKey()
 }
 
-func (x *exchange) entryRequest() *http.Request {
-	if x.state.position.entry != nil {
-		return x.state.position.entry.Request
-	}
-	return x.r
-}
+func (x *exchange) entryRequest() *http.Request { return x.state.position.Entered(x.r) }
 
 // requestWithContext returns a copy of the request with the context ctx and an unread body.
 func (x *exchange) requestWithContext(ctx context.Context) *http.Request {
@@ -138,28 +137,29 @@ func (x *exchange) requestWithContext(ctx context.Context) *http.Request {
 	return r
 }
 
-// judgeLater leaves a judgement for finish.
-func (x *exchange) judgeLater(j *judgement) {
-	x.judgement = j
-	x.progress.advanceTo(awaitingMiddlewares)
+// settleLater leaves a pending attempt for finish.
+func (x *exchange) settleLater(p *pendingAttempt) {
+	x.pending = p
+	x.progress.advanceTo(subrequest.AwaitingMiddlewares)
 }
 
 // leaveMiddlewares replaces the writer and the context of the middlewares, which have ended with their return.
 func (x *exchange) leaveMiddlewares(lifetime context.Context, w http.ResponseWriter) {
 	x.w = &responseWriter{ResponseWriter: w}
-	x.r = x.r.WithContext(withLifetime{lifetime, x.r.Context()})
+	x.setRequest(x.r.WithContext(withLifetime{lifetime, x.r.Context()}))
 	x.handlerErr = nil
-	x.progress.advanceTo(finishing)
+	x.progress.advanceTo(subrequest.Finishing)
 }
 
 func (x *exchange) setEntryPoint(p *entry.Point) { x.entryPoint = p }
 
 // setRequest continues with a copy of the request that has further context values, or an unread body.
-func (x *exchange) setRequest(r *http.Request) { x.r = r }
+func (x *exchange) setRequest(r *http.Request) {
+	x.r = r
+	x.caller.Request = r
+	x.caller.Entered = x.entryRequest()
+}
 
 func (x *exchange) setHandler(h Handler) { x.handler = h }
 
 func (x *exchange) setHandlerError(err error) { x.handlerErr = err }
-
-// setBodyReader replaces a body of which the guard has read the start.
-func (x *exchange) setBodyReader(body io.Reader) { x.r.Body = io.NopCloser(body) }

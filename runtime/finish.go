@@ -8,12 +8,12 @@ import (
 
 // This file has the second half of a request, which runs when the middlewares have returned to the outer layer.
 
-// handOver leaves the exchange with the outer layer if work is left. handover.end then calls finish.
-func (x *exchange) handOver() {
+// leaveToOuterLayer leaves the exchange with the outer layer if work is left. pendingResponse.end then calls finish.
+func (x *exchange) leaveToOuterLayer() {
 	if !x.progress.endsInFinish() {
 		return
 	}
-	isAccepted := x.progress.handover.accept(x)
+	isAccepted := x.progress.response.accept(x)
 	if !isAccepted {
 		x.finishInBackground()
 	}
@@ -22,29 +22,29 @@ func (x *exchange) handOver() {
 // finishInBackground is for a request to which a timeout middleware has already responded. The work cannot run
 // at once, because the other middlewares end their transaction only after the inner layer has returned.
 func (x *exchange) finishInBackground() {
-	isCounted := x.g.startWork()
+	isCounted := x.g.work.Start()
 	go func() {
 		if isCounted {
-			defer x.g.endWork()
+			defer x.g.work.End()
 		}
-		_ = wait.For(x.g.backgroundContext, commitDelay) // the key must be freed also if the guard is closed
+		_ = wait.For(x.g.work.Context(), commitDelay) // the key must be freed also if the guard is closed
 		x.finish(nil)
 	}()
 }
 
-// finish does the work that has waited for the middlewares: usually it judges and stores the response. From now on, the
-// exchange writes to a replacement of the server's response, and its reads enter the server like new requests.
+// finish does the work that has waited for the middlewares: usually it settles the attempt and finalizes the key. From now on, the
+// exchange writes to a replacement of the server's response, and its subrequests enter the server like new requests.
 // result is nil if a timeout middleware has responded first.
 func (x *exchange) finish(result *middlewareResult) nextStep {
 	for _, cleanup := range slices.Backward(x.progress.cleanups) {
 		defer cleanup()
 	}
 	isInBackground := result == nil
-	lifetime := x.progress.handover.lifetime
+	lifetime := x.progress.response.lifetime
 	if isInBackground {
-		lifetime = x.g.backgroundContext
+		lifetime = x.g.work.Context()
 	}
-	replacement := &attempt{header: x.progress.handover.header.Clone()}
+	replacement := &attempt{header: x.progress.response.header.Clone()}
 	x.leaveMiddlewares(lifetime, replacement)
 
 	pass, err := x.runRemainingWork(result)
@@ -61,15 +61,15 @@ func (x *exchange) finish(result *middlewareResult) nextStep {
 	return nextStep{pass: pass, replacement: replacement}
 }
 
-// runRemainingWork concludes the judgement of the attempt, or prepares the next pass. A panic becomes an error.
+// runRemainingWork settles the pending attempt, or prepares the next pass. A panic becomes an error.
 func (x *exchange) runRemainingWork(result *middlewareResult) (pass *nextPass, err error) {
 	defer func() {
 		if value := recover(); value != nil {
 			err = newPanicError(value)
 		}
 	}()
-	if x.postponement.isActive() {
-		return x.postponement.prepareNextPass(result), nil
+	if x.sender.IsPostponed() {
+		return x.prepareNextPass(result), nil
 	}
-	return nil, x.judgement.conclude(result)
+	return nil, x.pending.settle(result)
 }

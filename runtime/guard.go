@@ -3,14 +3,19 @@ package runtime
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/admission"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/store"
 )
 
@@ -23,32 +28,24 @@ type Guard struct {
 	exclusive     store.Exclusive     // the same store if it implements this interface too, else nil
 	durable       store.Durable       // likewise, in both modes
 	createdAt     time.Time
-	hasOwnTimeout bool // the team has set Config.ExecutionTimeout
+	hasOwnTimeout bool // the application has set Config.ExecutionTimeout
 
 	served            servedOperations
-	hasWarned         atomic.Bool               // see warnOfPosition
-	hasIgnoredKey     atomic.Bool               // see warnOfIgnoredKeys
-	hasCostlyReads    atomic.Bool               // see warnOfReads
-	hasOtherSeparator atomic.Bool               // see warnOfSeparator
-	lastBlockedRead   atomic.Pointer[time.Time] // see noteBlockedRead
-	seesReads         atomic.Bool               // a GET request has reached the guard within the server
-	reportedUnused    sync.Map                  // the IDs of operations; see reportUnusedTransaction
-	usingTransaction  sync.Map                  // the operations that have used their transaction; see mayBypassTransaction
+	hasWarned         atomic.Bool // see warnOfPosition
+	hasIgnoredKey     atomic.Bool // see warnOfIgnoredKeys
+	hasOtherSeparator atomic.Bool // see warnOfSeparator
+	reportedUnused    sync.Map    // the IDs of operations; see reportUnusedTransaction
+	usingTransaction  sync.Map    // the operations that have used their transaction; see mayBypassTransaction
 	separators        separators.Table
-	callers           callers
-	arrivals          counter[string] // the commits, by key
-	commits           recentCommits
-	calls             inFlightCalls
+	callers           *admission.Callers
+	arrivals          recovery.Arrivals
+	commits           recovery.RecentCommits
+	recoverySettings  recovery.Settings
 	waiting           atomic.Int64
 
-	mu       sync.Mutex
-	closed   bool
-	closing  chan struct{}  // closed when Close is called
-	running  sync.WaitGroup // keyed requests and background work
-	inFlight atomic.Int64   // the number of them
-
-	backgroundContext context.Context
-	stopBackground    context.CancelFunc
+	work        *workGroup
+	keys        reservation.Keys
+	subrequests subrequest.Server
 }
 
 // NewGuard returns a guard that stores its records in s. If s is nil, the guard ignores keys
@@ -64,10 +61,9 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		cfg:       cfg,
 		store:     withObserver(s, cfg.Observer),
 		createdAt: cfg.Now().Truncate(time.Millisecond), // the precision of the time in keys
-		calls:     inFlightCalls{byID: map[callID]*inFlightCall{}},
 		served:    newServedOperations(),
-		closing:   make(chan struct{}),
-		callers:   callers{unknownLock: make(chan struct{}, 1), refusedLock: make(chan struct{}, 1)},
+		work:      newWorkGroup(),
+		callers:   admission.NewCallers(),
 	}
 	g.hasOwnTimeout = hasOwnTimeout
 	g.separators.OnOtherSeparator = g.warnOfSeparator
@@ -79,7 +75,17 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		g.transactional, _ = g.store.(store.Transactional)
 		g.exclusive, _ = s.(store.Exclusive)
 	}
-	g.backgroundContext, g.stopBackground = context.WithCancel(context.Background())
+	g.keys = reservation.Keys{Store: g.store, Lease: cfg.Lease, Lifetime: cfg.Lifetime, Background: g.work}
+	g.commits.MaxWait = cfg.ExecutionTimeout
+	g.recoverySettings = g.newRecoverySettings()
+	g.subrequests = subrequest.Server{
+		Logger:          cfg.Logger,
+		Work:            g.work,
+		Routes:          &g.served,
+		Separators:      &g.separators,
+		IcebergPaths:    pathsOfGET(icebergTable),
+		IsTransactional: g.transactional != nil,
+	}
 	return g, nil
 }
 
@@ -91,42 +97,7 @@ func (g *Guard) Close(ctx context.Context) error {
 	if g == nil {
 		return nil
 	}
-	g.mu.Lock()
-	if !g.closed {
-		g.closed = true
-		close(g.closing)
-	}
-	g.mu.Unlock()
-	defer g.stopBackground()
-	finished := make(chan struct{})
-	go func() { // ends with the last handler
-		g.running.Wait()
-		close(finished)
-	}()
-	select {
-	case <-finished:
-		return nil
-	case <-ctx.Done():
-		return fmt.Errorf("close the guard: %w", ctx.Err())
-	}
-}
-
-// startWork adds a request or a background task to the running work, for which Close waits. The
-// caller must call endWork at the end. startWork returns false if the guard is closed.
-func (g *Guard) startWork() bool {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.closed {
-		return false
-	}
-	g.running.Add(1)
-	g.inFlight.Add(1)
-	return true
-}
-
-func (g *Guard) endWork() {
-	g.inFlight.Add(-1)
-	g.running.Done()
+	return g.work.close(ctx)
 }
 
 // Lifetime returns how long clients may retry with a key, for GET /v1/config. It is zero if
@@ -144,7 +115,7 @@ func (g *Guard) InFlight() int {
 	if g == nil {
 		return 0
 	}
-	return int(g.inFlight.Load())
+	return int(g.work.inFlight.Load())
 }
 
 // Waiting returns the number of requests that wait for a concurrent duplicate.
@@ -163,14 +134,14 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	h = withRouterErrors(h)
 	if g == nil {
 		h = reportingMediaType(h)
-		withoutStore := &Guard{cfg: Config{}.withDefaults()}
+		withoutStore := &Guard{cfg: Config{}.withDefaults(), work: newWorkGroup(), callers: admission.NewCallers()}
 		unguarded := &guardedHandler{endpoint: endpoint{op: op}, g: withoutStore, template: strings.Split(path, "/"), handler: h}
 		return http.HandlerFunc(unguarded.ServeHTTP)
 	}
 	if err := op.checkKey(); err != nil && op.Idempotent && g.store != nil {
 		panic(err)
 	}
-	if g.cfg.HideLifetime && isConfig(op) { // the team's function may set a lifetime
+	if g.cfg.HideLifetime && isConfig(op) { // the application's function may set a lifetime
 		own := h
 		h = func(w http.ResponseWriter, r *http.Request) (err error) {
 			g.serveConfig(w, r, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { err = own(w, r) }))
@@ -178,7 +149,7 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 		}
 	}
 	e := newEndpoint(op)
-	g.served.add(e, inHandler)
+	g.served.add(e, entry.InHandler)
 	return &guardedHandler{endpoint: e, g: g, template: strings.Split(path, "/"), handler: h}
 }
 
@@ -186,7 +157,7 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g := h.g
 	op := h.op
 	r = g.withErrorForm(r, op)
-	pathValues, ok := matchPath(h.template, escapedPath(r))
+	pathValues, ok := pathmatch.Match(h.template, escapedPath(r))
 	switch {
 	case !ok:
 		g.sendError(w, r, op, RouteNotFound(r))
@@ -204,8 +175,8 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			separators:      &g.separators,
 			separatorSource: h.separatorSource,
 		}
-		if h.reads != nil && op.Idempotent {
-			state.routeReadsTo(h.reads, r)
+		if h.subrequestRouter != nil && op.Idempotent {
+			state.routeSubrequestsTo(h.subrequestRouter, r)
 		}
 		g.serveOperation(w, r, state, h.handler)
 	}

@@ -5,29 +5,27 @@ import (
 	"context"
 	"net/http"
 	"slices"
+
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
 )
 
 // Handler serves an operation. If it returns an error, the guard sends the error in Iceberg's
 // format; see Error.
 type Handler func(w http.ResponseWriter, r *http.Request) error
 
-type principalKey struct{}
-
 // WithPrincipal returns a context with the principal of a request. If your authentication calls it, a
 // key belongs to its principal. Otherwise a caller gets a replay only with the credentials of the
 // first request, or if it can read the same object. The name must identify the user or service, and
 // not its token, because tokens are renewed between retries.
 func WithPrincipal(ctx context.Context, name string) context.Context {
-	if watch, ok := ctx.Value(principalWatchKey{}).(*principalWatch); ok {
-		watch.seen.CompareAndSwap(nil, &name)
-	}
-	return context.WithValue(ctx, principalKey{}, name)
+	return identity.WithPrincipal(ctx, name)
 }
 
 // Principal returns the name that WithPrincipal has stored, or an empty string.
 func Principal(ctx context.Context) string {
-	name, _ := ctx.Value(principalKey{}).(string)
-	return name
+	return identity.Principal(ctx)
 }
 
 // Key returns the idempotency key of a handler's request. It is empty if the request has no
@@ -85,7 +83,7 @@ func PathValue(ctx context.Context, name string) (value string, ok bool, err err
 // url.QueryUnescape.
 func RawPathValue(ctx context.Context, name string) string {
 	if state := requestStateOf(ctx); state != nil {
-		return state.findPathValue(name).raw
+		return state.findPathValue(name).Raw
 	}
 	return ""
 }
@@ -132,6 +130,20 @@ func Summarize(ctx context.Context, summary []byte) {
 	}
 }
 
+// MetadataForSummary returns the part of a table's or view's metadata that a summary may contain; see [Summarize].
+// With it, Config.Replay can build the response after the metadata file at location was deleted.
+//
+// It follows the rule for the responses that the guard stores itself. The result has no secrets, and isWhole is false
+// if it lacks one. The result is nil if the request has no key, or if the metadata has more than 32 KiB (256 KiB for
+// a creation). A staged table has no location and cannot be loaded, so these limits do not apply to it.
+func MetadataForSummary(ctx context.Context, location string, metadata []byte) (stored []byte, isWhole bool) {
+	state := requestStateOf(ctx)
+	if state == nil || state.key == "" {
+		return nil, false
+	}
+	return recovery.MetadataToStore(state.rule(), state.responses, location, metadata)
+}
+
 // ReadBody returns the request body. Only a Handler may call it. Generated code calls it. The error is a
 // 413 if the body is too large, and a 415 if it has a content coding.
 func ReadBody(r *http.Request) ([]byte, error) {
@@ -163,7 +175,7 @@ func WriteResponse(w http.ResponseWriter, r *http.Request, contentType string, b
 		}
 	}
 	status := ResponseStatus(r.Context())
-	if !bodyAllowed(status) {
+	if !httpmsg.AllowsBody(status) {
 		w.WriteHeader(status)
 		return
 	}
@@ -172,8 +184,4 @@ func WriteResponse(w http.ResponseWriter, r *http.Request, contentType string, b
 	}
 	w.WriteHeader(status)
 	_, _ = w.Write(body) // fails only if the client has disconnected
-}
-
-func bodyAllowed(status int) bool {
-	return status != http.StatusNoContent && status != http.StatusNotModified
 }

@@ -1,14 +1,11 @@
 package runtime
 
 import (
-	"cmp"
 	"net/http"
-	"net/url"
-	"path"
 	"slices"
-	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 )
 
 // IcebergOperations returns the operations of Iceberg's REST spec, for a server without a generated
@@ -22,6 +19,8 @@ type endpoint struct {
 	standard *iceberg.Operation
 	// route is equal for an element of IcebergOperations and its generated counterpart.
 	route string
+	// responses is nil without a guard.
+	responses *outcome.Policy
 }
 
 func newEndpoint(op *Operation) endpoint {
@@ -31,34 +30,18 @@ func newEndpoint(op *Operation) endpoint {
 		standard.Path = declared.Path
 		standard.Rule = declared.Rule
 	}
-	if standard.Effect == iceberg.NoChange { // no read can check such a request
+	if standard.Effect == iceberg.NoChange { // no subrequest can check such a request
 		standard.Rule = iceberg.Rule{}
 	}
-	return endpoint{op, &standard, op.routeWithoutNames()}
+	return endpoint{op, &standard, op.routeWithoutNames(), policyOf(op)}
 }
 
-// hasRule reports whether the guard knows the load of the operation's object. It may not know the effect.
-func (e endpoint) hasRule() bool { return e.standard != nil && e.standard.Read != "" }
-
-// splitPath splits the escaped path of a request after its prefix.
-func (e endpoint) splitPath(u *url.URL) (base string, segments []string, ok bool) {
-	template := strings.Split(e.standard.Path, "/")[1:]
-	escaped := cmp.Or(u.RawPath, u.EscapedPath())
-	for _, variant := range pathVariants {
-		segments = strings.Split(variant(escaped), "/")
-		if _, ok := matchEnd(template, segments); ok {
-			start := len(segments) - len(template)
-			return strings.Join(segments[:start], "/"), segments[start:], true
-		}
+// rule returns nil unless the guard knows the load of the operation's object. It may not know the effect.
+func (e endpoint) rule() *iceberg.Rule {
+	if !e.standard.HasLoad() {
+		return nil
 	}
-	return "", nil, false
-}
-
-// pathVariants are the forms of a path that routers commonly accept, the most common first.
-var pathVariants = []func(string) string{
-	func(escaped string) string { return escaped },
-	func(escaped string) string { return path.Clean("/" + escaped) },
-	slashDecoder.Replace,
+	return &e.standard.Rule
 }
 
 // escapedPath returns the encoded path of a request, in which "+" means a space; see iceberg.EscapedPath.

@@ -1,111 +1,88 @@
 package runtime
 
 import (
-	"context"
 	"errors"
 	"log/slog"
-	"math/rand/v2"
 	"net/http"
 	"time"
 
 	"github.com/onceberg/onceberg/internal/keytime"
+	"github.com/onceberg/onceberg/internal/wait"
+	"github.com/onceberg/onceberg/runtime/internal/binding"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file has the steps of a request with an idempotency key:
+// This file has the steps of a request with an idempotency key that both modes share:
 //
 //	serveKeyed            authorize the request, read the key, hash the request
 //	runOrAwaitDuplicate   wait if a concurrent duplicate is running in this process
-//	runOrAwaitOtherNode   wait if another node holds the key
-//	tryTwoPhase           two-phase mode: reserve the key, and run the handler
-//	tryTransactional      transactional mode: the same, and commit the changes together with the outcome
-//	sendJudged            give the handler's response to the middlewares
+//	runOrAwaitOtherNode   replay a stored outcome, or wait while another node holds the key
 //
-// In two-phase mode, the outer layer continues when the middlewares have returned:
-//
-//	exchange.finish       let the recovery check a failure, and store the outcome (twoPhaseRun.storeResult)
-//	sendHeldResponse      send the response to the client
-//
-// The record of a key has these states. In transactional mode a lost attempt was rolled back.
-//
-//	absent    -- Reserve -->             held
-//	held      -- Finalize -->            final    the response is final, see IsFinal
-//	held      -- Release -->             absent   no change was made
-//	held      -- lease ends, Renew(0) -> expired  the outcome is unknown
-//	expired   -- Reserve -->             held     the lost attempt may have been applied
-//	final     -- retention ends -->      absent
+// The last step reserves the key and runs the handler through two_phase.go or transactional.go. Package reservation
+// describes the states of a key.
 
 // keyedRequest is a request with an idempotency key.
 type keyedRequest struct {
 	*exchange
-	claim   store.Claim
-	call    *inFlightCall // set while other requests wait for this request
-	callID  callID
-	waited  bool
-	earlier earlierAttempt
-	// otherLeaseEnd is the end of the lease of another attempt, as the store has last returned it. It may be zero.
-	otherLeaseEnd time.Time
-	// wasUnobserved is true if no read right after the lost attempt has shown that it changed nothing.
-	// Other requests may have undone its change since, so an unchanged catalog is no proof.
-	wasUnobserved bool
-	// isUnobserved is the same for this attempt.
-	isUnobserved bool
-	// hasFalseEvidence is true if the record describes the state before this attempt as that before the first.
-	hasFalseEvidence bool
-	mayRunFor        time.Duration // see attempt.mayRunFor
+	key reservation.Key
+	// binding identifies this request. To take the key over, its claim gets the binding of the lost attempt instead.
+	binding store.Binding
+	history recovery.History
 
-	evidenceTime time.Duration // how long collectEvidence has taken
-	handlerStart time.Time     // set in two-phase mode
-	hasKeptKey   bool          // the previous pass has made the reservation
+	waited bool
+	// hasMetOtherAttempt is true if the store has returned the reservation of another attempt. otherLeaseEnd is the end of its lease.
+	hasMetOtherAttempt bool
+	otherLeaseEnd      time.Time
+
+	// These fields belong to two-phase mode.
+	preImageTime time.Duration // how long Recovery.TakePreImage has taken
+	handlerStart time.Time
+	mayRunFor    time.Duration // see attempt.mayRunFor
+
+	// transactionEvent is the event of an ended transaction, until settleTransaction reports it.
+	transactionEvent Event
 }
-
-// earlierAttempt says what a request has seen of another attempt with its key. It only moves forward.
-type earlierAttempt int
-
-const (
-	noEarlierAttempt earlierAttempt = iota
-	earlierAttemptHeldKey
-	earlierAttemptLost // its lease has expired
-)
-
-func (k *keyedRequest) wasLost() bool { return k.earlier == earlierAttemptLost }
-
-// setEvidence replaces the evidence that the next reservation keeps.
-func (k *keyedRequest) setEvidence(text string) { k.claim.Audit = text }
 
 // serveKeyed authorizes a request with an idempotency key and applies it once.
 func (k *keyedRequest) serveKeyed() error {
 	g := k.g
 	r := k.r
 	state := k.state
-	if !g.startWork() {
+	if !g.work.Start() {
 		return unavailableError("shutting-down", "The server is shutting down", nil)
 	}
-	defer k.progress.finally(g.endWork)
+	defer k.progress.finally(g.work.End)
 	authorized, err := g.authorize(r, state)
 	if err != nil {
-		return g.refuse(r, state.op, ruled("not-authorized", err))
+		return g.refuse(r, state.op, withReason("not-authorized", err))
 	}
 	k.setRequest(authorized)
 
-	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.recovery.traits().acceptsAnyUUID
-	if k.claim.Key, err = recordKey(k.r, state.op, state.sentKeys, anyVersion); err != nil {
+	anyVersion := g.cfg.AnyUUIDVersion || g.cfg.isReadOnly(state.op) || k.traits.AcceptsAnyUUID
+	key, err := recordKey(k.r, state.op, state.sentKeys, anyVersion)
+	if err != nil {
 		k.observe(EventInvalidKey)
-		return ruled("invalid-key", err)
+		return withReason("invalid-key", err)
 	}
-	if done, err := k.screening.checkLargeRequest(); done {
+	if done, err := k.checkLargeRequest(); done {
 		return err
 	}
-	if k.claim.Binding, err = newBinding(k.r, state); err != nil {
-		return g.refuse(r, state.op, ruled("unreadable-request", err))
+	if k.binding, err = k.newBinding(); err != nil {
+		return g.refuse(r, state.op, withReason("unreadable-request", err))
 	}
-	k.claim.Binding.Operation += g.tenantOf(k.entryRequest())
-	k.claim.Lease = g.cfg.Lease
-	k.claim.Retain = g.cfg.Lifetime + g.cfg.Grace
-	k.claim.Retry = k.keyAge() > retryAge
-	k.claim.NoTakeover = true
-	k.callID = callID{k.claim.Key, k.claim.Binding}
-	return k.recovery.runWithKey(k.runOrAwaitDuplicate)
+	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: g.cfg.Lifetime + g.cfg.Grace, NoTakeover: true}
+	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
+	k.key.Claim.Retry = k.keyAge() > retryAge
+	k.history.Key = key
+
+	// The key of DuckDB's commit is the proxy's, which can send a repetition without it.
+	if k.traits.IsCheckedCommit && recovery.ClientOf(k.r.Header).DeletesAfterAnyError {
+		defer k.progress.finally(k.startKeyedCommit())
+	}
+	return k.runOrAwaitDuplicate()
 }
 
 // If a key is older than retryAge, the request is probably a retry, and the store looks for a record
@@ -116,20 +93,19 @@ const retryAge = 1500 * time.Millisecond
 // process. In that case it waits, and replays the outcome of the other request.
 func (k *keyedRequest) runOrAwaitDuplicate() error {
 	for {
-		call, first := k.g.calls.join(k.callID)
-		if first {
-			k.call = call
-			defer k.progress.finally(func() { k.shareOutcome(nil) })
+		running, isFirst := k.key.Join()
+		if isFirst {
+			defer k.progress.finally(func() { k.key.Share(nil) })
 			break
 		}
-		if h := k.progress.handover; h != nil && h.key.isWaiting() { // the duplicate itself waits for the key of this request
+		if k.progress.keptKey().IsWaiting() { // the duplicate itself waits for the key of this request
 			break
 		}
-		if !k.waitFor(k.waitTimeLeft(), call.done) {
+		if !k.waitFor(k.waitTimeLeft(), running.Done()) {
 			return k.inProgressError()
 		}
-		if call.outcome != nil {
-			return k.replay(call.outcome)
+		if stored := running.Outcome(); stored != nil {
+			return k.replay(stored)
 		}
 	}
 
@@ -138,20 +114,10 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 	}
 	if k.g.transactional == nil && !k.keyPredatesGuard() {
 		start := time.Now()
-		k.claim.Audit = k.recovery.collectEvidence(k)
-		k.evidenceTime = time.Since(start)
+		k.recovery().TakePreImage(&k.history, k.mayLoadFirst())
+		k.preImageTime = time.Since(start)
 	}
 	return k.runOrAwaitOtherNode()
-}
-
-// shareOutcome passes the outcome to the concurrent duplicates, which replay it. If outcome is nil,
-// the next duplicate runs the request. Call it before sending the response, because the client
-// may read slowly.
-func (k *keyedRequest) shareOutcome(outcome *store.Outcome) {
-	if k.call != nil {
-		k.g.calls.finish(k.callID, k.call, outcome)
-		k.call = nil
-	}
 }
 
 // runOrAwaitOtherNode reserves the key and runs the handler. While another node holds the key, it
@@ -166,15 +132,13 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 			return err
 		}
 
-		k.claim.Retry = true
-		k.earlier = max(k.earlier, earlierAttemptHeldKey)
-		if holder.LeaseExpired && !k.wasLost() {
-			// The record may have another version of the hash, and stores compare only hashes.
-			k.claim.Binding = holder.Binding
-			k.claim.NoTakeover = false
-			k.earlier = earlierAttemptLost
+		k.key.Claim.Retry = true
+		k.hasMetOtherAttempt = true
+		if holder.LeaseExpired && !k.history.WasLost {
+			k.key.AllowTakeover(holder)
+			k.history.WasLost = true
 			if k.g.transactional == nil {
-				k.adoptEvidence(holder)
+				k.history.Adopt(holder, k.key.Claim.Lease)
 			}
 			continue
 		}
@@ -183,7 +147,7 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 		if left <= 0 {
 			return k.inProgressError()
 		}
-		if !k.waitFor(min(jitter(delay), left), nil) {
+		if !k.waitFor(min(wait.Jitter(delay), left), nil) {
 			return k.inProgressError()
 		}
 	}
@@ -191,10 +155,10 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 
 // try reserves the key and runs the handler. If a record holds the key, it only returns that record.
 func (k *keyedRequest) try() (holder *store.Record, err error) {
-	if !k.screening.awaitPermit() {
+	if !k.awaitPermit() {
 		return nil, unavailableError("client-disconnected", "The request was not executed", nil)
 	}
-	defer k.screening.releasePermit()
+	defer k.caller.ReleasePermit()
 	if k.g.transactional != nil {
 		return k.tryTransactional()
 	}
@@ -205,15 +169,6 @@ const (
 	minPollDelay = 25 * time.Millisecond
 	maxPollDelay = 250 * time.Millisecond
 )
-
-// loadRecord returns the record of a key, or nil if the store has no record.
-func (g *Guard) loadRecord(ctx context.Context, key string) (*store.Record, error) {
-	record, err := g.store.Load(ctx, key)
-	if errors.Is(err, store.ErrNotFound) {
-		return nil, nil //nolint:nilnil // documented
-	}
-	return record, err
-}
 
 // respondFromRecord sends the response that a record determines: the stored response, or the error
 // for a reused key. It returns false if the record has no outcome, because an attempt is running or
@@ -226,35 +181,35 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	if !same && k.mayDifferOnlyByPosition(record) {
 		return true, k.g.refuse(k.r, k.state.op, k.keyReusedError())
 	}
-	if !same || !hasSameTenant(record.Binding.Operation, k.entryRequest()) {
+	if !same || !binding.HasSameTenant(record.Binding.Operation, k.entryRequest()) {
 		return true, k.keyReusedError()
 	}
 	if !record.Final() {
 		k.otherLeaseEnd = record.LeaseExpiresAt
 		return false, nil
 	}
-	k.shareOutcome(record.Outcome)
+	k.key.Share(record.Outcome)
 	return true, k.replay(record.Outcome)
 }
 
 // mayDifferOnlyByPosition reports whether a record with another principal may still be that of this caller.
 // While a server moves from Middleware to Protect, only some of its nodes know the principal.
 func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
-	if record.Binding.Request != k.claim.Binding.Request {
+	if record.Binding.Request != k.key.Claim.Binding.Request {
 		return false
 	}
-	if k.state.position.isBeforeAuthentication() {
+	if k.state.position.IsBeforeAuthentication() {
 		return true // this node does not know the principal
 	}
 	if !record.Final() {
 		return true // a reservation does not show where the other guard runs
 	}
-	return noteOf(record.Outcome).principal != ""
+	return outcome.NoteOf(record.Outcome).Principal != ""
 }
 
 func (k *keyedRequest) keyReusedError() error {
 	k.observe(EventMismatch)
-	return ruled("key-reused", Errorf(http.StatusUnprocessableEntity, TypeKeyReused,
+	return withReason("key-reused", Errorf(http.StatusUnprocessableEntity, TypeKeyReused,
 		"%s was used before with another request, or by another principal", k.state.op.KeyHeader))
 }
 
@@ -263,7 +218,7 @@ func (k *keyedRequest) keyReusedError() error {
 // the files of the commit.
 func (k *keyedRequest) inProgressError() error {
 	k.observe(EventInProgress)
-	client := k.recovery.traits()
+	client := recovery.ClientOf(k.r.Header)
 	status := k.inProgressStatus(client)
 	e := Errorf(status, TypeInProgress, "The first request with this %s is still in progress", k.state.op.KeyHeader)
 
@@ -271,20 +226,20 @@ func (k *keyedRequest) inProgressError() error {
 	// depends on the client's clock, so it may be wrong.
 	remaining := k.g.cfg.Lifetime - max(k.keyAge(), 0) - time.Second
 	pause := k.g.cfg.WaitTimeout
-	if client.hasFewRetries {
+	if client.HasFewRetries {
 		// The retries must outlast a slow handler, or the lease of a node that has crashed.
-		pause = max(pause, min(k.keyAge(), k.claim.Lease/2))
+		pause = max(pause, min(k.keyAge(), k.key.Claim.Lease/2))
 	}
 	e.RetryAfter = max(min(pause, remaining).Truncate(time.Second), time.Second)
-	return ruled("in-progress", e)
+	return withReason("in-progress", e)
 }
 
-func (k *keyedRequest) inProgressStatus(client traits) int {
+func (k *keyedRequest) inProgressStatus(client recovery.Client) int {
 	switch k.g.cfg.InProgressStatus {
 	case InProgress503:
 		return http.StatusServiceUnavailable
 	case InProgressAuto:
-		if k.state.op.StateUnknown || client.takesConflictAsFinal {
+		if k.state.op.StateUnknown || client.TakesConflictAsFinal {
 			return http.StatusServiceUnavailable
 		}
 	}
@@ -304,13 +259,13 @@ func (k *keyedRequest) handleStoreError(err error) error {
 		return unavailableError("store-full", "The store of idempotency records is full; this attempt was not executed", err)
 	}
 	k.observe(EventStoreError)
-	if k.g.cfg.OnStoreError != StoreErrorBypass || k.earlier != noEarlierAttempt {
+	if k.g.cfg.OnStoreError != StoreErrorBypass || k.hasMetOtherAttempt {
 		return unavailableError("store-unavailable",
 			"The store of idempotency records does not respond; this attempt was not executed", err)
 	}
 	k.log().Warn("store does not respond; the request runs without idempotency", slog.Any("cause", err))
 	k.observe(EventBypassed)
-	k.shareOutcome(nil)
+	k.key.Share(nil)
 	k.state.setKey("")
 	return k.runWithoutKey()
 }
@@ -322,7 +277,7 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 	if k.g.cfg.StaleKey != StaleKeyReject || k.isKeyFresh() {
 		return false, nil
 	}
-	record, err := k.g.loadRecord(k.r.Context(), k.claim.Key)
+	record, err := k.g.keys.Load(k.r.Context(), k.key.Claim.Key)
 	if err != nil {
 		return true, k.handleStoreError(err)
 	}
@@ -330,20 +285,20 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 		return false, nil
 	}
 	k.observe(EventStaleKey)
-	return true, ruled("stale-key", Errorf(http.StatusBadRequest, "", "%s is older than %s, and its record is deleted; use a new key",
-		k.state.op.KeyHeader, FormatDuration(k.claim.Retain)))
+	return true, withReason("stale-key", Errorf(http.StatusBadRequest, "", "%s is older than %s, and its record is deleted; use a new key",
+		k.state.op.KeyHeader, FormatDuration(k.key.Claim.Retain)))
 }
 
 // keyAge returns the time since the key was created. If the key contains no time, it returns zero.
 func (k *keyedRequest) keyAge() time.Duration {
-	if createdAt, ok := keytime.Of(k.claim.Key); ok {
+	if createdAt, ok := keytime.Of(k.key.Claim.Key); ok {
 		return k.g.cfg.Now().Sub(createdAt)
 	}
 	return 0
 }
 
 // isKeyFresh reports whether an earlier attempt with the key would still have its record.
-func (k *keyedRequest) isKeyFresh() bool { return k.keyAge() <= k.claim.Retain }
+func (k *keyedRequest) isKeyFresh() bool { return k.keyAge() <= k.key.Claim.Retain }
 
 // keyPredatesGuard reports whether an earlier process may have run the request and lost its
 // record; see Config.Volatile.
@@ -351,7 +306,7 @@ func (k *keyedRequest) keyPredatesGuard() bool {
 	if !k.g.cfg.Volatile {
 		return false
 	}
-	createdAt, hasTime := keytime.Of(k.claim.Key)
+	createdAt, hasTime := keytime.Of(k.key.Claim.Key)
 	return hasTime && k.isKeyFresh() && createdAt.Before(k.g.createdAt)
 }
 
@@ -381,10 +336,7 @@ func (k *keyedRequest) waitFor(d time.Duration, done <-chan struct{}) bool {
 	case <-timer.C:
 		return done == nil
 	case <-k.r.Context().Done():
-	case <-k.g.closing:
+	case <-k.g.work.closing:
 	}
 	return false
 }
-
-// jitter returns a random duration between d/2 and d, so that nodes do not retry at the same time.
-func jitter(d time.Duration) time.Duration { return d/2 + rand.N(d/2+1) }

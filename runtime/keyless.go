@@ -6,6 +6,8 @@ import (
 	"io"
 	"net/http"
 	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
 // serveWithoutKey authorizes a request that has no idempotency key, and runs it.
@@ -14,15 +16,15 @@ func (x *exchange) serveWithoutKey() error {
 	op := x.state.op
 	authorized, err := g.authorize(x.r, x.state)
 	if err != nil {
-		return x.recovery.refuseWithoutKey(err)
+		return x.refuseWithoutKey(err)
 	}
 	x.setRequest(authorized)
 
 	if g.store != nil && g.cfg.requiresKey(op) {
 		x.observe(EventInvalidKey)
-		return ruled("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
+		return withReason("key-required", Errorf(http.StatusBadRequest, "", "%s is required", op.KeyHeader))
 	}
-	if done, err := x.screening.checkLargeRequest(); done {
+	if done, err := x.checkLargeRequest(); done {
 		return err
 	}
 	return x.runWithoutKey()
@@ -31,11 +33,11 @@ func (x *exchange) serveWithoutKey() error {
 // runWithoutKey runs the handler of a request without a record. A mutation gets the same body,
 // context and transaction as with a key.
 func (x *exchange) runWithoutKey() error {
-	if x.postponement.isActive() {
+	if x.sender.IsPostponed() {
 		return waitedTooLongError()
 	}
 	ctx := x.r.Context()
-	isCorrected := x.recovery.traits().isCorrectedWithoutKey
+	isCorrected := x.traits.IsCorrectedWithoutKey
 	if !isCorrected && !x.isGuardedMutation() {
 		if x.state.body != nil { // Config.Authorize has read it
 			x.setRequest(x.requestWithContext(ctx))
@@ -43,12 +45,10 @@ func (x *exchange) runWithoutKey() error {
 		return x.handler(x.w, x.r)
 	}
 
-	isOwnRouteWithoutKeys := !x.state.op.Idempotent && !x.state.position.wrapsServer()
-	hasUnreadBody := !x.state.bodyRead && x.r.Body != nil
-	if isOwnRouteWithoutKeys && hasUnreadBody && !isCorrected { // the guard needs no copy, so the handler can stream the body
+	if x.hasStreamableBody() && !isCorrected { // the guard needs no copy, so the handler can stream the body
 		x.setHandler(withRepeatableBody(x.handler, x.r.Body, x.state.maxBody))
 	} else if _, err := x.state.readBody(x.r); err != nil {
-		return ruled("unreadable-request", err)
+		return withReason("unreadable-request", err)
 	}
 
 	if x.state.op.Idempotent && x.g.store != nil {
@@ -59,7 +59,17 @@ func (x *exchange) runWithoutKey() error {
 	if !isCorrected && !x.needsTransaction(ctx) {
 		return x.runUnbuffered(x.withRequestDeadline(ctx))
 	}
-	return x.recovery.runWithoutKey(ctx)
+	if x.traits.IsCheckedCommit {
+		return x.runKeylessCommit(ctx)
+	}
+	return x.settleAndSend(ctx, x.runBuffered(ctx), asItIs)
+}
+
+// hasStreamableBody reports whether the body is unread, and goes to a generated handler that accepts no keys.
+func (x *exchange) hasStreamableBody() bool {
+	isOwnRouteWithoutKeys := !x.state.op.Idempotent && !x.state.position.WrapsServer()
+	hasUnreadBody := !x.state.bodyRead && x.r.Body != nil
+	return isOwnRouteWithoutKeys && hasUnreadBody
 }
 
 // isGuardedMutation reports whether the request changes data, and would get a transaction or a deadline
@@ -84,10 +94,10 @@ func (x *exchange) needsTransaction(ctx context.Context) bool {
 // runBuffered runs the handler of a request without a key, and keeps its response in memory.
 func (x *exchange) runBuffered(ctx context.Context) *attempt {
 	if x.needsTransaction(ctx) {
-		if !x.screening.awaitPermit() {
+		if !x.awaitPermit() {
 			return x.failedAttempt(ctx, unavailableError("client-disconnected", "The request was not executed", nil))
 		}
-		defer x.screening.releasePermit()
+		defer x.caller.ReleasePermit()
 		return x.runInTransaction(ctx)
 	}
 	return x.runHandler(ctx, x.handler)
@@ -115,7 +125,7 @@ type lateWriter struct {
 
 // PassError is for entry.PassError. Without Protect, earlier middlewares never get the error of a mutation.
 func (w *lateWriter) PassError() bool {
-	w.hasPassedError = w.x.state.position.isProtected && w.ctx.Err() == nil
+	w.hasPassedError = w.x.state.position.IsProtected && w.ctx.Err() == nil
 	return w.hasPassedError
 }
 
@@ -160,30 +170,13 @@ func isInTransaction(ctx context.Context) bool { return ctx.Value(transactionKey
 // withRepeatableBody lets a handler read a body of any size as a stream. It can still run again
 // after a rollback, unless it has read more than limit bytes.
 func withRepeatableBody(h Handler, body io.Reader, limit int64) Handler {
-	read := &limitedCopy{free: limit}
+	read := &httpmsg.LimitedCopy{Free: limit}
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if read.free < 0 {
+		if read.Free < 0 {
 			return unavailableError("body-not-repeatable",
 				"The transaction was rolled back, and the request body is too large to be read again", nil)
 		}
-		r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(read.data), io.TeeReader(body, read)))
+		r.Body = io.NopCloser(io.MultiReader(bytes.NewReader(read.Data), io.TeeReader(body, read)))
 		return h(w, r)
 	}
-}
-
-// limitedCopy keeps the bytes that are written to it. If they do not fit, free is negative.
-type limitedCopy struct {
-	data []byte
-	free int64
-}
-
-// Write implements io.Writer.
-func (c *limitedCopy) Write(p []byte) (int, error) {
-	c.free -= int64(len(p))
-	if c.free < 0 {
-		c.data = nil
-	} else {
-		c.data = append(c.data, p...)
-	}
-	return len(p), nil
 }

@@ -1,10 +1,12 @@
 package runtime
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"time"
 
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -15,6 +17,14 @@ import (
 // lateAfter is longer than an ordinary authentication and a reservation together. It is shorter than the second
 // for which Iceberg's Java client pauses before it retries after an error response.
 const lateAfter = 750 * time.Millisecond
+
+// arrive records the arrival of a commit with a key, until leave is called.
+func (g *Guard) arrive(ctx context.Context, header http.Header, op *Operation) (_ context.Context, leave func()) {
+	if !op.StateUnknown {
+		return ctx, func() {}
+	}
+	return g.arrivals.Arrive(ctx, header.Get(op.KeyHeader))
+}
 
 // unlessAbandoned returns the handler for a request that has just reserved its key. If the client may have
 // given the request up, that handler only responds with 503.
@@ -27,7 +37,7 @@ func (k *keyedRequest) unlessAbandoned() Handler {
 
 // checkLateCommit returns nil if the request may run.
 func (k *keyedRequest) checkLateCommit() error {
-	commit, isCounted := k.g.arrivalOf(k.r.Context(), k.r.Header, k.state.op)
+	arrivedAt, isCounted := k.g.arrivals.TimeOf(k.r.Context(), k.r.Header.Get(k.state.op.KeyHeader))
 	if !isCounted {
 		return nil
 	}
@@ -36,10 +46,10 @@ func (k *keyedRequest) checkLateCommit() error {
 	}
 	// The guard loads a view before it is replaced, and that time would make each such request late. It need not count,
 	// because a view has no files that its client could delete. A commit to tables has no such load.
-	if time.Since(commit.at)-k.evidenceTime < lateAfter {
+	if time.Since(arrivedAt)-k.preImageTime < lateAfter {
 		return nil
 	}
-	if k.hasKeptKey || k.state.position.isBeforeAuthentication() { // the authentication runs while the key is reserved
+	if k.key.IsKept() || k.state.position.IsBeforeAuthentication() { // the authentication runs while the key is reserved
 		return nil
 	}
 	if cause := k.recheckRight(); cause != nil {
@@ -50,28 +60,28 @@ func (k *keyedRequest) checkLateCommit() error {
 	return nil
 }
 
-func waitedTooLongError() *ruledError {
+func waitedTooLongError() *reasonedError {
 	return notExecutedError("waited-too-long", "The request has waited too long, and was not executed")
 }
 
 // recheckRight returns an error if the caller has lost its right, or if the check has no result.
 func (k *keyedRequest) recheckRight() error {
-	ctx, cancel := k.detachedContext(readTimeout)
+	ctx, cancel := k.detachedContext(subrequest.Timeout)
 	defer cancel()
 	if _, err := k.g.authorize(k.r.WithContext(ctx), k.state); err != nil {
 		// The text of the hook's error may quote a token.
 		return fmt.Errorf("a second call of Config.Authorize has ended with the status %d", toError(err).Status)
 	}
-	if len(k.caller.credentials()) == 0 {
+	if len(k.caller.Credentials()) == 0 {
 		return nil
 	}
 
-	found := k.recovery.recheck()
-	if found.status == http.StatusForbidden && k.g.cfg.Authorize != nil { // the caller lacks only the right to read
+	found := k.recovery().Recheck()
+	if found.Status == http.StatusForbidden && k.g.cfg.Authorize != nil { // the caller lacks only the right to read
 		return nil
 	}
-	if found.result == verdict.ReadDenied || found.leavesRightUnknown() {
-		return fmt.Errorf("a second check of the caller's token has failed: %w", found.failure())
+	if found.Result == verdict.ReadDenied || found.LeavesRightUnknown() {
+		return fmt.Errorf("a second check of the caller's token has failed: %w", found.Failure())
 	}
 	return nil
 }

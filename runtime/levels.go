@@ -11,6 +11,7 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
 // This file splits a namespace into its levels. Config.Authorize and the generated handlers both get them from here.
@@ -96,7 +97,7 @@ func (s *requestState) SplitNamespace(r *http.Request, n separators.Namespace, s
 }
 
 // separatorSource returns the source of the generated API that serves the request, which may be nil. If the guard
-// knows no such API, the source reads the configuration from the server.
+// knows no such API, the source loads the configuration from the server.
 func (r *Request) separatorSource() *separators.Source {
 	if r.state.wrapper == nil {
 		return r.state.separatorSource
@@ -104,16 +105,16 @@ func (r *Request) separatorSource() *separators.Source {
 	if h := r.state.wrapper.served.onlyHandlerOf(r.state.endpoint); h != nil {
 		return h.separatorSource
 	}
-	return &separators.Source{Table: r.state.separators, Load: r.readConfig, HasOwnSplit: true}
+	return &separators.Source{Table: r.state.separators, Load: r.loadConfig, HasOwnSplit: true}
 }
 
-// readConfig sends GET /v1/config to the server behind Middleware.
-func (r *Request) readConfig(_ context.Context, warehouse string) (status int, config []byte, cause error) {
-	inner := cmp.Or(r.state.position.inner, &entry.Point{Server: r.state.router, Request: r.http})
-	point := cmp.Or(r.state.position.entry, pointAt(r.http))
-	reads := reader{&exchange{g: r.state.wrapper, r: r.http, state: r.state}}
-	found := reads.readObject(inner, point, forState, configPathFor(warehouse), false)
-	return statusOfConfig(found), found.object.text(), nil
+// loadConfig sends GET /v1/config to the server behind Middleware.
+func (r *Request) loadConfig(_ context.Context, warehouse string) (status int, config []byte, cause error) {
+	inner := cmp.Or(r.state.position.Inner, &entry.Point{Server: r.state.router, Request: r.http})
+	point := cmp.Or(r.state.position.Entry, entry.PointAt(r.http))
+	sender := subrequest.Sender{Request: r.state.wrapper.describeForSubrequests(r.http, r.state)}
+	status, config = sender.GetConfig(inner, point, warehouse)
+	return status, config, nil
 }
 
 // SetSeparatorSource implements entry.Guarded.

@@ -4,10 +4,9 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
-	"strings"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
-	"github.com/onceberg/onceberg/store"
 )
 
 // ReconcileResult tells whether a lost attempt was applied.
@@ -27,31 +26,12 @@ const (
 	ReconcileApplied
 )
 
-// unobservedMark starts store.Claim.Audit if the attempt is unobserved; see verdict.Evidence.
-const unobservedMark = "unobserved "
-
-// adoptEvidence takes over the evidence of a lost attempt. If its lease has run out, its node has crashed.
-func (k *keyedRequest) adoptEvidence(lost *store.Record) {
-	k.claim.Audit = lost.Audit
-	hasEndedItsLease := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < k.claim.Lease
-	k.wasUnobserved = !hasEndedItsLease || strings.HasPrefix(lost.Audit, unobservedMark)
-}
-
-// discardEvidence is for a takeover that the guard has not asked for, because the store ignores NoTakeover.
-// The store has then replaced the evidence of the lost attempt by that of this attempt, which proves nothing.
-func (k *keyedRequest) discardEvidence() {
-	k.claim.Audit = ""
-	k.earlier = earlierAttemptLost
-	k.wasUnobserved = true
-	k.hasFalseEvidence = true
-}
-
-// judgeLostAttempt returns the response to a request whose earlier attempt was lost, or nil if the handler runs again.
-func (k *keyedRequest) judgeLostAttempt(ctx context.Context) *attempt {
-	found := k.recovery.findLostAttempt(ctx, k)
+// resolveLostAttempt returns the response to a request whose earlier attempt was lost, or nil if the handler runs again.
+func (k *keyedRequest) resolveLostAttempt(ctx context.Context) *attempt {
+	found := k.findLostAttempt(ctx)
 	switch v := k.decideRerun(ctx, found.Evidence); v.Action {
 	case verdict.Succeed:
-		return found.success.byRule(v.Rule)
+		return found.success.withReason(v.Reason)
 	case verdict.Run, verdict.RunAsFirst:
 		k.state.setTakenOver(v.Action == verdict.Run)
 		return nil
@@ -60,9 +40,29 @@ func (k *keyedRequest) judgeLostAttempt(ctx context.Context) *attempt {
 	}
 }
 
+// finding is a recovery.Finding with a response that can be sent.
+type finding struct {
+	verdict.Evidence
+	success *attempt // for verdict.ResultShown
+}
+
+// findLostAttempt finds out whether an earlier attempt with the key was applied. It asks Config.Reconcile first, and then the recovery.
+func (k *keyedRequest) findLostAttempt(ctx context.Context) finding {
+	if k.g.cfg.Reconcile != nil && k.g.cfg.Authorize == nil {
+		if result, isAllowed := k.recovery().MayGetResult(); !isAllowed {
+			return finding{Evidence: k.recovery().Complete(&k.history, verdict.Evidence{Read: result})}
+		}
+	}
+	if found := k.reconcile(ctx); found.Trace != verdict.NoProof {
+		return finding{k.recovery().Complete(&k.history, found.Evidence), found.success}
+	}
+	found := k.recovery().FindLostAttempt(&k.history)
+	return finding{found.Evidence, k.durableSuccess(ctx, found.Success)}
+}
+
 // decideRerun decides whether a request runs again after a lost attempt.
 func (k *keyedRequest) decideRerun(ctx context.Context, evidence verdict.Evidence) verdict.Verdict {
-	facts := k.recovery.lossFacts(k)
+	facts := k.recovery().LossFacts(&k.history, k.g.cfg.isReadOnly(k.state.op))
 	facts.Evidence = evidence
 	if hook := k.g.cfg.RefuseRerun; hook != nil {
 		facts.RefuseRerun = func() bool { return hook(ctx, newRequest(k.r.WithContext(ctx), k.state)) }
@@ -70,11 +70,11 @@ func (k *keyedRequest) decideRerun(ctx context.Context, evidence verdict.Evidenc
 	return verdict.AfterLoss(facts)
 }
 
-// judgeRerun returns the response to a second run. onlyAttempt is true if the earlier attempt was not applied and never will be.
-func (k *keyedRequest) judgeRerun(ctx context.Context, a *attempt) (_ *attempt, onlyAttempt bool) {
+// checkRerun returns the response to a second run. onlyAttempt is true if the earlier attempt was not applied and never will be.
+func (k *keyedRequest) checkRerun(ctx context.Context, a *attempt) (_ *attempt, onlyAttempt bool) {
 	var found finding
-	if isClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
-		found = k.recovery.findLostAttempt(ctx, k)
+	if httpmsg.IsClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
+		found = k.findLostAttempt(ctx)
 	} else {
 		sent, stored := k.verify(ctx, a)
 		a = sent
@@ -92,7 +92,7 @@ func (k *keyedRequest) judgeRerun(ctx context.Context, a *attempt) (_ *attempt, 
 		return a, v.Action == verdict.Keep
 	case verdict.Succeed:
 		k.logUnsentError(a)
-		return found.success.byRule(v.Rule), false
+		return found.success.withReason(v.Reason), false
 	default:
 		k.logUnsentError(a)
 		return k.failedAttempt(ctx, verdictError(v, a.failure())), false
@@ -128,7 +128,7 @@ func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
 	response := x.state.response
 	return x.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
 		x.state.setResponse(response)
-		if body == nil && (x.state.op.Status == 0 || bodyAllowed(x.state.op.Status)) {
+		if body == nil && (x.state.op.Status == 0 || httpmsg.AllowsBody(x.state.op.Status)) {
 			return stateUnknownError("response-lost", "An earlier attempt of this request was applied, but its response is lost", nil)
 		}
 		return writeBody(w, r, body)
@@ -139,24 +139,11 @@ func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
 // attempt, or "commit state unknown" if that response looks like a failure.
 func (k *keyedRequest) withUnknownOutcome(ctx context.Context, a *attempt) *attempt {
 	k.observe(EventUnknown)
-	k.shareOutcome(nil)
+	k.key.Share(nil)
 	v := verdict.AfterRerun(verdict.RerunFacts{Succeeded: a.succeeded, Status: a.status})
 	if v.Action == verdict.Keep || v.Action == verdict.KeepUnknown {
 		return a
 	}
 	k.logUnsentError(a)
 	return k.failedAttempt(ctx, verdictError(v, a.failure()))
-}
-
-// whenDurable returns a success that a read has shown. A change is visible before it is replicated.
-func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
-	if x.g.durable != nil {
-		limited, cancel := x.detachedContext(storeTimeout)
-		defer cancel()
-		if err := x.g.durable.AwaitDurable(limited); err != nil {
-			const message = "The request was applied, but the database has not confirmed it"
-			return x.failedAttempt(ctx, stateUnknownError("not-durable", message, err))
-		}
-	}
-	return success
 }

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/routers"
 )
 
@@ -41,17 +43,17 @@ import (
 //
 // Like http.ServeMux.Handle, Middleware panics if it is set up wrongly; see Guard.CheckOperations.
 func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.Handler {
-	return g.newMiddleware(operations, inMiddleware).wrap
+	return g.newMiddleware(operations, entry.InMiddleware).wrap
 }
 
 // middleware is the guard in a layer of an existing server.
 type middleware struct {
 	g      *Guard
-	layer  layer
+	layer  entry.Layer
 	routes routeTable
 }
 
-func (g *Guard) newMiddleware(operations []*Operation, l layer) *middleware {
+func (g *Guard) newMiddleware(operations []*Operation, l entry.Layer) *middleware {
 	if err := g.CheckOperations(operations); err != nil {
 		panic(err)
 	}
@@ -73,14 +75,14 @@ func (m *middleware) wrap(next http.Handler) http.Handler {
 	}
 	h := &wrappedHandler{middleware: m, next: next}
 	if chain, isChain := next.(*entry.Chain); isChain {
-		h.reads = chain.Reads
+		h.subrequestRouter = chain.Subrequests
 		h.router = chain.Router
 		h.failure = &chain.Failure
 		return h
 	}
 	h.isFiber = routers.IsFiberMiddleware()
-	if m.layer != inProtect && routers.IsRouter(next) {
-		h.reads = h // and not next, because the reads need Config.Authorize
+	if m.layer != entry.InProtect && routers.IsRouter(next) {
+		h.subrequestRouter = h // and not next, because the subrequests need Config.Authorize
 		h.nextIsRouter = true
 	}
 	return h
@@ -90,7 +92,7 @@ func (m *middleware) wrap(next http.Handler) http.Handler {
 type wrappedHandler struct {
 	*middleware
 	next                  http.Handler
-	reads                 http.Handler   // see position.inner
+	subrequestRouter      http.Handler   // see entry.Position.Inner
 	router                http.Handler   // see entry.Chain
 	failure               *entry.Failure // see requestState.failure
 	isFiber, nextIsRouter bool
@@ -98,23 +100,23 @@ type wrappedHandler struct {
 
 func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g := h.g
-	if read := entry.ReadOf(r.Context()); read != nil && read.Layer == int(h.layer) {
-		read.HasReachedGuard.Store(true) // also if this layer does not serve the read, because a later refusal counts
+	if mark := entry.SubrequestOf(r.Context()); mark != nil && mark.Layer == h.layer {
+		mark.HasReachedGuard.Store(true) // also if this layer does not serve the subrequest, because a later refusal counts
 	}
 	route, pathValues := h.routes.find(r.Method, escapedPath(r))
 	switch {
 	case route == nil || g.isWrapping(r, route.op):
 		h.next.ServeHTTP(w, r)
 	case h.isFiber:
-		g.sendError(w, r, route.op, ruled("wrong-set-up", Errorf(http.StatusInternalServerError, "",
+		g.sendError(w, r, route.op, withReason("wrong-set-up", Errorf(http.StatusInternalServerError, "",
 			"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; "+
 				"serve runtime.Protect(adaptor.FiberApp(app), guard)")))
 	case h.isLeftToInner(route):
-		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() { // the later layer sends its reads to this position
-			point.Inner.Store(&entry.Point{Server: h.reads, Request: r.Clone(r.Context())})
+		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() { // the later layer sends its subrequests to this position
+			point.Inner.Store(&entry.Point{Server: h.subrequestRouter, Request: r.Clone(r.Context())})
 		}
 		h.next.ServeHTTP(w, r)
-	case h.layer != inProtect && g.endsHere(w, r): // the read has only checked the authentication
+	case h.layer != entry.InProtect && g.endsHere(w, r): // the subrequest has only checked the authentication
 	default:
 		h.serveGuarded(w, r, route, pathValues)
 	}
@@ -123,53 +125,53 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // isLeftToInner reports whether the layer in an adapter's router leaves an operation to a later layer, such as
 // Middleware on a group. It never does with Config.Authorize: a route without that layer would be open.
 func (m *middleware) isLeftToInner(route *endpoint) bool {
-	if m.layer != inRouter || m.g.cfg.Authorize != nil {
+	if m.layer != entry.InRouter || m.g.cfg.Authorize != nil {
 		return false
 	}
 	return !isConfig(route.op) && m.g.served.hasInner(*route)
 }
 
 // serveGuarded does the work for a request in this layer. If the layer can be an entry point, the request gets one.
-func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathValue) {
+func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathmatch.Value) {
 	g := h.g
 	e := g.served.prefer(*route)
-	reads := h.reads
+	subrequestRouter := h.subrequestRouter
 	r = g.withErrorForm(r, route.op)
-	if h.layer == inProtect {
+	if h.layer == entry.InProtect {
 		r = entry.Mark(r, routerOf(h.next, r))
 	} else if h.nextIsRouter {
-		reads = routerOf(h, r)
-		r = entry.Mark(r, reads)
+		subrequestRouter = routerOf(h, r)
+		r = entry.Mark(r, subrequestRouter)
 	}
 	state := &requestState{
 		endpoint:   e,
 		pathValues: pathValues,
 		maxBody:    g.cfg.maxRequestBody(e.op),
-		position:   position{layer: h.layer},
+		position:   entry.Position{Layer: h.layer},
 		separators: &g.separators,
-		router:     cmp.Or(reads, h.router),
+		router:     cmp.Or(subrequestRouter, h.router),
 		wrapper:    g,
 		matched:    route.op,
 		failure:    h.failure,
 	}
 	if e.op.isMutation() {
-		if reads != nil {
-			state.routeReadsTo(reads, r)
+		if subrequestRouter != nil {
+			state.routeSubrequestsTo(subrequestRouter, r)
 		}
 		outer, handler := detectBypass(w, func(w http.ResponseWriter, r *http.Request) error {
-			h.next.ServeHTTP(w, withSupportedCodings(r))
+			h.next.ServeHTTP(w, httpmsg.WithSupportedCodings(r))
 			return nil
 		})
 		g.serveOperation(outer, r, state, handler)
 		return
 	}
-	// A read keeps its writer, so that it can stream, and the server handles its panics.
+	// A request that only reads keeps its writer, so that it can stream, and the server handles its panics.
 	authorized, err := g.authorize(r.WithContext(&stateContext{r.Context(), state, r.Header}), state)
 	switch {
 	case err != nil:
 		g.sendError(w, r, e.op, err)
 	case isConfig(e.op) && (g.Lifetime() > 0 || g.cfg.HideLifetime):
-		g.serveConfig(w, withSupportedCodings(authorized), h.next)
+		g.serveConfig(w, httpmsg.WithSupportedCodings(authorized), h.next)
 	default:
 		h.next.ServeHTTP(w, authorized)
 	}
@@ -185,10 +187,10 @@ func (op *Operation) isMutation() bool {
 // empty response for a success.
 func RecordError(ctx context.Context, err error) bool {
 	state := requestStateOf(ctx)
-	if h := handoverOf(ctx); h != nil && state == nil && !IsGuardRequest(ctx) {
-		h.fail(err)
+	if response := pendingResponseOf(ctx); response != nil && state == nil && !IsGuardRequest(ctx) {
+		response.fail(err)
 	}
-	if state == nil || !state.position.wrapsServer() || !state.op.isMutation() {
+	if state == nil || !state.position.WrapsServer() || !state.op.isMutation() {
 		return false
 	}
 	recordInAttempt(ctx, err)

@@ -1,9 +1,7 @@
 package runtime
 
 import (
-	"net/http"
-	"slices"
-	"strings"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
 // Operation describes an operation of the spec. Generated code has a table of them,
@@ -95,18 +93,12 @@ type RequestField struct {
 	Name string
 }
 
-// values returns the values of the field in a request.
-func (f RequestField) values(r *http.Request) (values []string) {
-	switch f.In {
-	case "query":
-		return r.URL.Query()[f.Name]
-	case "cookie":
-		for _, cookie := range r.CookiesNamed(f.Name) {
-			values = append(values, cookie.Value)
-		}
-		return values
+// fieldsOf converts fields for the internal packages.
+func fieldsOf(declared []RequestField) (fields []httpmsg.Field) {
+	for _, field := range declared {
+		fields = append(fields, httpmsg.Field(field))
 	}
-	return r.Header.Values(f.Name)
+	return fields
 }
 
 // filter applies FilterResponse if the operation has it. op may be nil.
@@ -115,11 +107,6 @@ func (op *Operation) filter(status int, body []byte) []byte {
 		return body
 	}
 	return op.FilterResponse(status, body)
-}
-
-// isStoredField reports whether StoredFields has a name.
-func (op *Operation) isStoredField(name string) bool {
-	return slices.ContainsFunc(op.StoredFields, func(stored string) bool { return strings.EqualFold(stored, name) })
 }
 
 // Secret is a field of a response body that must not be stored.

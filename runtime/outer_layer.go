@@ -1,28 +1,22 @@
 package runtime
 
 import (
-	"bytes"
-	"context"
-	"hash/maphash"
-	"io"
 	"maps"
 	"net/http"
-	"sync"
 
-	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // The outer layer runs before the middlewares, so it sees the response that leaves the server. It has two jobs. It finishes
-// the exchange when the middlewares have returned; see handover. And it corrects the refusals of commits that do not
+// the exchange when the middlewares have returned; see pendingResponse. And it corrects the refusals of commits that do not
 // reach the inner layer, such as the 401 of an authentication.
 
 // serveOuterLayer gives a mutation with an entry point to the server. It reports whether the server has sent a success
-// that has not passed the inner layer. pass is the zero value at the first pass; see postponement.
+// that has not passed the inner layer. pass is the zero value at the first pass; see next_pass.go.
 func (g *Guard) serveOuterLayer(
 	w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler, pass nextPass,
 ) (isUnguarded bool) {
-	defer pass.key.release()
+	defer pass.key.Release()
 	entryPoint := entry.Of(r.Context())
 	if !op.Idempotent || entryPoint == nil {
 		server.ServeHTTP(w, r)
@@ -35,13 +29,12 @@ func (g *Guard) serveOuterLayer(
 		ResponseWriter: w,
 		op:             op,
 		r:              r,
-		handover: handover{
+		pending: pendingResponse{
 			guard:      g,
 			entryPoint: entryPoint,
 			lifetime:   ctx,
 			header:     w.Header().Clone(),
-			reads:      pass.reads,
-			key:        pass.key,
+			previous:   pass,
 		},
 		uncount: g.countKeylessCommit(r, op),
 	}
@@ -55,31 +48,8 @@ func (g *Guard) serveOuterLayer(
 	isGuarded := entryPoint.IsClaimed()
 	if next := outer.finish(); next != nil {
 		clear(w.Header())
-		maps.Copy(w.Header(), outer.handover.header)
+		maps.Copy(w.Header(), outer.pending.header)
 		g.serveOuterLayer(w, next.request(ctx, entryPoint), op, server, *next)
 	}
 	return !isGuarded && outer.showsSuccess()
 }
-
-// request returns the request as it has entered the server at first, with an unread body and a new entry point.
-func (p *nextPass) request(ctx context.Context, first *entry.Point) *http.Request {
-	r := first.Request.WithContext(ctx)
-	r.Body = io.NopCloser(bytes.NewReader(p.body))
-	r = entry.Mark(r, first.Server)
-	entry.Of(r.Context()).IsProtected = first.IsProtected
-	return r
-}
-
-// countKeylessCommit counts a commit without a key under its routeID, if its engine deletes files after any error.
-// The refusal of a repetition then waits for it. The result ends the count, and is nil for any other request.
-func (g *Guard) countKeylessCommit(r *http.Request, op *Operation) (uncount func()) {
-	isKeylessCommit := op.StateUnknown && r.Header.Get(op.KeyHeader) == ""
-	if !isKeylessCommit || !iceberg.EngineOf(r.Header).DeletesAfterAnyError() {
-		return nil
-	}
-	finish := g.commits.start(routeID(r))
-	return sync.OnceFunc(func() { finish(commitHistory{}) })
-}
-
-// routeID stands for all commits to a path while they pass the server, because the outer layer reads no body.
-func routeID(r *http.Request) commitID { return commitID(maphash.String(commitSeed, r.URL.Path)) &^ 1 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
 )
 
 // outerWriter is the writer that the outer layer gives the middlewares. It holds a response back if the inner layer asks
@@ -16,12 +18,12 @@ type outerWriter struct {
 	http.ResponseWriter // the client's
 	op                  *Operation
 	r                   *http.Request
-	ctx                 context.Context // that of r, with the handover
+	ctx                 context.Context // that of r, with the pending response
 	uncount             func()          // optional; see countKeylessCommit
 
-	handover handover
+	pending  pendingResponse
 	target   writeTarget
-	response attempt // it has the whole body only with the target toMemory
+	response attempt // it has the whole body only if target is toMemory
 }
 
 // writeTarget says where an outerWriter puts the response of the middlewares.
@@ -36,19 +38,19 @@ const (
 // runMiddlewares lets the server handle the request. If the middlewares let a panic of the handler through, it sends
 // the response and returns false. Any other panic continues, after the exchange is finished.
 func (w *outerWriter) runMiddlewares(server http.Handler) (hasReturned bool) {
-	w.ctx = context.WithValue(w.handover.lifetime, handoverKey{}, &w.handover)
+	w.ctx = context.WithValue(w.pending.lifetime, pendingResponseKey{}, &w.pending)
 	defer func() {
 		if hasReturned {
 			return
 		}
-		if w.handover.hasHandlerPanic.Load() {
+		if w.pending.hasHandlerPanic.Load() {
 			if value := recover(); value != nil {
 				w.finish()
 				return
 			}
 		}
-		w.handover.fail(errMiddlewarePanicked)
-		w.handover.end(&attempt{status: http.StatusOK, header: http.Header{}})
+		w.pending.fail(errMiddlewarePanicked)
+		w.pending.end(&attempt{status: http.StatusOK, header: http.Header{}})
 	}()
 	entry.ServeWith(w.ctx, server, w, w.r)
 	return true
@@ -59,7 +61,7 @@ func (w *outerWriter) runMiddlewares(server http.Handler) (hasReturned bool) {
 func (w *outerWriter) finish() *nextPass {
 	w.response.setHeader(w.Header())
 	w.response.endResponse()
-	step := w.handover.end(&w.response)
+	step := w.pending.end(&w.response)
 	switch {
 	case step.replacement != nil:
 		w.discardResponse()
@@ -83,7 +85,7 @@ func (w *outerWriter) discardResponse() {
 		w.target = toNowhere
 	}
 	maps.DeleteFunc(w.Header(), describesResponse)
-	if coding := w.handover.header["Content-Encoding"]; coding != nil {
+	if coding := w.pending.header["Content-Encoding"]; coding != nil {
 		w.Header()["Content-Encoding"] = coding
 	}
 }
@@ -100,10 +102,10 @@ func describesResponse(name string, _ []string) bool {
 // after its client has left or its own check has timed out, and servers then send an empty 200.
 func (w *outerWriter) showsSuccess() bool {
 	status := w.response.status
-	if w.ctx.Err() != nil || isPage(status, w.Header()) {
+	if w.ctx.Err() != nil || httpmsg.IsPage(status, w.Header()) {
 		return false
 	}
-	return isSuccess(status) && !w.response.isEmpty200()
+	return httpmsg.IsSuccess(status) && !w.response.isEmpty200()
 }
 
 func (w *outerWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
@@ -114,7 +116,7 @@ func (w *outerWriter) start(status int) {
 		return
 	}
 	w.response.WriteHeader(status)
-	if isHeld := w.handover.startResponse(); isHeld {
+	if isHeld := w.pending.startResponse(); isHeld {
 		w.target = toMemory
 	}
 }
@@ -135,7 +137,7 @@ func (w *outerWriter) Write(p []byte) (int, error) {
 	case toNowhere:
 		return len(p), nil
 	}
-	if !w.handover.entryPoint.IsClaimed() { // showsSuccess needs the start of the body
+	if !w.pending.entryPoint.IsClaimed() { // showsSuccess needs the start of the body
 		free := max(maxEmptyBody+1-w.response.body.Len(), 0)
 		w.response.body.Write(p[:min(len(p), free)])
 	}
@@ -143,8 +145,8 @@ func (w *outerWriter) Write(p []byte) (int, error) {
 }
 
 func (w *outerWriter) WriteHeader(status int) {
-	if isSuccess(w.response.status) && status >= http.StatusBadRequest {
-		w.handover.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
+	if httpmsg.IsSuccess(w.response.status) && status >= http.StatusBadRequest {
+		w.pending.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
 	}
 	w.start(status)
 	if w.target != toClient {
@@ -152,13 +154,13 @@ func (w *outerWriter) WriteHeader(status int) {
 	}
 
 	isCommit := w.op.StateUnknown
-	isRefusal := isClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
+	isRefusal := httpmsg.IsClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
 	switch {
-	case isCommit && isTimeout(status):
+	case isCommit && httpmsg.IsTimeout(status):
 		x := w.newExchange()
 		w.discardResponse()
 		x.sendError(timeoutError())
-	case isCommit && isRefusal && !w.handover.entryPoint.IsClaimed():
+	case isCommit && isRefusal && !w.pending.entryPoint.IsClaimed():
 		w.sendRefusal(status)
 	default:
 		w.ResponseWriter.WriteHeader(status)
@@ -168,17 +170,17 @@ func (w *outerWriter) WriteHeader(status int) {
 // sendRefusal sends the status with which a middleware has refused a commit, or another response if the commit may be applied.
 func (w *outerWriter) sendRefusal(status int) {
 	x := w.newExchange()
-	if w.handover.key.isWaiting() {
+	if w.pending.previous.key.IsWaiting() {
 		w.discardResponse()
-		x.sendError(w.handover.key.refusalOfNextPass(status))
+		x.sendError(w.pending.previous.refusalOfKeptKey(status))
 		return
 	}
 	if w.uncount != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
 		w.uncount()
-		w.handover.guard.awaitOtherAttempts(w.ctx, routeID(w.r))
+		w.pending.guard.commits.Await(w.ctx, recovery.RouteID(w.r))
 	}
 
-	isSuccess, err := x.judgeStatus(status)
+	isSuccess, err := x.checkRefusalStatus(status)
 	switch {
 	case isSuccess:
 		w.discardResponse()
@@ -193,8 +195,8 @@ func (w *outerWriter) sendRefusal(status int) {
 
 // newExchange returns an exchange without a handler, with which the outer layer responds to the client itself.
 func (w *outerWriter) newExchange() *exchange {
-	entryPoint := w.handover.entryPoint
-	x := w.handover.guard.newExchange(w.ResponseWriter, entryPoint.Request.WithContext(w.ctx), newState(w.op))
+	entryPoint := w.pending.entryPoint
+	x := w.pending.guard.newExchange(w.ResponseWriter, entryPoint.Request.WithContext(w.ctx), newState(w.op))
 	x.setEntryPoint(entryPoint)
 	return x
 }

@@ -6,6 +6,10 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/onceberg/onceberg/runtime/internal/binding"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
@@ -19,7 +23,7 @@ import (
 // Refuse then logs the key, and reports an event to Config.Observer.
 func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	err := g.refuse(r, op, refusal)
-	if ruleOf(err) == "" {
+	if reasonOf(err) == "" {
 		return refusal
 	}
 	e := toError(err)
@@ -27,7 +31,7 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	if requestStateOf(r.Context()) != nil { // the guard serves this request, and counts it at its end
 		x.lastEvent.skip()
 	}
-	x.report(ruleOf(err), e.Status, e, errorLevel(r.Context(), e))
+	x.report(reasonOf(err), e.Status, e, errorLevel(r.Context(), e))
 	if e.Cause != nil {
 		e.Cause = loggedCause{e.Cause}
 	}
@@ -45,10 +49,10 @@ func (g *Guard) refuse(r *http.Request, op *Operation, refusal error) error {
 		return refusal
 	}
 	isCommit := op.Idempotent && op.StateUnknown
-	if !isCommit || !isClientError(toError(refusal).Status) {
+	if !isCommit || !httpmsg.IsClientError(toError(refusal).Status) {
 		return refusal
 	}
-	if r.Context().Value(attemptKey{}) != nil { // the guard runs this attempt, and judges its response
+	if r.Context().Value(attemptKey{}) != nil { // the guard runs this attempt, and settles it
 		return refusal
 	}
 	key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)
@@ -76,26 +80,23 @@ func refusedRetryError(refusal error) error {
 // mayBeApplied reports whether an attempt with the key may have applied the request, or may still
 // apply it. It does not read the body, because the sender has no rights.
 func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, error) {
-	ctx, cancel := context.WithTimeout(r.Context(), storeTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), reservation.StoreTimeout)
 	defer cancel()
-	hasDuplicate := g.hasDuplicate(r, op) // first, because a duplicate writes its record before it leaves
-	record, err := g.loadRecord(ctx, key)
+	hasDuplicate := g.arrivals.HasDuplicate(ctx, r.Header.Get(op.KeyHeader)) // first, because a duplicate writes its record before it leaves
+	record, err := g.keys.Load(ctx, key)
 	if record == nil || err != nil {
 		return hasDuplicate, err
 	}
 	if name := Principal(ctx); name != "" && !isOneOf(record.Binding.Principal, sha256.Sum256([]byte(name)), sha256.Sum256(nil)) {
 		return false, nil
 	}
-	wasRefused := record.Final() && isClientError(record.Outcome.Status)
-	return hasSamePath(record.Binding, r, op) && !wasRefused, nil
+	wasRefused := record.Final() && httpmsg.IsClientError(record.Outcome.Status)
+	return binding.HasSamePath(record.Binding, r, op.ID) && !wasRefused, nil
 }
 
-// maxAnonymousBody is the size of the largest body of a refused request that the guard recognises as a repetition.
-const maxAnonymousBody = 1 << 20
-
-// copyChallenge tells a caller whose read was denied how to authenticate.
-func (x *exchange) copyChallenge(found reading) {
-	if challenge := found.header["Www-Authenticate"]; challenge != nil && found.result == verdict.ReadDenied {
+// copyChallenge tells a caller whose subrequest was denied how to authenticate.
+func (x *exchange) copyChallenge(found subrequest.Response) {
+	if challenge := found.Header["Www-Authenticate"]; challenge != nil && found.Result == verdict.ReadDenied {
 		x.w.Header()["Www-Authenticate"] = challenge
 	}
 }

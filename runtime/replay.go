@@ -5,40 +5,43 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 	"github.com/onceberg/onceberg/store"
 )
 
 // replay sends a recorded response, if the caller may see it.
 func (k *keyedRequest) replay(o *store.Outcome) error {
-	check := k.recovery.checkReplay(k, o)
+	check := k.recovery().CheckReplay(&k.history, o)
 	switch check.Action {
 	case verdict.Replay:
-		if name := check.read.principal; name != "" && Principal(k.r.Context()) == "" { // for Config.Replay
+		if name := check.Subrequest.Principal; name != "" && Principal(k.r.Context()) == "" { // for Config.Replay
 			k.setRequest(k.r.WithContext(WithPrincipal(k.r.Context(), name)))
 		}
 		return k.replayStored(o)
 	case verdict.Rebuild:
 		header := o.Header.Clone()
 		delete(header, "ETag") // it describes the first response
-		return k.sendReplay(check.success, header)
+		return k.sendReplay(k.newSuccess(check.Success), header)
 	case verdict.SucceedWithoutData:
-		return k.sendReplay(check.success.byRule(check.Rule), nil)
+		success := k.durableSuccess(k.r.Context(), check.Success)
+		return k.sendReplay(success.withReason(check.Reason), nil)
 	case verdict.Run:
 		k.observe(EventExecuted)
-		k.state.setKey(k.claim.Key)
+		k.state.setKey(k.key.Claim.Key)
 		return k.runWithoutKey()
 	case verdict.KeyReused:
-		return ruled(check.Rule, k.keyReusedError())
+		return withReason(check.Reason, k.keyReusedError())
 	case verdict.NotReplayable:
-		return ruled(check.Rule, k.notReplayableError(check.Message, nil))
+		return withReason(check.Reason, k.notReplayableError(check.Message, nil))
 	case verdict.TryLater:
 		k.observe(EventInProgress)
 	default:
-		k.copyChallenge(check.read)
+		k.copyChallenge(check.Subrequest)
 	}
-	if check.read.leavesRightUnknown() {
-		return verdictError(check.Verdict, check.read.failure())
+	if check.Subrequest.LeavesRightUnknown() {
+		return verdictError(check.Verdict, check.Subrequest.Failure())
 	}
 	return verdictError(check.Verdict, nil)
 }
@@ -46,25 +49,25 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 // replayStored sends a recorded response. If the record is damaged, the client gets an error: the
 // request must not run again.
 func (k *keyedRequest) replayStored(o *store.Outcome) error {
-	isValidRedirect := isRedirect(o.Status) && !k.recovery.traits().hasPlainSuccess
+	isValidRedirect := httpmsg.IsRedirect(o.Status) && !k.traits.HasPlainSuccess
 	if !IsFinal(o.Status) && !isValidRedirect {
 		return k.notReplayableError("its status is invalid", fmt.Errorf("status %d", o.Status))
 	}
 	if o.Kind == store.KindSummary {
 		return k.replaySummary(o)
 	}
-	body, err := storedBody(o)
+	body, err := outcome.Body(o)
 	if err != nil {
 		return k.notReplayableError(err.Error(), fmt.Errorf("kind %q", o.Kind))
 	}
-	if len(body) > 0 && !bodyAllowed(o.Status) {
+	if len(body) > 0 && !httpmsg.AllowsBody(o.Status) {
 		return k.notReplayableError("it has a body, which its status does not allow", nil)
 	}
 	a := &attempt{status: o.Status, header: k.w.Header().Clone()}
 	a.body.Write(body)
-	if isClientError(o.Status) && k.g.transactional != nil { // a transaction stores a refusal before it is corrected
+	if httpmsg.IsClientError(o.Status) && k.g.transactional != nil { // a transaction stores a refusal before it is corrected
 		stored := a
-		if a = k.recovery.correct(stored, k.isKeyFresh()); a != stored && !a.succeeded {
+		if a = k.correctCommit(stored, k.isKeyFresh()); a != stored && !a.succeeded {
 			k.observe(EventUnknown)
 		}
 	}
@@ -79,7 +82,7 @@ func (k *keyedRequest) replaySummary(o *store.Outcome) error {
 	a := k.runHandler(k.r.Context(), func(w http.ResponseWriter, r *http.Request) error {
 		SetStatus(r.Context(), o.Status)
 		body, err := k.g.cfg.Replay(r.Context(), newRequest(r, k.state), o.Payload)
-		if err == nil && body == nil && bodyAllowed(o.Status) {
+		if err == nil && body == nil && httpmsg.AllowsBody(o.Status) {
 			err = errors.New("Config.Replay returned no body")
 		}
 		if err != nil {
@@ -94,7 +97,7 @@ func (k *keyedRequest) replaySummary(o *store.Outcome) error {
 		return k.inProgressError()
 	case a.status == http.StatusServiceUnavailable: // the client should try again
 		k.observe(EventInProgress)
-		return ruled("summary-unavailable", a.err)
+		return withReason("summary-unavailable", a.err)
 	}
 	// Whatever the error is, the request was applied, so the client must not see a 4xx.
 	return k.notReplayableError("its response could not be rebuilt", a.err)
@@ -105,8 +108,8 @@ func (k *keyedRequest) replaySummary(o *store.Outcome) error {
 func (k *keyedRequest) sendReplay(a *attempt, stored http.Header) error {
 	k.observe(EventReplayed)
 	for name, values := range stored {
-		describesNoBody := name == "Content-Type" && !bodyAllowed(a.status)
-		if name == noteHeader || describesNoBody {
+		describesNoBody := name == "Content-Type" && !httpmsg.AllowsBody(a.status)
+		if name == outcome.NoteHeader || describesNoBody {
 			continue
 		}
 		if _, exists := a.header[name]; !exists {
@@ -123,9 +126,9 @@ func (k *keyedRequest) notReplayableError(reason string, cause error) error {
 	k.observe(EventNotReplayable)
 	e := Errorf(http.StatusInternalServerError, "",
 		"This request was executed before and is not executed again, but its record cannot be replayed: %s", reason)
-	e.Cause = fmt.Errorf("record of key %s", k.claim.Key) // for a text key, this is the hash in the store
+	e.Cause = fmt.Errorf("record of key %s", k.key.Claim.Key) // for a text key, this is the hash in the store
 	if cause != nil {
 		e.Cause = fmt.Errorf("%w: %w", e.Cause, cause)
 	}
-	return ruled("record-unusable", e)
+	return withReason("record-unusable", e)
 }

@@ -16,70 +16,71 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file lets an operator follow a key. Each response that the guard replaces or refuses has the name
-// of a rule, and passes exchange.report on its way to the client. docs/troubleshooting.md has the next step for each name.
-// Package verdict explains the rules that depend on reads. The other rules stand where the protocol refuses a request.
+// This file lets an operator follow a key. Each response that the guard replaces or refuses has a reason, and passes
+// exchange.report on its way to the client. docs/troubleshooting.md has the next step for each reason, which the log has in
+// its field "rule". Package verdict explains the reasons that depend on subrequests. The other reasons stand where the
+// protocol refuses a request.
 
-// ruledError is an error response of the guard, with the name of its rule.
-type ruledError struct {
-	rule     string
+// reasonedError is an error response of the guard, with its reason for the log.
+type reasonedError struct {
+	reason   string
 	response *Error
 }
 
-func (e *ruledError) Error() string { return e.response.Error() }
-func (e *ruledError) Unwrap() error { return e.response }
+func (e *reasonedError) Error() string { return e.response.Error() }
+func (e *reasonedError) Unwrap() error { return e.response }
 
-// ruled returns err as the response of a rule.
-func ruled(rule string, err error) *ruledError { return &ruledError{rule, toError(err)} }
+// withReason returns err as an error response of the guard, which report logs with the reason.
+func withReason(reason string, err error) *reasonedError { return &reasonedError{reason, toError(err)} }
 
-// ruleOf returns the name of the rule that has chosen an error. It is empty for the error of a handler,
+// reasonOf returns the reason why the guard has chosen an error. It is empty for the error of a handler,
 // also if that error wraps one of the guard.
-func ruleOf(err error) string {
-	if e, ok := err.(*ruledError); ok { //nolint:errorlint // see above
-		return e.rule
+func reasonOf(err error) string {
+	if e, ok := err.(*reasonedError); ok { //nolint:errorlint // see above
+		return e.reason
 	}
 	return ""
 }
 
 // unavailableError returns a 503 for a request that was not executed.
-func unavailableError(rule, message string, cause error) *ruledError {
-	return &ruledError{rule, &Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, Cause: cause}}
+func unavailableError(reason, message string, cause error) *reasonedError {
+	return &reasonedError{reason, &Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, Cause: cause}}
 }
 
 // notExecutedError is like unavailableError, for a request that already holds its key. The guard then releases the key.
-func notExecutedError(rule, message string) *ruledError {
-	e := unavailableError(rule, message, nil)
+func notExecutedError(reason, message string) *reasonedError {
+	e := unavailableError(reason, message, nil)
 	e.response.NotApplied = true
 	return e
 }
 
 // stateUnknownError returns the 500 after which clients keep their files.
-func stateUnknownError(rule, message string, cause error) *ruledError {
-	return &ruledError{rule, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}
+func stateUnknownError(reason, message string, cause error) *reasonedError {
+	return &reasonedError{reason, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}
 }
 
 // verdictError returns the error response for a verdict that neither runs the handler nor sends a success.
-func verdictError(v verdict.Verdict, cause error) *ruledError {
+func verdictError(v verdict.Verdict, cause error) *reasonedError {
 	switch v.Action {
 	case verdict.TryLater:
-		return unavailableError(v.Rule, v.Message, cause)
+		return unavailableError(v.Reason, v.Message, cause)
 	case verdict.Refuse:
-		return &ruledError{v.Rule, &Error{Status: v.Status, Message: v.Message}}
+		return &reasonedError{v.Reason, &Error{Status: v.Status, Message: v.Message}}
 	}
-	return stateUnknownError(v.Rule, v.Message, cause)
+	return stateUnknownError(v.Reason, v.Message, cause)
 }
 
 // report logs and counts a response before it is sent. e is nil for a success, and level is the level of e.
-// If rule is empty, the response is the handler's, and report only logs its error.
-func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
+// If reason is empty, the response is the handler's, and report only logs its error.
+func (x *exchange) report(reason string, status int, e *Error, level slog.Level) {
 	switch {
-	case rule == "" && e == nil, x.postponement.isActive():
-	case rule == "":
+	case reason == "" && e == nil, x.sender.IsPostponed():
+	case reason == "":
 		logError(x.r, x.g.cfg.Logger, level, x.state, e)
 	case e == nil:
 		x.observe(EventCorrected)
 		x.log().LogAttrs(x.r.Context(), slog.LevelInfo, "response replaced by a success",
-			slog.String("method", x.r.Method), slog.Int("status", status), slog.String("rule", rule))
+			slog.String("method", x.r.Method), slog.Int("status", status), slog.String("rule", reason))
 	default:
 		if e.Type == TypeStateUnknown {
 			x.observe(EventUnknown)
@@ -92,7 +93,7 @@ func (x *exchange) report(rule string, status int, e *Error, level slog.Level) {
 			logError(x.r, x.g.cfg.Logger, level, x.state, &safe)
 			safe.Cause = nil
 		}
-		attrs := []slog.Attr{slog.String("rule", rule)}
+		attrs := []slog.Attr{slog.String("rule", reason)}
 		if e.Type == TypeInProgress && x.keyed != nil && !x.keyed.otherLeaseEnd.IsZero() {
 			attrs = append(attrs, slog.Time("lease-ends", x.keyed.otherLeaseEnd))
 		}
@@ -110,7 +111,7 @@ func (k *keyedRequest) logTakeover() {
 // protocol can report a precise event before report adds a general one. The outer layer shares this count: if it
 // has responded to a timeout, the later outcome of the handler is no further event.
 func (x *exchange) observe(event Event) {
-	if x.postponement.isActive() {
+	if x.sender.IsPostponed() {
 		return
 	}
 	if !isOneOf(event, EventWaited, EventTakenOver, EventStoreError, EventLeaseLost, EventOmitted) {
@@ -139,8 +140,17 @@ func (e *lastEvent) take(entryPoint *entry.Point) bool {
 func (e *lastEvent) skip() { e.isReported = true }
 
 // log returns a logger whose lines name the operation and the key of the request.
-func (x *exchange) log() *slog.Logger {
-	return slog.New(x.g.cfg.Logger.Handler().WithAttrs(x.state.logAttrs()))
+func (x *exchange) log() *slog.Logger { return requestLog{x.g.cfg.Logger, x.state}.Logger() }
+
+// requestLog implements reservation.Log.
+type requestLog struct {
+	logger *slog.Logger
+	state  *requestState
+}
+
+// Logger returns the same logger as exchange.log.
+func (l requestLog) Logger() *slog.Logger {
+	return slog.New(l.logger.Handler().WithAttrs(l.state.logAttrs()))
 }
 
 // logAttrs returns the fields by which an operator finds all lines of a request and its retries. The

@@ -13,11 +13,12 @@ import (
 
 	"github.com/onceberg/onceberg/internal/rollback"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file lets the team's router choose the status of an error. That happens before the guard sees the error, so
-// the guard judges and stores the same status that the client gets.
+// This file lets the application's router choose the status of an error. That happens before the guard sees the error, so
+// the guard checks and stores the same status that the client gets.
 
 // withRouterErrors returns a handler whose errors have passed routeError.
 func withRouterErrors(h Handler) Handler {
@@ -35,7 +36,7 @@ func errorHandlerOf(r *http.Request) entry.ErrorHandler {
 	return handler
 }
 
-// withRouterStatus turns an error of the team's router, such as an *echo.HTTPError, into an Error with the same
+// withRouterStatus turns an error of the application's router, such as an *echo.HTTPError, into an Error with the same
 // status and message. It returns other errors unchanged.
 func withRouterStatus(err error) error {
 	if _, isOwn := errors.AsType[*Error](err); err == nil || isOwn {
@@ -56,9 +57,9 @@ func routeError(r *http.Request, err error) error {
 		return withRouterStatus(err)
 	}
 
-	isWrapped := state.position.wrapsServer() && state.op.isMutation()
-	if c := handoverOf(r.Context()); c != nil && c != handoverOf(handler.OuterContext()) {
-		isWrapped = true // the team has added the outer layer as a middleware
+	isWrapped := state.position.WrapsServer() && state.op.isMutation()
+	if response := pendingResponseOf(r.Context()); response != nil && response != pendingResponseOf(handler.OuterContext()) {
+		isWrapped = true // the application has added the outer layer as a middleware
 	}
 	handler.Record(r, err, isWrapped)
 	if isWrapped && state.failure != nil {
@@ -119,8 +120,8 @@ func quotesError(message string, err error) bool {
 	return quotesError(message, errors.Unwrap(err))
 }
 
-// isSafeChoice reports whether the guard can act on the response of an error handler. The team has written that handler
-// for its own routes, where a wrong refusal neither deletes files nor lets a request run twice.
+// isSafeChoice reports whether the guard can act on the response of an error handler. That handler was written for the
+// application's own routes, where a wrong refusal neither deletes files nor lets a request run twice.
 func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, chosen *Error) bool {
 	isUsedByGuard := op.isMutation() || IsGuardRequest(r.Context())
 	if !isUsedByGuard || !chosen.deniesChange() {
@@ -128,7 +129,7 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 	}
 	ownStatus, _ := entry.RouterStatus(chosen.Cause)
 	switch {
-	case isClientError(ownStatus): // the function itself has refused the request
+	case httpmsg.IsClientError(ownStatus): // the function itself has refused the request
 		return true
 	case isInTransaction(r.Context()):
 		return isSafeAfterRollback(r, op, handler, chosen)
@@ -141,7 +142,7 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 	if isEverydayRefusal(op, chosen) {
 		return true
 	}
-	// The guard confirms the conflict of a commit with a read.
+	// The guard confirms the conflict of a commit with a subrequest.
 	if chosen.Status != http.StatusConflict && hasStatusCode(chosen.Cause, chosen.Status) {
 		return false
 	}
@@ -173,7 +174,7 @@ func isEverydayRefusal(op *Operation, chosen *Error) bool {
 func isFailure(err error) bool {
 	status, _ := entry.RouterStatus(err)
 	if status != 0 {
-		return !isClientError(status)
+		return !httpmsg.IsClientError(status)
 	}
 	return isInterruption(err)
 }
@@ -190,7 +191,7 @@ func (e *Error) deniesChange() bool {
 	if e.Status == http.StatusServiceUnavailable {
 		return e.RetryAfter > 0
 	}
-	return isClientError(e.Status) || e.Status == http.StatusNotImplemented
+	return httpmsg.IsClientError(e.Status) || e.Status == http.StatusNotImplemented
 }
 
 // isInterruption reports whether a call has ended without a response, so that it may have made its change.

@@ -8,21 +8,21 @@ import (
 
 // runHandler runs a handler. An error or a panic becomes the response of the attempt.
 func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
-	if x.postponement.isActive() {
+	if x.sender.IsPostponed() {
 		return x.failedAttempt(ctx, waitedTooLongError())
 	}
-	x.postponement.noteHandlerStart()
+	x.sender.NoteHandlerStart()
 
 	a := &attempt{header: x.w.Header().Clone()}
 	ctx = x.withRequestDeadline(ctx)
-	wrapsServer := x.state.position.wrapsServer()
+	wrapsServer := x.state.position.WrapsServer()
 	if wrapsServer {
 		ctx = a.attachTo(ctx)
 	}
 	x.state.setResponse(responseState{})
 
 	start := time.Now()
-	err := x.screening.callWatched(h, a, x.requestWithContext(ctx))
+	err := x.callWatched(h, a, x.requestWithContext(ctx))
 	a.endRun(ctx, x.state.response)
 	if err != nil {
 		x.fail(ctx, a, err)
@@ -46,7 +46,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if x.isSuccessStatus(a.status) {
 		a.markSucceeded()
 	}
-	x.screening.checkResponse(ctx, a)
+	x.checkOrigin(ctx, a)
 	a.normalizeHeader()
 	return a
 }
@@ -74,11 +74,11 @@ func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
 	writeError(a, x.r, x.state.op, a.err)
 }
 
-// replaceBySuccess returns success, which a rule has chosen, as the response instead of that of a.
-func (x *exchange) replaceBySuccess(rule string, a, success *attempt) *attempt {
+// replaceBySuccess returns success as the response instead of that of a. reason is for the log.
+func (x *exchange) replaceBySuccess(reason string, a, success *attempt) *attempt {
 	x.logUnsentError(a)
 	success.inheritPrincipal(a)
-	return success.byRule(rule)
+	return success.withReason(reason)
 }
 
 // unconfirmedSuccess returns the result in place of a success that a middleware may have rolled back.

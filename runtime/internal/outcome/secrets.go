@@ -1,0 +1,141 @@
+package outcome
+
+import (
+	"bytes"
+	"encoding/json"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/runtime/jsoncodec"
+)
+
+// Secret is a part of a body that must not be stored. runtime.Secret converts to it, so both need the same fields.
+type Secret struct {
+	// Pointer is a JSON pointer. The segment "*" matches each member or element, and "**" matches any number of segments.
+	Pointer string
+	// Entries is true if the value is a map of settings, of which only the secret ones are removed.
+	Entries bool
+}
+
+// The segments of a JSON pointer have escapes for "~" and "/".
+var (
+	escapeSegment   = strings.NewReplacer("~", "~0", "/", "~1")
+	unescapeSegment = strings.NewReplacer("~1", "/", "~0", "~")
+)
+
+// Path returns the segments of the pointer, without their escapes. There is at least one.
+func (s Secret) Path() []string {
+	path := strings.Split(strings.TrimPrefix(s.Pointer, "/"), "/")
+	for i, segment := range path {
+		path[i] = unescapeSegment.Replace(segment)
+	}
+	return path
+}
+
+// HasSecret reports whether a body has one of secrets.
+func HasSecret(body []byte, secrets []Secret) bool {
+	if len(secrets) == 0 {
+		return false
+	}
+	safe, _ := RemoveSecrets(body, secrets)
+	return !slices.Equal(safe, body)
+}
+
+// RemoveSecrets returns a JSON body without the fields in secrets. It returns false if the body is no
+// JSON, or if the pointers do not describe a value of its kind. Such a body must not be stored.
+func RemoveSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
+	decoder := json.NewDecoder(bytes.NewReader(body))
+	decoder.UseNumber()
+	var value any
+	if err := decoder.Decode(&value); err != nil {
+		return nil, false
+	}
+	hasTrailingText := len(bytes.TrimSpace(body[decoder.InputOffset():])) > 0
+	if hasTrailingText || !canLocate(secrets, value) {
+		return nil, false
+	}
+
+	removed := false
+	for _, secret := range secrets {
+		removed = removeSecret(value, secret.Path(), secret.Entries) || removed
+	}
+	if !removed {
+		return body, true
+	}
+	safe, err := jsoncodec.Marshal(value)
+	return safe, err == nil
+}
+
+// canLocate reports whether the pointers of secrets can show where a decoded body has its secrets.
+func canLocate(secrets []Secret, body any) bool {
+	switch body.(type) {
+	case string:
+		return false
+	case []any:
+		return slices.ContainsFunc(secrets, func(s Secret) bool {
+			_, err := strconv.Atoi(s.Path()[0])
+			return err == nil || strings.HasPrefix(s.Pointer, "/*")
+		})
+	}
+	return true
+}
+
+// removeSecret removes the value at path from an object or array. An array element becomes
+// null. If entries is true, it removes only the settings in the value that contain a
+// secret.
+func removeSecret(value any, path []string, entries bool) (removed bool) {
+	if path[0] == "**" && len(path) > 1 {
+		removed = removeSecret(value, path[1:], entries)
+		path = append([]string{"*"}, path...)
+	}
+	switch value := value.(type) {
+	case map[string]any:
+		if path[0] != "*" {
+			return removeFromChild(value[path[0]], path[1:], entries, func() { delete(value, path[0]) }) || removed
+		}
+		for name, child := range value {
+			removed = removeFromChild(child, path[1:], entries, func() { delete(value, name) }) || removed
+		}
+	case []any:
+		elements := elementsAt(value, path[0])
+		for i, child := range elements {
+			removed = removeFromChild(child, path[1:], entries, func() { elements[i] = nil }) || removed
+		}
+	}
+	return removed
+}
+
+// elementsAt returns the part of an array that a segment of a pointer matches.
+func elementsAt(array []any, segment string) []any {
+	if segment == "*" {
+		return array
+	}
+	if i, err := strconv.Atoi(segment); err == nil && i >= 0 && i < len(array) {
+		return array[i : i+1]
+	}
+	return nil
+}
+
+// removeFromChild is removeSecret for a member or an element that matches a segment of the path. rest has
+// the following segments, and remove removes the child itself.
+func removeFromChild(child any, rest []string, entries bool, remove func()) (removed bool) {
+	settings, isObject := child.(map[string]any)
+	switch {
+	case len(rest) > 0:
+		return removeSecret(child, rest, entries)
+	case child == nil:
+		return false
+	case !entries || !isObject:
+		remove()
+		return true
+	}
+	for name, setting := range settings {
+		if text, _ := setting.(string); secretname.Matches(name) || secretname.InURL(text) {
+			delete(settings, name)
+			removed = true
+		}
+	}
+	return removed
+}

@@ -1,0 +1,191 @@
+package recovery
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/onceberg/onceberg/commitcheck"
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// This file finds the true outcome of a commit whose handler has not reported a success. Clients
+// delete the files of a commit after a 4xx, and DuckDB after any error.
+
+// CheckCommit decides whether the client gets another response than that of a, which could make it delete live files. The
+// attempt's transaction must have ended. For isFirst, see verdict.CommitFacts.
+func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
+	if !isCheckedCommit(r.Rule, r.Position.Entry != nil) {
+		return keep
+	}
+	var table httpmsg.Object
+	facts := verdict.CommitFacts{
+		MarkedNotApplied:         a.IsMarkedNotApplied,
+		HasKey:                   r.HasKey,
+		IsFirst:                  isFirst,
+		DeletesAfterAnyError:     r.engine().DeletesAfterAnyError(),
+		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
+		Search: func() (found verdict.Search) {
+			if a.IsRefusalOfCaller && (isFirst || !r.HasKey) {
+				return r.searchForRefusedCaller()
+			}
+			found, table = r.searchCommit()
+			return found
+		},
+	}
+	if !a.IsSilent {
+		facts.Status = a.Status
+	}
+
+	d := Decision{Verdict: verdict.AfterCommit(facts)}
+	switch d.Action {
+	case verdict.SucceedWithoutData:
+		d.Success = r.commitSuccess(nil)
+	case verdict.Succeed:
+		d.Success = r.commitSuccess(table)
+	}
+	return d
+}
+
+// ConfirmConflict loads the tables while the request is still open, so that CheckCommit needs no subrequest for an ordinary conflict.
+// Its subrequest starts at the inner layer, and so uses up no quota of the caller. It may see the
+// request's own uncommitted writes. So it counts only if it shows that the tables have moved on without the commit.
+func (r *Recovery) ConfirmConflict() {
+	if !isCheckedCommit(r.Rule, r.Position.Entry != nil) || !r.Position.IsInnerDirect || r.IsTakenOver {
+		return
+	}
+	if request := r.parseCommit(); request != nil && request.IsRecognizable() {
+		if state := r.findCommitBy(request, r.Subrequests.GetDirectly); state.failsRequirement() {
+			r.conflict = state
+		}
+	}
+}
+
+// searchCommit returns the facts about the commit in the catalog and on this node, and the last table
+// that it has loaded.
+func (r *Recovery) searchCommit() (verdict.Search, httpmsg.Object) {
+	request := r.parseCommit()
+	if request == nil || !request.IsRecognizable() {
+		return verdict.Search{Presence: verdict.Unrecognizable}, nil
+	}
+	state := r.conflict
+	if state.request == nil {
+		state = r.findCommit(request)
+	}
+	if !state.InEffect && r.engine().DeletesAfterAnyError() && r.Commits.Await(r.HTTP.Context(), r.Commit) {
+		state = r.findCommit(request)
+	}
+	others := r.Commits.others(r.Commit)
+	return verdict.Search{
+		Presence:         state.presence(),
+		Read:             state.last.Result,
+		MayHaveExpired:   r.mayHaveExpired(state.last),
+		TableByTable:     len(request.Changes) > 1 && !r.Settings.IsTransactional,
+		OtherMayApply:    others.MayBeApplied,
+		OtherSucceeded:   others.Succeeded,
+		FailsRequirement: state.failsRequirement,
+	}, state.last.Object
+}
+
+// mayHaveExpired reports whether a subrequest counts as refused because the caller's token has expired during the request.
+// A token that is valid only once looks the same, and its client needs the 409 to make a new commit. DuckDB makes no
+// new commit, so it loses nothing if the guard is wrong.
+func (r *Recovery) mayHaveExpired(found subrequest.Response) bool {
+	isStoppedWithoutResult := found.IsStopped && found.Result == verdict.ReadUnsupported
+	isRefused := found.RefusesCaller() || isStoppedWithoutResult
+	if !isRefused || identity.IsSigned(r.Subrequests.Entered()) {
+		return false
+	}
+	return r.Subrequests.HasReusableTokens() || r.engine().DeletesAfterAnyError()
+}
+
+// commitSuccess returns the response for a commit that is in its tables. table may be nil.
+func (r *Recovery) commitSuccess(table httpmsg.Object) *Success {
+	if r.Rule.IsTransaction() {
+		return &Success{Status: http.StatusNoContent}
+	}
+	return r.loadedSuccess(table)
+}
+
+// parseCommit returns nil if the request is no commit to tables, or if its body is invalid.
+func (r *Recovery) parseCommit() *commitcheck.Request {
+	if r.Rule.Effect != iceberg.Commit {
+		return nil
+	}
+	parse := commitcheck.ParseUpdateTable
+	if r.Rule.IsTransaction() {
+		parse = commitcheck.ParseTransaction
+	}
+	request, _ := parse(r.decodedBody())
+	return request
+}
+
+var errNotLoaded = errors.New("the table cannot be read")
+
+// findCommit looks for a commit in its tables. The state is unknown if a table cannot be read.
+func (r *Recovery) findCommit(request *commitcheck.Request) commitState {
+	return r.findCommitBy(request, r.Subrequests.GetPatiently)
+}
+
+func (r *Recovery) findCommitBy(request *commitcheck.Request, get func(path string) subrequest.Response) commitState {
+	state := commitState{request: request, tables: map[*commitcheck.Commit][]byte{}}
+	state.Finding, _ = request.Find(func(change commitcheck.Change) ([]byte, error) {
+		path := r.Rule.PathOf(iceberg.Identifier{Namespace: change.Namespace, Name: change.Name}, iceberg.DefaultSeparator)
+		if change.Name == "" {
+			_, path = r.objectPaths()
+		}
+
+		state.last = get(path)
+		switch {
+		case state.last.Result == verdict.ReadFailed, state.last.Status == http.StatusUnauthorized:
+			return nil, errNotLoaded
+		case !isCommitted(state.last.Object): // the other tables of a transaction may still have a proof
+			return nil, nil
+		}
+		state.tables[change.Commit] = state.last.Object["metadata"]
+		return state.tables[change.Commit], nil
+	})
+	return state
+}
+
+// commitState is the state of a commit in the server's tables.
+type commitState struct {
+	commitcheck.Finding
+	request *commitcheck.Request
+	last    subrequest.Response // of the last table
+	tables  map[*commitcheck.Commit][]byte
+}
+
+func (s commitState) presence() verdict.Presence {
+	switch {
+	case s.InEffect:
+		return verdict.InEffect
+	case s.State == commitcheck.Applied:
+		return verdict.Undone
+	case s.Partial:
+		return verdict.InPart
+	case s.Superseded:
+		return verdict.Superseded
+	case s.KeepFiles && !s.ConfirmsRefusal(commitcheck.Attempts{}):
+		return verdict.Hidden
+	case s.isBehind():
+		return verdict.Behind
+	case s.State == commitcheck.NotApplied:
+		return verdict.Absent
+	}
+	return verdict.Unproven
+}
+
+// isBehind reports whether the tables lack the commit, but are too old to confirm a conflict.
+func (s commitState) isBehind() bool {
+	isSameTable := s.State == commitcheck.NotApplied || s.KeepFiles
+	return isSameTable && s.last.Result == verdict.ReadFound && !s.ConfirmsRefusal(commitcheck.Attempts{IsConflict: true})
+}
+
+// failsRequirement reports whether the tables have moved on without the commit. An attempt that still runs must then fail.
+func (s commitState) failsRequirement() bool {
+	return s.ConfirmsRefusal(commitcheck.Attempts{MayHaveApplied: true})
+}

@@ -1,0 +1,199 @@
+package recovery
+
+import (
+	"cmp"
+	"net/http"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/identity"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+	"github.com/onceberg/onceberg/store"
+)
+
+// This file gathers the facts about the right to a replay. A replay does not reach the handler, which may
+// check the rights. So the guard loads the object of the request as the caller.
+
+// CheckReplay decides whether the caller gets a stored response.
+func (r *Recovery) CheckReplay(h *History, o *store.Outcome) ReplayCheck {
+	switch {
+	case r.Rule == nil:
+		return r.checkReplayWithoutRule(subrequest.Response{}, h, o)
+	case r.Rule.IsPartial():
+		return r.checkPartialReplay(h, o)
+	}
+	return r.checkReplayWithRule(h, o)
+}
+
+func (r *Recovery) checkReplayWithRule(h *History, o *store.Outcome) (check ReplayCheck) {
+	note := outcome.NoteOf(o)
+	isIncomplete := r.isRecordIncomplete(o, note)
+	_, path := r.objectPaths()
+	check.Subrequest = r.loadForReplay(path, isIncomplete, func(found subrequest.Response) bool { return r.isFirstCaller(h, note, found) })
+
+	facts := r.replayFacts(h, o, note, check.Subrequest)
+	facts.IsIncomplete = isIncomplete
+	facts.IsPlan = r.Rule.Effect == iceberg.Plan
+	facts.IsStaged = r.Rule.IsStaged(r.decodedBody)
+	facts.DeletesAfterAnyError = r.Rule.Effect == iceberg.Commit && r.engine().DeletesAfterAnyError()
+	facts.ReadsObject = path != ""
+	if check.Subrequest.Result == verdict.ReadFound && r.uuidOf(check.Subrequest.Object) == note.UUID {
+		facts.IsSameObject = note.UUID != "" || showsProperties(check.Subrequest.Object, o)
+	}
+	facts.ListsNamespaces = r.listsNamespaces
+	facts.CanRebuild = func() bool {
+		check.Success = r.rebuild(o, note, path, check.Subrequest)
+		return check.Success != nil
+	}
+
+	check.Verdict = verdict.OnReplay(facts)
+	if check.Action == verdict.SucceedWithoutData {
+		check.Success = r.commitSuccess(nil)
+	}
+	return check
+}
+
+// isRecordIncomplete reports whether a stored success lacks its body, or secrets that the client needs.
+func (r *Recovery) isRecordIncomplete(o *store.Outcome, note outcome.Note) bool {
+	if !httpmsg.IsSuccess(o.Status) || o.Kind == store.KindSummary { // Config.Replay completes a summary
+		return false
+	}
+	return o.Kind == store.KindOmitted || r.needsSecrets(note)
+}
+
+// showsProperties reports whether a namespace has the properties in a stored response. Without a UUID, that is the
+// only sign that the response shows nothing of another tenant's namespace with the same name.
+func showsProperties(namespace httpmsg.Object, o *store.Outcome) bool {
+	body, _ := outcome.Body(o)
+	return hasPropertiesOf(namespace, httpmsg.SplitObject(body))
+}
+
+func hasPropertiesOf(namespace, response httpmsg.Object) bool {
+	loaded := propertiesOf(namespace)
+	for name, value := range propertiesOf(response) {
+		if loaded[name] != value {
+			return false
+		}
+	}
+	return true
+}
+
+// loadForReplay loads the object at path, if the caller's right or an incomplete record needs it.
+func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller func(subrequest.Response) bool) (found subrequest.Response) {
+	isAuthorized := r.isAuthorized()
+	if isIncomplete {
+		found = r.Subrequests.GetWithCredentials(cmp.Or(path, iceberg.NamespacesPath))
+	} else if !isAuthorized {
+		found = r.Subrequests.Get(cmp.Or(path, iceberg.NamespacesPath))
+	}
+
+	if isAuthorized || found.Result != verdict.ReadFound || !r.mayHaveRightsOutside() {
+		return found
+	}
+	// The first caller has already been sent the stored response, so only newer data needs a further check.
+	if !isIncomplete && isFirstCaller(found) {
+		return found
+	}
+
+	outermost := entry.PointAt(r.Subrequests.Entered())
+	if entry.HTTPServerOf(r.HTTP) == nil {
+		outermost = r.Position.Entry
+	}
+	outer := r.Subrequests.GetFrom(outermost, path)
+	// The retry may have used up the caller's quota. These middlewares have just allowed the creation to its first caller.
+	isThrottled := outer.IsStopped && outer.Status == http.StatusTooManyRequests
+	if isThrottled && isFirstCaller(found) {
+		return found
+	}
+	isForbidden := outer.Result == verdict.ReadDenied && outer.Status == http.StatusForbidden
+	if isForbidden || outer.LeavesRightUnknown() {
+		return outer
+	}
+	return found
+}
+
+// mayHaveRightsOutside reports whether a middleware that the subrequest has skipped may allow this creation, but
+// forbid the load of its object. The replay would have new storage credentials.
+func (r *Recovery) mayHaveRightsOutside() bool {
+	if !r.Rule.ReturnsObject() || r.Operation.IsCommit { // it is no creation
+		return false
+	}
+
+	p := r.Position
+	hasEnteredAtRouter := p.Entry != nil && p.Entry.Server != nil && entry.HTTPServerOf(r.HTTP) != nil
+	hasSkipped := p.Inner != nil || hasEnteredAtRouter
+	return hasSkipped && len(r.Caller.Credentials()) > 0
+}
+
+// isAuthorized reports whether Config.Authorize replaces the subrequest before a replay.
+func (r *Recovery) isAuthorized() bool {
+	if !r.Settings.HasAuthorize {
+		return false
+	}
+	return identity.Principal(r.HTTP.Context()) != "" || !r.Position.CanSend
+}
+
+func (r *Recovery) listsNamespaces() bool { return r.Subrequests.Probe().Result == verdict.ReadFound }
+
+// replayFacts returns the facts that do not depend on the rule of the operation. found is the result of the caller's subrequest.
+func (r *Recovery) replayFacts(h *History, o *store.Outcome, note outcome.Note, found subrequest.Response) verdict.ReplayFacts {
+	// A caller may have the right to an unknown operation without the right to load its object. It would take a
+	// 403 or a 404 for a failure.
+	isHidden := found.Status == http.StatusNotFound && found.Result == verdict.ReadDenied
+	lacksRightToRead := found.Status == http.StatusForbidden || isHidden
+	mayHaveRight := !r.Operation.Iceberg.IsKnown() && lacksRightToRead
+	facts := verdict.ReplayFacts{
+		Status:            o.Status,
+		HasData:           outcome.HasData(o),
+		IsOmitted:         o.Kind == store.KindOmitted,
+		HadSecrets:        note.HadSecrets,
+		MisreadsRefusal:   r.Operation.IsCommit || mayHaveRight,
+		IsDelete:          r.HTTP.Method == http.MethodDelete,
+		IsAuthorized:      r.isAuthorized(),
+		Caller:            r.callerOf(h, note, found),
+		LacksRequiredAuth: r.Caller.LacksRequiredAuth() && !note.WasAnonymous,
+		Read:              found.Result,
+		ReadStatus:        found.Status,
+	}
+	// A response without data needs no right to its object, but the server must still accept the caller.
+	if found.IsInconclusive {
+		facts.IsInconclusive = facts.HasData || r.Subrequests.MayBeRefused(found)
+	}
+	if found.IsInconclusive && found.RefusesCaller() && r.Subrequests.MayBeRefused(found) { // such as a redirect to a login
+		facts.IsInconclusive = false
+		facts.Read = verdict.ReadDenied
+		facts.ReadStatus = http.StatusUnauthorized
+	}
+	return facts
+}
+
+// callerOf compares the sender of a retry with that of the first attempt.
+func (r *Recovery) callerOf(h *History, note outcome.Note, found subrequest.Response) verdict.Caller {
+	switch {
+	case found.IsUnverified: // the same token without its proof would look like the first caller
+		return verdict.OtherCredentials
+	case r.isFirstCaller(h, note, found):
+		return verdict.FirstCaller
+	case note.Principal != "" && found.Principal != "":
+		return verdict.OtherPrincipal
+	case len(r.Caller.Credentials()) == 0, r.Caller.LacksRequiredAuth():
+		return verdict.NoCredentials
+	}
+	return verdict.OtherCredentials
+}
+
+// isFirstCaller reports whether the retry has the principal or the credentials of the first attempt.
+func (r *Recovery) isFirstCaller(h *History, note outcome.Note, found subrequest.Response) bool {
+	name := cmp.Or(found.Principal, identity.Principal(r.HTTP.Context()))
+	hasOnlyCredentials := name == "" && note.Credentials != ""
+	if note.Principal != "" && !hasOnlyCredentials {
+		return note.Principal == h.digest(name)
+	}
+	if note.Credentials == "" { // also if an earlier release has written the record
+		return identity.Principal(r.HTTP.Context()) != "" || !r.Subrequests.MayBeRefused(found)
+	}
+	return note.Credentials == h.digest(r.Caller.Credentials()...)
+}

@@ -1,0 +1,153 @@
+package runtime
+
+import (
+	"context"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/admission"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// This file gives package recovery the values of a request, and turns its results into responses.
+
+// recovery returns the recovery with the present state of the request.
+func (x *exchange) recovery() *recovery.Recovery {
+	if x.recoveryState == nil { // a request that only reads needs none
+		x.recoveryState = new(recovery.Recovery)
+	}
+	state := x.state
+	x.recoveryState.Request = recovery.Request{
+		Settings: &x.g.recoverySettings,
+		Operation: recovery.Operation{
+			Iceberg:       state.standard,
+			Responses:     state.responses,
+			IsCommit:      state.op.StateUnknown,
+			IsOtherAPI:    state.op.CheckKey != nil,
+			IsEarlierCode: state.op.Rule == nil,
+		},
+		Rule:        state.rule(),
+		HTTP:        x.r,
+		Body:        state.body,
+		MaxBody:     state.maxBody,
+		HasKey:      state.key != "",
+		IsTakenOver: state.takenOver,
+		Position:    state.position,
+		Subrequests: x.subrequests(),
+		Caller:      &x.caller,
+		Commits:     &x.g.commits,
+		Commit:      x.commit,
+	}
+	return x.recoveryState
+}
+
+func (g *Guard) newRecoverySettings() recovery.Settings {
+	return recovery.Settings{
+		Now:             g.cfg.Now,
+		MaxStoredBody:   g.cfg.MaxStoredBody,
+		ConsistentReads: g.cfg.ConsistentReads,
+		IsTransactional: g.transactional != nil,
+		HasAuthorize:    g.cfg.Authorize != nil,
+		HasReconcile:    g.cfg.Reconcile != nil,
+	}
+}
+
+func (a *attempt) forRecovery() recovery.Attempt {
+	return recovery.Attempt{
+		Status:             a.status,
+		Header:             a.header,
+		Body:               a.body.Bytes(),
+		Succeeded:          a.succeeded,
+		IsSilent:           a.isSilent,
+		MayBeApplied:       a.classify(true) == resultUnknown,
+		IsMarkedNotApplied: a.isMarkedNotApplied(),
+		IsRefusalOfCaller:  a.origin == admission.FromAuthentication,
+		MayStillRun:        a.mayRunFor > 0,
+	}
+}
+
+// verify checks an attempt in two-phase mode right after its end. It returns the response to send, and the attempt to store
+// for the retry.
+func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *attempt) {
+	k.mayRunFor = a.mayRunFor
+	if a.reportsSuccess() {
+		return a, a
+	}
+
+	failure := a.forRecovery()
+	failure.Duration = time.Since(k.handlerStart)
+	decision, isCommit := k.recovery().Verify(&k.history, failure, k.isKeyFresh())
+	if isCommit {
+		a = k.correctCommit(a, k.isKeyFresh())
+		if !a.succeeded {
+			k.recovery().VerifyCreation(&k.history, failure)
+		}
+		return a, a
+	}
+
+	success := k.durableSuccess(ctx, decision.Success)
+	switch decision.Action {
+	case verdict.Succeed:
+		return success.withReason(decision.Reason), success
+	case verdict.KeepAndStoreSuccess:
+		success.inheritPrincipal(a)
+		return a, success
+	case verdict.StateUnknown:
+		a = k.failedAttempt(ctx, verdictError(decision.Verdict, nil))
+	}
+	return a, a
+}
+
+// correctCommit returns the response to send instead of one that would make the client delete live files, or else a.
+// For isFirst, see verdict.CommitFacts.
+func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
+	decision := x.recovery().CheckCommit(a.forRecovery(), isFirst)
+	switch decision.Action {
+	case verdict.Keep:
+		return a
+	case verdict.Succeed, verdict.SucceedWithoutData:
+		return x.replaceBySuccess(decision.Reason, a, x.durableSuccess(x.r.Context(), decision.Success))
+	}
+	return x.failedAttempt(x.r.Context(), verdictError(decision.Verdict, a.failure()))
+}
+
+// showsSuccess reports whether a subrequest shows the change that the handler has reported in a.
+func (x *exchange) showsSuccess(a *attempt) bool {
+	var history *recovery.History
+	if x.keyed != nil {
+		history = &x.keyed.history
+	}
+	return x.recovery().ShowsSuccess(history, a.forRecovery(), time.Since(x.startedAt))
+}
+
+// newSuccess returns a success of the recovery as a response.
+func (x *exchange) newSuccess(success *recovery.Success) *attempt {
+	a := &attempt{status: success.Status, succeeded: true, header: x.w.Header().Clone()}
+	if success.Body != nil {
+		a.header.Set("Content-Type", "application/json")
+		a.body.Write(success.Body.Text())
+	}
+	return a
+}
+
+// durableSuccess is newSuccess for a change that only a subrequest has shown. It returns nil for nil.
+func (x *exchange) durableSuccess(ctx context.Context, success *recovery.Success) *attempt {
+	if success == nil {
+		return nil
+	}
+	return x.whenDurable(ctx, x.newSuccess(success))
+}
+
+// whenDurable returns a success that a subrequest has shown. A change is visible before it is replicated.
+func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
+	if x.g.durable != nil {
+		limited, cancel := x.detachedContext(reservation.StoreTimeout)
+		defer cancel()
+		if err := x.g.durable.AwaitDurable(limited); err != nil {
+			const message = "The request was applied, but the database has not confirmed it"
+			return x.failedAttempt(ctx, stateUnknownError("not-durable", message, err))
+		}
+	}
+	return success
+}
