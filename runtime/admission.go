@@ -14,11 +14,6 @@ func (x *exchange) mayPrecedeAuthentication() bool {
 	return x.state.position.WrapsServer() && Principal(x.r.Context()) == "" && !x.state.op.needsPrincipal()
 }
 
-// mayLoadFirst reports whether a subrequest before the attempt leaves the caller's own request unharmed, as far as the guard knows.
-func (x *exchange) mayLoadFirst() bool {
-	return !x.mayPrecedeAuthentication() || !x.caller.HasCostlySubrequests()
-}
-
 // awaitPermit waits until the request may use the store. It returns false if the client has left.
 func (x *exchange) awaitPermit() bool {
 	return isInTransaction(x.r.Context()) || x.caller.AwaitPermit()

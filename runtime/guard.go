@@ -83,7 +83,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		Work:            g.work,
 		Routes:          &g.served,
 		Separators:      &g.separators,
-		IcebergPaths:    pathsOfGET(icebergTable),
+		IcebergPaths:    pathsOfGET(icebergTable...),
 		IsTransactional: g.transactional != nil,
 	}
 	return g, nil

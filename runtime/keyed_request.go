@@ -112,9 +112,9 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 	if done, err := k.checkStaleKey(); done {
 		return err
 	}
-	if k.g.transactional == nil && !k.keyPredatesGuard() {
+	if k.g.transactional == nil && k.state.rule() != nil && !k.keyPredatesGuard() {
 		start := time.Now()
-		k.recovery().TakePreImage(&k.history, k.mayLoadFirst())
+		k.recovery().TakePreImage(&k.history, k.mayPrecedeAuthentication())
 		k.preImageTime = time.Since(start)
 	}
 	return k.runOrAwaitOtherNode()

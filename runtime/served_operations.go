@@ -13,6 +13,7 @@ import (
 type servedOperations struct {
 	mu         sync.RWMutex
 	operations []*Operation
+	paths      []string                // of the GET operations; they are only appended to
 	generated  map[*Operation]endpoint // by the counterpart in IcebergOperations
 	table      routeTable              // of operations; nil until routes needs it
 
@@ -84,6 +85,7 @@ func (s *servedOperations) add(e endpoint, l entry.Layer) {
 	}
 	s.operations = append(s.operations, e.op)
 	s.table = nil
+	s.paths = append(s.paths, pathsOfGET(e.op)...)
 	if isStandard(e.op) || !e.op.Idempotent {
 		return
 	}
@@ -165,9 +167,13 @@ func containsOperation(operations []*Operation, op *Operation) bool {
 }
 
 // PathsOfGET implements subrequest.Routes.
-func (s *servedOperations) PathsOfGET() []string { return pathsOfGET(s.list()) }
+func (s *servedOperations) PathsOfGET() []string {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.paths
+}
 
-func pathsOfGET(operations []*Operation) (paths []string) {
+func pathsOfGET(operations ...*Operation) (paths []string) {
 	for _, op := range operations {
 		if op.Method == http.MethodGet {
 			paths = append(paths, op.Path)

@@ -40,7 +40,10 @@ func headerDigest(r *http.Request, name string) string {
 
 // HasSameTenant reports whether a request has the value of each header that a stored operation names.
 func HasSameTenant(stored string, r *http.Request) bool {
-	_, text, _ := strings.Cut(stored, tenantPrefix)
+	_, text, hasTenant := strings.Cut(stored, tenantPrefix)
+	if !hasTenant {
+		return true
+	}
 	digests, _ := url.ParseQuery(text)
 	for name := range digests {
 		if digests.Get(name) != headerDigest(r, name) {

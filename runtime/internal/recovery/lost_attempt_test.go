@@ -77,7 +77,9 @@ func TestOnlyAPromptCheckVerifiesAFailure(t *testing.T) {
 func TestStoredFormOfThePreImage(t *testing.T) {
 	withCatalog(t, "without a load", func(t *testing.T, c *catalog) {
 		h := &recovery.History{Key: "key"}
-		c.receive("dropTable", "").TakePreImage(h, false)
+		throttled := c.receive("dropTable", "")
+		throttled.Subrequests.Caller.NoteThrottled()
+		throttled.TakePreImage(h, true)
 		equal(t, "audit", h.Audit(), `start=946684800000 before="" file=""`)
 		h.DiscardPreImage()
 		equal(t, "discarded audit", h.AuditForRetry(), "unobserved ")

@@ -106,16 +106,16 @@ func replacePreImage(h *History, s preImage) {
 	}
 }
 
-// TakePreImage records the state before the first attempt in two-phase mode. If mayLoad is false, a subrequest could
-// use up the caller's token or quota, so the pre-image has only the time.
-func (r *Recovery) TakePreImage(h *History, mayLoad bool) {
+// TakePreImage records the state before the first attempt in two-phase mode. Before the authentication, a subrequest can
+// use up the caller's token or quota. If that has happened recently, the pre-image has only the time.
+func (r *Recovery) TakePreImage(h *History, mayPrecedeAuthentication bool) {
 	if r.Rule == nil || !r.Position.CanSend {
 		return
 	}
 	if r.Rule.IsPartial() && r.isPreImageUseless() {
 		return
 	}
-	if r.Rule.Effect != iceberg.Commit && !r.isSafeToRepeat() && mayLoad {
+	if r.Rule.Effect != iceberg.Commit && !r.isSafeToRepeat() && r.mayLoadFirst(mayPrecedeAuthentication) {
 		path, _ := r.objectPaths()
 		r.before = r.Subrequests.Get(path)
 	}
@@ -124,6 +124,11 @@ func (r *Recovery) TakePreImage(h *History, mayLoad bool) {
 		first.file = unreadableFile
 	}
 	h.audit = first.String()
+}
+
+// mayLoadFirst reports whether a subrequest before the attempt leaves the caller's own request unharmed, as far as the guard knows.
+func (r *Recovery) mayLoadFirst(mayPrecedeAuthentication bool) bool {
+	return !mayPrecedeAuthentication || !r.Caller.HasCostlySubrequests()
 }
 
 // fingerprint returns a digest of the part of an object that the request changes. It is empty if the

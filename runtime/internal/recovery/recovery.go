@@ -60,6 +60,7 @@ type Request struct {
 type Caller interface {
 	Credentials() []string
 	LacksRequiredAuth() bool
+	HasCostlySubrequests() bool
 }
 
 // Settings has the parts of the guard's configuration that change what counts as proof.

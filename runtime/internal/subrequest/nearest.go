@@ -51,14 +51,14 @@ func (s *Sender) pathsUp(received *http.Request, isCatalog bool) (paths []string
 	}
 	// An application may serve Iceberg's loads with its own code, and give the guard only its additions.
 	base := strings.TrimSuffix(s.Operation.Path, own)
-	known := slices.Concat(s.Server.Routes.PathsOfGET(), s.Server.IcebergPaths)
+	served := s.Server.Routes.PathsOfGET()
 	templates := iceberg.PathsUp(own)
 	if !isCatalog {
 		templates = iceberg.ObjectsUp(s.Operation.Method, own)
 	}
 	for _, template := range templates {
 		isSame := func(path string) bool { return iceberg.IsSamePath(path, base+template) }
-		if slices.ContainsFunc(known, isSame) {
+		if slices.ContainsFunc(served, isSame) || slices.ContainsFunc(s.Server.IcebergPaths, isSame) {
 			paths = append(paths, iceberg.Fill(template, values))
 		}
 	}
