@@ -29,14 +29,13 @@ const (
 	unaskedTakeovers // in spite of Claim.NoTakeover
 	observedReplays
 	subrequests // the reads of the guard
-	tokenChecks
 	counters
 )
 
 func (c counter) String() string {
 	return [counters]string{
 		"runs", "reads", "commits", "rollbacks", "authorizations", "forbidden", "reconciliations", "replays",
-		"durability-waits", "unasked-takeovers", "observed-replays", "subrequests", "token-checks",
+		"durability-waits", "unasked-takeovers", "observed-replays", "subrequests",
 	}[c]
 }
 
@@ -49,7 +48,8 @@ type trace struct {
 	defects         []string
 	warnings        []string // of the guard
 	logins          int      // of the mutation
-	// ofGuard counts the store calls, the events and the logged rules of the guard. It is nil without -transcript.
+	// ofGuard counts the store calls, the events and the logged rules of the guard, and the checks of tokens.
+	// It is nil without -transcript.
 	ofGuard map[string]int
 }
 

@@ -138,7 +138,7 @@ func (w *world) hasRightToObject() (ok bool) {
 
 // authenticate is the server's check of a token.
 func (w *world) authenticate(n *node, method, token string) reply {
-	w.count(tokenChecks)
+	w.traceGuard("token", method)
 	if method != "GET" {
 		w.locked(func() { w.logins++ })
 	}
