@@ -151,5 +151,5 @@ func (r Rule) StandardID() string {
 	return ""
 }
 
-// HasLoad reports whether the load of the operation's object is known. Its effect may be unknown. o may be nil.
-func (o *Operation) HasLoad() bool { return o != nil && o.Read != "" }
+// HasLoad reports whether the load of the operation's object is known. Its effect may be unknown. op may be nil.
+func (op *Operation) HasLoad() bool { return op != nil && op.Read != "" }
