@@ -11,7 +11,6 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
-	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
@@ -151,35 +150,6 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	e := newEndpoint(op)
 	g.served.add(e, entry.InHandler)
 	return &guardedHandler{endpoint: e, g: g, template: strings.Split(path, "/"), handler: h}
-}
-
-func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	g := h.g
-	op := h.op
-	r = g.withErrorForm(r, op)
-	pathValues, ok := pathmatch.Match(h.template, escapedPath(r))
-	switch {
-	case !ok:
-		g.sendError(w, r, op, RouteNotFound(r))
-	case g.endsHere(w, r):
-	case g.isWrapping(r, op): // Middleware already guards the request
-		if err := callHandler(h.handler, w, r); err != nil {
-			RecordError(r.Context(), err)
-			g.sendError(w, r, op, err)
-		}
-	default:
-		state := &requestState{
-			endpoint:        h.endpoint,
-			pathValues:      pathValues,
-			maxBody:         g.cfg.maxRequestBody(op),
-			separators:      &g.separators,
-			separatorSource: h.separatorSource,
-		}
-		if h.subrequestRouter != nil && op.Idempotent {
-			state.routeSubrequestsTo(h.subrequestRouter, r)
-		}
-		g.serveOperation(w, r, state, h.handler)
-	}
 }
 
 // authorize calls Config.Authorize. It returns the request with the values of Request.SetValue, or

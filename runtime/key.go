@@ -4,7 +4,6 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -54,21 +53,4 @@ func parseKey(header string, values []string, anyVersion bool) (string, error) {
 		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of version 7, not %d", header, id.Version())
 	}
 	return strings.ToLower(values[0]), nil
-}
-
-// FormatDuration returns d as an ISO 8601 duration for GET /v1/config, such as PT30M or
-// PT168H, or an empty string if d is less than a second. It uses no unit above hours, because
-// Iceberg's Java client rejects weeks and months.
-func FormatDuration(d time.Duration) string {
-	if d < time.Second {
-		return ""
-	}
-	text := d.String() // such as 1h0m0s
-	if strings.HasSuffix(text, "m0s") {
-		text = strings.TrimSuffix(text, "0s")
-	}
-	if strings.HasSuffix(text, "h0m") {
-		text = strings.TrimSuffix(text, "0m")
-	}
-	return "PT" + strings.ToUpper(text)
 }

@@ -157,16 +157,6 @@ func (x *exchange) runInTransaction(ctx context.Context) *attempt {
 	return a
 }
 
-type transactionKey struct{}
-
-// markTransaction marks a context that has a transaction. If a handler calls another route with it
-// and without a key, that route joins the transaction.
-func markTransaction(ctx context.Context) context.Context {
-	return context.WithValue(ctx, transactionKey{}, true)
-}
-
-func isInTransaction(ctx context.Context) bool { return ctx.Value(transactionKey{}) != nil }
-
 // withRepeatableBody lets a handler read a body of any size as a stream. It can still run again
 // after a rollback, unless it has read more than limit bytes.
 func withRepeatableBody(h Handler, body io.Reader, limit int64) Handler {

@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"net/http"
 	"strconv"
+	"strings"
+	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
@@ -58,4 +60,21 @@ func (g *Guard) setLifetime(a *attempt, outer http.Header) error {
 	encoder := json.NewEncoder(&a.body)
 	encoder.SetEscapeHTML(false)
 	return encoder.Encode(config)
+}
+
+// FormatDuration returns d as an ISO 8601 duration for GET /v1/config, such as PT30M or
+// PT168H, or an empty string if d is less than a second. It uses no unit above hours, because
+// Iceberg's Java client rejects weeks and months.
+func FormatDuration(d time.Duration) string {
+	if d < time.Second {
+		return ""
+	}
+	text := d.String() // such as 1h0m0s
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return "PT" + strings.ToUpper(text)
 }

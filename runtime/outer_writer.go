@@ -9,7 +9,6 @@ import (
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
-	"github.com/onceberg/onceberg/runtime/internal/recovery"
 )
 
 // outerWriter is the writer that the outer layer gives the middlewares. It holds a response back if the inner layer asks
@@ -162,32 +161,6 @@ func (w *outerWriter) WriteHeader(status int) {
 		x.sendError(timeoutError())
 	case isCommit && isRefusal && !w.pending.entryPoint.IsClaimed():
 		w.sendRefusal(status)
-	default:
-		w.ResponseWriter.WriteHeader(status)
-	}
-}
-
-// sendRefusal sends the status with which a middleware has refused a commit, or another response if the commit may be applied.
-func (w *outerWriter) sendRefusal(status int) {
-	x := w.newExchange()
-	if w.pending.previous.key.IsWaiting() {
-		w.discardResponse()
-		x.sendError(w.pending.previous.refusalOfKeptKey(status))
-		return
-	}
-	if w.uncount != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
-		w.uncount()
-		w.pending.guard.commits.Await(w.ctx, recovery.RouteID(w.r))
-	}
-
-	isSuccess, err := x.checkRefusalStatus(status)
-	switch {
-	case isSuccess:
-		w.discardResponse()
-		x.sendRememberedSuccess()
-	case err != nil:
-		w.discardResponse()
-		x.sendError(err)
 	default:
 		w.ResponseWriter.WriteHeader(status)
 	}

@@ -3,16 +3,13 @@ package runtime
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"slices"
 	"sync"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
-	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
 	"github.com/onceberg/onceberg/runtime/internal/routers"
-	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
 // Protect makes retries safe on an Iceberg REST server. server is the whole handler that you would give
@@ -174,75 +171,4 @@ func (p *protection) checkUnguardedSuccess(r *http.Request, route *endpoint) {
 			"operation", op.ID, "route", logText(r.Method+" "+r.URL.EscapedPath()),
 			"protect-takes-over", p.outermost != nil && !op.needsPrincipal())
 	}
-}
-
-// guardedHandler is the result of Guard.Handler. Router adapters find the guard through it.
-type guardedHandler struct {
-	endpoint
-	g        *Guard
-	template []string
-	handler  Handler
-	// subrequestRouter has the GET handlers of the same API, for the guard's own subrequests. It is nil if they are unknown.
-	subrequestRouter http.Handler
-	separatorSource  *separators.Source // see requestState
-}
-
-// WrapServer implements entry.Guarded. The outer layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
-func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
-	if pass, ok := server.(*entry.SecondPass); ok {
-		pass.Log = h.g.cfg.Logger
-	}
-	routes := newRoutes(slices.DeleteFunc(h.g.served.list(), func(op *Operation) bool { return !op.isMutation() }))
-	outer := h.g.warnOfIgnoredKeys(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if route, _ := routes.find(r.Method, escapedPath(r)); route == nil || h.g.isWrapping(r, route.op) {
-			server.ServeHTTP(w, r)
-		} else {
-			h.g.serveOuterLayer(w, entry.Mark(r, routerOf(server, r)), route.op, server, nextPass{})
-		}
-	}))
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { outer.ServeHTTP(w, h.WithErrorForm(r)) })
-}
-
-// WithErrorForm implements entry.Guarded.
-func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
-	return h.g.withErrorForm(r, h.op)
-}
-
-// LacksFunction implements entry.Guarded.
-func (h *guardedHandler) LacksFunction() bool { return h.g.served.lacksFunction(h.op) }
-
-// Logger implements entry.Guarded.
-func (h *guardedHandler) Logger() *slog.Logger { return h.g.cfg.Logger }
-
-// SetSiblings implements entry.Guarded. A subrequest goes to the GET handler with the longest template that matches its
-// path. It has a prefix only if the request of h has one.
-func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
-	h.subrequestRouter = nil
-	if siblings == nil {
-		return
-	}
-	h.subrequestRouter = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		var best *guardedHandler
-		path := escapedPath(r)
-		hasPrefix := slices.Contains(h.template, "{prefix}")
-		for _, sibling := range siblings {
-			s, ok := sibling.(*guardedHandler)
-			if !ok || s.op.Method != http.MethodGet {
-				continue
-			}
-			if slices.Contains(s.template, "{prefix}") != hasPrefix && !isConfig(s.op) {
-				continue
-			}
-			_, matches := pathmatch.Match(s.template, path)
-			isLongest := best == nil || len(s.template) > len(best.template)
-			if matches && isLongest {
-				best = s
-			}
-		}
-		if best == nil {
-			w.WriteHeader(http.StatusNotImplemented)
-			return
-		}
-		best.ServeHTTP(w, r)
-	})
 }

@@ -76,3 +76,29 @@ func (x *exchange) sendRememberedSuccess() {
 	x.report("success-remembered", http.StatusNoContent, nil, slog.LevelInfo)
 	x.w.WriteHeader(http.StatusNoContent)
 }
+
+// sendRefusal sends the status with which a middleware has refused a commit, or another response if the commit may be applied.
+func (w *outerWriter) sendRefusal(status int) {
+	x := w.newExchange()
+	if w.pending.previous.key.IsWaiting() {
+		w.discardResponse()
+		x.sendError(w.pending.previous.refusalOfKeptKey(status))
+		return
+	}
+	if w.uncount != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
+		w.uncount()
+		w.pending.guard.commits.Await(w.ctx, recovery.RouteID(w.r))
+	}
+
+	isSuccess, err := x.checkRefusalStatus(status)
+	switch {
+	case isSuccess:
+		w.discardResponse()
+		x.sendRememberedSuccess()
+	case err != nil:
+		w.discardResponse()
+		x.sendError(err)
+	default:
+		w.ResponseWriter.WriteHeader(status)
+	}
+}

@@ -1,7 +1,9 @@
 package runtime
 
 import (
+	"context"
 	"net/http"
+	"net/url"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
@@ -81,3 +83,63 @@ func (s *requestState) passErrorOn() { s.failure.IsPassedOn = true }
 
 // returnToRouter gives the router an error in addition to the guard's response, so that a middleware can roll back.
 func (s *requestState) returnToRouter(err error) { s.failure.Err = err }
+
+// responseState has the values that SetHeader, AddHeader, SetStatus and Summarize have set.
+type responseState struct {
+	header     http.Header
+	added      http.Header // see AddHeader
+	status     int
+	summary    []byte
+	summarized bool
+	cause      error // the error of the handler, also if its router has written the response
+}
+
+// newState returns the state of a request of which only the operation is known.
+func newState(op *Operation) *requestState { return &requestState{endpoint: endpoint{op: op}} }
+
+type (
+	requestStateKey  struct{}
+	requestHeaderKey struct{}
+	wrappingKey      struct{} // for the state of the innermost request that Middleware serves
+)
+
+// stateContext has the values that the guard gives each request. A context for each value would cost more.
+type stateContext struct {
+	context.Context
+	state  *requestState
+	header http.Header
+}
+
+func (c *stateContext) Value(key any) any {
+	switch {
+	case key == requestStateKey{}, key == wrappingKey{} && c.state.wrapper != nil:
+		return c.state
+	case key == requestHeaderKey{}:
+		return c.header
+	case key == entry.OperationKey{}:
+		return c.state.op
+	case key == separators.SplitterKey{} && c.state.separators != nil:
+		return c.state
+	case key == entry.HasStatusKey{}:
+		return c.state.response.status != 0
+	}
+	return c.Context.Value(key)
+}
+
+func requestStateOf(ctx context.Context) *requestState {
+	state, _ := ctx.Value(requestStateKey{}).(*requestState)
+	return state
+}
+
+// findPathValue returns the zero value if the path has no such parameter.
+func (s *requestState) findPathValue(name string) pathmatch.Value {
+	return pathmatch.Find(s.pathValues, name)
+}
+
+func (s *requestState) pathValue(name string) (value string, ok bool, err error) {
+	found := s.findPathValue(name)
+	if value, err = url.QueryUnescape(found.Raw); err != nil {
+		return "", true, Errorf(http.StatusBadRequest, "", "Path parameter %s is not validly encoded: %q", name, found.Raw)
+	}
+	return value, found != pathmatch.Value{}, nil
+}

@@ -64,3 +64,13 @@ func (a *attempt) hasFailedAtDeadline() bool {
 	}
 	return a.timedOut || errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, os.ErrDeadlineExceeded)
 }
+
+type transactionKey struct{}
+
+// markTransaction marks a context that has a transaction. If a handler calls another route with it
+// and without a key, that route joins the transaction.
+func markTransaction(ctx context.Context) context.Context {
+	return context.WithValue(ctx, transactionKey{}, true)
+}
+
+func isInTransaction(ctx context.Context) bool { return ctx.Value(transactionKey{}) != nil }

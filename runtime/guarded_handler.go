@@ -1,0 +1,111 @@
+package runtime
+
+import (
+	"log/slog"
+	"net/http"
+	"slices"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/separators"
+)
+
+// guardedHandler is the result of Guard.Handler. Router adapters find the guard through it.
+type guardedHandler struct {
+	endpoint
+	g        *Guard
+	template []string
+	handler  Handler
+	// subrequestRouter has the GET handlers of the same API, for the guard's own subrequests. It is nil if they are unknown.
+	subrequestRouter http.Handler
+	separatorSource  *separators.Source // see requestState
+}
+
+func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	g := h.g
+	op := h.op
+	r = g.withErrorForm(r, op)
+	pathValues, ok := pathmatch.Match(h.template, escapedPath(r))
+	switch {
+	case !ok:
+		g.sendError(w, r, op, RouteNotFound(r))
+	case g.endsHere(w, r):
+	case g.isWrapping(r, op): // Middleware already guards the request
+		if err := callHandler(h.handler, w, r); err != nil {
+			RecordError(r.Context(), err)
+			g.sendError(w, r, op, err)
+		}
+	default:
+		state := &requestState{
+			endpoint:        h.endpoint,
+			pathValues:      pathValues,
+			maxBody:         g.cfg.maxRequestBody(op),
+			separators:      &g.separators,
+			separatorSource: h.separatorSource,
+		}
+		if h.subrequestRouter != nil && op.Idempotent {
+			state.routeSubrequestsTo(h.subrequestRouter, r)
+		}
+		g.serveOperation(w, r, state, h.handler)
+	}
+}
+
+// WrapServer implements entry.Guarded. The outer layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
+func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
+	if pass, ok := server.(*entry.SecondPass); ok {
+		pass.Log = h.g.cfg.Logger
+	}
+	routes := newRoutes(slices.DeleteFunc(h.g.served.list(), func(op *Operation) bool { return !op.isMutation() }))
+	outer := h.g.warnOfIgnoredKeys(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if route, _ := routes.find(r.Method, escapedPath(r)); route == nil || h.g.isWrapping(r, route.op) {
+			server.ServeHTTP(w, r)
+		} else {
+			h.g.serveOuterLayer(w, entry.Mark(r, routerOf(server, r)), route.op, server, nextPass{})
+		}
+	}))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { outer.ServeHTTP(w, h.WithErrorForm(r)) })
+}
+
+// WithErrorForm implements entry.Guarded.
+func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
+	return h.g.withErrorForm(r, h.op)
+}
+
+// LacksFunction implements entry.Guarded.
+func (h *guardedHandler) LacksFunction() bool { return h.g.served.lacksFunction(h.op) }
+
+// Logger implements entry.Guarded.
+func (h *guardedHandler) Logger() *slog.Logger { return h.g.cfg.Logger }
+
+// SetSiblings implements entry.Guarded. A subrequest goes to the GET handler with the longest template that matches its
+// path. It has a prefix only if the request of h has one.
+func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
+	h.subrequestRouter = nil
+	if siblings == nil {
+		return
+	}
+	h.subrequestRouter = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var best *guardedHandler
+		path := escapedPath(r)
+		hasPrefix := slices.Contains(h.template, "{prefix}")
+		for _, sibling := range siblings {
+			s, ok := sibling.(*guardedHandler)
+			if !ok || s.op.Method != http.MethodGet {
+				continue
+			}
+			if slices.Contains(s.template, "{prefix}") != hasPrefix && !isConfig(s.op) {
+				continue
+			}
+			_, matches := pathmatch.Match(s.template, path)
+			isLongest := best == nil || len(s.template) > len(best.template)
+			if matches && isLongest {
+				best = s
+			}
+		}
+		if best == nil {
+			w.WriteHeader(http.StatusNotImplemented)
+			return
+		}
+		best.ServeHTTP(w, r)
+	})
+}

@@ -1,0 +1,77 @@
+package runtime
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net/http"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+)
+
+func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error) {
+	if r.Body == nil || r.Body == http.NoBody || r.ContentLength == 0 {
+		return nil, nil
+	}
+	if coding := httpmsg.ContentCoding(r.Header); coding != "" && !allowCoding {
+		return nil, Errorf(http.StatusUnsupportedMediaType, "",
+			"Request body has the content coding %.100q, and must be sent without one", coding)
+	}
+	if r.ContentLength > limit {
+		return nil, bodyTooLargeError(limit)
+	}
+	body, err := readAll(io.LimitReader(r.Body, limit+1), r.ContentLength)
+	if err != nil {
+		return nil, unreadableBodyError(r, err)
+	}
+	if int64(len(body)) > limit {
+		return nil, bodyTooLargeError(limit)
+	}
+	return body, nil
+}
+
+// unreadableBodyError returns the response to an error of a request's body. If a middleware has replaced the body,
+// its error keeps its status.
+func unreadableBodyError(r *http.Request, err error) error {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal
+	}
+	if maxBytes, ok := errors.AsType[*http.MaxBytesError](err); ok {
+		return bodyTooLargeError(maxBytes.Limit)
+	}
+	if status, _ := entry.RouterStatus(err); status != 0 { // such as the 413 of Echo's BodyLimit for a chunked body
+		return routeError(r, err)
+	}
+	return &Error{Status: http.StatusBadRequest, Message: "Request body could not be read to its end", Cause: err}
+}
+
+// readAll is like io.ReadAll, but copies little if the body has the announced length. The buffer grows
+// in steps, so that a client cannot occupy much memory by only announcing a large body.
+func readAll(r io.Reader, announced int64) ([]byte, error) {
+	const firstSize, growth = 32 << 10, 8
+	var body []byte
+	for int64(len(body)) <= announced {
+		if len(body) == cap(body) {
+			size := announced + 1 // the last Read needs space to report the end
+			for size > firstSize && size/growth > int64(len(body)) {
+				size /= growth
+			}
+			body = append(make([]byte, 0, size), body...)
+		}
+		n, err := r.Read(body[len(body):cap(body)])
+		body = body[:len(body)+n]
+		if err == io.EOF {
+			return body, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	// The length is unknown, or a middleware has replaced the body.
+	return io.ReadAll(io.MultiReader(bytes.NewReader(body), r))
+}
+
+func bodyTooLargeError(limit int64) *Error {
+	return Errorf(http.StatusRequestEntityTooLarge, "", "Request body is larger than %d bytes", limit)
+}
