@@ -76,10 +76,10 @@ func (k *keyedRequest) checkRerun(ctx context.Context, a *attempt) (_ *attempt, 
 	if httpmsg.IsClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
 		found = k.findLostAttempt(ctx)
 	} else {
-		sent, stored := k.verify(ctx, a)
-		a = sent
-		if stored != sent { // the handler has failed after its change, and this retry gets the success at once
-			a = k.replaceBySuccess("failed-attempt-applied", sent, stored)
+		forClient, forRetry := k.verify(ctx, a)
+		a = forClient
+		if forRetry != forClient { // the handler has failed after its change, and this retry gets the success at once
+			a = k.replaceBySuccess("failed-attempt-applied", forClient, forRetry)
 		}
 		if !k.state.takenOver {
 			found.Trace = verdict.RuledOut

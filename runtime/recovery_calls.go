@@ -69,7 +69,7 @@ func (a *attempt) forRecovery() recovery.Attempt {
 
 // verify checks an attempt in two-phase mode right after its end. It returns the response to send, and the attempt to store
 // for the retry.
-func (k *keyedRequest) verify(ctx context.Context, a *attempt) (sent, stored *attempt) {
+func (k *keyedRequest) verify(ctx context.Context, a *attempt) (forClient, forRetry *attempt) {
 	k.mayRunFor = a.mayRunFor
 	if a.reportsSuccess() {
 		return a, a

@@ -25,7 +25,8 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	defer cancel()
 	k.state.setKey(k.key.Claim.Key)
 	k.state.setTakenOver(k.history.WasLost)
-	if k.history.WasLost { // the lost attempt ran in two-phase mode
+	// Only a reservation of two-phase mode sets WasLost. The store itself replaces that of a lost transaction.
+	if k.history.WasLost {
 		if v := k.decideRerun(ctx, verdict.Evidence{}); v.Action != verdict.Run {
 			k.observe(EventUnknown)
 			return nil, verdictError(v, nil)

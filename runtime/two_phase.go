@@ -16,8 +16,12 @@ import (
 //	settle    settleFirstAttempt or settleRerun, when the application's middlewares have returned
 //	finalize  endReservation, which releases or expires the key if the response is not final
 //
+// Before these steps, keyed_request.go takes the pre-image and waits for duplicates. Between "run" and "settle", the
+// response passes the middlewares, and pending_attempt.go keeps the attempt until they have returned.
+//
 // If the process crashes in between, nobody renews the lease. Retries wait until it has expired, and then reach
-// runAfterLostAttempt. A panic of the handler is a 500, after which endReservation expires the key at once.
+// runAfterLostAttempt. A panic of the handler is a 500. Unless the recovery then finds the handler's change,
+// endReservation expires the key at once.
 
 // tryTwoPhase reserves the key and runs the handler. If a record holds the key, it only returns that record.
 func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
@@ -77,8 +81,9 @@ func (k *keyedRequest) runFirstAttempt(ctx context.Context) error {
 // found, or an error that leaves the outcome open.
 func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) error {
 	if found := k.resolveLostAttempt(ctx); found != nil {
-		sent := k.endReservation(ctx, found, found, false)
-		return k.sendResponse(sent)
+		const onlyAttempt = false // the lost attempt may have been applied
+		forClient := k.endReservation(ctx, found, found, onlyAttempt)
+		return k.sendResponse(forClient)
 	}
 	k.handlerStart = time.Now()
 	a := k.runHandler(ctx, k.handler)

@@ -32,7 +32,7 @@ func TestReconcileDoesNotAllowSecondCreation(t *testing.T) {
 }
 
 // The table is still there after the second run, so the handler's silence is no success.
-func TestSilentRerunOfUnobservedDropIsNoSuccess(t *testing.T) {
+func TestSilentRerunOfUnverifiedDropIsNoSuccess(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		server := newServer(t, nil, func(cfg *runtime.Config) {

@@ -30,7 +30,7 @@
 //
 // After a lost attempt, the guard uses three fields of Record to decide whether the retry may run:
 //
-//   - Audit has the guard's evidence about the attempt. Return the text unchanged, and replace it
+//   - Audit describes the state before the attempt. Return the text unchanged, and replace it
 //     when another attempt takes the key over. If a store changes the text, a request can be applied
 //     twice. If a store drops it, the retry of a drop, a rename or a creation gets "state unknown".
 //     A store with room for only 64 bytes must cut a longer text instead of refusing it.
@@ -218,8 +218,8 @@ type Claim struct {
 	// Audit is a text that the store must keep with the record, and return unchanged in Record.Audit.
 	// It is valid UTF-8 without NUL, and must not contain secrets.
 	//
-	// In two-phase mode, it has the guard's evidence about the attempt: the time of its start, and
-	// digests of the object before it. From this evidence, a retry decides whether it may run after
+	// In two-phase mode, it has the time of the attempt's start, and the pre-image:
+	// digests of the object before the attempt. From these, a retry decides whether it may run after
 	// a lost attempt. If a store changes the text, a request can be applied twice. The guard
 	// writes about 100 bytes. If the end after 64 bytes is lost, more retries get "state unknown".
 	Audit string
@@ -232,7 +232,7 @@ type Claim struct {
 	// Audit and its times, and then takes the key over with a claim without NoTakeover.
 	//
 	// Reserve may ignore NoTakeover, but must then report the takeover in Reservation.TakenOver. The
-	// takeover overwrites the evidence in Audit. So the retry of a drop, a rename or a creation can get
+	// takeover overwrites the pre-image in Audit. So the retry of a drop, a rename or a creation can get
 	// "state unknown", although the lost attempt has changed nothing.
 	//
 	// Transact cannot report a takeover. So an Exclusive store must honour NoTakeover in Transact if it

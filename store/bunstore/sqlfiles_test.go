@@ -32,6 +32,8 @@ type sqlVariant struct {
 }
 
 const postgresNotes = "\n-- A division such as 1 / length(owner) fails on purpose if the reservation is gone, which undoes the statement." +
+	"\n-- CASE WHEN TRUE has no effect. MySQL gets a check of its session in that place." +
+	"\n-- A record is kept from the time in its key if that is up to a day (86400000 ms) ahead, because the database's clock may be behind." +
 	"\n-- A call of generate_series only makes the planner use the index, also while the table is almost empty." +
 	"\n-- The section \"begin\" turns synchronous_commit off for its INSERT, because the later commit makes that row durable."
 

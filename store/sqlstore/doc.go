@@ -4,7 +4,7 @@
 //
 // [Open] returns a store with its own connection pool. A backend that keeps its catalog in the same
 // database opens it with [OpenDB], which sets the options that the store needs, and passes it to
-// [New]. [Migrate] creates the table.
+// [New]. [Migrate] creates the table. The folder store/bunstore/sql shows the SQL that each database gets.
 //
 // # Databases
 //

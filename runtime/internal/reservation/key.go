@@ -56,7 +56,8 @@ func (keys *Keys) Load(ctx context.Context, key string) (*store.Record, error) {
 // Key is the idempotency key of one request. Its calls of the store continue if their context ends, because the
 // client will retry and expect the outcome.
 type Key struct {
-	// Claim describes the next reservation. Reserve sets its token.
+	// Claim describes the next reservation. Reserve sets its token. In transactional mode, the guard
+	// sets the token and passes the claim to the store's Transact.
 	Claim store.Claim
 
 	keys *Keys

@@ -1,6 +1,8 @@
 -- The SQL that package bunstore sends to PostgreSQL through pgdriver, the default driver.
 -- With lib/pq, the statements on records are the same.
 -- A division such as 1 / length(owner) fails on purpose if the reservation is gone, which undoes the statement.
+-- CASE WHEN TRUE has no effect. MySQL gets a check of its session in that place.
+-- A record is kept from the time in its key if that is up to a day (86400000 ms) ahead, because the database's clock may be behind.
 -- A call of generate_series only makes the planner use the index, also while the table is almost empty.
 -- The section "begin" turns synchronous_commit off for its INSERT, because the later commit makes that row durable.
 --
