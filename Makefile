@@ -1,21 +1,17 @@
-# Every target is one command; `make help` lists them.
+# `make help` lists the everyday targets. The suites that only CI needs are parts of .ci/run, and have no target.
 
 SHELL := /bin/bash
 # Apart from the race detector and the release archives, no target and no test has build settings of its own. So each
 # package is compiled once, and your own go commands find it in the build cache too.
 
-# tool builds the package $2 of the module in folder $1, which is not in the workspace, and returns the program's path.
-# "go tool" would ignore the build settings in GOFLAGS, and compile all packages again.
-tool = "$$(GOWORK=off go build -C "$(CURDIR)/$1" -ldflags=-s -o "$(CURDIR)/bin/tools/" $2 && echo "$(CURDIR)/bin/tools/$(notdir $2)")"
-LINT = $(call tool,tools,github.com/golangci/golangci-lint/v2/cmd/golangci-lint)
+LINT = "$$("$(CURDIR)/scripts/tool" tools github.com/golangci/golangci-lint/v2/cmd/golangci-lint)"
 # If .golangci.yml enabled the formatters, "golangci-lint run" would format each file a second time.
 FORMAT = $(LINT) fmt --enable gofumpt,goimports
 # Property tests get the same inputs in each run. For new ones, add RAPID_SEED=0 GOFLAGS=-count=1.
 export RAPID_SEED ?= 1
 # Tests have small heaps, so by default they spend a quarter of their time collecting garbage.
 # The targets that measure memory or speed are not in this list.
-test test-guard test-stores test-stores-race test-race test-long test-server test-server-race: export GOGC ?= 400
-corpus drivers conform compat compat-generated test-install interop production test-minio differential: export GOGC ?= 400
+corpus conform compat compat-generated interop production differential: export GOGC ?= 400
 FUZZTIME ?= 10s
 FUZZ    ?= .
 INTEROP ?= .
@@ -23,18 +19,18 @@ INTEROP ?= .
 TESTFLAGS ?=
 MODULE := github.com/onceberg/onceberg
 
-# The groups of make help. A target without a group is listed under Other.
-HELP := Everyday: demo install build test lint generate; \
-	Code: fmt vet check report tidy deps vuln; \
-	Tests of the library: test-full test-guard test-stores test-stores-race test-race test-long corpus drivers gorm routers fuzz compat compat-generated test-install test-platforms; \
-	Catalog server: demo-server test-server test-server-race conform attacks chaos oceanbase alerts test-minio test-clouds; \
-	Tests with engines and Java: interop production differential conform-java; \
-	Measurements: bench bench-handlers weight; \
-	Main and releases: pin dist
+# make help lists these targets, which a contributor needs. make help-all lists the others too.
+EVERYDAY := demo test lint fmt generate build install test-guard test-stores test-server conform compat
 
 .PHONY: help
 help:
-	@awk -v groups='$(HELP)' -f scripts/help.awk $(MAKEFILE_LIST)
+	@awk -v everyday='$(EVERYDAY)' -f scripts/help.awk $(MAKEFILE_LIST)
+	@echo
+	@echo "make help-all lists the other targets, and .ci/run --list the parts of CI."
+
+.PHONY: help-all
+help-all:
+	@awk -v everyday='$(EVERYDAY)' -v all=1 -f scripts/help.awk $(MAKEFILE_LIST)
 
 .PHONY: demo
 demo: ## generate handlers, start a small server, lose a response, and replay it
@@ -47,97 +43,33 @@ demo-server: ## the demo with the catalog server and iceberg-go; the first run c
 	@scripts/download -deps ./cmd/server ./cmd/server/demo
 	@go run ./cmd/server/demo
 
-# The race detector does not instrument these packages. SQLite is transpiled C and nine times slower
-# with it, and the generator starts no goroutines. Don't add packages that use sync.Map or generic
-# atomics: the linker may use their copies of generic functions in the whole program, and the detector
-# then reports false races.
-NORACE := $(foreach p,modernc.org/libc/... modernc.org/sqlite/lib go.yaml.in/... $(MODULE)/generator/document,-gcflags='$p=-race=false -dwarf=false')
-# The race detector needs cgo. The tests get the environment's own setting back, so that the go commands that they start
-# share the build cache. By default, each test binary would sleep for a second at its end.
-RACE    = CGO_ENABLED=1 $(TEST) -race $(NORACE) -exec 'env CGO_ENABLED=$(shell go env CGO_ENABLED) GORACE=atexit_sleep_ms=0'
-# TEST is go test with a line for each package as soon as it ends, and with a summary. make vet vets the code.
-TEST    = $(call tool,tools,gotest.tools/gotestsum) --format pkgname --format-hide-empty-pkg --format-icons text --hide-summary skipped \
-	--post-run-command $(CURDIR)/scripts/test-summary -- -vet=off -timeout 1h $(TESTFLAGS)
-# Many tests wait for databases and timeouts. So the slowest packages start first, and one more package runs than there are cores.
-SLOW   := ./tests/golden ./tests ./store/bunstore ./conformance
-JOBS   ?= $(shell echo $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 1)))
-
-# These groups divide the library's packages among the targets of test-full. test-race has all other packages.
-GUARD  := ./tests/matrix ./tests/middleware ./tests/handlers ./tests/mount ./runtime/... ./commitcheck
-STORES := ./store/... ./tests/guardmodel ./internal/database/... ./internal/testkit/testdb
-# These packages have no concurrency. The parallel tests of package generator run their code with the race detector.
-SERIAL := ./tests/golden $(addprefix ./generator/,document emit plan repair report)
-STARTER := ./examples/catalog ./examples/app
-# Other targets run the excluded packages below tests. Package bench has only benchmarks.
-SERVER  = $$(go list ./cmd/server/... | grep -vE 'tests/(faulty|deployments|chaos|attacks|bench)')
-
-test test-guard test-stores test-stores-race test-race test-long test-server test-server-race: export TMPDIR ?= $(shell scripts/tmpdir)
-
 .PHONY: test
-test: ## the quick check: generator, guard, fault matrix, README, and stores on SQLite and PostgreSQL
+test: ## test the generator, the guard, the README, and the stores on SQLite and PostgreSQL
 	@echo "These tests need PostgreSQL, curl and jq, and install them if they are missing."
 	@echo "On two cores they take about 4 minutes at first, and then about 2. Each package prints a line when it ends."
-	@echo "They skip the slower tests, which make test-full runs, and conformance cases that do not apply to a server."
+	@echo "They skip the slower tests, which .ci/run --all runs, and conformance cases that do not apply to a server."
 	@scripts/deps quick
 	@scripts/download -deps -test ./...
 	@GOWORK=off scripts/download -C tools -deps gotest.tools/gotestsum
-	@$(TEST) -short -p $(JOBS) $(SLOW) ./...
-
-.PHONY: test-full
-test-full: test-guard test-stores test-stores-race test-race test-long ## all tests of the library: the next five targets
+	@scripts/test-group library -short $(TESTFLAGS)
 
 .PHONY: test-guard
-test-guard: deps ## the guard and a part of the fault matrix, with the race detector
-	@$(RACE) -p $(JOBS) $(GUARD)
+test-guard: deps ## test the guard and a part of the fault matrix, with the race detector
+	@scripts/test-group -race guard $(TESTFLAGS)
 
 .PHONY: test-stores
-test-stores: deps ## the stores on MySQL, PostgreSQL, PgBouncer and SQLite
-	@$(TEST) -p $(JOBS) $(STORES)
-
-.PHONY: test-stores-race
-test-stores-race: deps ## the same with the race detector
-	@$(RACE) -p $(JOBS) $(STORES)
-
-.PHONY: test-race
-test-race: deps ## the rest of the library with the race detector
-	@$(RACE) -p $(JOBS) $$(go list $(SLOW) ./... | grep -vxF "$$(go list $(GUARD) $(STORES) $(SERIAL) $(STARTER))")
-	@# All catalog cases would take minutes with the race detector. make test-long runs them.
-	@$(RACE) -short $(STARTER)
-
-.PHONY: test-long
-test-long: deps ## the long random runs of the generator and the fault matrix, and all cases on the starter
-	@$(TEST) -p $(JOBS) $(SERIAL) ./tests/matrix $(STARTER)
+test-stores: deps ## test the stores on MySQL, PostgreSQL, PgBouncer and SQLite
+	@scripts/test-group stores $(TESTFLAGS)
 
 .PHONY: test-server
 test-server: deps ## test the catalog server
-	@$(TEST) -p $(JOBS) $(SERVER)
-
-.PHONY: test-server-race
-test-server-race: deps ## the same with the race detector
-	@# Package manifests has no concurrency, and its tests compress 200 MiB. The demo's server would have no race detector.
-	@$(RACE) $$(grep -vE 'metadata/manifests|server/demo' <<<"$(SERVER)")
+	@scripts/test-group server $(TESTFLAGS)
 
 .PHONY: corpus
 corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_DIR
 	@test -d "$$ONCEBERG_SPEC_DIR" || { echo "Set ONCEBERG_SPEC_DIR to the folder with the public specs; see spec/README.md" >&2; exit 1; }
 	ONCEBERG_SPEC_DIR=$$(cd "$$ONCEBERG_SPEC_DIR" && pwd) go test -vet=off -tags corpus -count=1 -timeout 1h -run '^TestCorpus' \
 		./spec ./conformance ./generator/report ./tests/golden ./cmd/gen
-
-.PHONY: drivers
-drivers: deps ## the store's tests on each PostgreSQL driver and behind PgBouncer
-	go test -vet=off -count=1 -timeout 1h ./store/bunstore -run TestDrivers -drivers
-
-.PHONY: gorm
-gorm: deps ## test GORM in the request's transaction, and crashes of servers with GORM and pgx
-	cd tests/gorm && GOWORK=off go test -vet=off -timeout 1h ./...
-
-.PHONY: routers
-routers: ## test the recipes for Gin, Fiber, chi and net/http
-	cd tests/routers && GOWORK=off go test -vet=off ./...
-
-.PHONY: attacks
-attacks: ## tests with requests that try to exhaust the server
-	go test -vet=off -count=1 -timeout 1h ./cmd/server/tests/attacks
 
 .PHONY: deps
 deps: ## install the programs that the tests need
@@ -196,7 +128,7 @@ pin: ## on main: let cmd/server require the library of the last commit
 RELEASES ?= all
 
 .PHONY: compat
-compat: deps $(if $(filter earlier,$(RELEASES)),,compat-generated) ## test that programs, settings and databases of RELEASES (all, latest or earlier) still work
+compat: deps $(if $(filter earlier,$(RELEASES)),,compat-generated) ## test that programs and databases of RELEASES (all, latest or earlier) still work
 	@[ $(RELEASES) = latest ] || scripts/deps minio
 	go test -vet=off -tags compat -count=1 -timeout 1h ./cmd/server/tests/compat -releases $(RELEASES)
 
@@ -204,22 +136,6 @@ compat: deps $(if $(filter earlier,$(RELEASES)),,compat-generated) ## test that 
 compat-generated: ## compare the Go API that the latest release and this checkout generate, or the commits OLD and NEW
 	ONCEBERG_SPEC_DIR='$(abspath $(ONCEBERG_SPEC_DIR))' go test -vet=off -tags compat -count=1 -timeout 1h \
 		./cmd/server/tests/compat/generatedapi $(TESTFLAGS) $(if $(OLD),-old $(OLD)) $(if $(NEW),-new $(NEW))
-
-.PHONY: test-install
-test-install: deps ## install the last commit with go install and from an archive, and use the programs
-	@scripts/library-version check-main
-	go test -vet=off -tags install -count=1 -timeout 1h ./tests/install
-
-.PHONY: test-platforms
-test-platforms: ## vet the library for Windows and macOS, and test a project with CRLF and with the newest modules
-	@scripts/deps quick
-	scripts/vet-for windows darwin
-	go test -vet=off -tags install,platforms -v -count=1 -timeout 1h ./tests/install -run 'TestCheckoutWithCRLF|TestNewestDependencies'
-
-.PHONY: alerts
-alerts: ## test the alert rules with Prometheus
-	@scripts/deps alerts
-	promtool test rules deploy/prometheus-rules-test.yaml
 
 .PHONY: weight
 weight: build ## count modules, program sizes and lines; WEIGHT=build also measures builds
@@ -230,7 +146,7 @@ vet: ## type-check and vet the code, and check the GitHub workflows
 	go vet ./... ./cmd/server/...
 	cd tests/routers && GOWORK=off go vet ./...
 	cd tests/gorm && GOWORK=off go vet ./...
-	@$(call tool,tools/release,github.com/rhysd/actionlint/cmd/actionlint) .github/workflows/*.yml
+	@"$$(scripts/tool tools/release github.com/rhysd/actionlint/cmd/actionlint)" .github/workflows/*.yml
 
 .PHONY: fmt
 fmt: ## format the code
@@ -278,22 +194,6 @@ production: ## four engines with latency, expiring tokens and restarts; PROGRAMS
 	@scripts/deps minio
 	go test -vet=off -tags interop -v -count=1 -timeout 1h ./cmd/gen/interop -run TestProduction $(TESTFLAGS) -programs '$(abspath $(PROGRAMS))'
 
-.PHONY: test-minio
-test-minio: export TMPDIR ?= $(shell scripts/tmpdir)
-test-minio: ## test the catalog server and the starter on MinIO: faults, conformance, and clients with vended credentials
-	@scripts/deps interop
-	@scripts/deps minio
-	go test -vet=off -tags interop -count=1 -timeout 1h -parallel 4 -run 'TestMinIO|TestS3' ./cmd/server/tests/storage ./cmd/server/tests/interop ./cmd/gen/interop
-
-.PHONY: test-clouds
-test-clouds: export TMPDIR ?= $(shell scripts/tmpdir)
-test-clouds: export GOGC ?= 400
-test-clouds: ## test the catalog server on Azurite, fake-gcs-server, SeaweedFS and MinIO; compiles for minutes
-	@scripts/deps interop
-	@scripts/deps minio
-	@scripts/object-stores
-	go test -vet=off -tags gcs,azure -count=1 -timeout 1h -parallel 4 ./cmd/server/catalog/metadata/files ./cmd/server/tests/clouds $(TESTFLAGS)
-
 SEQUENCES ?= 500
 TABLES    ?= 30
 SEED      ?= 1
@@ -320,7 +220,7 @@ CONFORM_PACKAGES ?= ./cmd/server/tests/faulty ./cmd/server/tests/deployments
 
 .PHONY: conform
 conform: export TMPDIR ?= $(shell scripts/tmpdir)
-conform: deps ## the conformance suite against cmd/server in all deployments, and against servers with faults
+conform: deps ## run both conformance suites against the catalog server, and against servers with faults
 	@scripts/deps gateway
 	go test -vet=off -v -count=1 -timeout 1h $(CONFORM_PACKAGES) $(TESTFLAGS)
 
@@ -331,14 +231,6 @@ conform-java: ## the conformance suite against Apache's RESTCatalogServer; needs
 .PHONY: fuzz
 fuzz: ## run the fuzz targets that match FUZZ for FUZZTIME (10s) each
 	@scripts/fuzz $(FUZZTIME) '$(FUZZ)'
-
-VULN := go run golang.org/x/vuln/cmd/govulncheck@v1.11.0
-
-.PHONY: vuln
-vuln: ## look for known vulnerabilities
-	@if curl --silent --fail --max-time 10 --output /dev/null https://vuln.go.dev/index/db.json; \
-	then $(VULN) ./... && cd cmd/server && $(VULN) ./...; \
-	else echo "Vulnerabilities were not checked: vuln.go.dev does not respond"; fi
 
 .PHONY: tidy
 tidy: export GOWORK = off

@@ -1,21 +1,19 @@
-# Prints the targets of a Makefile with their ## comments. The variable groups is "Title: target target; Title: ...".
+# Prints the targets of a Makefile with their ## comments. It prints those in the variable everyday, in that order.
+# If the variable all is set, the other targets follow.
 function show(target) {
-  printf "  make %-16s %s\n", target, comments[target]
+  printf "make %-17s %s\n", target, comments[target]
   delete comments[target]
 }
 
 BEGIN { FS = ":.*## " }
-/^[a-z-]+:.*## / { comments[$1] = $2 }
+/^[a-z-]+:.*## / {
+  targets[++count] = $1
+  comments[$1] = $2
+}
 END {
-  count = split(groups, group, "; *")
-  for (i = 1; i <= count; i++) {
-    split(group[i], parts, ":")
-    printf "%s%s\n", (i > 1 ? "\n" : ""), parts[1]
-    size = split(parts[2], targets, " ")
-    for (j = 1; j <= size; j++) show(targets[j])
-  }
-  for (target in comments) {
-    if (!others++) print "\nOther"
-    show(target)
-  }
+  size = split(everyday, first, " ")
+  for (i = 1; i <= size; i++) show(first[i])
+  if (!all) exit
+  print ""
+  for (i = 1; i <= count; i++) if (targets[i] in comments) show(targets[i])
 }

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 }
 
 // inputs returns how many of n random inputs a test tries. With -short it is a fifth, because the tests compile the
-// code for each input. make test-full tries all of them.
+// code for each input. ".ci/run library" tries all of them.
 func inputs(n int) int {
 	if testing.Short() {
 		return (n + 4) / 5

@@ -52,7 +52,7 @@ func TestS3PageHasTheVersionsOfTheServer(t *testing.T) {
 
 // TestS3Starter follows bucketPage on MinIO, with PyIceberg and both suites. Then it causes the failures that the page lists.
 func TestS3Starter(t *testing.T) {
-	interop.SkipIfShort(t) // make test-minio runs it
+	interop.SkipIfShort(t) // ".ci/run storage" runs it
 	p := buildBucketProject(t)
 	r := p.reader
 	p.tryBucket(t)

@@ -173,6 +173,6 @@ func startForTest(tb testing.TB, k *kind) *Server {
 func (k *kind) skipIfShort(tb testing.TB) {
 	tb.Helper()
 	if testing.Short() && k != postgres {
-		tb.Skipf("make test-full runs the tests with %s", k.name)
+		tb.Skipf("the tests with %s run only without -short", k.name)
 	}
 }

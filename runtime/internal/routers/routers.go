@@ -1,5 +1,5 @@
 // Package routers has the code that depends on details of other people's routers. It imports none of
-// them. `make routers` tests it with these versions:
+// them. ".ci/run library" tests it with these versions:
 //
 //   - chi v5.5.0: the name of its context key
 //   - Echo v4 and v5, in the versions of go.mod: the field with the values of a context

@@ -1,7 +1,7 @@
 //go:build gcs && azure
 
 // Package clouds tests the catalog server on each kind of object store: Azurite for Azure Storage, fake-gcs-server for Google
-// Cloud Storage, and MinIO and SeaweedFS for S3. "make test-clouds" installs them and runs the tests.
+// Cloud Storage, and MinIO and SeaweedFS for S3. ".ci/run clouds" installs them and runs the tests.
 package clouds
 
 import (

@@ -1,7 +1,7 @@
 //go:build interop
 
 // Package storage tests the catalog server on MinIO: faults of the object store, the metadata cache, and vended credentials.
-// The tests have the build tag interop; "make test-minio" installs MinIO and runs them.
+// The tests have the build tag interop; ".ci/run storage" installs MinIO and runs them.
 package storage
 
 import (
