@@ -1,13 +1,13 @@
-// Package generated is the code that the generator writes for Iceberg's REST catalog spec. The
-// spec is in spec/, and the configuration in onceberg.yaml.
+// Package generated lets you use Iceberg's REST API without running the generator. It has the list Operations,
+// for package client, and ready types and Echo handlers for tests and first experiments. To serve requests,
+// set the functions of API and pass it to Register, together with a guard of package runtime.
 //
-// To build a server, set the functions of API and pass it to Register, together with a guard of
-// package runtime.
+// For a new server, run "gen init --generate" instead. It writes the recommended models of version 2 into your
+// module; the folder examples/catalog/internal/catalog shows that output. This package keeps the models of
+// version 1, so that the programs that import it still compile. These models drop the members that the spec
+// does not declare.
 //
-// This package keeps the models of version 1, so that the programs that import it still compile.
-// These models drop the members that the spec does not declare. For a new server, run
-// "gen init --generate", which writes the recommended models of version 2 into your module.
-// The folder examples/catalog/internal/catalog shows that output.
+// The generator writes this package from the spec in spec/, with the configuration in onceberg.yaml.
 package generated
 
 //go:generate go run ../cmd/gen generate --config ../onceberg.yaml

@@ -27,7 +27,7 @@ func parseSources(t *testing.T, patterns ...string) (*token.FileSet, []*ast.File
 	set := token.NewFileSet()
 	var files []*ast.File
 	for _, name := range slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
-		file, err := parser.ParseFile(set, name, nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(set, name, nil, parser.SkipObjectResolution|parser.ParseComments)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -13,7 +13,28 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// Config configures a Guard. A zero field has the default value.
+// Config configures a Guard. A zero field has the default value, and the zero Config is safe.
+//
+// Most servers need only these fields:
+//
+//   - Mode says whether a change and its response are stored in one transaction.
+//   - Authorize checks rights, also before a replay.
+//   - Logger and Observer get the log and the metrics.
+//
+// Servers with special needs have these:
+//
+//   - The roll-out to several nodes: HideLifetime.
+//   - Other times: Lifetime, Grace, Lease, WaitTimeout and ExecutionTimeout. Tests also set Now.
+//   - Other limits: MaxWaiters, MaxStoredBody, MaxRequestBody and MaxRequestBodyOf.
+//   - Other rules for keys: TenantHeaders, AnyUUIDVersion and StaleKey.
+//   - Other responses if a request cannot run: InProgressStatus and OnStoreError.
+//   - Changes outside of the guard's database: ConsistentReads, Durable, Volatile, Reconcile and RefuseRerun.
+//   - A short summary in place of a large stored response: Replay.
+//
+// These fields adapt generated code to your spec:
+//
+//   - ReadOnly and RequireKey list generated operations that need another treatment than the spec states.
+//   - ErrorBody gives errors the form of a spec other than Iceberg's.
 type Config struct {
 	// Lifetime is how long clients may retry with a key. Generated servers advertise it in
 	// GET /v1/config. The default is 30 minutes, the minimum 1 second.
@@ -121,7 +142,10 @@ type Config struct {
 	// Observer receives events and measurements. It is optional.
 	Observer Observer
 	// Logger receives errors with their causes. It also gets a line with the key and the name of the rule
-	// for each response that the guard replaces or refuses. The default is slog.Default.
+	// for each response that the guard replaces or refuses; docs/troubleshooting.md has the next step for each rule.
+	// The field "cause" has the error or the status that the guard has replaced. A line without the field "rule" reports
+	// an error of a handler or a middleware. If Authorize refuses a request with 403, its error appears only at level
+	// debug, because the text may quote a token. The default is slog.Default.
 	Logger *slog.Logger
 	// Now returns the time that is compared with the time in keys. The default is time.Now.
 	// Leases and retention depend only on the clock of the store.

@@ -1,62 +1,89 @@
-// Package runtime applies each mutation of an Iceberg REST catalog once, even if the client
-// sends it several times because it lost the response. Generated handlers use it; a server
-// creates a Guard, and passes it to Protect or to the generated code.
+// Package runtime applies each mutation of an Iceberg REST catalog once, even if a client has lost the response
+// and sends the request again with the same Idempotency-Key. A [Guard] reserves the key, runs your function,
+// stores the response, and replays it for each retry.
+//
+// This is a whole server with one operation. Package catalog has the handlers that "gen init" generates from the spec:
+//
+//	func serveCatalog(ctx context.Context, db *bun.DB, listener net.Listener) error {
+//		guard, closeGuard, err := sqlguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional})
+//		if err != nil {
+//			return err
+//		}
+//		defer closeGuard()
+//
+//		dropNamespace := func(ctx context.Context, in catalog.DropNamespaceInput) error {
+//			tx := sqlstore.DB(ctx, db) // this transaction also stores the response
+//			result, err := tx.ExecContext(ctx, "DELETE FROM namespaces WHERE name = ?", in.Namespace)
+//			if err != nil {
+//				return err
+//			}
+//			count, err := result.RowsAffected()
+//			if err == nil && count == 0 {
+//				return runtime.Errorf(http.StatusNotFound, "", "Namespace does not exist: %s", in.Namespace)
+//			}
+//			return err
+//		}
+//
+//		e := echo.New()
+//		catalog.Register(e, catalog.API{DropNamespace: dropNamespace}, guard)
+//		return http.Serve(listener, e)
+//	}
+//
+// The first DELETE /v1/namespaces/sales gets 204. Its retry gets the same 204 with the header
+// Idempotency-Replayed: true, and not a 404.
+//
+// # Names for every server
+//
+// The server of "gen init" uses only these names:
+//
+//   - [Guard], [Config] and [ModeTransactional] set the guard up.
+//   - [Error] and [Errorf] choose the response to a failure, and [WriteError] sends one from a middleware.
+//   - [WithPrincipal] tells the guard who has sent a request, so that a key belongs to that user.
+//   - [SetHeader] sets a header of the response, and [NotModified] handles an ETag.
+//
+// # Names for servers with special needs
+//
+//   - Handlers that are not generated: [Protect], [Middleware] and [IcebergOperations]. For Echo, use
+//     package echov4 or echov5.
+//   - A store of your own: [NewGuard].
+//   - A check of rights: [Request] in Config.Authorize, and [Principal].
+//   - More of the request: [Key], [PathValue], [RawPathValue], [RawBody] and [RequestHeader]. Tests use [WithRawBody].
+//   - More of the response: [SetStatus] and [AddHeader].
+//   - A short summary in place of a large stored response: [Summarize] and [MetadataForSummary].
+//   - Changes outside of the guard's database: [ModeTwoPhase], [TakenOver], and [ReconcileResult] in Config.Reconcile.
+//   - Logs and metrics: [WithLogger], [IsGuardRequest], and [Observer] with [Event] and [StoreCall].
+//   - Other defaults: [Mode], [InProgressStatus], [StaleKey], [OnStoreError] and [DefaultMaxRequestBody].
+//   - The guard's own errors: [TypeKeyReused], [TypeInProgress] and [TypeStateUnknown]. [IsFinal] says which
+//     responses are stored.
+//
+// # Names for generated code
+//
+// Generated code and the adapters for routers use these names. You need them only to replace such code:
+//
+//   - The description of an operation: [Operation], [Rule], [Secret] and [RequestField].
+//   - Its handler: [Handler], [ReadBody], [ResponseStatus], [WriteResponse], [DeferBodyParts] and the deprecated [DeferBody].
+//   - Its errors: [RecordError], [NotImplemented] and [RouteNotFound].
+//   - The lifetime of keys in GET /v1/config: [FormatDuration].
 //
 // # A request with a key
 //
-// A client that has lost a response can send the same request again with the same Idempotency-Key.
-// Not every engine does; see docs/server/clients.md. For each request the guard does the following:
+//  1. The guard calls Config.Authorize, also before a replay.
+//  2. If the key was used with another operation, path, query, principal or body, the response is 422.
+//  3. If a request with the key is still running, the guard waits for at most Config.WaitTimeout. The response is
+//     then 503 for commits and Java clients, and otherwise 409. Both have the header Retry-After.
+//  4. If the key has a stored response, the guard replays it.
+//  5. Otherwise it reserves the key, runs the handler, stores the response, and then sends it.
 //
-//  1. It calls Config.Authorize, also before a replay: a principal that has lost its rights
-//     gets a 403, not the stored response. Guard.Refuse describes the exception for commits.
-//  2. It hashes the operation, the path, the query, the principal and the body. If the key was
-//     used before with another request, the response is 422 IdempotencyKeyReusedException.
-//  3. It waits if another request with the key is running, for at most Config.WaitTimeout.
-//     Then the response is 503 for commits and Java clients, otherwise 409, with Retry-After.
-//  4. If the key has an outcome, it replays it: status, body, Content-Type, ETag and Location,
-//     with the header Idempotency-Replayed: true.
-//  5. Otherwise it reserves the key, runs the handler, records the outcome, and then sends the
-//     response. The handler continues if the client disconnects.
+// In ModeTransactional, one database transaction has the handler's changes and the response. A crash leaves
+// neither, and the retry takes the reservation over. In ModeTwoPhase, a 500 or a crash may come after the change.
+// The guard then reads the catalog, and the retry runs only if that is safe. Without proof, the client gets
+// 500 CommitStateUnknownException, after which Iceberg's clients keep their files.
 //
-// # Outcomes
+// If the guard replaces or refuses a response, it logs the key and the reason; see Config.Logger.
 //
-// Success responses and most 4xx responses are final: they are recorded and replayed. IsFinal
-// lists the exceptions. After a response that is not final, such as 401 or 429, and after an
-// error that rules out a change (503 with Retry-After, or Error.NotApplied), the next request
-// runs the handler again.
+// # The source
 //
-// Every other failure is an unknown outcome: a 500, a panic, a timeout or a crash. The
-// mutation may have been applied. In two-phase mode the guard reads the catalog to find out,
-// and the retry runs only if that is safe. If it then fails, the failure may be an effect of the
-// first attempt, such as "table already exists", and Iceberg's clients would delete files after it.
-// Without proof, the response is therefore 500 CommitStateUnknownException. Config.Reconcile and
-// Config.RefuseRerun can decide more cases.
-//
-// # Modes
-//
-// In ModeTransactional the handler's changes and the record are a single database transaction. A
-// crash leaves neither, so there are no unknown outcomes, except when the database does not
-// confirm the commit. The handler runs again only after a rollback, for example after a deadlock.
-// Mutations without a key get the same transaction.
-//
-// ModeTwoPhase works with any backend. The guard reserves the key, runs the handler, and then
-// stores the outcome. After a crash the key stays reserved until its lease ends.
-//
-// # Logs
-//
-// Whenever the guard replaces or refuses a response, it logs a line with the fields "key" and "rule",
-// and reports one event to Config.Observer. docs/troubleshooting.md has the next step for each rule.
-// The field "cause" has the error or the status that the guard has replaced. A rule writes no line if it
-// only runs the handler, or sends the handler's response or a replay. A line without "rule" reports an
-// error of a handler or a middleware. If Config.Authorize refuses a request with 403, its error appears
-// only at level debug, because the text may quote a token.
-//
-// # Terms
-//
-// docs/architecture.md follows a request through the code. The comments in the source use these terms:
-//
-//   - The outer layer runs before the application's middlewares, and the inner layer around the handler.
-//     "Before the guard" and "behind the guard" refer to the inner layer.
-//   - An attempt is one run of the handler. It is lost if its reservation has expired without an outcome.
-//   - A subrequest is a GET that the guard sends to its own server. The manual and the log call it a read.
+// Begin with keyed_request.go, and continue with two_phase.go or transactional.go. Package internal/reservation
+// has the life of a key, and internal/recovery finds out what a lost attempt has done. The folder
+// store/bunstore/sql shows the SQL, and docs/architecture.md follows a request through the code.
 package runtime

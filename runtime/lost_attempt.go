@@ -9,7 +9,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// ReconcileResult tells whether a lost attempt was applied.
+// ReconcileResult tells whether a lost attempt was applied. An attempt is one run of the handler. It is lost if
+// its reservation has expired without a stored response, for example after a crash.
 type ReconcileResult int
 
 // The results of Config.Reconcile.

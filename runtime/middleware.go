@@ -29,17 +29,9 @@ import (
 // is a router of net/http, chi, gorilla/mux, Gin or Echo, they go to next. Any other handler may serve a single route,
 // so the reads then pass the whole server. A nil guard passes all requests on.
 //
-// A read also passes the middlewares before the guard in these cases, always after the caller's own request:
-//
-//   - The guard is on an Echo group, a middleware has replaced echo.Context, or a direct read finds no route or fails.
-//   - The handler has failed, and not with an ordinary conflict. The read must not see changes that a transaction
-//     may still roll back, so it enters the server like a new request.
-//   - These middlewares must check a right. The guard is about to replay a createTable with new credentials or to
-//     another token, or a commit has waited so long that its token may have expired.
-//
-// Such a read may need a connection or a lock that the caller's request holds. If a read before the handler spends
-// two seconds in these middlewares, or three seconds in all, the request returns through them with a 503 that
-// the client never gets. The guard logs one warning, sends the read, and lets the request enter the server again.
+// Some reads also pass the middlewares before the guard, for example after a failure of the handler; IsGuardRequest
+// recognises them. If a read is blocked there for two seconds, the guard logs one warning, and the caller's request
+// passes these middlewares a second time.
 //
 // Like http.ServeMux.Handle, Middleware panics if it is set up wrongly; see Guard.CheckOperations.
 func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.Handler {

@@ -7,6 +7,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
+// The inner layer of the guard runs around the handler; "before the guard" and "behind the guard" refer to that layer.
 // The outer layer runs before the middlewares, so it sees the response that leaves the server. It has two jobs. It finishes
 // the exchange when the middlewares have returned; see pendingResponse. And it corrects the refusals of commits that do not
 // reach the inner layer, such as the 401 of an authentication.

@@ -33,20 +33,11 @@ import (
 // without it, the guard logs an error with the route. Until the node restarts, Protect then does the work for that
 // operation itself, unless Config.Authorize is set.
 //
-// Before the authentication, anybody can reach the guard. So it spends little on a client until the server has
-// accepted that client's credentials, and it remembers accepted credentials for five minutes:
-//
-//   - It reads at most 16 KiB of the request, and unpacks nothing. For a larger or compressed request, it first sends
-//     listNamespaces with the client's headers. If that read does not succeed, it passes the request on with a body
-//     whose Read fails. If the server tries to read that body, the guard sends the request again with the real body.
-//     Some servers read the body before they authenticate. So if the read has asked for a login, the guard accepts
-//     at most 1 MiB, and unpacks at most 16 KiB.
-//   - It stores no response to a client whom the server refuses, and no login page.
-//   - For one minute after a refusal, clients that the server has not accepted use the store one at a time.
-//
-// Before the authentication, the read before a drop can use up the client's quota or one-time token. The guard then logs a
-// warning, and leaves that read out for five minutes. If a drop or a rename fails in that time, the guard has no
-// earlier state to compare with, so the retry may get "commit state unknown".
+// Before the authentication, anybody can reach the guard. So it reads at most 16 KiB of a request until the server
+// has accepted that client's credentials. For a larger request, your handler may first run with a body whose Read
+// fails, so let it read the body before it changes anything. The guard's read before a drop can also use up the
+// client's quota or one-time token. The guard then logs a warning, and leaves that read out for five minutes. If a
+// drop or a rename fails in that time, its retry may get "commit state unknown".
 //
 // The default of operations is IcebergOperations. For a spec with more operations, pass the variable
 // Operations of the generated package. Other routes ignore keys, and the guard logs one warning if a

@@ -4,6 +4,16 @@
 // could then make it read large bodies and write to the store. So this package learns from responses which credentials the
 // server accepts, and all other callers need a permit to use the store. Its memory decides only how much work the guard does
 // for a request. It never grants a right.
+//
+// Accepted credentials are remembered for five minutes. All other callers have these limits:
+//
+//   - The guard reads at most 16 KiB of the request, and unpacks nothing. For a larger or compressed request, it first sends
+//     listNamespaces with the caller's headers. If that subrequest does not succeed, it passes the request on with a body
+//     whose Read fails. If the server tries to read that body, the guard sends the request again with the real body.
+//     Some servers read the body before they authenticate. So if the subrequest has asked for a login, the guard accepts
+//     at most 1 MiB, and unpacks at most 16 KiB.
+//   - The guard stores no response to a caller whom the server refuses, and no login page.
+//   - For one minute after a refusal, these callers use the store one at a time.
 package admission
 
 import (

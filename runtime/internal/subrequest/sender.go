@@ -1,8 +1,19 @@
 // Package subrequest sends the guard's own GET requests to its server, in the process and with the headers of the
 // caller. They show whether a failed attempt was applied, and whether a caller has the right to a replay.
 //
+// The manual and the log call a subrequest a read.
+//
 // A subrequest starts behind the application's middlewares if it can, because these may count it against a quota, or use up
-// a token. If it must pass them, it may wait for a connection that its own request holds, and is then postponed.
+// a token. It passes them in these cases, always after the caller's own request:
+//
+//   - The guard is on an Echo group, a middleware has replaced echo.Context, or a direct subrequest finds no route or fails.
+//   - The handler has failed, and not with an ordinary conflict. The subrequest must not see changes that a transaction
+//     may still roll back, so it enters the server like a new request.
+//   - These middlewares must check a right. The guard is about to replay a createTable with new credentials or to
+//     another token, or a commit has waited so long that its token may have expired.
+//
+// Such a subrequest may need a connection or a lock that its own request holds. So it is postponed if it precedes the
+// handler and spends two seconds in these middlewares, or three seconds in all; see postponement.go.
 //
 // get.go has the kinds of subrequests, and [Response] says what their results prove.
 package subrequest
