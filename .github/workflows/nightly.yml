@@ -32,7 +32,7 @@ jobs:
     with:
       part: ${{ matrix.part }}
 
-  # The parts need Linux. This job takes a team's first steps with the library and gen on the other systems.
+  # The parts need Linux. This job takes a user's first steps with the library and gen on the other systems.
   platform:
     strategy:
       fail-fast: false

@@ -93,12 +93,12 @@ func Recognize(method, template string) (op Operation, base string, ok bool) {
 }
 
 // Identify is for code without declared rules, such as the code that earlier releases have generated.
-// It returns the keyed operation of Iceberg's spec that an operation of a team's spec stands for.
-// The method and the end of the path template must be Iceberg's. The team may have changed the ID or
+// It returns the keyed operation of Iceberg's spec that an operation of an application's spec stands for.
+// The method and the end of the path template must be Iceberg's. The application may have changed the ID or
 // the base path, but not both, because the operation may then belong to another API.
 //
 // For any other operation the result has no ID and the zero Rule. This includes the operations with
-// NoChange: if a team gives them a key, their handlers have an effect that is unknown here.
+// NoChange: if an application gives them a key, their handlers have an effect that is unknown here.
 func Identify(id, method, template string) Operation {
 	unnamed := withoutNames(template)
 	for i, op := range operations {

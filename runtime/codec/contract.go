@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// This file applies the parts of an iceberg.Contract that need no code of the team. It does so at run time, so that
+// This file applies the parts of an iceberg.Contract that need no code of the application. It does so at run time, so that
 // the generated code of earlier releases has them too.
 
 // contract returns the contract of the request's operation. It is empty for the operations of other APIs.
@@ -91,7 +91,7 @@ func withEmptyList(op *runtime.Operation, result any) any {
 	complete := reflect.New(original.Type().Elem())
 	complete.Elem().Set(original.Elem())
 	if field, _ := findMember(complete, contract.List); field.IsValid() && field.IsZero() {
-		// The field is a slice, a pointer to one, or a nullable. If a team's spec has given it another type, it stays absent.
+		// The field is a slice, a pointer to one, or a nullable. If an application's spec has given it another type, it stays absent.
 		if json.Unmarshal([]byte("[]"), field.Addr().Interface()) == nil {
 			return complete.Interface()
 		}

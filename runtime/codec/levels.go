@@ -132,7 +132,7 @@ func loadConfig[Input, Config any](
 	return jsoncodec.Marshal(config)
 }
 
-// statusOfLoad returns the status for an error of the function. A team's own error counts as a refusal, because it may
+// statusOfLoad returns the status for an error of the function. An application's own error counts as a refusal, because it may
 // only mean that the warehouse is missing, and must then not stop a server that has the default separator.
 func statusOfLoad(err error) int {
 	if err == nil {

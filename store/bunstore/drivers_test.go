@@ -26,7 +26,7 @@ import (
 
 var allDriverTests = flag.Bool("drivers", false, "also run package storetest on each PostgreSQL driver")
 
-// postgresDrivers returns the ways in which teams connect to PostgreSQL.
+// postgresDrivers returns the ways in which applications connect to PostgreSQL.
 func postgresDrivers() (drivers []database) {
 	add := func(name string, connect func(testing.TB, string) *sql.DB) {
 		d := databases[0]

@@ -36,7 +36,7 @@ func exhaust(t *testing.T, db *bun.DB) (release func()) {
 	}
 }
 
-// ownPool returns PostgreSQL with a team's pgxpool of some size.
+// ownPool returns PostgreSQL with an application's pgxpool of some size.
 func ownPool(size int) database {
 	d := databases[0]
 	d.name = fmt.Sprint("pgxpool-", size)
@@ -145,7 +145,7 @@ func TestWritesYieldToHeartbeats(t *testing.T) {
 	}
 }
 
-// A team's pool lends a connection to renewals, and gets it back however the lease ends.
+// An application's pool lends a connection to renewals, and gets it back however the lease ends.
 func TestRenewalOnExhaustedPool(t *testing.T) {
 	t.Parallel()
 	d := ownPool(3)

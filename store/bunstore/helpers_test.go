@@ -32,7 +32,7 @@ type database struct {
 	server func(tb testing.TB) *testdb.Server
 	// block blocks the statements of other sessions on the table until unblock.
 	block, unblock string
-	// connect opens a pool of a team. If it is nil, the store opens its own pool.
+	// connect opens a pool of an application. If it is nil, the store opens its own pool.
 	connect func(tb testing.TB, dsn string) *sql.DB
 }
 

@@ -201,7 +201,7 @@ func TestHandlerChangesSettingsOnPostgres(t *testing.T) {
 			// The deferred trigger also checks the settings at the commit of a transaction that has become read-only.
 			becomeReadOnly := execute("SET LOCAL ROLE "+tenant,
 				"INSERT INTO "+tenant+".events VALUES (concat(session_user, current_user, current_schema))", "SET TRANSACTION READ ONLY")
-			if d.name == "pq" || d.name == "pgx" { // a team's pool of one connection has none for the reservation
+			if d.name == "pq" || d.name == "pgx" { // an application's pool of one connection has none for the reservation
 				err := transact(t.Context(), s, true, becomeReadOnly)
 				if !errors.Is(err, store.ErrRefused) || !strings.Contains(err.Error(), "transaction_read_only") {
 					t.Errorf("the error is not permanent, or does not name the setting: %v", err)
@@ -225,7 +225,7 @@ func execute(statements ...string) func(context.Context) error {
 	}
 }
 
-// teamMySQL returns MySQL with a pool that the team has opened.
+// teamMySQL returns MySQL with a pool that the application has opened.
 func teamMySQL() database {
 	d := databases[1]
 	d.name = "team-mysql"

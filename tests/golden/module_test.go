@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"testing"
 
-	// Code from earlier generators imports this module. A team's go.mod may get it only through ours.
+	// Code from earlier generators imports this module. An application's go.mod may get it only through ours.
 	_ "github.com/oapi-codegen/runtime"
 
 	"github.com/onceberg/onceberg/generator"

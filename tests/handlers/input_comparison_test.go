@@ -25,7 +25,7 @@ func TestCmpDiffAcceptsEachInput(t *testing.T) {
 	}
 }
 
-// TestInputEqualsItsLiteral compares the input of a function as the unit test of a team does.
+// TestInputEqualsItsLiteral compares the input of a function as the unit test of an application does.
 func TestInputEqualsItsLiteral(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

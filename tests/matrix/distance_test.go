@@ -82,7 +82,7 @@ func disconnectScenarios(e *entry) []scenario {
 // transaction middleware is behind the guard.
 func (r row) isRecommended() bool { return !r.entry.isInside && r.backend.tx.side != beforeGuard }
 
-// TestSlowIsNotBroken checks that distance alone changes nothing that a team can see.
+// TestSlowIsNotBroken checks that distance alone changes nothing that an application can see.
 func TestSlowIsNotBroken(t *testing.T) {
 	distant := atDistance(farthest, "-farthest", entries, mountEntries, transactionEntries)
 	for _, s := range setups {

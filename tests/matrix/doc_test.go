@@ -56,7 +56,7 @@
 // defaults, and once more for the other set-ups together; see selection_test.go.
 // These cells are the part "base". Smaller parts have values that fit only some cells:
 //
-//   - transaction: a team's middleware runs each request in one transaction; see transaction_cells_test.go.
+//   - transaction: an application's middleware runs each request in one transaction; see transaction_cells_test.go.
 //   - purge and missing: a drop with a purge, and the drop of a missing table; see drop_cells_test.go.
 //   - rollout: one node has the guard, and another node does not; see rollout_test.go.
 //   - distance: the authentication takes 300 ms, and each load 1.5 s; see distance_test.go.

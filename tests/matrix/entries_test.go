@@ -69,7 +69,7 @@ type entry struct {
 	backends        []backend
 	// isInside is true if the router's middlewares run before all code of onceberg.
 	isInside bool
-	// isAddedFirst is true if the team calls Protect before it adds its middlewares.
+	// isAddedFirst is true if the application calls Protect before it adds its middlewares.
 	isAddedFirst bool
 	hasNoGuard   bool
 	// The client or the proxy stands between the engine and the network. The control connects directly.

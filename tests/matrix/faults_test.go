@@ -13,7 +13,7 @@ type fault struct {
 	inGateway        func(exchange)
 	inAuthentication func(*world)
 	inHandler        func(context.Context, attempt) reply
-	// inCommit replaces the commit of the team's transaction middleware. It returns the failure, or the zero reply.
+	// inCommit replaces the commit of the application's transaction middleware. It returns the failure, or the zero reply.
 	inCommit func(w *world, end func(isCommitted bool)) reply
 	// isImpatient makes the gateway respond with 504 after a second, while the server continues.
 	isImpatient bool

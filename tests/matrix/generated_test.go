@@ -72,7 +72,7 @@ func (n *node) invoke(ctx context.Context, operation, name string, body []byte) 
 	return n.call(ctx, call{routes[operation], name, runtime.RequestHeader(ctx, "Authorization"), body, runtime.RequestHeader(ctx, requestIDHeader)})
 }
 
-// call returns the body of a success, or the error that a team's function would return.
+// call returns the body of a success, or the error that an application's function would return.
 func (n *node) call(ctx context.Context, in call) (string, error) {
 	result := n.world.Load().handle(ctx, n, in, runtime.RequestHeader(ctx, "Idempotency-Key"))
 	switch {

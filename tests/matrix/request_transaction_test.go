@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// This file has the transaction that a team's middleware begins for each request, also for a read.
+// This file has the transaction that an application's middleware begins for each request, also for a read.
 // It behaves like a transaction of database/sql.
 
 // requestTransaction is a transaction that holds a connection of the pool.

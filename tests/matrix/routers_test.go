@@ -19,7 +19,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov5"
 )
 
-// builder returns the handler of a node, as a team would write it.
+// builder returns the handler of a node, as an application would write it.
 type builder func(*node) http.Handler
 
 // adoption is the way in which a server uses onceberg.
@@ -28,7 +28,7 @@ type adoption int
 const (
 	plain adoption = iota
 	protect
-	protectFirst // before the team adds its middlewares and routes; for net/http, Protect without Middleware
+	protectFirst // before the application adds its middlewares and routes; for net/http, Protect without Middleware
 	protectGroup // Protect, and Middleware after the authentication of a group
 	middleware   // after the middlewares of the router, and before those of a group
 	generatedHandlers

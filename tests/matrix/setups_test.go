@@ -38,12 +38,12 @@ var (
 	setups = append([]*setup{defaults}, otherSetups...)
 )
 
-// fits reports whether a team can use the set-up with an entry point on a backend.
+// fits reports whether an application can use the set-up with an entry point on a backend.
 func (s *setup) fits(e *entry, b backend) bool {
 	if e.hasNoGuard {
 		return s == defaults
 	}
-	if s.isTransactional && b.hasTransactions() { // in this mode, the guard replaces the team's middleware
+	if s.isTransactional && b.hasTransactions() { // in this mode, the guard replaces the application's middleware
 		return false
 	}
 	// Config.Authorize needs the principal, so the authentication must run before the guard.

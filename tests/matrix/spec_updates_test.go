@@ -22,7 +22,7 @@ import (
 // v2Share is the part of the matrix's selection that also runs below /v2.
 const v2Share = 0.025
 
-// knowsSpec reports whether a team can give its own operations to an entry point.
+// knowsSpec reports whether an application can give its own operations to an entry point.
 func knowsSpec(e *entry) bool { return !e.isProxy }
 
 // TestRenamedAndMovedToV2 runs each selected cell on Iceberg's spec, and on a copy whose operations have other IDs and

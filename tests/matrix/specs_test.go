@@ -19,7 +19,7 @@ import (
 	"github.com/onceberg/onceberg/spec"
 )
 
-// ownSpec is a team's version of Iceberg's spec, after the generator has analysed it.
+// ownSpec is an application's version of Iceberg's spec, after the generator has analysed it.
 type ownSpec struct {
 	version    string
 	operations []*runtime.Operation
@@ -83,7 +83,7 @@ func (s *ownSpec) base() string {
 	return s.version
 }
 
-// operationsOr returns the operations of the spec, or else those that a team with Iceberg's spec passes.
+// operationsOr returns the operations of the spec, or else those that an application with Iceberg's spec passes.
 func (s *ownSpec) operationsOr(usual []*runtime.Operation) []*runtime.Operation {
 	if s == nil {
 		return usual

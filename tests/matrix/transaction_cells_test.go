@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// This file has the cells in which a team's middleware runs each request in one transaction.
+// This file has the cells in which an application's middleware runs each request in one transaction.
 
 // transactionBackends returns the backends with the middleware at one position, such as tx-before-router-stock-pool1.
 // With one connection, a read that needs a second connection stalls. With four, a retry can overlap the first attempt.

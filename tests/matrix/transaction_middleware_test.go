@@ -20,7 +20,7 @@ const (
 	behindGuard side = "behind"
 )
 
-// txMiddleware describes a team's middleware that runs each request in one transaction. The zero value is none.
+// txMiddleware describes an application's middleware that runs each request in one transaction. The zero value is none.
 type txMiddleware struct {
 	at       place // onRouter or onGroup
 	side     side
@@ -121,7 +121,7 @@ func (n *node) transaction5(at place, s side) []echo5.MiddlewareFunc {
 	}}
 }
 
-// handleReplyErrors4 gives Echo 4 the error handler of a team whose handlers return their refusals.
+// handleReplyErrors4 gives Echo 4 the error handler of an application whose handlers return their refusals.
 func (n *node) handleReplyErrors4(e *echo4.Echo) {
 	if usual := e.HTTPErrorHandler; n.backend.tx.usesErrors {
 		e.HTTPErrorHandler = func(err error, c echo4.Context) {

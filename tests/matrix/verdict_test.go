@@ -22,7 +22,7 @@ const (
 	blocked                           // a harmless request fails, but succeeds in the control
 	slowConflict                      // an ordinary conflict between two writers takes too long; see longestConflict
 	defect                            // onceberg has panicked, or has sent a 500 for an internal error
-	failureCommitted                  // the team's middleware has committed the writes of a handler that has failed or refused
+	failureCommitted                  // the application's middleware has committed the writes of a handler that has failed or refused
 	selfWait                          // a read of the guard has waited more than 2 seconds for the connection that its own request holds
 	briefSelfWait                     // it has waited for that connection at all
 )

@@ -107,7 +107,7 @@ func TestNearestReadChecksTheRights(t *testing.T) {
 	}
 }
 
-// The team gives the guard only its own operation, and serves loadTable with its own code.
+// The application gives the guard only its own operation, and serves loadTable with its own code.
 func TestRightsAreCheckedWithIcebergsLoads(t *testing.T) {
 	const table, url = "/v1/{prefix}/namespaces/{namespace}/tables/{table}", "/v1/p/namespaces/n/tables/t"
 	reconcile := func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {

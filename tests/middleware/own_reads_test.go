@@ -204,7 +204,7 @@ func TestErrorsOfCommitsAreMappedByMiddleware(t *testing.T) {
 	})
 }
 
-// The team has added Middleware to its group too late, so the routes lack it.
+// The application has added Middleware to its group too late, so the routes lack it.
 func TestProtectTakesOverFromMissingMiddleware(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -137,7 +137,7 @@ func TestOperationWithoutRuleNeedsAcceptedFirstCaller(t *testing.T) {
 	})
 }
 
-// A team has moved one operation to a generated handler, and still serves the others itself.
+// An application has moved one operation to a generated handler, and still serves the others itself.
 func TestProtectCoversOperationsWithoutFunction(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -99,7 +99,7 @@ func TestWrongSetup(t *testing.T) {
 	}
 }
 
-// A team can move to generated handlers one operation at a time.
+// An application can move to generated handlers one operation at a time.
 func TestGeneratedHandlerBehindMiddleware(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

@@ -34,23 +34,23 @@ type step struct {
 // check is a middleware. The request continues if it neither returns an error nor sets isDone.
 type check func(s step) (isDone bool, err error)
 
-// errSuspended is an error of the team, which only its error handler knows.
+// errSuspended is an error of the application, which only its error handler knows.
 var errSuspended = errors.New("the account is suspended")
 
-// app describes a team's application.
+// app describes an application.
 type app struct {
 	api   *generated.API // nil for the application without a catalog
 	guard *runtime.Guard
 	// pre is in e.Pre before the catalog is added, and auth is on the group.
 	pre, auth   check
 	byOperation map[*runtime.Operation]check
-	// routes has the team's own routes, such as "GET /reports/:id". Each returns a 404 of Echo.
+	// routes has the application's own routes, such as "GET /reports/:id". Each returns a 404 of Echo.
 	routes []string
 	// With logs, a middleware calls the error handler itself, as Echo's loggers do.
 	logs, compresses, recoversInPre bool
-	// setsHandlerLater is true if the team sets its error handler after the catalog is added.
+	// setsHandlerLater is true if the application sets its error handler after the catalog is added.
 	setsHandlerLater bool
-	// errorStatus is the status of all responses of the team's error handler. Zero keeps the status of the error.
+	// errorStatus is the status of all responses of the application's error handler. Zero keeps the status of the error.
 	errorStatus int
 }
 

@@ -1,2 +1,2 @@
-// Package mount tests generated handlers in a team's Echo application, with Mount and Register of both versions of Echo.
+// Package mount tests generated handlers in an existing Echo application, with Mount and Register of both versions of Echo.
 package mount

@@ -30,7 +30,7 @@ const (
 	standbyOutage = 5 * time.Second
 	// connectPatience is the time for which a new connection waits for the end of an abandoned statement.
 	connectPatience = 300 * time.Millisecond
-	// spareConnections is the number of connections that a team's pool always has left: one for heartbeats, and one for
+	// spareConnections is the number of connections that an application's pool always has left: one for heartbeats, and one for
 	// recounts and reads.
 	spareConnections = 2
 )

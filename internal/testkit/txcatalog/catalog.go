@@ -1,4 +1,4 @@
-// Package txcatalog is a team's catalog for tests. It has the handlers of package plaincatalog, keeps its tables in
+// Package txcatalog is an application's catalog for tests. It has the handlers of package plaincatalog, keeps its tables in
 // PostgreSQL, and has a middleware that runs each request in one transaction of database/sql.
 package txcatalog
 

@@ -22,7 +22,7 @@ import (
 
 // stricter matches the variations that only the starter refuses.
 var stricter = regexp.MustCompile(strings.Join([]string{
-	// The server does not read these members, or replaces them. A team's function may read them, so they must be valid.
+	// The server does not read these members, or replaces them. An application's function may read them, so they must be valid.
 	`/(field-id|last-column-id|updates/0/snapshot-id) is (a string|1\.0)$`,
 	`^/view-version/(schema|version)-id is (absent|null|a string|1\.0)$`,
 	`^/identifier( is empty|/.* is (absent|null|a number))$`,
