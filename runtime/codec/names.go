@@ -65,6 +65,12 @@ func findRepeatedName(r *jsonread.Reader) *shapeError {
 // levelMembers are the members of Iceberg's schemas that can be an array of levels.
 var levelMembers = []string{"namespace", "namespaces", "default-namespace", "identifier", "identifiers", "function"}
 
+// isLevelMember reports whether a name is one of levelMembers. It ignores the case, because a function may decode
+// raw JSON with encoding/json.
+func isLevelMember(name []byte) bool {
+	return slices.ContainsFunc(levelMembers, func(member string) bool { return jsonread.IsField(name, member) })
+}
+
 // findJoinedLevels reads a value, and looks for a level with the default separator. A catalog that joins the levels
 // would take ["a\u001fb"] for ["a", "b"]. Other separators are allowed, because stored names may contain them.
 func findJoinedLevels(r *jsonread.Reader) *shapeError {
@@ -72,7 +78,7 @@ func findJoinedLevels(r *jsonread.Reader) *shapeError {
 		return findInElements(r, findJoinedLevels)
 	}
 	return findInMembers(r, func(name []byte) *shapeError {
-		if r.Peek() == '[' && slices.Contains(levelMembers, string(name)) {
+		if r.Peek() == '[' && isLevelMember(name) {
 			return checkJoinedLevels(r)
 		}
 		return findJoinedLevels(r)

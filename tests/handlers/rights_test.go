@@ -100,9 +100,9 @@ func recordingAPI(separator string, used *[]string) generated.API {
 func namespacesOfInput(input any) (all [][]string) {
 	switch in := input.(type) {
 	case generated.UpdateTableInput:
-		return [][]string{in.NamespaceLevels(), namespaceOfCommit(in.Body)}
+		return append(namespacesOfCommit(in.Body), in.NamespaceLevels())
 	case generated.ReplaceViewInput:
-		return [][]string{in.NamespaceLevels(), namespaceOfCommit(in.Body)}
+		return append(namespacesOfCommit(in.Body), in.NamespaceLevels())
 	case interface{ NamespaceLevels() []string }:
 		return [][]string{in.NamespaceLevels()}
 	case generated.ListNamespacesInput:
@@ -119,18 +119,21 @@ func namespacesOfInput(input any) (all [][]string) {
 		}
 		codec.Unmarshal(in.Body, &body) // as the handlers do if the body is not raw JSON
 		for _, change := range body.Changes {
-			all = append(all, namespaceOfCommit(change))
+			all = append(all, namespacesOfCommit(change)...)
 		}
 	}
 	return all
 }
 
-func namespaceOfCommit(text []byte) []string {
+// namespacesOfCommit decodes a raw commit as the handlers do, and also with encoding/json, which ignores the case of names.
+func namespacesOfCommit(text []byte) [][]string {
 	var commit struct {
 		Identifier generated.TableIdentifier `json:"identifier"`
 	}
 	codec.Unmarshal(text, &commit)
-	return commit.Identifier.Namespace
+	var own struct{ Identifier struct{ Namespace []string } }
+	json.Unmarshal(text, &own)
+	return [][]string{commit.Identifier.Namespace, own.Identifier.Namespace}
 }
 
 // In the spellings, TOP stands for the outermost level. The first spelling of each list is the usual one.
@@ -142,6 +145,7 @@ var (
 	spellingsInBody = []string{
 		`"namespace":["TOP","pay"]`, `"namespace":["TOP\u001fpay"]`, `"namespace":["TOP\u001Fpay"]`, `"namespace":["TOP.pay"]`,
 		`"namespace":["\u0068r"]`, `"n\u0061mespace":["TOP\u001fpay"]`, `"Namespace":["TOP"]`,
+		`"Namespace":["TOP\u001fpay"]`, `"nameſpace":["TOP\u001fpay"]`,
 		`"namespace":["TOP"],"Namespace":["x"]`, `"namespace":["TOP"],"nameſpace":["x"]`, `"namespace":["TOP"],"NAMESPACE":null`,
 		`"namespace":["TOP"],"namespace":["x"]`, `"namespace":["x"],"namespace":["TOP"]`, `"namespace":["TOP"],"Namespace":{}`,
 	}
