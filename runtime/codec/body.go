@@ -164,6 +164,6 @@ func (c Content) decode(shapeName string, dest reflect.Value) {
 	}
 	if c.request.err == nil {
 		c.request.fail(checkContract(contract, c.text))
-		c.request.fail(invalidBody(c.request.checkNames(contract, c.text)))
+		c.request.fail(invalidBody(c.request.checkNames(contract, c.text, shape)))
 	}
 }

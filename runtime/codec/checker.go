@@ -47,6 +47,7 @@ type linkedShape struct {
 	items, values, nullOr *linkedShape
 	plain                 plainValues
 	open, closed          bool
+	hasLevels             bool // see isSchemaOfLevels
 	limits                []limitCheck
 	enums                 []limitCheck // those of the limits that list the values
 
@@ -97,6 +98,7 @@ func (s Shapes) link() map[string]*linkedShape {
 	}
 	for name, shape := range s {
 		*linked[name] = shape.link(linked)
+		linked[name].hasLevels = isSchemaOfLevels(name)
 	}
 	for _, shape := range linked {
 		shape.setTagTypes()

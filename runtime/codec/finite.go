@@ -137,25 +137,29 @@ func isOneOf(characters string) func(rune) bool {
 func (s *linkedShape) needsNumberAt(path []string) bool {
 	shapes := s.appendAlternatives(nil)
 	for _, name := range path {
-		_, err := strconv.Atoi(name)
-		isIndex := err == nil
-		var inner []*linkedShape
-		for _, shape := range shapes {
-			switch i := shape.memberIndex([]byte(name)); {
-			case i >= 0:
-				inner = shape.members[i].shape.appendAlternatives(inner)
-			case shape.items != nil && isIndex:
-				inner = shape.items.appendAlternatives(inner)
-			case shape.open:
-				inner = shape.values.appendAlternatives(inner)
-			}
-		}
-		shapes = inner
+		shapes = alternativesAt(shapes, name)
 	}
 	allows := func(t JSONType) bool {
 		return slices.ContainsFunc(shapes, func(shape *linkedShape) bool { return shape.types.allows(t) })
 	}
 	return allows(JSONInteger) && !allows(JSONString)
+}
+
+// alternativesAt returns the shapes that a member or an index can have within a value of one of the shapes.
+func alternativesAt(shapes []*linkedShape, name string) (inner []*linkedShape) {
+	_, err := strconv.Atoi(name)
+	isIndex := err == nil
+	for _, shape := range shapes {
+		switch i := shape.memberIndex([]byte(name)); {
+		case i >= 0:
+			inner = shape.members[i].shape.appendAlternatives(inner)
+		case shape.items != nil && isIndex:
+			inner = shape.items.appendAlternatives(inner)
+		case shape.open:
+			inner = shape.values.appendAlternatives(inner)
+		}
+	}
+	return inner
 }
 
 // appendAlternatives appends a shape and its variants. It also appends the shape of elements, because a key may omit the index.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/jsonread"
@@ -15,7 +16,7 @@ import (
 // each body in which that check and the function could find different objects.
 
 // checkNames returns the problem with a name in a valid body, or nil.
-func (r *Request) checkNames(contract iceberg.Contract, body []byte) *shapeError {
+func (r *Request) checkNames(contract iceberg.Contract, body []byte, shape *linkedShape) *shapeError {
 	if contract.HasNameInBody {
 		reader := jsonread.NewLenient(body)
 		if problem := findRepeatedName(&reader); problem != nil {
@@ -32,7 +33,7 @@ func (r *Request) checkNames(contract iceberg.Contract, body []byte) *shapeError
 		return nil
 	}
 	reader := jsonread.New(body)
-	return findJoinedLevels(&reader)
+	return findJoinedLevels(&reader, shape.appendAlternatives(nil))
 }
 
 // nameMembers are the members that have the name of a request's object, or a part of that name.
@@ -62,7 +63,8 @@ func findRepeatedName(r *jsonread.Reader) *shapeError {
 	})
 }
 
-// levelMembers are the members of Iceberg's schemas that can be an array of levels.
+// levelMembers are the members of Iceberg's schemas that can be an array of levels. Raw JSON has no
+// shape, so only these names show its levels.
 var levelMembers = []string{"namespace", "namespaces", "default-namespace", "identifier", "identifiers", "function"}
 
 // isLevelMember reports whether a name is one of levelMembers. It ignores the case, because a function may decode
@@ -71,22 +73,34 @@ func isLevelMember(name []byte) bool {
 	return slices.ContainsFunc(levelMembers, func(member string) bool { return jsonread.IsField(name, member) })
 }
 
+// isSchemaOfLevels reports whether the name of a shape is that of a schema with which Iceberg's spec describes an array of
+// levels. An extension of the spec may use these schemas for members with any name.
+func isSchemaOfLevels(shapeName string) bool {
+	schema, _, _ := strings.Cut(shapeName, " ") // the rest distinguishes the uses of the schema
+	return schema == "Namespace" || schema == "CatalogObjectIdentifier"
+}
+
 // findJoinedLevels reads a value, and looks for a level with the default separator. A catalog that joins the levels
 // would take ["a\u001fb"] for ["a", "b"]. Other separators are allowed, because stored names may contain them.
-func findJoinedLevels(r *jsonread.Reader) *shapeError {
+// shapes are the alternatives of the value's shape, which include those of its elements.
+func findJoinedLevels(r *jsonread.Reader, shapes []*linkedShape) *shapeError {
 	if r.Peek() == '[' {
-		return findInElements(r, findJoinedLevels)
+		if slices.ContainsFunc(shapes, func(s *linkedShape) bool { return s.hasLevels }) {
+			return checkJoinedLevels(r, shapes)
+		}
+		return findInElements(r, func(r *jsonread.Reader) *shapeError { return findJoinedLevels(r, shapes) })
 	}
 	return findInMembers(r, func(name []byte) *shapeError {
+		inner := alternativesAt(shapes, string(name))
 		if r.Peek() == '[' && isLevelMember(name) {
-			return checkJoinedLevels(r)
+			return checkJoinedLevels(r, inner)
 		}
-		return findJoinedLevels(r)
+		return findJoinedLevels(r, inner)
 	})
 }
 
 // checkJoinedLevels reads an array of levels, of namespaces or of identifiers.
-func checkJoinedLevels(r *jsonread.Reader) *shapeError {
+func checkJoinedLevels(r *jsonread.Reader, shapes []*linkedShape) *shapeError {
 	hasSeparator := false
 	problem := findInElements(r, func(r *jsonread.Reader) *shapeError {
 		switch r.Peek() {
@@ -96,9 +110,9 @@ func checkJoinedLevels(r *jsonread.Reader) *shapeError {
 			}
 			return nil
 		case '[':
-			return checkJoinedLevels(r)
+			return checkJoinedLevels(r, shapes)
 		}
-		return findJoinedLevels(r)
+		return findJoinedLevels(r, shapes)
 	})
 	if hasSeparator {
 		return &shapeError{problem: "must have no level with the byte 0x1F"}
