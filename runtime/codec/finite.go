@@ -35,16 +35,45 @@ func (c *Checker) CheckFiniteValues(p Parameter, shape string) {
 
 // CheckFiniteTexts is like CheckFiniteValues for a parameter that the function gets as a string or as a list of strings.
 func (c *Checker) CheckFiniteTexts(p Parameter, shape string) {
+	p.checkFiniteText(c.shape(shape))
+
+	// A value may contain an encoded separator, so a function may also split the text before it decodes the parts.
+	if p.in == inPath || p.in == inCookie {
+		p.encoded = true
+		p.checkFiniteText(c.shape(shape))
+	}
+}
+
+// checkFiniteText splits the text of the parameter, decodes the parts, and checks them.
+func (p *Parameter) checkFiniteText(shape *linkedShape) {
 	text := strings.Join(p.appendTexts(nil, true), ",")
 	var values url.Values
-	if c.shape(shape).notNull().types&JSONObject != 0 {
+	if shape.notNull().types&JSONObject != 0 {
 		values = splitMembers(text, p.name)
 	} else {
 		values = url.Values{"": strings.FieldsFunc(text, isOneOf(",;=."))} // neither half of 1.5 is NaN
 	}
-	if err := checkFinite(values, "", c.shape(shape)); err != nil {
+	if err := checkFinite(decodeParts(values), "", shape); err != nil {
 		p.request.fail(p.invalid(err))
 	}
+}
+
+// decodeParts removes the percent-encoding from names and values, and the quotes that a cookie may have.
+func decodeParts(parts url.Values) url.Values {
+	decode := func(part string) string {
+		part = strings.Trim(part, `"`)
+		if decoded, err := url.PathUnescape(part); err == nil {
+			return decoded
+		}
+		return part
+	}
+	decoded := url.Values{}
+	for name, texts := range parts {
+		for _, text := range texts {
+			decoded.Add(decode(name), decode(text))
+		}
+	}
+	return decoded
 }
 
 // splitMembers returns the members of an object in a path, a header or a cookie.

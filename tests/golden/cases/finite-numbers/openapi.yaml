@@ -20,6 +20,13 @@ paths:
         - {name: H, in: header, schema: {$ref: "#/components/schemas/Double"}}
         - {name: Pairs, in: header, schema: {$ref: "#/components/schemas/Flat"}}
         - {name: c, in: cookie, schema: {$ref: "#/components/schemas/Double"}}
+        - {name: words, in: cookie, explode: false, schema: {$ref: "#/components/schemas/Flat"}}
+      responses: {"204": {description: done}}
+  /cookies:
+    post:
+      operationId: cookies
+      parameters:
+        - {name: members, in: cookie, schema: {$ref: "#/components/schemas/Flat"}}
       responses: {"204": {description: done}}
   /styles/{list}/{exploded}/{joined}/{matrix}:
     post:

@@ -11,6 +11,7 @@ func accept[T any](context.Context, T) error { return nil }
 func TestNaNAndInfinity(t *testing.T) {
 	api := API{Parameters: accept[ParametersInput], Flat: accept[FlatInput], Deep: accept[DeepInput], Parts: accept[PartsInput]}
 	api.Styles = accept[StylesInput]
+	api.Cookies = accept[CookiesInput]
 	const path = "/parameters/1/.1?"
 	const form = "Content-Type: application/x-www-form-urlencoded"
 	const parts = "Content-Type: multipart/form-data; boundary=b"
@@ -38,7 +39,14 @@ func TestNaNAndInfinity(t *testing.T) {
 		{"/styles/.1/.x=1/.x,#,name,x.inf/;matrix=x,1"},
 		{"/styles/.1/.x=1/.name.a.b.x.#/;matrix=x,1"},
 		{"/styles/.1/.x=1/.x,1/;matrix=x,#,name,NaN"},
+		{"/styles/.1/.x=1/.name,a%2Cb,x,#/;matrix=x,1"},
+		{"/styles/.1/.x=1/.x,1/;matrix=name,a%2Cb,x,#"},
+		{"/styles/.1/.x=1/.x,1/;matrix=x%2C#"},
 		{path, "Cookie: c=#"},
+		{path, "Cookie: words=name,a%2Cb,x,#"},
+		{"/cookies", "Cookie: name=NaN; x=#"},
+		{"/cookies", "Cookie: %78=#"},
+		{"/cookies", `Cookie: x="#"`},
 		{"/flat", form, "x=#&name=NaN"},
 		{"/flat", form, "xs=1&xs=#"},
 		{"/deep", form, "other=#"},
@@ -52,6 +60,8 @@ func TestNaNAndInfinity(t *testing.T) {
 			post(t, api, fill(request[0]), fill(request[1]), fill(request[2]), want)
 		}
 	}
+
+	post(t, api, "/cookies", "Cookie: x=%2BInf", "", "<400>")
 
 	// A float64 would turn this number into infinity, but a text keeps it.
 	post(t, api, path+"q=1e999", "", "", "<400>")
