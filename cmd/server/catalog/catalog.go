@@ -25,9 +25,10 @@
 //
 // # Replays
 //
-// For a response with metadata, the record contains only the location of the
-// metadata file. Metadata files never change, so [Catalog.Replay] can return the same
-// metadata again. It issues credentials again, because they are not stored.
+// For a response with metadata, the record contains the location of the metadata
+// file. Metadata files never change, so [Catalog.Replay] can return the same metadata
+// again. The record also has a copy of small metadata, because a purge can delete the
+// file. A replay issues credentials again, because they are not stored.
 //
 // # Scans
 //
