@@ -59,7 +59,7 @@ RACE    = CGO_ENABLED=1 $(TEST) -race $(NORACE) -exec 'env CGO_ENABLED=$(shell g
 TEST    = $(call tool,tools,gotest.tools/gotestsum) --format pkgname --format-hide-empty-pkg --format-icons text --hide-summary skipped \
 	--post-run-command $(CURDIR)/scripts/test-summary -- -vet=off -timeout 1h $(TESTFLAGS)
 # Many tests wait for databases and timeouts. So the slowest packages start first, and one more package runs than there are cores.
-SLOW   := ./tests/golden ./tests ./store/bunstore ./conformance
+SLOW   := ./tests/golden ./tests/starter ./store/bunstore ./conformance
 JOBS   ?= $(shell echo $$(($$(nproc 2>/dev/null || sysctl -n hw.ncpu) + 1)))
 
 # These groups divide the library's packages among the targets of test-full. test-race has all other packages.

@@ -24,4 +24,4 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version-file: go.mod
-      - run: go test ./tests -count=1 -run '^TestLinks$' -external
+      - run: go test ./tests/docs -count=1 -run '^TestLinks$' -external

@@ -19,7 +19,7 @@ func writeFile(t *testing.T, name, text string) {
 	}
 }
 
-// TestInit in package tests runs the new servers.
+// TestInit in tests/starter runs the new servers.
 func TestInitErrors(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -5,9 +5,16 @@ package manual
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
+
+// CodeBlock matches the language and the text of a block in Markdown.
+var CodeBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
+
+// Omission separates the parts of an excerpt of Go code.
+const Omission = "// ...\n"
 
 // Read returns the text of a file below a folder.
 func Read(t *testing.T, folder, file string) string {

@@ -1,4 +1,4 @@
-package tests
+package docs
 
 import (
 	"database/sql"
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 )
@@ -66,7 +67,7 @@ func TestTroubleshootingQueries(t *testing.T) {
 	}
 	defer db.Close()
 	count := 0
-	for _, block := range codeBlock.FindAllStringSubmatch(page, -1) {
+	for _, block := range manual.CodeBlock.FindAllStringSubmatch(page, -1) {
 		if block[1] != "sql" {
 			continue
 		}

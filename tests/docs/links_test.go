@@ -1,4 +1,4 @@
-package tests
+package docs
 
 import (
 	"context"
@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
 var external = flag.Bool("external", false, "also request the links to other sites")
@@ -37,7 +39,7 @@ func TestLinks(t *testing.T) {
 	t.Parallel()
 	files, requested := repositoryFiles(t), map[string]bool{}
 	for name := range files {
-		if name == "tests/links_test.go" { // it has broken links as examples
+		if name == "tests/docs/links_test.go" { // it has broken links as examples
 			continue
 		}
 		broken, urls := files.checkLinks(name)
@@ -57,7 +59,9 @@ func TestLinks(t *testing.T) {
 
 func TestIndexListsAllPages(t *testing.T) {
 	t.Parallel()
-	const index, pointer = "docs/README.md", "docs/middleware.md"
+	const index = "docs/README.md"
+	// This page only points to others, so the index omits it. It must stay, because "gen init" of release 0.3 prints its URL.
+	const pointer = "docs/middleware.md"
 	files := repositoryFiles(t)
 	if !files.has(pointer) {
 		t.Errorf("%s is missing, but a released gen prints its URL", pointer)
@@ -72,7 +76,7 @@ func TestIndexListsAllPages(t *testing.T) {
 
 func TestBrokenLinksAreFound(t *testing.T) {
 	t.Parallel()
-	const own = "https://" + module
+	const own = "https://github.com/onceberg/onceberg"
 	for _, test := range []struct{ file, format, good, bad string }{
 		{"docs/b.md", "[a](%s)", "a.md", "A.md"},
 		{"docs/b.md", "[`a`](%s \"title\")", "a.md#gen-init-flags", "a.md#comment"},
@@ -129,7 +133,7 @@ func (files tree) checkLinks(name string) (broken, urls []string) {
 		}
 	}
 	if path.Ext(name) == ".md" {
-		prose := inlineCode.ReplaceAllString(codeBlock.ReplaceAllString(files[name], ""), "code")
+		prose := inlineCode.ReplaceAllString(manual.CodeBlock.ReplaceAllString(files[name], ""), "code")
 		urls = slices.DeleteFunc(bareURL.FindAllString(prose, -1), ownURL.MatchString)
 		for _, match := range pageLink.FindAllStringSubmatch(prose, -1) {
 			switch target := match[1]; {
@@ -158,7 +162,7 @@ func (files tree) hasTarget(target string) bool {
 	if !hasAnchor {
 		return files.has(name)
 	}
-	prose := codeBlock.ReplaceAllString(files[name]+files[path.Join(name, "README.md")], "")
+	prose := manual.CodeBlock.ReplaceAllString(files[name]+files[path.Join(name, "README.md")], "")
 	return slices.ContainsFunc(heading.FindAllStringSubmatch(prose, -1), func(match []string) bool {
 		return anchor == strings.ReplaceAll(punctuation.ReplaceAllString(strings.ToLower(match[1]), ""), " ", "-")
 	})

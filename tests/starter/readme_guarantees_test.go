@@ -1,4 +1,4 @@
-package tests
+package starter
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
@@ -36,7 +37,7 @@ var guarantees = map[string][]func(*deployment){
 func checkGuarantees(t *testing.T, deploy func(*deployment)) {
 	t.Helper()
 	var rows []string
-	for _, match := range regexp.MustCompile(`\|\n\| (.*?) \|`).FindAllStringSubmatch(readFile(t, "..", "docs/library/guarantees.md"), -1) {
+	for _, match := range regexp.MustCompile(`\|\n\| (.*?) \|`).FindAllStringSubmatch(manual.Read(t, root, "docs/library/guarantees.md"), -1) {
 		rows = append(rows, match[1])
 	}
 	if slices.Sort(rows); !slices.Equal(rows, slices.Sorted(maps.Keys(guarantees))) {

@@ -1,4 +1,4 @@
-package tests
+package starter
 
 import (
 	"os"
@@ -28,7 +28,7 @@ func TestExamplesUseTheirTransactions(t *testing.T) {
 	environment := append(os.Environ(), "CATALOG_DSN=", "APP_SECRET=only for tests", "APP_DSN="+testdb.NewPostgres(t).Database(t))
 	for _, example := range []string{"catalog", "app"} {
 		t.Run(example, func(t *testing.T) {
-			program := testproc.Build(t, "..", "./examples/"+example)
+			program := testproc.Build(t, root, "./examples/"+example)
 			command := func(args ...string) *exec.Cmd {
 				cmd := exec.Command(program, args...)
 				cmd.Env = environment

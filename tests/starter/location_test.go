@@ -1,4 +1,4 @@
-package tests
+package starter
 
 import (
 	"net/http"
@@ -14,7 +14,7 @@ func TestStarterFollowsNamespaceLocation(t *testing.T) {
 	t.Parallel()
 	data := t.TempDir()
 	outside := t.TempDir()
-	url := serveUntilInterrupt(t, testproc.Build(t, "..", "./examples/catalog"), data) + "/v1/namespaces"
+	url := serveUntilInterrupt(t, testproc.Build(t, root, "./examples/catalog"), data) + "/v1/namespaces"
 	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+filepath.Join(data, "catalog.db"), sqlstore.Options{})
 	if err != nil {
 		t.Fatal(err)

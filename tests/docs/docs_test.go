@@ -1,4 +1,4 @@
-package tests
+package docs
 
 import (
 	"io/fs"
@@ -9,13 +9,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
-
-// codeBlock matches the language and the text of a block in Markdown.
-var codeBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
-
-// omission separates the parts of an excerpt of Go code.
-const omission = "// ...\n"
 
 // historyPages are the only pages about earlier releases.
 var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md"}
@@ -24,14 +20,14 @@ var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md"}
 // the steps of the upgrade page.
 func TestDocumentedCode(t *testing.T) {
 	t.Parallel()
-	// TestReadme compiles the code of the README, so other pages may repeat it.
+	// Package starter compiles the code of the README, so other pages may repeat it.
 	source, count := strings.ReplaceAll(goSource(t)+repositoryFiles(t)["README.md"], "\t", ""), 0
 	for page, text := range currentPages(t) {
-		for _, block := range codeBlock.FindAllStringSubmatch(text, -1) {
+		for _, block := range manual.CodeBlock.FindAllStringSubmatch(text, -1) {
 			if isFollowedByTest(page) || !strings.EqualFold(block[1], "go") {
 				continue
 			}
-			for part := range strings.SplitSeq(strings.ReplaceAll(block[2], "\n}\n", omission), omission) {
+			for part := range strings.SplitSeq(strings.ReplaceAll(block[2], "\n}\n", manual.Omission), manual.Omission) {
 				if count++; !strings.Contains(source, strings.TrimSpace(strings.ReplaceAll(part, "\t", ""))) {
 					t.Errorf("%s: no Go file contains this:\n%s", page, part)
 				}
@@ -43,7 +39,7 @@ func TestDocumentedCode(t *testing.T) {
 	}
 }
 
-// isFollowedByTest reports whether TestReadme or TestStarterManual performs the steps of a page.
+// isFollowedByTest reports whether package starter or TestStarterManual performs the steps of a page.
 func isFollowedByTest(page string) bool {
 	return page == "README.md" || page == "docs/tutorial.md" || path.Dir(page) == "docs/tasks"
 }
@@ -102,7 +98,7 @@ func (files tree) has(name string) bool {
 }
 
 var readRepository = sync.OnceValues(func() (tree, error) {
-	repository, files := os.DirFS(".."), tree{}
+	repository, files := os.DirFS("../.."), tree{}
 	ignored := []string{".git", "bin", "dist", "target", ".venv", "__pycache__", "data", "onceberg-data"}
 	return files, fs.WalkDir(repository, ".", func(name string, entry fs.DirEntry, err error) error {
 		var text []byte

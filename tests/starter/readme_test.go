@@ -1,4 +1,4 @@
-package tests
+package starter
 
 import (
 	"encoding/json"
@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit/imports"
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -38,15 +40,15 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	// Package install tests "make install". Here gen runs in the checkout.
 	commands = `gen() { (cd "$checkout" && "$program" "$@" --dir "$folder"); }; ` + commands
 	commands = replaceOnce(t, commands, "go run . ", "") // the test needs the program, and a free port
-	execute(t, "..", "sh", "-ec", `checkout=$PWD program=$0 folder=$1; cd "$folder"; `+commands, buildGen(t), folder)
-	checkExcerpt(t, "replace "+module+" => ", readFile(t, folder, "go.mod"))
-	checkExcerpt(t, spec, readFile(t, folder, "rest-catalog-open-api.yaml"))
-	checkExcerpt(t, strings.ReplaceAll(generated, "\t", ""), readFile(t, folder, "catalog/server.gen.go"))
-	checkExcerpt(t, wiring, readFile(t, folder, "server.go")+readFile(t, folder, "router.go"))
-	if !strings.Contains(readFile(t, folder, "namespaces.go"), function) {
+	execute(t, root, "sh", "-ec", `checkout=$PWD program=$0 folder=$1; cd "$folder"; `+commands, buildGen(t), folder)
+	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, folder, "go.mod"))
+	checkExcerpt(t, spec, manual.Read(t, folder, "rest-catalog-open-api.yaml"))
+	checkExcerpt(t, strings.ReplaceAll(generated, "\t", ""), manual.Read(t, folder, "catalog/server.gen.go"))
+	checkExcerpt(t, wiring, manual.Read(t, folder, "server.go")+manual.Read(t, folder, "router.go"))
+	if !strings.Contains(manual.Read(t, folder, "namespaces.go"), function) {
 		t.Fatalf("namespaces.go lacks:\n%s", function)
 	}
-	writeFile(t, folder, "hooks.go", readFile(t, "testdata", "starter_hooks.go"))
+	writeFile(t, folder, "hooks.go", manual.Read(t, "testdata", "starter_hooks.go"))
 	binary := testproc.Build(t, folder, ".")
 
 	url := serveUntilInterrupt(t, binary, data)
@@ -77,8 +79,8 @@ func followSpecUpdate(t *testing.T, folder string) {
 	settings, operation := blocks[0], blocks[1]
 	commands, output := blocks[2], blocks[3]
 	function := blocks[4]
-	checkExcerpt(t, settings, readFile(t, folder, "onceberg.yaml"))
-	checkExcerpt(t, readmeSpan(t, heading, "//go:generate")+"\n", readFile(t, folder, "main.go"))
+	checkExcerpt(t, settings, manual.Read(t, folder, "onceberg.yaml"))
+	checkExcerpt(t, readmeSpan(t, heading, "//go:generate")+"\n", manual.Read(t, folder, "main.go"))
 
 	execute(t, folder, "sh", "-ec", readmeSpan(t, heading, "cp "))
 	insertAfter(t, folder, "new.yaml", "\npaths:\n", operation)
@@ -159,26 +161,26 @@ func deployGenerated(d *deployment, binary string) {
 func TestReadmeExistingServer(t *testing.T) {
 	t.Parallel()
 	lines, folder := readmeBlocks(t, "Protect an existing server", 1)[0], testproc.StableDir(t)
-	_, forHTTP, _ := strings.Cut(readFile(t, "..", "docs/library/existing-server.md"), "\n### net/http and chi\n")
-	block := codeBlock.FindStringSubmatch(forHTTP)
+	_, forHTTP, _ := strings.Cut(manual.Read(t, root, "docs/library/existing-server.md"), "\n### net/http and chi\n")
+	block := manual.CodeBlock.FindStringSubmatch(forHTTP)
 	if block == nil {
 		t.Fatal("the page on existing servers has no lines for net/http")
 	}
 	httpLines := block[2]
 	// The tests of package middleware on PostgreSQL run the lines for net/http.
-	checkExcerpt(t, httpLines, readFile(t, "../internal/testkit/txcatalog", "nodes.go"))
+	checkExcerpt(t, httpLines, manual.Read(t, root+"/internal/testkit/txcatalog", "nodes.go"))
 	checkExcerpt(t, httpLines, strings.NewReplacer("{{$operations}}", "runtime.IcebergOperations()", "{{$arguments}}", "guard").
-		Replace(readFile(t, "../cmd/gen/internal/starter/templates", "instructions.txt.tmpl")))
+		Replace(manual.Read(t, root+"/cmd/gen/internal/starter/templates", "instructions.txt.tmpl")))
 	if err := os.CopyFS(folder, os.DirFS("testdata/existing")); err != nil {
 		t.Fatal(err)
 	}
 	execute(t, folder, "go", "mod", "init", "acme/lake")
-	printed := execute(t, "..", buildGen(t), "init", "--dir", folder)
+	printed := execute(t, root, buildGen(t), "init", "--dir", folder)
 	checkExcerpt(t, lines, printed)
-	checkExcerpt(t, "replace "+module+" => ", readFile(t, folder, "go.mod"))
+	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, folder, "go.mod"))
 
-	imports := strings.Join(regexp.MustCompile(`(?m)^\t".*"\n`).FindAllString(printed, -1), "")
-	source := replaceOnce(t, readFile(t, folder, "main.go"), "import (\n", "import (\n"+imports)
+	importLines := strings.Join(regexp.MustCompile(`(?m)^\t".*"\n`).FindAllString(printed, -1), "")
+	source := replaceOnce(t, manual.Read(t, folder, "main.go"), "import (\n", "import (\n"+importLines)
 	source = replaceOnce(t, source, "e.Use(authenticate)\n", "e.Use(authenticate)\n"+lines)
 	// The README has no principals, so only the conformance suite runs with them.
 	source = replaceOnce(t, source, `c.Set("user", user)`,
@@ -234,7 +236,7 @@ func deployExisting(d *deployment, binary string) {
 // readmeSection returns the text below a heading of the README.
 func readmeSection(t *testing.T, heading string) string {
 	t.Helper()
-	_, text, _ := strings.Cut(readFile(t, "..", "README.md"), "\n## "+heading+"\n")
+	_, text, _ := strings.Cut(manual.Read(t, root, "README.md"), "\n## "+heading+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	return text
 }
@@ -242,7 +244,7 @@ func readmeSection(t *testing.T, heading string) string {
 // readmeBlocks returns the code blocks below a heading of the README.
 func readmeBlocks(t *testing.T, heading string, count int) (blocks []string) {
 	t.Helper()
-	for _, match := range codeBlock.FindAllStringSubmatch(readmeSection(t, heading), -1) {
+	for _, match := range manual.CodeBlock.FindAllStringSubmatch(readmeSection(t, heading), -1) {
 		blocks = append(blocks, match[2])
 	}
 	if len(blocks) != count {
@@ -265,13 +267,13 @@ func readmeSpan(t *testing.T, heading, prefix string) string {
 // insertAfter adds text to a file, after the only occurrence of an anchor.
 func insertAfter(t *testing.T, folder, name, anchor, text string) {
 	t.Helper()
-	writeFile(t, folder, name, replaceOnce(t, readFile(t, folder, name), anchor, anchor+text))
+	writeFile(t, folder, name, replaceOnce(t, manual.Read(t, folder, name), anchor, anchor+text))
 }
 
 // checkExcerpt checks that a text has the lines of an excerpt, in the same order.
 func checkExcerpt(t *testing.T, excerpt, text string) {
 	t.Helper()
-	for line := range strings.Lines(strings.ReplaceAll(excerpt, omission, "")) {
+	for line := range strings.Lines(strings.ReplaceAll(excerpt, manual.Omission, "")) {
 		var found bool
 		if _, text, found = strings.Cut(text, line); !found {
 			t.Fatalf("this line of the README is missing or out of order: %s", line)
@@ -285,15 +287,6 @@ func replaceOnce(t *testing.T, text, old, replacement string) string {
 		t.Fatalf("want %q once in:\n%s", old, text)
 	}
 	return strings.Replace(text, old, replacement, 1)
-}
-
-func readFile(t *testing.T, folder, name string) string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(folder, name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
 }
 
 func writeFile(t *testing.T, folder, name, text string) {

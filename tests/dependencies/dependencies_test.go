@@ -1,27 +1,28 @@
-package tests
+// Package dependencies checks which packages and modules each part of onceberg may import.
+package dependencies
 
 import (
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 
 	"golang.org/x/mod/modfile"
+
+	"github.com/onceberg/onceberg/internal/testkit/imports"
 )
 
-const module = "github.com/onceberg/onceberg"
+const module = imports.Module
 
 // signer signs the requests of conform. It is a module without dependencies, and no part of the AWS SDK.
 const signer = "github.com/aws/smithy-go/aws-http-auth"
 
 // Groups of packages of other modules. Each name includes the packages below it.
 var (
-	// optionalClouds need the build tags gcs and azure.
-	optionalClouds = []string{"cloud.google.com/go/storage", "github.com/Azure", "github.com/AzureAD"}
-	clouds         = append([]string{"gocloud.dev", "github.com/aws"}, optionalClouds...)
-	iceberg        = []string{"github.com/apache/iceberg-go", "github.com/apache/arrow-go", "google.golang.org/grpc"}
-	generators     = []string{"github.com/oapi-codegen/oapi-codegen", "github.com/getkin/kin-openapi"}
+	optionalClouds = imports.OptionalClouds
+	clouds         = imports.Clouds
+	iceberg        = imports.Iceberg
+	generators     = imports.Generators
 	databases      = []string{"github.com/uptrace/bun", "github.com/go-sql-driver/mysql", "modernc.org/sqlite", "mellium.im/sasl", "github.com/jackc"}
 	drivers        = []string{"github.com/uptrace/bun/driver", "github.com/go-sql-driver/mysql", "modernc.org/sqlite", "github.com/jackc"}
 	routers        = []string{"github.com/labstack/echo"}
@@ -88,7 +89,7 @@ func TestDependencies(t *testing.T) {
 			allowed := strings.Fields(test.own + " " + test.packages)
 			forbidden := slices.Concat(test.forbidden...)
 			for dependency := range found[module+"/"+test.packages] {
-				includes := func(name string) bool { return includes(name, dependency) }
+				includes := func(name string) bool { return imports.Includes(name, dependency) }
 				if own, ok := strings.CutPrefix(dependency, module+"/"); ok && !slices.ContainsFunc(allowed, func(name string) bool {
 					return own == name || strings.HasSuffix(name, "/...") && strings.HasPrefix(own+"/", strings.TrimSuffix(name, "..."))
 				}) {
@@ -105,9 +106,9 @@ func TestDependencies(t *testing.T) {
 func TestForbiddenNamesExist(t *testing.T) {
 	needServerModules(t)
 	t.Parallel()
-	all := dependencies(t, ".", "-tags=gcs,azure", module+"/cmd/server", module+"/cmd/gen")
+	all := imports.All(t, ".", "-tags=gcs,azure", module+"/cmd/server", module+"/cmd/gen")
 	for _, name := range slices.Concat(iceberg, clouds, generators, databases, drivers, routers) {
-		if !slices.ContainsFunc(all, func(dependency string) bool { return includes(name, dependency) }) {
+		if !slices.ContainsFunc(all, func(dependency string) bool { return imports.Includes(name, dependency) }) {
 			t.Errorf("no command depends on %s", name)
 		}
 	}
@@ -117,7 +118,7 @@ func TestForbiddenNamesExist(t *testing.T) {
 // the cloud SDKs.
 func TestRootModule(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../go.mod")
+	text, err := os.ReadFile("../../go.mod")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,28 +129,19 @@ func TestRootModule(t *testing.T) {
 	if n := len(goMod.Require); n > 75 {
 		t.Errorf("go.mod lists %d modules, more than 75", n)
 	}
-	for _, required := range goList(t, "..", "-m", "-f", "{{.Path}}", "all") {
-		if required != signer && slices.ContainsFunc(slices.Concat(iceberg, clouds), func(name string) bool { return includes(name, required) }) {
+	for _, required := range imports.GoList(t, "../..", "-m", "-f", "{{.Path}}", "all") {
+		if required != signer && slices.ContainsFunc(slices.Concat(iceberg, clouds), func(name string) bool { return imports.Includes(name, required) }) {
 			t.Errorf("the root module requires %s; go mod why -m %[1]s", required)
 		}
 	}
 }
 
-// includes reports whether the path child equals the path parent, or is below it.
-func includes(parent, child string) bool { return strings.HasPrefix(child+"/", parent+"/") }
-
-// dependencies returns the packages and all their direct and indirect dependencies.
-func dependencies(t *testing.T, dir string, packages ...string) []string {
-	t.Helper()
-	return goList(t, dir, append([]string{"-deps"}, packages...)...)
-}
-
-// dependenciesByPattern is like a call of dependencies for each pattern, but starts the go command only once.
+// dependenciesByPattern is like a call of imports.All for each pattern, but starts the go command only once.
 func dependenciesByPattern(t *testing.T, patterns []string) map[string]map[string]bool {
 	t.Helper()
 	const pairs = `{{range $pattern := .Match}}{{$pattern}}={{$.ImportPath}} {{range $.Deps}}{{$pattern}}={{.}} {{end}}{{end}}`
 	found := map[string]map[string]bool{}
-	for _, pair := range goList(t, ".", append([]string{"-f", pairs}, patterns...)...) {
+	for _, pair := range imports.GoList(t, ".", append([]string{"-f", pairs}, patterns...)...) {
 		pattern, dependency, _ := strings.Cut(pair, "=")
 		if found[pattern] == nil {
 			found[pattern] = map[string]bool{}
@@ -157,24 +149,6 @@ func dependenciesByPattern(t *testing.T, patterns []string) map[string]map[strin
 		found[pattern][dependency] = true
 	}
 	return found
-}
-
-// goList runs go list in a folder, and returns the words of its output. Except in the folder ".", it
-// ignores go.work, because the module of a team has no such file.
-func goList(t *testing.T, dir string, args ...string) []string {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list"}, args...)...)
-	cmd.Dir = dir
-	if dir != "." {
-		cmd.Env = append(os.Environ(), "GOWORK=off")
-	}
-	var problems strings.Builder
-	cmd.Stderr = &problems
-	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("go list: %v\n%s", err, &problems)
-	}
-	return strings.Fields(string(out))
 }
 
 // needServerModules skips a test in a short run, which would otherwise download the large modules of the catalog server.

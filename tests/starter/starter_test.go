@@ -1,4 +1,4 @@
-package tests
+package starter
 
 import (
 	"context"
@@ -22,9 +22,13 @@ import (
 	"github.com/onceberg/onceberg/client/clienttest"
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/internal/testkit/imports"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
+
+// root is the folder of the repository.
+const root = "../.."
 
 var buildGen = testproc.Program("gen")
 
@@ -42,7 +46,7 @@ func TestInit(t *testing.T) {
 			}
 			t.Parallel()
 			folder, data := filepath.Join(testproc.StableDir(t), "team", "server"), t.TempDir()
-			execute(t, "..", buildGen(t), "init", "--dir", folder, "--router", router)
+			execute(t, root, buildGen(t), "init", "--dir", folder, "--router", router)
 			url := serveUntilInterrupt(t, testproc.Build(t, folder, "."), data)
 			checkStarter(t, folder, url, data)
 			if !testing.Short() {
@@ -55,8 +59,9 @@ func TestInit(t *testing.T) {
 // checkStarter checks a server of "gen init". folder has its code, and data its tables.
 func checkStarter(t *testing.T, folder, url, data string) {
 	t.Helper()
-	for _, dependency := range dependencies(t, folder, "./...") {
-		if slices.ContainsFunc(slices.Concat(iceberg, clouds, generators), func(name string) bool { return includes(name, dependency) }) {
+	forbidden := slices.Concat(imports.Iceberg, imports.Clouds, imports.Generators)
+	for _, dependency := range imports.All(t, folder, "./...") {
+		if slices.ContainsFunc(forbidden, func(name string) bool { return imports.Includes(name, dependency) }) {
 			t.Errorf("the server of a team must not depend on %s", dependency)
 		}
 	}
