@@ -10,12 +10,13 @@ import (
 
 	"golang.org/x/mod/module"
 
+	"github.com/onceberg/onceberg/generator/internal/setting"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/internal/routername"
 )
 
 // ConfigFile is the name of the configuration file. gen reads it from the working folder.
-const ConfigFile = "onceberg.yaml"
+const ConfigFile = setting.DefaultFile
 
 // Config is the configuration of the generator. Each field is a key in ConfigFile.
 type Config struct {
@@ -58,6 +59,16 @@ type Config struct {
 	//
 	// Deprecated: write x-go-name in the spec, and set GoNames.
 	Renames map[string]string `yaml:"renames"`
+}
+
+// Source says which settings come from flags, and which file has the others. With the zero value, all are in ConfigFile.
+type Source = setting.Source
+
+// Settings is a configuration with its source. Its warnings and errors name each setting as the user writes it:
+// as a flag, or as a key of the file. The functions that take only a Config name the keys of ConfigFile.
+type Settings struct {
+	Config
+	Source Source
 }
 
 // DocComments is the source of the doc comments in the generated code.
@@ -104,10 +115,17 @@ func ReadConfig(path string) (Config, error) {
 var headerName = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
 
 // Validate checks the configuration. The error begins with the key that is wrong.
-func (c Config) Validate() error {
+func (c Config) Validate() error { return Settings{Config: c}.Validate() }
+
+// Validate checks the configuration. The error begins with the key or the flag that is wrong.
+func (c Settings) Validate() error { return c.Source.NameInError(c.checkValues()) }
+
+func (c Settings) checkValues() error {
 	switch {
+	case c.Spec == "" && c.Source.IsFlag("spec"):
+		return errors.New(`spec: missing; name your spec with this flag, or run "gen init" to start a project`)
 	case c.Spec == "":
-		return errors.New("spec: missing; set spec in " + ConfigFile + " or use --spec")
+		return fmt.Errorf("spec: missing; set spec%s or use --spec", c.Source.InFile("spec"))
 	case slices.Contains(c.Overlays, ""):
 		return errors.New("overlays: an entry is empty")
 	case c.Out == "":
@@ -121,7 +139,7 @@ func (c Config) Validate() error {
 	case c.DocComments != FromSpec && c.DocComments != FromSummaries && c.DocComments != NoComments:
 		return fmt.Errorf("doc-comments: %q is not one of spec, summaries, none", c.DocComments)
 	case c.DocComments == FromSummaries && c.Summaries == "":
-		return errors.New("summaries: missing; doc-comments is summaries")
+		return fmt.Errorf("summaries: missing; %s is summaries", c.Source.Name("doc-comments"))
 	}
 	if err := module.CheckImportPath(c.Runtime); err != nil {
 		return fmt.Errorf("runtime: %w", err)

@@ -53,9 +53,9 @@ func (a *Analysis) warnAboutExtensions(extensions []goExtension) {
 	}
 	hint := ""
 	if slices.Contains(names, "x-go-name") {
-		hint = "without \"go-names: true\", x-go-name applies only to properties that collide; "
+		hint = "without " + a.config.Source.WithValue("go-names", "true") + ", x-go-name applies only to properties that collide; "
 	}
 	a.warn(a.Read.Errorf(ignored[0].at,
-		"these extensions of oapi-codegen are ignored: %s; %sto keep the code of oapi-codegen, set \"router: none\"",
-		strings.Join(names, ", "), hint))
+		"these extensions of oapi-codegen are ignored: %s; %sto keep the code of oapi-codegen, set %s",
+		strings.Join(names, ", "), hint, a.config.Source.WithValue("router", "none")))
 }

@@ -42,9 +42,12 @@ type Analysis struct {
 	Plan     *plan.Plan
 	Warnings []string // problems that do not stop the generator, each in one line
 
-	config Config
+	config Settings
 	notes  notes.Notes
 }
+
+// Source returns the source of the settings with which the spec was analysed.
+func (a *Analysis) Source() Source { return a.config.Source }
 
 // ReadSpec reads the file that contains the spec. The path "-" is standard input.
 func ReadSpec(path string, stdin io.Reader) ([]byte, error) {
@@ -68,13 +71,21 @@ func ParseSpec(file string, spec []byte) (*document.Document, error) {
 }
 
 // Analyze runs all stages before emit. The error has a line for each problem. A problem in the spec is a *document.Error.
-func Analyze(spec []byte, c Config) (*Analysis, error) { return analyze(spec, c, false) }
+func Analyze(spec []byte, c Config) (*Analysis, error) { return Settings{Config: c}.Analyze(spec) }
+
+// Analyze is like the function [Analyze].
+func (c Settings) Analyze(spec []byte) (*Analysis, error) { return analyze(spec, c, false) }
 
 // AnalyzeForComparison is like Analyze, for one of two versions of a spec. It uses only the settings that select operations and
 // Go types, the checks, the keys, the rules and the overlays. The version need not have all operations in c.Only, nor all
 // targets of the overlays.
 func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
-	used := DefaultConfig()
+	return Settings{Config: c}.AnalyzeForComparison(spec)
+}
+
+// AnalyzeForComparison is like the function [AnalyzeForComparison].
+func (c Settings) AnalyzeForComparison(spec []byte) (*Analysis, error) {
+	used := Settings{Config: DefaultConfig(), Source: c.Source}
 	used.Out = "" // no folder has this name, so no file on disk affects the comparison
 	used.Spec = c.Spec
 	used.Header = c.Header
@@ -93,7 +104,7 @@ func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 		used.Router = routername.None
 	}
 	if err := used.checkModels(); err != nil {
-		return nil, err
+		return nil, c.Source.NameInError(err)
 	}
 	a, err := analyze(spec, used, true)
 	if err == nil && len(c.Only) > 0 {
@@ -102,7 +113,7 @@ func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 	return a, err
 }
 
-func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
+func analyze(spec []byte, c Settings, allowMissing bool) (*Analysis, error) {
 	read, renamed, err := document.LoadWithOverlays(c.Spec, spec, c.Overlays)
 	if err == nil && !allowMissing {
 		err = read.UnmatchedTargets
@@ -121,7 +132,7 @@ func analyze(spec []byte, c Config, allowMissing bool) (*Analysis, error) {
 	a.warn(slices.DeleteFunc(renamed, func(e *document.Error) bool { return read.Lookup(e.Pointer) == nil })...)
 	extensions := findGoExtensions(read) // replaceDescriptions may remove them
 	if err := c.replaceDescriptions(read); err != nil {
-		return nil, err
+		return nil, c.Source.NameInError(err)
 	}
 	err = a.check()
 	if missing != nil {
@@ -153,9 +164,9 @@ func (a *Analysis) repair() (err error) {
 		Raw: c.Raw, Optional: c.Optional, Renames: c.Renames, GoNames: c.GoNames, Idiomatic: c.Models == 2,
 	})
 	if err != nil {
-		return err
+		return c.Source.NameInError(err)
 	}
-	collision.WarnAboutParameters(a.Repaired, cmp.Or(c.Header, plan.DefaultHeader), c.Models == 2)
+	collision.WarnAboutParameters(a.Repaired, cmp.Or(c.Header, plan.DefaultHeader), c.Models == 2, c.Source)
 	a.notes = notes.Take(a.Repaired)
 	return nil
 }
@@ -168,7 +179,7 @@ func (a *Analysis) plan(skipInvalidRules bool) (err error) {
 	a.Plan, err = plan.Build(plain, a.Repaired, plan.Options{
 		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
 		ComparedHeaders: c.ComparedHeaders, IgnoredHeaders: c.IgnoredHeaders, Rules: c.Rules, SkipInvalidRules: skipInvalidRules,
-		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional,
+		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional, Source: c.Source,
 	})
 	return err
 }
@@ -208,10 +219,15 @@ func (a *Analysis) renderWithoutEarlierNames() ([]emit.File, error) {
 
 // Render checks the configuration, analyses the spec and returns the generated files.
 func Render(spec []byte, c Config) (*Analysis, []emit.File, error) {
+	return Settings{Config: c}.Render(spec)
+}
+
+// Render is like the function [Render].
+func (c Settings) Render(spec []byte) (*Analysis, []emit.File, error) {
 	if err := c.Validate(); err != nil {
 		return nil, nil, err
 	}
-	a, err := Analyze(spec, c)
+	a, err := c.Analyze(spec)
 	if err != nil {
 		return nil, nil, err
 	}

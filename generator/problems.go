@@ -41,7 +41,7 @@ func (a *Analysis) keepEntries(entries []string, check func(string) error) []str
 	var kept []string
 	for _, entry := range entries {
 		if err := check(entry); err != nil {
-			a.Warnings = append(a.Warnings, err.Error())
+			a.Warnings = append(a.Warnings, a.config.Source.NameInError(err).Error())
 		} else if !slices.Contains(kept, entry) {
 			kept = append(kept, entry)
 		}
@@ -91,7 +91,7 @@ func (a *Analysis) removeUnlistedOperations() error {
 		}
 	}
 	if len(missing) > 0 { // the empty path items remain, because a broken $ref of one may be the cause
-		return fmt.Errorf("only: the spec has no operation %s", strings.Join(missing, ", "))
+		return fmt.Errorf("%s: the spec has no operation %s", c.Source.Name("only"), strings.Join(missing, ", "))
 	}
 	a.Read.Root.Get("paths").Delete(unused...)
 	return nil
@@ -115,8 +115,9 @@ func (a *Analysis) warnAboutUnlistedKeys() {
 		}
 	}
 	if len(unlisted) > 0 {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("only: these operations declare %s but get no code, so their keys are ignored: %s; "+
-			"list each under only, or under except if you do not serve it", header, strings.Join(unlisted, ", ")))
+		a.Warnings = append(a.Warnings, fmt.Sprintf("%s: these operations declare %s but get no code, so their keys are ignored: %s; "+
+			"list each under %[1]s, or under %[4]s if you do not serve it",
+			c.Source.Name("only"), header, strings.Join(unlisted, ", "), c.Source.Name("except")))
 	}
 }
 

@@ -39,7 +39,7 @@ func newGenerateCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a, files, err := generator.Render(spec, settings)
+			a, files, err := settings.Render(spec)
 			if err != nil {
 				return err
 			}
@@ -71,7 +71,7 @@ func newCheckCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a, files, err := generator.Render(spec, settings)
+			a, files, err := settings.Render(spec)
 			if err != nil {
 				return err
 			}
@@ -85,14 +85,21 @@ func newCheckCommand(c *config) *cobra.Command {
 				fmt.Fprintf(cmd.OutOrStdout(), "%s/%s: %s\n", settings.Out, file.Name, file.Why)
 			}
 			if len(stale) > 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), `gen: the generated code is stale; run "go generate ./..." `+
-					`(or "gen generate", if no file has a go:generate line for gen)`)
+				fmt.Fprintln(cmd.ErrOrStderr(), "gen: the generated code is stale; run", regenerateCommand(settings.Source))
 				return errFindings
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s is up to date\n", settings.Out)
 			return nil
 		},
 	}
+}
+
+// regenerateCommand describes the command that writes the code for which check has looked.
+func regenerateCommand(source generator.Source) string {
+	if len(source.Flags) > 0 {
+		return `"gen generate" with the same flags`
+	}
+	return `"go generate ./..." (or "gen generate", if no file has a go:generate line for gen)`
 }
 
 func newReportCommand(c *config) *cobra.Command {
@@ -111,7 +118,7 @@ func newReportCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			a, err := generator.Analyze(spec, settings)
+			a, err := settings.Analyze(spec)
 			if err != nil {
 				return err
 			}
@@ -176,13 +183,13 @@ func newDiffCommand(c *config) *cobra.Command {
 }
 
 // analyzeVersions analyses the old and the new spec of the command diff.
-func analyzeVersions(cmd *cobra.Command, files []string, settings generator.Config) (specs [2]*generator.Analysis, err error) {
+func analyzeVersions(cmd *cobra.Command, files []string, settings generator.Settings) (specs [2]*generator.Analysis, err error) {
 	var problems [2]error
 	for i, file := range files {
 		var text []byte
 		if text, problems[i] = generator.ReadSpec(file, cmd.InOrStdin()); problems[i] == nil {
 			settings.Spec = file
-			specs[i], problems[i] = generator.AnalyzeForComparison(text, settings)
+			specs[i], problems[i] = settings.AnalyzeForComparison(text)
 		}
 	}
 	if err := errors.Join(problems[:]...); err != nil {
@@ -194,7 +201,7 @@ func analyzeVersions(cmd *cobra.Command, files []string, settings generator.Conf
 	}
 	for _, id := range settings.Only {
 		if _, found := specs[1].Plan.Find(id); !found {
-			specs[1].Warnings = append(specs[1].Warnings, "only: the new spec has no operation "+id)
+			specs[1].Warnings = append(specs[1].Warnings, settings.Source.Name("only")+": the new spec has no operation "+id)
 		}
 	}
 	return specs, nil
@@ -228,7 +235,8 @@ func writeResult(cmd *cobra.Command, format string, result interface{ WriteText(
 
 // warnAboutKeys warns about mutations that accept no key, about reads for which the spec declares a key, and
 // about needless entries of c.Also.
-func warnAboutKeys(w io.Writer, p *plan.Plan, c generator.Config) {
+func warnAboutKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
+	name := c.Source.Name
 	idempotent := p.CountMutationsWithKey() > 0
 	var mutations, reads []string
 	for _, op := range p.Operations {
@@ -242,10 +250,10 @@ func warnAboutKeys(w io.Writer, p *plan.Plan, c generator.Config) {
 	}
 	if len(mutations) > 0 && !idempotent {
 		fmt.Fprintf(w, "gen: warning: no operation declares %s, so none is idempotent; "+
-			"list operations under also, or set header to the name in the spec\n", p.KeyHeader)
+			"list operations under %s, or set %s to the name in the spec\n", p.KeyHeader, name("also"), name("header"))
 	} else if len(mutations) > 0 {
-		fmt.Fprintf(w, "gen: warning: these operations accept no %s, so a retry runs them again: %s; list each under also or except\n",
-			p.KeyHeader, strings.Join(mutations, ", "))
+		fmt.Fprintf(w, "gen: warning: these operations accept no %s, so a retry runs them again: %s; list each under %s or %s\n",
+			p.KeyHeader, strings.Join(mutations, ", "), name("also"), name("except"))
 	}
 	if len(reads) > 0 {
 		fmt.Fprintf(w, "gen: warning: reads ignore %s, although the spec declares it on %s\n", p.KeyHeader, strings.Join(reads, ", "))
@@ -256,7 +264,7 @@ func warnAboutKeys(w io.Writer, p *plan.Plan, c generator.Config) {
 
 // warnAboutHiddenKeys warns about the operations in c.Except for which the spec declares the key. A team lists
 // operations there while its spec has no keys, and may forget them after an update.
-func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Config) {
+func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	var hidden []string
 	for _, op := range p.Operations {
 		if op.DeclaresKey() && slices.Contains(c.Except, op.ID) {
@@ -264,38 +272,39 @@ func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Config) {
 		}
 	}
 	if len(hidden) > 0 {
-		fmt.Fprintf(w, "gen: warning: except hides the %s that the spec declares, so a retry runs these operations again: %s; "+
-			"remove each from except\n",
-			p.KeyHeader, strings.Join(hidden, ", "))
+		fmt.Fprintf(w, "gen: warning: %s hides the %s that the spec declares, so a retry runs these operations again: %s; "+
+			"remove each from %[1]s\n",
+			c.Source.Name("except"), p.KeyHeader, strings.Join(hidden, ", "))
 	}
 }
 
 // warnAboutJavaClient names the missing setting without which Iceberg's Java client cannot retry the creation of a view.
 // The client sends a key with it, although Iceberg's spec declares none.
-func warnAboutJavaClient(w io.Writer, a *generator.Analysis, c generator.Config) {
+func warnAboutJavaClient(w io.Writer, a *generator.Analysis, c generator.Settings) {
 	op, found := a.Plan.Find("createView")
 	if !found || a.Read.Lookup(document.SchemaPointer("CreateViewRequest")) == nil {
 		return
 	}
 	if !op.Idempotent && a.Plan.CountMutationsWithKey() > 0 && !slices.Contains(c.Except, op.ID) {
 		fmt.Fprintf(w, "gen: warning: Iceberg's Java client sends a key with createView, and retries it; "+
-			"add \"also: [createView]\" to %s\n", generator.ConfigFile)
+			"set %s%s\n", c.Source.WithValue("also", "[createView]"), c.Source.InFile("also"))
 	}
 }
 
 // hasModels reports whether the generated code has more than the table of operations.
-func hasModels(c generator.Config) bool { return c.Router != routername.None }
+func hasModels(c generator.Settings) bool { return c.Router != routername.None }
 
 // warnAboutModels warns if the team has not chosen a version of the Go types.
-func warnAboutModels(w io.Writer, c generator.Config) {
+func warnAboutModels(w io.Writer, c generator.Settings) {
 	if c.Models == 0 && hasModels(c) {
-		fmt.Fprintf(w, "gen: warning: models is not set, so the Go types drop the members that the spec does not declare; "+
-			"add \"models: 2\" to %s, or \"models: 1\" to keep the types of existing code\n", generator.ConfigFile)
+		fmt.Fprintf(w, "gen: warning: %s is not set, so the Go types drop the members that the spec does not declare; "+
+			"set %s%s, or %s to keep the types of existing code\n",
+			c.Source.Name("models"), c.Source.WithValue("models", "2"), c.Source.InFile("models"), c.Source.WithValue("models", "1"))
 	}
 }
 
 // warnAboutErrors warns if the guard's errors would not have the form that the spec declares.
-func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Config) {
+func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Settings) {
 	hasOwnForm := func(op plan.Operation) bool {
 		return op.ErrorMediaType != "" && !strings.HasPrefix(op.ErrorMediaType, plan.ProblemType)
 	}
@@ -304,23 +313,23 @@ func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Config) {
 	}
 	hint := ""
 	if c.Models != 2 && hasModels(c) {
-		hint = ", and models: 2 for their Go types"
+		hint = ", and " + c.Source.WithValue("models", "2") + " for their Go types"
 	}
 	fmt.Fprintf(w, "gen: note: the spec has its own error bodies; set runtime.Config.ErrorBody to give all errors this form%s\n", hint)
 }
 
 // warnAboutNeedlessAlso warns about the operations in c.Also for which the spec declares the key.
-func warnAboutNeedlessAlso(w io.Writer, p *plan.Plan, c generator.Config) {
+func warnAboutNeedlessAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
 	for _, id := range c.Also {
 		if op, _ := p.Find(id); op.DeclaresKey() {
-			fmt.Fprintf(w, "gen: warning: the spec declares %s for %s; remove %[2]s from also\n", p.KeyHeader, id)
+			fmt.Fprintf(w, "gen: warning: the spec declares %s for %s; remove %[2]s from %[3]s\n", p.KeyHeader, id, c.Source.Name("also"))
 		}
 	}
 }
 
 // warnAboutNewMutations warns about mutations that accept no key in the new spec, if the old spec does not have
 // them or declares the key for them.
-func warnAboutNewMutations(w io.Writer, old, new *plan.Plan, c generator.Config) {
+func warnAboutNewMutations(w io.Writer, old, new *plan.Plan, c generator.Settings) {
 	for _, op := range new.Operations {
 		before, exists := old.Find(op.ID)
 		lacksKey := op.Mutates() && !op.Idempotent

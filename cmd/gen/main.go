@@ -108,32 +108,45 @@ func (c *config) addFlags(cmd *cobra.Command) {
 
 // readConfig returns the settings of the configuration file, after the flags have replaced some. It does not check
 // them. Each flag has the name of its setting in the file.
-func (c *config) readConfig(cmd *cobra.Command) (generator.Config, error) {
-	merged, err := c.readFile()
-
-	into := reflect.ValueOf(&merged).Elem()
-	from := reflect.ValueOf(c.flags)
-	for i := range into.NumField() {
-		if cmd.Flags().Changed(into.Type().Field(i).Tag.Get("yaml")) {
-			into.Field(i).Set(from.Field(i))
+func (c *config) readConfig(cmd *cobra.Command) (generator.Settings, error) {
+	file := c.findFile()
+	merged := generator.Settings{Config: generator.DefaultConfig(), Source: generator.Source{File: file}}
+	if file != "" {
+		var err error
+		if merged.Config, err = generator.ReadConfig(file); err != nil {
+			return merged, err
 		}
 	}
-	return merged, err
+
+	into := reflect.ValueOf(&merged.Config).Elem()
+	from := reflect.ValueOf(c.flags)
+	for i := range into.NumField() {
+		key := into.Type().Field(i).Tag.Get("yaml")
+		hasFlag := cmd.Flags().Changed(key)
+		if hasFlag {
+			into.Field(i).Set(from.Field(i))
+		}
+		if hasFlag || file == "" {
+			merged.Source.Flags = append(merged.Source.Flags, key)
+		}
+	}
+	return merged, nil
 }
 
-// readFile returns the settings of the configuration file. Without the flag --config, that file is optional.
-func (c *config) readFile() (generator.Config, error) {
+// findFile returns the path of the configuration file. Without the flag --config, that file is optional, and the
+// path is empty if it is missing.
+func (c *config) findFile() string {
 	if c.file != "" {
-		return generator.ReadConfig(c.file)
+		return c.file
 	}
 	if _, err := os.Stat(generator.ConfigFile); errors.Is(err, fs.ErrNotExist) {
-		return generator.DefaultConfig(), nil
+		return ""
 	}
-	return generator.ReadConfig(generator.ConfigFile)
+	return generator.ConfigFile
 }
 
 // readConfigAndSpec returns the checked configuration, and the text of the spec that it names.
-func (c *config) readConfigAndSpec(cmd *cobra.Command) (generator.Config, []byte, error) {
+func (c *config) readConfigAndSpec(cmd *cobra.Command) (generator.Settings, []byte, error) {
 	merged, err := c.readConfig(cmd)
 	if err == nil {
 		err = merged.Validate()
@@ -142,5 +155,5 @@ func (c *config) readConfigAndSpec(cmd *cobra.Command) (generator.Config, []byte
 		return merged, nil, err
 	}
 	spec, err := generator.ReadSpec(merged.Spec, cmd.InOrStdin())
-	return merged, spec, err
+	return merged, spec, merged.Source.NameInError(err)
 }

@@ -44,7 +44,7 @@ func TestGenerateThenCheck(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := gen("", append([]string{"check"}, common...)...)
-	if r.code != exitFindings || r.stdout != out+"/operations.gen.go: differs\n" || !strings.Contains(r.stderr, `run "go generate ./..."`) {
+	if r.code != exitFindings || r.stdout != out+"/operations.gen.go: differs\n" || !strings.Contains(r.stderr, `run "gen generate" with the same flags`) {
 		t.Fatalf("check of a changed file: %+v", r)
 	}
 }
@@ -190,7 +190,7 @@ func TestDiff(t *testing.T) {
 		t.Errorf("a new mutation without a key: %+v", r)
 	}
 	r = gen("", "diff", "--also", "createPayment", payments, payments)
-	if r.code != exitOK || r.stderr != "gen: warning: the spec declares Idempotency-Key for createPayment; remove createPayment from also\n" {
+	if r.code != exitOK || r.stderr != "gen: warning: the spec declares Idempotency-Key for createPayment; remove createPayment from --also\n" {
 		t.Errorf("a needless entry of also: %+v", r)
 	}
 	if r = gen("", "diff", "--except", "createPayment", payments, payments); r.code != exitOK || !strings.Contains(r.stderr, "except hides") ||
@@ -301,7 +301,7 @@ func TestWarnings(t *testing.T) {
 			[]string{"--only", "a", "--except", "c"},
 			[]string{"only: these operations declare Idempotency-Key but get no code, so their keys are ignored: b;"},
 		},
-		"the configuration repeats it": {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--also", "a"}, []string{"remove a from also"}},
+		"the configuration repeats it": {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--also", "a"}, []string{"remove a from --also"}},
 		"its header has another name":  {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--header", "Request-Id"}, []string{"declares Request-Id"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -325,7 +325,7 @@ func TestWarnings(t *testing.T) {
 func TestSettingsForJavaClient(t *testing.T) {
 	t.Parallel()
 	args := []string{"--spec", icebergSpec, "--out", t.TempDir(), "--only", "createView,dropView"}
-	const hint = "also: [createView]"
+	const hint = "--also createView"
 	plain, complete := gen("", args...), gen("", append(args, "--also", "createView")...)
 	if !strings.Contains(plain.stderr, hint) || complete.code != exitOK || strings.Contains(complete.stderr, hint) {
 		t.Errorf("without the setting %+v, with it %+v", plain, complete)

@@ -126,7 +126,7 @@ func (b *builder) checkHeaderOptions() error {
 		for _, name := range names {
 			if !b.headerNames[strings.ToLower(name)] {
 				setting := []string{"compared-headers", "ignored-headers"}[i]
-				return fmt.Errorf("%s: no operation declares the header or cookie %q", setting, name)
+				return fmt.Errorf("%s: no operation declares the header or cookie %q", b.opts.Source.Name(setting), name)
 			}
 		}
 	}

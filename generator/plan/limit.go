@@ -55,7 +55,7 @@ func (b *shapeBuilder) limit(s flatSchema, part schemaAt, keyword string) (Limit
 	case keyword == "pattern":
 		pattern := goPattern(value.Text)
 		if _, err := regexp.Compile(pattern); err != nil {
-			b.warnOnce(part.at.To(keyword), "validate does not enforce this pattern, because Go does not support it: "+err.Error())
+			b.warnUnenforced(part.at.To(keyword), "this pattern, because Go does not support it: "+err.Error())
 			break
 		}
 		return Limit{keyword, pattern}, true
@@ -68,7 +68,7 @@ func (b *shapeBuilder) limit(s flatSchema, part schemaAt, keyword string) (Limit
 		isNumber := value.Kind == document.Number && err == nil
 		isInvalidDivisor := keyword == "multipleOf" && number <= 0
 		if !isNumber || isInvalidDivisor {
-			b.warnOnce(part.at.To(keyword), "validate does not enforce "+keyword+", because its value is invalid")
+			b.warnUnenforced(part.at.To(keyword), keyword+", because its value is invalid")
 			break
 		}
 		if exclusive := exclusiveKeywords[keyword]; part.Get(exclusive).True() {
@@ -79,7 +79,7 @@ func (b *shapeBuilder) limit(s flatSchema, part schemaAt, keyword string) (Limit
 		}
 		return Limit{keyword, value.Text}, true
 	case slices.Contains(unenforcedKeywords, keyword):
-		b.warnOnce(part.at.To(keyword), "validate does not enforce the keyword "+keyword)
+		b.warnUnenforced(part.at.To(keyword), "the keyword "+keyword)
 	}
 	return Limit{}, false
 }
@@ -101,4 +101,9 @@ func goPattern(pattern string) string {
 		}
 		return escape
 	})
+}
+
+// warnUnenforced warns that the handlers do not check a limit, although the option Validate is set.
+func (b *shapeBuilder) warnUnenforced(at document.Pointer, limit string) {
+	b.warnOnce(at, b.opts.Source.Name("validate")+" does not enforce "+limit)
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/setting"
 )
 
 // Plan describes the operations of a spec.
@@ -62,6 +63,8 @@ type Options struct {
 	// Raw lists the schemas that get no shape. Optional lists the properties, as Schema.property,
 	// that shapes do not require.
 	Raw, Optional []string
+	// Source decides whether warnings and errors name an option by its key or by its flag.
+	Source setting.Source
 }
 
 // DefaultHeader is the header in Iceberg's spec.
@@ -148,6 +151,7 @@ func (p *Plan) CountMutationsWithKey() int {
 // checkAlsoAndExcept returns an error if the options Also and Except list an operation that the spec does not have, or
 // if Also lists a read or an operation that Except lists too.
 func (b *builder) checkAlsoAndExcept(p *Plan) error {
+	name := b.opts.Source.Name
 	for _, list := range []struct {
 		key string
 		ids []string
@@ -156,11 +160,11 @@ func (b *builder) checkAlsoAndExcept(p *Plan) error {
 			op, ok := p.Find(id)
 			switch {
 			case !ok:
-				return fmt.Errorf("%s: the spec has no operation %q; %s", list.key, id, p.suggestOperation(id))
+				return fmt.Errorf("%s: the spec has no operation %q; %s", name(list.key), id, p.suggestOperation(id))
 			case list.key == "also" && !op.Mutates():
-				return fmt.Errorf("also: %s is a %s, and reads ignore idempotency keys", id, op.Method)
+				return fmt.Errorf("%s: %s is a %s, and reads ignore idempotency keys", name("also"), id, op.Method)
 			case list.key == "also" && slices.Contains(b.opts.Except, id):
-				return fmt.Errorf("the operation %s is listed under also and under except", id)
+				return fmt.Errorf("the operation %s is listed under %s and under %s", id, name("also"), name("except"))
 			}
 		}
 	}

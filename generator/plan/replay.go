@@ -15,7 +15,7 @@ func (b *builder) warnAboutRequiredSecrets(p *Plan) {
 		if level := b.index.coarseLevels[at]; level > 0 && op.Idempotent {
 			b.warn(at.To("responses"), "the response has too many places for secrets, "+
 				"so a replay omits each value at depth %d that may contain one; "+
-				"list the names that are no secrets under stored-fields", level)
+				"list the names that are no secrets under %s", level, b.opts.Source.Name("stored-fields"))
 		}
 		b.warnAboutUnstoredBody(op)
 		var required []string
@@ -26,7 +26,7 @@ func (b *builder) warnAboutRequiredSecrets(p *Plan) {
 		}
 		if len(required) > 0 {
 			b.warn(at.To("responses"), "a replay omits %s, which the spec requires, because secrets are not stored; "+
-				"if a property is no secret, list its name under stored-fields", strings.Join(required, ", "))
+				"if a property is no secret, list its name under %s", strings.Join(required, ", "), b.opts.Source.Name("stored-fields"))
 		}
 	}
 }
@@ -43,7 +43,7 @@ func (b *builder) warnAboutUnstoredBody(op Operation) {
 			canRemoveSecrets := IsJSON(mediaType) && !isText
 			if strings.HasPrefix(status, "2") && !canRemoveSecrets {
 				b.warn(at, "the response in %s is not stored, so its retry gets a 500, because the guard cannot remove a secret from it; "+
-					"if a property is no secret, list its name under stored-fields", mediaType)
+					"if a property is no secret, list its name under %s", mediaType, b.opts.Source.Name("stored-fields"))
 				return
 			}
 		}

@@ -61,10 +61,11 @@ func (r Rule) resolve(op Operation) (iceberg.Operation, error) {
 // setRules sets the rule of each mutation, and warns about the keyed operations of Iceberg's spec that get none.
 func (b *builder) setRules(p *Plan) error {
 	finder := ruleFinder{b, p, &flattener{doc: b.read, discriminated: declaredDiscriminator}}
+	source := b.opts.Source
 	var problems []error
 	for _, id := range slices.Sorted(maps.Keys(b.opts.Rules)) {
 		if _, ok := p.Find(id); !ok && !b.opts.SkipInvalidRules {
-			problems = append(problems, fmt.Errorf("rules: the spec has no operation %q; %s", id, p.suggestOperation(id)))
+			problems = append(problems, fmt.Errorf("%s: the spec has no operation %q; %s", source.Name("rules"), id, p.suggestOperation(id)))
 		}
 	}
 	for i, op := range p.Operations {
@@ -73,13 +74,13 @@ func (b *builder) setRules(p *Plan) error {
 			if own, err := finder.state(op, stated); err == nil {
 				rule = own
 			} else if !b.opts.SkipInvalidRules {
-				problems = append(problems, fmt.Errorf("rules: %s: %w", op.ID, err))
+				problems = append(problems, fmt.Errorf("%s: %s: %w", source.Name("rules"), op.ID, err))
 			}
 		}
 		b.setRule(&p.Operations[i], rule)
 		if rule.Effect == "" && op.Idempotent && b.isIceberg {
 			b.warn(operationPointer(op), "%s has no rule, because %s. A transactional server needs none: add \"%[1]s: {effect: unknown}\" "+
-				"under rules in onceberg.yaml. For other servers, see docs/generator/rules.md", op.ID, reason)
+				"under %[3]s%[4]s. For other servers, see docs/generator/rules.md", op.ID, reason, source.Name("rules"), source.InFile("rules"))
 		}
 	}
 	return errors.Join(problems...)
@@ -117,7 +118,7 @@ func (f ruleFinder) state(op Operation, stated StatedRule) (Rule, error) {
 	case !op.Mutates():
 		return Rule{}, fmt.Errorf("it is a %s, and reads need no rule", op.Method)
 	case effect == iceberg.NoChange && op.Idempotent:
-		return Rule{}, errors.New("effect: none is for operations without a key; also list the operation under except")
+		return Rule{}, fmt.Errorf("effect: none is for operations without a key; also list the operation under %s", f.opts.Source.Name("except"))
 	case statesOnlyEffect && needsNoLoad:
 		return Rule{Effect: stated.Effect, Source: sourceStated}, nil
 	case effect == iceberg.NoChange:
@@ -135,8 +136,8 @@ func (f ruleFinder) stateWithLoad(op Operation, effect iceberg.Effect, stated St
 	case stated.Load == "":
 		return Rule{}, errors.New("load: missing; name the GET operation that returns the object")
 	case !exists:
-		return Rule{}, fmt.Errorf("load: the spec has no operation %q, or the setting only omits it; %s",
-			stated.Load, f.plan.suggestOperation(stated.Load))
+		return Rule{}, fmt.Errorf("load: the spec has no operation %q, or the setting %s omits it; %s",
+			stated.Load, f.opts.Source.Name("only"), f.plan.suggestOperation(stated.Load))
 	case load.Method != http.MethodGet:
 		return Rule{}, fmt.Errorf("load: %s is a %s, not a GET", load.ID, load.Method)
 	}

@@ -85,7 +85,9 @@ func compareKeys(old, new *plan.Plan) []KeyChange {
 }
 
 // String returns the change as a line for a terminal.
-func (c KeyChange) String() string {
+func (c KeyChange) String() string { return c.describe(generator.Source{}) }
+
+func (c KeyChange) describe(source generator.Source) string {
 	switch {
 	case c.Old == "" && c.New == "none":
 		return c.Operation + " is new and has no key: a retry runs it again"
@@ -94,7 +96,7 @@ func (c KeyChange) String() string {
 	case c.New == "":
 		return c.Operation + " had the key and is removed"
 	case c.New == "none":
-		return c.Operation + " loses the key: a retry runs it again, unless you list it under also"
+		return c.Operation + " loses the key: a retry runs it again, unless you list it under " + source.Name("also")
 	case c.Old == "none":
 		return c.Operation + " gains the key (" + c.New + ")"
 	}
@@ -173,7 +175,7 @@ func (d Diff) writeCode(w io.Writer) {
 		rules = append(rules, c.String())
 	}
 	for _, c := range d.Keys {
-		keys = append(keys, c.String())
+		keys = append(keys, c.describe(d.source))
 	}
 	breaking := d.breakingGoChanges()
 	for _, section := range []struct {

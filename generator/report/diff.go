@@ -25,6 +25,7 @@ type Diff struct {
 	usages   map[string]*usage // by place
 	requests []requestdiff.Change
 	restored map[string]bool // the Go symbols that the text only counts
+	source   generator.Source
 }
 
 // Change is a difference between two specs. Old is empty if the value was added, New if it was removed.
@@ -45,6 +46,7 @@ func Compare(old, new *generator.Analysis) Diff {
 		Keys:    compareKeys(old.Plan, new.Plan),
 		Rules:   compareRules(old.Plan, new.Plan),
 		Changes: []Change{},
+		source:  new.Source(),
 	}
 
 	oldInterface := operationsAndComponents(old)

@@ -55,6 +55,7 @@ type Operation struct {
 	isOtherAPI   bool // the operation has a key, and belongs to no catalog
 	status       int  // of a success
 	invalidReads []reads.Invalid
+	source       generator.Source
 }
 
 // New returns the report on an analysed spec.
@@ -73,7 +74,7 @@ func New(a *generator.Analysis) Report {
 			ID: op.ID, Method: op.Method, Path: op.Path, Idempotent: op.Idempotent, DeclaredAt: op.DeclaredAt,
 			FinalStatuses: op.FinalStatuses, ReleasedStatuses: op.ReleasedStatuses, StateUnknown: op.StateUnknown,
 			SecretFields: secrets, ComparedHeaders: compared, Rule: ruleOf(op), status: op.Status, isOtherAPI: op.KeyShape != "",
-			invalidReads: reads.FindInvalid(a.Repaired, a.Plan, op),
+			invalidReads: reads.FindInvalid(a.Repaired, a.Plan, op), source: a.Source(),
 		})
 	}
 	return r

@@ -55,7 +55,7 @@ func (r Report) WriteText(w io.Writer) error {
 func (r Report) writeKeyed(text *strings.Builder, op Operation) {
 	key := "declared"
 	if op.DeclaredAt == plan.DeclaredByConfig {
-		key = "added by also"
+		key = "added by " + op.source.Name("also")
 	}
 	refusal := ""
 	if op.StateUnknown {

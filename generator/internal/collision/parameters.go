@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/setting"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
@@ -23,7 +24,8 @@ func (p parameter) goName() string { return oapi.TypeName(cmp.Or(p.Get("x-go-nam
 
 // WarnAboutParameters warns about the parameters that collide within an operation. The header with the idempotency key has no field.
 // Their x-go-name needs the setting go-names, because it would otherwise give a field of an existing project to another parameter.
-func WarnAboutParameters(d *document.Document, keyHeader string, idiomatic bool) {
+func WarnAboutParameters(d *document.Document, keyHeader string, idiomatic bool, source setting.Source) {
+	cure := usualCure + ", and set " + source.WithValue("go-names", "true") + source.InFile("go-names")
 	for at := range d.Operations() {
 		parameters := slices.DeleteFunc(listParameters(d, at), func(p parameter) bool { return d.IsHeader(p.Node, keyHeader) })
 		sortLikeFields(parameters, at.Tokens()[1], idiomatic)
@@ -35,7 +37,7 @@ func WarnAboutParameters(d *document.Document, keyHeader string, idiomatic bool)
 			claims = append(claims, Claim{p.at, fmt.Sprintf("the %s parameter %q", p.in, p.name), wanted, !taken[wanted]})
 			taken[wanted] = true
 		}
-		WarnWithCure(d, claims, usualCure+`, and set "go-names: true" in onceberg.yaml`)
+		WarnWithCure(d, claims, cure)
 	}
 }
 
