@@ -30,20 +30,17 @@ var buildConform = testproc.Program("conform")
 // TestReadmeGeneratedServer follows the README in an empty folder.
 func TestReadmeGeneratedServer(t *testing.T) {
 	t.Parallel()
-	blocks := readmeBlocks(t, "Generate a server", 7)
+	blocks := readmeBlocks(t, "Generate a server", 8)
 	spec, commands := blocks[0], blocks[1]
 	generated, function := blocks[2], blocks[3]
 	wiring := blocks[4]
 	curl, replay := blocks[5], blocks[6]
 	folder, data := testproc.StableDir(t), t.TempDir()
 
-	// Package install tests "make install". Here gen runs in the checkout.
-	commands = `gen() { (cd "$checkout" && "$program" "$@" --dir "$folder"); }; ` + commands
-	commands = replaceOnce(t, commands, "go run . ", "") // the test needs the program, and a free port
-	execute(t, root, "sh", "-ec", `checkout=$PWD program=$0 folder=$1; cd "$folder"; `+commands, buildGen(t), folder)
+	runInit(t, folder, replaceOnce(t, commands, "go run . ", "")) // the test needs the program, and a free port
 	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, folder, "go.mod"))
 	checkExcerpt(t, spec, manual.Read(t, folder, "rest-catalog-open-api.yaml"))
-	checkExcerpt(t, strings.ReplaceAll(generated, "\t", ""), manual.Read(t, folder, "catalog/server.gen.go"))
+	checkGeneratedCode(t, generated, folder)
 	checkExcerpt(t, wiring, manual.Read(t, folder, "server.go")+manual.Read(t, folder, "router.go"))
 	if !strings.Contains(manual.Read(t, folder, "namespaces.go"), function) {
 		t.Fatalf("namespaces.go lacks:\n%s", function)
@@ -65,38 +62,93 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	checkStartWhileLocked(t, binary, data)
 	checkGuarantees(t, func(d *deployment) { deployGenerated(d, binary) })
 
-	followSpecUpdate(t, folder)
+	compact := followSpecUpdate(t, folder)
+	insertAfter(t, folder, "server.go", "return catalog.API{\n", compact)
 	updated := serveUntilInterrupt(t, testproc.Build(t, folder, "."), t.TempDir())
 	checkNewOperation(t, updated)
 	followConformanceRun(t, updated)
 }
 
-// followSpecUpdate adds the README's operation to the spec and to the server in a folder.
-func followSpecUpdate(t *testing.T, folder string) {
+// TestReadmeOwnApplication follows the README beside existing code, where the go:generate line is in a subfolder.
+func TestReadmeOwnApplication(t *testing.T) {
+	t.Parallel()
+	folder := testproc.StableDir(t)
+	writeFile(t, folder, "main.go", "package main\n\nimport \"github.com/labstack/echo/v4\"\n\nfunc main() { echo.New() }\n")
+	execute(t, folder, "go", "mod", "init", "acme/lake")
+	runInit(t, folder, readmeSpan(t, "Generate a server", "gen init --generate"))
+	followSpecUpdate(t, folder)
+}
+
+// TestReadmeOwnSpec runs the README's command in a folder that has only a spec.
+func TestReadmeOwnSpec(t *testing.T) {
+	t.Parallel()
+	command := readmeBlocks(t, "Generate a server", 8)[7]
+	folder := t.TempDir()
+	writeFile(t, folder, "my-spec.yaml", manual.Read(t, root, "spec/rest-catalog-open-api.yaml"))
+	printed := execute(t, folder, "sh", "-ec", `exec 2>&1; gen() { "$0" "$@"; }; `+command, buildGen(t))
+	if strings.Contains(printed, "onceberg.yaml") || strings.Contains(printed, "models is not set") {
+		t.Errorf("gen asks for a file or for the version of the types:\n%s", printed)
+	}
+	checkExcerpt(t, "package catalog\n) handleCreateNamespace(", manual.Read(t, folder, "catalog/handlers.gen.go"))
+}
+
+// runInit runs commands with "gen init" for a folder. Package install tests "make install", so here gen runs in the checkout.
+func runInit(t *testing.T, folder, commands string) {
+	t.Helper()
+	const start = `checkout=$PWD program=$0 folder=$1; cd "$folder"; gen() { (cd "$checkout" && "$program" "$@" --dir "$folder"); }; `
+	execute(t, root, "sh", "-ec", start+commands, buildGen(t), folder)
+}
+
+// checkGeneratedCode checks that the generated package has each part of an excerpt, letter for letter.
+func checkGeneratedCode(t *testing.T, excerpt, folder string) {
+	t.Helper()
+	code := manual.Read(t, folder, "catalog/operations.gen.go") + manual.Read(t, folder, "catalog/handlers.gen.go")
+	for part := range strings.SplitSeq(excerpt, manual.Omission) {
+		if !strings.Contains(code, part) {
+			t.Errorf("the generated code lacks:\n%s", part)
+		}
+	}
+}
+
+// checkSettings checks that onceberg.yaml begins with the README's settings, apart from comments and empty lines.
+func checkSettings(t *testing.T, settings, folder string) {
+	t.Helper()
+	written := regexp.MustCompile(`(?m)^(#.*)?\n`).ReplaceAllString(manual.Read(t, folder, "onceberg.yaml"), "")
+	if !strings.HasPrefix(written, settings) {
+		t.Errorf("the README shows\n%s\nbut onceberg.yaml has\n%s", settings, written)
+	}
+	// A reader who copies the settings without these two gets the old types, in a package with another name.
+	checkExcerpt(t, "package: catalog\nmodels: 2\n", settings)
+}
+
+// followSpecUpdate adds the README's operation to the spec in a folder, and returns the line with its function.
+func followSpecUpdate(t *testing.T, folder string) (function string) {
 	t.Helper()
 	const heading = "Update the spec"
 	blocks := readmeBlocks(t, heading, 5)
 	settings, operation := blocks[0], blocks[1]
 	commands, output := blocks[2], blocks[3]
-	function := blocks[4]
-	checkExcerpt(t, settings, manual.Read(t, folder, "onceberg.yaml"))
-	checkExcerpt(t, readmeSpan(t, heading, "//go:generate")+"\n", manual.Read(t, folder, "main.go"))
+	checkSettings(t, settings, folder)
+	execute(t, folder, "grep", "-rq", "--include=*.go", "^"+readmeSpan(t, heading, "//go:generate"), ".")
 
 	execute(t, folder, "sh", "-ec", readmeSpan(t, heading, "cp "))
 	insertAfter(t, folder, "new.yaml", "\npaths:\n", operation)
 	printed := execute(t, folder, "sh", "-ec", "exec 2>&1; "+commands)
 	checkExcerpt(t, output, printed)
-	checkExcerpt(t, "compact has no rule", printed)
-
-	insertAfter(t, folder, "onceberg.yaml", "\nrules:\n", "  "+readmeSpan(t, heading, "compact: ")+"\n")
-	printed = execute(t, folder, "sh", "-ec", "go generate 2>&1")
-	if strings.Contains(printed, "warning") {
-		t.Errorf("gen warns although the settings have the README's rule:\n%s", printed)
+	advice := regexp.MustCompile(`compact has no rule.* add "(.*)" under rules in \S*onceberg.yaml`).FindStringSubmatch(printed)
+	if advice == nil {
+		t.Fatalf("gen does not say how to add the rule:\n%s", printed)
 	}
-	insertAfter(t, folder, "server.go", "return catalog.API{\n", function)
+
+	insertAfter(t, folder, "onceberg.yaml", "\nrules:\n", "  "+advice[1]+"\n")
+	printed = execute(t, folder, "sh", "-ec", readmeSpan(t, heading, "go generate")+" 2>&1")
+	if strings.Contains(printed, "warning") {
+		t.Errorf("gen warns although the settings have the rule:\n%s", printed)
+	}
+	return blocks[4]
 }
 
-// checkNewOperation checks that a server replays the operation that followSpecUpdate has added.
+// checkNewOperation checks that a server replays the operation that the README adds.
 func checkNewOperation(t *testing.T, url string) {
 	t.Helper()
 	curl := replaceOnce(t, readmeSpan(t, "Update the spec", "curl "), readmeURL, url)
