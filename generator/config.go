@@ -36,7 +36,7 @@ type Config struct {
 	DocComments  DocComments `yaml:"doc-comments"`
 	Summaries    string      `yaml:"summaries"` // file with one-line summaries, for FromSummaries
 
-	// Overlays are the paths of OpenAPI Overlay files, which change the spec in this order. A team's additions
+	// Overlays are the paths of OpenAPI Overlay files, which change the spec in this order. A project's additions
 	// in these files survive a new version of the spec.
 	Overlays []string `yaml:"overlays"`
 

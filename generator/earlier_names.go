@@ -13,7 +13,7 @@ import (
 )
 
 // addEarlierNames appends the names of release 0.6 that the files lack to the models, as deprecated aliases.
-// It omits the names that the team declares in the output folder.
+// It omits the names that the application declares in the output folder.
 func (a *Analysis) addEarlierNames(files []emit.File) error {
 	models := slices.IndexFunc(files, func(f emit.File) bool { return f.Name == "models.gen.go" })
 	if models < 0 {

@@ -185,7 +185,7 @@ func (a *Analysis) plan(skipInvalidRules bool) (err error) {
 }
 
 // Render returns the generated files. If the Go type of a schema would not compile, Render makes the schema raw JSON, and
-// adds the repair and a warning to a. It reads the output folder, because a deprecated alias must not repeat a name of the team.
+// adds the repair and a warning to a. It reads the output folder, because a deprecated alias must not repeat a name of the application.
 func (a *Analysis) Render() ([]emit.File, error) {
 	files, err := a.renderWithoutEarlierNames()
 	if err != nil {

@@ -98,7 +98,7 @@ func (a *Analysis) removeUnlistedOperations() error {
 }
 
 // warnAboutUnlistedKeys warns about the mutations that declare the key, if neither Config.Only nor Config.Except lists
-// them. The guard does not know them, so it cannot protect them if the team serves them with its own code.
+// them. The guard does not know them, so it cannot protect them if the application serves them with its own code.
 func (a *Analysis) warnAboutUnlistedKeys() {
 	c := a.config
 	header := cmp.Or(c.Header, plan.DefaultHeader)

@@ -262,7 +262,7 @@ func warnAboutKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	warnAboutHiddenKeys(w, p, c)
 }
 
-// warnAboutHiddenKeys warns about the operations in c.Except for which the spec declares the key. A team lists
+// warnAboutHiddenKeys warns about the operations in c.Except for which the spec declares the key. A project lists
 // operations there while its spec has no keys, and may forget them after an update.
 func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	var hidden []string
@@ -294,7 +294,7 @@ func warnAboutJavaClient(w io.Writer, a *generator.Analysis, c generator.Setting
 // hasModels reports whether the generated code has more than the table of operations.
 func hasModels(c generator.Settings) bool { return c.Router != routername.None }
 
-// warnAboutModels warns if the team has not chosen a version of the Go types.
+// warnAboutModels warns if the project has not chosen a version of the Go types.
 func warnAboutModels(w io.Writer, c generator.Settings) {
 	if c.Models == 0 && hasModels(c) {
 		fmt.Fprintf(w, "gen: warning: %s is not set, so the Go types drop the members that the spec does not declare; "+

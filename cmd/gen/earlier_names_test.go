@@ -30,7 +30,7 @@ components:
     Person: {type: object, properties: {name: {type: string}}}
 `
 
-// TestEarlierNamesOfTheTeam checks that gen omits a name of release 0.6 if, and only if, the team declares it in the package.
+// TestEarlierNamesOfTheTeam checks that gen omits a name of release 0.6 if, and only if, the application declares it in the package.
 func TestEarlierNamesOfTheTeam(t *testing.T) {
 	t.Parallel()
 	const (

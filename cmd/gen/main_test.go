@@ -332,7 +332,7 @@ func TestSettingsForJavaClient(t *testing.T) {
 	}
 }
 
-// The functions of teams expect this type, also with models of version 2.
+// The functions of applications expect this type, also with models of version 2.
 func TestBodyWithoutSchemaIsAny(t *testing.T) {
 	t.Parallel()
 	out := t.TempDir()

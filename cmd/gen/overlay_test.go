@@ -93,7 +93,7 @@ func TestDiffAppliesOverlays(t *testing.T) {
 	if r := gen(other, "diff", "--config", config, current, "-"); r.code != exitError || !strings.Contains(r.stderr, "a.yaml:14:13: ") {
 		t.Errorf("a target that the new spec lacks: %+v", r)
 	}
-	// The team has already adapted its overlay to the new spec.
+	// The user has already adapted the overlay to the new spec.
 	if r := gen(other, "diff", "--config", config, "-", current); r.code != exitOK {
 		t.Errorf("a target that the old spec lacks: %+v", r)
 	}

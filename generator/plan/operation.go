@@ -45,7 +45,7 @@ type Operation struct {
 	// Secrets are the fields of success responses that must not be stored.
 	Secrets []Secret
 	// StoredFields is Options.StoredFields for an operation with a key. It is empty for Iceberg's operations, so that a
-	// name such as "config" for a team's own operation cannot put the credentials of tables into records.
+	// name such as "config" for an application's own operation cannot put the credentials of tables into records.
 	StoredFields []string
 	// Rule tells the guard what the operation does.
 	Rule Rule

@@ -55,7 +55,7 @@ type Options struct {
 	SecretFields, StoredFields []string
 	// ComparedHeaders and IgnoredHeaders add names to Operation.Selectors, and remove names from it.
 	ComparedHeaders, IgnoredHeaders []string
-	// Rules has a team's rules by operationId. With SkipInvalidRules, a rule that does not fit the spec has no effect.
+	// Rules has a project's rules by operationId. With SkipInvalidRules, a rule that does not fit the spec has no effect.
 	Rules            map[string]StatedRule
 	SkipInvalidRules bool
 	// Validate adds the limits of values to the shapes, such as enum and maximum.

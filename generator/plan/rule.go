@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// This file decides which rule an operation gets, and checks the rules that a team states.
+// This file decides which rule an operation gets, and checks the rules that a project states.
 
 // Rule tells the guard what an operation does. The zero value is no rule, which gets the strictest treatment.
 type Rule struct {
@@ -38,7 +38,7 @@ const (
 	sourceStated  = "stated"
 )
 
-// StatedRule is a team's rule for an operation. It is an entry of the setting "rules".
+// StatedRule is a project's rule for an operation. It is an entry of the setting "rules".
 type StatedRule struct {
 	// Effect and Name are as in runtime.Rule. The default of Name follows from the effect.
 	Effect string `yaml:"effect"`

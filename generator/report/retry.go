@@ -31,7 +31,7 @@ func (op Operation) loadName() string {
 	return cmp.Or(op.Rule.LoadID, "GET "+cmp.Or(op.Rule.Load, op.resolve().Read))
 }
 
-// describeRetry says what the retry of a lost attempt gets in two-phase mode, without the team's hooks.
+// describeRetry says what the retry of a lost attempt gets in two-phase mode, without the application's hooks.
 func (op Operation) describeRetry() string {
 	const otherwise = `; otherwise gets "state unknown"`
 	rule := op.resolve()

@@ -114,7 +114,7 @@ func TestForbiddenNamesExist(t *testing.T) {
 	}
 }
 
-// TestRootModule checks that a team that adds the root module gets few other modules, and keeps its versions of gRPC and
+// TestRootModule checks that an application that adds the root module gets few other modules, and keeps its versions of gRPC and
 // the cloud SDKs.
 func TestRootModule(t *testing.T) {
 	t.Parallel()

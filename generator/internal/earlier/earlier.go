@@ -19,7 +19,7 @@ import (
 )
 
 // Aliases returns formatted Go code with a deprecated declaration for each name that only the old files have.
-// It omits the names of the team. Both packages must have passed the type checker.
+// It omits the names of the application. Both packages must have passed the type checker.
 func Aliases(oldFiles, newFiles []emit.File, team TeamNames) (string, error) {
 	old, err := readDeclarations(oldFiles)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/header"
 )
 
-// TeamNames has the names that the team's own files declare in the generated package. A team may have added a name that
+// TeamNames has the names that the application's own files declare in the generated package. The user may have added a name that
 // release 0.7 lacked, and a second declaration would not compile. The zero value has no names.
 type TeamNames struct {
 	names   map[string]bool
@@ -90,7 +90,7 @@ func (t TeamNames) addFile(file *ast.File) {
 // baseName returns the name of a type without a pointer or parentheses around it, or "".
 func baseName(t ast.Expr) string { return nameOf(ast.Unparen(valueType(ast.Unparen(t)))) }
 
-// hasMethod reports whether the team declares a method of a generated type. The receiver may be an alias of that type.
+// hasMethod reports whether the application declares a method of a generated type. The receiver may be an alias of that type.
 func (t TeamNames) hasMethod(generated *declarations, typeName, method string) bool {
 	for _, receiver := range t.methods[method] {
 		for range len(t.aliases) { // more steps would mean a cycle

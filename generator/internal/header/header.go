@@ -1,4 +1,4 @@
-// Package header tells the files that onceberg has generated from the files of a team.
+// Package header tells the files that onceberg has generated from the files of an application.
 package header
 
 import "bytes"

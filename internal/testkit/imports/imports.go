@@ -30,7 +30,7 @@ func All(t *testing.T, dir string, packages ...string) []string {
 }
 
 // GoList runs go list in a folder, and returns the words of its output. Except in the folder ".", it
-// ignores go.work, because the module of a team has no such file.
+// ignores go.work, because the module of an application has no such file.
 func GoList(t *testing.T, dir string, args ...string) []string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", append([]string{"list"}, args...)...)

@@ -9,17 +9,18 @@ import (
 	"strings"
 )
 
-// adoption describes the lines that a team adds to an existing server.
+// adoption describes the lines that the user adds to an existing server.
 type adoption struct {
 	// Router is echo, echo5, http, gin, fiber2 or fiber3.
 	Router string
-	// HasOtherSQLite is true if the team has its own driver with the name "sqlite". sqlguard would register that name again, which panics.
+	// HasOtherSQLite is true if the application has its own driver with the name "sqlite".
+	// sqlguard would register that name again, which panics.
 	HasOtherSQLite bool
 	// Generated is nil if the server needs no generated package.
 	Generated *values
-	// Database is the team's database if the keys are stored there. Otherwise they get a SQLite file of their own.
+	// Database is the application's database if the keys are stored there. Otherwise they get a SQLite file of their own.
 	Database database
-	// ServesGenerated is true if the team has asked for generated handlers. Unlike its existing handlers, these
+	// ServesGenerated is true if the user has asked for generated handlers. Unlike the existing handlers, these
 	// can use the guard's transaction.
 	ServesGenerated bool
 }
@@ -27,13 +28,13 @@ type adoption struct {
 // newAdoption returns the lines for a server with a database.
 func newAdoption(router string, db database, servesGenerated bool) *adoption {
 	if db.Dialect == sqliteDialect && !servesGenerated {
-		// SQLite has one writer. Without a shared transaction, the guard's writes would only block those of the team.
+		// SQLite has one writer. Without a shared transaction, the guard's writes would only block those of the application.
 		db = database{}
 	}
 	return &adoption{Router: router, Database: db, ServesGenerated: servesGenerated}
 }
 
-// useDriver changes the lines so that they use the team's driver with a name from conflictingDriver.
+// useDriver changes the lines so that they use the application's driver with a name from conflictingDriver.
 func (a *adoption) useDriver(name string) {
 	switch name {
 	case "sqlite":
@@ -97,7 +98,7 @@ func (a *adoption) guardImports() []string {
 	return []string{onceberg + "/runtime/sqlguard"}
 }
 
-// joinImports returns the packages of the lines with which the team's code joins the guard's transaction.
+// joinImports returns the packages of the lines with which the application's code joins the guard's transaction.
 func (a *adoption) joinImports() []string {
 	switch a.Database.Library {
 	case "pgx":

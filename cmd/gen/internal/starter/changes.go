@@ -10,7 +10,7 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// This file tells the team what a command has done to its go.mod and go.work.
+// This file tells the user what a command has done to the project's go.mod and go.work.
 
 // DescribeModule returns the paragraphs about go.mod after Write: the changed requirements, and the command that makes
 // the module independent of a clone. It is empty if there is nothing to say.

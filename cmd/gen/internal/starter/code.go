@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// existingCode describes the team's Go files in a folder and its subfolders.
+// existingCode describes the application's Go files in a folder and its subfolders.
 type existingCode struct {
 	found   bool
 	imports map[string]bool

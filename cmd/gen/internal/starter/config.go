@@ -36,7 +36,7 @@ func newConfig(v values) ([]byte, error) {
 	return text, nil
 }
 
-// completeConfig gives the team's configuration the settings without which a new server does not work.
+// completeConfig gives the project's configuration the settings without which a new server does not work.
 func (p *Project) completeConfig(config generator.Config) error {
 	changes := map[string]string{}
 	if config.Models < 2 {

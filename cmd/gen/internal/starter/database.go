@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// database describes how the team's code uses a database that can also store the keys. It is the zero value if there is none.
+// database describes how the application's code uses a database that can also store the keys. It is the zero value if there is none.
 type database struct {
 	// Library is bun, gorm, pgx, or sql for database/sql.
 	Library string
@@ -66,7 +66,7 @@ func (m *module) findDatabase(server existingCode) database {
 	return database{}
 }
 
-// followImports returns some imports together with the imports of all the team's packages that they lead to.
+// followImports returns some imports together with the imports of all the application's packages that they lead to.
 func (m *module) followImports(start map[string]bool) map[string]bool {
 	code := newExistingCode()
 	maps.Copy(code.serverImports, start)

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// journal records how to undo the changes that a command makes to the team's files.
+// journal records how to undo the changes that a command makes to the project's files.
 type journal struct {
 	undo []func() error
 	// backups are the folders that are no longer needed when the command has succeeded.
@@ -88,7 +88,7 @@ func (j *journal) trackMissingFolders(folder string) {
 	})
 }
 
-// trackGenerated records the generator's files in a folder, which may also have files of the team.
+// trackGenerated records the generator's files in a folder, which may also have files of the application.
 func (j *journal) trackGenerated(folder string) error {
 	j.trackMissingFolders(folder)
 	before := generatedFiles(folder)

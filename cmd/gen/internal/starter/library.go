@@ -13,7 +13,7 @@ import (
 	"strings"
 )
 
-// This file selects the files of a clone that a team's module can need.
+// This file selects the files of a clone that an application's module can need.
 
 // listedPackage has the fields of "go list" that name the files of a package.
 type listedPackage struct {
@@ -21,14 +21,14 @@ type listedPackage struct {
 	GoFiles, IgnoredGoFiles, EmbedFiles []string
 }
 
-// isForTeams reports whether a team may import or run the package with a path below the module's root. The copy has all
+// isForTeams reports whether an application may import or run the package with a path below the module's root. The copy has all
 // of these, so that a new import needs no new copy.
 func isForTeams(path string) bool {
 	segments := strings.Split(path, "/")
 	return !slices.Contains(segments, "internal") && !slices.Contains([]string{"tests", "examples"}, segments[0]) && path != "cmd/demo"
 }
 
-// libraryFiles returns the files of the packages for teams and of their imports, by their paths in the clone. It leaves
+// libraryFiles returns the files of the packages for applications and of their imports, by their paths in the clone. It leaves
 // out tests, and includes the files for all operating systems.
 func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) {
 	packages, err := listPackages(ctx, clone)

@@ -52,7 +52,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 }
 
 // addConfiguredSpec adds the spec that an existing configuration names, if that file is missing.
-// source is the flag --spec. It replaces only a file with the name of init's copy. The team may have
+// source is the flag --spec. It replaces only a file with the name of init's copy. The user may have
 // added operations to that file, so its text is kept in a backup.
 func (p *Project) addConfiguredSpec(source, target string) error {
 	text, err := readSpec(source)

@@ -85,7 +85,7 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	}
 }
 
-// addToExistingCode plans the instructions for a folder that has Go code, and the generated package if the team wants it.
+// addToExistingCode plans the instructions for a folder that has Go code, and the generated package if the user wants it.
 func (p *Project) addToExistingCode(o Options, config generator.Config, v values, code existingCode) error {
 	if code.imports[v.GeneratedPath] || code.imports[onceberg+"/runtime"] {
 		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg, and is unchanged.\n", p.folder)
@@ -120,7 +120,7 @@ func (p *Project) addGenerator(source string, config generator.Config, v values)
 func (p *Project) chooseConfig(router string, code existingCode) (generator.Config, error) {
 	if !exists(p.ConfigFile) {
 		name := "catalog"
-		for exists(filepath.Join(p.folder, name)) && !isGenerated(filepath.Join(p.folder, name)) { // the team's own package
+		for exists(filepath.Join(p.folder, name)) && !isGenerated(filepath.Join(p.folder, name)) { // the application's own package
 			name += "api"
 		}
 		return generator.Config{Out: filepath.Join(p.folder, name), Package: name, Router: cmp.Or(router, code.router())}, nil

@@ -11,19 +11,19 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// This file has the parts of a project whose team writes the server itself, and wants only the generated package.
+// This file has the parts of a project that has its own server, and wants only the generated package.
 
 // generateFile is the name of the file with the go:generate line, in the generated package. There it needs no
-// package of the team, which an empty folder does not have.
+// package of the application, which an empty folder does not have.
 const generateFile = "generate.go"
 
-// generateFileStart begins that file, so that a later run does not take it for the team's code.
+// generateFileStart begins that file, so that a later run does not take it for the application's code.
 const generateFileStart = "// The command \"gen init\" has added this file.\n"
 
 // generateLine matches a go:generate line that runs gen.
 var generateLine = regexp.MustCompile(`(?m)^//go:generate (gen|go tool gen|.*/cmd/gen)([@\s]|$)`)
 
-// stubs describes the lines with which a team serves the generated package.
+// stubs describes the lines with which an application serves the generated package.
 type stubs struct {
 	*adoption
 	// NeedsGuard is true if the folder has no server yet, so that no other instructions create the guard.

@@ -187,7 +187,7 @@ func (m *module) usesCopyOf(other *module) bool {
 }
 
 // tidyForCopy runs "go mod tidy" if the project lacks a module, or if that would change only go.sum. Otherwise the command could
-// remove a requirement that the team needs as soon as it adds the lines that "gen init" has printed.
+// remove a requirement that the application needs as soon as it has the lines that "gen init" has printed.
 func (m *module) tidyForCopy(ctx context.Context) error {
 	if m.needsWorkspace {
 		// The temporary go.mod is never tidy, so only let the go command add the modules that are missing.

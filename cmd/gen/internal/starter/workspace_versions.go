@@ -64,7 +64,7 @@ func (w *workspace) alignBun(ctx context.Context) error {
 }
 
 // get runs "go get" for queries such as path@version, in the modules that require these paths. In any other module,
-// the team's next "go mod tidy" would remove the upgrade.
+// the user's next "go mod tidy" would remove the upgrade.
 func (w *workspace) get(ctx context.Context, queries []string) error {
 	for _, m := range w.modules {
 		own := slices.DeleteFunc(slices.Clone(queries), func(query string) bool {

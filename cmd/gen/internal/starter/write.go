@@ -30,7 +30,7 @@ func (p *Project) write(ctx context.Context, j *journal, generate func() error) 
 	}
 
 	return m.withImports(p.imports, func() error {
-		// This check comes before the generator runs, because a new spec may demand changes of the team's code.
+		// This check comes before the generator runs, because a new spec may demand changes of the application's code.
 		if mustBuild {
 			if err := m.repairBuild(ctx); err != nil {
 				return err
@@ -79,7 +79,7 @@ func (p *Project) generate(j *journal, generate func() error) error {
 	return generate()
 }
 
-// chooseLines chooses the lines that the team adds to its existing server.
+// chooseLines chooses the lines that the user adds to an existing server.
 func (p *Project) chooseLines(ctx context.Context) error {
 	if p.adoption == nil {
 		return nil

@@ -1,4 +1,4 @@
-// Command existing is a team's Echo server from plain oapi-codegen, without onceberg.
+// Command existing is an Echo server from plain oapi-codegen, without onceberg.
 // TestReadmeExistingServer adds the lines of the README to a copy of it.
 package main
 
