@@ -59,7 +59,7 @@ func TestMessagesNameFlagOrKey(t *testing.T) {
 		{analysing, keyed, "rules", "{b: {effect: unknown}}", "--rules: the spec has no", " rules: the spec has no"},
 		{analysing, keyed, "rules", "{a: {effect: none}}", "operation under --except", "operation under except"},
 		{analysing + " diff", unenforced, "validate", "true", "--validate does not enforce", " validate does not enforce"},
-		{analysing + " diff", colliding, "", "", "and set --go-names\n", `and set "go-names: true" in FILE`},
+		{analysing + " diff", colliding, "", "", "and set --go-names (", `and set "go-names: true" in FILE`},
 		{analysing + " diff", extended, "", "", "set --router none", `set "router: none"`},
 		{analysing + " diff", secret, "", "", "under --stored-fields", "under stored-fields"},
 		{"report diff", iceberg, "only", "[a]", "under --rules. For", "under rules in FILE. For"},
