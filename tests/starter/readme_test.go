@@ -1,4 +1,4 @@
-package tests
+package starter
 
 import (
 	"encoding/json"
@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/onceberg/onceberg/conformance"
+	"github.com/onceberg/onceberg/internal/testkit/imports"
+	"github.com/onceberg/onceberg/internal/testkit/manual"
 	"github.com/onceberg/onceberg/internal/testkit/plaincatalog"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 	"github.com/onceberg/onceberg/store/sqlstore"
@@ -28,25 +30,22 @@ var buildConform = testproc.Program("conform")
 // TestReadmeGeneratedServer follows the README in an empty folder.
 func TestReadmeGeneratedServer(t *testing.T) {
 	t.Parallel()
-	blocks := readmeBlocks(t, "Generate a server", 7)
+	blocks := readmeBlocks(t, "Generate a server", 8)
 	spec, commands := blocks[0], blocks[1]
 	generated, function := blocks[2], blocks[3]
 	wiring := blocks[4]
 	curl, replay := blocks[5], blocks[6]
 	folder, data := testproc.StableDir(t), t.TempDir()
 
-	// Package install tests "make install". Here gen runs in the checkout.
-	commands = `gen() { (cd "$checkout" && "$program" "$@" --dir "$folder"); }; ` + commands
-	commands = replaceOnce(t, commands, "go run . ", "") // the test needs the program, and a free port
-	execute(t, "..", "sh", "-ec", `checkout=$PWD program=$0 folder=$1; cd "$folder"; `+commands, buildGen(t), folder)
-	checkExcerpt(t, "replace "+module+" => ", readFile(t, folder, "go.mod"))
-	checkExcerpt(t, spec, readFile(t, folder, "rest-catalog-open-api.yaml"))
-	checkExcerpt(t, strings.ReplaceAll(generated, "\t", ""), readFile(t, folder, "catalog/server.gen.go"))
-	checkExcerpt(t, wiring, readFile(t, folder, "server.go")+readFile(t, folder, "router.go"))
-	if !strings.Contains(readFile(t, folder, "namespaces.go"), function) {
+	runInit(t, folder, replaceOnce(t, commands, "go run . ", "")) // the test needs the program, and a free port
+	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, folder, "go.mod"))
+	checkExcerpt(t, spec, manual.Read(t, folder, "rest-catalog-open-api.yaml"))
+	checkGeneratedCode(t, generated, folder)
+	checkExcerpt(t, wiring, manual.Read(t, folder, "server.go")+manual.Read(t, folder, "router.go"))
+	if !strings.Contains(manual.Read(t, folder, "namespaces.go"), function) {
 		t.Fatalf("namespaces.go lacks:\n%s", function)
 	}
-	writeFile(t, folder, "hooks.go", readFile(t, "testdata", "starter_hooks.go"))
+	writeFile(t, folder, "hooks.go", manual.Read(t, "testdata", "starter_hooks.go"))
 	binary := testproc.Build(t, folder, ".")
 
 	url := serveUntilInterrupt(t, binary, data)
@@ -63,38 +62,93 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	checkStartWhileLocked(t, binary, data)
 	checkGuarantees(t, func(d *deployment) { deployGenerated(d, binary) })
 
-	followSpecUpdate(t, folder)
+	compact := followSpecUpdate(t, folder)
+	insertAfter(t, folder, "server.go", "return catalog.API{\n", compact)
 	updated := serveUntilInterrupt(t, testproc.Build(t, folder, "."), t.TempDir())
 	checkNewOperation(t, updated)
 	followConformanceRun(t, updated)
 }
 
-// followSpecUpdate adds the README's operation to the spec and to the server in a folder.
-func followSpecUpdate(t *testing.T, folder string) {
+// TestReadmeOwnApplication follows the README beside existing code, where the go:generate line is in a subfolder.
+func TestReadmeOwnApplication(t *testing.T) {
+	t.Parallel()
+	folder := testproc.StableDir(t)
+	writeFile(t, folder, "main.go", "package main\n\nimport \"github.com/labstack/echo/v4\"\n\nfunc main() { echo.New() }\n")
+	execute(t, folder, "go", "mod", "init", "acme/lake")
+	runInit(t, folder, readmeSpan(t, "Generate a server", "gen init --generate"))
+	followSpecUpdate(t, folder)
+}
+
+// TestReadmeOwnSpec runs the README's command in a folder that has only a spec.
+func TestReadmeOwnSpec(t *testing.T) {
+	t.Parallel()
+	command := readmeBlocks(t, "Generate a server", 8)[7]
+	folder := t.TempDir()
+	writeFile(t, folder, "my-spec.yaml", manual.Read(t, root, "spec/rest-catalog-open-api.yaml"))
+	printed := execute(t, folder, "sh", "-ec", `exec 2>&1; gen() { "$0" "$@"; }; `+command, buildGen(t))
+	if strings.Contains(printed, "onceberg.yaml") || strings.Contains(printed, "models is not set") {
+		t.Errorf("gen asks for a file or for the version of the types:\n%s", printed)
+	}
+	checkExcerpt(t, "package catalog\n) handleCreateNamespace(", manual.Read(t, folder, "catalog/handlers.gen.go"))
+}
+
+// runInit runs commands with "gen init" for a folder. Package install tests "make install", so here gen runs in the checkout.
+func runInit(t *testing.T, folder, commands string) {
+	t.Helper()
+	const start = `checkout=$PWD program=$0 folder=$1; cd "$folder"; gen() { (cd "$checkout" && "$program" "$@" --dir "$folder"); }; `
+	execute(t, root, "sh", "-ec", start+commands, buildGen(t), folder)
+}
+
+// checkGeneratedCode checks that the generated package has each part of an excerpt, letter for letter.
+func checkGeneratedCode(t *testing.T, excerpt, folder string) {
+	t.Helper()
+	code := manual.Read(t, folder, "catalog/operations.gen.go") + manual.Read(t, folder, "catalog/handlers.gen.go")
+	for part := range strings.SplitSeq(excerpt, manual.Omission) {
+		if !strings.Contains(code, part) {
+			t.Errorf("the generated code lacks:\n%s", part)
+		}
+	}
+}
+
+// checkSettings checks that onceberg.yaml begins with the README's settings, apart from comments and empty lines.
+func checkSettings(t *testing.T, settings, folder string) {
+	t.Helper()
+	written := regexp.MustCompile(`(?m)^(#.*)?\n`).ReplaceAllString(manual.Read(t, folder, "onceberg.yaml"), "")
+	if !strings.HasPrefix(written, settings) {
+		t.Errorf("the README shows\n%s\nbut onceberg.yaml has\n%s", settings, written)
+	}
+	// A reader who copies the settings without these two gets the old types, in a package with another name.
+	checkExcerpt(t, "package: catalog\nmodels: 2\n", settings)
+}
+
+// followSpecUpdate adds the README's operation to the spec in a folder, and returns the line with its function.
+func followSpecUpdate(t *testing.T, folder string) (function string) {
 	t.Helper()
 	const heading = "Update the spec"
 	blocks := readmeBlocks(t, heading, 5)
 	settings, operation := blocks[0], blocks[1]
 	commands, output := blocks[2], blocks[3]
-	function := blocks[4]
-	checkExcerpt(t, settings, readFile(t, folder, "onceberg.yaml"))
-	checkExcerpt(t, readmeSpan(t, heading, "//go:generate")+"\n", readFile(t, folder, "main.go"))
+	checkSettings(t, settings, folder)
+	execute(t, folder, "grep", "-rq", "--include=*.go", "^"+readmeSpan(t, heading, "//go:generate"), ".")
 
 	execute(t, folder, "sh", "-ec", readmeSpan(t, heading, "cp "))
 	insertAfter(t, folder, "new.yaml", "\npaths:\n", operation)
 	printed := execute(t, folder, "sh", "-ec", "exec 2>&1; "+commands)
 	checkExcerpt(t, output, printed)
-	checkExcerpt(t, "compact has no rule", printed)
-
-	insertAfter(t, folder, "onceberg.yaml", "\nrules:\n", "  "+readmeSpan(t, heading, "compact: ")+"\n")
-	printed = execute(t, folder, "sh", "-ec", "go generate 2>&1")
-	if strings.Contains(printed, "warning") {
-		t.Errorf("gen warns although the settings have the README's rule:\n%s", printed)
+	advice := regexp.MustCompile(`compact has no rule.* add "(.*)" under rules in \S*onceberg.yaml`).FindStringSubmatch(printed)
+	if advice == nil {
+		t.Fatalf("gen does not say how to add the rule:\n%s", printed)
 	}
-	insertAfter(t, folder, "server.go", "return catalog.API{\n", function)
+
+	insertAfter(t, folder, "onceberg.yaml", "\nrules:\n", "  "+advice[1]+"\n")
+	printed = execute(t, folder, "sh", "-ec", readmeSpan(t, heading, "go generate")+" 2>&1")
+	if strings.Contains(printed, "warning") {
+		t.Errorf("gen warns although the settings have the rule:\n%s", printed)
+	}
+	return blocks[4]
 }
 
-// checkNewOperation checks that a server replays the operation that followSpecUpdate has added.
+// checkNewOperation checks that a server replays the operation that the README adds.
 func checkNewOperation(t *testing.T, url string) {
 	t.Helper()
 	curl := replaceOnce(t, readmeSpan(t, "Update the spec", "curl "), readmeURL, url)
@@ -159,26 +213,26 @@ func deployGenerated(d *deployment, binary string) {
 func TestReadmeExistingServer(t *testing.T) {
 	t.Parallel()
 	lines, folder := readmeBlocks(t, "Protect an existing server", 1)[0], testproc.StableDir(t)
-	_, forHTTP, _ := strings.Cut(readFile(t, "..", "docs/library/existing-server.md"), "\n### net/http and chi\n")
-	block := codeBlock.FindStringSubmatch(forHTTP)
+	_, forHTTP, _ := strings.Cut(manual.Read(t, root, "docs/library/existing-server.md"), "\n### net/http and chi\n")
+	block := manual.CodeBlock.FindStringSubmatch(forHTTP)
 	if block == nil {
 		t.Fatal("the page on existing servers has no lines for net/http")
 	}
 	httpLines := block[2]
 	// The tests of package middleware on PostgreSQL run the lines for net/http.
-	checkExcerpt(t, httpLines, readFile(t, "../internal/testkit/txcatalog", "nodes.go"))
+	checkExcerpt(t, httpLines, manual.Read(t, root+"/internal/testkit/txcatalog", "nodes.go"))
 	checkExcerpt(t, httpLines, strings.NewReplacer("{{$operations}}", "runtime.IcebergOperations()", "{{$arguments}}", "guard").
-		Replace(readFile(t, "../cmd/gen/internal/starter/templates", "instructions.txt.tmpl")))
+		Replace(manual.Read(t, root+"/cmd/gen/internal/starter/templates", "instructions.txt.tmpl")))
 	if err := os.CopyFS(folder, os.DirFS("testdata/existing")); err != nil {
 		t.Fatal(err)
 	}
 	execute(t, folder, "go", "mod", "init", "acme/lake")
-	printed := execute(t, "..", buildGen(t), "init", "--dir", folder)
+	printed := execute(t, root, buildGen(t), "init", "--dir", folder)
 	checkExcerpt(t, lines, printed)
-	checkExcerpt(t, "replace "+module+" => ", readFile(t, folder, "go.mod"))
+	checkExcerpt(t, "replace "+imports.Module+" => ", manual.Read(t, folder, "go.mod"))
 
-	imports := strings.Join(regexp.MustCompile(`(?m)^\t".*"\n`).FindAllString(printed, -1), "")
-	source := replaceOnce(t, readFile(t, folder, "main.go"), "import (\n", "import (\n"+imports)
+	importLines := strings.Join(regexp.MustCompile(`(?m)^\t".*"\n`).FindAllString(printed, -1), "")
+	source := replaceOnce(t, manual.Read(t, folder, "main.go"), "import (\n", "import (\n"+importLines)
 	source = replaceOnce(t, source, "e.Use(authenticate)\n", "e.Use(authenticate)\n"+lines)
 	// The README has no principals, so only the conformance suite runs with them.
 	source = replaceOnce(t, source, `c.Set("user", user)`,
@@ -234,7 +288,7 @@ func deployExisting(d *deployment, binary string) {
 // readmeSection returns the text below a heading of the README.
 func readmeSection(t *testing.T, heading string) string {
 	t.Helper()
-	_, text, _ := strings.Cut(readFile(t, "..", "README.md"), "\n## "+heading+"\n")
+	_, text, _ := strings.Cut(manual.Read(t, root, "README.md"), "\n## "+heading+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	return text
 }
@@ -242,7 +296,7 @@ func readmeSection(t *testing.T, heading string) string {
 // readmeBlocks returns the code blocks below a heading of the README.
 func readmeBlocks(t *testing.T, heading string, count int) (blocks []string) {
 	t.Helper()
-	for _, match := range codeBlock.FindAllStringSubmatch(readmeSection(t, heading), -1) {
+	for _, match := range manual.CodeBlock.FindAllStringSubmatch(readmeSection(t, heading), -1) {
 		blocks = append(blocks, match[2])
 	}
 	if len(blocks) != count {
@@ -265,13 +319,13 @@ func readmeSpan(t *testing.T, heading, prefix string) string {
 // insertAfter adds text to a file, after the only occurrence of an anchor.
 func insertAfter(t *testing.T, folder, name, anchor, text string) {
 	t.Helper()
-	writeFile(t, folder, name, replaceOnce(t, readFile(t, folder, name), anchor, anchor+text))
+	writeFile(t, folder, name, replaceOnce(t, manual.Read(t, folder, name), anchor, anchor+text))
 }
 
 // checkExcerpt checks that a text has the lines of an excerpt, in the same order.
 func checkExcerpt(t *testing.T, excerpt, text string) {
 	t.Helper()
-	for line := range strings.Lines(strings.ReplaceAll(excerpt, omission, "")) {
+	for line := range strings.Lines(strings.ReplaceAll(excerpt, manual.Omission, "")) {
 		var found bool
 		if _, text, found = strings.Cut(text, line); !found {
 			t.Fatalf("this line of the README is missing or out of order: %s", line)
@@ -285,15 +339,6 @@ func replaceOnce(t *testing.T, text, old, replacement string) string {
 		t.Fatalf("want %q once in:\n%s", old, text)
 	}
 	return strings.Replace(text, old, replacement, 1)
-}
-
-func readFile(t *testing.T, folder, name string) string {
-	t.Helper()
-	text, err := os.ReadFile(filepath.Join(folder, name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(text)
 }
 
 func writeFile(t *testing.T, folder, name, text string) {
