@@ -155,6 +155,6 @@ func dependenciesByPattern(t *testing.T, patterns []string) map[string]map[strin
 func needServerModules(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("make test-full runs the tests that need the modules of the catalog server")
+		t.Skip("the tests that need the modules of the catalog server run only without -short")
 	}
 }

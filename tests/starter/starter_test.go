@@ -42,7 +42,7 @@ func TestInit(t *testing.T) {
 	for _, router := range []string{"http", "echo5"} {
 		t.Run(router, func(t *testing.T) {
 			if testing.Short() && router != "http" {
-				t.Skip("make test-full tries all routers")
+				t.Skip("the other routers are tried only without -short")
 			}
 			t.Parallel()
 			folder, data := filepath.Join(testproc.StableDir(t), "team", "server"), t.TempDir()
