@@ -24,13 +24,8 @@ func (l *retryLoop) send() (*http.Response, error) {
 
 // sendWithoutKey sends a mutation once, to a server that would apply a retry again.
 func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
-	// With a buffer, the request can move to another connection before it is sent.
-	if !l.buffered && l.options.mayRejectConnections() && fitsBuffer(l.request, l.options.MaxBuffer) {
-		l.request.GetBody = nil // a middleware may have replaced only Body
-		if err := bufferBody(l.request, l.options.MaxBuffer); err != nil {
-			return nil, l.newError(0, nil, err)
-		}
-		l.buffered = true
+	if err := l.bufferIfPossible(); err != nil {
+		return nil, l.newError(0, nil, err)
 	}
 	a := l.sendOnce()
 	if a.err == nil {
@@ -47,6 +42,42 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 		}
 	}
 	return nil, l.newError(1, l.request.Context().Err(), a.err)
+}
+
+// bufferIfPossible keeps the body of a request that is sent once. The request can then move to another connection before it is sent.
+func (l *retryLoop) bufferIfPossible() error {
+	if l.buffered || !l.options.mayRejectConnections() || !fitsBuffer(l.request, l.options.MaxBuffer) {
+		return nil
+	}
+	l.request.GetBody = nil // a middleware may have replaced only Body
+	if err := bufferBody(l.request, l.options.MaxBuffer); err != nil {
+		return err
+	}
+	l.buffered = true
+	return nil
+}
+
+// forwardOnce sends a request that is neither a known mutation nor harmless, and returns the result of Options.Base unchanged.
+// It avoids idle connections, because an engine behind the proxy cannot do that itself.
+func (t *Transport) forwardOnce(r *http.Request) (*http.Response, error) {
+	l := &retryLoop{options: &t.options, request: r.Clone(r.Context())}
+	if err := l.bufferIfPossible(); err != nil {
+		return nil, err
+	}
+	if !l.buffered {
+		return t.options.Base.RoundTrip(r)
+	}
+	for {
+		conns := &connectionFilter{rejectsIdle: true}
+		request, err := l.copyRequest(httptrace.WithClientTrace(r.Context(), conns.trace()))
+		if err != nil {
+			return nil, err
+		}
+		response, err := t.options.Base.RoundTrip(request)
+		if err == nil || !conns.hasRejectedAll() {
+			return response, err
+		}
+	}
 }
 
 // sendOnce sends a copy of the request once and classifies the result.
@@ -67,11 +98,9 @@ func (l *retryLoop) sendOnce() (a attempt) {
 // sendThrough is sendOnce on a connection that the filter accepts.
 func (l *retryLoop) sendThrough(conns *connectionFilter) (a attempt) {
 	var sent atomic.Int32
-	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), &httptrace.ClientTrace{
-		GotConn:          conns.checkIdleTime,
-		WroteHeaderField: conns.checkProtocol,
-		WroteHeaders:     func() { sent.Add(1) },
-	}))
+	trace := conns.trace()
+	trace.WroteHeaders = func() { sent.Add(1) }
+	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), trace))
 	if timeout := l.timeout; timeout > 0 { // it ends with this call, because a large response may take longer
 		defer time.AfterFunc(timeout, func() { cancel(timeoutError{timeout}) }).Stop()
 	}

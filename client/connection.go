@@ -97,6 +97,11 @@ func (o *Options) mayRejectConnections() bool {
 	return isStandard
 }
 
+// trace returns the hooks with which a request applies the filter.
+func (f *connectionFilter) trace() *httptrace.ClientTrace {
+	return &httptrace.ClientTrace{GotConn: f.checkIdleTime, WroteHeaderField: f.checkProtocol}
+}
+
 // checkIdleTime accepts a connection, or leaves the decision to checkProtocol.
 func (f *connectionFilter) checkIdleTime(info httptrace.GotConnInfo) {
 	if f.rejectsIdle && info.IdleTime > maxIdleTime && !f.hasAccepted.Load() {

@@ -59,6 +59,7 @@
 // On a server with keys, the retries come first. ResolveCommits also repeats the requests that
 // change nothing: each GET and HEAD, scan planning, a staged creation, and a request for a token or
 // a signature. A 429, or a Retry-After above Options.MaxBackoff, goes to the caller.
+// A report of metrics and a request for an unknown operation are sent once, and avoid idle connections as a mutation does.
 //
 // # Silent connections
 //

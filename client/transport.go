@@ -209,11 +209,13 @@ func (t *Transport) CloseIdleConnections() { t.options.closeIdleConnections() }
 // sendOther sends a request that is no mutation, without adding a key. It caches the server's
 // configuration if the response contains it.
 func (t *Transport) sendOther(r *http.Request, m match) (response *http.Response, err error) {
-	op := harmlessOperation(r, m)
-	if t.options.ResolveCommits && op != nil {
-		response, err = t.repeatHarmless(r, op)
-	} else {
+	switch op := harmlessOperation(r, m); {
+	case !t.options.ResolveCommits:
 		response, err = t.options.Base.RoundTrip(r)
+	case op != nil:
+		response, err = t.repeatHarmless(r, op)
+	default:
+		response, err = t.forwardOnce(r)
 	}
 	if err == nil {
 		t.cacheConfig(r, response)

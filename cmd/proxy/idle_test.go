@@ -4,6 +4,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -16,7 +17,13 @@ import (
 func TestIdleClose(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		catalog := testkit.NewIdleClosingServer(time.Second, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}") })
+		var changes atomic.Int32
+		catalog := testkit.NewIdleClosingServer(time.Second, func(w http.ResponseWriter, r *http.Request) {
+			if r.Method != http.MethodGet {
+				changes.Add(1)
+			}
+			io.WriteString(w, "{}")
+		})
 		proxy := startProxy(t, pipenet.Serve(t, catalog))
 		engine := &http.Transport{DialContext: pipenet.Dial, DisableKeepAlives: true}
 		for _, q := range []struct{ method, path, body string }{
@@ -25,6 +32,9 @@ func TestIdleClose(t *testing.T) {
 			{"POST", "/oauth/tokens", "grant_type=client_credentials"},
 			{"POST", "/namespaces", `{"namespace":["db"]}`},
 			{"POST", "/namespaces/db/tables/t", `{"requirements":[],"updates":[]}`},
+			{"POST", "/namespaces/db/tables/t/metrics", `{"report-type":"commit-report"}`},
+			{"PUT", "/extension", `{}`},
+			{"DELETE", "/extension", ""},
 			{"DELETE", "/namespaces/db/tables/t", ""},
 		} {
 			r, _ := http.NewRequestWithContext(t.Context(), q.method, proxy+"/v1"+q.path, strings.NewReader(q.body))
@@ -33,6 +43,9 @@ func TestIdleClose(t *testing.T) {
 				t.Fatalf("%v: %v, %v", q, response, err)
 			}
 			response.Body.Close()
+			if count := changes.Swap(0); q.method != http.MethodGet && count != 1 {
+				t.Errorf("%v arrives %d times", q, count)
+			}
 			<-time.After(time.Second)
 		}
 	})
