@@ -173,5 +173,15 @@ var readFaults = []catalogFault{
 	{"finds each ETag current", ".*/etag-(after|of)-.*", when(func(c *call) bool { return c.Header.Get("If-None-Match") != "" }, respond(304))},
 	{"cancels each plan", ".*/empty-table|.*/fetch", rewriteResponse(`"completed"`, `"cancelled"`)},
 	{"fails to cancel plans and to accept metrics", ".*/cancel|reportMetrics/(scan|commit)", on("cancelPlanning|reportMetrics", respond(500))},
+	{
+		"accepts metrics for a missing table in an existing namespace", "reportMetrics/missing-table",
+		on("reportMetrics", func(c *call) *response {
+			namespace, _, _ := strings.Cut(c.URL.Path, "/tables/")
+			if c.send("GET", namespace, "").status != 200 {
+				return nil
+			}
+			return respond(204)(c)
+		}),
+	},
 	{"misspells storage-credentials", "loadCredentials/load", on("loadCredentials", func(*call) *response { return jsonResponse(`{"credentials":[]}`) })},
 }
