@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -47,7 +46,9 @@ func TestUpgradeOfInit(t *testing.T) {
 	}
 	use("released", filepath.Join(baseline.source, "examples/catalog"))
 
-	_, functions, _ := strings.Cut(earlierUpgradePage(t), "## A server of gen init")
+	// The manual no longer has these steps, but a server that has followed them must keep working.
+	page := readFile(t, filepath.Join(releaseOf(t, "86d6441").source, "docs/upgrade.md"))
+	_, functions, _ := strings.Cut(page, "## A server of gen init")
 	_, functions, _ = strings.Cut(functions, "```go\n")
 	functions, _, _ = strings.Cut(functions, "```")
 	head, _, _ := strings.Cut(readFile(t, folder+"/metadata.go"), "\nfunc ")
@@ -58,15 +59,4 @@ func TestUpgradeOfInit(t *testing.T) {
 	use("with the library's engine", folder)
 	run(t, folder, "go", "test", "-vet=off", ".")
 	use("new", filepath.Join(current.source, "examples/catalog"))
-}
-
-// earlierUpgradePage runs the command with which docs/upgrade.md shows the steps for 0.3 and earlier, and returns its output.
-func earlierUpgradePage(t *testing.T) string {
-	t.Helper()
-	page := readFile(t, filepath.Join(current.source, "docs/upgrade.md"))
-	show := regexp.MustCompile("(?s)## From 0.3 or earlier\n.*?```sh\n(.*?)```").FindStringSubmatch(page)
-	if show == nil {
-		t.Fatal("the page has no command for 0.3 and earlier")
-	}
-	return run(t, current.source, "sh", "-ec", show[1])
 }

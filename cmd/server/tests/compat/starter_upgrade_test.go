@@ -13,8 +13,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
-// TestStarterUpgrade follows docs/upgrade.md with the server that "gen init" of each release writes. The team has added tokens
-// and rights before its first commit, so its history cannot tell its own lines from those of "gen init".
+// TestStarterUpgrade follows docs/upgrade.md and docs/upgrade-older.md with the server that "gen init" of each release writes.
+// The user has added tokens and rights before the first commit, so the history cannot tell these lines from those of "gen init".
 func TestStarterUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, starter := range []struct {
@@ -46,17 +46,18 @@ func TestStarterUpgrade(t *testing.T) {
 				starter.upgrade(p)
 				p.checkDataAndRights()
 			}
+			p.Follow(manual.Between(t, manual.Read(t, current.source, "docs/upgrade.md"), "### Check your rights", "\n## "))
 			p.checkNothingIsLacking()
 		})
 	}
 }
 
-// upgradeSteps returns the part of the upgrade page between two texts.
+// upgradeSteps returns the part of the page for older releases between two texts.
 func (p *starterProject) upgradeSteps(from, to string) string {
-	return manual.Between(p.t, manual.Read(p.t, current.source, "docs/upgrade.md"), from, to)
+	return manual.Between(p.t, manual.Read(p.t, current.source, "docs/upgrade-older.md"), from, to)
 }
 
-// patch applies the page's patch. It checks first that the patch refuses to replace a line of the team.
+// patch applies the page's patch. It checks first that the patch refuses to replace a line of the application.
 func (p *starterProject) patch() {
 	steps := p.upgradeSteps("### Patch a server of 0.6", "\n### ")
 	command := manual.Step.FindStringSubmatch(steps)[3]
@@ -96,7 +97,7 @@ func (p *starterProject) move() {
 	p.Run("mv internal _old")
 	p.Follow(p.upgradeSteps(newServer, ownChanges))
 
-	// A second run must not replace the team's files in _old by the new ones.
+	// A second run must not replace the application's files in _old by the new ones.
 	p.Run("cp -R _old _before\nif " + p.Machine.Replace(moveAside) + "then exit 1; fi\ndiff -r _old _before")
 
 	p.Run("test -e internal/billing/billing.go; test -e 'own notes.go'; if go build -o /dev/null .; then exit 1; fi")
