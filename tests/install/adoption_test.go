@@ -45,7 +45,7 @@ func run(ctx context.Context) error {
 }
 `
 
-// TestAdoption runs "gen init" in modules of teams, and pastes the printed lines into their servers.
+// TestAdoption runs "gen init" in modules of applications, and pastes the printed lines into their servers.
 func TestAdoption(t *testing.T) {
 	t.Setenv("GEN", testproc.Build(t, "../..", "./cmd/gen"))
 	t.Run("code that needs an old library", keepsWorkingModule)

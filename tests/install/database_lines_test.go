@@ -15,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(testdb.Main(m).Run()) }
 
-// databaseLibrary has the code of a team for one library. The statements use the names of the printed lines.
+// databaseLibrary has the code of an application for one library. The statements use the names of the printed lines.
 type databaseLibrary struct{ variable, goType, exec, queryRow string }
 
 var (
@@ -24,7 +24,7 @@ var (
 	withGORM = databaseLibrary{"orm", "*gorm.DB", "%s.WithContext(ctx).Exec(%q)", "joined.WithContext(ctx).Raw(%q).Row()"}
 )
 
-// insertAndCount is the team's function. It inserts a row and responds with the number of rows. Its first run fails after the insert.
+// insertAndCount is the application's function. It inserts a row and responds with the number of rows. Its first run fails after the insert.
 const insertAndCount = `CreateNamespace: func(ctx context.Context, _ catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
 	%s
 	if calls++; calls == 1 {

@@ -29,7 +29,7 @@ func TestCheckoutWithCRLF(t *testing.T) {
 		echo '// changed' >> catalog/server.gen.go; if go tool gen check; then exit 1; fi`)
 }
 
-// TestNewestDependencies updates all modules of a project, as the update bots of teams do. It does what "go get -u" does, except
+// TestNewestDependencies updates all modules of a project, as update bots do. It does what "go get -u" does, except
 // that it looks for no newer version of onceberg, which may not be published.
 func TestNewestDependencies(t *testing.T) {
 	const adapters = module + "/runtime/echov4 " + module + "/runtime/echov5 " + module + "/tests/mount"

@@ -45,7 +45,7 @@ func TestProjectLeavesItsMachine(t *testing.T) {
 	// The cure of docs/troubleshooting.md for a lost tool line.
 	run(t, colleague, `cd ../tools; go mod edit -droptool `+module+`/cmd/gen; go mod tidy
 		(go tool gen check 2>&1 || true) | grep 'no such tool "gen"'; go mod edit -tool `+module+`/cmd/gen; go mod tidy; go tool gen check`)
-	// The team may later import any package, and build for another system.
+	// The application may later import any package, and build for another system.
 	run(t, colleague, `cp -r . ../more; cd ../more; echo 'package main; import (_ "`+module+`/runtime/otelmetrics"; _ "`+module+`/store/storetest")' > more.go
 		go mod edit -tool `+module+`/cmd/proxy -tool `+module+`/cmd/conform; go mod tidy; GOOS=windows go list -deps . tool`)
 

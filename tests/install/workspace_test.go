@@ -35,7 +35,7 @@ func prepareWorkspaces(t *testing.T) {
 	run(t, t.TempDir(), workspaceFunctions+"go work init; init server; cd server; go mod download all")
 }
 
-// stayOffline makes each download fail, as it does for the unpublished modules of a team.
+// stayOffline makes each download fail, as it does for the unpublished modules of an application.
 func stayOffline(t *testing.T) {
 	t.Setenv("GOPROXY", "off")
 	t.Setenv("GOSUMDB", "off")

@@ -23,7 +23,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// TestS3PageIsShort counts all lines that a team adds, also imports and empty lines.
+// TestS3PageIsShort counts all lines that a user adds, also imports and empty lines.
 func TestS3PageIsShort(t *testing.T) {
 	lines := 0
 	for _, block := range manual.Step.FindAllStringSubmatch(bucketSteps(t, "## Add the bucket", "## Try it"), -1) {

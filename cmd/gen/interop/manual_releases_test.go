@@ -9,7 +9,7 @@ import (
 )
 
 // TestTasksOnEarlierStarters follows the tasks with the servers that "gen init" of earlier releases writes, and with the
-// current library. A team keeps these files for years, so a page may use only the names and lines that all of them have.
+// current library. An application keeps these files for years, so a page may use only the names and lines that all of them have.
 func TestTasksOnEarlierStarters(t *testing.T) {
 	interop.SkipIfShort(t)
 	isolateFromAWS(t)

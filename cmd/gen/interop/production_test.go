@@ -56,7 +56,7 @@ func withCatalogServer(t *testing.T, d production.Deployment) production.Deploym
 	return d
 }
 
-// withStarter completes a deployment with the server of bucketPage, after a team has added its check of tokens.
+// withStarter completes a deployment with the server of bucketPage, after the user has added a check of tokens.
 func withStarter(t *testing.T, d production.Deployment) production.Deployment {
 	p := buildBucketProject(t)
 	writeFile(t, filepath.Join(p.reader.Folder, "auth.go"), readFile(t, "testdata/auth.go"))

@@ -67,7 +67,7 @@ func newModule(t *testing.T, source, path string) string {
 	return folder
 }
 
-// TestTeamServer tests a team's server with the code that the baseline generates, and again after regeneration.
+// TestTeamServer tests an application's server with the code that the baseline generates, and again after regeneration.
 func TestTeamServer(t *testing.T) {
 	t.Parallel()
 	forEachBaseline(t, testTeamServer)

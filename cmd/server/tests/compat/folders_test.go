@@ -22,8 +22,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// Release 865bd0a has accepted any write.data.path. After the upgrade, such a path neither gives a team the files of another team,
-// nor takes that team's credentials away. "server migrate" lists these paths.
+// Release 865bd0a has accepted any write.data.path. After the upgrade, such a path neither gives a user the files of another user,
+// nor takes that user's credentials away. "server migrate" lists these paths.
 // The same holds if release 86d6441 has run in between, and has trusted them.
 func TestOldDataPaths(t *testing.T) {
 	t.Parallel()

@@ -27,12 +27,12 @@ const (
 	ordersPath   = "/v1/namespaces/sales/tables/orders"
 )
 
-// starterProject is a team's project that "gen init" of a release has written. Its commands find the current gen.
+// starterProject is a project that "gen init" of a release has written. Its commands find the current gen.
 type starterProject struct {
 	*manual.Reader
 	t       *testing.T
 	release release
-	// addedLines has parts of the lines that the team has added to the files of "gen init".
+	// addedLines has parts of the lines that the user has added to the files of "gen init".
 	addedLines []string
 	// hasTokenFile is true if the server reads its tokens from tokens.json.
 	hasTokenFile bool
@@ -102,7 +102,7 @@ func (p *starterProject) storeData() {
 	p.checkDataAndRights()
 }
 
-// checkDataAndRights checks that the running server has the data and the record of storeData, and the team's rights.
+// checkDataAndRights checks that the running server has the data and the record of storeData, and the application's rights.
 func (p *starterProject) checkDataAndRights() {
 	t := p.t
 	t.Helper()
