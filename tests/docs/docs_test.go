@@ -14,7 +14,7 @@ import (
 )
 
 // historyPages are the only pages about earlier releases.
-var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md"}
+var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md", "docs/upgrade-older.md"}
 
 // TestDocumentedCode checks that the Go code of the manual is part of compiled code. Package compat performs
 // the steps of the upgrade page.
