@@ -60,6 +60,9 @@ func (l *retryLoop) bufferIfPossible() error {
 // forwardOnce sends a request that is neither a known mutation nor harmless, and returns the result of Options.Base unchanged.
 // It avoids idle connections, because an engine behind the proxy cannot do that itself.
 func (t *Transport) forwardOnce(r *http.Request) (*http.Response, error) {
+	if hasKeyHeader(r) { // net/http sends such a request again if an idle connection was closed
+		return t.options.Base.RoundTrip(r)
+	}
 	l := &retryLoop{options: &t.options, request: r.Clone(r.Context())}
 	if err := l.bufferIfPossible(); err != nil {
 		return nil, err
@@ -161,15 +164,20 @@ func (l *retryLoop) copyRequest(ctx context.Context) (*http.Request, error) {
 // preventResend keeps net/http from sending a request again when a reused connection breaks. It does
 // that if the request has one of two headers, and if it can send the body again.
 func preventResend(r *http.Request) {
-	_, hasKey := r.Header["Idempotency-Key"]
-	_, hasOldKey := r.Header["X-Idempotency-Key"]
-	if !hasKey && !hasOldKey {
+	if !hasKeyHeader(r) {
 		return
 	}
 	r.GetBody = nil
 	if r.Body == nil || r.Body == http.NoBody {
 		r.Body = io.NopCloser(strings.NewReader(""))
 	}
+}
+
+// hasKeyHeader reports whether a request has one of the two headers that net/http takes for an idempotency key.
+func hasKeyHeader(r *http.Request) bool {
+	_, hasKey := r.Header["Idempotency-Key"]
+	_, hasOldKey := r.Header["X-Idempotency-Key"]
+	return hasKey || hasOldKey
 }
 
 // read classifies a response. repeated is true if the request was sent more than once for it.

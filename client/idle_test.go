@@ -46,6 +46,26 @@ func TestIdleClose(t *testing.T) {
 	}
 }
 
+// The caller's key on an unknown operation lets net/http repeat the request, also on a connection that was not idle for long.
+func TestUnknownOperationWithKeyIsSentAgain(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		const idleTime = time.Millisecond
+		url := pipenet.Serve(t, testkit.NewIdleClosingServer(idleTime, func(http.ResponseWriter, *http.Request) {}))
+		transport := newNetworkTransport(t, &http.Transport{DialContext: pipenet.Dial}, func(o *client.Options) { o.ResolveCommits = true })
+		for range 2 {
+			r := newRequest(t, http.MethodPut, url+"/v1/extension", "{}")
+			r.Header.Set("Idempotency-Key", "mine")
+			response, err := transport.RoundTrip(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			response.Body.Close()
+			<-time.After(idleTime)
+		}
+	})
+}
+
 // wrappedBase is a transport of the application.
 type wrappedBase struct{ *http.Transport }
 
