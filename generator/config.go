@@ -65,7 +65,8 @@ type Config struct {
 type Source = setting.Source
 
 // Settings is a configuration with its source. Its warnings and errors name each setting as the user writes it:
-// as a flag, or as a key of the file. The functions that take only a Config name the keys of ConfigFile.
+// as a flag, or as a key of the file. Only a program with flags, such as gen, needs it. The functions that take
+// a Config name the keys of ConfigFile.
 type Settings struct {
 	Config
 	Source Source

@@ -64,7 +64,7 @@ func runInit(cmd *cobra.Command, options starter.Options) error {
 	}
 	fmt.Fprint(cmd.OutOrStdout(), &summary)
 	fmt.Fprint(cmd.ErrOrStderr(), &warnings)
-	fmt.Fprint(cmd.OutOrStdout(), project.NextSteps, project.DescribeModule())
+	fmt.Fprint(cmd.OutOrStdout(), project.DescribeSpecCopy(options.Spec), project.NextSteps, project.DescribeModule())
 	return nil
 }
 

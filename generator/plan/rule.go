@@ -80,7 +80,8 @@ func (b *builder) setRules(p *Plan) error {
 		b.setRule(&p.Operations[i], rule)
 		if rule.Effect == "" && op.Idempotent && b.isIceberg {
 			b.warn(operationPointer(op), "%s has no rule, because %s. A transactional server needs none: add \"%[1]s: {effect: unknown}\" "+
-				"under %[3]s%[4]s. For other servers, see docs/generator/rules.md", op.ID, reason, source.Name("rules"), source.InFile("rules"))
+				"under %[3]s%[4]s. For other servers, see https://github.com/onceberg/onceberg/blob/main/docs/generator/rules.md",
+				op.ID, reason, source.Name("rules"), source.InFile("rules"))
 		}
 	}
 	return errors.Join(problems...)

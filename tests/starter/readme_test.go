@@ -83,20 +83,28 @@ func TestReadmeOwnApplication(t *testing.T) {
 func TestReadmeOwnSpec(t *testing.T) {
 	t.Parallel()
 	command := readmeBlocks(t, "Generate a server", 8)[7]
-	folder := t.TempDir()
+	folder := testproc.StableDir(t)
 	writeFile(t, folder, "my-spec.yaml", manual.Read(t, root, "spec/rest-catalog-open-api.yaml"))
 	printed := execute(t, folder, "sh", "-ec", `exec 2>&1; gen() { "$0" "$@"; }; `+command, buildGen(t))
 	if strings.Contains(printed, "onceberg.yaml") || strings.Contains(printed, "models is not set") {
 		t.Errorf("gen asks for a file or for the version of the types:\n%s", printed)
 	}
 	checkExcerpt(t, "package catalog\n) handleCreateNamespace(", manual.Read(t, folder, "catalog/handlers.gen.go"))
+
+	setUp := readmeSpan(t, "Generate a server", "gen init --generate --spec my-spec.yaml")
+	printed = runInit(t, folder, strings.Replace(setUp, "my-spec.yaml", `"$folder/my-spec.yaml"`, 1))
+	if !strings.Contains(printed, "rest-catalog-open-api.yaml, which is a copy of ") {
+		t.Errorf("gen does not say that it has copied the spec:\n%s", printed)
+	}
+	execute(t, folder, "go", "build", "./...")
 }
 
-// runInit runs commands with "gen init" for a folder. Package install tests "make install", so here gen runs in the checkout.
-func runInit(t *testing.T, folder, commands string) {
+// runInit runs commands with "gen init" for a folder, and returns their output. Package install tests "make install",
+// so here gen runs in the checkout.
+func runInit(t *testing.T, folder, commands string) string {
 	t.Helper()
 	const start = `checkout=$PWD program=$0 folder=$1; cd "$folder"; gen() { (cd "$checkout" && "$program" "$@" --dir "$folder"); }; `
-	execute(t, root, "sh", "-ec", start+commands, buildGen(t), folder)
+	return execute(t, root, "sh", "-ec", start+commands, buildGen(t), folder)
 }
 
 // checkGeneratedCode checks that the generated package has each part of an excerpt, letter for letter.

@@ -50,9 +50,9 @@ func absolutePath(folder, path string) string {
 	return filepath.Join(folder, path)
 }
 
-// isSameFolder reports whether two absolute paths name one folder, perhaps through a symbolic link.
-func isSameFolder(a, b string) bool {
-	first, _ := os.Stat(a) // SameFile is false for a missing folder
+// isSamePath reports whether two paths name one file or folder, perhaps through a symbolic link.
+func isSamePath(a, b string) bool {
+	first, _ := os.Stat(a) // SameFile is false for a missing file
 	second, _ := os.Stat(b)
 	return a == b || os.SameFile(first, second)
 }

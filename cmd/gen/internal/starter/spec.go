@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/internal/textfile"
 	"github.com/onceberg/onceberg/spec"
 )
@@ -80,6 +81,19 @@ func (p *Project) addConfiguredSpec(source, target string) error {
 	}
 	p.files[target] = text
 	return nil
+}
+
+// DescribeSpecCopy returns a line for the user if the written project uses a copy of source, which is the flag --spec.
+// A later change of the original would otherwise go unnoticed.
+func (p *Project) DescribeSpecCopy(source string) string {
+	if source == "" {
+		return ""
+	}
+	config, err := generator.ReadConfig(p.ConfigFile)
+	if err != nil || isSamePath(source, config.Spec) {
+		return ""
+	}
+	return fmt.Sprintf("From now on, gen reads %s, which is a copy of %s. Make later changes in that copy.\n", config.Spec, source)
 }
 
 func noKeysError(source string) error {

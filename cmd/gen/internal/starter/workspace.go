@@ -38,7 +38,7 @@ func findWorkspace(ctx context.Context, project *module) (*workspace, error) {
 
 	for _, use := range w.Use {
 		folder := absolutePath(w.folder(), use.Path)
-		if isSameFolder(folder, project.folder()) {
+		if isSamePath(folder, project.folder()) {
 			w.listsProject = true
 			continue
 		}
