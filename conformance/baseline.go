@@ -20,6 +20,16 @@ import (
 // A further key "OPERATION/CASE LEVEL HARM SYMPTOM..." with the value Fail limits the failures of the case that are
 // known. Without such a key, each failure of the case is known. A key "OPERATION/CASE SYMPTOM..." with the value Pass names
 // the parts that a passed case could not test.
+//
+// A file has one line for each case. The run fails if the result of a case is worse than its line:
+//
+//	fail createTable/exists must wrong-status 400
+//	fail updateTable/concurrent should lost-data failure:should,lost-data,409
+//	pass server/sequence-snapshots untested:tag
+//
+// The first line accepts only a failure with that symptom, and no higher level or worse harm. The second accepts each
+// failure that one of its "failure:" words describes. The third accepts that the server refuses the step or value "tag",
+// but no further one. The word "complete" in that place means that the server has refused none.
 type Baseline map[string]Status
 
 const baselineHeader = `# Results of conform. A run fails if a case has a worse result than here.

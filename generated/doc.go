@@ -2,7 +2,7 @@
 // for package client, and ready types and Echo handlers for tests and first experiments. To serve requests,
 // set the functions of API and pass it to Register, together with a guard of package runtime.
 //
-// For a new server, run "gen init --generate" instead. It writes the recommended models of version 2 into your
+// For your own server, run "gen init --generate" instead. It writes the recommended models of version 2 into your
 // module; the folder examples/catalog/internal/catalog shows that output. This package keeps the models of
 // version 1, so that the programs that import it still compile. These models drop the members that the spec
 // does not declare.

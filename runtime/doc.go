@@ -2,7 +2,8 @@
 // and sends the request again with the same Idempotency-Key. A [Guard] reserves the key, runs your function,
 // stores the response, and replays it for each retry.
 //
-// This is a whole server with one operation. Package catalog has the handlers that "gen init" generates from the spec:
+// This is a whole server with one operation. Package catalog has the handlers that "gen init" generates from the spec.
+// The other packages of onceberg are runtime/sqlguard and store/sqlstore:
 //
 //	func serveCatalog(ctx context.Context, db *bun.DB, listener net.Listener) error {
 //		guard, closeGuard, err := sqlguard.New(ctx, db, runtime.Config{Mode: runtime.ModeTransactional})
@@ -45,6 +46,7 @@
 //
 //   - Handlers that are not generated: [Protect], [Middleware] and [IcebergOperations]. For Echo, use
 //     package echov4 or echov5.
+//   - Generated handlers on another router than Echo: [Protect] around them and your authentication.
 //   - A store of your own: [NewGuard].
 //   - A check of rights: [Request] in Config.Authorize, and [Principal].
 //   - More of the request: [Key], [PathValue], [RawPathValue], [RawBody] and [RequestHeader]. Tests use [WithRawBody].
@@ -77,13 +79,13 @@
 // In ModeTransactional, one database transaction has the handler's changes and the response. A crash leaves
 // neither, and the retry takes the reservation over. In ModeTwoPhase, a 500 or a crash may come after the change.
 // The guard then reads the catalog, and the retry runs only if that is safe. Without proof, the client gets
-// 500 CommitStateUnknownException, after which Iceberg's clients keep their files.
+// 500 CommitStateUnknownException, after which Iceberg's Java client keeps its files.
 //
 // If the guard replaces or refuses a response, it logs the key and the reason; see Config.Logger.
 //
 // # The source
 //
-// Begin with keyed_request.go, and continue with two_phase.go or transactional.go. Package internal/reservation
-// has the life of a key, and internal/recovery finds out what a lost attempt has done. The folder
-// store/bunstore/sql shows the SQL, and docs/architecture.md follows a request through the code.
+// Begin with keyed_request.go, and continue with two_phase.go or transactional.go. Package
+// runtime/internal/reservation has the life of a key, and runtime/internal/recovery finds out what a lost attempt
+// has done. The folder store/bunstore/sql shows the SQL, and docs/architecture.md follows a request through the code.
 package runtime

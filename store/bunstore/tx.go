@@ -83,8 +83,11 @@ func Join(pool *sql.DB) *sql.DB { return sqltx.Join(pool) }
 //   - the mutation failed or panicked;
 //   - the store runs the mutation again, for example after a deadlock.
 //
-// They do not run if the outcome of the commit is unknown. The store does not notice a statement
-// beside the transaction, so do not delete a file that such a statement may have stored in a row.
+// They do not run if the outcome of the commit is unknown. On MySQL and MariaDB, that is so after each
+// error of COMMIT, because a database proxy or a cluster can report an error for a commit that is applied.
+//
+// The store does not notice a statement beside the transaction, so do not delete a file that such a
+// statement may have stored in a row.
 //
 // Without a transaction in ctx, OnRollback only returns false.
 func OnRollback(ctx context.Context, undo func()) bool {
