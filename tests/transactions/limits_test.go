@@ -1,0 +1,63 @@
+package transactions_test
+
+import "slices"
+
+// limit excuses some invariants for all handlers of one shape. The other invariants still apply.
+type limit struct {
+	reason  string
+	applies func(target, handler) bool
+	excuses []invariant
+}
+
+var limits = []limit{
+	{
+		reason: "on an application's own pool, pgdriver mistakes open rows for the next statement's response",
+		applies: func(on target, h handler) bool {
+			return on == target{ownPgdriver, bunDB} && h.usesOpenRows()
+		},
+		excuses: []invariant{terminates}, // the handler doesn't run at all
+	},
+	{
+		reason: "pgx, lib/pq and the MySQL driver reject a statement while rows are open, and DB streams its rows",
+		applies: func(on target, h handler) bool {
+			streams := on.api == bunDB || on.api == pgxDB
+			return streams && on.pool != postgres && on.pool != sqlite && h.usesOpenRows()
+		},
+		excuses: []invariant{matchesBoth, matchesPool},
+	},
+	{
+		reason: "a statement that reaches DB's transaction after the handler has returned fails",
+		applies: func(on target, h handler) bool {
+			return on.api == bunDB && contains(h.steps, func(s step) bool { return s.kind == background && !s.awaitsStart })
+		},
+		excuses: []invariant{matchesPool},
+	},
+	{
+		reason: "goroutines that share a transaction can undo each other's writes with a nested one, as on a pool",
+		applies: func(_ target, h handler) bool {
+			return contains(h.steps, func(s step) bool { return s.kind == transaction && overlaps(s.body, is(transaction)) })
+		},
+		excuses: []invariant{noLostWrite},
+	},
+	{
+		reason: "bun doesn't show which transaction a statement belongs to, except through the context of a single RunInTx",
+		applies: func(on target, h handler) bool {
+			hasNoContext := func(s step) bool { return s.kind == transaction && (s.beginTx || len(s.body) == 0) }
+			isAmbiguous := count(h.steps, is(transaction)) > 1 || contains(h.steps, hasNoContext)
+			return on.api == bunDB && overlaps(h.steps, is(transaction)) && isAmbiguous
+		},
+		excuses: []invariant{noLostWrite},
+	},
+}
+
+func isExcused(on target, h handler, broken invariant) bool {
+	return slices.ContainsFunc(limits, func(l limit) bool { return slices.Contains(l.excuses, broken) && l.applies(on, h) })
+}
+
+// usesOpenRows reports whether a statement can start while the rows of another one are open.
+func (h handler) usesOpenRows() bool {
+	if contains(h.steps, func(s step) bool { return s.kind == rowsLoop && len(s.body) > 0 }) {
+		return true
+	}
+	return overlaps(h.steps, func(s step) bool { return s.kind == rowsLoop || s.call == viaQueryRow })
+}
