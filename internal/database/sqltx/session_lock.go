@@ -9,23 +9,45 @@ import (
 
 // sessionLock describes the functions of a database whose locks belong to the connection, and not to the transaction.
 type sessionLock struct {
-	call    *regexp.Regexp
-	warning warning
+	call *regexp.Regexp
+	// executesText matches the statements whose string literals are code.
+	executesText *regexp.Regexp
+	warning      warning
 }
 
 var sessionLocks = map[*sqldialect.Dialect]sessionLock{
-	sqldialect.Postgres: {regexp.MustCompile(`(?i)\bpg_(try_)?advisory_lock(_shared)?"?\s*\(`), postgresSessionLock},
-	sqldialect.MySQL:    {regexp.MustCompile("(?i)\\bget_lock`?\\s*\\("), mysqlSessionLock},
+	sqldialect.Postgres: {
+		call:         regexp.MustCompile(`(?i)\bpg_(try_)?advisory_lock(_shared)?"?\s*\(`),
+		executesText: regexp.MustCompile(`(?i)(^|;)\s*DO\b`),
+		warning:      postgresSessionLock,
+	},
+	sqldialect.MySQL: {
+		call:         regexp.MustCompile("(?i)\\bget_lock`?\\s*\\("),
+		executesText: regexp.MustCompile(`(?i)(^|;)\s*(PREPARE|EXECUTE\s+IMMEDIATE)\b`),
+		warning:      mysqlSessionLock,
+	},
 }
 
 // noteSessionLock reports a statement that takes a lock of the connection. After an error the handler cannot release
 // that lock, so the connection does not return to the pool.
 func (t *Tx) noteSessionLock(query string) {
-	lock, ok := sessionLocks[t.pool.Dialect]
-	if ok && hasLockSuffix(query) && lock.call.MatchString(query) {
+	if takesSessionLock(t.pool.Dialect, query) {
 		t.hasSessionLock.Store(true)
-		t.warn(lock.warning)
+		t.warn(sessionLocks[t.pool.Dialect].warning)
 	}
+}
+
+// takesSessionLock reports whether a statement calls a function that takes a session-level lock.
+func takesSessionLock(d *sqldialect.Dialect, query string) bool {
+	lock, ok := sessionLocks[d]
+	if !ok || !hasLockSuffix(query) {
+		return false
+	}
+	code := withoutText(d, query)
+	if lock.executesText.MatchString(code) {
+		code = query
+	}
+	return lock.call.MatchString(code)
 }
 
 // hasLockSuffix reports whether query contains "_lock" in any case. A statement of bun includes its values, and can
