@@ -168,6 +168,11 @@ func (t *Tx) isOutage(failure, errWork error) bool {
 	if isCancelledByHandler && errWork != nil {
 		return false
 	}
+	// A handler expects NOWAIT to fail, so its response stands even if pgdriver has since closed the
+	// connection. If it returns the database's error, workError still reports an outage.
+	if t.pool.Dialect.IsLockNotAvailable(failure) && errWork != nil {
+		return false
+	}
 	if t.pool.Dialect.IsAborted(failure) { // the first error is unknown
 		return true
 	}
