@@ -1,6 +1,7 @@
 package bunstore_test
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"errors"
@@ -81,6 +82,11 @@ func (n notebook) isDuplicate(err error) bool {
 	return d.IsPermanent(err) || d.IsDuplicateKey(err)
 }
 
+// isConcealed reports whether a statement was refused without revealing an earlier duplicate key.
+func (n notebook) isConcealed(err error) bool {
+	return strings.Contains(fmt.Sprint(err), "an earlier error has ended the transaction") && !n.isDuplicate(err)
+}
+
 func (n notebook) wantPermanent(t *testing.T, err error) {
 	t.Helper()
 	if !errors.Is(err, store.ErrRefused) || errors.Is(err, store.ErrBusy) || !n.isDuplicate(err) {
@@ -119,7 +125,7 @@ func TestIgnoredDuplicate(t *testing.T) {
 						if !strings.Contains(fmt.Sprint(err), "transaction is aborted") {
 							t.Errorf("error %v", err)
 						}
-					case continues && !n.isDuplicate(later):
+					case continues && !n.isConcealed(later):
 						t.Errorf("the next statement fails with %v", later)
 					default:
 						n.wantPermanent(t, err)
@@ -157,7 +163,7 @@ func TestConstraintThatEndsTransactionIsPermanent(t *testing.T) {
 			for _, result := range []error{nil, errExists} {
 				err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
 					run(ctx, "INSERT OR ROLLBACK INTO notes VALUES ('a'), ('a')")
-					if later := run(ctx, "INSERT INTO notes VALUES ('b')"); !n.isDuplicate(later) {
+					if later := run(ctx, "INSERT INTO notes VALUES ('b')"); !n.isConcealed(later) {
 						t.Errorf("the next statement fails with %v", later)
 					}
 					return result
@@ -228,7 +234,7 @@ func TestWrappedDuplicateCausesNoFalseSuccess(t *testing.T) {
 					if beginsEarly {
 						second, err = begin(ctx)
 					}
-					addNote(ctx, first, "a")
+					inGoroutine(func() { addNote(ctx, first, "a") })
 					if !beginsEarly {
 						second, err = begin(ctx)
 					}
@@ -446,5 +452,60 @@ func TestStatementInHookOfModel(t *testing.T) {
 		n.checkJoins(t, "a", func(ctx context.Context) error {
 			return bunstore.DB(ctx, nil).NewRaw("SELECT 'x' AS note").Scan(ctx, new(nestingNote))
 		})
+	})
+}
+
+func TestConcealedDuplicateIsLogged(t *testing.T) {
+	onEachNotebookOf(t, []database{databases[0], driverNamed("pgx")}, func(t *testing.T, plain notebook) {
+		for library, run := range plain.observedRunners() {
+			n := plain.withLog(t)
+			err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+				run(ctx, "INSERT INTO notes VALUES ('a'), ('a')")
+				return run(ctx, "INSERT INTO notes VALUES ('b')")
+			})
+			if !n.isConcealed(err) || errors.Is(err, store.ErrBusy) {
+				t.Errorf("%s: %v", library, err)
+			}
+			n.wantLog(t, "duplicate key", "ON CONFLICT")
+		}
+	})
+}
+
+// ScanAndCount sends its second query even if the first one has failed.
+func TestHandledErrorInNestedTransaction(t *testing.T) {
+	onEachNotebookOf(t, []database{driverNamed("pgx"), driverNamed("pq")}, func(t *testing.T, n notebook) {
+		for _, code := range []string{"2201B", "55P03", "57014"} {
+			n.checkJoins(t, "a", func(ctx context.Context) error {
+				return bunstore.DB(ctx, nil).RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
+					tx.RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
+						_, err := tx.ExecContext(ctx, raise(code))
+						tx.ExecContext(ctx, "SELECT 1")
+						return err
+					})
+					return addNote(ctx, tx, "a")
+				})
+			})
+		}
+	})
+}
+
+func TestOwnErrorOutranksOnlyUnavailableLock(t *testing.T) {
+	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
+		errLocked := errors.New("locked")
+		for library, run := range n.observedRunners() {
+			for _, test := range []struct {
+				code   string
+				own    error
+				isBusy bool
+			}{{"55P03", errLocked, false}, {"55P03", nil, true}, {"53100", errLocked, true}} {
+				err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+					run(ctx, raise(test.code))
+					return cmp.Or(test.own, run(ctx, "SELECT 1"))
+				})
+				if err == nil || errors.Is(err, store.ErrBusy) != test.isBusy {
+					t.Errorf("%s, %+v: %v", library, test, err)
+				}
+			}
+		}
 	})
 }

@@ -17,7 +17,8 @@ import (
 // The changes become visible only after the mutation has returned. So lock rows with FOR UPDATE, and not with a mutex.
 // After the commit, DB returns fallback. After a rollback, it returns a database whose statements fail.
 //
-// If a statement has ended the transaction, the errors of later statements wrap its error.
+// The result is one transaction on one connection: use it from one goroutine at a time, close rows
+// before the next statement, and return errors. docs/library/transactions.md lists what else works.
 //
 // The transaction begins with the first call of DB or [Tx]. If that fails, all
 // statements of the returned value fail with the error of the begin.
@@ -25,7 +26,7 @@ import (
 // In a transaction, BeginTx and RunInTx of the result set a savepoint. bun then ignores their options. It also gives
 // the function of RunInTx another context, which has the values from the first use of the transaction, and no deadline.
 // A rollback undoes all statements since the savepoint, also those that ran outside of the nested transaction.
-// If your code needs its isolation level, its own context, or transactions that overlap, create its bun.DB on the result of [Join].
+// If your code needs its isolation level or its own context, create its bun.DB on the result of [Join].
 func DB(ctx context.Context, fallback bun.IDB) bun.IDB {
 	t := sqltx.From(ctx)
 	if t == nil {
@@ -68,8 +69,9 @@ func Tx(ctx context.Context) (*sql.Tx, error) {
 // has returned. docs/library/transactions.md lists the differences.
 //
 // In a mutation, BeginTx sets a savepoint. Rollback undoes all statements since then. If some of these have run outside
-// of that transaction, the store refuses to commit the mutation, with store.ErrRefused. It cannot see the statements
-// on a result of [Tx] that you got before BeginTx. The isolation level applies to the whole mutation. If the mutation has
+// of that transaction, the store refuses to commit the mutation, with store.ErrRefused. That check misses nested
+// transactions, and statements on a result of [Tx] that you got before BeginTx, so don't let transactions overlap.
+// The isolation level applies to the whole mutation. If the mutation has
 // already run a statement and then asks for REPEATABLE READ or more, BeginTx fails, and the store runs the mutation again
 // at that level.
 func Join(pool *sql.DB) *sql.DB { return sqltx.Join(pool) }

@@ -38,10 +38,12 @@ type conn struct {
 	unusable  bool
 
 	loggedIn      atomic.Bool
-	pooled        bool                  // each transaction may run in another session
-	localSettings string                // the statements with which each transaction begins
-	unreplicated  atomic.Bool           // the server has stopped a commit's wait for the standby
-	rowsError     atomic.Pointer[error] // see TakeRowsError
+	pooled        bool        // each transaction may run in another session
+	localSettings string      // the statements with which each transaction begins
+	unreplicated  atomic.Bool // the server has stopped a commit's wait for the standby
+
+	openRows    *pgdriverRows // still on the socket, or nil
+	onRowsError func(error)   // see ObserveRows
 
 	// The next two functions are nil before Report.
 	onAbandon func(started time.Time)
@@ -80,7 +82,7 @@ func (c *conn) QueryContext(ctx context.Context, query string, args []driver.Nam
 		return c.session.QueryContext(ctx, query, args)
 	})
 	if _, isPgdriver := c.session.(*pgdriver.Conn); isPgdriver && err == nil {
-		return observedRows{Rows: rows, conn: c}, nil
+		return c.trackRows(rows), nil
 	}
 	return rows, err
 }
@@ -123,7 +125,10 @@ func (c *conn) Ping(ctx context.Context) error {
 }
 
 // IsValid implements driver.Validator. The pool calls it when it gets the connection back.
-func (c *conn) IsValid() bool { return !c.unusable && c.session.IsValid() }
+func (c *conn) IsValid() bool {
+	c.onRowsError = nil
+	return !c.unusable && c.session.IsValid()
+}
 
 const (
 	// pingAfter is the idle time after which a connection must respond to a ping before it is used.
@@ -170,6 +175,7 @@ func (c *conn) responds(ctx context.Context) bool {
 // statement may then continue in the server, so its outcome is unknown. The call gets a context without
 // a deadline, because the driver would otherwise time out a moment before ctx ends.
 func closeOnCancel[T any](ctx context.Context, c *conn, call func(context.Context) (T, error)) (T, error) {
+	_ = c.BufferRows(ctx) // an error goes to the reader of the rows
 	stop := context.AfterFunc(ctx, func() { c.socket.Close() })
 	started := time.Now()
 	value, err := call(context.WithoutCancel(ctx))

@@ -1,36 +1,106 @@
 package pgconnect
 
 import (
+	"context"
 	"database/sql/driver"
 	"errors"
 	"io"
+	"slices"
 )
 
-// observedRows keeps the error of pgdriver's rows in their connection. Unlike the other drivers, pgdriver returns
-// from a query before the first row. So even a duplicate key in INSERT ... RETURNING is an error of the rows.
-type observedRows struct {
-	driver.Rows
-	conn *conn
+// pgdriverRows makes up for two ways in which pgdriver differs from other drivers:
+//
+//   - It doesn't notice a statement that starts while rows are open, and mistakes the remaining rows
+//     for that statement's response. The connection therefore buffers them first.
+//   - It returns from a query before the first row, so even a duplicate key in INSERT ... RETURNING
+//     surfaces only in the rows. See ObserveRows.
+//
+// database/sql serializes all calls on a connection and its rows.
+type pgdriverRows struct {
+	source  driver.Rows
+	conn    *conn
+	columns []string
+
+	// buffer sets the remaining fields.
+	unread [][]driver.Value
+	end    error // follows the unread rows; nil while the rows are streamed
+}
+
+// trackRows registers source as the connection's open rows.
+func (c *conn) trackRows(source driver.Rows) *pgdriverRows {
+	c.openRows = &pgdriverRows{source: source, conn: c}
+	return c.openRows
+}
+
+// Columns implements driver.Rows.
+func (r *pgdriverRows) Columns() []string {
+	if r.columns == nil {
+		r.columns = slices.Clone(r.source.Columns()) // pgdriver reuses the slice after the last row
+	}
+	return r.columns
 }
 
 // Next implements driver.Rows.
-func (r observedRows) Next(row []driver.Value) error { return r.keep(r.Rows.Next(row)) }
+func (r *pgdriverRows) Next(row []driver.Value) error {
+	if r.end == nil {
+		return r.report(r.source.Next(row))
+	}
+	if len(r.unread) == 0 {
+		return r.report(r.end)
+	}
+	copy(row, r.unread[0])
+	r.unread = r.unread[1:]
+	return nil
+}
 
 // Close implements driver.Rows.
-func (r observedRows) Close() error { return r.keep(r.Rows.Close()) }
+func (r *pgdriverRows) Close() error {
+	if r.end == nil {
+		r.conn.openRows = nil
+		return r.report(r.source.Close())
+	}
+	r.unread = nil
+	if errors.Is(r.end, io.EOF) {
+		return nil
+	}
+	return r.report(r.end)
+}
 
-func (r observedRows) keep(err error) error {
-	if err != nil && !errors.Is(err, io.EOF) {
-		r.conn.rowsError.Store(new(err))
+func (r *pgdriverRows) report(err error) error {
+	if err != nil && !errors.Is(err, io.EOF) && r.conn.onRowsError != nil {
+		r.conn.onRowsError(err)
 	}
 	return err
 }
 
-// TakeRowsError returns the last error that rows of pgdriver have had on this connection, and clears it.
-// Package sqltx needs it to explain an aborted transaction.
-func (c *conn) TakeRowsError() error {
-	if err := c.rowsError.Swap(nil); err != nil {
-		return *err
+// buffer reads the remaining rows into memory, and returns the error that ended them, if any.
+func (r *pgdriverRows) buffer() error {
+	defer r.source.Close() // drains the socket after a row that can't be decoded
+	for {
+		row := make([]driver.Value, len(r.Columns()))
+		r.end = r.source.Next(row)
+		if errors.Is(r.end, io.EOF) {
+			return nil
+		}
+		if r.end != nil {
+			return r.end
+		}
+		r.unread = append(r.unread, row)
 	}
-	return nil
 }
+
+// BufferRows frees the connection for another statement by reading pgdriver's open rows into memory.
+// It returns the error that ended the rows, which their reader also gets. Call it within sql.Conn.Raw.
+func (c *conn) BufferRows(ctx context.Context) error {
+	rows := c.openRows
+	if rows == nil {
+		return nil
+	}
+	c.openRows = nil
+	_, err := closeOnCancel(ctx, c, func(context.Context) (struct{}, error) { return struct{}{}, rows.buffer() })
+	return err
+}
+
+// ObserveRows makes pgdriver's rows pass each error to observe, in the goroutine that reads them,
+// until the connection returns to its pool. Call it within sql.Conn.Raw.
+func (c *conn) ObserveRows(observe func(error)) { c.onRowsError = observe }

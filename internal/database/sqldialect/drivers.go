@@ -24,6 +24,9 @@ const (
 // UsesPgx reports whether the driver of a pool is pgx.
 func UsesPgx(db *sql.DB) bool { return fmt.Sprintf("%T", db.Driver()) == "*stdlib.Driver" }
 
+// IsPgdriverConn reports whether a driver's connection comes directly from pgdriver.
+func IsPgdriverConn(driverConn any) bool { return fmt.Sprintf("%T", driverConn) == "*pgdriver.Conn" }
+
 // ClosePgxSession closes the session behind a connection of pgx. database/sql cannot do that if the connection
 // comes from a pgxpool, because that pool gets the session back. With other drivers, it does nothing.
 func ClosePgxSession(ctx context.Context, driverConn any) {

@@ -2,6 +2,7 @@ package sqltx
 
 import (
 	"context"
+	"database/sql"
 	"errors"
 	"regexp"
 	"sync/atomic"
@@ -11,18 +12,35 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// bunHook gives the statements of bun the steps of Tx.Statement.
+// bunHook gives the statements of bun the steps of Tx.Statement. It is the last hook, so it runs
+// after the application's BeforeQuery hooks and before its AfterQuery hooks.
 type bunHook struct {
 	t          *Tx
 	savepoints bunSavepoints
-	// turn is full while a statement runs. So the error of a statement is noted before the next one is admitted.
-	turn chan struct{}
-	// isTurnLost is true after a wait of maxTurnWait.
-	isTurnLost atomic.Bool
+	turns      turns
 }
 
 func newBunHook(t *Tx) *bunHook {
-	return &bunHook{t: t, savepoints: bunSavepoints{t: t}, turn: make(chan struct{}, 1)}
+	return &bunHook{t: t, savepoints: bunSavepoints{t: t}, turns: turns{taken: make(chan struct{}, 1)}}
+}
+
+// bunStatement is the state of a statement between BeforeQuery and AfterQuery.
+type bunStatement struct {
+	statement
+	event     *bun.QueryEvent
+	hasTurn   bool
+	isPending bool
+	rows      *rowsContext // nil unless the driver needs it
+	isOver    atomic.Bool
+}
+
+// bunStatementKey is the context key of the current bunStatement.
+type bunStatementKey struct{ t *Tx }
+
+// isNested reports whether ctx belongs to a model's hook that runs during another statement.
+func (t *Tx) isNested(ctx context.Context) bool {
+	parent, ok := ctx.Value(bunStatementKey{t}).(*bunStatement)
+	return ok && !parent.isOver.Load()
 }
 
 // isOwnStatement reports whether the Tx itself sends a statement. It may hold its locks then.
@@ -32,20 +50,46 @@ func isOwnStatement(query string) bool {
 
 // BeforeQuery implements bun.QueryHook.
 func (h *bunHook) BeforeQuery(ctx context.Context, event *bun.QueryEvent) context.Context {
-	if isOwnStatement(event.Query) {
-		return refuse(ctx, h.t.failed())
+	t := h.t
+	event.DB = t.pool.DB // the application's AfterQuery hooks get a DB without this hook
+	if !t.hasBegun.Load() {
+		return ctx
 	}
-	ctx = h.awaitTurn(ctx, event)
-	return refuse(ctx, h.admit(event.Query))
+	call := inspectBunCall(event, t.tx.Tx)
+	if call.isOnPool || t.gate.isSettled() { // database/sql itself rejects statements on an ended transaction
+		return ctx
+	}
+	if isOwnStatement(event.Query) {
+		return refuse(ctx, t.failed())
+	}
+
+	s := &bunStatement{statement: t.issue(ctx, nil, event.Query), event: event}
+	if call.isExec || isWrite(t.pool.Dialect, event.Query) {
+		s.isPending = t.pending.add()
+	}
+	if !t.isNested(ctx) {
+		s.hasTurn = h.turns.take(ctx)
+	}
+	// The commit would close open rows before the caller has read them.
+	s.mayRunLate = s.isPending && s.hasTurn && !call.leavesRowsOpen
+	err := h.admit(&s.statement)
+
+	ctx = context.WithValue(s.ctx, bunStatementKey{t}, s)
+	if t.dropsOpenRows && !call.isExec {
+		s.rows = newRowsContext(ctx, &t.unbufferedRows)
+		ctx = s.rows
+	}
+	return refuse(ctx, err)
 }
 
-func (h *bunHook) admit(query string) error {
-	err := h.savepoints.check(query)
+func (h *bunHook) admit(s *statement) error {
+	err := h.savepoints.check(s.query)
 	if err == nil {
-		err = h.t.BetweenStatements(func() error { return h.t.admit(nil, query) })
+		err = h.t.BetweenStatements(func() error { return h.t.admit(s) })
 	}
-	// The first error may belong to another goroutine. If the caller takes it for its own and ignores it, a change is missing.
-	if refusal, ok := errors.AsType[*followUpError](err); ok && h.savepoints.mayOverlap(query) {
+	// If the caller takes another transaction's error for its own and ignores it, a change is missing.
+	if s.showsForeignError(err) && h.savepoints.mayOverlap(s.query) {
+		refusal, _ := errors.AsType[*followUpError](err)
 		h.t.preventCommit(refusal.first)
 	}
 	return err
@@ -57,16 +101,46 @@ var startsReadOnly = regexp.MustCompile(`(?is)^\s*START\s+TRANSACTION\b.*\bREAD\
 
 // AfterQuery implements bun.QueryHook.
 func (h *bunHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
-	if isOwnStatement(event.Query) {
+	t := h.t
+	wasRefused := liftRefusal(ctx)
+	s, ok := ctx.Value(bunStatementKey{t}).(*bunStatement)
+	if !ok || s.event != event { // BeforeQuery has let the statement pass
+		isLate := t.gate.isSettled() && errors.Is(event.Err, sql.ErrTxDone)
+		if isLate && event.Query != "ROLLBACK" { // a deferred rollback on the pool fails in the same way
+			t.warn(lateStatement)
+		}
 		return
 	}
-	defer h.endTurn(ctx, event)
+	defer h.end(s)
 
-	if _, isRefused := ctx.(refusedContext); !isRefused {
-		_ = h.t.finish(ctx, event.Err) // a hook cannot replace the error
+	if !wasRefused {
+		_ = t.finish(s.ctx, event.Err) // a hook cannot replace the error
 	}
-	if h.t.pool.Dialect == sqldialect.MySQL && event.Err == nil && startsReadOnly.MatchString(event.Query) {
-		h.t.readOnly.Store(true)
+	if t.pool.Dialect == sqldialect.MySQL && event.Err == nil && startsReadOnly.MatchString(event.Query) {
+		t.readOnly.Store(true)
 	}
 	h.savepoints.note(event.Query, event.Err)
+
+	t.savepoints.mu.Lock()
+	defer t.savepoints.mu.Unlock()
+	s.result = event.Result
+	t.logStatement(&s.statement, event.Err)
+	if s.stopLate != nil {
+		t.finishLate(&s.statement, event.Err)
+	}
+}
+
+// end releases what BeforeQuery has acquired.
+func (h *bunHook) end(s *bunStatement) {
+	s.isOver.Store(true)
+	if s.rows != nil {
+		s.rows.isClaimed.Store(true)
+	}
+	h.t.concurrency.leave()
+	if s.hasTurn {
+		h.turns.end()
+	}
+	if s.isPending {
+		h.t.pending.done()
+	}
 }

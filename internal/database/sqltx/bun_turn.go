@@ -2,38 +2,40 @@ package sqltx
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
-
-	"github.com/uptrace/bun"
 )
 
-// turnKey is the key of the statement that has the turn, in the context of that statement.
-type turnKey struct{ hook *bunHook }
+// turns runs bun's statements one at a time. database/sql would start a statement while another
+// one's rows are being scanned, or before its error has been noted.
+type turns struct {
+	taken chan struct{} // is full while a statement runs
+	// isLost is true after a wait of maxTurnWait.
+	isLost atomic.Bool
+}
 
 // maxTurnWait limits the wait for the turn, because bun calls no AfterQuery after a panic in a model.
 // A statement without the turn still runs. Only its error may then lack the first error.
 const maxTurnWait = 5 * time.Second
 
-// awaitTurn waits until no other statement runs, and returns the context for the statement.
-func (h *bunHook) awaitTurn(ctx context.Context, event *bun.QueryEvent) context.Context {
-	if ctx.Value(turnKey{h}) != nil { // a hook of a model runs this statement during another one
-		return ctx
-	}
-	if h.isTurnLost.Load() {
-		return ctx
+// take waits until no other statement runs. If it returns true, the caller must call end.
+func (t *turns) take(ctx context.Context) bool {
+	if t.isLost.Load() {
+		return false
 	}
 	select {
-	case h.turn <- struct{}{}:
-		return context.WithValue(ctx, turnKey{h}, event)
+	case t.taken <- struct{}{}: // the usual case needs no timer
+		return true
+	default:
+	}
+	select {
+	case t.taken <- struct{}{}:
+		return true
 	case <-ctx.Done():
 	case <-time.After(maxTurnWait):
-		h.isTurnLost.Store(true)
+		t.isLost.Store(true)
 	}
-	return ctx
+	return false
 }
 
-func (h *bunHook) endTurn(ctx context.Context, event *bun.QueryEvent) {
-	if ctx.Value(turnKey{h}) == event {
-		<-h.turn
-	}
-}
+func (t *turns) end() { <-t.taken }

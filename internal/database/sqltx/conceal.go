@@ -1,6 +1,14 @@
 package sqltx
 
-import "errors"
+import (
+	"errors"
+	"log/slog"
+	"sync"
+)
+
+// A refused statement's error wraps the error that aborted the transaction, so that an errgroup
+// reports the cause whichever goroutine returns first. This file implements the exceptions, in
+// which the caller would mistake that cause for a new failure.
 
 // concealedError matches its cause only for errors.Is. Neither errors.As nor the text shows the cause.
 type concealedError struct{ cause error }
@@ -25,4 +33,61 @@ func (t *Tx) refusal(err error) error {
 		return &concealedError{err}
 	}
 	return err
+}
+
+// statementError is a statement's error, with the goroutines that have received it.
+type statementError struct {
+	err       error
+	receivers sync.Map // by goroutineID
+}
+
+func (e *statementError) Error() string { return e.err.Error() }
+func (e *statementError) Unwrap() error { return e.err }
+
+// receive records that the current goroutine gets the statementError in err, and reports whether it
+// has had that error before.
+func receive(err error) (isRepeat bool) {
+	if first, ok := errors.AsType[*statementError](err); ok {
+		_, isRepeat = first.receivers.LoadOrStore(currentGoroutine(), true)
+	}
+	return isRepeat
+}
+
+// concealRepeat hides a permanent first error from a goroutine that has already received it. Having
+// accepted one duplicate key, it would otherwise return 409 for a row that doesn't exist. Timeouts
+// and outages stay visible, so that the client gets 503.
+func (t *Tx) concealRepeat(err error) (isRepeat bool, _ error) {
+	isRepeat = receive(err)
+	if !isRepeat || t.isTemporary(err) || t.pool.Dialect.IsAborted(err) {
+		return isRepeat, err
+	}
+	t.errors.concealed.Store(&err)
+	return true, &concealedError{err}
+}
+
+// refuseStatement returns the handler's error for a statement that err prevents.
+func (t *Tx) refuseStatement(s *statement, err error) error {
+	if startsRollback.MatchString(s.query) { // GORM lets a rollback's error replace the first error
+		s.repeatsError = receive(err)
+		return err
+	}
+	s.repeatsError, err = t.concealRepeat(err)
+	return err
+}
+
+// showsForeignError reports whether err wraps another statement's error that is new to the caller.
+func (s *statement) showsForeignError(err error) bool {
+	_, isFollowUp := errors.AsType[*followUpError](err)
+	return isFollowUp && !s.repeatsError
+}
+
+// logConcealedError logs the cause that a failed handler couldn't include in its own error.
+func (t *Tx) logConcealedError() {
+	cause := load(&t.errors.concealed)
+	if cause == nil || t.work.Warnings == nil {
+		return
+	}
+	const message = "a mutation continued after an error that aborted its transaction; " +
+		"return that error, or prevent it, for example with ON CONFLICT"
+	t.work.Warnings.Logger.WarnContext(t.ctx, message, slog.Any("cause", cause))
 }

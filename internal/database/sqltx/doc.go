@@ -7,10 +7,20 @@
 //
 //  1. [Enter] finds the Tx in the context. After the commit, the statement belongs to the pool (late.go).
 //  2. Tx.admit refuses the statement if the transaction has ended or is aborted (statement.go).
-//     That refusal wraps the error that has caused it, unless a loop could mistake it for its own (first_error.go).
+//     The refusal wraps its cause (first_error.go), unless the caller would mistake that for a new failure (conceal.go).
 //  3. The statement runs, and Tx.finish notes its result (statement.go).
 //
-// The statements take turns, so that each error is noted before the next statement is admitted.
-// A transaction that the handler begins is a [Savepoint]. The package imitates a pool no further.
-// Where code relies on a pool in another way, [Warnings] logs the cause and the cure.
+// The contract is that of any database transaction: one goroutine at a time, no statement while
+// rows are open, and no ignored errors. A few mechanisms protect code that was written for a pool:
+//
+//	bun_turn.go        concurrent statements take turns
+//	savepoint.go       a transaction that the handler begins is a [Savepoint]
+//	undo_log.go        a rollback doesn't silently undo another goroutine's write
+//	pending_writes.go  the commit doesn't overtake a write that has been issued
+//	open_rows.go       a statement doesn't silently truncate open rows
+//	bun_call.go        statements that hooks run on the pool are left alone
+//
+// That list is closed: the package is not a pool emulator. Where code relies on a pool in another
+// way, [Warnings] logs the cause and the fix. Check any change with the property test in
+// tests/transactions, which also lists the known limits.
 package sqltx

@@ -20,6 +20,8 @@ type statementErrors struct {
 	suspect atomic.Pointer[error]
 	// latest is the last error of a statement, and thus the likely reason for the rollback of a savepoint.
 	latest atomic.Pointer[error]
+	// concealed is the last error that Tx.concealRepeat has hidden from the handler.
+	concealed atomic.Pointer[error]
 	// refusals counts the calls of Tx.refusal.
 	refusals atomic.Int32
 }
@@ -64,15 +66,27 @@ func (t *Tx) failed() error { return load(&t.errors.failure) }
 
 // NoteResult keeps the error of a statement, so that later errors can wrap it. err may be nil.
 // Statement calls it. Call it yourself for an error that arrives after Statement has returned.
-func (t *Tx) NoteResult(ctx context.Context, err error) {
+func (t *Tx) NoteResult(ctx context.Context, err error) { _ = t.noteResult(ctx, err) }
+
+// noteResult implements NoteResult, and returns the error in the form in which it is kept.
+func (t *Tx) noteResult(ctx context.Context, err error) error {
 	if errors.Is(err, sql.ErrNoRows) {
 		err = nil
 	}
 	err = withContextError(ctx, err)
 	if err == nil {
 		t.errors.suspect.Store(nil)
-		return
+		return nil
 	}
+	if _, isFollowUp := errors.AsType[*statementError](err); !isFollowUp {
+		err = &statementError{err: err}
+		receive(err)
+	}
+	t.noteError(err)
+	return err
+}
+
+func (t *Tx) noteError(err error) {
 	if t.pool.Dialect.IsAborted(err) { // it only follows from another error
 		return
 	}

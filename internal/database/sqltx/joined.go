@@ -80,22 +80,26 @@ type joinedConn struct {
 }
 
 // send calls run with the connection or the transaction for a statement. isShared is true in a Tx.
-func (c *joinedConn) send(ctx context.Context, query string, run func(conn bun.IConn, isShared bool) error) error {
-	inTx := func(tx *sql.Tx) error { return run(tx, true) }
+func (c *joinedConn) send(ctx context.Context, query string, run func(conn bun.IConn, isShared bool) (sql.Result, error)) error {
+	inTx := func(tx *sql.Tx) (sql.Result, error) { return run(tx, true) }
+	onPool := func(conn bun.IConn) error {
+		_, err := run(conn, false)
+		return err
+	}
 	switch {
 	case c.savepoint != nil:
-		return c.savepoint.t.Statement(ctx, c.savepoint, query, inTx)
+		return c.savepoint.t.execute(ctx, c.savepoint, query, inTx)
 	case c.tx != nil && Exists(ctx):
 		return errSeparateTx
 	case c.tx != nil:
-		return run(c.tx, false)
+		return onPool(c.tx)
 	}
 	t, leave := c.driver.enter(ctx)
 	defer leave()
 	if t != nil {
-		return t.Statement(ctx, nil, query, inTx)
+		return t.execute(ctx, nil, query, inTx)
 	}
-	return c.withConn(ctx, func() error { return run(c.conn, false) })
+	return c.withConn(ctx, func() error { return onPool(c.conn) })
 }
 
 // withConn sets c.conn and calls run. After a restart of the database, it skips the broken connections of the pool.
@@ -166,26 +170,26 @@ func (c *joinedConn) Ping(ctx context.Context) error {
 
 func (c *joinedConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Result, error) {
 	var result sql.Result
-	err := c.send(ctx, query, func(conn bun.IConn, _ bool) (err error) {
+	err := c.send(ctx, query, func(conn bun.IConn, _ bool) (_ sql.Result, err error) {
 		result, err = conn.ExecContext(ctx, query, originalArguments(args)...)
-		return err
+		return result, err
 	})
 	return result, err
 }
 
 func (c *joinedConn) QueryContext(ctx context.Context, query string, args []driver.NamedValue) (driver.Rows, error) {
 	var rows driver.Rows
-	err := c.send(ctx, query, func(conn bun.IConn, isShared bool) error {
+	err := c.send(ctx, query, func(conn bun.IConn, isShared bool) (sql.Result, error) {
 		source, err := conn.QueryContext(ctx, query, originalArguments(args)...)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		if isShared {
 			rows, err = bufferRows(source)
 		} else {
 			rows, err = streamRows(source)
 		}
-		return err
+		return nil, err
 	})
 	return rows, err
 }

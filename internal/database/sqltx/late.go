@@ -34,6 +34,16 @@ func (g *gate) close() {
 	g.calls.Wait()
 }
 
+// isSettled reports whether the transaction has ended.
+func (g *gate) isSettled() bool {
+	select {
+	case <-g.settled:
+		return true
+	default:
+		return false
+	}
+}
+
 // Enter returns the Tx in which a statement with ctx must run, or nil if the statement belongs to the pool.
 // The Tx does not end before the caller has called leave.
 //
@@ -64,21 +74,13 @@ func Exists(ctx context.Context) bool {
 	return !t.awaitCommit(ctx)
 }
 
-// beginKey marks the context of BEGIN with its Tx. The query hooks of COMMIT and ROLLBACK get that context, and would wait for themselves.
-type beginKey struct{}
-
 // awaitCommit waits for the result, and reports whether it is Committed. It returns false if ctx ends first.
 func (t *Tx) awaitCommit(ctx context.Context) bool {
-	if ctx.Value(beginKey{}) != t {
+	if ctx.Value(beginKey{}) != t { // the query hooks of COMMIT and ROLLBACK would wait for themselves
 		select {
 		case <-t.gate.settled:
 		case <-ctx.Done():
 		}
 	}
-	select {
-	case <-t.gate.settled:
-		return t.result == Committed
-	default:
-		return false
-	}
+	return t.gate.isSettled() && t.result == Committed
 }

@@ -78,6 +78,7 @@ func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
 			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack, options: options, staleRuns: staleRuns}
 			t.gate.settled = make(chan struct{})
+			t.pending.finished = make(chan struct{}, 1)
 			err := t.run()
 			if lockTimeouts < maxLockTimeouts && t.waitsAgain(err) {
 				lockTimeouts++
@@ -111,6 +112,11 @@ func (t *Tx) run() error {
 	err := t.work.Do(context.WithValue(t.ctx, rollback.Key{}, t))
 	if err == nil && !t.pool.CanCommit() && t.work.Finish != nil {
 		_, _ = t.Begin() // endUse returns the error
+	}
+	if err == nil {
+		t.finishPendingWrites()
+	} else {
+		t.logConcealedError()
 	}
 	begun, errBegin := t.endUse()
 	var errIgnored error
@@ -149,7 +155,7 @@ func (t *Tx) run() error {
 
 // checkIgnoredErrors returns an error if the transaction cannot be committed, although Work.Do has succeeded.
 func (t *Tx) checkIgnoredErrors() error {
-	t.noteRowsError()
+	t.settleOpenRows()
 	if err := t.endSavepoints(); err != nil {
 		return err
 	}

@@ -136,15 +136,20 @@ func (s *Savepoint) isCancelled() bool { return s.ctx != nil && s.ctx.Err() != n
 // Commit keeps the changes since the savepoint. If it fails, it undoes them, as a failed COMMIT does.
 func (s *Savepoint) Commit(ctx context.Context) error {
 	return s.t.BetweenStatements(func() error {
-		if err := s.t.checkOpen(s); err != nil {
+		if err := s.t.checkOpen(nil); err != nil {
+			_, err = s.t.concealRepeat(err)
 			return err
+		}
+		if s.errEnded != nil {
+			return s.errEnded
 		}
 		all := &s.t.savepoints
 		i := slices.Index(all.open, s)
 		others := slices.DeleteFunc(slices.Clone(all.open[i:]), func(later *Savepoint) bool { return later.root == s.root })
 		if len(others) == 0 { // a release would end the other savepoints too
 			if err := s.release(ctx); err != nil {
-				return errors.Join(err, s.undo())
+				_ = s.undo() // an error makes the transaction fail
+				return err
 			}
 		}
 		for _, later := range all.open[i:] {
@@ -164,7 +169,8 @@ func (s *Savepoint) release(ctx context.Context) error {
 	}
 	_, err := s.t.tx.Tx.ExecContext(s.t.ctx, releaseSavepoint+s.name)
 	if s.t.pool.Dialect.IsAborted(err) {
-		return fmt.Errorf("%w: %w", ErrCommitRolledBack, s.t.finish(s.t.ctx, err))
+		_, err = s.t.concealRepeat(s.t.finish(s.t.ctx, err))
+		return fmt.Errorf("%w: %w", ErrCommitRolledBack, err)
 	}
 	return s.t.finish(s.t.ctx, err)
 }
@@ -246,6 +252,7 @@ func (t *Tx) rollBackTo(name string) error {
 		return err
 	}
 	t.errors.suspect.Store(nil)
+	t.logRollback(name)
 	return nil
 }
 

@@ -7,18 +7,48 @@ import (
 	"regexp"
 )
 
+// statement is one of the handler's statements.
+type statement struct {
+	ctx    context.Context
+	query  string
+	owner  *Savepoint // nil outside of the transactions on Join
+	number int64      // see concurrency.issued
+	result sql.Result // nil if it is unknown
+
+	// repeatsError is true if it was refused because of an error that its goroutine already received.
+	repeatsError bool
+	// mayRunLate is true for a pending write, and stopLate is set if it does run late.
+	mayRunLate bool
+	stopLate   func() bool
+}
+
+// issue registers a statement before it waits for its turn. The caller must call concurrency.leave.
+func (t *Tx) issue(ctx context.Context, owner *Savepoint, query string) statement {
+	return statement{ctx: ctx, query: query, owner: owner, number: t.concurrency.enter(t.isNested(ctx))}
+}
+
 // Statement calls run, which sends the handler's statement query. If the statement belongs to no savepoint, owner is nil.
 // Concurrent calls wait for each other. After the end of the owner or the transaction, the error matches sql.ErrTxDone.
 func (t *Tx) Statement(ctx context.Context, owner *Savepoint, query string, run func(*sql.Tx) error) error {
+	return t.execute(ctx, owner, query, func(tx *sql.Tx) (sql.Result, error) { return nil, run(tx) })
+}
+
+// execute is Statement for a caller that may know how many rows the statement has changed.
+func (t *Tx) execute(ctx context.Context, owner *Savepoint, query string, run func(*sql.Tx) (sql.Result, error)) error {
+	s := t.issue(ctx, owner, query)
+	defer t.concurrency.leave()
 	t.savepoints.mu.Lock()
 	defer t.savepoints.mu.Unlock()
 	if _, err := t.SQL(); err != nil {
 		return err
 	}
-	if err := t.admit(owner, query); err != nil {
-		return err
+	err := t.admit(&s)
+	if err == nil {
+		s.result, err = run(t.tx.Tx)
+		err = t.finish(ctx, err)
 	}
-	return t.finish(ctx, run(t.tx.Tx))
+	t.logStatement(&s, err)
+	return err
 }
 
 // BetweenStatements calls run while no call of Statement runs. After Work.Do has returned, the error is sql.ErrTxDone.
@@ -44,20 +74,28 @@ func (t *Tx) AnnounceStatement() {
 var startsRollback = regexp.MustCompile(`(?is)^(\s|;|--[^\n]*\n|/\*.*?\*/)*(ROLLBACK|ABORT)\b`)
 
 // admit returns an error if a statement must not be sent. The transaction must have begun, and the caller
-// must hold savepoints.mu. owner may be nil.
-func (t *Tx) admit(owner *Savepoint, query string) error {
-	t.noteRowsError()
-	if err := t.checkOpen(owner); err != nil {
-		return err
+// must hold savepoints.mu.
+func (t *Tx) admit(s *statement) error {
+	isLate := t.pending.isClosed.Load()
+	if isLate && !t.canRunLate(s) {
+		t.warn(lateStatement)
+		return sql.ErrTxDone
+	}
+	t.settleOpenRows()
+	if err := t.checkOpen(s.owner); err != nil {
+		return t.refuseStatement(s, err)
 	}
 	// A refused statement counts too. Its caller may take the wrapped error for its own, and ignore it.
-	t.savepoints.noteStatement(owner)
-	if t.errors.suspect.Load() != nil && !startsRollback.MatchString(query) {
+	t.savepoints.noteStatement(s.owner)
+	if t.errors.suspect.Load() != nil && !startsRollback.MatchString(s.query) {
 		if err := t.checkUsable(); err != nil {
-			return t.refusal(err)
+			return t.refuseStatement(s, t.refusal(err))
 		}
 	}
-	t.noteSessionLock(query)
+	t.noteSessionLock(s.query)
+	if isLate {
+		return t.beginLate(s)
+	}
 	return nil
 }
 
@@ -76,9 +114,9 @@ func (t *Tx) checkOpen(owner *Savepoint) error {
 // finish notes the result of a statement that admit has accepted, and returns the error for the handler. err may be nil.
 func (t *Tx) finish(ctx context.Context, err error) error {
 	explained := t.explain(err)
-	t.NoteResult(ctx, explained)
+	noted := t.noteResult(ctx, explained)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) && t.isEndedBy(err) {
-		t.Fail(withContextError(ctx, explained))
+		t.Fail(noted)
 	}
 	return explained
 }
@@ -89,19 +127,4 @@ func (t *Tx) NoteConflict(err error) error {
 		t.Fail(err)
 	}
 	return err
-}
-
-// noteRowsError notes an error that has arrived while the handler read the rows of bun's QueryContext. No hook of bun sees it.
-func (t *Tx) noteRowsError() {
-	if err := takeRowsError(t.native); err != nil {
-		t.NoteResult(t.ctx, err)
-	}
-}
-
-// takeRowsError returns the last error of the rows on a connection of package pgconnect, and clears it.
-func takeRowsError(driverConn any) error {
-	if conn, ok := driverConn.(interface{ TakeRowsError() error }); ok {
-		return conn.TakeRowsError()
-	}
-	return nil
 }

@@ -41,10 +41,18 @@ type Tx struct {
 	readOnly atomic.Bool
 	// user is the context of the last call of From, or nil.
 	user atomic.Pointer[context.Context]
+	// hasBegun is true once conn, native, tx and dropsOpenRows are set. They never change afterwards.
+	hasBegun atomic.Bool
+	// unbufferedRows counts the open rows if dropsOpenRows is true; see open_rows.go.
+	unbufferedRows atomic.Int32
+	dropsOpenRows  bool
 
-	gate       gate
-	errors     statementErrors
-	savepoints savepoints
+	gate        gate
+	pending     pendingWrites
+	concurrency concurrency
+	errors      statementErrors
+	savepoints  savepoints
+	undoLog     undoLog // protected by savepoints.mu
 
 	committing sync.Mutex // is locked during COMMIT, and protects isKept
 	isKept     bool       // the pool closes the connection; see sqlpool.Pool.Keep
@@ -147,7 +155,8 @@ func (t *Tx) tryBegin() error {
 	}
 	_ = conn.Raw(func(driverConn any) error {
 		t.native = driverConn
-		_ = takeRowsError(driverConn) // it belongs to an earlier user of the connection
+		t.dropsOpenRows = sqldialect.IsPgdriverConn(driverConn)
+		t.observeRows(driverConn)
 		return nil
 	})
 	// bun.Tx.RunInTx gives its function the context of BEGIN, so that context needs the Tx and the handler's other values.
@@ -155,7 +164,7 @@ func (t *Tx) tryBegin() error {
 	if user := t.user.Load(); user != nil {
 		values = *user
 	}
-	values = context.WithValue(values, beginKey{}, t)
+	values = beginContext{values, t}
 	// The transaction has its own context, so that Native can postpone the rollback.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(values))
 	abort := func() { t.free(conn, cancel) }
@@ -172,6 +181,7 @@ func (t *Tx) tryBegin() error {
 		return errors.Join(t.ctx.Err(), err)
 	}
 	t.conn, t.tx, t.abort, t.stopWatch = conn, tx, abort, context.AfterFunc(t.ctx, abort)
+	t.hasBegun.Store(true)
 	return nil
 }
 
@@ -206,7 +216,7 @@ func (t *Tx) DB() bun.IDB {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ended && t.tx.Tx != nil { // its hook refuses each statement with sql.ErrTxDone
+	if t.ended && t.tx.Tx != nil { // each of its statements fails with sql.ErrTxDone
 		return t.tx
 	}
 	if t.failing == nil {

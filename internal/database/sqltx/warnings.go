@@ -25,6 +25,17 @@ var (
 			"the mutation was not committed, or the statement has used a transaction that it got before the commit; " +
 			"let the function wait for its goroutines, or give them a context that does not come from the request",
 	}
+	concurrentRollback = warning{
+		slog.LevelWarn,
+		"a mutation rolled back a savepoint, and its statements have run concurrently; " +
+			"the rollback also undoes what other goroutines have written since the savepoint; " +
+			"use the transaction from one goroutine at a time, or wait for the others before RunInTx or BeginTx",
+	}
+	statementDuringRows = warning{
+		slog.LevelWarn,
+		"a mutation started a statement while rows were open, and pgdriver then drops the remaining rows without an error; " +
+			"close the rows before the next statement, or open the pool with sqlstore.OpenDB",
+	}
 	otherPool = warning{
 		slog.LevelWarn,
 		"the pool of Join is not the pool of the store, but a mutation runs its statements in the store's database; " +

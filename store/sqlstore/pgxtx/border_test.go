@@ -101,7 +101,9 @@ func TestEndedTransactionsHaveFirstError(t *testing.T) {
 		third.Exec(ctx, "DELETE FROM missing")
 		errCommit := third.Commit(ctx)
 		wantError(t, errCommit, pgx.ErrTxCommitRollback)
-		wantCode(t, errCommit, missingTable)
+		if strings.Contains(errCommit.Error(), missingTable) {
+			t.Errorf("the commit repeats an error that this goroutine has received: %v", errCommit)
+		}
 		return nil
 	})
 	wantError(t, err, store.ErrRefused) // the first rollback has undone the second transaction

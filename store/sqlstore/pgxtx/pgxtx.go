@@ -29,7 +29,7 @@ type Querier interface {
 // The transaction begins with the first statement. Its statements fail after the handler has returned.
 //
 // Like a pgx.Tx, the result is not safe for concurrent use, and rows must be closed before the next
-// statement. If a statement has aborted the transaction, the errors of later statements wrap its error.
+// statement. A failed statement aborts the transaction, so return its error.
 // For code that begins its own transactions, use [Join].
 func DB(ctx context.Context, fallback Querier) Querier {
 	t := sqltx.From(ctx)

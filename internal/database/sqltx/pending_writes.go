@@ -1,0 +1,104 @@
+package sqltx
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+)
+
+// pendingWrites counts the writes that have reached bunHook but not finished. A goroutine's write
+// may still be waiting for its turn when the handler returns, and the commit must not overtake it.
+// Such a late write runs in a savepoint, so that its failure can't fail the request.
+//
+// The gate can't count these writes: bun calls no AfterQuery after a panic in a model, so the wait
+// for them needs a limit.
+type pendingWrites struct {
+	count    atomic.Int32
+	finished chan struct{} // has capacity 1, and signals progress
+	isClosed atomic.Bool   // Work.Do has returned, and only pending writes are still admitted
+}
+
+// add counts a write, unless it arrives too late. If it returns true, the caller must call done.
+func (p *pendingWrites) add() bool {
+	p.count.Add(1)
+	if p.isClosed.Load() {
+		p.done()
+		return false
+	}
+	return true
+}
+
+func (p *pendingWrites) done() {
+	p.count.Add(-1)
+	select {
+	case p.finished <- struct{}{}:
+	default:
+	}
+}
+
+// finishPendingWrites refuses new statements, and waits for the pending writes.
+func (t *Tx) finishPendingWrites() {
+	t.gate.close()
+	t.pending.isClosed.Store(true)
+	for t.pending.count.Load() > 0 {
+		select {
+		case <-t.pending.finished:
+		case <-t.ctx.Done():
+			return
+		case <-time.After(maxTurnWait):
+			return
+		}
+	}
+}
+
+// canRunLate reports whether a statement may run after the handler has returned. A transaction of
+// the handler's could no longer finish, so its writes may not. The caller must hold savepoints.mu.
+func (t *Tx) canRunLate(s *statement) bool {
+	verb, _ := parseSavepoint(s.query)
+	if !s.mayRunLate || verb != "" || len(t.savepoints.open) > 0 {
+		return false
+	}
+	return !slices.ContainsFunc(t.undoLog.open, func(open loggedSavepoint) bool { return open.isFromBun })
+}
+
+const lateSavepoint = "onceberg_late"
+
+// beginLate sets the savepoint of a late write. The caller must hold savepoints.mu.
+func (t *Tx) beginLate(s *statement) error {
+	if err := s.ctx.Err(); err != nil {
+		return err
+	}
+	_, err := t.tx.Tx.ExecContext(t.ctx, setSavepoint+lateSavepoint)
+	if err != nil {
+		return t.finish(t.ctx, err)
+	}
+
+	// Drivers close the connection to cancel a statement, so only the request's context may do that.
+	ctx, cancel := context.WithCancel(context.WithoutCancel(s.ctx))
+	s.ctx = ctx
+	s.stopLate = context.AfterFunc(t.ctx, cancel)
+	return nil
+}
+
+// finishLate ends the savepoint of a late write. The caller must hold savepoints.mu.
+func (t *Tx) finishLate(s *statement, errWrite error) {
+	s.stopLate()
+	if t.hasEnded() { // the wait has timed out, and a rollback could now undo the store's own change
+		return
+	}
+	verbs := []string{releaseSavepoint}
+	if errWrite != nil && !errors.Is(errWrite, sql.ErrNoRows) {
+		verbs = []string{rollBackToSavepoint, releaseSavepoint}
+	}
+	for _, verb := range verbs {
+		if _, err := t.tx.Tx.ExecContext(t.ctx, verb+lateSavepoint); err != nil {
+			t.Fail(fmt.Errorf("end the savepoint of a late write: %w", t.explain(err)))
+			return
+		}
+	}
+	t.errors.suspect.Store(nil)
+}

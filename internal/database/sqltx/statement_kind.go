@@ -1,0 +1,49 @@
+package sqltx
+
+import (
+	"database/sql"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/database/sqldialect"
+)
+
+var (
+	// countedWrites report how many rows they changed, and otherWrites don't.
+	countedWrites = []string{"INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE"}
+	otherWrites   = []string{"CALL", "DO", "COPY", "TRUNCATE", "CREATE", "ALTER", "DROP"}
+
+	// writeInWith matches a write in or after a common table expression, but not FOR UPDATE.
+	writeInWith = regexp.MustCompile(`(?i)[()]\s*(INSERT|UPDATE|DELETE|MERGE)\s`)
+)
+
+// isWrite reports whether a statement can change data. It misses a SELECT that calls a function
+// with side effects.
+func isWrite(d *sqldialect.Dialect, query string) bool {
+	keyword := firstKeyword(d, query)
+	if keyword == "WITH" {
+		return writeInWith.MatchString(withoutText(d, query))
+	}
+	return slices.Contains(countedWrites, keyword) || slices.Contains(otherWrites, keyword)
+}
+
+// changedRows reports whether a successful statement may have changed rows. result may be nil.
+func changedRows(d *sqldialect.Dialect, query string, result sql.Result) bool {
+	if result == nil || !slices.Contains(countedWrites, firstKeyword(d, query)) {
+		return isWrite(d, query)
+	}
+	count, err := result.RowsAffected()
+	return err != nil || count > 0
+}
+
+// parseSavepoint splits a savepoint statement as bun and GORM spell it. For any other statement,
+// both results are empty.
+func parseSavepoint(query string) (verb, name string) {
+	for _, prefix := range []string{setSavepoint, releaseSavepoint, rollBackToSavepoint} {
+		if rest, ok := strings.CutPrefix(query, prefix); ok && rest != "" {
+			return prefix, rest
+		}
+	}
+	return "", ""
+}

@@ -1,0 +1,159 @@
+package sqltx
+
+import (
+	"slices"
+)
+
+// undoLog records the statements that run under the savepoints of bun and GORM, so that a rollback
+// doesn't silently undo another goroutine's write. Unlike a Savepoint, such a savepoint is only SQL
+// text, and nothing says which statements belong to it. The commit is refused if there is evidence
+// that a write didn't (foreign_write.go). Without evidence, a warning is logged.
+type undoLog struct {
+	open    []loggedSavepoint
+	entries []logEntry
+	// orphans maps the savepoints that another goroutine's rollback has ended to that goroutine,
+	// until their owners find out. Meanwhile, the owners' writes can no longer be rolled back.
+	orphans map[string]goroutineID
+}
+
+type loggedSavepoint struct {
+	logEntry   // of the SAVEPOINT statement
+	name       string
+	isFromBun  bool   // bun ends each of its savepoints, whereas GORM releases none
+	lastIssued int64  // the number of the last statement that was issued before SAVEPOINT returned
+	start      int    // the index of its first entry
+	mark       *error // see statementErrors.since
+}
+
+type logEntry struct {
+	number    int64
+	goroutine goroutineID // zero if it doesn't matter
+	root      *Savepoint  // the statement's outermost transaction on Join, or nil
+	depth     int         // the number of open savepoints
+	isWrite   bool
+	// hasBeginContext is true if the context derives from the one that RunInTx passes to its function.
+	hasBeginContext bool
+}
+
+// logStatement records a statement that has ended with err. The caller must hold savepoints.mu.
+func (t *Tx) logStatement(s *statement, err error) {
+	log := &t.undoLog
+	verb, name := parseSavepoint(s.query)
+	switch {
+	case verb == rollBackToSavepoint && err == nil:
+		t.logRollback(name)
+	case verb == releaseSavepoint && err == nil:
+		log.end(name)
+	case verb == rollBackToSavepoint, verb == releaseSavepoint:
+		log.forget(name)
+	case verb == setSavepoint && err == nil:
+		t.logSavepoint(s, name)
+	case err == nil && firstKeyword(t.pool.Dialect, s.query) == "ROLLBACK":
+		t.warnIfConcurrent()
+	case len(log.open) > 0 || len(log.orphans) > 0:
+		entry := t.newLogEntry(s, err)
+		log.entries = append(log.entries, entry)
+		if entry.isWrite && log.mayBeOrphan(entry.goroutine) {
+			t.savepoints.noteUndoneStatements(nil)
+		}
+	}
+}
+
+func (t *Tx) newLogEntry(s *statement, err error) logEntry {
+	entry := logEntry{number: s.number, depth: len(t.undoLog.open), hasBeginContext: s.ctx.Value(beginKey{}) == t}
+	if s.owner != nil {
+		entry.root = s.owner.root
+	}
+	// A goroutine that takes another one's duplicate key for its own believes that its row exists.
+	if err == nil || s.showsForeignError(err) {
+		entry.isWrite = changedRows(t.pool.Dialect, s.query, s.result)
+	}
+	isInOnlyRunInTx := entry.depth == 1 && entry.hasBeginContext
+	if entry.isWrite && !isInOnlyRunInTx || t.concurrency.wasSeen.Load() {
+		entry.goroutine = currentGoroutine()
+	}
+	return entry
+}
+
+func (t *Tx) logSavepoint(s *statement, name string) {
+	log := &t.undoLog
+	entry := t.newLogEntry(s, nil)
+	entry.goroutine = currentGoroutine()
+	log.entries = append(log.entries, entry)
+	log.open = append(log.open, loggedSavepoint{
+		logEntry:   entry,
+		name:       name,
+		isFromBun:  bunSavepointStatement.MatchString(s.query),
+		lastIssued: t.concurrency.issued.Load(),
+		start:      len(log.entries),
+		mark:       t.errors.latest.Load(),
+	})
+}
+
+// logRollback checks what a rollback to a savepoint has undone. The caller must hold savepoints.mu.
+func (t *Tx) logRollback(name string) {
+	defer t.warnIfConcurrent()
+	log := &t.undoLog
+	i := log.index(name)
+	if i < 0 {
+		return
+	}
+	target := log.open[i]
+	undone := undoneStatements{savepoint: target, enclosing: log.open[:i], entries: log.entries[target.start:], by: currentGoroutine()}
+	if slices.ContainsFunc(undone.entries, undone.isFromOtherGoroutine) {
+		t.concurrency.wasSeen.Store(true)
+	}
+	if undone.hasForeignWrite() {
+		t.savepoints.noteUndoneStatements(t.errors.since(target.mark))
+	}
+	for _, later := range log.open[i+1:] {
+		if later.isFromBun && undone.isFromOtherGoroutine(later.logEntry) {
+			log.addOrphan(later.name, undone.by)
+		}
+	}
+	log.entries = log.entries[:target.start]
+	log.end(name)
+}
+
+// index returns the position of the latest open savepoint with a name, or -1.
+func (log *undoLog) index(name string) int {
+	for i, s := range slices.Backward(log.open) {
+		if s.name == name {
+			return i
+		}
+	}
+	return -1
+}
+
+// end removes a savepoint and all later ones, as the database does.
+func (log *undoLog) end(name string) {
+	if i := log.index(name); i >= 0 {
+		log.open = log.open[:i]
+	}
+	if len(log.open) == 0 {
+		log.entries = log.entries[:0]
+	}
+}
+
+// forget removes a savepoint whose owner has failed to end it, and won't try again.
+func (log *undoLog) forget(name string) {
+	delete(log.orphans, name)
+	log.open = slices.DeleteFunc(log.open, func(s loggedSavepoint) bool { return s.name == name })
+}
+
+func (log *undoLog) addOrphan(name string, endedBy goroutineID) {
+	if log.orphans == nil {
+		log.orphans = map[string]goroutineID{}
+	}
+	log.orphans[name] = endedBy
+}
+
+// mayBeOrphan reports whether a goroutine may believe that it is inside a savepoint that has ended.
+func (log *undoLog) mayBeOrphan(g goroutineID) bool {
+	for _, endedBy := range log.orphans {
+		if endedBy != g {
+			return true
+		}
+	}
+	return false
+}

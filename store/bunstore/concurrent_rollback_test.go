@@ -1,0 +1,119 @@
+package bunstore_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/store"
+	"github.com/onceberg/onceberg/store/bunstore"
+)
+
+// inGoroutine runs f in another goroutine, and waits for it.
+func inGoroutine(f func()) { concurrently(1, func(int) { f() }) }
+
+// runAndRollBack runs body in RunInTx, and then rolls back.
+func runAndRollBack(ctx context.Context, db bun.IDB, body func(context.Context, bun.Tx)) {
+	db.RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
+		body(ctx, tx)
+		return errors.New("planned failure")
+	})
+}
+
+var concurrentRollbacks = map[string]struct {
+	isRefused bool
+	handle    func(ctx context.Context, db, joined bun.IDB)
+}{
+	"write outside RunInTx": {true, func(outer context.Context, db, _ bun.IDB) {
+		runAndRollBack(outer, db, func(ctx context.Context, tx bun.Tx) {
+			inGoroutine(func() { addNote(outer, db, "lost") })
+			addNote(ctx, tx, "x")
+		})
+	}},
+	"write on Join outside RunInTx": {true, func(outer context.Context, db, joined bun.IDB) {
+		runAndRollBack(outer, db, func(ctx context.Context, tx bun.Tx) {
+			addNote(ctx, tx, "x")
+			inGoroutine(func() { addNote(outer, joined, "lost") })
+		})
+	}},
+	"write outside a nested transaction on Join": {true, func(ctx context.Context, _, joined bun.IDB) {
+		joined.RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
+			runAndRollBack(ctx, tx, func(ctx context.Context, _ bun.Tx) { inGoroutine(func() { addNote(ctx, joined, "lost") }) })
+			return nil
+		})
+	}},
+	"write of an earlier transaction": {true, func(ctx context.Context, db, _ bun.IDB) {
+		var second bun.Tx
+		first, _ := db.BeginTx(ctx, nil)
+		inGoroutine(func() { second, _ = db.BeginTx(ctx, nil) })
+		addNote(ctx, first, "lost")
+		inGoroutine(func() { second.Rollback() })
+		first.Commit()
+	}},
+	"write of a transaction that was already undone": {true, func(ctx context.Context, db, _ bun.IDB) {
+		var second bun.Tx
+		runAndRollBack(ctx, db, func(context.Context, bun.Tx) { inGoroutine(func() { second, _ = db.BeginTx(ctx, nil) }) })
+		inGoroutine(func() {
+			addNote(ctx, second, "unwanted")
+			second.Rollback()
+		})
+	}},
+	"goroutine inside BeginTx": {false, func(ctx context.Context, db, _ bun.IDB) {
+		tx, _ := db.BeginTx(ctx, nil)
+		inGoroutine(func() { addNote(ctx, tx, "x") })
+		tx.Rollback()
+	}},
+	"goroutine inside RunInTx with the outer context": {false, func(ctx context.Context, db, _ bun.IDB) {
+		runAndRollBack(ctx, db, func(_ context.Context, tx bun.Tx) { inGoroutine(func() { addNote(ctx, tx, "x") }) })
+	}},
+	"goroutine inside a nested RunInTx": {false, func(ctx context.Context, db, _ bun.IDB) {
+		runAndRollBack(ctx, db, func(ctx context.Context, tx bun.Tx) {
+			tx.RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
+				inGoroutine(func() { addNote(ctx, tx, "x") })
+				return nil
+			})
+		})
+	}},
+}
+
+func TestRollbackAmongGoroutines(t *testing.T) {
+	onEachNotebookOf(t, databases, func(t *testing.T, plain notebook) {
+		joined := bun.NewDB(plain.joined, plain.Base().Dialect())
+		for name, test := range concurrentRollbacks {
+			t.Run(name, func(t *testing.T) {
+				n := plain.withLog(t)
+				for _, keyed := range []bool{false, true} {
+					err := transact(t.Context(), n.Store, keyed, func(ctx context.Context) error {
+						test.handle(ctx, bunstore.DB(ctx, nil), joined)
+						return nil
+					})
+					if test.isRefused && !errors.Is(err, store.ErrRefused) || !test.isRefused && err != nil {
+						t.Errorf("error %v", err)
+					}
+					n.wantNotes(t, "")
+				}
+				n.wantLog(t, "WARN", "savepoint", "one goroutine at a time")
+			})
+		}
+	})
+}
+
+func TestRollbackWithoutForeignWriteCommits(t *testing.T) {
+	onEachNotebookOf(t, databases, func(t *testing.T, n notebook) {
+		n.checkJoins(t, "a", func(outer context.Context) error {
+			db := bunstore.DB(outer, nil)
+			runAndRollBack(outer, db, func(ctx context.Context, tx bun.Tx) {
+				addNote(outer, tx, "x")
+				inGoroutine(func() {
+					addNote(ctx, tx, "y")
+					db.ExecContext(outer, "WITH w AS (SELECT '(UPDATE ' AS c) SELECT c FROM w")
+					db.ExecContext(outer, "DELETE FROM notes WHERE note = 'missing'")
+					n.joined.ExecContext(outer, "DELETE FROM notes WHERE note = 'missing'")
+				})
+			})
+			return addNote(outer, db, "a")
+		})
+	})
+}

@@ -1,0 +1,69 @@
+package bunstore_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/uptrace/bun"
+
+	"github.com/onceberg/onceberg/store/bunstore"
+)
+
+type afterQueryHook func(context.Context, *bun.QueryEvent)
+
+func (afterQueryHook) BeforeQuery(ctx context.Context, _ *bun.QueryEvent) context.Context { return ctx }
+func (h afterQueryHook) AfterQuery(ctx context.Context, event *bun.QueryEvent)            { h(ctx, event) }
+
+func TestQueryHookCanUseItsContext(t *testing.T) {
+	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
+		hook := afterQueryHook(func(ctx context.Context, event *bun.QueryEvent) {
+			switch {
+			case event.Query == "BEGIN":
+				addNote(ctx, bunstore.DB(ctx, n.Base()), "a")
+			case strings.Contains(event.Query, "refused") && event.Err != nil:
+				addNote(ctx, event.DB, "b")
+			case event.Query == "ROLLBACK":
+				addNote(ctx, event.DB, "c")
+			}
+		})
+		s, _ := bunstore.New(n.Base().WithQueryHook(hook), bunstore.Options{})
+		defer s.Close()
+		s.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			db := bunstore.DB(ctx, nil)
+			db.ExecContext(ctx, "SELECT 1/0")
+			addNote(ctx, db, "refused")
+			return nil
+		})
+		n.wantNotes(t, "abc")
+	})
+}
+
+// A model's hook gets this DB from its query. The test fails if a new version of bun changes the
+// details by which the store tells the pool from the transaction.
+func TestDatabaseOfQueryOutlivesTransaction(t *testing.T) {
+	onEachNotebookOf(t, databases, func(t *testing.T, plain notebook) {
+		n := plain.withLog(t)
+		var pool *bun.DB
+		n.checkJoins(t, "", func(ctx context.Context) error {
+			pool = bunstore.DB(ctx, nil).NewInsert().DB()
+			return nil
+		})
+		use := func(ctx context.Context, db bun.IDB, note string) error {
+			_, errCount := db.NewSelect().Table("notes").Count(ctx)
+			_, errExists := db.NewSelect().Table("notes").Exists(ctx)
+			errRow := db.QueryRowContext(ctx, "SELECT 1").Scan(new(int))
+			return errors.Join(errCount, errExists, errRow, addNote(ctx, db, note))
+		}
+		ctx := t.Context()
+		errPool := use(ctx, pool, "a")
+		errRunInTx := pool.RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error { return use(ctx, tx, "b") })
+		tx, _ := pool.BeginTx(ctx, nil)
+		if err := errors.Join(errPool, errRunInTx, use(ctx, tx, "c"), tx.Commit()); err != nil {
+			t.Error(err)
+		}
+		n.wantNotes(t, "abc")
+		n.wantLog(t)
+	})
+}

@@ -1,0 +1,98 @@
+package bunstore_test
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/store/bunstore"
+)
+
+// forEachNote calls visit while the rows are open.
+func forEachNote(query func() (*sql.Rows, error), visit func(note string) error) error {
+	rows, err := query()
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var note string
+		if err := rows.Scan(&note); err != nil {
+			return err
+		}
+		if err := visit(note); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+func TestPreparedStatementsInRowsLoop(t *testing.T) {
+	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
+		n.checkJoins(t, "123", func(ctx context.Context) error {
+			tx, _ := bunstore.Tx(ctx)
+			series, errSeries := tx.PrepareContext(ctx, "SELECT generate_series(1, 3)")
+			insert, errInsert := tx.PrepareContext(ctx, "INSERT INTO notes VALUES ($1)")
+			if err := errors.Join(errSeries, errInsert); err != nil {
+				return err
+			}
+			defer series.Close()
+			defer insert.Close()
+			return forEachNote(func() (*sql.Rows, error) { return series.QueryContext(ctx) }, func(note string) error {
+				_, err := insert.ExecContext(ctx, note)
+				return err
+			})
+		})
+	})
+}
+
+func TestBufferedRowsKeepColumnsAndError(t *testing.T) {
+	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
+		conn, _ := n.Base().Conn(t.Context())
+		defer conn.Close()
+		rows, err := conn.QueryContext(t.Context(), "SELECT 2 / n AS quotient FROM generate_series(2, 0, -1) n")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer rows.Close()
+		if err := conn.QueryRowContext(t.Context(), "SELECT 1 AS other").Scan(new(int)); err != nil {
+			t.Fatal(err)
+		}
+		got, _ := rows.Columns()
+		for rows.Next() {
+			var value string
+			rows.Scan(&value)
+			got = append(got, value)
+		}
+		if !slices.Equal(got, []string{"quotient", "1", "2"}) || !strings.Contains(fmt.Sprint(rows.Err()), "division by zero") {
+			t.Errorf("read %q, error %v", got, rows.Err())
+		}
+	})
+}
+
+func TestOpenRowsOnOwnPgdriverPoolAreLogged(t *testing.T) {
+	onEachNotebookOf(t, []database{driverNamed("pgdriver")}, func(t *testing.T, plain notebook) {
+		n := plain.withLog(t)
+		n.checkJoins(t, "a", func(ctx context.Context) error {
+			db := bunstore.DB(ctx, nil)
+			query := func() (*sql.Rows, error) { return db.QueryContext(ctx, "SELECT 'a'") }
+			return errors.Join(
+				db.QueryRowContext(context.WithoutCancel(ctx), "SELECT 1").Scan(new(int)),
+				db.NewRaw("SELECT 1").Scan(ctx, new(int)),
+				forEachNote(query, func(string) error { return nil }),
+				addNote(ctx, db, "a"))
+		})
+		n.wantLog(t)
+
+		n.checkJoins(t, "a", func(ctx context.Context) error {
+			db := bunstore.DB(ctx, nil)
+			query := func() (*sql.Rows, error) { return db.QueryContext(ctx, "SELECT 'a'") }
+			return forEachNote(query, func(note string) error { return addNote(ctx, db, note) })
+		})
+		n.wantLog(t, "WARN", "rows were open", "OpenDB")
+	})
+}
