@@ -14,6 +14,7 @@
 //	middleware    the guard in an existing server
 //	routers       the same with Gin, Fiber and chi
 //	guardmodel    the guard and the stores against a model
+//	transactions  generated request handlers in transactional mode, against a pool and a plain transaction
 //	gorm          GORM in the request's transaction
 //	largetable    the cost of large tables
 //	warehouse     the metadata files of a catalog

@@ -58,6 +58,9 @@ func (g generator) step(depth int) step {
 		s.onError = returned
 		s.awaitsStart = g.IntN(3) > 0
 		s.body = []step{{kind: pick(g.Rand, write, write, write, failingWrite), call: pick(g.Rand, viaSQL, viaBuilder)}}
+		if g.IntN(4) == 0 {
+			s.body = g.steps(1, maxDepth-1)
+		}
 	default:
 		s.call = pick(g.Rand, viaSQL, viaSQL, viaBuilder, viaBuilder, viaQueryRow)
 	}

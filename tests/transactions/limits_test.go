@@ -26,11 +26,26 @@ var limits = []limit{
 		excuses: []invariant{matchesBoth, matchesPool},
 	},
 	{
-		reason: "a statement that reaches DB's transaction after the handler has returned fails",
+		reason: "after the handler returns, DB's transaction runs only writes that were already issued and leave no rows open",
 		applies: func(on target, h handler) bool {
-			return on.api == bunDB && contains(h.steps, func(s step) bool { return s.kind == background && !s.awaitsStart })
+			cannotRunLate := func(s step) bool { return s.kind > failingWrite || s.call == viaQueryRow }
+			return on.api == bunDB && contains(h.steps, func(s step) bool {
+				return s.kind == background && (!s.awaitsStart || len(s.body) > 1 || contains(s.body, cannotRunLate))
+			})
 		},
 		excuses: []invariant{matchesPool},
+	},
+	{
+		reason:  "on DB, the commit includes the finished part of a background transaction, whose next statement fails",
+		applies: func(on target, h handler) bool { return on.api == bunDB && h.runsInBackground(is(transaction)) },
+		excuses: []invariant{noExtraWrite},
+	},
+	{
+		reason: "the commit ends a background query's rows, so scanning the result of a stored write can fail",
+		applies: func(on target, h handler) bool {
+			return on.api != bunJoin && h.runsInBackground(func(s step) bool { return s.call == viaQueryRow || s.kind == rowsLoop })
+		},
+		excuses: []invariant{noExtraWrite, matchesPool},
 	},
 	{
 		reason: "goroutines that share a transaction can undo each other's writes with a nested one, as on a pool",
@@ -48,6 +63,13 @@ var limits = []limit{
 		},
 		excuses: []invariant{noLostWrite},
 	},
+	{
+		reason: "bun's ScanAndCount starts goroutines of its own when it runs on what looks like a pool",
+		applies: func(on target, h handler) bool {
+			return on.api == bunJoin && contains(h.steps, func(s step) bool { return s.kind == read && s.call == viaBuilder })
+		},
+		excuses: []invariant{noFalseWarning},
+	},
 }
 
 func isExcused(on target, h handler, broken invariant) bool {
@@ -60,4 +82,8 @@ func (h handler) usesOpenRows() bool {
 		return true
 	}
 	return overlaps(h.steps, func(s step) bool { return s.kind == rowsLoop || s.call == viaQueryRow })
+}
+
+func (h handler) runsInBackground(matches func(step) bool) bool {
+	return contains(h.steps, func(s step) bool { return s.kind == background && contains(s.body, matches) })
 }

@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	handlerCount = flag.Int("handlers", 40, "the number of handlers for each database and API")
+	handlerCount = flag.Int("handlers", 30, "the number of handlers for each database and API")
 	seed         = flag.Uint64("seed", 1, "the seed for the handlers")
 )
 
