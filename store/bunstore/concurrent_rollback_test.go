@@ -117,3 +117,26 @@ func TestRollbackWithoutForeignWriteCommits(t *testing.T) {
 		})
 	})
 }
+
+// The first release ends both savepoints. On MySQL and SQLite, the failed rollback aborts nothing.
+func TestFailedRollbackAfterConcurrentReleasePreventsCommit(t *testing.T) {
+	onEachNotebookOf(t, databases[1:], func(t *testing.T, n notebook) {
+		joined := bun.NewDB(n.joined, n.Base().Dialect())
+		err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			return joined.RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
+				first, _ := tx.BeginTx(ctx, nil)
+				var second bun.Tx
+				inGoroutine(func() {
+					second, _ = tx.BeginTx(ctx, nil)
+					addNote(ctx, second, "unwanted")
+				})
+				defer second.Rollback()
+				return first.Commit()
+			})
+		})
+		if !errors.Is(err, store.ErrRefused) {
+			t.Errorf("error %v", err)
+		}
+		n.wantNotes(t, "")
+	})
+}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
@@ -81,7 +82,7 @@ func (e *execution) run(ctx context.Context, in scope, steps ...step) (err error
 	defer func() {
 		if cause := recover(); cause != nil {
 			err = fmt.Errorf("panic: %v", cause)
-			e.violate(terminates, "%v", err)
+			e.violate(noPanic, "%v\n%s", err, debug.Stack())
 		}
 	}()
 	for _, s := range steps {

@@ -10,7 +10,8 @@ import (
 type invariant string
 
 const (
-	terminates       invariant = "nothing hangs or panics"
+	terminates       invariant = "nothing hangs"
+	noPanic          invariant = "nothing panics"
 	failureIsAtomic  invariant = "a failed request stores nothing"
 	noLostWrite      invariant = "a successful request stores each acknowledged write whose transactions committed"
 	noSilentLoss     invariant = "a write is never lost without a warning"

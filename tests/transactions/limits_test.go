@@ -18,6 +18,11 @@ var limits = []limit{
 		excuses: []invariant{terminates}, // the handler doesn't run at all
 	},
 	{
+		reason:  "after the commit, a background rows loop holds SQLite's only connection, as it would without the guard",
+		applies: func(on target, h handler) bool { return on.pool == sqlite && h.runsInBackground(isLoopWithBody) },
+		excuses: []invariant{terminates},
+	},
+	{
 		reason: "pgx, lib/pq and the MySQL driver reject a statement while rows are open, and DB streams its rows",
 		applies: func(on target, h handler) bool {
 			streams := on.api == bunDB || on.api == pgxDB
@@ -76,9 +81,11 @@ func isExcused(on target, h handler, broken invariant) bool {
 	return slices.ContainsFunc(limits, func(l limit) bool { return slices.Contains(l.excuses, broken) && l.applies(on, h) })
 }
 
+func isLoopWithBody(s step) bool { return s.kind == rowsLoop && len(s.body) > 0 }
+
 // usesOpenRows reports whether a statement can start while the rows of another one are open.
 func (h handler) usesOpenRows() bool {
-	if contains(h.steps, func(s step) bool { return s.kind == rowsLoop && len(s.body) > 0 }) {
+	if contains(h.steps, isLoopWithBody) {
 		return true
 	}
 	return overlaps(h.steps, func(s step) bool { return s.kind == rowsLoop || s.call == viaQueryRow })

@@ -14,6 +14,9 @@ type undoLog struct {
 	// orphans maps the savepoints that another goroutine's rollback has ended to that goroutine,
 	// until their owners find out. Meanwhile, the owners' writes can no longer be rolled back.
 	orphans map[string]goroutineID
+	// absorbed names the savepoints that another goroutine's release has ended. Their writes stay,
+	// although their owners' commit or rollback will fail.
+	absorbed []string
 }
 
 type loggedSavepoint struct {
@@ -43,8 +46,11 @@ func (t *Tx) logStatement(s *statement, err error) {
 	case verb == rollBackToSavepoint && err == nil:
 		t.logRollback(name)
 	case verb == releaseSavepoint && err == nil:
-		log.end(name)
+		log.release(name)
 	case verb == rollBackToSavepoint, verb == releaseSavepoint:
+		if slices.Contains(log.absorbed, name) {
+			t.savepoints.noteUndoneStatements(err)
+		}
 		log.forget(name)
 	case verb == setSavepoint && err == nil:
 		t.logSavepoint(s, name)
@@ -123,6 +129,19 @@ func (log *undoLog) index(name string) int {
 		}
 	}
 	return -1
+}
+
+func (log *undoLog) release(name string) {
+	i := log.index(name)
+	if i < 0 {
+		return
+	}
+	for _, later := range log.open[i+1:] {
+		if later.goroutine != log.open[i].goroutine {
+			log.absorbed = append(log.absorbed, later.name)
+		}
+	}
+	log.end(name)
 }
 
 // end removes a savepoint and all later ones, as the database does.
