@@ -28,11 +28,25 @@ var harmlessNames = []string{
 	"s3.role-session-name", "token-exchange-enabled", "token-expires-in-ms", "token-refresh-enabled",
 }
 
+// columnPrefixes are the per-column table properties in Iceberg's TableProperties.java. A column
+// name follows the prefix, and says nothing about the value.
+var columnPrefixes = []string{
+	"write.metadata.metrics.column.",
+	"write.parquet.bloom-filter-enabled.column.",
+	"write.parquet.bloom-filter-fpp.column.",
+	"write.parquet.bloom-filter-ndv.column.",
+	"write.parquet.dict-encoding-enabled.column.",
+	"write.parquet.stats-enabled.column.",
+}
+
 // Matches reports whether a setting contains a secret, judging by the names that the
 // clients of object stores use: s3.secret-access-key, gcs.oauth2.token, adls.sas-token.account.
 func Matches(name string) bool {
 	if name == "auth" || name == "rest.remote-signing.config" { // groups of settings, with passwords or headers
 		return true
+	}
+	if slices.ContainsFunc(columnPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+		return false
 	}
 	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < '0' || r > '9')

@@ -29,6 +29,27 @@ func TestPropertiesOfIceberg(t *testing.T) {
 	}
 }
 
+func TestPerColumnProperties(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]bool{
+		"write.metadata.metrics.column.user.password":           false,
+		"write.parquet.bloom-filter-enabled.column.session_id":  false,
+		"write.parquet.bloom-filter-fpp.column.token":           false,
+		"write.parquet.bloom-filter-ndv.column.jwt":             false,
+		"write.parquet.dict-encoding-enabled.column.Cookie":     false,
+		"write.parquet.stats-enabled.column.is_private":         false,
+		"write.parquet.encryption-key.column.id":                true,
+		"write.parquet.other.column.token":                      true,
+		"write.metadata.metrics.column-token":                   true,
+		"WRITE.METADATA.METRICS.COLUMN.token":                   true,
+		"s3.secret-access-key.write.metadata.metrics.column.id": true,
+	} {
+		if got := secretname.Matches(name); got != want {
+			t.Errorf("Matches(%q) = %t, want %t", name, got, want)
+		}
+	}
+}
+
 func TestInURL(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]bool{
