@@ -22,10 +22,11 @@ import (
 // nil Guard ignores keys.
 type Guard struct {
 	cfg           Config
-	store         store.Store         // nil if keys are ignored
-	transactional store.Transactional // the same store in ModeTransactional, else nil
-	exclusive     store.Exclusive     // the same store if it implements this interface too, else nil
-	durable       store.Durable       // likewise, in both modes
+	store         store.Store          // nil if keys are ignored
+	transactional store.Transactional  // the same store in ModeTransactional, else nil
+	exclusive     store.Exclusive      // the same store if it implements this interface too, else nil
+	durable       store.Durable        // likewise, in both modes
+	outages       store.OutageDetector // likewise
 	createdAt     time.Time
 	hasOwnTimeout bool // the application has set Config.ExecutionTimeout
 
@@ -70,6 +71,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 	if g.durable == nil {
 		g.durable, _ = s.(store.Durable)
 	}
+	g.outages, _ = s.(store.OutageDetector)
 	if cfg.Mode == ModeTransactional {
 		g.transactional, _ = g.store.(store.Transactional)
 		g.exclusive, _ = s.(store.Exclusive)
@@ -130,7 +132,7 @@ func (g *Guard) Waiting() int {
 // optional prefix. The path of a request must end with it. Handler panics if op accepts keys
 // but has no valid KeyHeader, because retries would be applied again.
 func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
-	h = withRouterErrors(h)
+	h = g.withErrorStatus(h)
 	if g == nil {
 		h = reportingMediaType(h)
 		withoutStore := &Guard{cfg: Config{}.withDefaults(), work: newWorkGroup(), callers: admission.NewCallers()}

@@ -20,13 +20,16 @@ import (
 // This file lets the application's router choose the status of an error. That happens before the guard sees the error, so
 // the guard checks and stores the same status that the client gets.
 
-// withRouterErrors returns a handler whose errors have passed routeError.
-func withRouterErrors(h Handler) Handler {
+// withErrorStatus returns a handler whose errors have passed routeError and readOutageAs503.
+// g may be nil.
+func (g *Guard) withErrorStatus(h Handler) Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if errorHandlerOf(r) == nil {
-			return withRouterStatus(h(w, r))
+			err := h(w, r)
+			return g.readOutageAs503(r, err, withRouterStatus(err))
 		}
-		return routeError(r, callHandler(h, w, r)) // a middleware with a transaction must also learn of a panic
+		err := callHandler(h, w, r) // a middleware with a transaction must also learn of a panic
+		return g.readOutageAs503(r, err, routeError(r, err))
 	}
 }
 

@@ -1,0 +1,35 @@
+package mount
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+
+	"github.com/onceberg/onceberg/runtime"
+)
+
+func TestStatusOfDatabaseOutage(t *testing.T) {
+	outage := fmt.Errorf("load: %w", fullDiskError{errors.New("the secret disk is full")})
+	forEach(t, versions, func(t *testing.T, v version) {
+		s := setUp{v, newSQLGuard(t, runtime.Config{}), false, true}
+		for _, errorHandler := range []func(http.ResponseWriter, error){nil, mapsAllTo(500)} {
+			header := s.expect(t, s.newTeam(outage, errorHandler), loadTable, "503 ServiceUnavailableException")
+			if got := header.Get("Retry-After"); got != "1" {
+				t.Errorf("Retry-After is %q, want 1", got)
+			}
+		}
+
+		// The application's own choice stays.
+		s.expect(t, s.newTeam(outage, mapsAllTo(502)), loadTable, "502 ")
+		s.expect(t, s.newTeam(&runtime.Error{Status: 500, Type: "OwnException", Cause: outage}, nil), loadTable, "500 OwnException")
+
+		s.expect(t, s.newTeam(errUnknown, nil), loadTable, "500 InternalServerException")
+		s.expect(t, s.newTeam(io.ErrUnexpectedEOF, nil), loadTable, "500 InternalServerException")
+
+		// In two-phase mode, the change may have been applied before the outage.
+		s.expect(t, s.newTeam(outage, nil), dropTable, "500 InternalServerException")
+		s.expect(t, s.newTeam(outage, nil), updateTable, "500 CommitStateUnknownException")
+	})
+}
