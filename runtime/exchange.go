@@ -115,7 +115,7 @@ func (x *exchange) serve() (err error) {
 		reached.Store(true)
 	}
 	state.setPosition(g.locate(x.r, x.entryPoint, state, state.rule() != nil))
-	x.traits = recovery.TraitsOf(x.r.Method, state.rule(), op.Status, state.position.Entry != nil)
+	x.traits = recovery.TraitsOf(x.r.Method, state.rule(), op.Status, state.position)
 	g.warnOfPosition(x.r, state)
 
 	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header}, x.r.Header, op)

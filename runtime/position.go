@@ -25,9 +25,11 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 		}
 	}
 
-	hooksReplaceSubrequests := point == nil && g.hasAllHooks()
-	if !state.op.isMutation() || isInTransaction(r.Context()) || hooksReplaceSubrequests {
+	if !state.op.isMutation() || isInTransaction(r.Context()) {
 		return entry.Position{Layer: p.Layer, IsProtected: p.IsProtected}
+	}
+	if point == nil && g.hasAllHooks() {
+		return entry.Position{Layer: p.Layer, IsProtected: p.IsProtected, ReliesOnHooks: true}
 	}
 	if point == nil {
 		point = entry.PointAt(r)

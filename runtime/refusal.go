@@ -18,11 +18,17 @@ import (
 // Without them, call it in your authentication layer, with the 401 as an Error.
 //
 // Usually the result is refusal itself. But Iceberg's Java client deletes the files of a commit
-// after 401 and 403. So if an earlier attempt with the request's key may have applied the commit,
-// the result is 500 CommitStateUnknownException. It contains no part of the stored response.
-// Refuse then logs the key, and reports an event to Config.Observer.
+// after 401 and 403. So if an earlier attempt may have applied the commit, the result is
+// 500 CommitStateUnknownException. It contains no part of the stored response. Refuse then logs
+// the key, and reports an event to Config.Observer. It never turns a rejection into nil.
+//
+// A keyless commit is known only to the node that ran it. To recognize one, Refuse may consume up
+// to 1 MiB of the request body, so call it before anything else reads the body.
 func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	err := g.refuse(r, op, refusal)
+	if g.repeatsKeylessCommit(r, op, refusal) {
+		err = refusedRetryError(refusal)
+	}
 	if reasonOf(err) == "" {
 		return refusal
 	}
@@ -38,12 +44,27 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	return e
 }
 
+// repeatsKeylessCommit reports whether Refuse must replace the rejection of a keyless commit that
+// this node may have applied.
+func (g *Guard) repeatsKeylessCommit(r *http.Request, op *Operation, refusal error) bool {
+	if g == nil || op == nil || !op.StateUnknown {
+		return false
+	}
+	// An enclosing layer of the guard checks the rejection itself. It needs the unread body, and
+	// unlike Refuse it can send the success that DuckDB needs.
+	if requestStateOf(r.Context()) != nil || pendingResponseOf(r.Context()) != nil {
+		return false
+	}
+	x := g.newExchange(nil, r, newState(op))
+	return !x.usesKey() && x.recallCommit(refusal).MayBeApplied
+}
+
 // loggedCause is the cause of an error that Refuse has logged, so that WriteError does not log it again.
 type loggedCause struct{ error }
 
 func (c loggedCause) Unwrap() error { return c.error }
 
-// refuse is like Refuse, for a caller that reports the result when it sends it.
+// refuse is the part of Refuse that checks the key's record. The caller reports the result.
 func (g *Guard) refuse(r *http.Request, op *Operation, refusal error) error {
 	if g == nil || g.store == nil {
 		return refusal

@@ -54,9 +54,7 @@ func (x *exchange) correctRefusal(status int) (isSuccess bool, err error) {
 // checkRefusal decides the response to a commit that a middleware or Config.Authorize has refused. That is
 // either a remembered success, or err. It may read the body of the request.
 func (x *exchange) checkRefusal(refusal error) (isSuccess bool, err error) {
-	hasKey := x.r.Header.Get(x.state.op.KeyHeader) != ""
-	refused := recovery.RefusedCommit{HTTP: x.r, Target: x.commitTarget(), Status: toError(refusal).Status, HasKey: hasKey}
-	earlier := x.g.commits.AfterRefusal(x.entryRequest().Context(), refused)
+	earlier := x.recallCommit(refusal)
 	if earlier.Succeeded {
 		return true, nil
 	}
@@ -64,11 +62,22 @@ func (x *exchange) checkRefusal(refusal error) (isSuccess bool, err error) {
 		return false, refusedRetryError(refusal)
 	}
 
-	if x.g.store != nil && hasKey && !isInTransaction(x.r.Context()) {
+	if x.usesKey() && !isInTransaction(x.r.Context()) {
 		release := x.g.callers.AwaitRefusedPermit(x.r.Context()) // if the client has left, the store is not read
 		defer release()
 	}
 	return false, x.g.refuse(x.r, x.state.op, refusal)
+}
+
+// recallCommit returns what this node remembers about a rejected commit. It may read the body.
+func (x *exchange) recallCommit(refusal error) recovery.CommitHistory {
+	refused := recovery.RefusedCommit{HTTP: x.r, Target: x.commitTarget(), Status: toError(refusal).Status, HasKey: x.usesKey()}
+	return x.g.commits.AfterRefusal(x.entryRequest().Context(), refused)
+}
+
+// usesKey reports whether the request has a key that the guard does not ignore.
+func (x *exchange) usesKey() bool {
+	return x.g.store != nil && x.r.Header.Get(x.state.op.KeyHeader) != ""
 }
 
 // sendRememberedSuccess sends no data, because the caller has no rights.

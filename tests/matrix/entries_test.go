@@ -72,6 +72,7 @@ type entry struct {
 	// isAddedFirst is true if the application calls Protect before it adds its middlewares.
 	isAddedFirst bool
 	hasNoGuard   bool
+	needsHooks   bool
 	// The client or the proxy stands between the engine and the network. The control connects directly.
 	client  *client.Options
 	isProxy bool

@@ -187,6 +187,21 @@ var limits = []*limit{
 			return authenticatesInFunction && isNewRequest && c.fault == disconnectInLogin
 		},
 	},
+	{
+		reason: "hooks replace the guard's reads, and the handler fails after its change; no success is remembered for DuckDB's retry",
+		harm:   filesLost,
+		covers: func(c cell) bool {
+			return c.entry.needsHooks && !c.setup.isTransactional && c.engine == duckDB && !c.seesSuccess()
+		},
+	},
+	{
+		reason: "hooks replace the guard's reads, so the 409 of an applied commit becomes an unknown state; " +
+			"PyIceberg would recover from that 409, but only while a load still shows its snapshot",
+		harm: blocked, mayExceedControl: true,
+		covers: func(c cell) bool {
+			return c.entry.needsHooks && c.engine.name == "pyiceberg" && c.fault.name == "gateway-repeats-after"
+		},
+	},
 	briefWaits,
 }
 

@@ -54,6 +54,7 @@ var families = []family{
 	{"missing", entriesBehindLogin, missingTableScenarios, 5},
 	{"mount", mountEntries, (*entry).scenarios, 0.1},
 	{"mount", mountTransactionEntries, centralTransactionScenarios, 0.5},
+	{"routes", routesEntries, routesScenarios, 1},
 	{"rollout", rolloutEntries, rolloutScenarios, 0.1},
 	{"distance", atDistance(far, "-far", wrappingEntries, mountEntries), (*entry).scenarios, 0.15},
 	{"distance", atDistance(far, "-far", proxyEntries), (*entry).scenarios, 0.02},

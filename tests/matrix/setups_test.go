@@ -43,6 +43,9 @@ func (s *setup) fits(e *entry, b backend) bool {
 	if e.hasNoGuard {
 		return s == defaults
 	}
+	if e.needsHooks {
+		return s.hasHooks
+	}
 	if s.isTransactional && b.hasTransactions() { // in this mode, the guard replaces the application's middleware
 		return false
 	}

@@ -18,6 +18,8 @@ type Position struct {
 	IsInnerDirect bool
 	// IsProtected is true if runtime.Protect wraps the server, so that the guard sees the responses of all middlewares.
 	IsProtected bool
+	// ReliesOnHooks is true if Entry is nil because the application's hooks replace subrequests.
+	ReliesOnHooks bool
 }
 
 // Layer is the function of package runtime or of an adapter through which a request has reached the guard.

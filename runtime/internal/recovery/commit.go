@@ -18,8 +18,11 @@ import (
 // CheckCommit decides whether the client gets another response than that of a, which could make it delete live files. The
 // attempt's transaction must have ended. For isFirst, see verdict.CommitFacts.
 func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
-	if !isCheckedCommit(r.Rule, r.Position.Entry != nil) {
+	if !isCheckedCommit(r.Rule, r.Position) {
 		return keep
+	}
+	if r.Position.ReliesOnHooks && !r.Commits.others(r.Commit).MayBeApplied {
+		return keep // without subrequests, only a remembered attempt can contradict the handler
 	}
 	var table httpmsg.Object
 	facts := verdict.CommitFacts{
@@ -31,6 +34,9 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 		Search: func() (found verdict.Search) {
 			if a.IsRefusalOfCaller && (isFirst || !r.HasKey) {
 				return r.searchForRefusedCaller()
+			}
+			if r.Position.ReliesOnHooks {
+				return r.searchMemory(a)
 			}
 			found, table = r.searchCommit()
 			return found
@@ -54,7 +60,7 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 // Its subrequest starts at the inner layer, and so uses up no quota of the caller. It may see the
 // request's own uncommitted writes. So it counts only if it shows that the tables have moved on without the commit.
 func (r *Recovery) ConfirmConflict() {
-	if !isCheckedCommit(r.Rule, r.Position.Entry != nil) || !r.Position.IsInnerDirect || r.IsTakenOver {
+	if !isCheckedCommit(r.Rule, r.Position) || !r.Position.IsInnerDirect || r.IsTakenOver {
 		return
 	}
 	if request := r.parseCommit(); request != nil && request.IsRecognizable() {
@@ -88,6 +94,21 @@ func (r *Recovery) searchCommit() (verdict.Search, httpmsg.Object) {
 		OtherSucceeded:   others.Succeeded,
 		FailsRequirement: state.failsRequirement,
 	}, state.last.Object
+}
+
+// searchMemory replaces searchCommit on a server that gets no subrequests. It cannot ask
+// Config.Reconcile, which may identify attempts by their keys and would miss a keyless commit.
+func (r *Recovery) searchMemory(a Attempt) verdict.Search {
+	request := r.parseCommit()
+	if request == nil || !request.IsRecognizable() {
+		return verdict.Search{Presence: verdict.Unrecognizable}
+	}
+	// A conflict is confirmed only when all concurrent attempts have failed too.
+	if r.engine().DeletesAfterAnyError() || a.Status == http.StatusConflict {
+		r.Commits.Await(r.HTTP.Context(), r.Commit)
+	}
+	others := r.Commits.others(r.Commit)
+	return verdict.Search{Read: verdict.ReadUnsupported, OtherMayApply: others.MayBeApplied, OtherSucceeded: others.Succeeded}
 }
 
 // mayHaveExpired reports whether a subrequest counts as refused because the caller's token has expired during the request.

@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // Traits has the facts about an operation that the protocol needs. The zero value describes
@@ -23,15 +24,14 @@ type Traits struct {
 	IsCorrectedWithoutKey bool
 }
 
-// TraitsOf returns the traits of a request. rule may be nil, and status is that of the operation's success. hasEntry is true if
-// the guard's position has an entry point for subrequests.
-func TraitsOf(method string, rule *iceberg.Rule, status int, hasEntry bool) Traits {
+// TraitsOf returns the traits of a request. rule may be nil, and status is that of the operation's success.
+func TraitsOf(method string, rule *iceberg.Rule, status int, position entry.Position) Traits {
 	var t Traits
 	if rule == nil {
 		return t
 	}
 
-	t.IsCheckedCommit = isCheckedCommit(rule, hasEntry)
+	t.IsCheckedCommit = isCheckedCommit(rule, position)
 	t.NeedsBody = rule.ReturnsObject()
 	if rule.IsPartial() {
 		t.HasPlainSuccess = t.NeedsBody || status == http.StatusNoContent
@@ -44,9 +44,11 @@ func TraitsOf(method string, rule *iceberg.Rule, status int, hasEntry bool) Trai
 	return t
 }
 
-// isCheckedCommit reports whether a request is a commit to tables that the recovery may look for.
-func isCheckedCommit(rule *iceberg.Rule, hasEntry bool) bool {
-	return rule != nil && rule.Effect == iceberg.Commit && hasEntry
+// isCheckedCommit reports whether a request is a commit to tables that the recovery may look for,
+// either with subrequests or only in this node's memory.
+func isCheckedCommit(rule *iceberg.Rule, position entry.Position) bool {
+	canSearch := position.Entry != nil || position.ReliesOnHooks
+	return rule != nil && rule.Effect == iceberg.Commit && canSearch
 }
 
 // Client has the habits of an engine that the protocol needs. The zero value describes an unknown client.
