@@ -96,4 +96,7 @@
 // then those of the guard's subrequests, events, logged rules and store calls, and then the verdict.
 // The transcript has no keys and no times. The guard and the client pause for random times, so the
 // matrix extends each pause to a fixed time. To see all requests of one cell and of its control, pass -v -steps -cells.
+//
+// Timers that fire at the same instant still race, mostly in cells with a deadline fault. Some
+// lines therefore differ between two runs of the same code, but their harms must not.
 package matrix
