@@ -58,6 +58,7 @@
 //
 //   - transaction: an application's middleware runs each request in one transaction; see transaction_cells_test.go.
 //   - purge and missing: a drop with a purge, and the drop of a missing table; see drop_cells_test.go.
+//   - routes: keyless commits on a server that is wired like the catalog server; see routes_test.go.
 //   - rollout: one node has the guard, and another node does not; see rollout_test.go.
 //   - distance: the authentication takes 300 ms, and each load 1.5 s; see distance_test.go.
 //   - quiet: at that distance, the client disconnects, and the middlewares then write no response.
@@ -95,4 +96,7 @@
 // then those of the guard's subrequests, events, logged rules and store calls, and then the verdict.
 // The transcript has no keys and no times. The guard and the client pause for random times, so the
 // matrix extends each pause to a fixed time. To see all requests of one cell and of its control, pass -v -steps -cells.
+//
+// Timers that fire at the same instant still race, mostly in cells with a deadline fault. Some
+// lines therefore differ between two runs of the same code, but their harms must not.
 package matrix
