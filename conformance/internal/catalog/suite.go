@@ -73,7 +73,7 @@ var definitions = sync.OnceValue(func() (sorted []definition) {
 		objectCases(rest.Tables), objectCases(rest.Views), renameCases(rest.Tables), renameCases(rest.Views),
 		createTableCases(), stagedCases, createViewCases, loadCases, registerCases(rest.Tables), registerCases(rest.Views), fileCases,
 		requirementCases(), updateCases(), transactionCases, scanCases,
-		missingCases(), pageCases(), nameCases(), concurrencyCases, raceCases, repeatCases,
+		missingCases(), pageCases(), nameCases(), concurrencyCases, raceCases, repeatCases, expiryCases,
 		reuseCases(rest.Tables), reuseCases(rest.Views), neighbourCases, evolutionCases(),
 		decoyCases, locationCases, clientCases(), upgradeCases(), columnCases(),
 		listCases(), numberingCases(), sharedNameCases(), engineCases,

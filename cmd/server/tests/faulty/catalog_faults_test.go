@@ -145,6 +145,7 @@ func commitFaults() []catalogFault {
 			"commits only the first table of a transaction", "commitTransaction/two-.*",
 			on("commitTransaction", editRequest(func(c *call) { c.body["table-changes"] = list(c.body["table-changes"])[:1] })),
 		},
+		{"reports a conflict as an unknown state once snapshots have expired", ".*/conflict-after-expiry", doubtConflictsAfterExpiry()},
 		{"refuses a repeated commit", ".*/repeat-.*", refuseRepeats()},
 		// In format 1, our catalog refuses this append even without its requirement. So the fault must make the requirement true.
 		{"takes null for the current snapshot", ".*/v1-assert-ref-null-unmet", containing(`"snapshot-id":2`, rewrite(`"snapshot-id":null`, `"snapshot-id":1`))},

@@ -218,6 +218,21 @@ func refuseRepeats() behaviour {
 	}, respond(409)))
 }
 
+// doubtConflictsAfterExpiry returns "state unknown" instead of 409 for tables with expired snapshots.
+func doubtConflictsAfterExpiry() behaviour {
+	var expired sync.Map
+	hasExpired := func(c *call) bool {
+		_, ok := expired.Load(c.URL.Path)
+		return ok
+	}
+	stateUnknown := func(*call) *response {
+		return errorResponse(500, "CommitStateUnknownException", "The commit may have been applied")
+	}
+	return firstOf(
+		containing("remove-snapshots", editRequest(func(c *call) { expired.Store(c.URL.Path, true) })),
+		when(hasExpired, insteadOf(409, stateUnknown)))
+}
+
 // loseFilesOfDrops refuses to register the file of a table after the operation has removed the table.
 func loseFilesOfDrops(operation string) behaviour {
 	var deleted sync.Map
