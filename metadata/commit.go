@@ -2,12 +2,10 @@ package metadata
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/google/uuid"
 
-	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/internal/work"
@@ -32,6 +30,8 @@ func (c *Commit) Creates() bool { return c.engine.Creates() }
 // If the commit changes nothing, or was applied before and is still in effect, Apply returns current itself.
 //
 // If the table may use files of the commit, the error is "commit state unknown", because clients delete them after a 4xx.
+// If expired snapshots leave that open and current came from a [Warehouse] or a [Reader], Apply
+// reads earlier files from the table's metadata log. A conflict that they prove gets its 409.
 func (c *Commit) Apply(ctx context.Context, current *Table) (*Table, error) {
 	return new(Transaction).Apply(ctx, c, current)
 }
@@ -52,33 +52,18 @@ func (t *Transaction) Apply(ctx context.Context, commit *Commit, current *Table)
 	}
 	result, err := commit.engine.Apply(ctx, base, time.Now(), uuid.NewString)
 	if err != nil {
-		return nil, storage.ResponseError(t.refusal(commit, base, err))
+		return nil, storage.ResponseError(t.rejection(ctx, commit, current, err))
 	}
 	t.repeated, t.changed = t.repeated || result.Repeated, t.changed || result.Changed
 	switch {
 	case t.repeated && t.changed:
-		return nil, storage.ResponseError(errMayBeApplied)
+		return nil, storage.ResponseError(mayBeAppliedError(nil))
 	case !result.Changed:
 		return current, nil
 	}
-	return unwrittenTable(result.Table, nil)
-}
-
-var errMayBeApplied = fault.New(fault.StateUnknown, "The commit may have been applied before, but not all of its updates are in effect")
-
-// refusal returns the error for a commit that cannot be applied.
-func (t *Transaction) refusal(commit *Commit, base *tables.Table, cause error) (err error) {
-	if problem, ok := errors.AsType[*fault.Error](cause); !ok || problem.Kind == fault.StateUnknown {
-		return cause
+	next, err := unwrittenTable(result.Table, nil)
+	if current != nil {
+		next = next.withReader(current.reader)
 	}
-	keepFiles := t.repeated
-	if !keepFiles && base != nil {
-		if keepFiles, err = commit.engine.MayBeIn(base); err != nil {
-			return err
-		}
-	}
-	if keepFiles {
-		return errMayBeApplied
-	}
-	return cause
+	return next, err
 }

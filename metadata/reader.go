@@ -74,6 +74,7 @@ func (f storedFile) size() int64 {
 // error must be [fs.ErrNotExist] only if the file is certainly missing, and [fs.ErrPermission] if the storage denies access.
 //
 // Each request opens its file and calls Stat, so that the cache notices a replaced file. Read is called only if the file is not cached.
+// [Commit.Apply] may also open the files in a table's metadata log, several at a time.
 func NewReader(open func(ctx context.Context, location string) (fs.File, error)) *Reader {
 	return &Reader{
 		open:   open,
@@ -108,7 +109,8 @@ func (r *Reader) ParseTable(ctx context.Context, fileLocation string) (*Table, e
 	if err != nil {
 		return nil, storage.ResponseError(err)
 	}
-	return newTable(tables.ParseFile(fileLocation, text))
+	table, err := newTable(tables.ParseFile(fileLocation, text))
+	return table.withReader(r), err
 }
 
 // ParseView reads and checks the file of a registerView request, as the function [ParseView] does.
@@ -127,6 +129,7 @@ func (r *Reader) CacheCommit(ctx context.Context, previous, next *Table) {
 	if previous != nil {
 		r.cached.Remove(fileSlot{location: previous.fileLocation})
 	}
+	next = next.withReader(r)
 	slot := fileSlot{location: next.fileLocation}
 	switch r.ruleOf(slot.location) {
 	case cacheByLocation:
@@ -154,6 +157,12 @@ func (r *Reader) openFile(ctx context.Context, slot fileSlot) (fs.File, fileVers
 		return nil, fileVersion{}, storage.ReadError(slot.location, err)
 	}
 	return file, fileVersion{slot, info.Size(), info.ModTime().UnixNano()}, nil
+}
+
+// openLogged opens a file in a table's metadata log.
+func (r *Reader) openLogged(ctx context.Context, location string) (fs.File, error) {
+	file, _, err := r.openFile(ctx, fileSlot{location: location})
+	return file, err
 }
 
 // readNew returns the text of a file that a client has named. It does not use the cache, which has unchecked files.
@@ -192,7 +201,7 @@ func (r *Reader) loadCached(ctx context.Context, slot fileSlot) (storedFile, err
 		return storedFile{}, err
 	}
 	defer file.Close()
-	return r.cached.Get(ctx, version, func() (storedFile, error) { return readStored(ctx, slot, file) })
+	return r.cached.Get(ctx, version, func() (storedFile, error) { return r.readStored(ctx, slot, file) })
 }
 
 func (r *Reader) openAndRead(ctx context.Context, slot fileSlot) (storedFile, error) {
@@ -201,10 +210,10 @@ func (r *Reader) openAndRead(ctx context.Context, slot fileSlot) (storedFile, er
 		return storedFile{}, err
 	}
 	defer file.Close()
-	return readStored(ctx, slot, file)
+	return r.readStored(ctx, slot, file)
 }
 
-func readStored(ctx context.Context, slot fileSlot, file fs.File) (stored storedFile, err error) {
+func (r *Reader) readStored(ctx context.Context, slot fileSlot, file fs.File) (stored storedFile, err error) {
 	if err := ctx.Err(); err != nil {
 		return stored, storage.ReadError(slot.location, err)
 	}
@@ -215,6 +224,7 @@ func readStored(ctx context.Context, slot fileSlot, file fs.File) (stored stored
 		stored.view, err = storedView(slot.location, text)
 	default:
 		stored.table, err = storedTable(slot.location, text)
+		stored.table = stored.table.withReader(r)
 	}
 	return stored, err
 }

@@ -17,6 +17,9 @@ import (
 type Table struct {
 	File
 	engine *tables.Table
+	// reader reads the files in the metadata log. It is nil unless this version or an earlier one
+	// came from a Reader.
+	reader *Reader
 }
 
 func newTable(t *tables.Table, err error) (*Table, error) {
@@ -27,7 +30,16 @@ func newTable(t *tables.Table, err error) (*Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Table{File{fileLocation: t.MetadataLocation, location: identity.Location, uuid: identity.UUID, text: t.Metadata}, t}, nil
+	file := File{fileLocation: t.MetadataLocation, location: identity.Location, uuid: identity.UUID, text: t.Metadata}
+	return &Table{File: file, engine: t}, nil
+}
+
+// withReader returns the table with r as the reader of its metadata log. It returns nil for nil.
+func (t *Table) withReader(r *Reader) *Table {
+	if t == nil || t.reader == r {
+		return t
+	}
+	return &Table{File: t.File, engine: t.engine, reader: r}
 }
 
 // unwrittenTable is newTable for a version whose file has a new name.

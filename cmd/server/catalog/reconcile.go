@@ -3,12 +3,14 @@ package catalog
 import (
 	"context"
 	"errors"
+	"io/fs"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/readahead"
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/history"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -51,8 +53,8 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 	if err != nil {
 		return runtime.ReconcileUnknown, nil, err
 	}
-	history := readahead.New(c.files.IO(ctx), previous)
-	defer history.Close()
+	ahead := readahead.New(c.files.IO(ctx), previous)
+	defer ahead.Close()
 	var first *tables.Table
 	for t := current; ; previous = previous[1:] {
 		found, err := commit.Check(t)
@@ -68,7 +70,7 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 			return runtime.ReconcileNotApplied, nil, nil
 		}
 		if len(previous) > 0 {
-			t, err = readLoggedTable(ctx, history, previous[0])
+			t, err = readLoggedTable(ctx, ahead, previous[0])
 		}
 		switch {
 		case len(previous) > 0 && err == nil:
@@ -83,7 +85,7 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 // refusalUnlessApplied returns the 4xx error for a commit, unless the commit may have been applied
 // before and its snapshot has expired. Clients delete the files of a commit after a 4xx.
 func (c *Catalog) refusalUnlessApplied(ctx context.Context, commit *tables.Commit, current *tables.Table, refusal error) error {
-	if applied, err := c.mayBeApplied(ctx, commit, current); applied || err != nil {
+	if _, err := c.ruleOut(ctx, commit, current); err != nil {
 		return fault.Wrap(err, fault.StateUnknown, "This commit may have been applied before: the snapshots of its time have expired")
 	}
 	if response, ok := errors.AsType[*runtime.Error](responseError(refusal)); ok {
@@ -93,28 +95,10 @@ func (c *Catalog) refusalUnlessApplied(ctx context.Context, commit *tables.Commi
 	return refusal
 }
 
-// mayBeApplied reports whether a table may use files of a commit. If expired snapshots leave this
-// open, it reads the earlier versions in the table's log.
-func (c *Catalog) mayBeApplied(ctx context.Context, commit *tables.Commit, current *tables.Table) (bool, error) {
-	if possible, err := commit.MayBeIn(current); err != nil || !possible {
-		return false, err
-	}
-	previous, err := current.PreviousLocations()
-	if err != nil {
-		return false, err
-	}
-	history := readahead.New(c.files.IO(ctx), previous)
-	defer history.Close()
-	for _, location := range append([]string{current.MetadataLocation}, previous...) {
-		t, err := readLoggedTable(ctx, history, location)
-		if err != nil {
-			return false, fault.Wrap(err, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
-		}
-		if found, err := commit.Check(t); err != nil || found.State == commitcheck.Applied || !found.KeepFiles {
-			return found.KeepFiles, err
-		}
-	}
-	return true, nil
+// ruleOut calls [history.RuleOut] with the catalog's storage.
+func (c *Catalog) ruleOut(ctx context.Context, commit *tables.Commit, current *tables.Table) (*tables.Table, error) {
+	open := func(ctx context.Context, location string) (fs.File, error) { return c.files.IO(ctx).Open(location) }
+	return history.RuleOut(ctx, commit, current, open)
 }
 
 // currentTable returns the table with a name, or nil.

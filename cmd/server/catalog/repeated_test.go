@@ -16,7 +16,6 @@ const testUUID = "11111111-1111-4111-8111-111111111111"
 const (
 	notInEffect            = "CommitStateUnknownException: The table contains a snapshot of this commit, or was created by it, but not all"
 	transactionNotInEffect = "CommitStateUnknownException: This transaction was applied before, but not all"
-	commitNotInEffect      = "CommitStateUnknownException: This commit was applied before, but not all"
 	mayHaveExpired         = "CommitStateUnknownException: This commit may have been applied before: the snapshots of its time have expired"
 	attemptWasLost         = "CommitStateUnknownException: An earlier attempt of this request was lost"
 )
@@ -122,7 +121,7 @@ func TestRepeatedTransaction(t *testing.T) {
 			// The requirement of the table without a snapshot fails.
 			s.must(200, s.post(tablePath(name+" flag"), update(`{"action":"add-schema","schema":`+
 				`{"type":"struct","fields":[{"id":2,"name":"b","required":false,"type":"long"}]}}`, `{"action":"set-current-schema","schema-id":-1}`)))
-			s.mustFail(commitNotInEffect, s.commitTransaction(changes))
+			s.mustFail(transactionNotInEffect, s.commitTransaction(changes))
 			if now := s.get(tablePath(name + " data")).metadataLocation(); now != data {
 				t.Errorf("the table with the snapshot changed from %s to %s", data, now)
 			}

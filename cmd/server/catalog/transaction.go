@@ -1,13 +1,17 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/history"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/internal/work"
 )
 
@@ -50,12 +54,13 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 	for i, commit := range commits {
 		result, ch, err := c.prepareCommit(ctx, tx, set, commit)
 		if isClientError(err) {
-			found, failed := c.anyApplied(ctx, tx, set, commits[i+1:])
+			found, failed := c.anyApplied(ctx, tx, set, commit, commits[i+1:])
 			if failed != nil {
 				return failed
 			}
 			if repeated || found {
-				return stateUnknown(err)
+				// Only the text is kept, because a wrapped 4xx would become the response.
+				return stateUnknown(errors.New(err.Error()))
 			}
 		}
 		if err != nil {
@@ -70,23 +75,55 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 	return nil
 }
 
-// anyApplied reports whether at least one of the commits may have been applied before.
-func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSet, commits []tableCommit) (bool, error) {
-	for _, commit := range commits {
-		e := set.stored(commit.id)
-		if e == nil || e.Kind != database.Table {
+// anyApplied reports whether one of the commits after a rejected one was applied before. If
+// the tables cannot tell, the error has the kind fault.StateUnknown.
+func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSet, rejected tableCommit, rest []tableCommit) (bool, error) {
+	var doubt error
+	for _, commit := range rest {
+		stored, err := c.storedTable(ctx, tx, set, commit.id)
+		if err != nil {
+			return false, err
+		}
+		if stored == nil {
 			continue
 		}
-		base, err := c.baseIn(ctx, tx, set, e)
-		if err != nil {
-			return false, readErrorUnlessChanged(ctx, tx, e, err)
+		_, err = c.ruleOut(ctx, commit.Commit, stored)
+		if errors.Is(err, history.ErrApplied) {
+			return true, nil
 		}
-		applied, err := c.mayBeApplied(ctx, commit.Commit, base.Table)
-		if err != nil || applied {
-			return applied, err
-		}
+		doubt = cmp.Or(doubt, err)
 	}
-	return false, nil
+	if doubt == nil {
+		return false, nil
+	}
+
+	if isRuledOut, err := c.rulesOutTransaction(ctx, tx, set, rejected); err != nil || isRuledOut {
+		return false, err
+	}
+	return false, fault.Wrap(doubt, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
+}
+
+// rulesOutTransaction reports whether a commit's table proves that its transaction was never applied.
+func (c *Catalog) rulesOutTransaction(ctx context.Context, tx *database.Tx, set *changeSet, commit tableCommit) (bool, error) {
+	stored, err := c.storedTable(ctx, tx, set, commit.id)
+	if err != nil || stored == nil {
+		return false, err
+	}
+	proof, err := c.ruleOut(ctx, commit.Commit, stored)
+	return err == nil && history.RulesOutTransaction(commit.Commit, proof), nil
+}
+
+// storedTable returns a table as it was before the transaction, or nil if it didn't exist.
+func (c *Catalog) storedTable(ctx context.Context, tx *database.Tx, set *changeSet, id entry.Identifier) (*tables.Table, error) {
+	e := set.stored(id)
+	if e == nil || e.Kind != database.Table {
+		return nil, nil
+	}
+	base, err := c.baseIn(ctx, tx, set, e)
+	if err != nil {
+		return nil, readErrorUnlessChanged(ctx, tx, e, err)
+	}
+	return base.Table, nil
 }
 
 // readBases reads the metadata of all existing tables at the same time, for [Catalog.baseIn].

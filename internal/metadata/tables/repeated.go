@@ -42,14 +42,13 @@ func (c *Commit) NeverAppliedTo(t *Table) (bool, error) {
 	return result.State == commitcheck.NotApplied, err
 }
 
-// MayBeIn reports whether the table may use files of the commit. For an ordinary conflict it is faster than [Commit.Check].
+// MayBeIn reports whether the table may use files of the commit; see [Commit.EvidenceIn].
 func (c *Commit) MayBeIn(t *Table) (bool, error) {
-	s, err := readTable(t)
-	if err != nil || !c.needsCheck(s) {
+	evidence, err := c.EvidenceIn(t)
+	if err != nil {
 		return false, err
 	}
-	result, err := c.Check(t)
-	return result.KeepFiles, err
+	return evidence == Present || evidence == Inconclusive, nil
 }
 
 // isRepeated reports whether the commit was applied to a table and is still in effect. s is the table's state. If only a

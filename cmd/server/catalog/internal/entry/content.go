@@ -2,12 +2,13 @@ package entry
 
 import (
 	"context"
+	"io/fs"
 
 	iceio "github.com/apache/iceberg-go/io"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
-	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/metadata/history"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
@@ -104,16 +105,9 @@ func Read(ctx context.Context, store *files.Store, kind database.Kind, location 
 // ReadLogged is Read for a file in the metadata-log of a table. The log of a registered table can name any location, so
 // the store must not treat the file as one that the catalog has accepted.
 func ReadLogged(ctx context.Context, store iceio.IO, location string) (Content, error) {
-	file, err := store.Open(location)
-	if err != nil {
-		return Content{}, storage.StoredFileError(location, err)
-	}
-	defer file.Close()
-	text, err := storage.Read(ctx, location, file, compression.MaxSize)
-	if err != nil {
-		return Content{}, storage.StoredFileError(location, err)
-	}
-	return NewContent(database.Table, location, text)
+	open := func(_ context.Context, location string) (fs.File, error) { return store.Open(location) }
+	table, err := history.Read(ctx, location, open)
+	return Content{Table: table}, err
 }
 
 // NewContent returns the content of a file that the catalog has accepted earlier. It checks only that the text is JSON.

@@ -1,0 +1,225 @@
+// Package history searches a table's metadata log for a commit that the table has rejected.
+//
+// Clients delete a commit's files after a 4xx, so a catalog must first rule out that the request
+// repeats an applied commit. Once snapshots have expired, only earlier metadata files can tell.
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/metadata/compression"
+	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/storage"
+	"github.com/onceberg/onceberg/internal/metadata/tables"
+	"github.com/onceberg/onceberg/internal/readahead"
+)
+
+// Open opens a file in a metadata log, and may be called concurrently. The log of a registered
+// table can name any location, so Open must reject those that the catalog may not use.
+type Open func(ctx context.Context, location string) (fs.File, error)
+
+var (
+	// ErrApplied means that a version of the table contains at least a part of the commit.
+	ErrApplied = errors.New("a version of the table contains the commit")
+	// ErrUndecided means that the log lacks the versions that would show the commit.
+	ErrUndecided = errors.New("the table's metadata log does not reach back to the commit")
+)
+
+// RuleOut returns the version of a table that proves that current uses none of the commit's files.
+// Without such a proof, it returns [ErrApplied], [ErrUndecided] or the error of an unreadable file.
+// It reads files only if current is inconclusive, and none if open is nil.
+//
+// The files bypass the catalog's cache, and only one of them is decoded at a time.
+func RuleOut(ctx context.Context, commit *tables.Commit, current *tables.Table, open Open) (*tables.Table, error) {
+	evidence, err := commit.EvidenceIn(current)
+	switch {
+	case err != nil:
+		return nil, err
+	case evidence == tables.Present:
+		return nil, ErrApplied
+	case evidence != tables.Inconclusive:
+		return current, nil
+	case open == nil:
+		return nil, ErrUndecided
+	}
+
+	identity, err := current.Identity()
+	if err != nil {
+		return nil, err
+	}
+	log, err := current.PreviousLocations()
+	if err != nil || len(log) == 0 {
+		return nil, cmp.Or(err, ErrUndecided)
+	}
+	s := search{commit: commit, uuid: identity.UUID, log: log, open: open}
+	if commit.IsOrdered() {
+		return s.bisect(ctx)
+	}
+	return s.scan(ctx)
+}
+
+// RulesOutTransaction reports whether a result of [RuleOut] also holds for the other tables of the
+// commit's transaction. A transaction is atomic, so one commit that was never applied is enough.
+// Unused files are not: the table may have been replaced, or in format version 1, rolled back
+// without a trace.
+func RulesOutTransaction(commit *tables.Commit, proof *tables.Table) bool {
+	if !commit.HasSequenceNumber() {
+		return false
+	}
+	if evidence, err := commit.EvidenceIn(proof); err != nil || evidence == tables.Unused {
+		return false
+	}
+	isNeverApplied, err := commit.NeverAppliedTo(proof)
+	return err == nil && isNeverApplied
+}
+
+// search looks for one commit in one table's log.
+type search struct {
+	commit *tables.Commit
+	uuid   string
+	log    []string // newest first
+	open   Open
+}
+
+// version is an examined entry of the log.
+type version struct {
+	table    *tables.Table
+	evidence tables.Evidence
+	// previous is the file that this version replaced. If the log continues with another file, it
+	// omits versions that may contain the commit.
+	previous string
+}
+
+// bisect finds the version that first reached the commit's sequence number. Catalogs hold the
+// table's lock meanwhile, so it matters that this takes 7 reads for the default log of 100 files.
+func (s search) bisect(ctx context.Context) (*tables.Table, error) {
+	failure := ErrUndecided
+	predating := -1  // the index of the newest version that is known to predate the commit
+	next := s.log[0] // the predecessor of the oldest inconclusive version
+	low, high := 0, len(s.log)
+	for low < high {
+		middle := (low + high - 1) / 2
+		v, err := s.examine(ctx, s.log[middle], s.open)
+		switch {
+		case isOutage(ctx, err):
+			return nil, err
+		case err != nil: // cleanup removes the oldest files first, so a newer one may still decide
+			failure = err
+			high = middle
+		case v.evidence == tables.Present:
+			return nil, ErrApplied
+		case v.evidence == tables.Absent:
+			return v.table, nil
+		case v.evidence == tables.Predates:
+			predating = middle
+			high = middle
+		default:
+			next = v.previous
+			low = middle + 1
+		}
+	}
+	if predating != low || s.log[low] != next {
+		return nil, failure
+	}
+	// The table passed the sequence number without this commit. That is rare enough to read the
+	// proof again instead of keeping a second version in memory.
+	return Read(ctx, next, s.open)
+}
+
+// isOutage reports whether further reads would probably fail too, perhaps each after a timeout.
+func isOutage(ctx context.Context, err error) bool {
+	return err != nil && (ctx.Err() != nil || fault.Is(err, fault.Unavailable))
+}
+
+// scan reads the log from newest to oldest, for a commit that could have produced any version.
+func (s search) scan(ctx context.Context) (*tables.Table, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	ahead := readahead.New(func(location string) (fs.File, error) { return s.open(ctx, location) }, s.log)
+	defer ahead.Close()
+	defer cancel() // first, so that Close doesn't wait for unused downloads
+	open := func(_ context.Context, location string) (fs.File, error) {
+		file, content, err := ahead.Open(location)
+		return startedFile{file, content}, err
+	}
+
+	next := s.log[0]
+	for _, location := range s.log {
+		if location != next {
+			break
+		}
+		v, err := s.examine(ctx, location, open)
+		switch {
+		case err != nil:
+			return nil, err
+		case v.evidence == tables.Present:
+			return nil, ErrApplied
+		case v.evidence == tables.Absent, v.evidence == tables.Predates:
+			return v.table, nil
+		}
+		next = v.previous
+	}
+	return nil, ErrUndecided
+}
+
+// startedFile is a file whose start was read ahead.
+type startedFile struct {
+	fs.File
+	content io.Reader
+}
+
+func (f startedFile) Read(p []byte) (int, error) { return f.content.Read(p) }
+
+var errOtherTable = errors.New("the file belongs to another table")
+
+// examine reads one version and looks for the commit in it.
+func (s search) examine(ctx context.Context, location string, open Open) (version, error) {
+	table, err := Read(ctx, location, open)
+	if err != nil {
+		return version{}, err
+	}
+	identity, err := table.Identity()
+	if err != nil {
+		return version{}, err
+	}
+	if !strings.EqualFold(identity.UUID, s.uuid) {
+		return version{}, fmt.Errorf("read %s: %w", location, errOtherTable)
+	}
+	log, err := table.PreviousLocations()
+	if err != nil {
+		return version{}, err
+	}
+
+	v := version{table: table}
+	if len(log) > 0 {
+		v.previous = log[0]
+	}
+	v.evidence, err = s.commit.EvidenceIn(table)
+	return v, err
+}
+
+// Read reads one file of a metadata log.
+func Read(ctx context.Context, location string, open Open) (*tables.Table, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, storage.ReadError(location, err)
+	}
+	file, err := open(ctx, location)
+	if err != nil {
+		return nil, storage.StoredFileError(location, err)
+	}
+	defer file.Close()
+
+	text, err := storage.Read(ctx, location, file, compression.MaxSize)
+	if err != nil {
+		return nil, storage.StoredFileError(location, err)
+	}
+	if err := storage.CheckStored(location, text); err != nil {
+		return nil, err
+	}
+	return tables.NewTable(location, text), nil
+}

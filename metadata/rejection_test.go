@@ -1,0 +1,204 @@
+package metadata_test
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/onceberg/onceberg/metadata"
+	"github.com/onceberg/onceberg/runtime"
+)
+
+// storedTable is a table in a bucket that counts its reads.
+type storedTable struct {
+	memoryBucket
+	reads  atomic.Int32
+	files  *metadata.Warehouse
+	format int
+	table  *metadata.Table
+}
+
+func (s *storedTable) Open(ctx context.Context, key string) (io.ReadCloser, int64, error) {
+	s.reads.Add(1)
+	return s.memoryBucket.Open(ctx, key)
+}
+
+func newStoredTable(ctx context.Context, format int) *storedTable {
+	s := &storedTable{format: format}
+	s.files = must(metadata.OpenBucket("s3://lake/w/", s, nil))
+	request := fmt.Appendf(nil, `{"name": "t", "properties": {"format-version": "%d"}, %s}`, format, schema)
+	s.store(ctx, must(metadata.CreateTable(request, s.files.NewLocation())))
+	return s
+}
+
+func (s *storedTable) store(ctx context.Context, next *metadata.Table) {
+	must(0, s.files.Write(ctx, &next.File))
+	s.files.CacheCommit(ctx, s.table, next)
+	s.table = must(s.files.LoadTableForCommit(ctx, next.FileLocation()))
+}
+
+func (s *storedTable) commit(ctx context.Context, commit *metadata.Commit) error {
+	next, err := commit.Apply(ctx, s.table)
+	if err == nil && next != s.table {
+		s.store(ctx, next)
+	}
+	return err
+}
+
+// newAppend returns an append to a branch. A parent of 0 requires that the branch doesn't exist.
+func (s *storedTable) newAppend(branch string, id, parent, sequence int) *metadata.Commit {
+	fields := fmt.Sprintf(`"snapshot-id": %d, "manifest-list": "%[1]d.avro", "timestamp-ms": 1`, id)
+	head := "null"
+	if parent != 0 {
+		head = fmt.Sprint(parent)
+		fields += `, "parent-snapshot-id": ` + head
+	}
+	if s.format > 1 {
+		fields += fmt.Sprint(`, "sequence-number": `, sequence)
+	}
+	return must(metadata.ParseCommit(fmt.Appendf(nil, `{
+		"requirements": [{"type": "assert-ref-snapshot-id", "ref": %q, "snapshot-id": %s}],
+		"updates": [{"action": "add-snapshot", "snapshot": {%s}},
+			{"action": "set-snapshot-ref", "ref-name": %[1]q, "type": "branch", "snapshot-id": %[4]d}]}`, branch, head, fields, id)))
+}
+
+func expire(id int) *metadata.Commit {
+	return commitOf(`{"action": "remove-snapshots", "snapshot-ids": [%d]}`, id)
+}
+
+// maintain appends the snapshots 1 to n, and expires each one after the next append.
+func (s *storedTable) maintain(ctx context.Context, n int) {
+	for id := 1; id <= n; id++ {
+		must(0, s.commit(ctx, s.newAppend("main", id, id-1, id)))
+		must(0, s.commit(ctx, expire(id-1)))
+	}
+}
+
+func TestCostOfLogSearch(t *testing.T) {
+	t.Parallel()
+	const appends, oldestInLog, roundTrip = 60, 10, 100 * time.Millisecond
+	for format, maxReads := range map[int]int32{1: 100, 2: 7} {
+		synctest.Test(t, func(t *testing.T) {
+			s := newStoredTable(t.Context(), format)
+			s.maintain(t.Context(), appends)
+			s.delay = roundTrip
+			for _, n := range []int{2, oldestInLog - 1, oldestInLog, 23, 35, 48, appends - 1, appends} {
+				s.reads.Store(0)
+				start := time.Now()
+				err := s.commit(t.Context(), s.newAppend("main", 999, n-1, n))
+				if n >= oldestInLog && status(0, err) != 409 || n < oldestInLog && !isStateUnknown(nil, err) {
+					t.Errorf("format %d, conflict with snapshot %d: got %v", format, n, err)
+				}
+				synctest.Wait() // for canceled downloads
+				reads := s.reads.Load()
+				if reads > maxReads || time.Since(start) > 7*roundTrip || n == appends && reads > 0 {
+					t.Errorf("format %d, conflict with snapshot %d: %d reads in %v", format, n, reads, time.Since(start))
+				}
+			}
+		})
+	}
+}
+
+func TestUnreadableLog(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	for format := 1; format <= 2; format++ {
+		s := newStoredTable(ctx, format)
+		s.maintain(ctx, 5)
+		outdated := s.newAppend("main", 999, 1, 2)
+		for _, failure := range []error{fs.ErrNotExist, fs.ErrPermission, errors.New("connection reset"), runtime.Errorf(403, "", "Forbidden")} {
+			s.failure = failure
+			if err := s.commit(ctx, outdated); !isStateUnknown(nil, err) {
+				t.Errorf("format %d, %v: got %v", format, failure, err)
+			}
+		}
+		s.failure = nil
+		restarted := must(s.warehouse().LoadTableForCommit(ctx, s.table.FileLocation()))
+		if got := status(outdated.Apply(ctx, restarted)); got != 409 {
+			t.Errorf("format %d, after the outage: got %d", format, got)
+		}
+	}
+}
+
+// A registered table can have a log that omits the versions with the commit.
+func TestLogWithGap(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	for format := 1; format <= 2; format++ {
+		s := newStoredTable(ctx, format)
+		s.maintain(ctx, 6)
+		var file map[string]json.RawMessage
+		var log []json.RawMessage
+		must(0, json.Unmarshal(s.table.JSON(), &file))
+		must(0, json.Unmarshal(file["metadata-log"], &log))
+		file["metadata-log"] = must(json.Marshal(slices.Delete(log, 2, 8)))
+		s.objects.Store("w/edited.metadata.json", must(json.Marshal(file)))
+		s.table = must(s.files.LoadTableForCommit(ctx, "s3://lake/w/edited.metadata.json"))
+		if err := s.commit(ctx, s.newAppend("main", 2, 1, 2)); !isStateUnknown(nil, err) {
+			t.Errorf("format %d: got %v", format, err)
+		}
+	}
+}
+
+// In any history of racing appends and expiries, an applied commit gets no 4xx, and a conflict gets
+// 409 as long as the log is intact.
+func TestRandomExpiry(t *testing.T) {
+	t.Parallel()
+	type attempt struct {
+		commit       *metadata.Commit
+		branch       string
+		id, sequence int
+		isApplied    bool
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		ctx := t.Context()
+		s := newStoredTable(ctx, rapid.IntRange(1, 2).Draw(t, "format"))
+		losesFiles := rapid.Bool().Draw(t, "loses files")
+		heads := map[string]int{}
+		lastSequence := 0
+		send := func(a *attempt) {
+			before := s.table
+			err := s.commit(ctx, a.commit)
+			switch {
+			case a.isApplied:
+				if s.table != before || err != nil && !isStateUnknown(nil, err) {
+					t.Fatalf("applied snapshot %d: got %v", a.id, err)
+				}
+			case err == nil:
+				a.isApplied = true
+				heads[a.branch] = a.id
+				lastSequence = max(lastSequence, a.sequence)
+			case status(0, err) != 409 && !losesFiles:
+				t.Fatalf("outdated snapshot %d: got %v", a.id, err)
+			}
+		}
+
+		var attempts []*attempt
+		for id := 1; id <= 12; id++ {
+			a := &attempt{id: id, branch: rapid.SampledFrom([]string{"main", "audit"}).Draw(t, "branch")}
+			a.sequence = lastSequence + rapid.IntRange(1, 2).Draw(t, "step")
+			a.commit = s.newAppend(a.branch, id, heads[a.branch], a.sequence)
+			attempts = append(attempts, a)
+			send(attempts[max(0, id-rapid.IntRange(1, 2).Draw(t, "age"))])
+			for range 3 {
+				s.commit(ctx, expire(rapid.IntRange(1, id).Draw(t, "expired"))) // fails for the head of a branch
+			}
+			if losesFiles && rapid.Bool().Draw(t, "lost") {
+				s.objects.Delete(keyOf(s.table))
+			}
+		}
+		for _, a := range attempts {
+			send(a)
+		}
+	})
+}
