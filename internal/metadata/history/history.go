@@ -15,9 +15,9 @@ import (
 
 	"github.com/onceberg/onceberg/internal/metadata/compression"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/readahead"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
-	"github.com/onceberg/onceberg/internal/readahead"
 )
 
 // Open opens a file in a metadata log, and may be called concurrently. The log of a registered

@@ -6,7 +6,7 @@ import (
 
 	iceio "github.com/apache/iceberg-go/io"
 
-	"github.com/onceberg/onceberg/internal/readahead"
+	"github.com/onceberg/onceberg/internal/metadata/readahead"
 )
 
 // Reader is a storage that expects its files to be opened in a known order. It is not safe for concurrent use.
