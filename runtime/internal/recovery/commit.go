@@ -89,6 +89,7 @@ func (r *Recovery) searchCommit() (verdict.Search, httpmsg.Object) {
 		Presence:         state.presence(),
 		Read:             state.last.Result,
 		MayHaveExpired:   r.mayHaveExpired(state.last),
+		IsTransaction:    r.Rule.IsTransaction(),
 		TableByTable:     len(request.Changes) > 1 && !r.Settings.IsTransactional,
 		OtherMayApply:    others.MayBeApplied,
 		OtherSucceeded:   others.Succeeded,

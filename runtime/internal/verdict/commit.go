@@ -35,6 +35,8 @@ type Search struct {
 	// TableByTable is true for a transaction with several tables in two-phase mode. Some catalogs apply
 	// such a transaction one table at a time, and can fail in the middle.
 	TableByTable bool
+	// IsTransaction is true for commitTransaction, whose handler may stop at the first failing change.
+	IsTransaction bool
 
 	// OtherMayApply is true if the commit has no key, and this node knows of another run of the same
 	// commit that still runs, has succeeded, or has an unknown outcome, such as a 500. A node remembers
@@ -102,6 +104,7 @@ func AfterCommit(f CommitFacts) Verdict {
 	}
 
 	s := f.Search()
+	isHidden := s.Presence == Hidden && !f.MarkedNotApplied
 	isConflict := f.Status == http.StatusConflict
 	// Another run may have applied the commit after the version that the subrequest shows, or may still apply it.
 	isOtherRuledOut := s.rulesOutOtherRuns()
@@ -166,8 +169,10 @@ func AfterCommit(f CommitFacts) Verdict {
 	case isConflict && f.IsFirst && s.Read == ReadFailed:
 		return Verdict{Action: StateUnknown, Reason: "conflict-unchecked", Message: messageUnchecked}
 
-	// The key rules out an unknown earlier attempt, so the refusal needs no other proof.
-	case f.IsFirst && !s.OtherMayApply:
+	// The key rules out an unknown earlier attempt, so the refusal needs no other proof. But a
+	// restarted proxy repeats a transaction with a new key, and the handler may never have reached
+	// the table that hides it.
+	case f.IsFirst && !s.OtherMayApply && !(s.IsTransaction && isHidden):
 		return Verdict{Action: Keep, Reason: "only-attempt"}
 
 	// The request may be the repetition of an applied commit. A later subrequest can tell.
@@ -187,7 +192,7 @@ func AfterCommit(f CommitFacts) Verdict {
 		return Verdict{Action: StateUnknown, Reason: "other-run-may-apply", Message: messageMayBeApplied}
 
 	// An earlier run may have applied the commit, and newer snapshots may have inherited its files.
-	case s.Presence == Hidden && !f.MarkedNotApplied:
+	case isHidden:
 		return Verdict{Action: StateUnknown, Reason: "history-expired", Message: messageMayBeApplied}
 
 	// The request may be the repetition of a commit that another node has applied. A subrequest with a new token can tell.

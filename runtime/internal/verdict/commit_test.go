@@ -33,6 +33,7 @@ func anyCommit(c *chooser) (s commitSituation) {
 		s.found.MayHaveExpired = isOneOf(s.found.Read, ReadDenied, ReadUnsupported) && c.either()
 	}
 	s.found.TableByTable = c.either()
+	s.found.IsTransaction = s.found.TableByTable || c.either()
 	s.found.OtherMayApply = !s.HasKey && c.either()
 	s.found.OtherSucceeded = s.found.OtherMayApply && c.either()
 	s.failsRequirement = s.found.Presence == Absent && c.either()

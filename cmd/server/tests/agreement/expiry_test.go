@@ -161,10 +161,7 @@ func hiddenTransactionTests() map[string]func(writer) {
 		w.apply(applied)
 		between()
 		w.maintain("b", "main", 3)
-		status, body := w.send(w.server, "POST", applied, false)
-		if status != stateUnknown.status || !strings.Contains(string(body), stateUnknown.errorType) {
-			w.Errorf("got %d %s, want %v", status, body, stateUnknown)
-		}
+		w.expect(stateUnknown, applied)
 	}
 	drop := func(w writer) { w.send(w.server, "DELETE", request{path: tables + "/a"}, true) }
 	return map[string]func(writer){
