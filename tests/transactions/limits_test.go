@@ -31,6 +31,13 @@ var limits = []limit{
 		excuses: []invariant{matchesBoth, matchesPool},
 	},
 	{
+		reason: "pgx's rows can panic after another goroutine has tried a statement, as in a plain transaction",
+		applies: func(on target, h handler) bool {
+			return on == target{ownPgx, bunDB} && h.isConcurrent() && h.usesOpenRows()
+		},
+		excuses: []invariant{noPanic},
+	},
+	{
 		reason: "after the handler returns, DB's transaction runs only writes that were already issued and leave no rows open",
 		applies: func(on target, h handler) bool {
 			cannotRunLate := func(s step) bool { return s.kind > failingWrite || s.call == viaQueryRow }
