@@ -60,6 +60,12 @@ var concurrentRollbacks = map[string]struct {
 			second.Rollback()
 		})
 	}},
+	"worker with an earlier savepoint of GORM, which is never released": {false, func(ctx context.Context, db, _ bun.IDB) {
+		db.ExecContext(ctx, "SAVEPOINT sp1")
+		inGoroutine(func() { db.ExecContext(ctx, "SAVEPOINT sp2") })
+		addNote(ctx, db, "x")
+		inGoroutine(func() { db.ExecContext(ctx, "ROLLBACK TO SAVEPOINT sp2") })
+	}},
 	"goroutine inside BeginTx": {false, func(ctx context.Context, db, _ bun.IDB) {
 		tx, _ := db.BeginTx(ctx, nil)
 		inGoroutine(func() { addNote(ctx, tx, "x") })

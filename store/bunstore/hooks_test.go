@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/uptrace/bun"
 
@@ -65,5 +66,48 @@ func TestDatabaseOfQueryOutlivesTransaction(t *testing.T) {
 		}
 		n.wantNotes(t, "abc")
 		n.wantLog(t)
+	})
+}
+
+// SQLite's pool has a single connection.
+func TestHooksOfCommitAndRollbackGetConnection(t *testing.T) {
+	onEachNotebookOf(t, databases[2:], func(t *testing.T, n notebook) {
+		hook := afterQueryHook(func(_ context.Context, event *bun.QueryEvent) {
+			ctx, cancel := context.WithTimeout(t.Context(), longTimeout)
+			defer cancel()
+			if event.Query == "COMMIT" || event.Query == "ROLLBACK" {
+				addNote(ctx, event.DB, event.Query[:1])
+			}
+		})
+		s, _ := bunstore.New(n.Base().WithQueryHook(hook), bunstore.Options{})
+		defer s.Close()
+		for want, result := range map[string]error{"Ca": nil, "R": errors.New("planned failure")} {
+			s.RunInTransaction(t.Context(), func(ctx context.Context) error {
+				return errors.Join(addNote(ctx, bunstore.DB(ctx, nil), "a"), result)
+			})
+			n.wantNotes(t, want)
+		}
+	})
+}
+
+// bun calls the hooks twice for a query on a *bun.Tx, the second time during the first.
+func TestHookOfNestedStatementDoesNotWaitForTurn(t *testing.T) {
+	onNotebooksInBubble(t, func(t *testing.T, n notebook) {
+		hook := afterQueryHook(func(ctx context.Context, event *bun.QueryEvent) {
+			if event.Query == "DELETE FROM notes" {
+				bunstore.DB(ctx, nil).ExecContext(ctx, "SELECT 1")
+			}
+		})
+		s, _ := bunstore.New(n.Base().WithQueryHook(hook), bunstore.Options{})
+		defer s.Close()
+		start := time.Now()
+		err := s.RunInTransaction(t.Context(), func(ctx context.Context) error {
+			tx := bunstore.DB(ctx, nil).(bun.Tx)
+			_, err := tx.NewRaw("DELETE FROM notes").Conn(&tx).Exec(ctx)
+			return err
+		})
+		if waited := time.Since(start); err != nil || waited > 0 {
+			t.Errorf("error %v after %s on the fake clock", err, waited)
+		}
 	})
 }

@@ -2,10 +2,12 @@ package bunstore_test
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
+
+	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/store/bunstore"
 )
@@ -21,40 +23,115 @@ func (s *slowScanner) AfterScanRow(context.Context) error {
 	return nil
 }
 
-// The handler returns while three writes are waiting for their turn, and one of them fails.
-func TestPendingWritesPrecedeCommit(t *testing.T) {
+// onNotebooksInBubble runs a test in a bubble, where synctest.Wait shows that a statement is queued.
+func onNotebooksInBubble(t *testing.T, test func(t *testing.T, n notebook)) {
 	onEachOf(t, []database{driverNamed("pq"), databases[2]}, func(t *testing.T, d database) {
 		dsn := d.newDSN(t)
 		synctest.Test(t, func(t *testing.T) {
 			n := notebook{Store: d.open(t, dsn)}
 			mustExec(t, n.Base(), "CREATE TABLE notes (note VARCHAR(20) PRIMARY KEY)")
-			scanner := slowScanner{resume: make(chan struct{})}
-			var all sync.WaitGroup
-			var errRequest error
-			var errWrites [3]error
-			isQueued := make(chan struct{})
-			all.Go(func() {
-				errRequest = n.RunInTransaction(t.Context(), func(ctx context.Context) error {
-					defer close(isQueued)
-					db := bunstore.DB(ctx, nil)
-					all.Go(func() { db.NewRaw("SELECT 1 AS id").Scan(ctx, &scanner) })
-					synctest.Wait()
-					for i, note := range []string{"a", "a", "b"} {
-						all.Go(func() { errWrites[i] = addNote(context.Background(), db, note) })
-						synctest.Wait()
-					}
-					return nil
-				})
-			})
-			<-isQueued
-			synctest.Wait()
-			close(scanner.resume)
-			all.Wait()
-
-			if err := errors.Join(errRequest, errWrites[0], errWrites[2]); err != nil || !n.isDuplicate(errWrites[1]) {
-				t.Errorf("errors %v and %v", errRequest, errWrites)
-			}
-			n.wantNotes(t, "ab")
+			test(t, n)
 		})
 	})
+}
+
+// runLate runs a handler that returns while the calls from prepare are waiting for their turn.
+// It returns their errors in the last run, and fails the test unless the mutation succeeds.
+func (n notebook) runLate(t *testing.T, prepare func(context.Context, bun.IDB) []func() error) (errs []error) {
+	var goroutines sync.WaitGroup
+	err := n.RunInTransaction(t.Context(), func(ctx context.Context) error {
+		db := bunstore.DB(ctx, nil)
+		calls := prepare(ctx, db)
+		results := make([]error, len(calls))
+		errs = results
+		scanner := slowScanner{resume: make(chan struct{})}
+		goroutines.Go(func() { db.NewRaw("SELECT 1 AS id").Scan(ctx, &scanner) })
+		synctest.Wait()
+		for i, call := range calls {
+			goroutines.Go(func() { results[i] = call() })
+			synctest.Wait()
+		}
+		goroutines.Go(func() {
+			synctest.Wait()
+			close(scanner.resume)
+		})
+		return nil
+	})
+	goroutines.Wait()
+	if err != nil {
+		t.Error(err)
+	}
+	return errs
+}
+
+func TestPendingWritesPrecedeCommit(t *testing.T) {
+	onNotebooksInBubble(t, func(t *testing.T, n notebook) {
+		errs := n.runLate(t, func(_ context.Context, db bun.IDB) (calls []func() error) {
+			for _, note := range []string{"a", "a", "b"} {
+				calls = append(calls, func() error { return addNote(context.Background(), db, note) })
+			}
+			return calls
+		})
+		if errs[0] != nil || !n.isDuplicate(errs[1]) || errs[2] != nil {
+			t.Errorf("errors %v", errs)
+		}
+		n.wantNotes(t, "ab")
+	})
+}
+
+func TestLateEndOfTransactionKeepsHandlersWrite(t *testing.T) {
+	onNotebooksInBubble(t, func(t *testing.T, n notebook) {
+		n.runLate(t, func(ctx context.Context, db bun.IDB) []func() error {
+			tx, _ := db.BeginTx(ctx, nil)
+			addNote(ctx, db, "a")
+			return []func() error{tx.Commit, tx.Rollback}
+		})
+		n.wantNotes(t, "a")
+	})
+}
+
+func TestLateWriteThatBreaksTransactionIsDropped(t *testing.T) {
+	onNotebooksInBubble(t, func(t *testing.T, n notebook) {
+		fatal := "INSERT OR ROLLBACK INTO notes VALUES ('a')"
+		if n.isPostgres() {
+			mustExec(t, n.Base(), "CREATE TABLE links (note TEXT REFERENCES notes INITIALLY DEFERRED)")
+			fatal = "INSERT INTO links VALUES ('missing')"
+		}
+		errs := n.runLate(t, func(ctx context.Context, db bun.IDB) []func() error {
+			addNote(ctx, db, "a")
+			return []func() error{func() error {
+				_, err := db.ExecContext(ctx, fatal)
+				return err
+			}}
+		})
+		if err := wantTxDone(errs[0]); err != nil {
+			t.Error(err)
+		}
+		n.wantNotes(t, "a")
+	})
+}
+
+// Only a timer could end a wait of the hook and the commit for each other, and it would move the fake clock.
+func TestModelHookOfLateWriteDoesNotWaitForCommit(t *testing.T) {
+	onNotebooksInBubble(t, func(t *testing.T, n notebook) {
+		start := time.Now()
+		n.runLate(t, func(ctx context.Context, db bun.IDB) []func() error {
+			return []func() error{func() error {
+				return db.NewRaw("INSERT INTO notes VALUES ('x') RETURNING note").Scan(ctx, &auditedNote{pool: n.Base()})
+			}}
+		})
+		if waited := time.Since(start); waited > 0 {
+			t.Errorf("waited %s", waited)
+		}
+		n.wantNotes(t, "")
+	})
+}
+
+type auditedNote struct {
+	Note string
+	pool *bun.DB
+}
+
+func (a *auditedNote) AfterScanRow(ctx context.Context) error {
+	return addNote(ctx, bunstore.DB(ctx, a.pool), "audit")
 }

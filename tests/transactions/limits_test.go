@@ -70,7 +70,8 @@ var limits = []limit{
 		reason: "bun doesn't show which transaction a statement belongs to, except through the context of a single RunInTx",
 		applies: func(on target, h handler) bool {
 			hasNoContext := func(s step) bool { return s.kind == transaction && (s.beginTx || len(s.body) == 0) }
-			isAmbiguous := count(h.steps, is(transaction)) > 1 || contains(h.steps, hasNoContext)
+			mayRollBack := h.usesOpenRows() || contains(h.steps, func(s step) bool { return s.rollsBack || s.kind == failingWrite })
+			isAmbiguous := count(h.steps, is(transaction)) > 1 || contains(h.steps, hasNoContext) && mayRollBack
 			return on.api == bunDB && overlaps(h.steps, is(transaction)) && isAmbiguous
 		},
 		excuses: []invariant{noLostWrite},

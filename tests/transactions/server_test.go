@@ -98,6 +98,9 @@ func (s *server) runBehindGuard(h handler) outcome {
 	logged := len(s.log.all())
 	o := s.execute(e, func(ctx context.Context) int {
 		return s.post(ctx, h.keyless, func(ctx context.Context) error {
+			// The guard can rerun a handler after a rollback, and only the last run counts.
+			e.background.Wait()
+			e.acknowledged.values = nil
 			return e.run(ctx, scope{session: s.guarded, acknowledged: &e.acknowledged}, h.steps...)
 		})
 	})

@@ -42,8 +42,8 @@ type conn struct {
 	localSettings string      // the statements with which each transaction begins
 	unreplicated  atomic.Bool // the server has stopped a commit's wait for the standby
 
-	openRows    *pgdriverRows // still on the socket, or nil
-	onRowsError func(error)   // see ObserveRows
+	openRows    atomic.Pointer[pgdriverRows] // still on the socket, or nil
+	onRowsError func(error)                  // see ObserveRows
 
 	// The next two functions are nil before Report.
 	onAbandon func(started time.Time)

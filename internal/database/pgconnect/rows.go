@@ -28,8 +28,9 @@ type pgdriverRows struct {
 
 // trackRows registers source as the connection's open rows.
 func (c *conn) trackRows(source driver.Rows) *pgdriverRows {
-	c.openRows = &pgdriverRows{source: source, conn: c}
-	return c.openRows
+	rows := &pgdriverRows{source: source, conn: c}
+	c.openRows.Store(rows)
+	return rows
 }
 
 // Columns implements driver.Rows.
@@ -56,7 +57,7 @@ func (r *pgdriverRows) Next(row []driver.Value) error {
 // Close implements driver.Rows.
 func (r *pgdriverRows) Close() error {
 	if r.end == nil {
-		r.conn.openRows = nil
+		r.conn.openRows.Store(nil)
 		return r.report(r.source.Close())
 	}
 	r.unread = nil
@@ -89,14 +90,16 @@ func (r *pgdriverRows) buffer() error {
 	}
 }
 
+// HasOpenRows reports whether BufferRows has anything to read. It is safe for concurrent use.
+func (c *conn) HasOpenRows() bool { return c.openRows.Load() != nil }
+
 // BufferRows frees the connection for another statement by reading pgdriver's open rows into memory.
 // It returns the error that ended the rows, which their reader also gets. Call it within sql.Conn.Raw.
 func (c *conn) BufferRows(ctx context.Context) error {
-	rows := c.openRows
+	rows := c.openRows.Swap(nil)
 	if rows == nil {
 		return nil
 	}
-	c.openRows = nil
 	_, err := closeOnCancel(ctx, c, func(context.Context) (struct{}, error) { return struct{}{}, rows.buffer() })
 	return err
 }

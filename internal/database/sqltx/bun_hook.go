@@ -32,6 +32,7 @@ type bunStatement struct {
 	isPending bool
 	rows      *rowsContext // nil unless the driver needs it
 	isOver    atomic.Bool
+	parent    *bunStatement // the statement whose hook runs this one, or nil
 }
 
 // bunStatementKey is the context key of the current bunStatement.
@@ -39,8 +40,11 @@ type bunStatementKey struct{ t *Tx }
 
 // isNested reports whether ctx belongs to a model's hook that runs during another statement.
 func (t *Tx) isNested(ctx context.Context) bool {
-	parent, ok := ctx.Value(bunStatementKey{t}).(*bunStatement)
-	return ok && !parent.isOver.Load()
+	parent, _ := ctx.Value(bunStatementKey{t}).(*bunStatement)
+	for parent != nil && parent.isOver.Load() {
+		parent = parent.parent
+	}
+	return parent != nil
 }
 
 // isOwnStatement reports whether the Tx itself sends a statement. It may hold its locks then.
@@ -56,6 +60,9 @@ func (h *bunHook) BeforeQuery(ctx context.Context, event *bun.QueryEvent) contex
 		return ctx
 	}
 	call := inspectBunCall(event, t.tx.Tx)
+	if call.isOnPool && event.Query == "BEGIN" {
+		return context.WithValue(ctx, poolTxKey{}, true)
+	}
 	if call.isOnPool || t.gate.isSettled() { // database/sql itself rejects statements on an ended transaction
 		return ctx
 	}
@@ -64,6 +71,7 @@ func (h *bunHook) BeforeQuery(ctx context.Context, event *bun.QueryEvent) contex
 	}
 
 	s := &bunStatement{statement: t.issue(ctx, nil, event.Query), event: event}
+	s.parent, _ = ctx.Value(bunStatementKey{t}).(*bunStatement)
 	if call.isExec || isWrite(t.pool.Dialect, event.Query) {
 		s.isPending = t.pending.add()
 	}
@@ -74,7 +82,7 @@ func (h *bunHook) BeforeQuery(ctx context.Context, event *bun.QueryEvent) contex
 	s.mayRunLate = s.isPending && s.hasTurn && !call.leavesRowsOpen
 	err := h.admit(&s.statement)
 
-	ctx = context.WithValue(s.ctx, bunStatementKey{t}, s)
+	ctx = context.WithValue(ctx, bunStatementKey{t}, s)
 	if t.dropsOpenRows && !call.isExec {
 		s.rows = newRowsContext(ctx, &t.unbufferedRows)
 		ctx = s.rows
@@ -105,6 +113,7 @@ func (h *bunHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
 	wasRefused := liftRefusal(ctx)
 	s, ok := ctx.Value(bunStatementKey{t}).(*bunStatement)
 	if !ok || s.event != event { // BeforeQuery has let the statement pass
+		t.releaseAfterEnd(ctx, event)
 		isLate := t.gate.isSettled() && errors.Is(event.Err, sql.ErrTxDone)
 		if isLate && event.Query != "ROLLBACK" { // a deferred rollback on the pool fails in the same way
 			t.warn(lateStatement)
@@ -125,8 +134,8 @@ func (h *bunHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
 	defer t.savepoints.mu.Unlock()
 	s.result = event.Result
 	t.logStatement(&s.statement, event.Err)
-	if s.stopLate != nil {
-		t.finishLate(&s.statement, event.Err)
+	if s.runsLate {
+		t.finishLate(event.Err)
 	}
 }
 

@@ -89,9 +89,16 @@ func (all *bunSavepoints) note(query string, err error) {
 		return
 	}
 	all.endFrom(i)
-	if err != nil { // for example, the context of BeginTx has ended; the handler then relies on a rollback
-		_ = all.t.BetweenStatements(func() error { return all.t.rollBackTo(name) }) // an error makes the transaction fail
+	if err == nil {
+		return
 	}
+	// For example, the context of BeginTx has ended, and the handler relies on a rollback.
+	_ = all.t.BetweenStatements(func() error { // an error makes the transaction fail
+		if all.t.pending.isClosed.Load() {
+			return nil // the handler has returned, and a rollback could undo its writes
+		}
+		return all.t.rollBackTo(name)
+	})
 }
 
 // endFrom notes the rollback to the open savepoint with the index i, which also ends all later savepoints.

@@ -3,7 +3,6 @@ package sqltx
 import (
 	"errors"
 	"log/slog"
-	"sync"
 )
 
 // A refused statement's error wraps the error that aborted the transaction, so that an errgroup
@@ -35,44 +34,39 @@ func (t *Tx) refusal(err error) error {
 	return err
 }
 
-// statementError is a statement's error, with the goroutines that have received it.
+// statementError is a statement's error, with the goroutine that received it.
 type statementError struct {
-	err       error
-	receivers sync.Map // by goroutineID
+	err      error
+	receiver goroutineID
 }
 
 func (e *statementError) Error() string { return e.err.Error() }
 func (e *statementError) Unwrap() error { return e.err }
 
-// receive records that the current goroutine gets the statementError in err, and reports whether it
-// has had that error before.
-func receive(err error) (isRepeat bool) {
-	if first, ok := errors.AsType[*statementError](err); ok {
-		_, isRepeat = first.receivers.LoadOrStore(currentGoroutine(), true)
-	}
-	return isRepeat
+// isRepeat reports whether err wraps an error that the current goroutine has already received.
+func isRepeat(err error) bool {
+	first, ok := errors.AsType[*statementError](err)
+	return ok && first.receiver == currentGoroutine()
 }
 
-// concealRepeat hides a permanent first error from a goroutine that has already received it. Having
+// concealRepeat hides a permanent first error from the goroutine that already received it. Having
 // accepted one duplicate key, it would otherwise return 409 for a row that doesn't exist. Timeouts
 // and outages stay visible, so that the client gets 503.
-func (t *Tx) concealRepeat(err error) (isRepeat bool, _ error) {
-	isRepeat = receive(err)
-	if !isRepeat || t.isTemporary(err) || t.pool.Dialect.IsAborted(err) {
-		return isRepeat, err
+func (t *Tx) concealRepeat(err error) error {
+	if !isRepeat(err) || t.isTemporary(err) || t.pool.Dialect.IsAborted(err) {
+		return err
 	}
 	t.errors.concealed.Store(&err)
-	return true, &concealedError{err}
+	return &concealedError{err}
 }
 
 // refuseStatement returns the handler's error for a statement that err prevents.
 func (t *Tx) refuseStatement(s *statement, err error) error {
+	s.repeatsError = isRepeat(err)
 	if startsRollback.MatchString(s.query) { // GORM lets a rollback's error replace the first error
-		s.repeatsError = receive(err)
 		return err
 	}
-	s.repeatsError, err = t.concealRepeat(err)
-	return err
+	return t.concealRepeat(err)
 }
 
 // showsForeignError reports whether err wraps another statement's error that is new to the caller.

@@ -19,6 +19,7 @@
 //	pending_writes.go  the commit doesn't overtake a write that has been issued
 //	open_rows.go       a statement doesn't silently truncate open rows
 //	bun_call.go        statements that hooks run on the pool are left alone
+//	early_release.go   the hooks of COMMIT and ROLLBACK can get a connection
 //
 // That list is closed: the package is not a pool emulator. Where code relies on a pool in another
 // way, [Warnings] logs the cause and the fix. Check any change with the property test in

@@ -79,8 +79,7 @@ func (t *Tx) noteResult(ctx context.Context, err error) error {
 		return nil
 	}
 	if _, isFollowUp := errors.AsType[*statementError](err); !isFollowUp {
-		err = &statementError{err: err}
-		receive(err)
+		err = &statementError{err: err, receiver: currentGoroutine()}
 	}
 	t.noteError(err)
 	return err

@@ -40,7 +40,9 @@ func (u undoneStatements) hasForeignWrite() bool {
 func (u undoneStatements) outsiders() map[goroutineID]bool {
 	found := map[goroutineID]bool{}
 	for _, s := range u.enclosing {
-		found[s.goroutine] = true
+		if s.isFromBun { // otherwise its transaction may have finished
+			found[s.goroutine] = true
+		}
 	}
 	for _, e := range u.entries {
 		if e.number <= u.savepoint.lastIssued {

@@ -76,7 +76,8 @@ func Exists(ctx context.Context) bool {
 
 // awaitCommit waits for the result, and reports whether it is Committed. It returns false if ctx ends first.
 func (t *Tx) awaitCommit(ctx context.Context) bool {
-	if ctx.Value(beginKey{}) != t { // the query hooks of COMMIT and ROLLBACK would wait for themselves
+	// The query hooks of COMMIT and ROLLBACK would wait for themselves, as would a pending write's model.
+	if ctx.Value(beginKey{}) != t && !t.isNested(ctx) {
 		select {
 		case <-t.gate.settled:
 		case <-ctx.Done():

@@ -13,6 +13,7 @@ import (
 
 // bufferingConn is a connection of package pgconnect.
 type bufferingConn interface {
+	HasOpenRows() bool
 	BufferRows(context.Context) error
 	ObserveRows(func(error))
 }
@@ -26,16 +27,18 @@ func (t *Tx) observeRows(driverConn any) {
 
 // settleOpenRows runs before each statement. Open rows may end with an error that aborts the
 // transaction, so they are buffered before the statement is admitted.
-func (t *Tx) settleOpenRows() {
+func (t *Tx) settleOpenRows(ctx context.Context) {
 	if t.unbufferedRows.Load() > 0 {
 		t.warn(statementDuringRows)
 	}
 	conn, ok := t.native.(bufferingConn)
-	if !ok {
+	if !ok || !conn.HasOpenRows() || ctx.Err() != nil {
 		return
 	}
+	t.committing.Lock() // sql.Conn.Raw must not race with Close
+	defer t.committing.Unlock()
 	_ = t.conn.Raw(func(any) error { // fails only if the connection is closed
-		if err := conn.BufferRows(t.ctx); err != nil {
+		if err := conn.BufferRows(ctx); err != nil {
 			t.noteError(&statementError{err: err}) // no goroutine has received it yet
 		}
 		return nil

@@ -1,7 +1,6 @@
 package sqltx
 
 import (
-	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -12,7 +11,9 @@ import (
 
 // pendingWrites counts the writes that have reached bunHook but not finished. A goroutine's write
 // may still be waiting for its turn when the handler returns, and the commit must not overtake it.
-// Such a late write runs in a savepoint, so that its failure can't fail the request.
+// Such a late write runs in a savepoint, so that its failure can't fail the request. If it breaks
+// the transaction anyway, as a deadline or a deferred constraint can, Run repeats the work without
+// late writes.
 //
 // The gate can't count these writes: bun calls no AfterQuery after a panic in a model, so the wait
 // for them needs a limit.
@@ -20,6 +21,9 @@ type pendingWrites struct {
 	count    atomic.Int32
 	finished chan struct{} // has capacity 1, and signals progress
 	isClosed atomic.Bool   // Work.Do has returned, and only pending writes are still admitted
+
+	hasRunLate  atomic.Bool
+	refusesLate bool // a late write may have broken an earlier run
 }
 
 // add counts a write, unless it arrives too late. If it returns true, the caller must call done.
@@ -58,8 +62,11 @@ func (t *Tx) finishPendingWrites() {
 // canRunLate reports whether a statement may run after the handler has returned. A transaction of
 // the handler's could no longer finish, so its writes may not. The caller must hold savepoints.mu.
 func (t *Tx) canRunLate(s *statement) bool {
+	if t.pending.refusesLate || !s.mayRunLate || t.savepoints.errUndid != nil {
+		return false
+	}
 	verb, _ := parseSavepoint(s.query)
-	if !s.mayRunLate || verb != "" || len(t.savepoints.open) > 0 {
+	if verb != "" || len(t.savepoints.open) > 0 {
 		return false
 	}
 	return !slices.ContainsFunc(t.undoLog.open, func(open loggedSavepoint) bool { return open.isFromBun })
@@ -72,21 +79,17 @@ func (t *Tx) beginLate(s *statement) error {
 	if err := s.ctx.Err(); err != nil {
 		return err
 	}
+	t.pending.hasRunLate.Store(true)
 	_, err := t.tx.Tx.ExecContext(t.ctx, setSavepoint+lateSavepoint)
 	if err != nil {
 		return t.finish(t.ctx, err)
 	}
-
-	// Drivers close the connection to cancel a statement, so only the request's context may do that.
-	ctx, cancel := context.WithCancel(context.WithoutCancel(s.ctx))
-	s.ctx = ctx
-	s.stopLate = context.AfterFunc(t.ctx, cancel)
+	s.runsLate = true
 	return nil
 }
 
 // finishLate ends the savepoint of a late write. The caller must hold savepoints.mu.
-func (t *Tx) finishLate(s *statement, errWrite error) {
-	s.stopLate()
+func (t *Tx) finishLate(errWrite error) {
 	if t.hasEnded() { // the wait has timed out, and a rollback could now undo the store's own change
 		return
 	}

@@ -74,12 +74,18 @@ func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 	defer held.release()
 	var deadline time.Time
 	lockTimeouts := 0
+	refusesLate := false
 	for staleRuns := 0; ; staleRuns++ {
 		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
 			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack, options: options, staleRuns: staleRuns}
 			t.gate.settled = make(chan struct{})
 			t.pending.finished = make(chan struct{}, 1)
+			t.pending.refusesLate = refusesLate
 			err := t.run()
+			if err != nil && t.pending.hasRunLate.Load() {
+				refusesLate = true
+				t.mayRepeat = true
+			}
 			if lockTimeouts < maxLockTimeouts && t.waitsAgain(err) {
 				lockTimeouts++
 				t.mayRepeat = true
@@ -155,7 +161,7 @@ func (t *Tx) run() error {
 
 // checkIgnoredErrors returns an error if the transaction cannot be committed, although Work.Do has succeeded.
 func (t *Tx) checkIgnoredErrors() error {
-	t.settleOpenRows()
+	t.settleOpenRows(t.ctx)
 	if err := t.endSavepoints(); err != nil {
 		return err
 	}
@@ -259,7 +265,7 @@ func (t *Tx) applyAndCommit(changes []sqlpool.Change) error {
 		t.committing.Lock()
 		defer t.committing.Unlock()
 		started := time.Now()
-		err := t.tx.Commit()
+		err := t.end(t.tx.Commit)
 		t.isKept = t.pool.Keep(t.conn.Conn, started, err)
 		if err != nil && !t.pool.Dialect.IsRolledBack(err) {
 			return fmt.Errorf("%w: %w", sqlpool.ErrUnconfirmed, err)

@@ -137,8 +137,7 @@ func (s *Savepoint) isCancelled() bool { return s.ctx != nil && s.ctx.Err() != n
 func (s *Savepoint) Commit(ctx context.Context) error {
 	return s.t.BetweenStatements(func() error {
 		if err := s.t.checkOpen(nil); err != nil {
-			_, err = s.t.concealRepeat(err)
-			return err
+			return s.t.concealRepeat(err)
 		}
 		if s.errEnded != nil {
 			return s.errEnded
@@ -169,7 +168,7 @@ func (s *Savepoint) release(ctx context.Context) error {
 	}
 	_, err := s.t.tx.Tx.ExecContext(s.t.ctx, releaseSavepoint+s.name)
 	if s.t.pool.Dialect.IsAborted(err) {
-		_, err = s.t.concealRepeat(s.t.finish(s.t.ctx, err))
+		err = s.t.concealRepeat(s.t.finish(s.t.ctx, err))
 		return fmt.Errorf("%w: %w", ErrCommitRolledBack, err)
 	}
 	return s.t.finish(s.t.ctx, err)

@@ -17,9 +17,9 @@ type statement struct {
 
 	// repeatsError is true if it was refused because of an error that its goroutine already received.
 	repeatsError bool
-	// mayRunLate is true for a pending write, and stopLate is set if it does run late.
+	// mayRunLate is true for a pending write, and runsLate once it is admitted after the handler returned.
 	mayRunLate bool
-	stopLate   func() bool
+	runsLate   bool
 }
 
 // issue registers a statement before it waits for its turn. The caller must call concurrency.leave.
@@ -81,7 +81,7 @@ func (t *Tx) admit(s *statement) error {
 		t.warn(lateStatement)
 		return sql.ErrTxDone
 	}
-	t.settleOpenRows()
+	t.settleOpenRows(s.ctx)
 	if err := t.checkOpen(s.owner); err != nil {
 		return t.refuseStatement(s, err)
 	}

@@ -43,6 +43,8 @@ type Tx struct {
 	user atomic.Pointer[context.Context]
 	// hasBegun is true once conn, native, tx and dropsOpenRows are set. They never change afterwards.
 	hasBegun atomic.Bool
+	// isEnding is true during COMMIT and ROLLBACK, including their query hooks.
+	isEnding atomic.Bool
 	// unbufferedRows counts the open rows if dropsOpenRows is true; see open_rows.go.
 	unbufferedRows atomic.Int32
 	dropsOpenRows  bool
@@ -54,7 +56,7 @@ type Tx struct {
 	savepoints  savepoints
 	undoLog     undoLog // protected by savepoints.mu
 
-	committing sync.Mutex // is locked during COMMIT, and protects isKept
+	committing sync.Mutex // keeps free from closing the connection, above all during COMMIT; protects isKept
 	isKept     bool       // the pool closes the connection; see sqlpool.Pool.Keep
 
 	mu       sync.Mutex
@@ -288,7 +290,7 @@ func (t *Tx) close() {
 	}
 	if t.result != Committed && !t.closed {
 		t.closed = true
-		err := t.tx.Rollback() // has no effect after COMMIT
+		err := t.end(t.tx.Rollback) // has no effect after COMMIT
 		t.discard = t.discard || err != nil && !errors.Is(err, sql.ErrTxDone)
 	}
 	// SQLite's driver ends the transaction itself, and a database in memory ends with its connection.
