@@ -38,14 +38,10 @@ func TestGoAPI(t *testing.T) {
 	})
 }
 
-// neededAddition is the only way for package generator to tell package plan whether its messages name flags or keys.
-const neededAddition = "- ./generator/plan.Options.Source: added\n"
-
 // checkFrozen fails if a report of apidiff has an addition to a package below cmd/server or generator. These packages are
 // public only for compatibility. Users cannot import programs, or folders that have only tests, so these may grow.
 func checkFrozen(t *testing.T, report string) {
 	t.Helper()
-	report = strings.ReplaceAll(report, neededAddition, "")
 	const importable = `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`
 	for path := range strings.FieldsSeq(run(t, current.source, "go", "list", "-f", importable, "./cmd/server/...", "./generator/...")) {
 		if path == module+"/generator" {

@@ -30,6 +30,7 @@ func TestStarterUpgrade(t *testing.T) {
 		{"move 0.6", "b254ba2e", protectWithTasks, (*starterProject).move},
 		{"patch 0.6", "b254ba2e", protectWithTasks, (*starterProject).patch},
 		{"keep 0.7", "01f9ed2d", protectWithTasks, nil},
+		{"keep 0.8", "f85a20b0", protectWithTasks, nil},
 	} {
 		// The releases run one after another, so that "go generate" compiles the generator only once.
 		t.Run(starter.name, func(t *testing.T) {
