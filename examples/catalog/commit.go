@@ -49,6 +49,10 @@ func (s *server) commit(ctx context.Context, tx *metadata.Transaction, e entry, 
 	if err != nil {
 		return nil, err
 	}
+	written, err := s.writeIfNew(ctx, *tx, e, commit)
+	if err != nil {
+		return nil, err
+	}
 	current, err := s.lockTable(ctx, e, commit.Creates())
 	if err != nil {
 		return nil, err
@@ -62,7 +66,13 @@ func (s *server) commit(ctx context.Context, tx *metadata.Transaction, e entry, 
 		return current, nil
 	}
 
-	if err := s.save(ctx, e, &next.File); err != nil {
+	if written != nil && current == nil { // the name is still free
+		next = written
+		err = s.setFile(ctx, e, &next.File)
+	} else {
+		err = s.save(ctx, e, &next.File)
+	}
+	if err != nil {
 		return nil, err
 	}
 	s.files.CacheCommit(ctx, current, next)

@@ -87,7 +87,7 @@ func (s *server) withHealth(next http.Handler) http.Handler {
 		case "/healthz":
 			fmt.Fprintln(w, "ok")
 		case "/readyz":
-			if err := s.exec(r.Context(), "SELECT 1 FROM namespaces LIMIT 1"); err != nil {
+			if err := s.checkDB(r.Context()); err != nil {
 				http.Error(w, "the database is unavailable", http.StatusServiceUnavailable)
 				return
 			}

@@ -22,6 +22,14 @@ type server struct {
 	// The server has no field for the pool. A statement on the pool would survive a rollback, or wait
 	// for the locks of its own request.
 	conn func(context.Context) bun.IDB
+	// selectUnlocked begins a query outside the request's transaction. It has a pool of its own,
+	// because requests that hold one connection while waiting for another would deadlock.
+	selectUnlocked func() *bun.SelectQuery
+	// checkDB checks the database on a dedicated connection, so it never queues behind requests.
+	checkDB func(context.Context) error
+	// registrations limits concurrent calls of registerTable. Each holds its file in memory while it
+	// waits for the namespace lock, so a bulk import would otherwise exhaust -limits.work.
+	registrations chan struct{}
 	// files reads, caches and writes the metadata files.
 	files   *metadata.Warehouse
 	guard   *runtime.Guard
@@ -51,9 +59,18 @@ func openServer(ctx context.Context, dsn string, folders ...string) (s *server, 
 		return nil, err
 	}
 
+	unlocked, err := openDatabase(ctx, file, dsn)
+	if err != nil {
+		return nil, errors.Join(err, closeGuard(), db.Close())
+	}
+	unlocked.SetMaxOpenConns(2)
+
 	s.guard = guard
+	s.registrations = make(chan struct{}, 4)
 	s.conn = func(ctx context.Context) bun.IDB { return sqlstore.DB(ctx, db) }
-	s.closeDB = func() error { return errors.Join(closeGuard(), db.Close()) }
+	s.selectUnlocked = unlocked.NewSelect
+	s.checkDB = func(ctx context.Context) error { return sqlstore.CheckMigrations(ctx, db) }
+	s.closeDB = func() error { return errors.Join(closeGuard(), db.Close(), unlocked.Close()) }
 	return s, nil
 }
 

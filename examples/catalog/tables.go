@@ -10,40 +10,46 @@ import (
 )
 
 func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
-	namespace, err := s.findNamespace(ctx, joined(in.NamespaceLevels()))
-	if err != nil {
-		return nil, err
-	}
-	table, err := metadata.CreateTable(in.Body, s.files.NewLocationIn(namespace.Properties["location"]))
-	if err != nil {
-		return nil, err
-	}
-
 	e := entry{kindTable, joined(in.NamespaceLevels()), in.Body.Name}
-	if err := s.reserveName(ctx, e, false); err != nil {
+	var table *metadata.Table
+	err := s.writeAndReserve(ctx, e, func(location string) (_ *metadata.File, err error) {
+		table, err = metadata.CreateTable(in.Body, location)
+		if err != nil {
+			return nil, err
+		}
+		return &table.File, nil
+	})
+	if err != nil {
 		return nil, err
 	}
 	if valueOf(in.Body.StageCreate) { // the client writes its files, and creates the table with a commit
-		if err := s.files.Write(ctx, &table.File); err != nil {
-			return nil, err
-		}
 		return &catalog.LoadTableResult{Metadata: table.JSON()}, nil
 	}
 
 	result := tableResult(ctx, table)
-	if err := s.save(ctx, e, &table.File); err != nil {
+	if err := s.setFile(ctx, e, &table.File); err != nil {
 		return nil, err
 	}
 	return result, nil
 }
 
 func (s *server) registerTable(ctx context.Context, in catalog.RegisterTableInput) (*catalog.LoadTableResult, error) {
+	select {
+	case s.registrations <- struct{}{}:
+		defer func() { <-s.registrations }()
+	case <-ctx.Done():
+		return nil, timeoutAs503(ctx, ctx.Err())
+	}
+
 	e := entry{kindTable, joined(in.NamespaceLevels()), in.Body.Name}
-	if err := s.reserveName(ctx, e, valueOf(in.Body.Overwrite)); err != nil {
+	if err := s.precheckName(ctx, e, valueOf(in.Body.Overwrite)); err != nil {
 		return nil, err
 	}
 	table, err := s.files.ParseTable(ctx, in.Body.MetadataLocation)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.reserveName(ctx, e, valueOf(in.Body.Overwrite)); err != nil {
 		return nil, err
 	}
 

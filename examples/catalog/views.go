@@ -9,20 +9,20 @@ import (
 )
 
 func (s *server) createView(ctx context.Context, in catalog.CreateViewInput) (*catalog.LoadViewResult, error) {
-	namespace, err := s.findNamespace(ctx, joined(in.NamespaceLevels()))
-	if err != nil {
-		return nil, err
-	}
-	view, err := metadata.CreateView(in.Body, s.files.NewLocationIn(namespace.Properties["location"]))
-	if err != nil {
-		return nil, err
-	}
 	e := entry{kindView, joined(in.NamespaceLevels()), in.Body.Name}
-	if err := s.reserveName(ctx, e, false); err != nil {
+	var view *metadata.View
+	err := s.writeAndReserve(ctx, e, func(location string) (_ *metadata.File, err error) {
+		view, err = metadata.CreateView(in.Body, location)
+		if err != nil {
+			return nil, err
+		}
+		return &view.File, nil
+	})
+	if err != nil {
 		return nil, err
 	}
 
-	if err := s.save(ctx, e, &view.File); err != nil {
+	if err := s.setFile(ctx, e, &view.File); err != nil {
 		return nil, err
 	}
 	return viewResult(view), nil
@@ -30,11 +30,14 @@ func (s *server) createView(ctx context.Context, in catalog.CreateViewInput) (*c
 
 func (s *server) registerView(ctx context.Context, in catalog.RegisterViewInput) (*catalog.LoadViewResult, error) {
 	e := entry{kindView, joined(in.NamespaceLevels()), in.Body.Name}
-	if err := s.reserveName(ctx, e, false); err != nil {
+	if err := s.precheckName(ctx, e, false); err != nil {
 		return nil, err
 	}
 	view, err := s.files.ParseView(ctx, in.Body.MetadataLocation)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.reserveName(ctx, e, false); err != nil {
 		return nil, err
 	}
 

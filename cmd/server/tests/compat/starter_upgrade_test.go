@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -29,8 +30,8 @@ func TestStarterUpgrade(t *testing.T) {
 		{"move 0.5", "53398fde", protectWithTasks, (*starterProject).move},
 		{"move 0.6", "b254ba2e", protectWithTasks, (*starterProject).move},
 		{"patch 0.6", "b254ba2e", protectWithTasks, (*starterProject).patch},
-		{"keep 0.7", "01f9ed2d", protectWithTasks, nil},
-		{"keep 0.8", "f85a20b0", protectWithTasks, nil},
+		{"patch 0.7", "01f9ed2d", protectWithTasks, (*starterProject).patchCreation},
+		{"patch 0.8", "f85a20b0", protectWithTasks, (*starterProject).patchCreation},
 	} {
 		// The releases run one after another, so that "go generate" compiles the generator only once.
 		t.Run(starter.name, func(t *testing.T) {
@@ -74,6 +75,39 @@ func (p *starterProject) patch() {
 		p.t.Error("the patch has removed a line of the team")
 	}
 	p.RestartServer()
+}
+
+// patchCreation applies the patch that uploads before locking. The result must match the current
+// starter, which package agreement tests under concurrency.
+func (p *starterProject) patchCreation() {
+	const (
+		firstLine = "\tnamespace, err := s.findNamespace"
+		ownLine   = "\t// The owner added this line.\n"
+	)
+	page := manual.Read(p.t, current.source, "docs/upgrade.md")
+	steps := manual.Between(p.t, page, "### Patch a server of 0.7 or 0.8", "\n### ")
+	command := manual.Step.FindStringSubmatch(steps)[3]
+	views := manual.Read(p.t, p.Folder, "views.go")
+	p.Save("views.go", strings.Replace(views, `["location"]`, `["view-location"]`, 1))
+	p.Run("git add -A\nif " + command + "then exit 1; fi\ngit diff --exit-code\ntest ! -e create.go")
+
+	p.Save("views.go", strings.Replace(views, firstLine, ownLine+firstLine, 1))
+	p.Follow(steps)
+	if !strings.Contains(manual.Read(p.t, p.Folder, "views.go"), ownLine) {
+		p.t.Error("the patch removed the owner's line")
+	}
+
+	// Ignore comments, the import path of the generated package, and the edits of protectWithTasks.
+	ignored := regexp.MustCompile(`(?m)^\t*(//.*|".*/catalog"|readTokens\(\)|config.Authorize = authorize|)\n`)
+	for _, file := range []string{"commit.go", "create.go", "main.go", "server.go", "tables.go", "views.go"} {
+		got := manual.Read(p.t, p.Folder, file)
+		want := manual.Read(p.t, current.source, "examples/catalog/"+file)
+		if ignored.ReplaceAllString(got, "") != ignored.ReplaceAllString(want, "") {
+			p.t.Errorf("the patched %s differs from the current starter's:\n%s", file, got)
+		}
+	}
+	p.RestartServer()
+	testkit.CallOK(p.t, "GET", p.URL+"/readyz", "")
 }
 
 // move follows the steps to a new server. Between them, it does what the page's sentences tell the reader.
