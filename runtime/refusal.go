@@ -1,11 +1,14 @@
 package runtime
 
 import (
+	"bytes"
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"net/http"
 
+	"github.com/onceberg/onceberg/runtime/internal/admission"
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/reservation"
@@ -22,8 +25,9 @@ import (
 // 500 CommitStateUnknownException. It contains no part of the stored response. Refuse then logs
 // the key, and reports an event to Config.Observer. It never turns a rejection into nil.
 //
-// A keyless commit is known only to the node that ran it. To recognize one, Refuse may consume up
-// to 1 MiB of the request body, so call it before anything else reads the body.
+// A keyless commit is known only to the node that ran it. To recognize one, Refuse may read up to
+// 1 MiB of the request body, so call it before anything else reads the body. Afterwards, r.Body
+// still yields the whole body.
 func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	err := g.refuse(r, op, refusal)
 	if g.repeatsKeylessCommit(r, op, refusal) {
@@ -56,7 +60,26 @@ func (g *Guard) repeatsKeylessCommit(r *http.Request, op *Operation, refusal err
 		return false
 	}
 	x := g.newExchange(nil, r, newState(op))
-	return !x.usesKey() && x.recallCommit(refusal).MayBeApplied
+	if x.usesKey() || r.Body == nil || r.ContentLength > admission.MaxAnonymousBody {
+		return false
+	}
+
+	// The application may still read the body, for example for an audit log.
+	var start bytes.Buffer
+	recorded := r.WithContext(r.Context())
+	recorded.Body = io.NopCloser(io.TeeReader(r.Body, &start))
+	x.setRequest(recorded)
+	earlier := x.recallCommit(refusal)
+	if start.Len() > 0 {
+		r.Body = rewoundBody{io.MultiReader(&start, r.Body), r.Body}
+	}
+	return earlier.MayBeApplied
+}
+
+// rewoundBody is a request body whose start is read again from memory.
+type rewoundBody struct {
+	io.Reader
+	io.Closer
 }
 
 // loggedCause is the cause of an error that Refuse has logged, so that WriteError does not log it again.

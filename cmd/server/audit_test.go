@@ -84,6 +84,8 @@ func TestAuditLines(t *testing.T) {
 		send("carol listNamespaces [ns] refused 403 false", "carol", "GET", "/v1/namespaces?parent=ns", "")
 		send("bob commitTransaction [ns.t1 ns.t2] success 204 false", "bob", "POST", "/v1/transactions/commit", transaction("t1", "t2"))
 		send("dave commitTransaction [ns."+strings.Join(many, " ns.")+"] refused 403 false", "dave", "POST", "/v1/transactions/commit", transaction(many...))
+		send("commitTransaction [ns.t1 ns.t2] refused 401 false", "nobody", "POST", "/v1/transactions/commit", transaction("t1", "t2"),
+			"X-Client-Version", "Apache Iceberg 1.10.0")
 		send("renameTable [ns.t2 ns.`t.3`] refused 401 false", "nobody", "POST", "/v1/tables/rename", rename)
 		send("carol renameTable [ns.t2 ns.`t.3`] refused 403 false", "carol", "POST", "/v1/tables/rename", rename)
 		send("bob renameTable [ns.t2 ns.`t.3`] success 204 false", "bob", "POST", "/v1/tables/rename", rename)

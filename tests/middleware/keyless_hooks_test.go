@@ -2,9 +2,11 @@ package middleware
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -145,5 +147,25 @@ func TestKeylessConflictAwaitsRunningAttemptWithAllHooks(t *testing.T) {
 				t.Errorf("%s after %v: got %d, want %d", test.client, test.first, got.Code, test.want)
 			}
 		})
+	}
+}
+
+func TestRefuseLeavesBodyReadable(t *testing.T) {
+	t.Parallel()
+	guard := newHookedServer(t, newRecords(t)).guard
+	large := keylessAppend + strings.Repeat(" ", 1<<20)
+	for length, body := range map[int]string{len(keylessAppend): keylessAppend, len(large): large, -1: large} {
+		source := strings.NewReader(body)
+		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "/v1/p/namespaces/n/tables/t", source)
+		r.ContentLength = int64(length)
+		if guard.Refuse(r, generated.OperationUpdateTable, runtime.Errorf(403, "", "revoked")) == nil {
+			t.Error("Refuse returned nil")
+		}
+		if length == len(large) && source.Len() != length {
+			t.Error("Refuse read a body that is too large to recognize")
+		}
+		if got, err := io.ReadAll(r.Body); err != nil || string(got) != body {
+			t.Errorf("Content-Length %d: read %d of %d bytes: %v", length, len(got), len(body), err)
+		}
 	}
 }

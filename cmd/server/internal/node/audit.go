@@ -37,10 +37,12 @@ func (n *Node) auditRequests(op *runtime.Operation, path string) echo.Middleware
 			refusal := &refusalRecorder{ResponseWriter: response.Writer, response: response}
 			response.Writer = refusal
 			defer func() { // also after the panic with which the guard closes a connection
+				unread := r.WithContext(r.Context())
+				unread.Body = c.Request().Body // Guard.Refuse replaces a body that it has read
 				ended := audit.Request{
 					Operation: op.ID, Changes: changes, Key: logging.Key(r), Remote: r.RemoteAddr, Reason: refusal.message(),
 					Replayed:    response.Header().Get("Idempotency-Replayed") == "true",
-					FindObjects: func() []string { return n.findObjects(response, r, op, path) },
+					FindObjects: func() []string { return n.findObjects(response, unread, op, path) },
 				}
 				if response.Committed {
 					ended.Status = response.Status
