@@ -25,6 +25,9 @@ func (g *Guard) readOutageAs503(r *http.Request, cause, routed error) error {
 	if toError(routed).Status != http.StatusInternalServerError || !g.outages.IsOutage(r.Context(), cause) {
 		return routed
 	}
+	if handler := errorHandlerOf(r); handler != nil {
+		handler.RecordOutage(r)
+	}
 	return &Error{
 		Status:     http.StatusServiceUnavailable,
 		Message:    "The database is busy or unavailable",

@@ -33,3 +33,28 @@ func TestStatusOfDatabaseOutage(t *testing.T) {
 		s.expect(t, s.newTeam(outage, nil), updateTable, "500 CommitStateUnknownException")
 	})
 }
+
+func TestApplicationHandlesDatabaseOutage(t *testing.T) {
+	outage := fullDiskError{errors.New("the secret disk is full")}
+	forEach(t, versions, func(t *testing.T, v version) {
+		s := setUp{v, newSQLGuard(t, runtime.Config{}), false, true}
+		for mapped, want := range map[int]string{429: "429 ", 500: "503 ", 502: "502 ", 503: "503 ", 504: "504 "} {
+			a := s.newTeam(outage, nil)
+			a.around = func(_ http.ResponseWriter, next func() error) error {
+				if err := next(); !errors.Is(err, outage) {
+					t.Errorf("the middleware got %v", err)
+				}
+				return v.httpError(mapped, "mapped")
+			}
+			s.expect(t, a, loadTable, want)
+		}
+
+		a := s.newTeam(outage, func(w http.ResponseWriter, _ error) {
+			w.Header().Set("X-Incident", "7")
+			w.WriteHeader(http.StatusInternalServerError)
+		})
+		if header := s.expect(t, a, loadTable, "503 "); header.Get("X-Incident") != "7" {
+			t.Errorf("the error handler's header is missing: %v", header)
+		}
+	})
+}

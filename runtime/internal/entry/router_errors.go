@@ -36,6 +36,8 @@ type ErrorHandler interface {
 	// Record keeps the result of a function for the router's middlewares. err is nil after a success. isWrapped is
 	// true if the guard runs among these middlewares, and can still replace the response there.
 	Record(r *http.Request, err error, isWrapped bool)
+	// RecordOutage notes that the guard sends 503 for the recorded error, where the router chose 500.
+	RecordOutage(r *http.Request)
 	// OuterContext returns the context that the request had before these middlewares.
 	OuterContext() context.Context
 }

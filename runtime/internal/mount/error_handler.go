@@ -46,6 +46,13 @@ func (o *operationCall[C]) Record(r *http.Request, err error, isWrapped bool) {
 	}
 }
 
+// RecordOutage implements entry.ErrorHandler.
+func (o *operationCall[C]) RecordOutage(r *http.Request) {
+	if o.isOwn(r) {
+		o.response.isOutage = true
+	}
+}
+
 // OuterContext implements entry.ErrorHandler.
 func (o *operationCall[C]) OuterContext() context.Context {
 	if o.writer == nil {

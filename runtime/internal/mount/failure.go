@@ -18,10 +18,20 @@ import (
 type failure struct {
 	err       error
 	isWrapped bool // see entry.ErrorHandler
+	isOutage  bool // likewise
 
 	status int // zero unless the guard has responded with an error
 	header http.Header
 	body   []byte
+}
+
+// routedStatus returns the status before the guard turned an outage into a 503. That 503 is only a
+// default, so the application keeps the control that it has over a 500.
+func (f *failure) routedStatus() int {
+	if f.isOutage {
+		return http.StatusInternalServerError
+	}
+	return f.status
 }
 
 // failureWriter keeps the response to a function's error in memory. All other responses pass directly.
@@ -42,7 +52,7 @@ func (w *failureWriter) WriteHeader(status int) {
 	w.status = status
 	w.header = w.Header().Clone()
 	w.header.Del("Content-Encoding") // a middleware may announce its compression early
-	if w.chosen == nil || w.chosen.status != status {
+	if w.chosen == nil || w.chosen.status != w.routedStatus() {
 		return
 	}
 	for name, values := range w.chosen.header {
@@ -75,14 +85,14 @@ func (f *failure) writeTo(w http.ResponseWriter) {
 // as the 503 of Echo's ContextTimeout. It returns nil if the guard's response stays. The guard has not checked
 // the new status, so for a mutation it counts only if it leaves the outcome open.
 func (f *failure) replacementBy(r *http.Request, later error) *runtime.Error {
-	if f.status != http.StatusInternalServerError || f.isWrapped {
+	if f.routedStatus() != http.StatusInternalServerError || f.isWrapped {
 		return nil
 	}
 	status, message := entry.RouterStatus(later)
 	ownStatus, _ := entry.RouterStatus(f.err)
 	isRead := r.Method == http.MethodGet || r.Method == http.MethodHead
 	switch {
-	case status < http.StatusBadRequest, status == ownStatus, status == f.status:
+	case status < http.StatusBadRequest, status == ownStatus, status == f.status, status == f.routedStatus():
 		return nil
 	case isTimeout(status):
 		return codec.RouterError(r, status, message, nil) // the guard has logged the cause
