@@ -57,7 +57,7 @@ func (t *Transaction) Apply(ctx context.Context, commit *Commit, current *Table)
 	t.repeated, t.changed = t.repeated || result.Repeated, t.changed || result.Changed
 	switch {
 	case t.repeated && t.changed:
-		return nil, storage.ResponseError(mayBeAppliedError(nil))
+		return nil, mayBeAppliedError(nil)
 	case !result.Changed:
 		return current, nil
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/cache"
 	"github.com/onceberg/onceberg/internal/metadata/compression"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
+	"github.com/onceberg/onceberg/internal/metadata/history"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 	"github.com/onceberg/onceberg/internal/metadata/views"
@@ -28,6 +29,9 @@ type Reader struct {
 	open   func(ctx context.Context, location string) (fs.File, error)
 	cached *cache.Cache[fileSlot, fileVersion, storedFile]
 	ruleOf func(location string) cacheRule
+	// isWarehouse is false for an application's open function, which may use the request's
+	// transaction. A request calls that only from its handler, for one file at a time.
+	isWarehouse bool
 }
 
 // cacheRule says when a cached file may be used.
@@ -74,7 +78,7 @@ func (f storedFile) size() int64 {
 // error must be [fs.ErrNotExist] only if the file is certainly missing, and [fs.ErrPermission] if the storage denies access.
 //
 // Each request opens its file and calls Stat, so that the cache notices a replaced file. Read is called only if the file is not cached.
-// [Commit.Apply] may also open the files in a table's metadata log, several at a time.
+// [Commit.Apply] may also open the files in a table's metadata log, one at a time.
 func NewReader(open func(ctx context.Context, location string) (fs.File, error)) *Reader {
 	return &Reader{
 		open:   open,
@@ -157,6 +161,14 @@ func (r *Reader) openFile(ctx context.Context, slot fileSlot) (fs.File, fileVers
 		return nil, fileVersion{}, storage.ReadError(slot.location, err)
 	}
 	return file, fileVersion{slot, info.Size(), info.ModTime().UnixNano()}, nil
+}
+
+// loggedFiles gives access to the files in metadata logs. r may be nil.
+func (r *Reader) loggedFiles() history.Files {
+	if r == nil {
+		return history.Files{}
+	}
+	return history.Files{Open: r.openLogged, IsConcurrent: r.isWarehouse}
 }
 
 // openLogged opens a file in a table's metadata log.

@@ -3,6 +3,7 @@ package metadata
 import (
 	"context"
 	"errors"
+	"net/http"
 
 	"github.com/onceberg/onceberg/commitcheck"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
@@ -14,7 +15,10 @@ import (
 
 // mayBeAppliedError returns "commit state unknown". The cause is only logged, and may be nil.
 func mayBeAppliedError(cause error) error {
-	return fault.Wrap(cause, fault.StateUnknown, "The commit may have been applied before, but not all of its updates are in effect")
+	const message = "The commit may have been applied before, but not all of its updates are in effect"
+	response := storage.Response(&fault.Error{Kind: fault.StateUnknown, Message: message})
+	response.Cause = cause // a fault would give way to a response in its cause
+	return response
 }
 
 // rejection returns the error for a commit that cannot be applied. It is a 4xx only if the table
@@ -30,32 +34,37 @@ func (t *Transaction) rejection(ctx context.Context, commit *Commit, current *Ta
 		return cause
 	}
 
-	var open history.Open
-	if current.reader != nil {
-		open = current.reader.openLogged
-	}
-	proof, err := history.RuleOut(ctx, commit.engine, current.engine, open)
-	if err != nil {
+	files := current.reader.loggedFiles()
+	if err := history.RuleOut(ctx, commit.engine, current.engine, files); err != nil {
 		return mayBeAppliedError(err)
 	}
-	if !coversRequest(ctx, commit.engine, proof) {
-		return cause
-	}
 	response := storage.Response(problem)
-	response.NotApplied = true // the guard cannot read earlier metadata files
+	switch {
+	case response.Status >= http.StatusInternalServerError, len(runtime.RawBody(ctx)) == 0:
+		return cause
+	case changesOneTable(ctx):
+		response.NotApplied = commit.engine.AddsSnapshots() // the guard cannot read earlier metadata files
+	case current.reader != nil && current.reader.isWarehouse:
+		response.Cause = uncheckedTablesError{files}
+	}
 	return response
 }
 
-// coversRequest reports whether the version that rules out one commit rules out its whole request.
-// A transaction stops at its first error, so its remaining tables are never examined.
-func coversRequest(ctx context.Context, commit *tables.Commit, proof *tables.Table) bool {
-	if !commit.AddsSnapshots() {
-		return false
-	}
+// changesOneTable reports whether the request is known to change only one table.
+func changesOneTable(ctx context.Context) bool {
 	// An updateTable request parses as a transaction without changes.
 	request, err := commitcheck.ParseTransaction(runtime.RawBody(ctx))
-	if err == nil && len(request.Changes) <= 1 {
-		return true
-	}
-	return history.RulesOutTransaction(commit, proof)
+	return err == nil && len(request.Changes) <= 1
+}
+
+// uncheckedTablesError lets the guard examine the tables that a transaction didn't reach before
+// its first error. It implements the guard's recovery.LogSearcher.
+type uncheckedTablesError struct{ files history.Files }
+
+func (uncheckedTablesError) Error() string { return "any later changes were not examined" }
+
+// RulesOut reports whether a table's history proves that the table uses no file of a change.
+func (e uncheckedTablesError) RulesOut(ctx context.Context, change, metadata []byte) bool {
+	commit, err := tables.ParseCommit(change)
+	return err == nil && history.RuleOut(ctx, commit, tables.NewTable("", metadata), e.files) == nil
 }

@@ -8,8 +8,10 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/fstest"
 	"testing/synctest"
 	"time"
 
@@ -201,4 +203,52 @@ func TestRandomExpiry(t *testing.T) {
 			send(a)
 		}
 	})
+}
+
+// loadWithReader loads the table through an open function that calls before for each logged file.
+func (s *storedTable) loadWithReader(ctx context.Context, before func() error) *metadata.Table {
+	reader := metadata.NewReader(func(_ context.Context, location string) (fs.File, error) {
+		if location != s.table.FileLocation() {
+			if err := before(); err != nil {
+				return nil, err
+			}
+		}
+		content, _ := s.objects.Load(strings.TrimPrefix(location, "s3://lake/"))
+		return fstest.MapFS{"file": {Data: content.([]byte)}}.Open("file")
+	})
+	return must(reader.LoadTableForCommit(ctx, s.table.FileLocation()))
+}
+
+// An open function may use the request's transaction, which runs one statement at a time.
+func TestReaderOpensLogSequentially(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newStoredTable(t.Context(), 1)
+		s.maintain(t.Context(), 5)
+		var running atomic.Int32
+		table := s.loadWithReader(t.Context(), func() error {
+			defer running.Add(-1)
+			if running.Add(1) > 1 {
+				return errors.New("the connection is busy")
+			}
+			time.Sleep(time.Millisecond)
+			return nil
+		})
+		if got := status(s.newAppend("main", 999, 1, 2).Apply(t.Context(), table)); got != 409 {
+			t.Errorf("got %d, want 409", got)
+		}
+	})
+}
+
+// The response for an unreadable file would claim that the commit was not applied.
+func TestOpenErrorDoesNotReplaceStateUnknown(t *testing.T) {
+	t.Parallel()
+	s := newStoredTable(t.Context(), 2)
+	s.maintain(t.Context(), 5)
+	for _, failure := range []*runtime.Error{{Status: 501}, {Status: 503, NotApplied: true}} {
+		table := s.loadWithReader(t.Context(), func() error { return failure })
+		if _, err := s.newAppend("main", 2, 1, 2).Apply(t.Context(), table); !isStateUnknown(nil, err) {
+			t.Errorf("after a %d: got %d", failure.Status, status(0, err))
+		}
+	}
 }

@@ -45,6 +45,7 @@ func newWarehouse(areas []storageArea) *Warehouse {
 	w := &Warehouse{areas: areas}
 	w.Reader = NewReader(w.openLocation)
 	w.Reader.ruleOf = w.cacheRuleOf
+	w.Reader.isWarehouse = true
 	return w
 }
 

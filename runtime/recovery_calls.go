@@ -2,6 +2,7 @@ package runtime
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/onceberg/onceberg/runtime/internal/admission"
@@ -54,6 +55,7 @@ func (g *Guard) newRecoverySettings() recovery.Settings {
 }
 
 func (a *attempt) forRecovery() recovery.Attempt {
+	logs, _ := errors.AsType[recovery.LogSearcher](a.state.cause)
 	return recovery.Attempt{
 		Status:             a.status,
 		Header:             a.header,
@@ -62,6 +64,7 @@ func (a *attempt) forRecovery() recovery.Attempt {
 		IsSilent:           a.isSilent,
 		MayBeApplied:       a.classify(true) == resultUnknown,
 		IsMarkedNotApplied: a.isMarkedNotApplied(),
+		Logs:               logs,
 		IsRefusalOfCaller:  a.origin == admission.FromAuthentication,
 		MayStillRun:        a.mayRunFor > 0,
 	}

@@ -85,7 +85,7 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 // refusalUnlessApplied returns the 4xx error for a commit, unless the commit may have been applied
 // before and its snapshot has expired. Clients delete the files of a commit after a 4xx.
 func (c *Catalog) refusalUnlessApplied(ctx context.Context, commit *tables.Commit, current *tables.Table, refusal error) error {
-	if _, err := c.ruleOut(ctx, commit, current); err != nil {
+	if err := c.ruleOut(ctx, commit, current); err != nil {
 		return fault.Wrap(err, fault.StateUnknown, "This commit may have been applied before: the snapshots of its time have expired")
 	}
 	if response, ok := errors.AsType[*runtime.Error](responseError(refusal)); ok {
@@ -96,9 +96,9 @@ func (c *Catalog) refusalUnlessApplied(ctx context.Context, commit *tables.Commi
 }
 
 // ruleOut calls [history.RuleOut] with the catalog's storage.
-func (c *Catalog) ruleOut(ctx context.Context, commit *tables.Commit, current *tables.Table) (*tables.Table, error) {
+func (c *Catalog) ruleOut(ctx context.Context, commit *tables.Commit, current *tables.Table) error {
 	open := func(ctx context.Context, location string) (fs.File, error) { return c.files.IO(ctx).Open(location) }
-	return history.RuleOut(ctx, commit, current, open)
+	return history.RuleOut(ctx, commit, current, history.Files{Open: open, IsConcurrent: true})
 }
 
 // currentTable returns the table with a name, or nil.

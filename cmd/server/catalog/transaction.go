@@ -54,7 +54,7 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 	for i, commit := range commits {
 		result, ch, err := c.prepareCommit(ctx, tx, set, commit)
 		if isClientError(err) {
-			found, failed := c.anyApplied(ctx, tx, set, commit, commits[i+1:])
+			found, failed := c.anyApplied(ctx, tx, set, commits[i+1:])
 			if failed != nil {
 				return failed
 			}
@@ -77,7 +77,7 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 
 // anyApplied reports whether one of the commits after a rejected one was applied before. If
 // the tables cannot tell, the error has the kind fault.StateUnknown.
-func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSet, rejected tableCommit, rest []tableCommit) (bool, error) {
+func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSet, rest []tableCommit) (bool, error) {
 	var doubt error
 	for _, commit := range rest {
 		stored, err := c.storedTable(ctx, tx, set, commit.id)
@@ -87,7 +87,7 @@ func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSe
 		if stored == nil {
 			continue
 		}
-		_, err = c.ruleOut(ctx, commit.Commit, stored)
+		err = c.ruleOut(ctx, commit.Commit, stored)
 		if errors.Is(err, history.ErrApplied) {
 			return true, nil
 		}
@@ -96,21 +96,7 @@ func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSe
 	if doubt == nil {
 		return false, nil
 	}
-
-	if isRuledOut, err := c.rulesOutTransaction(ctx, tx, set, rejected); err != nil || isRuledOut {
-		return false, err
-	}
 	return false, fault.Wrap(doubt, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
-}
-
-// rulesOutTransaction reports whether a commit's table proves that its transaction was never applied.
-func (c *Catalog) rulesOutTransaction(ctx context.Context, tx *database.Tx, set *changeSet, commit tableCommit) (bool, error) {
-	stored, err := c.storedTable(ctx, tx, set, commit.id)
-	if err != nil || stored == nil {
-		return false, err
-	}
-	proof, err := c.ruleOut(ctx, commit.Commit, stored)
-	return err == nil && history.RulesOutTransaction(commit.Commit, proof), nil
 }
 
 // storedTable returns a table as it was before the transaction, or nil if it didn't exist.

@@ -20,9 +20,16 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// Open opens a file in a metadata log, and may be called concurrently. The log of a registered
-// table can name any location, so Open must reject those that the catalog may not use.
+// Open opens a file in a metadata log. The log of a registered table can name any location, so
+// Open must reject those that the catalog may not use.
 type Open func(ctx context.Context, location string) (fs.File, error)
+
+// Files gives access to the files in metadata logs. The zero value reads none.
+type Files struct {
+	Open Open
+	// IsConcurrent is true if one request may open several files at a time.
+	IsConcurrent bool
+}
 
 var (
 	// ErrApplied means that a version of the table contains at least a part of the commit.
@@ -31,52 +38,43 @@ var (
 	ErrUndecided = errors.New("the table's metadata log does not reach back to the commit")
 )
 
-// RuleOut returns the version of a table that proves that current uses none of the commit's files.
+// RuleOut returns nil if a version of a table proves that current uses none of the commit's files.
 // Without such a proof, it returns [ErrApplied], [ErrUndecided] or the error of an unreadable file.
-// It reads files only if current is inconclusive, and none if open is nil.
+// It reads files only if current is inconclusive.
+//
+// The proof doesn't extend to the other tables of a transaction, because this table may have been
+// registered again at a file from before the transaction.
 //
 // The files bypass the catalog's cache, and only one of them is decoded at a time.
-func RuleOut(ctx context.Context, commit *tables.Commit, current *tables.Table, open Open) (*tables.Table, error) {
+func RuleOut(ctx context.Context, commit *tables.Commit, current *tables.Table, files Files) error {
 	evidence, err := commit.EvidenceIn(current)
 	switch {
 	case err != nil:
-		return nil, err
+		return err
 	case evidence == tables.Present:
-		return nil, ErrApplied
+		return ErrApplied
 	case evidence != tables.Inconclusive:
-		return current, nil
-	case open == nil:
-		return nil, ErrUndecided
+		return nil
+	case files.Open == nil:
+		return ErrUndecided
 	}
 
 	identity, err := current.Identity()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	log, err := current.PreviousLocations()
 	if err != nil || len(log) == 0 {
-		return nil, cmp.Or(err, ErrUndecided)
+		return cmp.Or(err, ErrUndecided)
 	}
-	s := search{commit: commit, uuid: identity.UUID, log: log, open: open}
+	s := search{commit: commit, uuid: identity.UUID, log: log, files: files}
 	if commit.IsOrdered() {
 		return s.bisect(ctx)
 	}
-	return s.scan(ctx)
-}
-
-// RulesOutTransaction reports whether a result of [RuleOut] also holds for the other tables of the
-// commit's transaction. A transaction is atomic, so one commit that was never applied is enough.
-// Unused files are not: the table may have been replaced, or in format version 1, rolled back
-// without a trace.
-func RulesOutTransaction(commit *tables.Commit, proof *tables.Table) bool {
-	if !commit.HasSequenceNumber() {
-		return false
+	if files.IsConcurrent {
+		return s.scanAhead(ctx)
 	}
-	if evidence, err := commit.EvidenceIn(proof); err != nil || evidence == tables.Unused {
-		return false
-	}
-	isNeverApplied, err := commit.NeverAppliedTo(proof)
-	return err == nil && isNeverApplied
+	return s.scan(ctx, files.Open)
 }
 
 // search looks for one commit in one table's log.
@@ -84,12 +82,11 @@ type search struct {
 	commit *tables.Commit
 	uuid   string
 	log    []string // newest first
-	open   Open
+	files  Files
 }
 
 // version is an examined entry of the log.
 type version struct {
-	table    *tables.Table
 	evidence tables.Evidence
 	// previous is the file that this version replaced. If the log continues with another file, it
 	// omits versions that may contain the commit.
@@ -98,24 +95,24 @@ type version struct {
 
 // bisect finds the version that first reached the commit's sequence number. Catalogs hold the
 // table's lock meanwhile, so it matters that this takes 7 reads for the default log of 100 files.
-func (s search) bisect(ctx context.Context) (*tables.Table, error) {
+func (s search) bisect(ctx context.Context) error {
 	failure := ErrUndecided
 	predating := -1  // the index of the newest version that is known to predate the commit
 	next := s.log[0] // the predecessor of the oldest inconclusive version
 	low, high := 0, len(s.log)
 	for low < high {
 		middle := (low + high - 1) / 2
-		v, err := s.examine(ctx, s.log[middle], s.open)
+		v, err := s.examine(ctx, s.log[middle], s.files.Open)
 		switch {
 		case isOutage(ctx, err):
-			return nil, err
+			return err
 		case err != nil: // cleanup removes the oldest files first, so a newer one may still decide
 			failure = err
 			high = middle
 		case v.evidence == tables.Present:
-			return nil, ErrApplied
+			return ErrApplied
 		case v.evidence == tables.Absent:
-			return v.table, nil
+			return nil
 		case v.evidence == tables.Predates:
 			predating = middle
 			high = middle
@@ -125,11 +122,9 @@ func (s search) bisect(ctx context.Context) (*tables.Table, error) {
 		}
 	}
 	if predating != low || s.log[low] != next {
-		return nil, failure
+		return failure
 	}
-	// The table passed the sequence number without this commit. That is rare enough to read the
-	// proof again instead of keeping a second version in memory.
-	return Read(ctx, next, s.open)
+	return nil // the table passed the sequence number without this commit
 }
 
 // isOutage reports whether further reads would probably fail too, perhaps each after a timeout.
@@ -137,17 +132,21 @@ func isOutage(ctx context.Context, err error) bool {
 	return err != nil && (ctx.Err() != nil || fault.Is(err, fault.Unavailable))
 }
 
-// scan reads the log from newest to oldest, for a commit that could have produced any version.
-func (s search) scan(ctx context.Context) (*tables.Table, error) {
+// scanAhead is scan with concurrent downloads.
+func (s search) scanAhead(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
-	ahead := readahead.New(func(location string) (fs.File, error) { return s.open(ctx, location) }, s.log)
+	ahead := readahead.New(func(location string) (fs.File, error) { return s.files.Open(ctx, location) }, s.log)
 	defer ahead.Close()
 	defer cancel() // first, so that Close doesn't wait for unused downloads
 	open := func(_ context.Context, location string) (fs.File, error) {
 		file, content, err := ahead.Open(location)
 		return startedFile{file, content}, err
 	}
+	return s.scan(ctx, open)
+}
 
+// scan reads the log from newest to oldest, for a commit that could have produced any version.
+func (s search) scan(ctx context.Context, open Open) error {
 	next := s.log[0]
 	for _, location := range s.log {
 		if location != next {
@@ -156,15 +155,15 @@ func (s search) scan(ctx context.Context) (*tables.Table, error) {
 		v, err := s.examine(ctx, location, open)
 		switch {
 		case err != nil:
-			return nil, err
+			return err
 		case v.evidence == tables.Present:
-			return nil, ErrApplied
+			return ErrApplied
 		case v.evidence == tables.Absent, v.evidence == tables.Predates:
-			return v.table, nil
+			return nil
 		}
 		next = v.previous
 	}
-	return nil, ErrUndecided
+	return ErrUndecided
 }
 
 // startedFile is a file whose start was read ahead.
@@ -195,7 +194,7 @@ func (s search) examine(ctx context.Context, location string, open Open) (versio
 		return version{}, err
 	}
 
-	v := version{table: table}
+	var v version
 	if len(log) > 0 {
 		v.previous = log[0]
 	}

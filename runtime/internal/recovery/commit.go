@@ -38,7 +38,7 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 			if r.Position.ReliesOnHooks {
 				return r.searchMemory(a)
 			}
-			found, table = r.searchCommit()
+			found, table = r.searchCommit(a.Logs)
 			return found
 		},
 	}
@@ -72,7 +72,7 @@ func (r *Recovery) ConfirmConflict() {
 
 // searchCommit returns the facts about the commit in the catalog and on this node, and the last table
 // that it has loaded.
-func (r *Recovery) searchCommit() (verdict.Search, httpmsg.Object) {
+func (r *Recovery) searchCommit(logs LogSearcher) (verdict.Search, httpmsg.Object) {
 	request := r.parseCommit()
 	if request == nil || !request.IsRecognizable() {
 		return verdict.Search{Presence: verdict.Unrecognizable}, nil
@@ -85,8 +85,10 @@ func (r *Recovery) searchCommit() (verdict.Search, httpmsg.Object) {
 		state = r.findCommit(request)
 	}
 	others := r.Commits.others(r.Commit)
+	presence := state.presence()
 	return verdict.Search{
-		Presence:         state.presence(),
+		Presence:         presence,
+		LogsRuleOut:      presence == verdict.Hidden && r.logsRuleOut(logs, state),
 		Read:             state.last.Result,
 		MayHaveExpired:   r.mayHaveExpired(state.last),
 		IsTransaction:    r.Rule.IsTransaction(),

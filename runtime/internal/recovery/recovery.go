@@ -103,6 +103,8 @@ type Attempt struct {
 	MayBeApplied bool
 	// IsMarkedNotApplied is true if the handler's error says that nothing has changed.
 	IsMarkedNotApplied bool
+	// Logs is nil unless the handler's error offers a search of the tables' metadata logs.
+	Logs LogSearcher
 	// IsRefusalOfCaller is true if the server's authentication has sent the response.
 	IsRefusalOfCaller bool
 	// MayStillRun is true if a timeout middleware has responded for the handler.

@@ -28,6 +28,9 @@ type CommitFacts struct {
 // Search is the result of looking for a commit.
 type Search struct {
 	Presence Presence
+	// LogsRuleOut is true if Presence is Hidden, but the metadata logs prove that no table uses the
+	// commit's files.
+	LogsRuleOut bool
 	// Read is the result of the last load of a table.
 	Read Read
 	// MayHaveExpired is true if that load was refused because the caller's token may have expired during the request.
@@ -104,7 +107,7 @@ func AfterCommit(f CommitFacts) Verdict {
 	}
 
 	s := f.Search()
-	isHidden := s.Presence == Hidden && !f.MarkedNotApplied
+	isHidden := s.Presence == Hidden && !f.MarkedNotApplied && !s.LogsRuleOut
 	isConflict := f.Status == http.StatusConflict
 	// Another run may have applied the commit after the version that the subrequest shows, or may still apply it.
 	isOtherRuledOut := s.rulesOutOtherRuns()

@@ -147,7 +147,22 @@ func transactionTests() map[string]func(writer) {
 		winnerB, loserB := w.raceAndExpire("b")
 		w.limitLog("b", 1)
 		w.expect(stateUnknown, transaction(winnerA, winnerB))
-		w.expect(conflict, transaction(loserA, loserB))
+		w.expect(stateUnknown, transaction(loserA, loserB))
+	}
+	tests["transaction/conflict in format 1"] = func(w writer) {
+		w.createWithSnapshot("a", 1)
+		w.createWithSnapshot("b", 1)
+		outdated := transaction(w.newAppend("a", "main", 2), w.newAppend("b", "main", 2))
+		w.apply(w.newAppend("a", "main", 3))
+		w.maintain("b", "main", 3)
+		w.expect(conflict, outdated)
+	}
+	tests["transaction/conflict in a change without a snapshot"] = func(w writer) {
+		w.createWithSnapshot("a", 2)
+		w.createWithSnapshot("b", 2)
+		_, loser := w.raceAndExpire("b")
+		first := change("a", `{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":null}`, setBranch("main", 1))
+		w.expect(conflict, transaction(first, loser))
 	}
 	return tests
 }
@@ -164,7 +179,24 @@ func hiddenTransactionTests() map[string]func(writer) {
 		w.expect(stateUnknown, applied)
 	}
 	drop := func(w writer) { w.send(w.server, "DELETE", request{path: tables + "/a"}, true) }
+	restore := func(w writer) {
+		older := w.load("a").Log[1].File
+		drop(w)
+		w.apply(request{path: "/namespaces/$NS/register", body: fmt.Sprintf(`{"name":"a","metadata-location":%q}`, older)})
+		w.apply(w.newAppend("a", "main", 3))
+	}
 	return map[string]func(writer){
+		"transaction/registered at an older file": func(w writer) {
+			w.createWithSnapshot("a", 2)
+			repeat(w, w.newAppend("a", "main", 2), func() { restore(w) })
+		},
+		"transaction/registered at an older file, with a short log": func(w writer) {
+			w.createWithSnapshot("a", 2)
+			repeat(w, w.newAppend("a", "main", 2), func() {
+				restore(w)
+				w.limitLog("b", 1)
+			})
+		},
 		"transaction/no snapshot": func(w writer) {
 			w.createWithSnapshot("a", 2)
 			first := change("a", `{"type":"assert-ref-snapshot-id","ref":"audit","snapshot-id":null}`, setBranch("audit", 1))
