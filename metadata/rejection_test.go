@@ -252,3 +252,23 @@ func TestOpenErrorDoesNotReplaceStateUnknown(t *testing.T) {
 		}
 	}
 }
+
+// In format version 1, a tag on a snapshot with an expired parent leaves a gap in every version.
+func TestConflictWithOlderGap(t *testing.T) {
+	t.Parallel()
+	ctx := t.Context()
+	s := newStoredTable(ctx, 1)
+	s.maintain(ctx, 2)
+	must(0, s.commit(ctx, commitOf(`{"action": "set-snapshot-ref", "ref-name": "release", "type": "tag", "snapshot-id": 2},
+		{"action": "set-properties", "updates": {"write.metadata.previous-versions-max": "5"}}`)))
+	for id := 3; id <= 9; id++ {
+		must(0, s.commit(ctx, s.newAppend("main", id, id-1, id)))
+		s.commit(ctx, expire(id-1)) // fails for the tagged snapshot
+	}
+	if err := s.commit(ctx, s.newAppend("dropped", 999, 9, 10)); status(0, err) != 409 {
+		t.Errorf("append to a missing branch: got %v", err)
+	}
+	if err := s.commit(ctx, s.newAppend("main", 999, 8, 9)); status(0, err) != 409 {
+		t.Errorf("outdated append: got %v", err)
+	}
+}

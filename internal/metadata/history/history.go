@@ -71,6 +71,9 @@ func RuleOut(ctx context.Context, commit *tables.Commit, current *tables.Table, 
 	if commit.IsOrdered() {
 		return s.bisect(ctx)
 	}
+	if s.hasParent, err = commit.HasParentIn(current); err != nil {
+		return err
+	}
 	if files.IsConcurrent {
 		return s.scanAhead(ctx)
 	}
@@ -83,6 +86,8 @@ type search struct {
 	uuid   string
 	log    []string // newest first
 	files  Files
+	// hasParent is true if the current version lists the commit's parent snapshot.
+	hasParent bool
 }
 
 // version is an examined entry of the log.
@@ -91,6 +96,8 @@ type version struct {
 	// previous is the file that this version replaced. If the log continues with another file, it
 	// omits versions that may contain the commit.
 	previous string
+	// hasParent is true if the version lists the commit's parent snapshot.
+	hasParent bool
 }
 
 // bisect finds the version that first reached the commit's sequence number. Catalogs hold the
@@ -148,6 +155,7 @@ func (s search) scanAhead(ctx context.Context) error {
 // scan reads the log from newest to oldest, for a commit that could have produced any version.
 func (s search) scan(ctx context.Context, open Open) error {
 	next := s.log[0]
+	hasSeenParent := s.hasParent
 	for _, location := range s.log {
 		if location != next {
 			break
@@ -160,7 +168,10 @@ func (s search) scan(ctx context.Context, open Open) error {
 			return ErrApplied
 		case v.evidence == tables.Absent, v.evidence == tables.Predates:
 			return nil
+		case hasSeenParent && !v.hasParent: // older than the parent, and so older than the commit
+			return nil
 		}
+		hasSeenParent = v.hasParent
 		next = v.previous
 	}
 	return ErrUndecided
@@ -197,6 +208,9 @@ func (s search) examine(ctx context.Context, location string, open Open) (versio
 	var v version
 	if len(log) > 0 {
 		v.previous = log[0]
+	}
+	if v.hasParent, err = s.commit.HasParentIn(table); err != nil {
+		return version{}, err
 	}
 	v.evidence, err = s.commit.EvidenceIn(table)
 	return v, err

@@ -85,6 +85,15 @@ func (c *Commit) EvidenceIn(t *Table) (Evidence, error) {
 	return Absent, nil
 }
 
+// HasParentIn reports whether a version of a table lists the parent of a snapshot of the commit.
+func (c *Commit) HasParentIn(t *Table) (bool, error) {
+	version, err := t.content()
+	if err != nil {
+		return false, metadata.FileError(t.MetadataLocation, err)
+	}
+	return c.addsSnapshot(func(added *snapshot) bool { return added.hasParent() && version.snapshots.Has(*added.parent) }), nil
+}
+
 // quickEvidence returns what snapshot IDs and sequence numbers alone prove.
 func (c *Commit) quickEvidence(version *content) Evidence {
 	isListed := func(added *snapshot) bool { return version.snapshots.Has(added.id) }
