@@ -10,8 +10,8 @@ import (
 // and one database handle. Zero means unknown.
 type goroutineID uint64
 
-// currentGoroutine returns the caller's ID. It walks the stack, which takes microseconds, so it is
-// used only after errors and around savepoints.
+// currentGoroutine returns the caller's ID. It walks the stack, which takes tens of
+// microseconds, so it is used only after errors and around savepoints.
 func currentGoroutine() goroutineID {
 	var buffer [32]byte
 	header := string(buffer[:runtime.Stack(buffer[:], false)]) // "goroutine 7 [running]:"
