@@ -15,7 +15,8 @@ import (
 type afterQueryHook func(context.Context, *bun.QueryEvent)
 
 func (afterQueryHook) BeforeQuery(ctx context.Context, _ *bun.QueryEvent) context.Context { return ctx }
-func (h afterQueryHook) AfterQuery(ctx context.Context, event *bun.QueryEvent)            { h(ctx, event) }
+
+func (h afterQueryHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) { h(ctx, event) }
 
 func TestQueryHookCanUseItsContext(t *testing.T) {
 	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
