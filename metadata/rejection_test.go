@@ -231,7 +231,7 @@ func TestReaderOpensLogSequentially(t *testing.T) {
 			if running.Add(1) > 1 {
 				return errors.New("the connection is busy")
 			}
-			time.Sleep(time.Millisecond)
+			<-time.After(time.Millisecond) // on the fake clock, this lets any other call start
 			return nil
 		})
 		if got := status(s.newAppend("main", 999, 1, 2).Apply(t.Context(), table)); got != 409 {

@@ -35,12 +35,15 @@ func TestPreparedStatementsInRowsLoop(t *testing.T) {
 	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
 		n.checkJoins(t, "123", func(ctx context.Context) error {
 			tx, _ := bunstore.Tx(ctx)
-			series, errSeries := tx.PrepareContext(ctx, "SELECT generate_series(1, 3)")
-			insert, errInsert := tx.PrepareContext(ctx, "INSERT INTO notes VALUES ($1)")
-			if err := errors.Join(errSeries, errInsert); err != nil {
+			series, err := tx.PrepareContext(ctx, "SELECT generate_series(1, 3)")
+			if err != nil {
 				return err
 			}
 			defer series.Close()
+			insert, err := tx.PrepareContext(ctx, "INSERT INTO notes VALUES ($1)")
+			if err != nil {
+				return err
+			}
 			defer insert.Close()
 			return forEachNote(func() (*sql.Rows, error) { return series.QueryContext(ctx) }, func(note string) error {
 				_, err := insert.ExecContext(ctx, note)

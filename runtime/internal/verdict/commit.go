@@ -107,7 +107,6 @@ func AfterCommit(f CommitFacts) Verdict {
 	}
 
 	s := f.Search()
-	isHidden := s.Presence == Hidden && !f.MarkedNotApplied && !s.LogsRuleOut
 	isConflict := f.Status == http.StatusConflict
 	// Another run may have applied the commit after the version that the subrequest shows, or may still apply it.
 	isOtherRuledOut := s.rulesOutOtherRuns()
@@ -175,7 +174,7 @@ func AfterCommit(f CommitFacts) Verdict {
 	// The key rules out an unknown earlier attempt, so the refusal needs no other proof. But a
 	// restarted proxy repeats a transaction with a new key, and the handler may never have reached
 	// the table that hides it.
-	case f.IsFirst && !s.OtherMayApply && !(s.IsTransaction && isHidden):
+	case f.IsFirst && !s.OtherMayApply && !(s.IsTransaction && f.mayBeHidden(s)):
 		return Verdict{Action: Keep, Reason: "only-attempt"}
 
 	// The request may be the repetition of an applied commit. A later subrequest can tell.
@@ -195,7 +194,7 @@ func AfterCommit(f CommitFacts) Verdict {
 		return Verdict{Action: StateUnknown, Reason: "other-run-may-apply", Message: messageMayBeApplied}
 
 	// An earlier run may have applied the commit, and newer snapshots may have inherited its files.
-	case isHidden:
+	case f.mayBeHidden(s):
 		return Verdict{Action: StateUnknown, Reason: "history-expired", Message: messageMayBeApplied}
 
 	// The request may be the repetition of a commit that another node has applied. A subrequest with a new token can tell.
@@ -237,3 +236,9 @@ const (
 	messageUnchecked    = "The commit is refused, but the table cannot be read to find out whether it was applied before"
 	messageMayBeApplied = "The commit is refused, but it may have been applied before"
 )
+
+// mayBeHidden reports whether expired snapshots may hide the commit, because neither the handler
+// nor the metadata logs have ruled that out.
+func (f CommitFacts) mayBeHidden(s Search) bool {
+	return s.Presence == Hidden && !f.MarkedNotApplied && !s.LogsRuleOut
+}

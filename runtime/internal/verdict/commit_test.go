@@ -34,6 +34,7 @@ func anyCommit(c *chooser) (s commitSituation) {
 	}
 	s.found.TableByTable = c.either()
 	s.found.IsTransaction = s.found.TableByTable || c.either()
+	s.found.LogsRuleOut = s.found.Presence == Hidden && s.found.IsTransaction && c.either()
 	s.found.OtherMayApply = !s.HasKey && c.either()
 	s.found.OtherSucceeded = s.found.OtherMayApply && c.either()
 	s.failsRequirement = s.found.Presence == Absent && c.either()
@@ -48,7 +49,7 @@ func (s commitSituation) isNeverApplied() bool {
 	switch {
 	case s.found.Presence == Superseded:
 		return true
-	case s.found.Presence == Absent:
+	case s.found.Presence == Absent, s.found.LogsRuleOut:
 		return !s.found.OtherMayApply || s.failsRequirement
 	}
 	// The refusal of the only attempt is the truth, if the catalog applies a request as a whole. But a
