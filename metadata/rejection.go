@@ -44,6 +44,9 @@ func (t *Transaction) rejection(ctx context.Context, commit *Commit, current *Ta
 		return cause
 	case changesOneTable(ctx):
 		response.NotApplied = commit.engine.AddsSnapshots() // the guard cannot read earlier metadata files
+		if response.NotApplied && !commit.engine.HasSequenceNumber() {
+			response.Cause = ruledOutError{}
+		}
 	case current.reader != nil && current.reader.isWarehouse:
 		response.Cause = uncheckedTablesError{files}
 	}
@@ -56,6 +59,16 @@ func changesOneTable(ctx context.Context) bool {
 	request, err := commitcheck.ParseTransaction(runtime.RawBody(ctx))
 	return err == nil && len(request.Changes) <= 1
 }
+
+// ruledOutError tells the guard that the history of the request's only table has been searched.
+// Without sequence numbers, the guard would mistake an expired parent snapshot for a lagging read.
+// It implements the guard's recovery.LogSearcher.
+type ruledOutError struct{}
+
+func (ruledOutError) Error() string { return "the table's history does not contain the commit" }
+
+// RulesOut returns the result of that search.
+func (ruledOutError) RulesOut(context.Context, []byte, []byte) bool { return true }
 
 // uncheckedTablesError lets the guard examine the tables that a transaction didn't reach before
 // its first error. It implements the guard's recovery.LogSearcher.

@@ -38,7 +38,7 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 			if r.Position.ReliesOnHooks {
 				return r.searchMemory(a)
 			}
-			found, table = r.searchCommit(a.Logs)
+			found, table = r.searchCommit(a)
 			return found
 		},
 	}
@@ -72,7 +72,7 @@ func (r *Recovery) ConfirmConflict() {
 
 // searchCommit returns the facts about the commit in the catalog and on this node, and the last table
 // that it has loaded.
-func (r *Recovery) searchCommit(logs LogSearcher) (verdict.Search, httpmsg.Object) {
+func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	request := r.parseCommit()
 	if request == nil || !request.IsRecognizable() {
 		return verdict.Search{Presence: verdict.Unrecognizable}, nil
@@ -86,9 +86,15 @@ func (r *Recovery) searchCommit(logs LogSearcher) (verdict.Search, httpmsg.Objec
 	}
 	others := r.Commits.others(r.Commit)
 	presence := state.presence()
+	// In format version 1, an expired parent snapshot looks like a lagging read. Lag doesn't matter if
+	// the handler has searched the history of the table that it locked.
+	hasHandlerSearched := a.IsMarkedNotApplied && a.Logs != nil
+	if presence == verdict.Behind && state.KeepFiles && hasHandlerSearched {
+		presence = verdict.Hidden
+	}
 	return verdict.Search{
 		Presence:         presence,
-		LogsRuleOut:      presence == verdict.Hidden && r.logsRuleOut(logs, state),
+		LogsRuleOut:      presence == verdict.Hidden && r.logsRuleOut(a.Logs, state),
 		Read:             state.last.Result,
 		MayHaveExpired:   r.mayHaveExpired(state.last),
 		IsTransaction:    r.Rule.IsTransaction(),

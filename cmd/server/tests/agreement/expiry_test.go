@@ -6,6 +6,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 )
 
 // raceAndExpire lets two appends race, and then expires every trace of the winner.
@@ -84,6 +85,13 @@ func commitTests() map[string]func(writer) {
 				w.expect(log.loser, loser)
 				w.apply(w.newAppend("t", "main", 4)) // a reload always helps
 			}
+		}
+		// A long-lived writer creates its snapshot after the expiry, so its commit is newer than the table.
+		tests[fmt.Sprintf("v%d/append written after the expiry", format)] = func(w writer) {
+			w.createWithSnapshot("t", format)
+			outdated := w.newAppendAt("t", "main", 2, time.Now().Add(time.Hour))
+			w.maintain("t", "main", 3)
+			w.expect(conflict, outdated)
 		}
 		tests[fmt.Sprintf("v%d/first append", format)] = func(w writer) {
 			w.create("t", format)

@@ -155,8 +155,13 @@ func setBranch(branch string, id int64) string {
 // newAppend returns an append to the current version of a table, without sending it.
 func (w writer) newAppend(table, branch string, id int64) request {
 	w.Helper()
+	return w.newAppendAt(table, branch, id, time.Now())
+}
+
+func (w writer) newAppendAt(table, branch string, id int64, written time.Time) request {
+	w.Helper()
 	base := w.load(table)
-	fields := fmt.Sprintf(`"snapshot-id":%d,"manifest-list":"%[1]d.avro","timestamp-ms":%d,"summary":{"operation":"append"}`, id, time.Now().UnixMilli())
+	fields := fmt.Sprintf(`"snapshot-id":%d,"manifest-list":"%[1]d.avro","timestamp-ms":%d,"summary":{"operation":"append"}`, id, written.UnixMilli())
 	parent := "null"
 	if head, ok := base.Refs[branch]; ok {
 		parent = fmt.Sprint(head.ID)
