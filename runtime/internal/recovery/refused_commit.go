@@ -49,7 +49,7 @@ func isFinalRefusal(status int, engine iceberg.Engine) bool {
 // earlierAttempts returns what this node knows of the commit in a refused request. Only its writer knows the
 // commit's random IDs. If waits is true, it first waits for the attempts that still run.
 func (c *RecentCommits) earlierAttempts(ctx context.Context, refused RefusedCommit, waits bool) CommitHistory {
-	if refused.HTTP.Body == nil {
+	if refused.HTTP.Body == nil || refused.HTTP.ContentLength > admission.MaxAnonymousBody {
 		return CommitHistory{}
 	}
 	var hash maphash.Hash
