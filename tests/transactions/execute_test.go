@@ -28,6 +28,7 @@ type execution struct {
 	audits       atomic.Int32
 	background   sync.WaitGroup
 	acknowledged list[int]
+	canceled     list[int] // writes that may have run despite their error, as on a pool
 	violations   list[violation]
 }
 
@@ -125,6 +126,9 @@ func (e *execution) write(ctx context.Context, in scope, s step) error {
 	err := in.session(ctx).insert(ctx, s.call, id)
 	if err == nil {
 		in.acknowledged.add(id)
+	}
+	if err != nil && ctx.Err() != nil {
+		e.canceled.add(id)
 	}
 	if isDuplicate(err) && !e.isConcurrent() {
 		e.violate(noFalseDuplicate, "write %d failed with: %v", id, err)

@@ -76,7 +76,7 @@ func checkRows(got outcome) (found []violation) {
 			found = append(found, violation{noSilentLoss, fmt.Sprint("lost ", lost)})
 		}
 	}
-	if extra := without(got.stored, got.acknowledged); len(extra) > 0 {
+	if extra := without(got.stored, slices.Concat(got.acknowledged, got.canceled)); len(extra) > 0 {
 		found = append(found, violation{noExtraWrite, fmt.Sprint("unexpected ", extra)})
 	}
 	return found

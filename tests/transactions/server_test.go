@@ -58,6 +58,7 @@ func (s *server) startGuard() {
 type outcome struct {
 	status       int
 	acknowledged []int
+	canceled     []int
 	stored       []int
 	violations   []violation
 	log          string
@@ -151,6 +152,7 @@ func (s *server) execute(e *execution, request func(context.Context) int) outcom
 	o.stored = must(o.stored, err)
 	s.lastID = e.lastID.Load()
 	o.acknowledged = slices.Sorted(slices.Values(e.acknowledged.all()))
+	o.canceled = e.canceled.all()
 	o.violations = e.violations.all()
 	return o
 }
