@@ -50,6 +50,7 @@ func (t *Tx) logStatement(s *statement, err error) {
 	case verb == rollBackToSavepoint, verb == releaseSavepoint:
 		if slices.Contains(log.absorbed, name) {
 			t.savepoints.noteUndoneStatements(err)
+			t.warn(concurrentRollback)
 		}
 		log.forget(name)
 	case verb == setSavepoint && err == nil:
