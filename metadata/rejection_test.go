@@ -25,6 +25,7 @@ import (
 type storedTable struct {
 	memoryBucket
 	reads  atomic.Int32
+	outage atomic.Pointer[error] // canceled downloads may still read it after their request
 	files  *metadata.Warehouse
 	format int
 	table  *metadata.Table
@@ -32,6 +33,9 @@ type storedTable struct {
 
 func (s *storedTable) Open(ctx context.Context, key string) (io.ReadCloser, int64, error) {
 	s.reads.Add(1)
+	if err := s.outage.Load(); err != nil {
+		return nil, 0, *err
+	}
 	return s.memoryBucket.Open(ctx, key)
 }
 
@@ -119,12 +123,12 @@ func TestUnreadableLog(t *testing.T) {
 		s.maintain(ctx, 5)
 		outdated := s.newAppend("main", 999, 1, 2)
 		for _, failure := range []error{fs.ErrNotExist, fs.ErrPermission, errors.New("connection reset"), runtime.Errorf(403, "", "Forbidden")} {
-			s.failure = failure
+			s.outage.Store(&failure)
 			if err := s.commit(ctx, outdated); !isStateUnknown(nil, err) {
 				t.Errorf("format %d, %v: got %v", format, failure, err)
 			}
 		}
-		s.failure = nil
+		s.outage.Store(nil)
 		restarted := must(s.warehouse().LoadTableForCommit(ctx, s.table.FileLocation()))
 		if got := status(outdated.Apply(ctx, restarted)); got != 409 {
 			t.Errorf("format %d, after the outage: got %d", format, got)
