@@ -40,7 +40,7 @@ func TestPreparedStatementsInRowsLoop(t *testing.T) {
 				return err
 			}
 			defer series.Close()
-			insert, err := tx.PrepareContext(ctx, "INSERT INTO notes VALUES ($1)")
+			insert, err := tx.PrepareContext(ctx, "INSERT INTO notes VALUES ($1)") //nolint:sqlclosecheck // it misses Close on a captured variable
 			if err != nil {
 				return err
 			}
