@@ -210,7 +210,7 @@ func newPipeTransport(t *testing.T, mutation http.HandlerFunc, change func(*clie
 func servePipes(t *testing.T, config string, mutation http.HandlerFunc) *http.Transport {
 	t.Helper()
 	p := newPipeNetwork()
-	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { //nolint:gosec // only for this test
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet {
 			_, _ = io.WriteString(w, config)
 			return

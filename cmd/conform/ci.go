@@ -47,7 +47,7 @@ func (s *ciSettings) readBaseline() (conformance.Baseline, error) {
 	case s.writeBaseline && s.baseline == "":
 		return nil, errors.New("--write-baseline needs --baseline")
 	case s.baseline == "":
-		return nil, nil //nolint:nilnil // no baseline
+		return nil, nil // no baseline
 	}
 	if info, err := os.Stat(s.baseline); s.writeBaseline && err == nil && !info.Mode().IsRegular() {
 		s.isStream = true
@@ -159,7 +159,7 @@ func (s *ciSettings) writeFiles(b conformance.Baseline, r *conformance.Report, s
 // parseCredential parses the value [ID:]SECRET of a flag. It returns nil for an empty value.
 func (s *settings) parseCredential(flag, credential string) (*conformance.OAuth, error) {
 	if credential == "" {
-		return nil, nil //nolint:nilnil // no credentials
+		return nil, nil // no credentials
 	}
 	id, secret, ok := strings.Cut(credential, ":")
 	if !ok {

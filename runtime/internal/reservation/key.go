@@ -48,7 +48,7 @@ type Log interface{ Logger() *slog.Logger }
 func (keys *Keys) Load(ctx context.Context, key string) (*store.Record, error) {
 	record, err := keys.Store.Load(ctx, key)
 	if errors.Is(err, store.ErrNotFound) {
-		return nil, nil //nolint:nilnil // documented
+		return nil, nil
 	}
 	return record, err
 }

@@ -109,7 +109,7 @@ func (s *authorizedIO) Open(location string) (iceio.File, error) {
 func (s *authorizedIO) authorize(location string) error {
 	file, err := s.keeper.files.Resolve(location)
 	if err != nil {
-		return nil //nolint:nilerr // Open returns the error for the client
+		return nil // Open returns the error for the client
 	}
 	folder := files.ParentFolder(file)
 	s.mu.Lock()
