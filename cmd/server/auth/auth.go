@@ -17,8 +17,6 @@
 // The files contain SHA-256 digests instead of slow password hashes, because tokens and
 // secrets are random values that cannot be guessed. docs/server/access.md shows how to
 // generate them.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package auth
 
 import (

@@ -39,8 +39,6 @@
 //
 // A namespace may be created before its parent. Lists then contain the parent, but
 // it cannot be loaded, changed or dropped until it is created too.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package catalog
 
 import (

@@ -6,8 +6,6 @@
 //	// ...
 //	server.LoseNextResponse()
 //	_, err = lake.CreateTable(t.Context(), name, schema)
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package servertest
 
 import (

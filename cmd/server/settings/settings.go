@@ -6,8 +6,6 @@
 // A setting can be in a YAML file, in an environment variable and in a flag. The flag has the
 // highest precedence, the file the lowest. Overridden values must be valid too, so that the server
 // finds each typing error.
-//
-// This package is kept public only for compatibility, and gets new names only for settings. New code goes into internal packages.
 package settings
 
 import (

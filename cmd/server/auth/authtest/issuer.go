@@ -1,6 +1,4 @@
 // Package authtest has an OpenID issuer for tests.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package authtest
 
 import (

@@ -26,8 +26,6 @@
 // Within a process, changes of one entry take turns without a connection; see [Tx.AwaitTurn].
 // SQLite has no row locks. There a transaction must lock the whole database when it begins, as it does
 // after sqlstore.OpenDB.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package database
 
 import (

@@ -1,7 +1,5 @@
 // Package limits has the limits for requests to a catalog. The defaults are higher than real tables need, but they
 // prevent a single request from using all memory or time of a server.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package limits
 
 import (

@@ -13,8 +13,6 @@
 // Unsupported parts of a filter, such as functions, select all files. The client receives the filter again as the
 // residual filter of each file, and applies it to the rows.
 //
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
-//
 // # Doubtful bounds and literals
 //
 //   - A bound in the statistics can be in doubt. For example, writers sort UUIDs in different orders.

@@ -1,7 +1,5 @@
 // Package vending issues temporary S3 credentials that are limited to the folders of one table. It gets them from STS, the
 // token service of AWS and of compatible object stores such as MinIO.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package vending
 
 import (

@@ -5,8 +5,6 @@
 // All servers consist of the catalog on SQLite and a correct guard, which was written for
 // these tests. It shares no code with package runtime, so that the suite and the guard cannot
 // have the same error. A fault replaces one step of the guard.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package faulty
 
 import (

@@ -1,7 +1,5 @@
 // Package fault forwards to the errors of the library's metadata engine.
 //
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
-//
 // Deprecated: Use package [github.com/onceberg/onceberg/metadata].
 package fault
 

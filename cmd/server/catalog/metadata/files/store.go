@@ -6,8 +6,6 @@
 // azure: the package needs their SDKs to distinguish all errors from a missing file, and for keys with characters such as "%".
 //
 // Every call to an object store ends with its context, or when the store makes no progress for 30 seconds.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package files
 
 import (

@@ -1,7 +1,5 @@
 // Package manifests decompresses manifest lists and manifests before iceberg-go reads them. Clients write these Avro files,
 // and a small file can expand to more than the memory of a server. So the package limits their size.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package manifests
 
 import (

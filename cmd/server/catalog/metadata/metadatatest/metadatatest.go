@@ -1,6 +1,4 @@
 // Package metadatatest makes input for tests of the catalog: damaged requests, large tables and manifests.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package metadatatest
 
 import (

@@ -1,7 +1,5 @@
 // Package schemas forwards to the schemas of the library's metadata engine, and converts them to iceberg-go's types.
 //
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
-//
 // Deprecated: Use package [github.com/onceberg/onceberg/metadata].
 package schemas
 

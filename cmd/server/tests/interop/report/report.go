@@ -1,7 +1,5 @@
 // Package report forwards to the test kit, which reads the results of JUnit, pytest and go test.
 //
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
-//
 // Deprecated: Only onceberg's own tests need these functions.
 package report
 
