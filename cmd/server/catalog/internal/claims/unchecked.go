@@ -18,30 +18,37 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// Releases without claims accepted any write.data.path, because their credentials did not cover it. Nobody knows which principal
-// has named such a folder. So a table gets it only if neither the database nor the storage shows another owner.
+// A table's metadata can name folders outside its location: write.data.path, write.metadata.path
+// and those in the metadata-log. If a folder wasn't checked when it was named, nobody knows whether
+// that principal could use it. The table gets it only if neither the database nor the storage shows
+// another owner. Three stored states await that check:
 //
-// Release 0.4 has trusted these folders, and a server without credentials trusts all new ones. So their claims get the same check.
+//   - State Unchecked: the folder was found in existing metadata. The claim keeps nobody out, so a
+//     request for that folder is treated as if it had no owner.
+//   - CheckSkipped: the claim was stored on trust, for example by a server that issues no
+//     credentials. It keeps others out.
+//   - CheckUnknown: the claim has no stored result. It keeps others out, and was probably checked,
+//     unless its table predates all claims; distrustOldClaims treats those as CheckSkipped.
 //
-// The check runs in the background. Until a claim has passed it, the claim gives no credentials and no rights.
+// The check runs in the background, and a claim grants no credentials or permissions until it
+// passes. A folder is refused in these cases, of which only 1 and 2 apply to CheckUnknown:
 //
-// The check includes write.metadata.path and the folders in the metadata-log. It refuses a folder in these cases:
-//
-//  1. It overlaps with any folder of a table in another namespace, or contains the warehouse or the location of another
-//     namespace.
-//  2. The storage has the metadata files of an unknown table in the folder, or around it. Release 0.3 has kept no other trace of
-//     a dropped table.
-//  3. It overlaps with the location of another table or view in the same namespace, or contains the location of that namespace.
+//  1. It overlaps any folder of a table in another namespace, or contains the warehouse or another
+//     namespace's location.
+//  2. The storage has an unknown table's metadata files in or around it. A table that was dropped
+//     without a claim leaves no other trace.
+//  3. It overlaps the location of another table or view in the same namespace, or contains that
+//     namespace's location.
 //  4. It has files, and the table uses none of them.
-//  5. It has more than maxListedFiles files, so that the server cannot search all of it.
+//  5. It has more than maxListedFiles files, so the server can't search all of it.
 //
-// If the table was created under release 0.4, only cases 1 and 2 apply, because that release has checked new folders.
+// A request that needs such a folder moves its check to the front and waits up to maxCheckWait.
+// If the check is still pending:
 //
-// If a client asks for a table whose folder is still unchecked, the node checks that folder first. After maxCheckWait, a request
-// for credentials gets 503 if release 0.4 has issued credentials for the folder, and otherwise continues without that folder. A
-// drop gets 503 if the table would lose the folder by it. A request that names a new folder inside of an unchecked one gets 503.
-// After release 0.3 or earlier, an unchecked folder keeps nobody out, and the request is treated like one for a folder without an
-// owner.
+//   - A request for credentials gets 503 for CheckUnknown, because clients may already rely on the
+//     folder. In the other states, it continues without the folder.
+//   - A drop gets 503 if the table would lose the folder.
+//   - A request that names a new folder inside it gets 503, unless the state is Unchecked.
 
 // RefusedFolder is a folder that has failed its check. catalog.RefusedFolder describes the fields.
 type RefusedFolder struct{ Owner, Location, Reason string }
@@ -136,16 +143,18 @@ func (k *Keeper) checkFolders(ctx context.Context, selects func(database.Claim) 
 	return refused, cmp.Or(ctx.Err(), failure)
 }
 
-// wasProbablyChecked reports whether release 0.4 has written a claim for a table of its own time. Such a claim is refused only
-// if the folder has another owner. Its table may have very many files there, or none yet. Call distrustOldClaims first.
+// wasProbablyChecked reports whether a claim is still CheckUnknown after distrustOldClaims, which
+// must run first. Such a claim is refused only if the folder has another owner, since its table may
+// have very many files there, or none yet.
 func wasProbablyChecked(claim database.Claim) bool { return claim.Check == database.CheckUnknown }
 
-// isDistrusted reports whether a live table or view has an effective claim that no release has checked.
+// isDistrusted reports whether a live table or view has an effective claim that was never checked.
 func isDistrusted(claim database.Claim) bool {
 	return claim.IsLive() && needsCheck(claim) && !wasProbablyChecked(claim)
 }
 
-// distrustOldClaims marks the claims that release 0.4 has taken over from earlier releases.
+// distrustOldClaims changes CheckUnknown to CheckSkipped for tables that predate all claims,
+// because their folders were recorded on trust.
 func distrustOldClaims(ctx context.Context, r *database.Reader, claims []database.Claim) error {
 	if !slices.ContainsFunc(claims, func(claim database.Claim) bool { return needsCheck(claim) && wasProbablyChecked(claim) }) {
 		return nil
