@@ -32,7 +32,7 @@ func (tx *Tx) TransferArchivedClaims(ctx context.Context, ownerID string, to Cla
 			Where("owner_id = ?", archiveID(ownerID)).Exec(ctx)
 	}
 	if err != nil {
-		return tx.wrapError("transfer archived claims", err)
+		return tx.WrapError("transfer archived claims", err)
 	}
 	return nil
 }

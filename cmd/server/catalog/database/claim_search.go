@@ -110,7 +110,7 @@ func (r *Reader) ClaimsWithoutCheck(ctx context.Context) ([]Claim, error) {
 // OldestClaimID returns the smallest ID of all claims, or an empty text. IDs increase with time, also those of entries.
 func (r *Reader) OldestClaimID(ctx context.Context) (id string, err error) {
 	if err := r.db.NewRaw("SELECT COALESCE(MIN(id), '') FROM iceberg_claims LIMIT 1").Scan(ctx, &id); err != nil {
-		return "", r.wrapError("read the oldest claim", err)
+		return "", r.WrapError("read the oldest claim", err)
 	}
 	return id, nil
 }
@@ -126,7 +126,7 @@ func (r *Reader) selectClaims(ctx context.Context, limit int, where string, args
 			"COALESCE((SELECT e.namespace_id FROM iceberg_tables AS e WHERE e.id = "+owner+"), c.owner_id)) AS live_namespace").
 		Where(where, args...).Limit(int64(limit)).Scan(ctx)
 	if err != nil {
-		return nil, r.wrapError("read claims", err)
+		return nil, r.WrapError("read claims", err)
 	}
 	claims := make([]Claim, len(rows))
 	for i := range rows {
@@ -155,7 +155,7 @@ func (r *Reader) LaggingEntries(ctx context.Context, lag Lag, after string, limi
 	q := r.db.NewSelect().Model(&entries).
 		Where("NOT EXISTS (SELECT 1 FROM iceberg_claims AS c WHERE c.owner_id = e.id AND ?)", bun.Safe(lag))
 	if err := q.Where("e.id > ?", after).Order("e.id").Limit(int64(limit)).Scan(ctx); err != nil {
-		return nil, r.wrapError("look for entries without claims", err)
+		return nil, r.WrapError("look for entries without claims", err)
 	}
 	return entries, nil
 }

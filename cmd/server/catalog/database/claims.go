@@ -159,7 +159,7 @@ func (tx *Tx) LockClaims(ctx context.Context) error {
 	}
 	// After a lock without a change, a stricter isolation level would hide the claims of the previous holder.
 	if _, err := tx.writer.ExecContext(ctx, "UPDATE iceberg_claim_lock SET changes = changes + 1 WHERE id = 1"); err != nil {
-		return tx.wrapError("lock the claims", err)
+		return tx.WrapError("lock the claims", err)
 	}
 	return nil
 }
@@ -176,7 +176,7 @@ func (tx *Tx) PutClaim(ctx context.Context, c Claim) (err error) {
 		_, err = tx.writer.NewUpdate().Model(newClaimRow(c)).WherePK().Exec(ctx)
 	}
 	if err != nil {
-		return tx.wrapError("store a claim", err)
+		return tx.WrapError("store a claim", err)
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func (tx *Tx) DeleteClaims(ctx context.Context, claims ...Claim) error {
 			return err
 		}
 		if _, err := tx.writer.NewDelete().Table("iceberg_claims").Where("id = ?", c.ID).Exec(ctx); err != nil {
-			return tx.wrapError("delete a claim", err)
+			return tx.WrapError("delete a claim", err)
 		}
 	}
 	return nil

@@ -37,7 +37,6 @@ import (
 	"github.com/google/uuid"
 	"github.com/uptrace/bun"
 
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
@@ -92,7 +91,6 @@ func New(config Config) (*DB, error) {
 
 // Reader reads the database, in a transaction or without.
 type Reader struct {
-	rawBegun
 	db   bun.IDB
 	pool *sqlpool.Pool
 	// writer runs the writes of a Tx. It is nil until the transaction has begun.
@@ -104,6 +102,10 @@ type Reader struct {
 // Read returns a Reader that uses no transaction.
 func (d *DB) Read() *Reader { return &Reader{db: d.config.DB, pool: d.pool} }
 
+// Conn returns the reader's transaction if it has begun, and otherwise the pool. A request that
+// holds a connection must not wait for a second one, because the pool may have no other.
+func (r *Reader) Conn() bun.IDB { return r.db }
+
 // beginOnce begins the transaction of a Tx if it has not begun. All later statements belong to it.
 func (r *Reader) beginOnce() error {
 	if r.writer != nil || r.begin == nil {
@@ -114,13 +116,12 @@ func (r *Reader) beginOnce() error {
 		return err
 	}
 	r.db, r.writer = tx, tx
-	r.rawBegun = rawtx.NewBegun(tx)
 	return nil
 }
 
-// wrapError adds the failed action to an error of a statement. It also adds ErrUnreachable if the database
+// WrapError adds the failed action to an error of a statement. It also adds ErrUnreachable if the database
 // is unavailable.
-func (r *Reader) wrapError(action string, err error) error {
+func (r *Reader) WrapError(action string, err error) error {
 	if d := r.pool.Dialect; d.IsUnavailable(err) || d.IsTransient(err) || d.IsUnprepared(err) || errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%s: %w: %w", action, ErrUnreachable, err)
 	}
@@ -166,7 +167,6 @@ func (r *Reader) find(ctx context.Context, model any, lock Lock, where string, a
 // and writes files. Earlier reads are not part of the transaction.
 type Tx struct {
 	Reader
-	rawAccess
 	onRollback func(undo func())
 	deletions  []*Deletion
 	turns      *turns
@@ -175,11 +175,12 @@ type Tx struct {
 	releases []func() // end the turns of such a transaction
 }
 
-// These aliases keep the names of the embedded fields private.
-type (
-	rawAccess = rawtx.Access
-	rawBegun  = rawtx.Begun
-)
+// Begin starts the transaction if necessary, and returns it for the caller's own statements.
+// [DB.Write] still commits or rolls it back.
+func (tx *Tx) Begin() (bun.IDB, error) {
+	err := tx.beginOnce()
+	return tx.writer, err
+}
 
 // OnRollback registers a function that undoes an effect outside of the database. The functions run in reverse
 // order if the transaction is rolled back. They do not run if the outcome of the commit is unknown.
@@ -219,10 +220,6 @@ func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 
 // run calls do, and then sends the changes of ScheduleDeletion.
 func (tx *Tx) run(ctx context.Context, do func(tx *Tx) error) error {
-	tx.rawAccess = rawtx.NewAccess(func() (bun.IDB, error) {
-		err := tx.beginOnce()
-		return tx.writer, err
-	}, tx.wrapError)
 	if err := do(tx); err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func (tx *Tx) ScheduleDeletion(_ context.Context, kind, location string, now tim
 func (tx *Tx) sendDeletions(ctx context.Context) error {
 	for batch := range slices.Chunk(tx.deletions, maxListLength) {
 		if _, err := tx.writer.NewInsert().Model(&batch).Exec(ctx); err != nil {
-			return tx.wrapError("schedule a deletion", err)
+			return tx.WrapError("schedule a deletion", err)
 		}
 	}
 	return nil

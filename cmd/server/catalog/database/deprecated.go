@@ -25,7 +25,7 @@ func (r *Reader) EntriesAround(ctx context.Context, folder string, parents []str
 		WhereOr("substr(f.location, 1, ?0) = ?1 OR substr(f.metadata_folder, 1, ?0) = ?1", utf8.RuneCountInString(below), below).
 		Scan(ctx, &entries)
 	if err != nil {
-		return nil, r.wrapError("look for the tables and views around a folder", err)
+		return nil, r.WrapError("look for the tables and views around a folder", err)
 	}
 	return entries, nil
 }
@@ -36,7 +36,7 @@ func (r *Reader) EntriesAround(ctx context.Context, folder string, parents []str
 func (r *Reader) NamespaceLocations(ctx context.Context) ([]string, error) {
 	var rows []namespaceRow
 	if err := r.db.NewSelect().Model(&rows).Where("properties LIKE ?", `%"location"%`).Scan(ctx); err != nil {
-		return nil, r.wrapError("read the locations of namespaces", err)
+		return nil, r.WrapError("read the locations of namespaces", err)
 	}
 	var locations []string
 	for _, row := range rows {
@@ -64,7 +64,7 @@ func (r *Reader) EntriesMovedFrom(ctx context.Context, folder string, parents []
 		WhereOr("substr(f.location, 1, ?) = ?", utf8.RuneCountInString(folder)+1, folder+"/").
 		Scan(ctx, &entries)
 	if err != nil {
-		return nil, r.wrapError("look for the tables and views that have left a folder", err)
+		return nil, r.WrapError("look for the tables and views that have left a folder", err)
 	}
 	return entries, nil
 }

@@ -15,7 +15,7 @@ func (tx *Tx) Confirm(ctx context.Context, e *Entry) error {
 	}
 	for _, version := range []int64{e.Version + 1, e.Version} { // MySQL skips an update without an effect
 		if _, err := tx.writer.ExecContext(ctx, "UPDATE iceberg_tables SET version = ? WHERE id = ?", version, e.ID); err != nil {
-			return tx.wrapError("confirm entry", err)
+			return tx.WrapError("confirm entry", err)
 		}
 	}
 	return nil

@@ -57,7 +57,7 @@ func (r *Reader) readEntry(ctx context.Context, namespace []string, name string)
 	e := new(Entry)
 	found, err := r.pool.QueryRow(ctx, r.pool.Reader(), query, &e.ID, &e.NamespaceID, &e.Name, &e.Kind, &e.MetadataLocation, &e.UUID, &e.Version)
 	if err != nil {
-		return nil, r.wrapError("read entry", err)
+		return nil, r.WrapError("read entry", err)
 	}
 	if !found {
 		return nil, nil
@@ -79,7 +79,7 @@ func (r *Reader) findEntry(ctx context.Context, lock Lock, where string, args ..
 	e := new(Entry)
 	found, err := r.find(ctx, e, lock, where, args...)
 	if err != nil {
-		return nil, r.wrapError("read entry", err)
+		return nil, r.WrapError("read entry", err)
 	}
 	if !found {
 		return nil, nil
@@ -93,7 +93,7 @@ func (r *Reader) IsMetadataUsed(ctx context.Context, uuid, metadataLocation stri
 	exists, err := r.db.NewSelect().Model((*Entry)(nil)).
 		Where("uuid = ? AND uuid <> '' OR metadata_location = ?", uuid, metadataLocation).Exists(ctx)
 	if err != nil {
-		return false, r.wrapError("look for entries with the same metadata", err)
+		return false, r.WrapError("look for entries with the same metadata", err)
 	}
 	return exists, nil
 }
@@ -108,7 +108,7 @@ func (r *Reader) EntryNames(ctx context.Context, n *Namespace, kind Kind, after 
 	}
 	var names []string
 	if err := q.Scan(ctx, &names); err != nil {
-		return nil, r.wrapError("list entries", err)
+		return nil, r.WrapError("list entries", err)
 	}
 	return names, nil
 }
@@ -117,7 +117,7 @@ func (r *Reader) EntryNames(ctx context.Context, n *Namespace, kind Kind, after 
 func (r *Reader) HasEntries(ctx context.Context, n *Namespace) (bool, error) {
 	exists, err := r.db.NewSelect().Model((*Entry)(nil)).Where("namespace_id = ?", n.ID).Exists(ctx)
 	if err != nil {
-		return false, r.wrapError("look for entries of the namespace", err)
+		return false, r.WrapError("look for entries of the namespace", err)
 	}
 	return exists, nil
 }
@@ -128,7 +128,7 @@ func (tx *Tx) Insert(ctx context.Context, e *Entry) (bool, error) {
 	e.ID, e.Version = newID(), 1
 	inserted, err := sqlpool.HasChangedRow(tx.writer.NewInsert().Model(e).Ignore().Exec(ctx))
 	if err != nil {
-		return false, tx.wrapError("insert entry", err)
+		return false, tx.WrapError("insert entry", err)
 	}
 	if !inserted || e.Folders.Location == "" {
 		return inserted, nil
@@ -142,7 +142,7 @@ func (tx *Tx) Rename(ctx context.Context, e *Entry, to *Namespace, name string) 
 	_, err := tx.writer.NewUpdate().Table("iceberg_tables").
 		Set("namespace_id = ?", to.ID).Set("name = ?", name).Where("id = ?", e.ID).Exec(ctx)
 	if err != nil {
-		return tx.wrapError("rename entry", err)
+		return tx.WrapError("rename entry", err)
 	}
 	return nil
 }
@@ -150,7 +150,7 @@ func (tx *Tx) Rename(ctx context.Context, e *Entry, to *Namespace, name string) 
 // Delete removes an entry and its folders, but not its claims. The caller must have locked the entry as Exclusive.
 func (tx *Tx) Delete(ctx context.Context, e *Entry) error {
 	if _, err := tx.writer.NewDelete().Table("iceberg_tables").Where("id = ?", e.ID).Exec(ctx); err != nil {
-		return tx.wrapError("delete entry", err)
+		return tx.WrapError("delete entry", err)
 	}
 	if err := tx.RemoveEarlierLocation(ctx, e.ID, ""); err != nil {
 		return err
@@ -195,7 +195,7 @@ func (r *Reader) EntriesInFolders(ctx context.Context, folders []string, below s
 	}
 	var entries []*LocatedEntry
 	if err := q.Scan(ctx, &entries); err != nil {
-		return nil, r.wrapError("look for the tables and views in folders", err)
+		return nil, r.WrapError("look for the tables and views in folders", err)
 	}
 	return entries, nil
 }
@@ -203,7 +203,7 @@ func (r *Reader) EntriesInFolders(ctx context.Context, folders []string, below s
 func (tx *Tx) insertFolders(ctx context.Context, e *Entry) error {
 	e.Folders.EntryID = e.ID
 	if _, err := tx.writer.NewInsert().Model(&e.Folders).Exec(ctx); err != nil {
-		return tx.wrapError("insert folders", err)
+		return tx.WrapError("insert folders", err)
 	}
 	return nil
 }
@@ -221,7 +221,7 @@ func (tx *Tx) ReplaceFolders(ctx context.Context, e *Entry) error {
 
 func (tx *Tx) removeFolders(ctx context.Context, e *Entry) error {
 	if _, err := tx.writer.NewDelete().Table("iceberg_folders").Where("entry_id = ?", e.ID).Exec(ctx); err != nil {
-		return tx.wrapError("delete folders", err)
+		return tx.WrapError("delete folders", err)
 	}
 	return nil
 }

@@ -47,7 +47,7 @@ func (r *Reader) Namespace(ctx context.Context, levels []string, lock Lock) (*Na
 	var row namespaceRow
 	found, err := r.find(ctx, &row, lock, "name = ?", EncodeNamespace(levels))
 	if err != nil {
-		return nil, r.wrapError("read namespace", err)
+		return nil, r.WrapError("read namespace", err)
 	}
 	if !found {
 		return nil, nil
@@ -60,7 +60,7 @@ func (r *Reader) AllNamespaces(ctx context.Context) (map[string]*Namespace, erro
 	var rows []namespaceRow
 	err := r.db.NewSelect().Model(&rows).Scan(ctx)
 	if err != nil {
-		return nil, r.wrapError("read all namespaces", err)
+		return nil, r.WrapError("read all namespaces", err)
 	}
 	all := make(map[string]*Namespace, len(rows))
 	for _, row := range rows {
@@ -103,7 +103,7 @@ func (r *Reader) namesFrom(ctx context.Context, parent []string, from string, li
 	}
 	var names []string
 	if err := q.Where("name >= ?", prefix+from).Scan(ctx, &names); err != nil {
-		return nil, r.wrapError("list namespaces", err)
+		return nil, r.WrapError("list namespaces", err)
 	}
 	for i := range names {
 		names[i] = strings.TrimPrefix(names[i], prefix)
@@ -116,7 +116,7 @@ func (r *Reader) HasDescendants(ctx context.Context, parent []string) (bool, err
 	exists, err := r.db.NewSelect().Model((*namespaceRow)(nil)).
 		Where("name > ?", EncodeNamespace(parent)+separator).Where("name < ?", EncodeNamespace(parent)+nextSeparator).Exists(ctx)
 	if err != nil {
-		return false, r.wrapError("look for child namespaces", err)
+		return false, r.WrapError("look for child namespaces", err)
 	}
 	return exists, nil
 }
@@ -133,7 +133,7 @@ func (tx *Tx) CreateNamespace(ctx context.Context, levels []string, properties m
 	row := &namespaceRow{ID: newID(), Name: EncodeNamespace(levels), Properties: text}
 	created, err := sqlpool.HasChangedRow(tx.writer.NewInsert().Model(row).Ignore().Exec(ctx))
 	if err != nil {
-		return false, tx.wrapError("create namespace", err)
+		return false, tx.WrapError("create namespace", err)
 	}
 	return created, nil
 }
@@ -146,7 +146,7 @@ func (tx *Tx) ReplaceProperties(ctx context.Context, n *Namespace, properties ma
 	}
 	_, err = tx.writer.NewUpdate().Table("iceberg_namespaces").Set("properties = ?", text).Where("id = ?", n.ID).Exec(ctx)
 	if err != nil {
-		return tx.wrapError("set properties", err)
+		return tx.WrapError("set properties", err)
 	}
 	return nil
 }
@@ -154,7 +154,7 @@ func (tx *Tx) ReplaceProperties(ctx context.Context, n *Namespace, properties ma
 // DropNamespace drops a namespace. The caller must have locked it as Exclusive and checked that it is empty.
 func (tx *Tx) DropNamespace(ctx context.Context, n *Namespace) error {
 	if _, err := tx.writer.NewDelete().Table("iceberg_namespaces").Where("id = ?", n.ID).Exec(ctx); err != nil {
-		return tx.wrapError("drop namespace", err)
+		return tx.WrapError("drop namespace", err)
 	}
 	return nil
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
@@ -62,7 +61,7 @@ func (q *Queue) recordFailedAttempt(ctx context.Context, d *database.Deletion) e
 // without one can share these files too, if it was in the same folder before the purge.
 func (q *Queue) purgedFolders(ctx context.Context, r *database.Reader, file entry.File) (folders []string, _ error) {
 	updated, _ := rawjson.AsInt64(rawjson.Member(file.Content.Text(), "last-updated-ms")) // 0 is before each purge
-	err := rawtx.Connection(r, q.config.Pool).NewSelect().Table("iceberg_purges").Distinct().Column("folder").
+	err := r.Conn().NewSelect().Table("iceberg_purges").Distinct().Column("folder").
 		Where("table_uuid = ? AND table_uuid <> ''", canonicalUUID(file.UUID)).
 		WhereOr("folder = ? AND begun_at >= ?", q.config.Claims.StoredFolders(file).Location, updated).Scan(ctx, &folders)
 	if err != nil {
@@ -73,7 +72,7 @@ func (q *Queue) purgedFolders(ctx context.Context, r *database.Reader, file entr
 
 // unfinishedPurges returns the purges of a table that have begun and are still scheduled, whatever their folder is.
 func (q *Queue) unfinishedPurges(ctx context.Context, r *database.Reader, file entry.File) (pending []pendingDeletion, _ error) {
-	err := rawtx.Connection(r, q.config.Pool).NewSelect().
+	err := r.Conn().NewSelect().
 		TableExpr("iceberg_purges AS p").Join("JOIN iceberg_deletions AS d ON d.id = p.id").
 		ColumnExpr(deletionColumns+", p.folder, p.failed_attempt").
 		Where("p.table_uuid = ? AND p.table_uuid <> ''", canonicalUUID(file.UUID)).Scan(ctx, &pending)

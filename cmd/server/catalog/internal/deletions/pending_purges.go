@@ -13,7 +13,6 @@ import (
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 	"github.com/onceberg/onceberg/cmd/server/internal/deletionstate"
 	"github.com/onceberg/onceberg/internal/metadata/fault"
@@ -109,7 +108,7 @@ func (q *Queue) pendingPurges(ctx context.Context, r *database.Reader, folders .
 		below := f.Path + "/"
 		args = append(args, bun.List(above), utf8.RuneCountInString(below), below)
 	}
-	err = rawtx.Connection(r, q.config.Pool).NewSelect().
+	err = r.Conn().NewSelect().
 		TableExpr("iceberg_deletions AS d").Join("LEFT JOIN iceberg_folders AS f ON f.metadata_folder = d.location").
 		Join("LEFT JOIN iceberg_purges AS p ON p.id = d.id").
 		ColumnExpr(deletionColumns+", f.location AS folder, p.failed_attempt").Where(isPurge).Where(mayOverlap, args...).Scan(ctx, &pending)

@@ -10,7 +10,6 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/claims"
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
 	"github.com/onceberg/onceberg/cmd/server/internal/deletionstate"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
@@ -107,7 +106,7 @@ func (q *Queue) blocksRegistration(d pendingDeletion) bool {
 
 // entriesOfSameTable returns the IDs of the entries that have the table of a metadata file already.
 func (q *Queue) entriesOfSameTable(ctx context.Context, r *database.Reader, file entry.File) (ids []string, _ error) {
-	err := rawtx.Connection(r, q.config.Pool).NewSelect().
+	err := r.Conn().NewSelect().
 		TableExpr("iceberg_folders AS f").Join("JOIN iceberg_tables AS e ON e.id = f.entry_id").ColumnExpr("e.id").
 		Where("f.location = ? AND e.uuid = ?", q.config.Claims.StoredFolders(file).Location, file.UUID).OrderExpr("e.id").Scan(ctx, &ids)
 	if err != nil {
@@ -127,7 +126,7 @@ func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file e
 	}
 	var ofFile []pendingDeletion
 	sameName := "%" + unusualText.ReplaceAllString(path.Base(resolved), "%") // a folder can have several spellings
-	err = rawtx.Connection(r, q.config.Pool).NewSelect().
+	err = r.Conn().NewSelect().
 		TableExpr("iceberg_deletions AS d").ColumnExpr(deletionColumns).
 		Where(isOldFile).Where("location LIKE ?", sameName).Scan(ctx, &ofFile)
 	if err != nil {
@@ -145,7 +144,7 @@ func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file e
 // would delete the files if the user had dropped the table without a purge by then.
 func cancelPurges(ctx context.Context, tx *database.Tx, purges []pendingDeletion) error {
 	for _, d := range purges {
-		db, err := rawtx.Begin(tx)
+		db, err := tx.Begin()
 		if err != nil {
 			return err
 		}
@@ -172,7 +171,7 @@ func lockUnchanged(ctx context.Context, tx *database.Tx, entryIDs []string, idle
 		}
 	}
 	for _, d := range idle {
-		db, err := rawtx.Begin(tx)
+		db, err := tx.Begin()
 		if err != nil {
 			return err
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/uptrace/bun/dialect"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
 )
 
 // LockAll locks entries with one statement, and returns their current versions at the same positions. It skips the
@@ -25,7 +24,7 @@ func LockAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) ([
 	if len(ids) == 0 {
 		return entries, nil
 	}
-	db, err := rawtx.Begin(tx)
+	db, err := tx.Begin()
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +34,7 @@ func LockAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) ([
 		query = query.For("UPDATE")
 	}
 	if err := query.Scan(ctx); err != nil {
-		return nil, rawtx.WrapError(tx, "lock entries", err)
+		return nil, tx.WrapError("lock entries", err)
 	}
 	if len(locked) < len(ids) {
 		return nil, tx.Restart()
@@ -56,7 +55,7 @@ func SwapAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) er
 	if len(entries) == 0 {
 		return nil
 	}
-	db, err := rawtx.Begin(tx)
+	db, err := tx.Begin()
 	if err != nil {
 		return err
 	}
@@ -72,7 +71,7 @@ func SwapAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) er
 		Set("metadata_location = "+valueByID, locations...).Set("uuid = "+valueByID, uuids...).Set("version = version + 1").
 		Where("id IN (?)", bun.List(ids)).Exec(ctx)
 	if err != nil {
-		return rawtx.WrapError(tx, "replace the metadata locations", err)
+		return tx.WrapError("replace the metadata locations", err)
 	}
 	return nil
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/uptrace/bun"
 
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
-	"github.com/onceberg/onceberg/cmd/server/catalog/internal/rawtx"
 )
 
 const (
@@ -39,13 +38,13 @@ func hashOf(n *database.Namespace, name string) string {
 
 // Add stores the name of a staged table. It also removes expired names.
 func Add(ctx context.Context, tx *database.Tx, n *database.Namespace, name string, now time.Time) error {
-	db, err := rawtx.Begin(tx)
+	db, err := tx.Begin()
 	if err != nil {
 		return err
 	}
 	added := &row{ID: uuid.NewString(), NameHash: hashOf(n, name), ExpiresAt: now.Add(lifetime).UnixMilli()}
 	if _, err := db.NewInsert().Model(added).Exec(ctx); err != nil {
-		return rawtx.WrapError(tx, "store the name of a staged table", err)
+		return tx.WrapError("store the name of a staged table", err)
 	}
 	return removeWhere(ctx, tx, "expires_at <= ?", now.UnixMilli())
 }
@@ -66,17 +65,17 @@ func Exists(ctx context.Context, db bun.IDB, n *database.Namespace, name string,
 
 // removeWhere deletes by the primary key, because MySQL may lock a range of any other index.
 func removeWhere(ctx context.Context, tx *database.Tx, condition string, args ...any) error {
-	db, err := rawtx.Begin(tx)
+	db, err := tx.Begin()
 	if err != nil {
 		return err
 	}
 	var ids []string
 	if err := db.NewSelect().Model((*row)(nil)).Column("id").Where(condition, args...).Limit(maxRemoved).Scan(ctx, &ids); err != nil {
-		return rawtx.WrapError(tx, "read the names of staged tables", err)
+		return tx.WrapError("read the names of staged tables", err)
 	}
 	for _, id := range slices.Sorted(slices.Values(ids)) { // the common order prevents deadlocks
 		if _, err := db.NewDelete().Table("iceberg_staged_names").Where("id = ?", id).Exec(ctx); err != nil {
-			return rawtx.WrapError(tx, "remove the name of a staged table", err)
+			return tx.WrapError("remove the name of a staged table", err)
 		}
 	}
 	return nil
