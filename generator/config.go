@@ -12,7 +12,6 @@ import (
 
 	"github.com/onceberg/onceberg/generator/internal/setting"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/routername"
 )
 
 // ConfigFile is the name of the configuration file that gen reads from the working directory.
@@ -137,7 +136,7 @@ func (c Settings) checkValues() error {
 		return errors.New("out: missing")
 	case !token.IsIdentifier(c.Package):
 		return fmt.Errorf("package: %q is not a Go package name", c.Package)
-	case !slices.Contains([]string{"echo", "echo5", "http", routername.None}, c.Router):
+	case !slices.Contains([]string{"echo", "echo5", "http", setting.RouterNone}, c.Router):
 		return fmt.Errorf("router: %q is not one of echo, echo5, http, none", c.Router)
 	case !headerName.MatchString(c.Header):
 		return fmt.Errorf("header: %q is not a header name", c.Header)

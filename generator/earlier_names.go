@@ -41,7 +41,7 @@ func (a *Analysis) renderUnsimplified() []emit.File {
 	if old.check() != nil {
 		return nil
 	}
-	if err := old.repair(); err != nil {
+	if _, err := old.repair(); err != nil {
 		if errors.Is(err, spelling.ErrTooManyCopies) {
 			a.Warnings = append(a.Warnings, err.Error()+", so the code lacks deprecated aliases for Go names of release 0.6; "+
 				"if your code needs such a name, use the name in the target of the $ref, or declare the alias in your own file")

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/origin"
+	"github.com/onceberg/onceberg/generator/repair"
 )
 
 // isGoExtension reports whether a field is an extension with which oapi-codegen changes its Go code.
@@ -37,9 +37,9 @@ func findGoExtensions(d *document.Document) (found []goExtension) {
 }
 
 // warnAboutExtensions adds one warning for all extensions that have no effect, at the place of the first.
-func (a *Analysis) warnAboutExtensions(extensions []goExtension) {
+func (a *Analysis) warnAboutExtensions(extensions []goExtension, repaired repair.Result) {
 	ignored := slices.DeleteFunc(extensions, func(e goExtension) bool {
-		isApplied := a.config.GoNames || a.notes.Applied[origin.Of(e.Value)]
+		isApplied := a.config.GoNames || repaired.HandledGoName(e.Value)
 		return e.Name == "x-go-name" && isApplied
 	})
 	var names []string

@@ -23,11 +23,10 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/emit"
 	"github.com/onceberg/onceberg/generator/internal/collision"
-	"github.com/onceberg/onceberg/generator/internal/notes"
+	"github.com/onceberg/onceberg/generator/internal/setting"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
-	"github.com/onceberg/onceberg/internal/routername"
 	"github.com/onceberg/onceberg/internal/textfile"
 	"github.com/onceberg/onceberg/internal/yamlsettings"
 )
@@ -41,7 +40,6 @@ type Analysis struct {
 	Warnings []string // non-fatal problems, one line each
 
 	config Settings
-	notes  notes.Notes
 }
 
 // Source reports where the settings for this analysis came from.
@@ -100,8 +98,8 @@ func (c Settings) AnalyzeForComparison(spec []byte) (*Analysis, error) {
 	used.Renames = maps.Clone(c.Renames)
 	used.Overlays = c.Overlays
 	used.ValidateRequests = c.ValidateRequests
-	if c.Router == routername.None {
-		used.Router = routername.None
+	if c.Router == setting.RouterNone {
+		used.Router = setting.RouterNone
 	}
 	if err := used.checkModels(); err != nil {
 		return nil, c.Source.NameInError(err)
@@ -141,35 +139,37 @@ func analyze(spec []byte, c Settings, allowMissing bool) (*Analysis, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := a.repair(); err != nil {
+	repaired, err := a.repair()
+	if err != nil {
 		return nil, err
 	}
 	if err := a.plan(allowMissing); err != nil {
 		return nil, err
 	}
 	a.warnAboutPaths()
-	if c.Router != routername.None {
-		a.warnAboutExtensions(extensions)
+	if c.Router != setting.RouterNone {
+		a.warnAboutExtensions(extensions, repaired)
 		a.warnAboutRawSchemas()
 	}
-	a.warnAboutNotes()
+	a.warnAboutRepairs(repaired.Warnings)
 	a.warn(a.Plan.Warnings...)
 	a.removeRepeatedWarnings()
 	return a, nil
 }
 
-// repair changes a.Repaired, and sets a.Repairs.
-func (a *Analysis) repair() (err error) {
+// repair changes a.Repaired, and sets a.Repairs. The result includes parameter collisions.
+func (a *Analysis) repair() (repair.Result, error) {
 	c := a.config
-	a.Repairs, err = repair.Apply(a.Repaired, repair.Options{
+	result, err := repair.Run(a.Repaired, repair.Options{
 		Raw: c.Raw, Optional: c.Optional, Renames: c.Renames, GoNames: c.GoNames, Idiomatic: c.Models == 2,
 	})
 	if err != nil {
-		return c.Source.NameInError(err)
+		return repair.Result{}, c.Source.NameInError(err)
 	}
-	collision.WarnAboutParameters(a.Repaired, cmp.Or(c.Header, plan.DefaultHeader), c.Models == 2, c.Source)
-	a.notes = notes.Take(a.Repaired)
-	return nil
+	a.Repairs = result.Repairs
+	collisions := collision.ParameterWarnings(a.Repaired, cmp.Or(c.Header, plan.DefaultHeader), c.Models == 2, c.Source)
+	result.Warnings = append(result.Warnings, collisions...)
+	return result, nil
 }
 
 // plan sets a.Plan.
@@ -180,7 +180,7 @@ func (a *Analysis) plan(skipInvalidRules bool) (err error) {
 	a.Plan, err = plan.Build(plain, a.Repaired, plan.Options{
 		Header: c.Header, Also: c.Also, Except: c.Except, SecretFields: c.SecretFields, StoredFields: c.StoredFields,
 		ComparedHeaders: c.ComparedHeaders, IgnoredHeaders: c.IgnoredHeaders, Rules: c.Rules, SkipInvalidRules: skipInvalidRules,
-		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional, TableOnly: c.Router == routername.None, Source: c.Source,
+		Validate: c.ValidateRequests, Raw: c.Raw, Optional: c.Optional, TableOnly: c.Router == setting.RouterNone, Source: c.Source,
 	})
 	return err
 }

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/setting"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
-	"github.com/onceberg/onceberg/internal/routername"
 )
 
 // warn adds warnings about the spec.
@@ -174,11 +174,16 @@ func (a *Analysis) warnAboutPaths() {
 	}
 }
 
-// warnAboutNotes adds the warnings of the repairs. With the router none, only operations have Go names.
-func (a *Analysis) warnAboutNotes() {
-	a.warn(slices.DeleteFunc(a.notes.Warnings, func(e *document.Error) bool {
-		return a.config.Router == routername.None && !a.Repaired.Lookup(e.Pointer).Has("operationId")
-	})...)
+// warnAboutRepairs adds the warnings of the repairs. With the router none, only operations have Go names.
+func (a *Analysis) warnAboutRepairs(warnings []document.Warning) {
+	var located []*document.Error
+	locator := a.Repaired.Locator()
+	for _, w := range warnings {
+		if a.config.Router != setting.RouterNone || a.Repaired.Lookup(w.Pointer).Has("operationId") {
+			located = append(located, locator.Errorf(w.Pointer, "%s", w.Problem))
+		}
+	}
+	a.warn(located...)
 }
 
 // warnAboutRawSchemas warns about each schema of the generated code that is raw JSON because it has no good Go type.

@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/cmd/gen/internal/stubs"
-	"github.com/onceberg/onceberg/internal/routername"
 )
 
 func newStubsCommand(c *config) *cobra.Command {
@@ -45,7 +44,7 @@ func runStubs(cmd *cobra.Command, c *config, options stubs.Options) error {
 	if err != nil {
 		return err
 	}
-	if settings.Router == routername.None {
+	if !hasModels(settings) {
 		return fmt.Errorf("%s is none, which generates no handlers; stubs need echo, echo5 or http", settings.Source.Name("router"))
 	}
 

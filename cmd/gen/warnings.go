@@ -12,7 +12,6 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/routername"
 )
 
 // warnf prints a warning. It should have the form "problem; fix", and say where any setting that
@@ -122,7 +121,7 @@ func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 }
 
 // hasModels reports whether the generated code has more than the table of operations.
-func hasModels(c generator.Settings) bool { return c.Router != routername.None }
+func hasModels(c generator.Settings) bool { return c.Router != "none" }
 
 // warnAboutModels warns if the project has not chosen a version of the Go types.
 func warnAboutModels(w io.Writer, c generator.Settings) {

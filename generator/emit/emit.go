@@ -9,8 +9,8 @@ import (
 	"text/template"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/setting"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/routername"
 	"github.com/onceberg/onceberg/templates"
 )
 
@@ -35,7 +35,7 @@ type File struct {
 // Render returns the generated files, sorted by name. It does not change the document.
 // It is safe for concurrent use.
 func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
-	if opts.Router == routername.None {
+	if opts.Router == setting.RouterNone {
 		return renderTable(d, p, opts)
 	}
 	models, operations, err := renderModels(d, p, opts.Idiomatic)

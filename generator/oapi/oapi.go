@@ -2,8 +2,6 @@
 //
 // oapi-codegen keeps its options in package-level variables. This package locks them, so its functions are safe for
 // concurrent use.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package oapi
 
 import (

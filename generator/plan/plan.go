@@ -1,7 +1,5 @@
 // Package plan describes the operations of a repaired spec, and the shapes of their request
 // bodies. The code templates and the report use it instead of the spec.
-//
-// This package is kept public only for compatibility. New code goes into internal packages.
 package plan
 
 import (

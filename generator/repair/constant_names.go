@@ -7,7 +7,6 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/collision"
 	"github.com/onceberg/onceberg/generator/internal/extension"
-	"github.com/onceberg/onceberg/generator/internal/notes"
 	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/oapi"
@@ -20,7 +19,7 @@ func (r *repairer) recordConstantNames(enum *document.Node) {
 	for _, value := range spelling.ListedValues(enum) {
 		if name := names.Get(value.Text); collision.StatedName(name) != "" {
 			r.goNames[origin.Of(value)] = name
-			notes.MarkApplied(r.Document, names)
+			r.markHandled(names)
 		}
 	}
 }
@@ -47,5 +46,5 @@ func (r *repairer) warnAboutConstants() {
 		}
 	}
 	const cure = `give the newer value another name with "x-go-name: {VALUE: Name}" beside its enum, and ` + extension.MoreGoNamesAdvice
-	collision.WarnWithCure(r.Document, claims, cure)
+	r.warn(collision.WarningsWithCure(claims, cure)...)
 }

@@ -2,11 +2,11 @@ package repair
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/extension"
-	"github.com/onceberg/onceberg/generator/internal/notes"
 	"github.com/onceberg/onceberg/generator/internal/origin"
 	"github.com/onceberg/onceberg/generator/internal/tags"
 )
@@ -143,8 +143,9 @@ func (r *repairer) warnAboutUnmappedVariants() {
 			isString := slices.Contains(tags.Of(r.Document, variant, property).Types, "string")
 			values := literalVariant{at: at}.mappedLiterals(union.At("discriminator", "mapping"))
 			if len(values) == 0 && !isBase && !isString {
-				notes.Warn(r.Document, p, "no value of the discriminator %s selects %s, so handlers refuse that variant; "+
+				problem := fmt.Sprintf("no value of the discriminator %s selects %s, so handlers refuse that variant; "+
 					"add its number or boolean to the mapping", property, at.Last())
+				r.warn(document.Warning{Pointer: p, Problem: problem})
 			}
 		}
 	})

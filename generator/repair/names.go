@@ -252,3 +252,12 @@ func (r *repairer) applyRenames(renames map[string]string) {
 		}
 	}
 }
+
+// nameOperations applies each operation's x-go-name from original, and warns about collisions.
+func (r *repairer) nameOperations(original *document.Document) {
+	handled, warnings := collision.ResolveOperations(r.Document, original, r.idiomatic)
+	for _, goName := range handled {
+		r.markHandled(goName)
+	}
+	r.warn(warnings...)
+}

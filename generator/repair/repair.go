@@ -3,8 +3,6 @@
 // Iceberg's and Polaris' specs use some constructs that oapi-codegen does not support, or for which it generates code
 // that loses data. A repair replaces such a construct by an equivalent that is supported. If there is none, the smallest
 // schema that contains the construct becomes raw JSON.
-//
-// This package is kept public only for compatibility, and gets no new names. New code goes into internal packages.
 package repair
 
 import (
@@ -37,10 +35,30 @@ type Options struct {
 	Idiomatic bool
 }
 
+// Result describes what [Run] changed and found in a spec.
+type Result struct {
+	Repairs []Repair
+	// Warnings lists Go name collisions and union variants that no discriminator value selects.
+	Warnings []document.Warning
+
+	handledGoNames map[origin.Position]bool
+}
+
+// HandledGoName reports whether the x-go-name of a property, parameter, enum or operation was
+// applied or reported as taken. The value node may come from any copy of the unrepaired spec.
+func (r Result) HandledGoName(value *document.Node) bool { return r.handledGoNames[origin.Of(value)] }
+
 // Apply repairs a spec in place and returns the changes. The spec must have passed its Check. Apply fails only if
 // the options name a schema or a property that does not exist.
 func Apply(d *document.Document, opts Options) ([]Repair, error) {
+	result, err := Run(d, opts)
+	return result.Repairs, err
+}
+
+// Run is like [Apply], but also returns the warnings.
+func Run(d *document.Document, opts Options) (Result, error) {
 	r := &repairer{Document: d, repairs: []Repair{}, useGoNames: opts.GoNames, idiomatic: opts.Idiomatic}
+	r.handledGoNames = map[origin.Position]bool{}
 	r.isUnsimplified = d.Root.Has(extension.Unsimplified)
 	ifIdiomatic := func(step func()) func() {
 		if opts.Idiomatic {
@@ -58,7 +76,7 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 		ifIdiomatic(r.recordCopies),
 		func() { spelling.Simplify(d, opts.Idiomatic) },
 		r.removeExtensions,
-		func() { collision.ResolveOperations(d, original, opts.Idiomatic) },
+		func() { r.nameOperations(original) },
 		ifIdiomatic(r.sortNames),
 		ifIdiomatic(r.convertToEnums),
 		r.removeRequiredUnions,
@@ -94,23 +112,25 @@ func Apply(d *document.Document, opts Options) ([]Repair, error) {
 	} {
 		step()
 		if r.err != nil {
-			return nil, r.err
+			return Result{}, r.err
 		}
 	}
-	return r.repairs, nil
+	return Result{Repairs: r.repairs, Warnings: r.warnings, handledGoNames: r.handledGoNames}, nil
 }
 
 // repairer applies the repairs to a spec, and records them.
 type repairer struct {
 	*document.Document
-	repairs []Repair
-	copies  map[origin.Position]bool // see recordCopies
-	err     error                    // the first error
+	repairs  []Repair
+	warnings []document.Warning
+	copies   map[origin.Position]bool // see recordCopies
+	err      error                    // the first error
 
 	idiomatic      bool
 	isUnsimplified bool // see extension.Unsimplified
 	useGoNames     bool
 	goNames        map[origin.Position]*document.Node // the x-go-name of schemas, parameters, and the values of enums
+	handledGoNames map[origin.Position]bool           // see Result.HandledGoName
 	constants      []collision.Claim
 }
 
@@ -118,6 +138,11 @@ type repairer struct {
 func (r *repairer) report(name string, p document.Pointer, format string, args ...any) {
 	r.repairs = append(r.repairs, Repair{Name: name, Pointer: string(p), Reason: fmt.Sprintf(format, args...)})
 }
+
+func (r *repairer) warn(warnings ...document.Warning) { r.warnings = append(r.warnings, warnings...) }
+
+// markHandled records an x-go-name value so that the generator doesn't report it as ignored.
+func (r *repairer) markHandled(goName *document.Node) { r.handledGoNames[origin.Of(goName)] = true }
 
 func (r *repairer) schemas() *document.Node { return r.Root.At("components", "schemas") }
 

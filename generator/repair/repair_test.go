@@ -209,3 +209,29 @@ func TestOptions(t *testing.T) {
 		}
 	}
 }
+
+func TestRunReturnsWarningsWithoutStoringThemInTheSpec(t *testing.T) {
+	d := parse(t, withSchemas("3.0.3", `A: {type: object, properties: {
+      user_id: {type: string}, userId: {type: string},
+      a_b: {type: string}, aB: {type: string, x-go-name: Other},
+      unique: {type: string, x-go-name: Ignored}}}`))
+	properties := d.Clone().Lookup("/components/schemas/A/properties")
+
+	result, err := repair.Run(d, repair.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(result.Warnings) != 1 || result.Warnings[0].Pointer != "/components/schemas/A/properties/user_id" {
+		t.Errorf("warnings = %v, want one about user_id", result.Warnings)
+	}
+	for property, want := range map[string]bool{"aB": true, "unique": false} {
+		if got := result.HandledGoName(properties.At(property, "x-go-name")); got != want {
+			t.Errorf("HandledGoName(%s) = %t, want %t", property, got, want)
+		}
+	}
+	for name := range d.Root.Members() {
+		if strings.HasPrefix(name, "x-") {
+			t.Errorf("Run left %s in the spec's root", name)
+		}
+	}
+}

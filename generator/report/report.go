@@ -1,7 +1,5 @@
 // Package report describes a spec to its maintainer: New lists the operations with their idempotency keys, and the
 // repairs; Compare lists the differences between two specs.
-//
-// This package is kept public only for compatibility. New code goes into internal packages.
 package report
 
 import (

@@ -45,8 +45,8 @@ func TestDependencies(t *testing.T) {
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"generator/...", "templates internal/iceberg internal/jsonread internal/requestdiff internal/unionvariant internal/routername internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist", [][]string{iceberg, clouds, databases, routers}},
-		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/iceberg internal/jsonread internal/requestdiff internal/unionvariant internal/routername internal/version internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
+		{"generator/...", "templates internal/iceberg internal/jsonread internal/requestdiff internal/unionvariant internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist", [][]string{iceberg, clouds, databases, routers}},
+		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/iceberg internal/jsonread internal/requestdiff internal/unionvariant internal/version internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/notes"
 )
 
 // Claim is a name of the spec, with the Go name that it would have alone.
@@ -23,23 +22,24 @@ type Claim struct {
 
 const usualCure = "give the newer one another name with x-go-name"
 
-// Warn adds a note for each Go name that has several claims.
-func Warn(d *document.Document, claims []Claim) {
-	WarnWithCure(d, claims, usualCure)
+// Warnings returns a warning for each Go name that has several claims.
+func Warnings(claims []Claim) []document.Warning {
+	return WarningsWithCure(claims, usualCure)
 }
 
-// WarnWithCure is like Warn, with other advice at the end of the message.
-func WarnWithCure(d *document.Document, claims []Claim, cure string) {
+// WarningsWithCure is like Warnings, with other advice at the end of the message.
+func WarningsWithCure(claims []Claim, cure string) (warnings []document.Warning) {
 	rivals := map[string][]Claim{}
 	for _, claim := range claims {
 		rivals[claim.Wanted] = append(rivals[claim.Wanted], claim)
 	}
 	for _, claim := range claims {
 		if group := rivals[claim.Wanted]; len(group) > 1 {
-			notes.Warn(d, claim.At, "%s; %s", describe(group), cure)
+			warnings = append(warnings, document.Warning{Pointer: claim.At, Problem: describe(group) + "; " + cure})
 			delete(rivals, claim.Wanted)
 		}
 	}
+	return warnings
 }
 
 func describe(rivals []Claim) string {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/extension"
-	"github.com/onceberg/onceberg/generator/internal/notes"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
@@ -41,9 +40,11 @@ func OperationNames(d *document.Document, idiomatic bool) map[string]string {
 	return names
 }
 
-// ResolveOperations applies the x-go-name that operations have in original. It warns about operations such as getUserId and
-// getUserID, whose names collide only with Go's initialisms. Package document warns about the other collisions.
-func ResolveOperations(d, original *document.Document, idiomatic bool) {
+// ResolveOperations applies the x-go-name that operations have in original. It returns the
+// x-go-name values that it applied or reported as taken, and warnings about operations such as
+// getUserId and getUserID, whose names collide only with Go's initialisms. Package document warns
+// about the other collisions.
+func ResolveOperations(d, original *document.Document, idiomatic bool) (handled []*document.Node, warnings []document.Warning) {
 	usualName := func(op *document.Node) string {
 		if idiomatic {
 			return oapi.IdiomaticName(op.Get("operationId").Str())
@@ -61,13 +62,14 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) {
 		if stated == "" || !original.Root.Get(extension.MoreGoNames).True() {
 			continue
 		}
-		notes.MarkApplied(d, value)
+		handled = append(handled, value)
 		rivals := count[strings.ToLower(stated)]
 		if strings.EqualFold(stated, usualName(op)) {
 			rivals--
 		}
 		if rivals > 0 {
-			notes.Warn(d, at, "another operation has the Go name %s; choose another x-go-name", stated)
+			problem := fmt.Sprintf("another operation has the Go name %s; choose another x-go-name", stated)
+			warnings = append(warnings, document.Warning{Pointer: at, Problem: problem})
 			continue
 		}
 		count[strings.ToLower(stated)]++
@@ -81,5 +83,6 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) {
 		wanted := cmp.Or(op.Get(extension.GoName).Str(), usualName(op))
 		claims = append(claims, Claim{at, fmt.Sprintf("the operation %q", id), wanted, names[id] == wanted})
 	}
-	WarnWithCure(d, claims, usualCure+", and "+extension.MoreGoNamesAdvice)
+	warnings = append(warnings, WarningsWithCure(claims, usualCure+", and "+extension.MoreGoNamesAdvice)...)
+	return handled, warnings
 }

@@ -22,9 +22,9 @@ func (p parameter) key() string { return p.in + " " + p.name }
 
 func (p parameter) goName() string { return oapi.TypeName(cmp.Or(p.Get("x-go-name").Str(), p.name)) }
 
-// WarnAboutParameters warns about the parameters that collide within an operation. The header with the idempotency key has no field.
+// ParameterWarnings reports the parameters that collide within an operation. The header with the idempotency key has no field.
 // Their x-go-name needs the setting go-names, because it would otherwise give a field of an existing project to another parameter.
-func WarnAboutParameters(d *document.Document, keyHeader string, idiomatic bool, source setting.Source) {
+func ParameterWarnings(d *document.Document, keyHeader string, idiomatic bool, source setting.Source) (warnings []document.Warning) {
 	cure := usualCure + ", and set " + source.WithValue("go-names", "true") + source.InFile("go-names")
 	for at := range d.Operations() {
 		parameters := slices.DeleteFunc(listParameters(d, at), func(p parameter) bool { return d.IsHeader(p.Node, keyHeader) })
@@ -37,8 +37,9 @@ func WarnAboutParameters(d *document.Document, keyHeader string, idiomatic bool,
 			claims = append(claims, Claim{p.at, fmt.Sprintf("the %s parameter %q", p.in, p.name), wanted, !taken[wanted]})
 			taken[wanted] = true
 		}
-		WarnWithCure(d, claims, cure)
+		warnings = append(warnings, WarningsWithCure(claims, cure)...)
 	}
+	return warnings
 }
 
 // listParameters returns the parameters of an operation, and then those of its path item that it does not replace.

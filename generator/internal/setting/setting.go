@@ -12,6 +12,9 @@ import (
 // DefaultFile is the usual name of the configuration file.
 const DefaultFile = "onceberg.yaml"
 
+// RouterNone is the router value that generates only the operations table.
+const RouterNone = "none"
+
 // Source says where the user writes each setting. With the zero value, all settings are in DefaultFile.
 type Source struct {
 	// File is the path of the configuration file.

@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/generator"
-	"github.com/onceberg/onceberg/internal/routername"
 )
 
 const onceberg = "github.com/onceberg/onceberg"
@@ -132,7 +131,7 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 	switch {
 	case config.Spec == "" || config.Spec == "-":
 		err = fmt.Errorf("spec must name a file; add the line \"spec: %s\"", specFile)
-	case config.Router == routername.None:
+	case config.Router == "none":
 		err = errors.New("router is none, so init has nothing to add; run gen instead")
 	case router != "" && router != config.Router:
 		err = fmt.Errorf("router is %s; change it, or omit --router %s", config.Router, router)
