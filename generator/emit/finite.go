@@ -5,14 +5,13 @@ import (
 
 	"github.com/oapi-codegen/oapi-codegen/v2/pkg/codegen"
 
-	"github.com/onceberg/onceberg/generator/internal/finite"
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
 // addFiniteChecks adds the checks for NaN and infinity in the inputs that the function parses itself.
 func (o *operation) addFiniteChecks(parameters []codegen.ParameterDefinition) {
-	add := func(method, source, key string) {
-		if shape := o.Shapes[key]; shape != "" {
+	add := func(method, source, shape string) {
+		if shape != "" {
 			o.Checks = append(o.Checks, fmt.Sprintf("exactChecker.%s(%s, %q)", method, source, shape))
 		}
 	}
@@ -22,7 +21,7 @@ func (o *operation) addFiniteChecks(parameters []codegen.ParameterDefinition) {
 		if style.Type == plan.AsValues {
 			method = "CheckFiniteValues"
 		}
-		add(method, parameterSource(p, style), finite.ParameterKey(parameterKey(p)))
+		add(method, parameterSource(p, style), style.NumberShape)
 	}
-	add("CheckFiniteParts", "request.LastContent()", finite.PartsKey)
+	add("CheckFiniteParts", "request.LastContent()", o.MultipartNumberShape)
 }

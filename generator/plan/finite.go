@@ -6,16 +6,19 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// addNumberShape adds an entry with a key of package finite to op.Shapes, if the schema contains a number.
-func (b *builder) addNumberShape(op *Operation, key string, schema document.Pointer) {
+// addNumberShape adds the exact shape of a schema that contains a number, and returns its name. It
+// returns "" if there is no number to check.
+func (b *builder) addNumberShape(schema document.Pointer) string {
 	if b.shapes.flatten(schema).unchecked {
-		return
+		return ""
 	}
 	name := b.exact.addShape(b.exact.flatten(schema))
-	if slices.ContainsFunc(b.exact.reachable(name), func(s Shape) bool { return slices.Contains(s.Types, "number") }) {
-		op.Shapes[key] = name
-		b.exact.roots = append(b.exact.roots, name)
+	allowsNumber := func(s Shape) bool { return slices.Contains(s.Types, "number") }
+	if !slices.ContainsFunc(b.exact.reachable(name), allowsNumber) {
+		return ""
 	}
+	b.exact.roots = append(b.exact.roots, name)
+	return name
 }
 
 // isPassedAsText reports whether the function gets a parameter unparsed. That includes a parameter with several types.

@@ -22,8 +22,8 @@ type Operation struct {
 	Method, Path string
 	// Idempotent is true if the operation accepts an idempotency key.
 	Idempotent bool
-	// DeclaredAt is the JSON pointer of the parameter that declares the key. It is Also if
-	// Options.Also lists the operation, and empty if there is no key.
+	// DeclaredAt is the JSON pointer of the parameter that declares the key. It is DeclaredByConfig
+	// if Options.Also lists the operation, and empty if there is no key.
 	DeclaredAt string
 	// Statuses are all declared statuses, sorted; a range reads "5XX".
 	Statuses []string
@@ -52,8 +52,11 @@ type Operation struct {
 	// Status is the default status of success responses: the lowest declared one.
 	Status int
 	// Shapes has the name of the request body's shape for each media type that is
-	// JSON, a form, or text with limits. Keys that begin with "numbers in" are only for package emit.
+	// JSON, a form, or text with limits.
 	Shapes map[string]string
+	// MultipartNumberShape names the shape in Plan.ExactShapes that the handler uses to reject NaN
+	// and infinity in a multipart form. It is empty if there is no number to check.
+	MultipartNumberShape string
 	// Parameters has the parameters except the idempotency key, by keys such as "query pageSize".
 	Parameters map[string]Parameter
 	// FormAsValues is true if the function gets a form as url.Values, because no struct can hold its values.

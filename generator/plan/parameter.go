@@ -8,7 +8,6 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/finite"
 )
 
 // ParameterType selects the Go type of a parameter.
@@ -37,6 +36,9 @@ type Parameter struct {
 	AllowReserved bool
 	// Default is the JSON of the default value, or "".
 	Default string
+	// NumberShape names the shape in Plan.ExactShapes that the handler uses to reject NaN and
+	// infinity. It is empty unless the parameter is passed on unparsed and may contain a number.
+	NumberShape string
 }
 
 // setParameters sets op.Parameters. It looks at the spec before its repairs, because some repairs remove types.
@@ -71,10 +73,10 @@ func (b *builder) setParameters(op *Operation, itemAt document.Pointer, method s
 			own := append(b.shapes.flatten(node.at.To("schema")).propertyNames(), node.Get("name").Str())
 			p.Others = slices.DeleteFunc(slices.Clone(inQuery), func(name string) bool { return slices.Contains(own, name) })
 		}
-		op.Parameters[key] = p
 		if b.isPassedAsText(node, p.Type) {
-			b.addNumberShape(op, finite.ParameterKey(key), node.at.To("schema"))
+			p.NumberShape = b.addNumberShape(node.at.To("schema"))
 		}
+		op.Parameters[key] = p
 	}
 	return nil
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/finite"
 	"github.com/onceberg/onceberg/generator/internal/media"
 )
 
@@ -87,7 +86,9 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 	op.FormAsValues = !b.isFlatForm(body.At("content", FormType))
 	for mediaType := range body.Get("content").Members() {
 		if media.Base(mediaType) == "multipart/form-data" {
-			b.addNumberShape(op, finite.PartsKey, at.To("content", mediaType, "schema"))
+			if name := b.addNumberShape(at.To("content", mediaType, "schema")); name != "" {
+				op.MultipartNumberShape = name
+			}
 		}
 		source := schemaSource(body.Get("content"), mediaType)
 		schema := b.shapes.flatten(at.To("content", source, "schema"))
