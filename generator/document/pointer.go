@@ -4,24 +4,17 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // Pointer is a JSON pointer (RFC 6901) into a spec. The empty pointer is the root.
 type Pointer string
 
-// escape and unescape convert between a field name and a token. Unlike a strings.Replacer, they do not copy a text that needs no change.
-func escape(name string) string {
-	return strings.ReplaceAll(strings.ReplaceAll(name, "~", "~0"), "/", "~1")
-}
-
-func unescape(token string) string {
-	return strings.ReplaceAll(strings.ReplaceAll(token, "~1", "/"), "~0", "~")
-}
-
 // To appends field names to the pointer.
 func (p Pointer) To(names ...string) Pointer {
 	for _, name := range names {
-		p += "/" + Pointer(escape(name))
+		p += "/" + Pointer(jsonread.EscapePointerToken(name))
 	}
 	return p
 }
@@ -36,14 +29,14 @@ func (p Pointer) Tokens() []string {
 	}
 	tokens := strings.Split(string(p), "/")[1:]
 	for i, token := range tokens {
-		tokens[i] = unescape(token)
+		tokens[i] = jsonread.UnescapePointerToken(token)
 	}
 	return tokens
 }
 
 // Last returns the last token.
 func (p Pointer) Last() string {
-	return unescape(string(p[strings.LastIndex(string(p), "/")+1:]))
+	return jsonread.UnescapePointerToken(string(p[strings.LastIndex(string(p), "/")+1:]))
 }
 
 // Ref returns the pointer as the value of a $ref, such as "#/components/schemas/A".
@@ -111,7 +104,7 @@ func (d *Document) IsHeader(parameter *Node, name string) bool {
 // SchemaName returns the name of the component schema in a $ref, or in a value of a discriminator's mapping.
 func SchemaName(ref string) string {
 	if name, ok := strings.CutPrefix(ref, "#/components/schemas/"); ok {
-		return unescape(name)
+		return jsonread.UnescapePointerToken(name)
 	}
 	return ref
 }

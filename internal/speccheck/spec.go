@@ -12,6 +12,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/spec"
 )
 
@@ -75,7 +76,7 @@ type loader struct {
 }
 
 func (l *loader) operation(id, path, method string) *operation {
-	item, itemRef := Member(l.document, "paths", path), "#/paths/"+pointerEscaper.Replace(path)
+	item, itemRef := Member(l.document, "paths", path), "#/paths/"+jsonread.EscapePointerToken(path)
 	node := Member(item, method)
 	op := &operation{
 		id: id, method: strings.ToUpper(method), responses: map[string]string{},

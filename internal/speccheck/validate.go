@@ -12,6 +12,8 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
+
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // Violation is a difference between a request or response and the spec.
@@ -68,8 +70,6 @@ func checkMediaType(header http.Header, want string) []Violation {
 	return nil
 }
 
-var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
-
 func (s *Spec) validate(ref string, body any) (violations []Violation) {
 	err, invalid := errors.AsType[*jsonschema.ValidationError](s.schemas[ref].Validate(body))
 	if !invalid {
@@ -78,7 +78,7 @@ func (s *Spec) validate(ref string, body any) (violations []Violation) {
 	for _, cause := range rootCauses(err) {
 		pointer := ""
 		for _, name := range cause.InstanceLocation {
-			pointer += "/" + pointerEscaper.Replace(name)
+			pointer += "/" + jsonread.EscapePointerToken(name)
 		}
 		if additional, ok := cause.ErrorKind.(*kind.AdditionalProperties); ok {
 			slices.Sort(additional.Properties) // equal violations need equal texts

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -20,13 +21,11 @@ func (e *shapeError) within(name string) *shapeError {
 	return e
 }
 
-var pointerEscapes = strings.NewReplacer("~", "~0", "/", "~1")
-
 // pointer returns the JSON pointer of the value, such as /schema/type.
 func (e *shapeError) pointer() string {
 	var pointer strings.Builder
 	for _, name := range slices.Backward(e.path) {
-		pointer.WriteString("/" + pointerEscapes.Replace(shorten(name)))
+		pointer.WriteString("/" + jsonread.EscapePointerToken(shorten(name)))
 	}
 	return pointer.String()
 }

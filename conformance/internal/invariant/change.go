@@ -6,6 +6,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // step is a Change with parsed updates.
@@ -79,7 +80,7 @@ func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 func (f *findings) checkProperties(s *step, source string) {
 	for _, key := range slices.Sorted(maps.Keys(s.before.child("properties"))) {
 		if !s.after.child("properties").has(key) && !s.names(key, "remove-properties") {
-			f.addf(runner.Quality, source, "properties/"+pointerEscaper.Replace(key), "is gone, but no update removes it")
+			f.addf(runner.Quality, source, "properties/"+jsonread.EscapePointerToken(key), "is gone, but no update removes it")
 		}
 	}
 }

@@ -127,9 +127,6 @@ func (d *Document) find(c collection, id string) object {
 
 func at(member string, index int) string { return fmt.Sprint(member, "/", index) }
 
-// pointerEscaper escapes a name for a JSON pointer.
-var pointerEscaper = strings.NewReplacer("~", "~0", "/", "~1")
-
 // require reports the members that an object lacks. The path is empty or ends with a slash.
 func (f *findings) require(level runner.Level, source, path string, o object, members string) {
 	for member := range strings.FieldsSeq(members) {

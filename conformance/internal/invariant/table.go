@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 func (f *findings) checkTable(d *Document) {
@@ -150,7 +151,7 @@ func (f *findings) checkCounters(d *Document) {
 func (f *findings) checkRefs(d *Document) {
 	refs := d.child("refs")
 	for _, name := range slices.Sorted(maps.Keys(refs)) {
-		ref, path := refs.child(name), "refs/"+pointerEscaper.Replace(name)
+		ref, path := refs.child(name), "refs/"+jsonread.EscapePointerToken(name)
 		f.require(runner.Must, references, path+"/", ref, "snapshot-id type")
 		f.checkExists(references, path+"/snapshot-id", ref.text("snapshot-id"), d, snapshots)
 		if ref.text("type") == "tag" && (ref.has("min-snapshots-to-keep") || ref.has("max-snapshot-age-ms")) {

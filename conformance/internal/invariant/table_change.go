@@ -6,6 +6,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
 // counters contains the members that never decrease, with the action that raises each.
@@ -141,7 +142,7 @@ func (f *findings) checkStored(path string, sent, stored object, members []strin
 	for _, member := range members {
 		isDefault := member == "sequence-number" && sent.number(member) == stored.number(member)
 		if sent.has(member) && sent.text(member) != stored.text(member) && !isDefault {
-			f.addf(runner.Should, snapshotFields, path+"/"+pointerEscaper.Replace(member), "is %.200q, but the commit has %.200q", stored.text(member), sent.text(member))
+			f.addf(runner.Should, snapshotFields, path+"/"+jsonread.EscapePointerToken(member), "is %.200q, but the commit has %.200q", stored.text(member), sent.text(member))
 			(*f)[len(*f)-1].Symptom = runner.At + indexes.ReplaceAllString("/"+path, "/0") + "/" + member // each member is a rule of its own
 		}
 	}
@@ -159,7 +160,7 @@ func (f *findings) checkRefChanges(s *step) {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(was)), maps.Keys(is))))) {
 		isImplicit := name == "main" && (!was.has(name) || !is.has(name))
 		if !equal(was[name], is[name]) && !isImplicit && !mayChange(name, was.child(name).text("snapshot-id")) {
-			f.addf(runner.Should, references, "refs/"+pointerEscaper.Replace(name), "has changed from %s to %s, but no update changes it",
+			f.addf(runner.Should, references, "refs/"+jsonread.EscapePointerToken(name), "has changed from %s to %s, but no update changes it",
 				rest.EncodeJSON(was[name]), rest.EncodeJSON(is[name]))
 		}
 	}

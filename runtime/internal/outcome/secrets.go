@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/internal/secretname"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
@@ -19,17 +20,11 @@ type Secret struct {
 	Entries bool
 }
 
-// The segments of a JSON pointer have escapes for "~" and "/".
-var (
-	escapeSegment   = strings.NewReplacer("~", "~0", "/", "~1")
-	unescapeSegment = strings.NewReplacer("~1", "/", "~0", "~")
-)
-
 // Path returns the segments of the pointer, without their escapes. There is at least one.
 func (s Secret) Path() []string {
 	path := strings.Split(strings.TrimPrefix(s.Pointer, "/"), "/")
 	for i, segment := range path {
-		path[i] = unescapeSegment.Replace(segment)
+		path[i] = jsonread.UnescapePointerToken(segment)
 	}
 	return path
 }

@@ -101,7 +101,7 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 func (s *secretScan) add() {
 	var pointer strings.Builder
 	for _, name := range s.path {
-		pointer.WriteString("/" + escapeSegment.Replace(string(name)))
+		pointer.WriteString("/" + jsonread.EscapePointerToken(string(name)))
 	}
 	s.found = append(s.found, Secret{Pointer: pointer.String()})
 }
