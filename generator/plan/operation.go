@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/media"
 )
 
 // DeclaredByConfig is the value of Operation.DeclaredAt if the configuration (Options.Also) says that the operation accepts
@@ -277,9 +278,9 @@ func (b *builder) allowsNullBody(at document.Pointer) bool {
 
 // jsonBodySchema returns the schema of a JSON body, or nil.
 func (b *builder) jsonBodySchema(holder *document.Node) *document.Node {
-	for mediaType, media := range b.doc.Resolve(holder).Get("content").Members() {
+	for mediaType, content := range b.doc.Resolve(holder).Get("content").Members() {
 		if IsJSON(mediaType) {
-			return b.doc.Resolve(media.Get("schema"))
+			return b.doc.Resolve(content.Get("schema"))
 		}
 	}
 	return nil
@@ -294,7 +295,6 @@ const (
 
 // IsJSON reports whether a media type is JSON, with or without parameters.
 func IsJSON(mediaType string) bool {
-	base, _, _ := strings.Cut(strings.ToLower(mediaType), ";")
-	base = strings.TrimSpace(base)
-	return base == "application/json" || strings.HasSuffix(base, "+json")
+	base := media.Base(mediaType)
+	return base == media.JSON || strings.HasSuffix(base, "+json")
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/extension"
+	"github.com/onceberg/onceberg/generator/internal/media"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
@@ -116,8 +117,9 @@ func isOutsideModels(p document.Pointer, hasTypedErrors bool) bool {
 
 // hasSchemaType reports whether the schema of a body with this media type determines its Go type.
 func hasSchemaType(mediaType string) bool {
-	base, _, _ := strings.Cut(strings.ToLower(mediaType), ";")
-	return strings.HasSuffix(strings.TrimSpace(base), "json") || base == "application/x-www-form-urlencoded"
+	// A form type padded with whitespace doesn't count. Accepting it could rename generated types.
+	isForm := media.UntrimmedBase(mediaType) == "application/x-www-form-urlencoded"
+	return isForm || strings.HasSuffix(media.Base(mediaType), "json")
 }
 
 // applyRawOption makes the schemas with the given names raw JSON, and the schemas that extend them by an allOf.

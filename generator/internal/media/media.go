@@ -10,9 +10,12 @@ import (
 const JSON = "application/json"
 
 // Base returns a media type in lower case and without its parameters.
-func Base(mediaType string) string {
+func Base(mediaType string) string { return strings.TrimSpace(UntrimmedBase(mediaType)) }
+
+// UntrimmedBase is like [Base], but keeps any whitespace around the type.
+func UntrimmedBase(mediaType string) string {
 	base, _, _ := strings.Cut(strings.ToLower(mediaType), ";")
-	return strings.TrimSpace(base)
+	return base
 }
 
 // IsUnofficialJSON reports whether a media type is an older name for JSON. The field for such a body has bytes.
