@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/media"
 )
 
 // DeclaredByConfig is the value of Operation.DeclaredAt if the configuration (Options.Also) says that the operation accepts
@@ -22,8 +23,8 @@ type Operation struct {
 	Method, Path string
 	// Idempotent is true if the operation accepts an idempotency key.
 	Idempotent bool
-	// DeclaredAt is the JSON pointer of the parameter that declares the key. It is Also if
-	// Options.Also lists the operation, and empty if there is no key.
+	// DeclaredAt is the JSON pointer of the parameter that declares the key. It is DeclaredByConfig
+	// if Options.Also lists the operation, and empty if there is no key.
 	DeclaredAt string
 	// Statuses are all declared statuses, sorted; a range reads "5XX".
 	Statuses []string
@@ -52,8 +53,11 @@ type Operation struct {
 	// Status is the default status of success responses: the lowest declared one.
 	Status int
 	// Shapes has the name of the request body's shape for each media type that is
-	// JSON, a form, or text with limits. Keys that begin with "numbers in" are only for package emit.
+	// JSON, a form, or text with limits.
 	Shapes map[string]string
+	// MultipartNumberShape names the shape in Plan.ExactShapes that the handler uses to reject NaN
+	// and infinity in a multipart form. It is empty if there is no number to check.
+	MultipartNumberShape string
 	// Parameters has the parameters except the idempotency key, by keys such as "query pageSize".
 	Parameters map[string]Parameter
 	// FormAsValues is true if the function gets a form as url.Values, because no struct can hold its values.
@@ -274,9 +278,9 @@ func (b *builder) allowsNullBody(at document.Pointer) bool {
 
 // jsonBodySchema returns the schema of a JSON body, or nil.
 func (b *builder) jsonBodySchema(holder *document.Node) *document.Node {
-	for mediaType, media := range b.doc.Resolve(holder).Get("content").Members() {
+	for mediaType, content := range b.doc.Resolve(holder).Get("content").Members() {
 		if IsJSON(mediaType) {
-			return b.doc.Resolve(media.Get("schema"))
+			return b.doc.Resolve(content.Get("schema"))
 		}
 	}
 	return nil
@@ -291,7 +295,6 @@ const (
 
 // IsJSON reports whether a media type is JSON, with or without parameters.
 func IsJSON(mediaType string) bool {
-	base, _, _ := strings.Cut(strings.ToLower(mediaType), ";")
-	base = strings.TrimSpace(base)
-	return base == "application/json" || strings.HasSuffix(base, "+json")
+	base := media.Base(mediaType)
+	return base == media.JSON || strings.HasSuffix(base, "+json")
 }
