@@ -27,9 +27,17 @@ func (a *Analysis) addEarlierNames(files []emit.File) error {
 	if err != nil {
 		return err
 	}
-	aliases, err := earlier.Aliases(oldFiles, files, team)
+	aliases, err := earlier.Aliases(fileTexts(oldFiles), fileTexts(files), team)
 	files[models].Text = append(files[models].Text, aliases...)
 	return err
+}
+
+func fileTexts(files []emit.File) [][]byte {
+	texts := make([][]byte, len(files))
+	for i, file := range files {
+		texts[i] = file.Text
+	}
+	return texts
 }
 
 // renderUnsimplified returns the code for the spec with its spellings, which has the names of release 0.6. It returns nil if no

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/generator/internal/alias"
+	"github.com/onceberg/onceberg/generator/internal/earlier"
 	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/oapi"
 )
@@ -40,19 +40,19 @@ func renderAliases(d *document.Document, code string) string {
 
 // addType declares an alias of a component. The constants, the visitors and the inline types of that component have its
 // name as their prefix, so they get aliases too.
-func (w *aliasWriter) addType(earlier string, ref document.Pointer) {
+func (w *aliasWriter) addType(alias string, ref document.Pointer) {
 	target := oapi.TypeName(ref.Last())
-	if !w.declared[target] || w.taken[earlier] {
+	if !w.declared[target] || w.taken[alias] {
 		return
 	}
 	for _, suffix := range []string{"", "Visitor", "Funcs"} {
 		if w.declared[target+suffix] {
-			w.declare("type", earlier+suffix, target+suffix)
+			w.declare("type", alias+suffix, target+suffix)
 		}
 	}
 	schema := w.doc.Lookup(ref)
 	for name := range schema.Get(extension.Constants).Members() {
-		w.declare("const", earlier+strings.TrimPrefix(name, target), name)
+		w.declare("const", alias+strings.TrimPrefix(name, target), name)
 	}
 	schema.WalkSchemas(ref, func(_ document.Pointer, part *document.Node) {
 		inner, isRef := part.Ref()
@@ -61,7 +61,7 @@ func (w *aliasWriter) addType(earlier string, ref document.Pointer) {
 		}
 		suffix, hasPrefix := strings.CutPrefix(oapi.TypeName(inner.Last()), target)
 		if hasPrefix {
-			w.addType(earlier+suffix, inner)
+			w.addType(alias+suffix, inner)
 		}
 	})
 }
@@ -71,5 +71,5 @@ func (w *aliasWriter) declare(keyword, name, target string) {
 		return
 	}
 	w.taken[name] = true
-	w.code.WriteString(alias.Declaration(keyword, name, target))
+	w.code.WriteString(earlier.AliasDeclaration(keyword, name, target))
 }

@@ -73,9 +73,15 @@ func readSymbols(a *generator.Analysis) (map[string]symbol, error) {
 		t.addFunction(f)
 	}
 
-	restored, err := earlier.RestoredNames(files)
-	if err != nil {
-		return nil, fmt.Errorf("read the code for %s: %w", a.Read.File, err)
+	restored := map[string]bool{}
+	for _, file := range files {
+		names, err := earlier.RestoredNames(file.Text)
+		if err != nil {
+			return nil, fmt.Errorf("read the code for %s: %w", a.Read.File, err)
+		}
+		for name := range names {
+			restored[name] = true
+		}
 	}
 	for name, s := range t.symbols {
 		s.restored = restored[name]

@@ -8,8 +8,6 @@ import (
 	"go/types"
 	"slices"
 	"strings"
-
-	"github.com/onceberg/onceberg/generator/emit"
 )
 
 // declarations has the top-level declarations of a generated package.
@@ -26,7 +24,7 @@ type declarations struct {
 type constant struct{ name, literal string }
 
 // readDeclarations parses generated files.
-func readDeclarations(files []emit.File) (*declarations, error) {
+func readDeclarations(files [][]byte) (*declarations, error) {
 	d := &declarations{
 		names:     map[string]bool{},
 		types:     map[string]*ast.TypeSpec{},
@@ -35,8 +33,8 @@ func readDeclarations(files []emit.File) (*declarations, error) {
 		funcs:     map[string]*ast.Ident{},
 		bodies:    map[string]ast.Expr{},
 	}
-	for _, file := range files {
-		parsed, err := parser.ParseFile(token.NewFileSet(), file.Name, file.Text, parser.SkipObjectResolution)
+	for _, text := range files {
+		parsed, err := parser.ParseFile(token.NewFileSet(), "", text, parser.SkipObjectResolution)
 		if err != nil {
 			return nil, fmt.Errorf("the generated code is not valid Go: %w", err)
 		}

@@ -13,14 +13,11 @@ import (
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/onceberg/onceberg/generator/emit"
-	"github.com/onceberg/onceberg/generator/internal/alias"
 )
 
 // Aliases returns formatted Go code with a deprecated declaration for each name that only the old files have.
 // It omits the names of the application. Both packages must have passed the type checker.
-func Aliases(oldFiles, newFiles []emit.File, team TeamNames) (string, error) {
+func Aliases(oldFiles, newFiles [][]byte, team TeamNames) (string, error) {
 	old, err := readDeclarations(oldFiles)
 	if err != nil {
 		return "", err
@@ -164,7 +161,7 @@ func (m *matcher) matchUnions(oldType, newType string) {
 func (m *matcher) declare(keyword, name, target string) {
 	isTaken := m.new.names[name] || m.team.names[name]
 	if !isTaken && m.aliases[name] == "" {
-		m.aliases[name] = alias.Declaration(keyword, name, target)
+		m.aliases[name] = AliasDeclaration(keyword, name, target)
 	}
 }
 
@@ -185,6 +182,6 @@ func (m *matcher) declareMethod(receiver, name, target, code string) {
 	isTaken := isGenerated || m.team.hasMethod(m.new, receiver, name)
 	key := receiver + "." + name
 	if !isTaken && m.aliases[key] == "" {
-		m.aliases[key] = alias.Comment(name, receiver+"."+target) + code
+		m.aliases[key] = aliasComment(name, receiver+"."+target) + code
 	}
 }
