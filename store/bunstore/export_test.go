@@ -53,6 +53,7 @@ func (s *Store) SetSizeTestTimeout(d time.Duration) { s.heartbeats.conn.sizeTest
 var (
 	EncodeHeader = encodeHeader
 	DecodeHeader = decodeHeader
+	Compact      = compact
 )
 
 // Row is a record as the table holds it.

@@ -198,7 +198,7 @@ func (s *Store) change(ctx context.Context, conn sqlpool.Conn, text string, a *a
 		changed, err = s.pool.Change(ctx, conn, st)
 		return err
 	})
-	if s.dialect.IsDivisionByZero(err) || s.dialect.IsDuplicateKey(err) { // see upsertSQL and statements.reserve
+	if s.dialect.IsDivisionByZero(err) || s.dialect.IsDuplicateKey(err) { // see PostgreSQL's finalize and MySQL's reserve
 		return false, nil
 	}
 	return changed && err == nil, err

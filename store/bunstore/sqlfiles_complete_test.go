@@ -60,7 +60,8 @@ func sqlPattern(text string) *regexp.Regexp {
 	return regexp.MustCompile(strings.Join(pieces, "[^;]*"))
 }
 
-// constantSQL returns the value of each constant expression in the package that starts like SQL.
+// constantSQL returns the value of each constant expression in the package that starts like SQL,
+// without its comments and layout.
 func constantSQL(t *testing.T) map[token.Position]string {
 	names, _ := filepath.Glob("*.go")
 	positions := token.NewFileSet()
@@ -93,7 +94,7 @@ func constantSQL(t *testing.T) map[token.Position]string {
 			if value == nil || value.Kind() != constant.String {
 				return true
 			}
-			if text := constant.StringVal(value); startsLikeSQL.MatchString(text) || strings.Contains(text, "?table") {
+			if text := bunstore.Compact(constant.StringVal(value)); startsLikeSQL.MatchString(text) || strings.Contains(text, "?table") {
 				found[positions.Position(node.Pos())] = text
 			}
 			return false

@@ -119,7 +119,7 @@ func (r *reservation) finalChange(outcome store.Outcome) (sqlpool.Change, error)
 	ses := r.s.firstSession.Load() // the reservation has read it
 	change := sqlpool.Change{Statement: r.s.bind(ses, r.s.statements.commit, a), ErrNoRow: store.ErrLeaseLost}
 	if r.s.dialect == sqldialect.Postgres {
-		change.Returning = failIfInserted + ", " + raiseSync
+		change.Returning = commitReturning
 		change.Enter = replaceTimeout
 		change.Leave = leaveSession
 		if !r.isRepaired {
@@ -144,7 +144,7 @@ func (r *reservation) recordRejection(ctx context.Context, outcome store.Outcome
 func (r *reservation) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.s.resolveTimeout)
 	defer cancel()
-	st := releaseRow + "?quickly"
+	st := r.s.statements.releaseAfterRollback
 	a := r.row()
 	if r.lost != nil {
 		st = restoreRow
