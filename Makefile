@@ -1,8 +1,8 @@
-# `make help` lists the everyday targets. The suites that only CI needs are jobs of .ci/run.
+# `make help` lists the everyday targets. The suites that only CI needs are .ci/run jobs.
 
 SHELL := /bin/bash
-# Apart from the race detector and the release archives, no target and no test has build settings of its own. So each
-# package is compiled once, and your own go commands find it in the build cache too.
+# Apart from the race detector and the release archives, no target or test overrides the build
+# settings, so each package is compiled once and your own go commands share the build cache.
 
 LINT = "$$("$(CURDIR)/scripts/tool" tools github.com/golangci/golangci-lint/v2/cmd/golangci-lint)"
 # If .golangci.yml enabled the formatters, "golangci-lint run" would format each file a second time.
@@ -15,7 +15,7 @@ corpus conform compat compat-generated interop production differential: export G
 FUZZTIME ?= 10s
 FUZZ    ?= .
 INTEROP ?= .
-# TESTFLAGS has further flags of go test, such as -short or -run.
+# TESTFLAGS passes extra flags to go test, such as -short or -run.
 TESTFLAGS ?=
 MODULE := github.com/onceberg/onceberg
 
@@ -26,7 +26,7 @@ EVERYDAY := demo test lint fmt generate build install test-guard test-stores tes
 help:
 	@awk -v everyday='$(EVERYDAY)' -f scripts/help.awk $(MAKEFILE_LIST)
 	@echo
-	@echo "make help-all lists the other targets, and .ci/run --list the parts of CI."
+	@echo "make help-all lists the other targets, and .ci/run --list the CI jobs."
 
 .PHONY: help-all
 help-all:
@@ -46,7 +46,7 @@ demo-server: ## the demo with the catalog server and iceberg-go; the first run c
 .PHONY: test
 test: ## test the generator, the guard, the README, and the stores on SQLite and PostgreSQL
 	@echo "These tests need PostgreSQL, curl and jq, and install them if they are missing."
-	@echo "On two cores they take about 4 minutes at first, and then about 2. Each package prints a line when it ends."
+	@echo "On two cores they take about 4 minutes at first, and then about 2. Each package prints a line when it finishes."
 	@echo "They skip the slower tests, which .ci/run --all runs, and conformance cases that do not apply to a server."
 	@scripts/deps quick
 	@scripts/download -deps -test ./...
@@ -54,7 +54,7 @@ test: ## test the generator, the guard, the README, and the stores on SQLite and
 	@scripts/test-group library -short $(TESTFLAGS)
 
 .PHONY: test-guard
-test-guard: deps ## test the guard and a part of the fault matrix, with the race detector
+test-guard: deps ## test the guard and a subset of the fault matrix, with the race detector
 	@scripts/test-group -race guard $(TESTFLAGS)
 
 .PHONY: test-stores
@@ -66,13 +66,13 @@ test-server: deps ## test the catalog server
 	@scripts/test-group server $(TESTFLAGS)
 
 .PHONY: corpus
-corpus: ## generate and compile the public specs below the folder ONCEBERG_SPEC_DIR
-	@test -d "$$ONCEBERG_SPEC_DIR" || { echo "Set ONCEBERG_SPEC_DIR to the folder with the public specs; see spec/README.md" >&2; exit 1; }
+corpus: ## generate and compile the public specs under ONCEBERG_SPEC_DIR
+	@test -d "$$ONCEBERG_SPEC_DIR" || { echo "Set ONCEBERG_SPEC_DIR to the directory containing the public specs; see spec/README.md" >&2; exit 1; }
 	ONCEBERG_SPEC_DIR=$$(cd "$$ONCEBERG_SPEC_DIR" && pwd) go test -vet=off -tags corpus -count=1 -timeout 1h -run '^TestCorpus' \
 		./spec ./conformance ./generator/report ./tests/golden ./cmd/gen
 
 .PHONY: deps
-deps: ## install the programs that the tests need
+deps: ## install the tools that the tests need
 	@scripts/deps
 
 .PHONY: generate
@@ -96,7 +96,7 @@ build: ## build bin/gen, bin/server, bin/conform and bin/proxy
 	go build -ldflags=-s -o bin/ ./cmd/gen ./cmd/server ./cmd/conform ./cmd/proxy
 	go build ./... ./cmd/server/...
 
-# gen must know the folder of this clone, which -trimpath would hide.
+# gen needs the path of this clone, which -trimpath would hide.
 INSTALL_FROM_CLONE = go install -ldflags "-s -X '$(MODULE)/internal/version.checkout=$$PWD'"
 
 .PHONY: install-gen
@@ -107,7 +107,7 @@ install-gen: ## install only gen
 	@echo "Installed $$(go list -f '{{.Target}}' ./cmd/gen)"
 
 .PHONY: install
-install: ## install gen, conform, proxy and server into Go's folder for programs
+install: ## install gen, conform, proxy and server into Go's bin directory
 	@scripts/download -deps ./cmd/gen ./cmd/conform ./cmd/proxy ./cmd/server
 	@scripts/check-install-folder ./cmd/gen ./cmd/conform ./cmd/proxy ./cmd/server
 	@echo "Compile gen, conform and proxy"
@@ -115,14 +115,14 @@ install: ## install gen, conform, proxy and server into Go's folder for programs
 	@echo "Compile server; the first time takes minutes"
 	@go install -ldflags=-s ./cmd/server
 	@folder=$$(dirname "$$(go list -f '{{.Target}}' ./cmd/gen)"); echo "Installed gen, conform, proxy and server in $$folder"; \
-	[[ :$$PATH: == *:"$$folder":* ]] || echo "Add this folder to your PATH: export PATH=\"$$folder:\$$PATH\""
+	[[ :$$PATH: == *:"$$folder":* ]] || echo "Add this directory to your PATH: export PATH=\"$$folder:\$$PATH\""
 
 .PHONY: dist
-dist: ## build dist/: archives of all programs for Linux and macOS, with checksums
+dist: ## build dist/: archives of all binaries for Linux and macOS, with checksums
 	scripts/dist '$(VERSION)'
 
 .PHONY: pin
-pin: ## on main: let cmd/server require the library of the last commit
+pin: ## on main: pin cmd/server's library dependency to the last commit
 	@scripts/library-version pin
 
 RELEASES ?= all
@@ -138,7 +138,7 @@ compat-generated: ## compare the Go API that the latest release and this checkou
 		./cmd/server/tests/compat/generatedapi $(TESTFLAGS) $(if $(OLD),-old $(OLD)) $(if $(NEW),-new $(NEW))
 
 .PHONY: weight
-weight: build ## count modules, program sizes and lines; WEIGHT=build also measures builds
+weight: build ## count modules, binary sizes and lines; WEIGHT=build also measures builds
 	@scripts/weight $(WEIGHT)
 
 .PHONY: vet
@@ -153,7 +153,7 @@ fmt: ## format the code
 	@$(FORMAT)
 
 .PHONY: lint
-lint: ## check the format, and run the linters
+lint: ## check formatting and run the linters
 	@$(FORMAT) --diff
 	@$(LINT) run --allow-parallel-runners
 	@cd cmd/server && $(LINT) run --allow-parallel-runners
@@ -163,7 +163,7 @@ lint: ## check the format, and run the linters
 BENCH := go test -run '^$$' -timeout 1h -bench
 
 .PHONY: bench
-bench: deps ## measure all figures of docs/server/performance.md, on Linux; needs Maven and Java 17; 25 minutes
+bench: deps ## measure all figures in docs/server/performance.md, on Linux; needs Maven and Java 17; 25 minutes
 	@scripts/deps interop && scripts/deps minio
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) 'Commits|HotTable' -benchtime 5x ./cmd/server/tests/bench
@@ -182,14 +182,14 @@ bench-handlers: ## compare the generated handlers with those of oapi-codegen and
 INTEROP_PACKAGES ?= ./internal/testkit/interop ./cmd/gen/interop ./cmd/proxy/interop ./cmd/server/tests/interop
 
 .PHONY: interop
-interop: ## tests with Spark, DuckDB, and the clients of Java, Python and Go; takes minutes
+interop: ## test with Spark, DuckDB, and the Java, Python and Go clients; takes minutes
 	@scripts/deps interop
 	@scripts/deps minio
 	go test -vet=off -tags interop -v -count=1 -timeout 60m -p 1 $(INTEROP_PACKAGES) -run '$(INTEROP)' $(TESTFLAGS)
 
 .PHONY: production
 production: export TMPDIR ?= $(shell scripts/tmpdir)
-production: ## four engines with latency, expiring tokens and restarts; PROGRAMS is a folder with another server and proxy
+production: ## four engines with latency, expiring tokens and restarts; PROGRAMS is a directory with other server and proxy binaries
 	@scripts/deps interop
 	@scripts/deps minio
 	go test -vet=off -tags interop -v -count=1 -timeout 1h ./cmd/gen/interop -run TestProduction $(TESTFLAGS) -programs '$(abspath $(PROGRAMS))'
@@ -220,7 +220,7 @@ CONFORM_PACKAGES ?= ./cmd/server/tests/faulty ./cmd/server/tests/deployments
 
 .PHONY: conform
 conform: export TMPDIR ?= $(shell scripts/tmpdir)
-conform: deps ## run both conformance suites against the catalog server, and against servers with faults
+conform: deps ## run both conformance suites against the catalog server, and against faulty servers
 	@scripts/deps gateway
 	go test -vet=off -v -count=1 -timeout 1h $(CONFORM_PACKAGES) $(TESTFLAGS)
 

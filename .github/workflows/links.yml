@@ -1,7 +1,7 @@
 name: Links
 
-# make test checks the links within the repository. Other sites change and fail on their own, so their
-# check runs each week too, and a release does not depend on it.
+# make test checks links within the repository. External sites can change or go down at any time, so
+# this check also runs weekly and doesn't block a release.
 on:
   schedule: [{cron: "23 4 * * 1"}]
   push:

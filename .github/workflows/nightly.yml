@@ -1,6 +1,6 @@
 name: Nightly
 
-# Runs each part of .ci/run as a job of its own. The workflow for releases calls this one.
+# Runs each .ci/run job on its own runner. The release workflow calls this one.
 on:
   schedule: [{cron: "41 2 * * *"}]
   workflow_dispatch:
@@ -32,7 +32,7 @@ jobs:
     with:
       part: ${{ matrix.part }}
 
-  # The parts need Linux. This job takes a user's first steps with the library and gen on the other systems.
+  # The .ci/run jobs need Linux. This job smoke-tests the library and gen on Windows and macOS.
   platform:
     strategy:
       fail-fast: false

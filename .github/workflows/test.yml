@@ -7,7 +7,7 @@ on:
   workflow_call:
     inputs:
       part:
-        description: The part of .ci/run
+        description: The .ci/run job to run
         type: string
         required: true
 
