@@ -4,6 +4,7 @@
 //	starter       the README's steps, and the server of "gen init"
 //	install       go install, the release archives, and projects on other machines
 //	dependencies  which package may import which
+//	ci            the CI scripts and the corpus download
 //
 //	golden        the generator on whole specs
 //	handlers      generated handlers over HTTP

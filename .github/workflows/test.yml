@@ -36,6 +36,11 @@ jobs:
         with:
           python-version: "3.11"
       - uses: mamba-org/setup-micromamba@v2 # scripts/deps installs MySQL and MinIO with it
+      - name: Download the spec corpus
+        if: inputs.part == 'library' || inputs.part == 'starter'
+        run: |
+          scripts/download-corpus "$RUNNER_TEMP/specs"
+          echo "ONCEBERG_SPEC_DIR=$RUNNER_TEMP/specs" >>"$GITHUB_ENV"
       - run: .ci/run "$PART"
         env:
           PART: ${{ inputs.part || 'core' }}
