@@ -5,6 +5,11 @@ on:
   schedule: [{cron: "41 2 * * *"}]
   workflow_dispatch:
   workflow_call:
+    inputs:
+      strict:
+        description: Fail if any step was not run
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -31,6 +36,7 @@ jobs:
     uses: ./.github/workflows/test.yml
     with:
       part: ${{ matrix.part }}
+      strict: ${{ inputs.strict || false }} # scheduled and manual runs have no inputs
 
   # The .ci/run jobs need Linux. This job smoke-tests the library and gen on Windows and macOS.
   platform:

@@ -11,6 +11,8 @@ permissions:
 jobs:
   test:
     uses: ./.github/workflows/nightly.yml
+    with:
+      strict: true
 
   publish:
     needs: test

@@ -10,6 +10,10 @@ on:
         description: The .ci/run job to run
         type: string
         required: true
+      strict:
+        description: Fail if any step was not run
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -41,6 +45,6 @@ jobs:
         run: |
           scripts/download-corpus "$RUNNER_TEMP/specs"
           echo "ONCEBERG_SPEC_DIR=$RUNNER_TEMP/specs" >>"$GITHUB_ENV"
-      - run: .ci/run "$PART"
+      - run: .ci/run ${{ inputs.strict && '--strict' || '' }} "$PART"
         env:
           PART: ${{ inputs.part || 'core' }}

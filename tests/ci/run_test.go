@@ -1,0 +1,78 @@
+package ci_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
+)
+
+// newRunner returns a checkout in which every step except the vulnerability script is a stub. Its
+// loopback vulnerability database responds with the given status.
+func newRunner(t *testing.T, status int) *checkout {
+	c := newCheckout(t, ".ci/run", "scripts/vulnerabilities")
+	for _, name := range []string{
+		"bin/go", "bin/make", "scripts/deps", "scripts/library-version", "scripts/test-group",
+	} {
+		c.stub(name, `echo "${0##*/} $*"`)
+	}
+	database := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(status)
+	}))
+	t.Cleanup(database.Close)
+	c.env = append(c.env, "GOVULNDB="+database.URL)
+	return c
+}
+
+func (c *checkout) stub(name, script string) { c.write(name, "#!/bin/sh\n"+script+"\n") }
+
+// wantNotRun checks that a job reports one step as not run, which fails only a strict run.
+func (c *checkout) wantNotRun(job, step string) {
+	c.t.Helper()
+	summary := "NOT RUN  " + job + ": " + step + "; "
+	out := c.run(".ci/run "+job, 0, summary, "GREEN")
+	if n := strings.Count(out, "NOT RUN  "); n != 1 {
+		c.t.Errorf("%d steps were not run, want 1", n)
+	}
+	c.run(".ci/run --strict "+job, 1, summary, "RED: "+job+": "+step+" was not run")
+}
+
+func TestUnreachableVulnerabilityDatabase(t *testing.T) {
+	c := newRunner(t, http.StatusServiceUnavailable)
+	c.wantNotRun("install", "vulnerabilities")
+
+	c.env = append(c.env, "GOVULNDB=http://127.0.0.1:"+testkit.FreePort(t))
+	c.wantNotRun("install", "vulnerabilities")
+	c.run("scripts/vulnerabilities", 0, "NOT RUN: ")
+}
+
+func TestGovulncheckFailure(t *testing.T) {
+	c := newRunner(t, http.StatusOK)
+	for _, scan := range []string{"run golang.org/x/vuln", "run -C cmd/server"} {
+		// A failure counts as one even if its output claims that nothing ran.
+		c.stub("bin/go", `case "$*" in "`+scan+`"*) echo "NOT RUN: stub"; exit 3 ;; esac`)
+		c.run(".ci/run install", 3, "RED: install: vulnerabilities (exit 3)")
+	}
+}
+
+func TestMissingCorpus(t *testing.T) {
+	newRunner(t, http.StatusOK).wantNotRun("library", "corpus")
+}
+
+func TestPinIsNotCheckedInPullRequests(t *testing.T) {
+	c := newRunner(t, http.StatusOK)
+	c.write("scripts/library-version", read(t, root, "scripts/library-version"))
+	c.write("cmd/server/go.mod", "")
+	c.env = append(c.env, "GITHUB_EVENT_NAME=pull_request")
+	c.wantNotRun("core", "pinned library")
+	c.wantNotRun("install", "pinned library")
+}
+
+func TestStrictRunPassesWhenEveryStepRuns(t *testing.T) {
+	c := newRunner(t, http.StatusOK)
+	c.run(".ci/run --strict", 0, "core: lint", "GREEN")
+	c.run("ONCEBERG_SPEC_DIR=specs .ci/run --strict library install", 0,
+		"make corpus", "make compat-generated", "-db http://127.0.0.1:", "GREEN")
+}
