@@ -1,10 +1,15 @@
 name: Nightly
 
-# Runs each part of .ci/run as a job of its own. The workflow for releases calls this one.
+# Runs each .ci/run job on its own runner. The release workflow calls this one.
 on:
   schedule: [{cron: "41 2 * * *"}]
   workflow_dispatch:
   workflow_call:
+    inputs:
+      strict:
+        description: Fail if any step was not run
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -31,8 +36,9 @@ jobs:
     uses: ./.github/workflows/test.yml
     with:
       part: ${{ matrix.part }}
+      strict: ${{ inputs.strict || false }} # scheduled and manual runs have no inputs
 
-  # The parts need Linux. This job takes a user's first steps with the library and gen on the other systems.
+  # The .ci/run jobs need Linux. This job smoke-tests the library and gen on Windows and macOS.
   platform:
     strategy:
       fail-fast: false

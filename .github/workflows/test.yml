@@ -7,9 +7,13 @@ on:
   workflow_call:
     inputs:
       part:
-        description: The part of .ci/run
+        description: The .ci/run job to run
         type: string
         required: true
+      strict:
+        description: Fail if any step was not run
+        type: boolean
+        default: false
 
 permissions:
   contents: read
@@ -36,6 +40,11 @@ jobs:
         with:
           python-version: "3.11"
       - uses: mamba-org/setup-micromamba@v2 # scripts/deps installs MySQL and MinIO with it
-      - run: .ci/run "$PART"
+      - name: Download the spec corpus
+        if: inputs.part == 'library' || inputs.part == 'starter'
+        run: |
+          scripts/download-corpus "$RUNNER_TEMP/specs"
+          echo "ONCEBERG_SPEC_DIR=$RUNNER_TEMP/specs" >>"$GITHUB_ENV"
+      - run: .ci/run ${{ inputs.strict && '--strict' || '' }} "$PART"
         env:
           PART: ${{ inputs.part || 'core' }}
