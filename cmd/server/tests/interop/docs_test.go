@@ -146,9 +146,9 @@ func TestDocumentedOutcomes(t *testing.T) {
 		{"503-retry-after", "503 with `Retry-After`"},
 		{"delay", "a long delay"},
 		{"unapplied-disconnect", "the connection breaks first"},
-		{"unapplied-502", "a gateway responds with 502"},
-		{"unapplied-503", "a gateway responds with 503"},
-		{"unapplied-503-retry-after", "a gateway responds with 503 and `Retry-After`"},
+		{"unapplied-502", "a gateway returns 502"},
+		{"unapplied-503", "a gateway returns 503"},
+		{"unapplied-503-retry-after", "a gateway returns 503 and `Retry-After`"},
 	} {
 		cells := []string{fault[1]}
 		for _, e := range engineRows {
@@ -187,7 +187,7 @@ func summarize(want expectation, all []statement) string {
 	case failures == 0:
 		return "succeeds"
 	case failuresOfRows == 0:
-		return "changes of rows succeed, but DDL can report a false failure"
+		return "row changes succeed, but DDL can report a false failure"
 	case failures < len(all):
 		return "reports a false failure for most statements"
 	}
