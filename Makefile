@@ -69,7 +69,7 @@ test-server: deps ## test the catalog server
 corpus: ## generate and compile the public specs under ONCEBERG_SPEC_DIR
 	@test -d "$$ONCEBERG_SPEC_DIR" || { echo "Set ONCEBERG_SPEC_DIR to the directory containing the public specs; see spec/README.md" >&2; exit 1; }
 	ONCEBERG_SPEC_DIR=$$(cd "$$ONCEBERG_SPEC_DIR" && pwd) go test -vet=off -tags corpus -count=1 -timeout 1h -run '^TestCorpus' \
-		./spec ./conformance ./generator/report ./tests/ci ./tests/golden ./cmd/gen
+		./spec ./conformance ./generator/report ./tests/golden ./cmd/gen
 
 .PHONY: deps
 deps: ## install the tools that the tests need

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// SkipWithRaceDetector skips a test that would be too slow with the race detector. A part of .ci/run must also run the
+// SkipWithRaceDetector skips a test that would be too slow with the race detector. A .ci/run job must also run the
 // test's package without the detector.
 func SkipWithRaceDetector(tb testing.TB, reason string) {
 	tb.Helper()
