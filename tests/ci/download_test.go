@@ -68,7 +68,7 @@ func (d *downloader) wantFiles(names ...string) {
 
 func TestDownloadAndRerun(t *testing.T) {
 	d := newDownloader(t)
-	d.list("# comment", "", "a.yaml $SUM $URL/spec", "x/y/b.yaml $SUM $URL/moved")
+	d.list("# comment", "", "\r", "a.yaml $SUM $URL/spec\r", "x/y/b.yaml $SUM $URL/moved")
 	d.run(download, 0, "2 downloaded")
 	d.wantFiles("a.yaml", "x/y/b.yaml")
 
