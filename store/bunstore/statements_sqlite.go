@@ -63,7 +63,7 @@ var sqliteStatements = &statements{
 			lease_expires_at = NULL,
 			finalized_at = ?now,
 			-- Restart the retention as in finalize, unless the old expiry falls short by at most
-			-- 0.1% of the retention, capped at one second. Keeping it saves an index update.
+			-- 0.1% of the retention, capped at one second.
 			expires_at = CASE
 				WHEN (
 					CASE

@@ -28,7 +28,7 @@ import (
 //   - CheckSkipped: the claim was stored on trust, for example by a server that issues no
 //     credentials. It keeps others out.
 //   - CheckUnknown: the claim has no stored result. It keeps others out, and was probably checked,
-//     unless its table predates all claims; distrustOldClaims treats those as CheckSkipped.
+//     unless its table predates all claims. The check and drops treat those as CheckSkipped.
 //
 // The check runs in the background, and a claim grants no credentials or permissions until it
 // passes. A folder is refused in these cases, of which only 1 and 2 apply to CheckUnknown:
@@ -45,8 +45,8 @@ import (
 // A request that needs such a folder moves its check to the front and waits up to maxCheckWait.
 // If the check is still pending:
 //
-//   - A request for credentials gets 503 for CheckUnknown, because clients may already rely on the
-//     folder. In the other states, it continues without the folder.
+//   - A request for credentials gets 503 for any claim stored as CheckUnknown, because clients may
+//     already rely on the folder. In the other states, it continues without the folder.
 //   - A drop gets 503 if the table would lose the folder.
 //   - A request that names a new folder inside it gets 503, unless the state is Unchecked.
 
@@ -143,9 +143,9 @@ func (k *Keeper) checkFolders(ctx context.Context, selects func(database.Claim) 
 	return refused, cmp.Or(ctx.Err(), failure)
 }
 
-// wasProbablyChecked reports whether a claim is still CheckUnknown after distrustOldClaims, which
-// must run first. Such a claim is refused only if the folder has another owner, since its table may
-// have very many files there, or none yet.
+// wasProbablyChecked reports whether a claim is CheckUnknown. Such a claim is refused only if the
+// folder has another owner, since its table may have very many files there, or none yet. Call
+// distrustOldClaims before basing a verdict on it.
 func wasProbablyChecked(claim database.Claim) bool { return claim.Check == database.CheckUnknown }
 
 // isDistrusted reports whether a live table or view has an effective claim that was never checked.
