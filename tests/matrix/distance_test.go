@@ -32,6 +32,7 @@ func (d distance) travel(ctx context.Context, duration time.Duration) (_ reply, 
 	if duration == 0 || wait.For(ctx, duration) == nil {
 		return reply{}, true
 	}
+	yieldToTimers()
 	if d.isQuiet {
 		return reply{}, false
 	}

@@ -113,8 +113,15 @@ func serverFaults() []*fault {
 	}
 	add("running", true, func(_ context.Context, a attempt) reply { sleep(shortDelay); return a.apply() })
 	add("slow", false, func(_ context.Context, a attempt) reply { sleep(longDelay); return a.apply() })
-	add("deadline", false, func(ctx context.Context, _ attempt) reply { <-ctx.Done(); return reply{} })
+	add("deadline", false, hangUntilDeadline)
 	add("panic", false, func(context.Context, attempt) reply { panic(faultPanic) })
 	add("crash", false, func(_ context.Context, a attempt) reply { a.node.crash(); return refuse(500, "InternalServerError") })
 	return all
+}
+
+// hangUntilDeadline returns without a response just after ctx ends.
+func hangUntilDeadline(ctx context.Context, _ attempt) reply {
+	<-ctx.Done()
+	yieldToTimers()
+	return reply{}
 }

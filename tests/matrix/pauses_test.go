@@ -2,6 +2,7 @@ package matrix
 
 import (
 	"context"
+	"net/http"
 	"strconv"
 	"sync/atomic"
 	"time"
@@ -24,7 +25,11 @@ type steadyStore struct {
 }
 
 func (s *steadyStore) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
-	if pause := time.Until(time.Unix(0, s.nextPoll.Load())); pause > 0 {
+	pause := time.Until(time.Unix(0, s.nextPoll.Load()))
+	if ctx.Value(http.ServerContextKey) == nil {
+		pause -= time.Microsecond // a background release goes ahead of the request that is polling
+	}
+	if pause > 0 {
 		sleep(pause)
 	}
 	reservation, err := s.Store.Reserve(ctx, claim)

@@ -1,7 +1,6 @@
 package matrix
 
 import (
-	"context"
 	"maps"
 	"reflect"
 	"slices"
@@ -9,7 +8,6 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
-	"time"
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
@@ -55,25 +53,10 @@ func (r row) results(t *testing.T, s *ownSpec) (results []result) {
 	synctest.Test(t, func(t *testing.T) {
 		d := s.with(r.entry).deploy(t, r.setup, r.backend)
 		for _, scenario := range r.scenarios {
-			scenario.fault = withoutRace(scenario.fault)
 			results = append(results, d.run(scenario))
 		}
 	})
 	return results
-}
-
-// withoutRace returns a fault whose handler ends shortly after its deadline. Otherwise the handler and http.TimeoutHandler
-// would respond at the same instant, and two runs of a cell could differ.
-func withoutRace(f *fault) *fault {
-	if !strings.HasPrefix(f.name, "deadline-") {
-		return f
-	}
-	later := *f
-	later.inHandler = func(ctx context.Context, a attempt) reply {
-		defer sleep(time.Millisecond)
-		return f.inHandler(ctx, a)
-	}
-	return &later
 }
 
 // newOperations are mutations of a kind of object that Iceberg's spec does not have.

@@ -91,7 +91,8 @@ func (x exchange) giveUp() {
 	x.giveUpAfter(func() {
 		hasBegun := false
 		for n := 0; !hasBegun && n < 60; n++ { // a read of the guard may precede the handler
-			sleep(time.Second)
+			// A full second would tie with a handler that starts after briefWait.
+			sleep(time.Second - 7*time.Microsecond)
 			x.locked(func() { hasBegun = x.hasFault })
 		}
 	})

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"time"
 
 	echo4 "github.com/labstack/echo/v4"
 	echo5 "github.com/labstack/echo/v5"
@@ -59,7 +58,7 @@ func (n *node) runInTransaction(w http.ResponseWriter, r *http.Request, next fun
 	maps.Copy(held.Header(), w.Header())
 	err := next(held, r)
 	if hasEnded(r.Context()) {
-		sleep(time.Microsecond) // all timers of this instant fire first, because their order is random
+		yieldToTimers()
 	}
 	if n.backend.distance.isQuiet && errors.Is(r.Context().Err(), context.Canceled) {
 		return nil // it rolls back, and nobody waits for a response

@@ -62,6 +62,7 @@ func (w *world) serveInTransaction(ctx context.Context, in call) reply {
 			// The request that has released the lock continues first. At the same instant, their order would be random.
 			sleep(time.Microsecond)
 		case <-ctx.Done():
+			yieldToTimers()
 			return serviceFailure
 		}
 	}

@@ -70,6 +70,10 @@ func newWorld(s scenario) *world {
 // sleep waits on the fake clock.
 func sleep(d time.Duration) { <-time.After(d) }
 
+// yieldToTimers lets everything else that is due at this instant run first. Call it after a context
+// ends, or the scheduler decides whether the handler or http.TimeoutHandler responds.
+func yieldToTimers() { sleep(time.Microsecond) }
+
 func (w *world) locked(do func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
