@@ -67,6 +67,16 @@
 // With the race detector, a fiftieth runs.
 //
 // limits_test.go lists the kinds of cells that no response can save, each with its reason. The flag -v counts them.
+// Each limit names a witness, a cell that only this limit excuses, and every selection checks all
+// witnesses. To find one, use -v -each, which lists the limits that excuse each harmed cell.
+//
+// # Golden counts
+//
+// The default selection, whole or narrowed with -parts, must match testdata/counts.json exactly,
+// and TestDocumentedCounts checks docs/testing.md against that file. After an intended change,
+// regenerate the file and review its diff:
+//
+//	go test ./tests/matrix -run TestMatrix -update
 //
 // # Other specs
 //
@@ -89,7 +99,7 @@
 //
 // The transcript has one line for each cell, sorted by name. After the name, a line looks like this:
 //
-//	| server: POST 200, POST 200 replayed | client: 0, 200 | runs=1 reads=1 | success=true harm=[]
+//	| server: POST 200, POST 200 replayed | client: 0, 200 | runs=1 reads=1 | success=true harm=[] control=[]
 //
 // The line has the server's responses, and the responses that the client got, with their statuses, error types and
 // Retry-After. The status 0 means that no response arrived. The numbers of handler runs, reads and calls of hooks follow,
@@ -97,6 +107,7 @@
 // The transcript has no keys and no times. The guard and the client pause for random times, so the
 // matrix extends each pause to a fixed time. To see all requests of one cell and of its control, pass -v -steps -cells.
 //
-// Timers that fire at the same instant still race, mostly in cells with a deadline fault. Some
-// lines therefore differ between two runs of the same code, but their harms must not.
+// Timers that are due at the same instant fire in random order, so the harness keeps them apart;
+// see yieldToTimers. The proxy's jitter still decides whether one last retry for DuckDB fits into
+// its 15 seconds. A few lines can therefore differ by that request, but their harms must not.
 package matrix

@@ -10,7 +10,9 @@ import (
 type limit struct {
 	reason string
 	harm   harm // the most that the limit excuses
-	covers func(cell) bool
+	// witness names a cell that would fail without this limit; see checkWitnesses.
+	witness string
+	covers  func(cell) bool
 	// mayExceedControl is true if the harm can be greater than in the control.
 	mayExceedControl bool
 }
@@ -19,43 +21,49 @@ func oneOf(name, names string) bool { return slices.Contains(strings.Fields(name
 
 var limits = []*limit{
 	{
-		reason: "DuckDB deletes its files after the 502 of a gateway, and sends no further request",
-		harm:   filesLost,
+		reason:  "DuckDB deletes its files after the 502 of a gateway, and sends no further request",
+		harm:    filesLost,
+		witness: "echo4/defaults/handler-bare/append/duckdb/gateway-502-after/renamed",
 		covers: func(c cell) bool {
 			return c.engine == duckDB && c.fault.name == "gateway-502-after" && !c.entry.isProxy
 		},
 	},
 	{
-		reason: "DuckDB deletes its files after every failure, and neither a response nor a read has shown the success",
-		harm:   filesLost,
+		reason:  "DuckDB deletes its files after every failure, and neither a response nor a read has shown the success",
+		harm:    filesLost,
+		witness: "echo5/defaults/group-stock/append/duckdb/504-after/renamed",
 		covers: func(c cell) bool {
 			hasNoProof := !c.seesSuccess() && (c.readsLag() || oneOf(c.event.name, "right-revoked reads-fail snapshots-expire name-reused renamed"))
 			return c.engine == duckDB && (c.fault.name == "half-transaction" || hasNoProof)
 		},
 	},
 	{
-		reason: "without a key or a snapshot, a repeated request looks like a new one",
-		harm:   appliedTwice | falseRefusal,
-		covers: func(c cell) bool { return !c.ours.hasKey && !c.op.addsFile },
+		reason:  "without a key or a snapshot, a repeated request looks like a new one",
+		harm:    appliedTwice | falseRefusal,
+		witness: "proxy/defaults/memory/add-column/duckdb/503-after/renamed",
+		covers:  func(c cell) bool { return !c.ours.hasKey && !c.op.addsFile },
 	},
 	{
-		reason: "without a key, the repeated creation of a table that has another name now looks like a new one",
-		harm:   appliedTwice,
+		reason:  "without a key, the repeated creation of a table that has another name now looks like a new one",
+		harm:    appliedTwice,
+		witness: "echo4/defaults/handler-gzip/create-as-select/duckdb/slow-after/renamed",
 		covers: func(c cell) bool {
 			return !c.ours.hasKey && c.op.creates && oneOf(c.event.name, "renamed reads-lag-renamed")
 		},
 	},
 	{
-		reason: "the client or the proxy gets only the refusal of a gateway's repetition, which equals that of a first attempt",
-		harm:   filesLost | falseRefusal,
+		reason:  "the client or the proxy gets only the refusal of a gateway's repetition, which equals that of a first attempt",
+		harm:    filesLost | falseRefusal,
+		witness: "proxy/defaults/memory/append/java1.12/gateway-repeats-after/reads-lag",
 		covers: func(c cell) bool {
 			return c.entry.isBesideEngine() && oneOf(c.fault.name, "gateway-repeats-after half-transaction") &&
 				(c.readsLag() || oneOf(c.event.name, "token-expires right-revoked name-reused renamed"))
 		},
 	},
 	{
-		reason: "a gateway breaks the promise of 503 with Retry-After, and the snapshots that would show it have expired or the reads lag",
-		harm:   filesLost | appliedTwice,
+		reason:  "a gateway breaks the promise of 503 with Retry-After, and the snapshots that would show it have expired or the reads lag",
+		harm:    filesLost | appliedTwice,
+		witness: "proxy/defaults/memory/append/java1.12/gateway-503-retry-after/snapshots-expire",
 		covers: func(c cell) bool {
 			return c.entry.isProxy && !c.ours.hasKey && c.fault.name == "gateway-503-retry-after" && (c.event.name == "snapshots-expire" || c.readsLag())
 		},
@@ -63,6 +71,7 @@ var limits = []*limit{
 	{
 		reason: "newer snapshots expire during a commit without a key; its 409 has no proof, and becomes an unknown state",
 		harm:   blocked, mayExceedControl: true,
+		witness: "handler/defaults/router-bare/append/pyiceberg/slow-before/snapshots-expire",
 		covers: func(c cell) bool {
 			isLate := c.fault.name == "slow-before" || c.backend.rollout.oldNodeGets != noRequest // Java then retries without a key
 			return !c.ours.hasKey && (isLate || oneOf(c.fault.name, "409-after commit-conflicts-before")) && c.event.name == "snapshots-expire"
@@ -71,14 +80,16 @@ var limits = []*limit{
 	{
 		reason: "in two-phase mode, a 409 after the deadline of an outer timeout middleware may follow a change, and becomes an unknown state",
 		harm:   blocked, mayExceedControl: true,
+		witness: "mount4/defaults/group-gzip/first-append/java1.11/slow-before/snapshots-expire",
 		covers: func(c cell) bool {
 			isLate := c.backend.isStock && c.fault.name == "slow-before"
 			return !c.setup.isTransactional && isLate && c.op.route.method == "POST" && oneOf(c.event.name, "rival-commits reads-lag-rival-commits snapshots-expire")
 		},
 	},
 	{
-		reason: "the catalog applies half of a transaction and refuses it, while the changed table gets another name or its reads lag",
-		harm:   filesLost,
+		reason:  "the catalog applies half of a transaction and refuses it, while the changed table gets another name or its reads lag",
+		harm:    filesLost,
+		witness: "echo4/defaults/router-bare/transaction/java1.11/half-transaction/renamed",
 		covers: func(c cell) bool {
 			return c.fault.name == "half-transaction" && (c.readsLag() || oneOf(c.event.name, "name-reused renamed"))
 		},
@@ -87,6 +98,7 @@ var limits = []*limit{
 		reason: "a rival restores the earlier state between a change and its handler's immediate failure; " +
 			"each read equals that after a failure before the change, whose retry must run",
 		harm: appliedTwice, mayExceedControl: true,
+		witness: "echo4/defaults/pre-stock/create-view/java1.12/500-after/renamed",
 		covers: func(c cell) bool {
 			isRestored := c.op.creates && c.event.name == "renamed" || c.op.route.kind == namespaces && c.event.name == "name-reused"
 			return isRestored && oneOf(c.fault.name, "500-after 502-after 503-after 504-after panic-after commit-fails-after")
@@ -96,6 +108,7 @@ var limits = []*limit{
 		reason: "a creation, drop or rename is applied and fails, and a rival frees or reuses the name before the reads catch up; " +
 			"each read equals that after a failure before the change, whose retry must run",
 		harm: appliedTwice, mayExceedControl: true,
+		witness: "http/defaults/group-gzip/register-table/java1.12/500-after/reads-lag-renamed",
 		covers: func(c cell) bool {
 			isLostAfterChange := c.fault.inHandler != nil && strings.HasSuffix(c.fault.name, "-after")
 			isHidden := oneOf(c.event.name, "reads-lag-renamed reads-lag-name-reused") || c.event.name == "outage-name-reused" && c.op.route.kind == namespaces
@@ -105,6 +118,7 @@ var limits = []*limit{
 	{
 		reason: "after a crash, a timeout or a slow rollback, the drop of a namespace does not run again: no UUID shows that it is still the same",
 		harm:   blocked, mayExceedControl: true,
+		witness: "echo4/defaults/pre-bare/drop-namespace/java1.12/crash-before/outage",
 		covers: func(c cell) bool {
 			isRolledBack := c.backend.hasTransactions() && oneOf(c.fault.name, "disconnect-before disconnect-after crash-after deadline-after slow-after")
 			return c.ours.hasKey && c.op.name == "drop-namespace" && (isRolledBack || oneOf(c.fault.name, "crash-before deadline-before slow-before"))
@@ -113,11 +127,13 @@ var limits = []*limit{
 	{
 		reason: "http.TimeoutHandler hides the end of a slow drop; a second run must not overlap it, and a missing object is no proof",
 		harm:   blocked, mayExceedControl: true,
-		covers: func(c cell) bool { return c.ours.hasKey && c.op.route.method == "DELETE" && c.hidesHandler() },
+		witness: "http-first/defaults/router-gzip/drop-view/java1.11/slow-before/outage",
+		covers:  func(c cell) bool { return c.ours.hasKey && c.op.route.method == "DELETE" && c.hidesHandler() },
 	},
 	{
 		reason: "without Protect or Register, an authentication before the guard refuses the retry, and no code of ours runs",
 		harm:   filesLost | falseRefusal | blocked, mayExceedControl: true,
+		witness: "echo4-middleware/defaults/router-stock/append/java1.12/lost-after/token-expires",
 		covers: func(c cell) bool {
 			return c.entry.isInside && c.backend.auth == onRouter && oneOf(c.event.name, "token-expires right-revoked")
 		},
@@ -125,6 +141,7 @@ var limits = []*limit{
 	{
 		reason: "a gateway repeats an applied change of a property with an expired token; a 401 would let PyIceberg apply it again",
 		harm:   blocked, mayExceedControl: true,
+		witness: "proxy-keys/defaults/memory/set-properties/pyiceberg/gateway-repeats-after/token-expires",
 		covers: func(c cell) bool {
 			return c.entry.name == "proxy-keys" && c.scenario.String() == "set-properties/pyiceberg/gateway-repeats-after/token-expires"
 		},
@@ -132,6 +149,7 @@ var limits = []*limit{
 	{
 		reason: "the proxy's retries have an expired token, and DuckDB's repetition gets a new key; the slow first attempt makes it a conflict",
 		harm:   falseRefusal | blocked, mayExceedControl: true,
+		witness: "proxy-keys/hooks/tls-http2/add-column/duckdb/slow-before/token-expires",
 		covers: func(c cell) bool {
 			isSlow := oneOf(c.fault.name, "running-before slow-before") && c.event.name == "token-expires"
 			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.op.name == "add-column" && isSlow
@@ -140,6 +158,7 @@ var limits = []*limit{
 	{
 		reason: "the replay of a slow creation needs new credentials, which reads that lag cannot give; DuckDB's repetition then gets a new key from the proxy",
 		harm:   falseRefusal | blocked, mayExceedControl: true,
+		witness: "proxy-keys/defaults/memory/create-table/duckdb/running-before/reads-lag",
 		covers: func(c cell) bool {
 			isOvertaken := c.fault.isImpatient || oneOf(c.fault.name, "overtaken-before slow-before")
 			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.op.needsVends && c.readsLag() && isOvertaken
@@ -148,6 +167,7 @@ var limits = []*limit{
 	{
 		reason: "the right is revoked during a slow login; with the proxy's key the late commit is checked again and does not run, without a key it runs",
 		harm:   blocked, mayExceedControl: true,
+		witness: "proxy-keys/defaults/tls-http2/append/duckdb/slow-login-before/right-revoked",
 		covers: func(c cell) bool {
 			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.fault.name == "slow-login-before" && c.event.name == "right-revoked"
 		},
@@ -155,16 +175,19 @@ var limits = []*limit{
 	{
 		reason: "a store that ignores NoTakeover overwrites the evidence of a lost attempt, so a request that must not run twice does not run again",
 		harm:   blocked, mayExceedControl: true,
-		covers: func(c cell) bool { return c.ours.counts[unaskedTakeovers] > 0 },
+		witness: "echo5/smallest-store/handler-gzip/drop-view/java1.11/crash-before/outage",
+		covers:  func(c cell) bool { return c.ours.counts[unaskedTakeovers] > 0 },
 	},
 	{
-		reason: "during a rolling deploy, a node without the guard responds as the control does",
-		harm:   filesLost | appliedTwice | falseRefusal | falseSuccess,
-		covers: func(c cell) bool { return c.backend.rollout.oldNodeGets != noRequest },
+		reason:  "during a rolling deploy, a node without the guard responds as the control does",
+		harm:    filesLost | appliedTwice | falseRefusal | falseSuccess,
+		witness: "echo5-group/defaults/mixed-retry-bare/append/duckdb/lost-after/nothing",
+		covers:  func(c cell) bool { return c.backend.rollout.oldNodeGets != noRequest },
 	},
 	{
 		reason: "a generated handler hangs after its drop; Java repeats the drop without a key after the guard's timeout, but not after its own",
 		harm:   appliedTwice | falseRefusal, mayExceedControl: true,
+		witness: "register/smallest-store/mixed-retry-bare/drop-table/java1.11/deadline-after/rival-commits",
 		covers: func(c cell) bool {
 			isGenerated := oneOf(c.entry.name, "register handler") && c.backend.rollout.oldNodeGets != noRequest
 			return isGenerated && !c.backend.isStock && c.op.route.method == "DELETE" && c.fault.name == "deadline-after"
@@ -173,6 +196,7 @@ var limits = []*limit{
 	{
 		reason: "the caller loses its token or right during a commit that is rolled back; no read can confirm the refusal, so it becomes an unknown state",
 		harm:   blocked, mayExceedControl: true,
+		witness: "echo5/smallest-store/tx-before-router-stock-pool1/append/pyiceberg/409-after/token-expires",
 		covers: func(c cell) bool {
 			return c.backend.hasTransactions() && c.backend.tx.side == beforeGuard && oneOf(c.event.name, "token-expires right-revoked") &&
 				oneOf(c.fault.name, "409-after commit-conflicts-before")
@@ -181,6 +205,7 @@ var limits = []*limit{
 	{
 		reason: "in two-phase mode, a generated handler continues after a disconnect, as it does with a key; a repetition without a key then meets its change",
 		harm:   falseRefusal | blocked, mayExceedControl: true,
+		witness: "mount5/defaults/handler-bare-quiet/create-table/duckdb/disconnect-in-login/rival-commits",
 		covers: func(c cell) bool {
 			authenticatesInFunction := oneOf(c.entry.name, "register handler mount4 mount5") && c.backend.auth == inHandler
 			isNewRequest := !c.ours.hasKey && !c.op.addsFile
@@ -188,8 +213,9 @@ var limits = []*limit{
 		},
 	},
 	{
-		reason: "hooks replace the guard's reads, and the handler fails after its change; no success is remembered for DuckDB's retry",
-		harm:   filesLost,
+		reason:  "hooks replace the guard's reads, and the handler fails after its change; no success is remembered for DuckDB's retry",
+		harm:    filesLost,
+		witness: "routes/hooks/router-bare/append/duckdb/503-after/read-fails",
 		covers: func(c cell) bool {
 			return c.entry.needsHooks && !c.setup.isTransactional && c.engine == duckDB && !c.seesSuccess()
 		},
@@ -198,6 +224,7 @@ var limits = []*limit{
 		reason: "hooks replace the guard's reads, so the 409 of an applied commit becomes an unknown state; " +
 			"PyIceberg would recover from that 409, but only while a load still shows its snapshot",
 		harm: blocked, mayExceedControl: true,
+		witness: "routes/hooks/router-bare/first-append/pyiceberg/gateway-repeats-after/nothing",
 		covers: func(c cell) bool {
 			return c.entry.needsHooks && c.engine.name == "pyiceberg" && c.fault.name == "gateway-repeats-after"
 		},
@@ -205,11 +232,12 @@ var limits = []*limit{
 	briefWaits,
 }
 
-// briefWaits can occur beside any other limit, so findLimit treats it separately.
+// briefWaits can occur beside any other limit, so excuses treats it separately.
 var briefWaits = &limit{
 	reason: "a read must pass a transaction middleware before the guard; it waits 2 seconds for the connection of its own request, which then makes way",
 	harm:   briefSelfWait, mayExceedControl: true,
-	covers: func(c cell) bool { return c.backend.hasTransactions() && c.backend.tx.side == beforeGuard },
+	witness: "echo4-group/defaults/tx-before-group-stock-pool1/drop-view/java1.11/none/nothing",
+	covers:  func(c cell) bool { return c.backend.hasTransactions() && c.backend.tx.side == beforeGuard },
 }
 
 // hidesHandler reports whether http.TimeoutHandler responds while the handler continues. It also does so after a disconnect.
@@ -223,15 +251,28 @@ func (c cell) seesSuccess() bool {
 		!oneOf(c.fault.name, "500-after 500-sent-after 502-after 503-after 504-after deadline-after panic-after crash-after commit-fails-after")
 }
 
-// findLimit returns the limit that excuses the harm of a cell, or nil.
-func (c cell) findLimit() *limit {
+// excuses reports whether the limit accounts for the cell's harm.
+func (l *limit) excuses(c cell) bool {
 	if c.ours.harm != briefSelfWait && briefWaits.covers(c) {
 		c.ours.harm &^= briefSelfWait
 	}
-	for _, l := range limits {
-		if c.ours.harm&^l.harm == 0 && (l.mayExceedControl || !c.isWorse()) && l.covers(c) {
-			return l
-		}
+	return c.ours.harm&^l.harm == 0 && (l.mayExceedControl || !c.isWorse()) && l.covers(c)
+}
+
+// findLimit returns the first limit that excuses the cell's harm, or nil.
+func (c cell) findLimit() *limit {
+	if numbers := c.limitNumbers(); len(numbers) > 0 {
+		return limits[numbers[0]-1]
 	}
 	return nil
+}
+
+// limitNumbers returns the one-based positions of all limits that excuse the cell's harm.
+func (c cell) limitNumbers() (numbers []int) {
+	for i, l := range limits {
+		if l.excuses(c) {
+			numbers = append(numbers, i+1)
+		}
+	}
+	return numbers
 }

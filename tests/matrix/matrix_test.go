@@ -22,6 +22,7 @@ var (
 	showSteps      = flag.Bool("steps", false, "print the requests of each cell and of its control")
 	listCells      = flag.Bool("each", false, "print each cell that fails or has a limit")
 	transcriptFile = flag.String("transcript", "", "write the responses and the counts of each cell to this `file`")
+	updateGolden   = flag.Bool("update", false, "update the golden files")
 )
 
 // scenario is the part of a cell that is the same for all entry points.
@@ -65,6 +66,7 @@ func TestMatrix(t *testing.T) {
 	debug.SetGCPercent(800)
 	debug.SetMemoryLimit(1 << 30) // the transcript of -scale 10 has 200 MB
 	counts := &tally{worse: map[*limit]int{}, limited: map[*limit]int{}, failures: map[string][]string{}, bySetup: map[*setup]setupTally{}}
+	counts.byPart = countsByPart{}
 	t.Cleanup(func() { counts.report(t) })
 	for part := range strings.FieldsFuncSeq(*onlyParts, func(r rune) bool { return r == ',' }) {
 		if !slices.ContainsFunc(families, func(f family) bool { return f.part == part }) {
@@ -73,6 +75,8 @@ func TestMatrix(t *testing.T) {
 	}
 	var rows []row
 	rows, counts.total = selectRows(pattern, selectedShare())
+	t.Cleanup(func() { counts.checkGolden(t, rows) })
+	checkWitnesses(t)
 	for _, r := range rows {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()
@@ -85,16 +89,22 @@ func (r row) run(t *testing.T, counts *tally) {
 	e, b := r.entry, r.backend
 	ours, control := e.deploy(t, r.setup, b), e.deployControl(t, r.setup, b)
 	for _, s := range r.scenarios {
-		c := cell{part: r.part, entry: e, setup: r.setup, backend: b, scenario: s, ours: ours.run(s)}
-		if !c.ours.isCleanSuccess() || *showSteps { // no control is better than a clean success
-			c.control = control.run(s)
-			c.ours.harm |= blocked.when(!c.ours.isSuccess && c.control.isCleanSuccess() && s.isHarmless())
-		}
+		c := cell{part: r.part, entry: e, setup: r.setup, backend: b, scenario: s}
+		c.run(ours, control)
 		if *showSteps {
 			t.Logf("%v: success %t, harm %v\n%s\ncontrol: success %t, harm %v\n%s", c, c.ours.isSuccess, c.ours.harm, strings.Join(c.ours.steps, "\n"),
 				c.control.isSuccess, c.control.harm, strings.Join(c.control.steps, "\n"))
 		}
 		counts.add(t, c)
+	}
+}
+
+// run fills in the cell's result and, if needed, that of its control.
+func (c *cell) run(ours, control *deployment) {
+	c.ours = ours.run(c.scenario)
+	if !c.ours.isCleanSuccess() || *showSteps { // no control is better than a clean success
+		c.control = control.run(c.scenario)
+		c.ours.harm |= blocked.when(!c.ours.isSuccess && c.control.isCleanSuccess() && c.isHarmless())
 	}
 }
 
@@ -106,6 +116,7 @@ type tally struct {
 	limited            map[*limit]int
 	failures           map[string][]string // the names of cells by their kind
 	bySetup            map[*setup]setupTally
+	byPart             countsByPart
 	transcript         []string
 }
 
@@ -117,6 +128,7 @@ func (n *tally) add(t *testing.T, c cell) {
 	if *transcriptFile != "" {
 		n.transcript = append(n.transcript, c.transcriptLine())
 	}
+	n.byPart.add(c)
 	ofSetup := n.bySetup[c.setup]
 	if ofSetup.run++; c.isWorse() {
 		ofSetup.worse++
@@ -127,7 +139,7 @@ func (n *tally) add(t *testing.T, c cell) {
 	}
 	l := c.findLimit()
 	if *listCells {
-		t.Logf("%v: %v, control %v, limit %d", c, c.ours.harm, c.control.harm, slices.Index(limits, l)+1)
+		t.Logf("%v: %v, control %v, worse %t, limits %v", c, c.ours.harm, c.control.harm, c.isWorse(), c.limitNumbers())
 	}
 	if c.isWorse() {
 		n.worse[l]++
@@ -153,9 +165,6 @@ func (n *tally) report(t *testing.T) {
 	}
 	for i, l := range limits {
 		t.Logf("limit %d, %d cells, %d worse than the control: %s", i+1, n.limited[l], n.worse[l], l.reason)
-		if n.limited[l] == 0 && n.run == n.total {
-			t.Errorf("no cell needs limit %d", i+1)
-		}
 	}
 	for _, s := range setups {
 		t.Logf("set-up %s: %d cells, %d worse than the control", s.name, n.bySetup[s].run, n.bySetup[s].worse)

@@ -52,7 +52,7 @@ func findCell(t *testing.T, name string) cell {
 			return cell{entry: r.entry, setup: s, backend: r.backend, scenario: scenario{
 				find(append([]*operation{purge, dropMissing}, operations...), func(op *operation) bool { return op.name == parts[3] }),
 				find(append([]*engine{goProgram}, engines...), func(e *engine) bool { return e.name == parts[4] }),
-				find(slices.Concat(faults, transactionFaults, slowFailures), func(f *fault) bool { return f.name == parts[5] }),
+				find(slices.Concat(faults, transactionFaults, slowFailures, []*fault{disconnectInLogin}), func(f *fault) bool { return f.name == parts[5] }),
 				find(append([]*event{nameTaken}, events...), func(e *event) bool { return e.name == parts[6] }),
 			}}
 		}

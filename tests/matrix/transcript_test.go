@@ -134,7 +134,7 @@ func (c cell) transcriptLine() string {
 	for _, name := range slices.Sorted(maps.Keys(r.ofGuard)) {
 		fmt.Fprintf(&line, " %s=%d", name, r.ofGuard[name])
 	}
-	fmt.Fprintf(&line, " | success=%t harm=%v\n", r.isSuccess, r.harm)
+	fmt.Fprintf(&line, " | success=%t harm=%v control=%v\n", r.isSuccess, r.harm, c.control.harm)
 	return line.String()
 }
 
