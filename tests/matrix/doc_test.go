@@ -109,5 +109,6 @@
 //
 // Timers that are due at the same instant fire in random order, so the harness keeps them apart;
 // see yieldToTimers. The proxy's jitter still decides whether one last retry for DuckDB fits into
-// its 15 seconds. A few lines can therefore differ by that request, but their harms must not.
+// its 15 seconds, and the guard's whether a retry polls once before a background release. A few
+// lines can therefore differ by that request or poll, but their harms must not.
 package matrix
