@@ -26,7 +26,9 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          # go.mod would select 1.26.0, which lacks the security fixes of later patch releases.
+          go-version: 1.26.x
+          check-latest: true
           cache: false
       - name: Build and publish the archives
         env:
