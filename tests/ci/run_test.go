@@ -18,7 +18,11 @@ func newRunner(t *testing.T, status int) *checkout {
 	} {
 		c.stub(name, `echo "${0##*/} $*"`)
 	}
-	database := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	database := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path != "/index/modules.json.gz" {
+			http.NotFound(w, r)
+			return
+		}
 		w.WriteHeader(status)
 	}))
 	t.Cleanup(database.Close)
