@@ -107,7 +107,8 @@ func (n *tally) checkGolden(t *testing.T, rows []row) {
 		want := readCounts()
 		maps.DeleteFunc(want.Parts, func(part string, _ *partCounts) bool { return !family{part: part}.isSelected() })
 		if diff := cmp.Diff(want, got); diff != "" {
-			t.Errorf("counts differ from %s; if intended, rerun with -update (-want +got):\n%s", countsFile, diff)
+			const update = "go test ./tests/matrix -run TestMatrix -update"
+			t.Errorf("counts differ from %s (-want +got):\n%s\nIf intended, run: %s", countsFile, diff, update)
 		}
 	}
 }

@@ -58,6 +58,7 @@
 //
 //   - transaction: an application's middleware runs each request in one transaction; see transaction_cells_test.go.
 //   - purge and missing: a drop with a purge, and the drop of a missing table; see drop_cells_test.go.
+//   - mount: generated handlers are mounted in an existing Echo application.
 //   - routes: keyless commits on a server that is wired like the catalog server; see routes_test.go.
 //   - rollout: one node has the guard, and another node does not; see rollout_test.go.
 //   - distance: the authentication takes 300 ms, and each load 1.5 s; see distance_test.go.

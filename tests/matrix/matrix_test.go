@@ -18,7 +18,7 @@ var (
 	runAll         = flag.Bool("all", false, "run every cell")
 	scale          = flag.Float64("scale", 1, "run this many times the cells of the default selection")
 	onlyCells      = flag.String("cells", "", "run the cells whose names match this regular `expression`")
-	onlyParts      = flag.String("parts", "", "run only these `parts`, separated by commas: base, transaction, purge, missing, mount, rollout, distance, quiet")
+	onlyParts      = flag.String("parts", "", "run only these `parts`, separated by commas: base, transaction, purge, missing, mount, routes, rollout, distance, quiet")
 	showSteps      = flag.Bool("steps", false, "print the requests of each cell and of its control")
 	listCells      = flag.Bool("each", false, "print each cell that fails or has a limit")
 	transcriptFile = flag.String("transcript", "", "write the responses and the counts of each cell to this `file`")
@@ -67,7 +67,6 @@ func TestMatrix(t *testing.T) {
 	debug.SetMemoryLimit(1 << 30) // the transcript of -scale 10 has 200 MB
 	counts := &tally{worse: map[*limit]int{}, limited: map[*limit]int{}, failures: map[string][]string{}, bySetup: map[*setup]setupTally{}}
 	counts.byPart = countsByPart{}
-	t.Cleanup(func() { counts.report(t) })
 	for part := range strings.FieldsFuncSeq(*onlyParts, func(r rune) bool { return r == ',' }) {
 		if !slices.ContainsFunc(families, func(f family) bool { return f.part == part }) {
 			t.Fatalf("-parts: unknown part %q", part)
@@ -75,8 +74,11 @@ func TestMatrix(t *testing.T) {
 	}
 	var rows []row
 	rows, counts.total = selectRows(pattern, selectedShare())
-	t.Cleanup(func() { counts.checkGolden(t, rows) })
 	checkWitnesses(t)
+	t.Cleanup(func() {
+		counts.report(t)
+		counts.checkGolden(t, rows)
+	})
 	for _, r := range rows {
 		t.Run(r.String(), func(t *testing.T) {
 			t.Parallel()

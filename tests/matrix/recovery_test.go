@@ -46,19 +46,43 @@ func runCell(t *testing.T, name string) result {
 
 func findCell(t *testing.T, name string) cell {
 	parts := strings.Split(name, "/")
+	if len(parts) != 7 {
+		t.Fatalf("cell %s: want entry/setup/backend/operation/client/fault/event", name)
+	}
+	allFaults := slices.Concat(faults, transactionFaults, slowFailures, []*fault{disconnectInLogin})
 	s := find(setups, func(s *setup) bool { return s.name == parts[1] })
+	op := find(append([]*operation{purge, dropMissing}, operations...), func(op *operation) bool { return op.name == parts[3] })
+	client := find(append([]*engine{goProgram}, engines...), func(e *engine) bool { return e.name == parts[4] })
+	injected := find(allFaults, func(f *fault) bool { return f.name == parts[5] })
+	ev := find(append([]*event{nameTaken}, events...), func(e *event) bool { return e.name == parts[6] })
+	switch {
+	case s == nil:
+		t.Fatalf("cell %s: unknown setup", name)
+	case op == nil:
+		t.Fatalf("cell %s: unknown operation", name)
+	case client == nil:
+		t.Fatalf("cell %s: unknown client", name)
+	case injected == nil:
+		t.Fatalf("cell %s: unknown fault", name)
+	case ev == nil:
+		t.Fatalf("cell %s: unknown event", name)
+	}
+
 	for _, f := range families {
-		for _, r := range where(f.rows(s), func(r row) bool { return r.entry.name == parts[0] && r.backend.name == parts[2] }) {
-			return cell{entry: r.entry, setup: s, backend: r.backend, scenario: scenario{
-				find(append([]*operation{purge, dropMissing}, operations...), func(op *operation) bool { return op.name == parts[3] }),
-				find(append([]*engine{goProgram}, engines...), func(e *engine) bool { return e.name == parts[4] }),
-				find(slices.Concat(faults, transactionFaults, slowFailures, []*fault{disconnectInLogin}), func(f *fault) bool { return f.name == parts[5] }),
-				find(append([]*event{nameTaken}, events...), func(e *event) bool { return e.name == parts[6] }),
-			}}
+		for _, r := range f.rows(s) {
+			if r.entry.name == parts[0] && r.backend.name == parts[2] {
+				return cell{entry: r.entry, setup: s, backend: r.backend, scenario: scenario{op, client, injected, ev}}
+			}
 		}
 	}
-	t.Fatalf("there is no cell %s", name)
+	t.Fatalf("cell %s: unknown entry or backend for this setup", name)
 	return cell{}
 }
 
-func find[T any](items []T, matches func(T) bool) T { return items[slices.IndexFunc(items, matches)] }
+// find returns the first matching item, or nil.
+func find[T any](items []*T, matches func(*T) bool) *T {
+	if i := slices.IndexFunc(items, matches); i >= 0 {
+		return items[i]
+	}
+	return nil
+}

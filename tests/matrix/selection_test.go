@@ -72,6 +72,13 @@ func (f family) isSelected() bool {
 	return *onlyParts == "" || slices.Contains(strings.Split(*onlyParts, ","), f.part)
 }
 
+// runsWhenReduced reports whether a selection smaller than the default includes a setup. The small
+// parts would start most servers for only one or two cells, so they run just the defaults, unless
+// they can't run with those.
+func (f family) runsWhenReduced(s *setup) bool {
+	return f.part == basePart || s == defaults || len(f.rows(defaults)) == 0
+}
+
 // raceShare reduces the selection for the race detector, with which a cell takes many times as long.
 const raceShare = 0.02
 
@@ -108,8 +115,7 @@ func selectRows(pattern *regexp.Regexp, share float64) (selected []row, total in
 				for i := range rows {
 					rows[i].scenarios = rows[i].match(all, pattern)
 				}
-			} else if f.part == basePart || s == defaults || share >= 1 {
-				// In a smaller selection, the other parts would start most servers for only one or two cells.
+			} else if share >= 1 || f.runsWhenReduced(s) {
 				deal(rows, all, s, f.share*share)
 			}
 			selected = append(selected, slices.DeleteFunc(rows, func(r row) bool { return len(r.scenarios) == 0 })...)
@@ -219,12 +225,15 @@ func TestShortSelection(t *testing.T) {
 	short, _ := selectRows(nil, shortShare)
 	has := valuesOf(short)
 	for _, f := range families {
+		if !slices.ContainsFunc(short, func(r row) bool { return r.part == f.part }) {
+			t.Errorf("the part %s has no cells", f.part)
+		}
 		all := f.scenarios(f.entries[0])
 		for _, s := range setups {
 			rows := f.rows(s)
 			if f.part == basePart {
 				rows[0].scenarios = all
-			} else if s != defaults { // -short runs the other parts only with the defaults
+			} else if !f.runsWhenReduced(s) {
 				continue
 			}
 			for v := range valuesOf(rows) {
