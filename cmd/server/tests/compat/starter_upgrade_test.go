@@ -32,6 +32,7 @@ func TestStarterUpgrade(t *testing.T) {
 		{"patch 0.6", "b254ba2e", protectWithTasks, (*starterProject).patch},
 		{"patch 0.7", "01f9ed2d", protectWithTasks, (*starterProject).patchCreation},
 		{"patch 0.8", "f85a20b0", protectWithTasks, (*starterProject).patchCreation},
+		{"keep 0.9", "f070de08", protectWithTasks, nil},
 	} {
 		// The releases run one after another, so that "go generate" compiles the generator only once.
 		t.Run(starter.name, func(t *testing.T) {
@@ -84,8 +85,7 @@ func (p *starterProject) patchCreation() {
 		firstLine = "\tnamespace, err := s.findNamespace"
 		ownLine   = "\t// The owner added this line.\n"
 	)
-	page := manual.Read(p.t, current.source, "docs/upgrade.md")
-	steps := manual.Between(p.t, page, "### Patch a 0.7 or 0.8 server", "\n### ")
+	steps := p.upgradeSteps("### Patch a 0.7 or 0.8 server", "\n### ")
 	command := manual.Step.FindStringSubmatch(steps)[3]
 	views := manual.Read(p.t, p.Folder, "views.go")
 	p.Save("views.go", strings.Replace(views, `["location"]`, `["view-location"]`, 1))
