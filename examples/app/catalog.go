@@ -31,6 +31,12 @@ func mountCatalog(ctx context.Context, e *echo.Echo, group *echo.Group, db *bun.
 	if err != nil {
 		return nil, err
 	}
+	mountAPI(e, group, db, files, guard)
+	return closeGuard, nil
+}
+
+// mountAPI serves the catalog's operations, which are correct with a guard in either mode.
+func mountAPI(e *echo.Echo, group *echo.Group, db *bun.DB, files *metadata.Warehouse, guard *runtime.Guard) {
 	s := &store{files: files, conn: func(ctx context.Context) bun.IDB { return bunstore.DB(ctx, db) }}
 	api := catalog.API{
 		CreateNamespace:       s.createNamespace,
@@ -48,15 +54,31 @@ func mountCatalog(ctx context.Context, e *echo.Echo, group *echo.Group, db *bun.
 		DropTable:             s.dropTable,
 	}
 	echov4.Mount(e, group, catalog.Routes(api, guard))
-	return closeGuard, nil
 }
 
 // store has a function for each operation of the catalog.
 type store struct {
-	// conn returns the transaction of a request that changes the catalog, and the pool for other requests.
-	// The guard commits that transaction together with the response.
+	// conn returns a mutation's transaction, which the guard commits together with the response.
+	// For reads, and for every request in two-phase mode, it returns the pool.
 	conn  func(context.Context) bun.IDB
 	files *metadata.Warehouse
+}
+
+// inTx calls fn with a store whose statements share a transaction, so that its locks hold in
+// two-phase mode too. In transactional mode, that transaction is a savepoint.
+func (s *store) inTx(ctx context.Context, fn func(*store) error) error {
+	return s.conn(ctx).RunInTx(ctx, nil, func(_ context.Context, tx bun.Tx) error {
+		return fn(&store{files: s.files, conn: func(context.Context) bun.IDB { return tx }})
+	})
+}
+
+// changedRow reports whether a statement changed a row.
+func changedRow(result sql.Result, err error) (bool, error) {
+	if err != nil {
+		return false, err
+	}
+	rows, err := result.RowsAffected()
+	return rows > 0, err
 }
 
 // The codes of PostgreSQL's errors.
@@ -85,9 +107,13 @@ func (s *store) find(ctx context.Context, row any, names []string, lock string) 
 // orNotFound returns a 404 with a type for a missing row, and other errors unchanged.
 func orNotFound(err error, kind, name string) error {
 	if errors.Is(err, sql.ErrNoRows) {
-		return runtime.Errorf(http.StatusNotFound, "NoSuch"+kind+"Exception", "%s does not exist: %s", kind, name)
+		return notFound(kind, name)
 	}
 	return err
+}
+
+func notFound(kind, name string) error {
+	return runtime.Errorf(http.StatusNotFound, "NoSuch"+kind+"Exception", "%s does not exist: %s", kind, name)
 }
 
 // checkNames returns a 400 for a name that a path or an index of PostgreSQL cannot contain.

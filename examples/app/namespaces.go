@@ -93,6 +93,17 @@ func (s *store) namespaceExists(ctx context.Context, in catalog.NamespaceExistsI
 
 func (s *store) updateProperties(
 	ctx context.Context, in catalog.UpdatePropertiesInput,
+) (response *catalog.UpdateNamespacePropertiesResponse, err error) {
+	err = s.inTx(ctx, func(tx *store) error {
+		response, err = tx.mergeProperties(ctx, in)
+		return err
+	})
+	return response, err
+}
+
+// mergeProperties reads, changes and rewrites a namespace's properties. It needs a transaction.
+func (s *store) mergeProperties(
+	ctx context.Context, in catalog.UpdatePropertiesInput,
 ) (*catalog.UpdateNamespacePropertiesResponse, error) {
 	row, err := s.findNamespace(ctx, in.NamespaceLevels(), "NO KEY UPDATE")
 	if err != nil {
@@ -132,9 +143,12 @@ func (s *store) dropNamespace(ctx context.Context, in catalog.DropNamespaceInput
 		return err
 	}
 
-	_, err = s.conn(ctx).NewDelete().Model(row).WherePK().Exec(ctx)
+	dropped, err := changedRow(s.conn(ctx).NewDelete().Model(row).WherePK().Exec(ctx))
 	if hasCode(err, foreignKeyViolation) {
 		return echo.NewHTTPError(http.StatusConflict, "Namespace is not empty: "+strings.Join(row.Levels, "."))
+	}
+	if err == nil && !dropped {
+		return notFound("Namespace", strings.Join(row.Levels, "."))
 	}
 	return err
 }

@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"database/sql"
-	"errors"
 	"net/http"
 	"slices"
 	"strings"
@@ -35,12 +33,14 @@ func (s *store) findTable(ctx context.Context, levels []string, name string) (*t
 	return row, orNotFound(err, "Table", row.String())
 }
 
-// lockTable loads a row, and locks it until the request ends. So the changes of a table run one after another.
+// lockTable loads a row. In transactional mode it stays locked until the request ends, so changes
+// to a table take turns. In two-phase mode the lock ends with the statement.
 func (s *store) lockTable(ctx context.Context, row *table) error {
 	return s.find(ctx, row, row.names(), "UPDATE")
 }
 
-// reserveName returns a 409 if a table has the name of row. It locks the namespace, so that the name stays free until the request ends.
+// reserveName returns 409 if a table has the name of row. In transactional mode, the lock on the
+// namespace keeps the name free until the request ends; otherwise the primary key has the last word.
 func (s *store) reserveName(ctx context.Context, row *table) error {
 	if err := checkNames(row.Name); err != nil {
 		return err
@@ -50,25 +50,25 @@ func (s *store) reserveName(ctx context.Context, row *table) error {
 	}
 	exists, err := s.conn(ctx).NewSelect().Model(row).WherePK().Exists(ctx)
 	if exists {
-		return echo.NewHTTPError(http.StatusConflict, "Table already exists: "+row.String())
+		return tableExistsError(row)
 	}
 	return err
 }
 
-// save writes a metadata file, and makes it the current one. The request must have locked the table or reserved its name.
-func (s *store) save(ctx context.Context, row *table, next *metadata.Table) error {
-	if err := s.files.Write(ctx, &next.File); err != nil {
-		return err
-	}
+func tableExistsError(row *table) error {
+	return echo.NewHTTPError(http.StatusConflict, "Table already exists: "+row.String())
+}
 
-	row.MetadataLocation = next.FileLocation()
+// insertTable adds a table's row. It reports false, without aborting the transaction, if the name
+// is taken.
+func (s *store) insertTable(ctx context.Context, row *table, location string) (inserted bool, err error) {
+	row.MetadataLocation = location
 	row.CreatedBy = userOf(ctx)
-	_, err := s.conn(ctx).NewInsert().Model(row).
-		On("CONFLICT (namespace, name) DO UPDATE").
-		Set("metadata_location = EXCLUDED.metadata_location").
-		Exec(ctx)
-	runtime.SetHeader(ctx, "ETag", next.ETag())
-	return err
+	inserted, err = changedRow(s.conn(ctx).NewInsert().Model(row).On("CONFLICT DO NOTHING").Exec(ctx))
+	if hasCode(err, foreignKeyViolation) {
+		return false, notFound("Namespace", strings.Join(row.Namespace, "."))
+	}
+	return inserted, err
 }
 
 func (s *store) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {
@@ -85,18 +85,23 @@ func (s *store) createTable(ctx context.Context, in catalog.CreateTableInput) (*
 		return nil, err
 	}
 
+	if err := s.files.Write(ctx, &created.File); err != nil {
+		return nil, err
+	}
 	result := &catalog.LoadTableResult{Metadata: created.JSON()}
 	if created.FileLocation() == "" { // a staged table gets only its folders, and a later commit creates it
-		if err := s.files.Write(ctx, &created.File); err != nil {
-			return nil, err
-		}
 		return result, nil
 	}
 
-	result.MetadataLocation.Set(created.FileLocation())
-	if err := s.save(ctx, row, created); err != nil {
+	inserted, err := s.insertTable(ctx, row, created.FileLocation())
+	if err != nil {
 		return nil, err
 	}
+	if !inserted {
+		return nil, tableExistsError(row)
+	}
+	runtime.SetHeader(ctx, "ETag", created.ETag())
+	result.MetadataLocation.Set(created.FileLocation())
 	return result, nil
 }
 
@@ -124,44 +129,6 @@ func (s *store) loadTable(ctx context.Context, in catalog.LoadTableInput) (*cata
 	result := &catalog.LoadTableResult{Metadata: text}
 	result.MetadataLocation.Set(row.MetadataLocation)
 	return result, nil
-}
-
-func (s *store) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*catalog.CommitTableResponse, error) {
-	commit, err := metadata.ParseCommit(in.Body)
-	if err != nil {
-		return nil, err
-	}
-	row := &table{Namespace: in.NamespaceLevels(), Name: in.Table}
-	if commit.Creates() { // the commit checks itself whether the table exists
-		if _, err := s.findNamespace(ctx, row.Namespace, "NO KEY UPDATE"); err != nil {
-			return nil, err
-		}
-	}
-
-	var current *metadata.Table
-	err = s.lockTable(ctx, row)
-	switch {
-	case err == nil:
-		current, err = s.files.LoadTableForCommit(ctx, row.MetadataLocation)
-	case commit.Creates() && errors.Is(err, sql.ErrNoRows):
-		err = checkNames(row.Name)
-	}
-	if err != nil {
-		return nil, orNotFound(err, "Table", row.String())
-	}
-
-	next, err := commit.Apply(ctx, current)
-	if err != nil {
-		return nil, err
-	}
-	if next != current {
-		err = s.save(ctx, row, next)
-	}
-	if err != nil {
-		return nil, err
-	}
-	s.files.CacheCommit(ctx, current, next) // the next request need not read the file
-	return &catalog.CommitTableResponse{Metadata: next.JSON(), MetadataLocation: next.FileLocation()}, nil
 }
 
 func (s *store) listTables(ctx context.Context, in catalog.ListTablesInput) (*catalog.ListTablesResponse, error) {
@@ -195,7 +162,17 @@ func (s *store) renameTable(ctx context.Context, in catalog.RenameTableInput) er
 	if err := s.lockTable(ctx, from); err != nil {
 		return orNotFound(err, "Table", from.String())
 	}
-	_, err := s.conn(ctx).NewUpdate().Model(from).Set("namespace = ?, name = ?", pgdialect.Array(to.Namespace), to.Name).WherePK().Exec(ctx)
+
+	update := s.conn(ctx).NewUpdate().Model(from).Set("namespace = ?, name = ?", pgdialect.Array(to.Namespace), to.Name)
+	renamed, err := changedRow(update.WherePK().Exec(ctx))
+	switch { // in two-phase mode, the checks above may no longer hold
+	case hasCode(err, uniqueViolation):
+		return tableExistsError(to)
+	case hasCode(err, foreignKeyViolation):
+		return notFound("Namespace", strings.Join(to.Namespace, "."))
+	case err == nil && !renamed:
+		return notFound("Table", from.String())
+	}
 	return err
 }
 
@@ -205,6 +182,9 @@ func (s *store) dropTable(ctx context.Context, in catalog.DropTableInput) error 
 	if err := s.lockTable(ctx, row); err != nil {
 		return orNotFound(err, "Table", row.String())
 	}
-	_, err := s.conn(ctx).NewDelete().Model(row).WherePK().Exec(ctx)
+	dropped, err := changedRow(s.conn(ctx).NewDelete().Model(row).WherePK().Exec(ctx))
+	if err == nil && !dropped {
+		return notFound("Table", row.String())
+	}
 	return err
 }
