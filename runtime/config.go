@@ -209,6 +209,9 @@ type Mode string
 // ModeTwoPhase reserves the key, runs the handler, and then stores the outcome. It works with
 // every store. ModeTransactional stores the changes and the outcome in a single transaction. The
 // store must be a store.Transactional, and the handler must write to the same database.
+//
+// In two-phase mode, the guard opens no transaction for the handler. A lock such as FOR UPDATE, or
+// a multi-statement change, then needs its own transaction, for example from bun's RunInTx.
 const (
 	ModeTwoPhase      Mode = "two-phase"
 	ModeTransactional Mode = "transactional"

@@ -17,6 +17,9 @@ import (
 
 // Open is like [New], but opens the database itself. [sqlstore.OpenDB] describes the DSN.
 // closeGuard also closes the database.
+//
+// In two-phase mode, the default, the guard opens no transaction for handlers, so a lock or a
+// multi-statement change needs its own RunInTx; see [sqlstore.DB].
 func Open(ctx context.Context, dsn string, cfg runtime.Config) (guard *runtime.Guard, closeGuard func() error, err error) {
 	// pgx is faster. But in transactional mode, handlers use the pool and expect the errors of pgdriver.
 	db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{Pgx: cfg.Mode != runtime.ModeTransactional, Logger: cfg.Logger})

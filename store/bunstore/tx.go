@@ -14,6 +14,10 @@ import (
 // with or without a key. For reads and in two-phase mode, DB returns fallback, which must point to
 // the same database but may be a different pool.
 //
+// In two-phase mode, the default, each statement on the result therefore commits by itself, and FOR
+// UPDATE holds no lock. A lock or a multi-statement change then needs its own RunInTx, which works
+// in both modes. See docs/library/handlers.md for a table commit that is correct in both.
+//
 // The transaction begins on the first call to DB or [Tx]. If it cannot begin, every statement on
 // the result fails with that error. After a commit, DB returns fallback; after a rollback, it
 // returns a handle whose statements fail.

@@ -104,7 +104,8 @@ func PrintMigrations(w io.Writer, database string) error {
 }
 
 // DB returns the transaction of the mutation in ctx, or fallback if there is none; see
-// [bunstore.DB].
+// [bunstore.DB]. In two-phase mode, the default, there never is one, so a lock such as FOR UPDATE
+// or a multi-statement change needs its own RunInTx on the result.
 func DB(ctx context.Context, fallback bun.IDB) bun.IDB { return bunstore.DB(ctx, fallback) }
 
 // Tx returns the same transaction as [DB] for use with database/sql, or nil if there is none; see

@@ -28,6 +28,11 @@ type Querier interface {
 // DB returns the same transaction as bunstore.DB. If ctx has no transaction, or after its commit, DB returns fallback.
 // The transaction begins with the first statement. Its statements fail after the handler has returned.
 //
+// In two-phase mode, the default, DB always returns fallback, so each statement commits by itself
+// and FOR UPDATE holds no lock. A lock or a multi-statement change then needs its own transaction.
+// Use pgx.BeginFunc, the equivalent of bun's RunInTx, on the result of [Join], which works in both
+// modes.
+//
 // Like a pgx.Tx, the result is not safe for concurrent use, and rows must be closed before the next
 // statement. A failed statement aborts the transaction, so return its error.
 // For code that begins its own transactions, use [Join].

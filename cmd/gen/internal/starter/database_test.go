@@ -67,6 +67,9 @@ func TestLinesFitDatabase(t *testing.T) {
 			if isTransactional != strings.Contains(string(printed), "commits after your function has returned") {
 				t.Errorf("the lines must say what changes exactly if they select transactional mode: %s", printed)
 			}
+			if strings.Contains(string(printed), "RunInTx") == test.isPlain {
+				t.Errorf("the lines must explain locks in two-phase mode exactly if the user will write handlers: %s", printed)
+			}
 		})
 	}
 }
