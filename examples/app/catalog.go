@@ -66,9 +66,9 @@ type store struct {
 
 // inTx calls fn with a store whose statements share a transaction, so that its locks hold in
 // two-phase mode too. In transactional mode, that transaction is a savepoint.
-func (s *store) inTx(ctx context.Context, fn func(*store) error) error {
-	return s.conn(ctx).RunInTx(ctx, nil, func(_ context.Context, tx bun.Tx) error {
-		return fn(&store{files: s.files, conn: func(context.Context) bun.IDB { return tx }})
+func (s *store) inTx(ctx context.Context, fn func(context.Context, *store) error) error {
+	return s.conn(ctx).RunInTx(ctx, nil, func(ctx context.Context, tx bun.Tx) error {
+		return fn(ctx, &store{files: s.files, conn: func(context.Context) bun.IDB { return tx }})
 	})
 }
 

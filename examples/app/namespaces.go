@@ -94,7 +94,7 @@ func (s *store) namespaceExists(ctx context.Context, in catalog.NamespaceExistsI
 func (s *store) updateProperties(
 	ctx context.Context, in catalog.UpdatePropertiesInput,
 ) (response *catalog.UpdateNamespacePropertiesResponse, err error) {
-	err = s.inTx(ctx, func(tx *store) error {
+	err = s.inTx(ctx, func(ctx context.Context, tx *store) error {
 		response, err = tx.mergeProperties(ctx, in)
 		return err
 	})
