@@ -25,7 +25,7 @@ type server struct {
 	// selectUnlocked begins a query outside the request's transaction. It has a pool of its own,
 	// because requests that hold one connection while waiting for another would deadlock.
 	selectUnlocked func() *bun.SelectQuery
-	// checkDB checks the database on a dedicated connection, so it never queues behind requests.
+	// checkDB checks the database on dedicated connections, so it never queues behind requests.
 	checkDB func(context.Context) error
 	// registrations limits concurrent calls of registerTable. Each holds its file in memory while it
 	// waits for the namespace lock, so a bulk import would otherwise exhaust -limits.work.
@@ -65,12 +65,23 @@ func openServer(ctx context.Context, dsn string, folders ...string) (s *server, 
 	}
 	unlocked.SetMaxOpenConns(2)
 
+	probe, err := openDatabase(ctx, file, dsn)
+	if err != nil {
+		return nil, errors.Join(err, closeGuard(), db.Close(), unlocked.Close())
+	}
+	probe.SetMaxOpenConns(1)
+
 	s.guard = guard
 	s.registrations = make(chan struct{}, 4)
 	s.conn = func(ctx context.Context) bun.IDB { return sqlstore.DB(ctx, db) }
 	s.selectUnlocked = unlocked.NewSelect
-	s.checkDB = func(ctx context.Context) error { return sqlstore.CheckMigrations(ctx, db) }
-	s.closeDB = func() error { return errors.Join(closeGuard(), db.Close(), unlocked.Close()) }
+	s.checkDB = func(ctx context.Context) error {
+		if _, err := probe.NewSelect().Table("namespaces", "tables", "views").Exists(ctx); err != nil {
+			return err
+		}
+		return sqlstore.CheckMigrations(ctx, db) // also fails if the database is read-only
+	}
+	s.closeDB = func() error { return errors.Join(closeGuard(), db.Close(), unlocked.Close(), probe.Close()) }
 	return s, nil
 }
 

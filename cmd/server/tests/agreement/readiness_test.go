@@ -8,6 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
+	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
 func (n node) awaitReadiness(t *testing.T, want int) {
@@ -63,4 +64,28 @@ func TestNotReadyDuringOutage(t *testing.T) {
 		n.awaitReadiness(t, http.StatusOK)
 		createTable.begin(t, n, namespace, "t")(http.StatusOK)
 	})
+}
+
+func TestStarterIsNotReadyWithoutItsTables(t *testing.T) {
+	launch := buildStarter(t, nil)
+	test := func(t *testing.T, dsn string) {
+		n := launch(t, dsn)
+		db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{})
+		check(t, err)
+		defer db.Close()
+		rename := func(from, to string) {
+			_, err := db.ExecContext(t.Context(), "ALTER TABLE "+from+" RENAME TO "+to)
+			check(t, err)
+		}
+
+		n.awaitReadiness(t, http.StatusOK)
+		for _, table := range []string{"namespaces", "tables", "views"} {
+			rename(table, "hidden")
+			n.awaitReadiness(t, http.StatusServiceUnavailable)
+			rename("hidden", table)
+			n.awaitReadiness(t, http.StatusOK)
+		}
+	}
+	t.Run("sqlite", func(t *testing.T) { test(t, "sqlite:"+t.TempDir()+"/catalog.db") })
+	t.Run("postgres", func(t *testing.T) { test(t, testdb.Postgres(t).Database(t)) })
 }

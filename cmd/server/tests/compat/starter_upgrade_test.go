@@ -32,7 +32,7 @@ func TestStarterUpgrade(t *testing.T) {
 		{"patch 0.6", "b254ba2e", protectWithTasks, (*starterProject).patch},
 		{"patch 0.7", "01f9ed2d", protectWithTasks, (*starterProject).patchCreation},
 		{"patch 0.8", "f85a20b0", protectWithTasks, (*starterProject).patchCreation},
-		{"keep 0.9", "f070de08", protectWithTasks, nil},
+		{"patch 0.9", "f070de08", protectWithTasks, (*starterProject).patchReadiness},
 	} {
 		// The releases run one after another, so that "go generate" compiles the generator only once.
 		t.Run(starter.name, func(t *testing.T) {
@@ -78,8 +78,7 @@ func (p *starterProject) patch() {
 	p.RestartServer()
 }
 
-// patchCreation applies the patch that uploads before locking. The result must match the current
-// starter, which package agreement tests under concurrency.
+// patchCreation applies the patch that uploads before locking, followed by the patch for 0.9.
 func (p *starterProject) patchCreation() {
 	const (
 		firstLine = "\tnamespace, err := s.findNamespace"
@@ -96,6 +95,14 @@ func (p *starterProject) patchCreation() {
 	if !strings.Contains(manual.Read(p.t, p.Folder, "views.go"), ownLine) {
 		p.t.Error("the patch removed the owner's line")
 	}
+	p.patchReadiness()
+}
+
+// patchReadiness applies the patch that makes /readyz read the catalog's tables. The result must
+// match the current starter, which package agreement tests.
+func (p *starterProject) patchReadiness() {
+	page := manual.Read(p.t, current.source, "docs/upgrade.md")
+	p.Follow(manual.Between(p.t, page, "### Patch a 0.9 server", "\n### "))
 
 	// Ignore comments, the import path of the generated package, and the edits of protectWithTasks.
 	ignored := regexp.MustCompile(`(?m)^\t*(//.*|".*/catalog"|readTokens\(\)|config.Authorize = authorize|)\n`)
