@@ -28,8 +28,8 @@ func ParseCommit(request any) (*Commit, error) {
 func (c *Commit) Creates() bool { return c.engine.Creates() }
 
 // Apply checks the requirements and returns the next version of a table. Pass nil for current if
-// the table does not exist. If the commit changes nothing, or was already applied and is still in
-// effect, Apply returns current itself.
+// the table does not exist; Apply then returns 404 unless the commit creates it. If the commit
+// changes nothing, or was already applied and is still in effect, Apply returns current itself.
 //
 // If the table may reference the commit's files, a failure is reported as "commit state unknown",
 // because clients delete those files after a 4xx. When expired snapshots make this unclear and
@@ -41,11 +41,23 @@ func (c *Commit) Apply(ctx context.Context, current *Table) (*Table, error) {
 
 // Transaction applies the commits of one commitTransaction request. The zero value is ready for
 // use. After an error, the catalog must discard the results of all commits.
-type Transaction struct{ repeated, changed bool }
+type Transaction struct {
+	repeated, changed bool
+	withSnapshots     int // how many of the commits so far add a snapshot
+}
 
 // Apply is like [Commit.Apply], but also fails if one table shows that the transaction was already
 // applied while another would still change, since that change would undo a later commit.
+//
+// When a commit fails, the tables of the remaining commits may still show that the transaction was
+// applied. The guard normally loads them before it sends the error. If it can't, and one of those
+// commits adds a snapshot, Apply returns "commit state unknown" unless the failing commit also adds
+// one and its table never had it. Apply finds the remaining commits in [runtime.RawBody], so ctx
+// must be the handler's context.
 func (t *Transaction) Apply(ctx context.Context, commit *Commit, current *Table) (*Table, error) {
+	if commit.engine.AddsSnapshots() {
+		t.withSnapshots++
+	}
 	var base *tables.Table
 	if current != nil {
 		base = current.engine

@@ -30,16 +30,17 @@ func (t *Transaction) rejection(ctx context.Context, commit *Commit, current *Ta
 		return cause
 	case t.repeated:
 		return mayBeAppliedError(nil)
-	case current == nil:
+	case current == nil && commit.Creates():
 		return cause
 	}
 
-	files := current.reader.loggedFiles()
-	if err := history.RuleOut(ctx, commit.engine, current.engine, files); err != nil {
+	if err := t.ruleOut(ctx, commit, current); err != nil {
 		return mayBeAppliedError(err)
 	}
 	response := storage.Response(problem)
 	switch {
+	case current == nil:
+		return runtime.Errorf(http.StatusNotFound, "NoSuchTableException", "Table does not exist")
 	case response.Status >= http.StatusInternalServerError, len(runtime.RawBody(ctx)) == 0:
 		return cause
 	case changesOneTable(ctx):
@@ -48,9 +49,20 @@ func (t *Transaction) rejection(ctx context.Context, commit *Commit, current *Ta
 			response.Cause = ruledOutError{}
 		}
 	case current.reader != nil && current.reader.isWarehouse:
-		response.Cause = uncheckedTablesError{files}
+		response.Cause = uncheckedTablesError{current.reader.loggedFiles()}
 	}
 	return response
+}
+
+// ruleOut returns an error if current or an unexamined table may use files of the request. current
+// may be nil.
+func (t *Transaction) ruleOut(ctx context.Context, commit *Commit, current *Table) error {
+	if current != nil {
+		if err := history.RuleOut(ctx, commit.engine, current.engine, current.reader.loggedFiles()); err != nil {
+			return err
+		}
+	}
+	return t.ruleOutUnexamined(ctx, commit, current)
 }
 
 // changesOneTable reports whether the request is known to change only one table.

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/url"
 
+	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
@@ -43,6 +44,12 @@ func (s *requestState) copyKeys(header http.Header) { s.sentKeys = header.Values
 // routeSubrequestsTo lets the guard's subrequests start at a router behind the middlewares, which has received r.
 func (s *requestState) routeSubrequestsTo(router http.Handler, r *http.Request) {
 	s.position.Inner = &entry.Point{Server: router, Request: r}
+}
+
+// loadsTablesOfTransaction reports whether the request is a transaction whose rejection the guard
+// checks with subrequests.
+func (s *requestState) loadsTablesOfTransaction() bool {
+	return s.position.CanSend && s.rule() != nil && s.rule().IsTransaction()
 }
 
 func (s *requestState) setPosition(p entry.Position) { s.position = p }
@@ -122,6 +129,8 @@ func (c *stateContext) Value(key any) any {
 		return c.state
 	case key == entry.HasStatusKey{}:
 		return c.state.response.status != 0
+	case key == iceberg.GuardLoadsTablesKey{} && c.state.loadsTablesOfTransaction():
+		return true // otherwise an outer guard may load them
 	}
 	return c.Context.Value(key)
 }

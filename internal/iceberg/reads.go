@@ -1,6 +1,9 @@
 package iceberg
 
-import "strings"
+import (
+	"context"
+	"strings"
+)
 
 // The guard builds a read from the request of a mutation. The generator must know which parameters that read has.
 
@@ -16,3 +19,10 @@ func IsHeaderOfRead(name string) bool {
 
 // IsQueryOfRead reports whether a read keeps an entry in the query of the mutation.
 func IsQueryOfRead(name string) bool { return name != "purgeRequested" && name != "snapshots" }
+
+// GuardLoadsTablesKey is the context key for [GuardLoadsTables]. The guard gives it a non-nil value.
+type GuardLoadsTablesKey struct{}
+
+// GuardLoadsTables reports whether ctx belongs to a transaction whose tables the guard will load,
+// to look for an earlier application, before it forwards a rejection.
+func GuardLoadsTables(ctx context.Context) bool { return ctx.Value(GuardLoadsTablesKey{}) != nil }

@@ -69,7 +69,7 @@ func (c *Commit) EvidenceIn(t *Table) (Evidence, error) {
 		return Present, nil
 	case found.KeepFiles:
 		return Inconclusive, nil
-	case c.Creates(), c.assertsOtherUUID(version.UUID), !c.HasSequenceNumber():
+	case c.Creates(), c.AssertsOtherUUID(version.UUID), !c.HasSequenceNumber():
 		return Absent, nil
 	case c.addsSnapshot(version.predates), c.addsSnapshot(version.displaces):
 		return Absent, nil // a commit is atomic, so a proof for one of its snapshots is enough
@@ -112,7 +112,8 @@ func (c *Commit) quickEvidence(version *content) Evidence {
 	return Predates
 }
 
-func (c *Commit) assertsOtherUUID(uuid string) bool {
+// AssertsOtherUUID reports whether the commit requires a table UUID other than uuid.
+func (c *Commit) AssertsOtherUUID(uuid string) bool {
 	return slices.ContainsFunc(c.parsed.Requirements, func(r step) bool {
 		return r.Name == "assert-table-uuid" && !strings.EqualFold(r.Members.String("uuid"), uuid)
 	})
