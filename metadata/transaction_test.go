@@ -161,8 +161,8 @@ func TestTransactionWithUnexaminedTable(t *testing.T) {
 				defer server.Close()
 				expect := func(want int, what string, changes ...change) {
 					t.Helper()
-					key := must(uuid.NewV7()).String()
-					for i, key := range []string{key, key, ""} {
+					newKey := must(uuid.NewV7()).String()
+					for i, key := range []string{newKey, newKey, ""} {
 						if got := postTransaction(ctx, server.URL, key, changes); got != want {
 							t.Errorf("%s, request %d: got %d, want %d", what, i, got, want)
 						}
