@@ -214,8 +214,9 @@ func (a *Analysis) renderWithoutEarlierNames() ([]emit.File, error) {
 		if at == "" {
 			return nil, a.Repaired.Errorf("", "%v", err)
 		}
+		alternative := a.suggestInlineSpelling(err)
 		a.Repairs = append(a.Repairs, repair.KeepRaw(a.Repaired, at, reason))
-		a.warn(a.Repaired.Errorf(at, "%s", a.describeRaw(at)))
+		a.warn(a.Repaired.Errorf(at, "%s", a.describeRaw(at, alternative)))
 	}
 }
 

@@ -192,7 +192,7 @@ func (a *Analysis) warnAboutRawSchemas() {
 	locator := a.Repaired.Locator()
 	repair.WalkTyped(a.Repaired, func(p document.Pointer, n *document.Node) {
 		if n.RawReason != "" {
-			warnings = append(warnings, locator.Errorf(p, "%s", a.describeRaw(p)))
+			warnings = append(warnings, locator.Errorf(p, "%s", a.describeRaw(p, "")))
 		}
 	})
 	a.warn(warnings...)

@@ -2,6 +2,7 @@ package generator
 
 import (
 	"errors"
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -31,6 +32,9 @@ func checkTypes(files []emit.File) error {
 		})
 		parsed = append(parsed, f)
 	}
+	if cycle := findAliasCycle(parsed); cycle != nil {
+		return cycle
+	}
 	var first *types.Error
 	checker := types.Config{
 		IgnoreFuncBodies: true,
@@ -51,6 +55,18 @@ func checkTypes(files []emit.File) error {
 	return &typeError{typeAt(parsed, first.Pos), problem}
 }
 
+// runChecker type-checks files, reporting ordinary errors to config.Error. It returns an error only
+// if go/types panics for a reason that findAliasCycle doesn't know.
+func runChecker(config *types.Config, positions *token.FileSet, files []*ast.File) (err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("type-check the generated code: %v", cause)
+		}
+	}()
+	_, _ = config.Check("generated", positions, files, nil)
+	return nil
+}
+
 // typeError is an error in the declaration of a generated type.
 type typeError struct{ goName, problem string }
 
@@ -67,6 +83,9 @@ var (
 func locateError(d *document.Document, err error) (at document.Pointer, reason string) {
 	if e, ok := errors.AsType[*typeError](err); ok {
 		return schemaOf(d, e.goName), "its Go type would not compile: " + e.problem
+	}
+	if e, ok := errors.AsType[*aliasCycleError](err); ok {
+		return schemaOf(d, e.fallback), "its Go type would not compile: " + e.Error()
 	}
 	if match := duplicateType.FindStringSubmatch(err.Error()); match != nil {
 		return schemaOf(d, match[1]), "two Go types would have the name " + match[1]
