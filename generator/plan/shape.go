@@ -84,8 +84,9 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 	_, repaired := b.doc.ResolveAt(operationAt.To("requestBody"))
 	op.BodyRequired = body.Get("required").True()
 	op.FormAsValues = !b.isFlatForm(body.At("content", FormType))
+	b.warnAboutFormSpellings(at.To("content"))
 	for mediaType := range body.Get("content").Members() {
-		if media.Base(mediaType) == "multipart/form-data" {
+		if media.Base(mediaType) == multipartType {
 			if name := b.addNumberShape(at.To("content", mediaType, "schema")); name != "" {
 				op.MultipartNumberShape = name
 			}
