@@ -12,7 +12,8 @@ import (
 
 // warnAboutReplays warns if removing secrets costs a replay data that its client may need.
 func (b *builder) warnAboutReplays(p *Plan) {
-	configs := omittedConfigs{}
+	configs := omittedProperties{}
+	scalars := omittedProperties{}
 	requiredBy := map[string][]Operation{} // by list of pointers
 	for _, op := range p.Operations {
 		if !op.Idempotent || len(op.Secrets) == 0 {
@@ -29,12 +30,17 @@ func (b *builder) warnAboutReplays(p *Plan) {
 		var required []string
 		for _, secret := range op.Secrets {
 			pointer := document.Pointer(secret.Pointer)
+			name := pointer.Last()
+			owners := b.index.findOwners(schemas, pointer.Tokens())
 			switch {
 			case secret.Entries:
-			case b.index.isRequired(schemas, pointer.Tokens()):
+			case isRequired(owners, name):
 				required = append(required, secret.Pointer)
-			case isConfigName(pointer.Last()) && !containsFold(b.opts.SecretFields, pointer.Last()):
+			case containsFold(b.opts.SecretFields, name): // the project has confirmed the omission
+			case isConfigName(name):
 				configs.add(op, pointer)
+			case looksSecret(name) && b.isPlainScalar(owners, name):
+				scalars.add(op, pointer)
 			}
 		}
 		if len(required) > 0 {
@@ -45,7 +51,8 @@ func (b *builder) warnAboutReplays(p *Plan) {
 	for _, pointers := range slices.Sorted(maps.Keys(requiredBy)) {
 		b.warnAboutRequiredSecrets(pointers, requiredBy[pointers])
 	}
-	b.warnAboutOmittedConfigs(configs)
+	b.warnAboutOmitted(configs, "which may hold credentials under any name", "it never does")
+	b.warnAboutOmitted(scalars, "a number or boolean whose name looks like a secret's", "no property with that name is a secret")
 }
 
 // warnAboutRequiredSecrets warns once for all operations that omit the same required properties.
@@ -66,30 +73,32 @@ func (b *builder) storedFieldsFix() string {
 	return "if a property is not a secret, list its name under " + b.opts.Source.Where("stored-fields")
 }
 
-// omittedConfigs groups the config properties that replays omit by name, because one entry in the
-// settings covers every property with that name.
-type omittedConfigs map[string]omittedConfig
+// omittedProperties groups the optional properties that replays omit by name, because one entry in
+// the settings covers every property with that name.
+type omittedProperties map[string]omittedProperty
 
-type omittedConfig struct {
+type omittedProperty struct {
 	at                   document.Pointer // the responses of the first operation
 	operations, pointers []string
 }
 
-func (o omittedConfigs) add(op Operation, pointer document.Pointer) {
-	config := o[pointer.Last()]
-	config.at = cmp.Or(config.at, operationPointer(op).To("responses"))
-	config.operations = append(config.operations, op.ID)
-	config.pointers = append(config.pointers, string(pointer))
-	o[pointer.Last()] = config
+func (o omittedProperties) add(op Operation, pointer document.Pointer) {
+	property := o[pointer.Last()]
+	property.at = cmp.Or(property.at, operationPointer(op).To("responses"))
+	property.operations = append(property.operations, op.ID)
+	property.pointers = append(property.pointers, string(pointer))
+	o[pointer.Last()] = property
 }
 
-func (b *builder) warnAboutOmittedConfigs(configs omittedConfigs) {
+// warnAboutOmitted warns once per name. reason says why replays omit the properties, and condition
+// when it is safe to store them.
+func (b *builder) warnAboutOmitted(properties omittedProperties, reason, condition string) {
 	where := b.opts.Source.Where
-	for _, name := range slices.Sorted(maps.Keys(configs)) {
-		config := configs[name]
-		b.warn(config.at, "replays of %s omit %s, which may hold credentials under any name; "+
-			"list %s under %s if it never does, or under %s to keep omitting it",
-			shortList(config.operations), shortList(config.pointers), name, where("stored-fields"), where("secret-fields"))
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
+		property := properties[name]
+		b.warn(property.at, "replays of %s omit %s, %s; list %s under %s if %s, or under %s to keep omitting it",
+			shortList(property.operations), shortList(property.pointers), reason,
+			name, where("stored-fields"), condition, where("secret-fields"))
 	}
 }
 
@@ -138,17 +147,14 @@ func (b *builder) successSchemas(op document.Pointer) []*document.Node {
 	return schemas
 }
 
-// isRequired reports whether the object that contains a property requires it. path leads from the values of the schemas
-// to the property.
-func (x *secretIndex) isRequired(schemas []*document.Node, path []string) bool {
+// findOwners returns the schemas of the object that contains a property. path leads from the values
+// of schemas to the property.
+func (x *secretIndex) findOwners(schemas []*document.Node, path []string) []*document.Node {
 	if len(path) == 0 {
-		return false
+		return nil
 	}
 	var next []*document.Node
 	for i := 0; i < len(schemas); i++ { // the loop appends the members of allOf and of unions
-		if len(path) == 1 && slices.Contains(schemas[i].Get("required").Strings(), path[0]) {
-			return true
-		}
 		for step, part := range x.containedSchemas(schemas[i]) {
 			if part = x.spec.Resolve(part); step == "" && !slices.Contains(schemas, part) {
 				schemas = append(schemas, part)
@@ -157,5 +163,30 @@ func (x *secretIndex) isRequired(schemas []*document.Node, path []string) bool {
 			}
 		}
 	}
-	return x.isRequired(next, path[1:])
+	if len(path) == 1 {
+		return schemas
+	}
+	return x.findOwners(next, path[1:])
+}
+
+func isRequired(owners []*document.Node, name string) bool {
+	return slices.ContainsFunc(owners, func(owner *document.Node) bool {
+		return slices.Contains(owner.Get("required").Strings(), name)
+	})
+}
+
+// isPlainScalar reports whether owners declare a property only as a number or boolean, and mark it
+// neither as a credential nor as absent from responses.
+func (b *builder) isPlainScalar(owners []*document.Node, name string) bool {
+	var types []string
+	for _, owner := range owners {
+		property := owner.At("properties", name)
+		isWriteOnly := property.Get("writeOnly").True() || b.read.Resolve(property).Get("writeOnly").True()
+		if isWriteOnly || b.index.describesCredentials(property, maxDepth) {
+			return false
+		}
+		types = append(types, b.possibleTypes(property, 0)...)
+	}
+	isOtherType := func(t string) bool { return t != "number" && t != "integer" && t != "boolean" }
+	return len(types) > 0 && !slices.ContainsFunc(types, isOtherType)
 }
