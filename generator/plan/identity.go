@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/icebergspec"
 )
 
 // This file finds the parts of a request that identify it and its sender.
@@ -17,14 +18,7 @@ import (
 type RequestField struct{ In, Name string }
 
 // isIceberg reports whether a spec is Iceberg's or extends it. That spec states its rules for keys only in prose.
-func isIceberg(d *document.Document) bool {
-	for path := range d.PathItems() {
-		if strings.Contains(path, "/{prefix}/namespaces") {
-			return true
-		}
-	}
-	return d.Lookup(schemasPointer.To("IcebergErrorResponse")) != nil
-}
+func isIceberg(d *document.Document) bool { return icebergspec.Matches(d) }
 
 // setKeyRules sets KeyShape. An operation in Options.Also gets the schema that the spec has for other operations.
 func (b *builder) setKeyRules(p *Plan) {

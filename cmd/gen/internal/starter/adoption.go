@@ -23,6 +23,8 @@ type adoption struct {
 	// ServesGenerated is true if the user has asked for generated handlers. Unlike the existing handlers, these
 	// can use the guard's transaction.
 	ServesGenerated bool
+	// IsOtherAPI is true if the generated package implements an API other than Iceberg's.
+	IsOtherAPI bool
 }
 
 // newAdoption returns the lines for a server with a database.

@@ -12,6 +12,9 @@ import (
 
 	"github.com/onceberg/onceberg/examples"
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/repair"
+	"github.com/onceberg/onceberg/internal/icebergspec"
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
@@ -34,6 +37,42 @@ func newConfig(v values) ([]byte, error) {
 		text = regexp.MustCompile(`(?m)^`+key+`: .*\n`).ReplaceAllLiteral(text, line)
 	}
 	return text, nil
+}
+
+// icebergSetting matches a paragraph of newConfig's result that only Iceberg's spec needs: the
+// comment, the key, and any list of names.
+var icebergSetting = regexp.MustCompile(`\n(?:#.*\n)+(raw|also|optional|rules):(?: \[(.*)\])?\n`)
+
+// fitConfig removes the names that a spec lacks from newConfig's result, and any setting left
+// without a name. Another API gets none of these settings, because its createView or TableMetadata
+// would have nothing to do with Iceberg's.
+func fitConfig(text []byte, d *document.Document) []byte {
+	isIceberg := icebergspec.Matches(d)
+	return icebergSetting.ReplaceAllFunc(text, func(paragraph []byte) []byte {
+		match := icebergSetting.FindSubmatch(paragraph)
+		key, list := string(match[1]), string(match[2])
+		names := slices.DeleteFunc(strings.Split(list, ", "), func(name string) bool { return !hasName(d, key, name) })
+		if !isIceberg || list != "" && len(names) == 0 {
+			return nil
+		}
+		return bytes.Replace(paragraph, []byte("["+list+"]"), []byte("["+strings.Join(names, ", ")+"]"), 1)
+	})
+}
+
+// hasName reports whether a spec has what an entry of the setting raw, optional or also refers to.
+func hasName(d *document.Document, key, name string) bool {
+	switch key {
+	case "raw":
+		return d.Lookup(document.SchemaPointer(name)) != nil
+	case "optional":
+		return repair.CheckOptional(d, name) == nil
+	}
+	for _, op := range d.Operations() {
+		if op.Get("operationId").Str() == name {
+			return true
+		}
+	}
+	return false
 }
 
 // completeConfig gives the project's configuration the settings without which a new server does not work.

@@ -2,6 +2,7 @@ package starter
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -9,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/icebergspec"
 	"github.com/onceberg/onceberg/internal/textfile"
 	"github.com/onceberg/onceberg/spec"
 )
@@ -34,13 +37,22 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 	if source == "" && declaresKeys(own) {
 		text = own
 	}
+	file := cmp.Or(source, filepath.Join(p.folder, specFile))
+	d, _, _ := document.Load(file, text) // the generator reports why a spec doesn't load
+	isOther := d != nil && !icebergspec.Matches(d)
 	switch v.Spec = specFile; {
+	case isOther && p.writesServer:
+		return fmt.Errorf("%s is not Iceberg's spec, which the catalog server needs; for another API, add --generate", file)
+	case isOther:
+		if v.Spec, err = p.placeOtherSpec(file, text); err != nil {
+			return err
+		}
 	case source != "" && referenceToFile.Match(text): // a copy would not find the other files
 		if v.Spec, err = relativePath(p.folder, source); err != nil {
 			return err
 		}
 	case !declaresKeys(text): // the server would invite retries, and apply them twice
-		return noKeysError(source)
+		return p.noKeysError(source, text)
 	case !bytes.Equal(text, own):
 		for exists(filepath.Join(p.folder, v.Spec)) {
 			v.Spec = "onceberg-" + v.Spec
@@ -51,7 +63,14 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 		v.Summaries = summariesFile
 		p.addIfMissing(summariesFile, spec.Summaries())
 	}
-	p.files[p.ConfigFile], err = newConfig(v)
+	if p.adoption != nil {
+		p.adoption.IsOtherAPI = isOther
+	}
+	settings, err := newConfig(v)
+	if d != nil && !p.writesServer {
+		settings = fitConfig(settings, d)
+	}
+	p.files[p.ConfigFile] = settings
 	return err
 }
 
@@ -71,13 +90,15 @@ func (p *Project) addConfiguredSpec(source, target string) error {
 	hasTarget := err == nil
 	asksForOtherSpec := source != "" && !bytes.Equal(text, current)
 	isCopy := filepath.Dir(target) == p.folder && strings.ReplaceAll(filepath.Base(target), "onceberg-", "") == specFile
+	// Another API may get its keys from the settings also and header. The generator warns if it doesn't.
+	servesOtherAPI := !p.writesServer && isOtherAPI(source, text) && (!hasTarget || isOtherAPI(target, current))
 	switch {
 	case hasTarget && !asksForOtherSpec:
 		return nil
 	case hasTarget && !isCopy:
 		return fmt.Errorf("--spec does not replace %s; change spec in %s", target, p.ConfigFile)
-	case !declaresKeys(text):
-		return noKeysError(source)
+	case !declaresKeys(text) && !servesOtherAPI:
+		return p.noKeysError(source, text)
 	case hasTarget && !bytes.Equal(current, spec.Document()):
 		backup := target + ".old"
 		for exists(backup) {
@@ -100,10 +121,6 @@ func (p *Project) DescribeSpecCopy(source string) string {
 		return ""
 	}
 	return fmt.Sprintf("From now on, gen reads %s, which is a copy of %s. Make later changes in that copy.\n", config.Spec, source)
-}
-
-func noKeysError(source string) error {
-	return fmt.Errorf("--spec: %s declares no Idempotency-Key; use the spec of Iceberg 1.11.0 or later", source)
 }
 
 // readSpec reads a file. An empty name means the embedded spec.

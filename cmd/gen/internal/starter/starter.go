@@ -38,6 +38,8 @@ type Project struct {
 	// adoption is nil unless the project is an existing server that does not use onceberg yet.
 	adoption *adoption
 	hasCode  bool
+	// writesServer is true if the project gets the starter server, which needs Iceberg's spec.
+	writesServer bool
 	// imports are the packages that the printed lines need.
 	imports         []string
 	generatedFolder string
@@ -148,6 +150,7 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 
 // addServer adds the files of a new server.
 func (p *Project) addServer(source string, config generator.Config, v values) error {
+	p.writesServer = true
 	if _, err := p.module.importPath(p.folder); err != nil {
 		return err
 	}

@@ -1,0 +1,67 @@
+package starter
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/icebergspec"
+	"github.com/onceberg/onceberg/internal/textfile"
+)
+
+// isOtherAPI reports whether text is the OpenAPI spec of an API other than Iceberg's.
+func isOtherAPI(file string, text []byte) bool {
+	d, _, err := document.Load(file, text)
+	return err == nil && !icebergspec.Matches(d)
+}
+
+// placeOtherSpec returns the spec setting for an API other than Iceberg's. The team maintains that
+// file, so it is copied only if the module wouldn't otherwise contain it.
+func (p *Project) placeOtherSpec(source string, text []byte) (string, error) {
+	source, err := filepath.Abs(source)
+	if err != nil {
+		return "", err
+	}
+	if inside := p.module.locate(source); inside != "" {
+		return relativePath(p.folder, inside)
+	}
+	if referenceToFile.Match(text) { // a copy would not find the other files
+		return relativePath(p.folder, source)
+	}
+
+	name := filepath.Base(source)
+	if filepath.Ext(name) == "" || name == generator.ConfigFile {
+		name = "openapi.yaml"
+	}
+	for ; exists(filepath.Join(p.folder, name)); name = "onceberg-" + name {
+		if existing, err := textfile.ReadBytes(filepath.Join(p.folder, name)); err == nil && bytes.Equal(existing, text) {
+			break
+		}
+	}
+	p.addIfMissing(name, text)
+	return name, nil
+}
+
+// locate returns the path of an absolute file name below m.folder(), or "" if the file is outside
+// the module. The two paths may reach the module through different symbolic links.
+func (m *module) locate(file string) string {
+	below := ""
+	for ; file != filepath.Dir(file); file = filepath.Dir(file) {
+		below = filepath.Join(filepath.Base(file), below)
+		if isSamePath(filepath.Dir(file), m.folder()) {
+			return filepath.Join(m.folder(), below)
+		}
+	}
+	return ""
+}
+
+// noKeysError explains why a project can't use a spec that doesn't mention the key. Advice about
+// Iceberg's version would mislead a team whose own spec merely fails to load.
+func (p *Project) noKeysError(source string, text []byte) error {
+	if _, _, err := document.Load(source, text); err != nil && !p.writesServer {
+		return err
+	}
+	return fmt.Errorf("--spec: %s declares no Idempotency-Key; use the spec of Iceberg 1.11.0 or later", source)
+}

@@ -1,0 +1,136 @@
+package starter
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/spec"
+)
+
+const (
+	orders = `openapi: 3.0.3
+info: {title: Orders, version: "1"}
+paths:
+  /orders:
+    post:
+      operationId: createOrder
+      parameters: [{name: Idempotency-Key, in: header, schema: {type: string}}]
+      responses: {"204": {description: added}}
+`
+	commonSettings = "out: catalog\npackage: catalog\nrouter: echo\nmodels: 2\nvalidate: true\n"
+)
+
+// settingsOf returns the planned configuration without its comments and blank lines.
+func settingsOf(p *Project) (settings string) {
+	for line := range strings.Lines(string(p.files[p.ConfigFile])) {
+		if line != "\n" && !strings.HasPrefix(line, "#") {
+			settings += line
+		}
+	}
+	return settings
+}
+
+func TestSettingsFitTheSpec(t *testing.T) {
+	t.Parallel()
+	const schemas = "components:\n  schemas:\n    TableMetadata: {type: object}\n    CreateViewRequest: {required: [properties]}\n"
+	const catalog = "spec: " + specFile + "\nout: catalog\npackage: catalog\nrouter: echo\nmodels: 2\n"
+	namespaces := strings.Replace(orders, "/orders", "/v1/{prefix}/namespaces", 1)
+	for name, test := range map[string]struct{ spec, want string }{
+		"other API":       {orders, "spec: own.yaml\n" + commonSettings},
+		"other header":    {strings.Replace(orders, "Idempotency-Key", "Request-Token", 1), "spec: own.yaml\n" + commonSettings},
+		"Iceberg's names": {strings.Replace(orders, "createOrder", "createView", 1) + schemas, "spec: own.yaml\n" + commonSettings},
+		"only namespaces": {namespaces, catalog + "validate: true\nrules:\n"},
+		"some of the names": {
+			namespaces + schemas,
+			catalog + "raw: [TableMetadata]\nvalidate: true\noptional: [CreateViewRequest.properties]\nrules:\n",
+		},
+		"all of the names": {
+			string(spec.Document()) + "# own",
+			catalog + "raw: [TableMetadata, ViewMetadata]\nvalidate: true\nalso: [createView]\noptional: [CreateViewRequest.properties]\nrules:\n",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			folder := newFolder(t, map[string]string{"go.mod": goMod, "own.yaml": test.spec})
+			p, err := Plan(t.Context(), Options{Folder: folder, Spec: filepath.Join(folder, "own.yaml"), Generate: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if got := settingsOf(p); got != test.want {
+				t.Errorf("got:\n%swant:\n%s", got, test.want)
+			}
+			if text := string(p.files[p.ConfigFile]); strings.Contains(text, "Java") != strings.Contains(text, "optional:") {
+				t.Errorf("a comment outlived its setting:\n%s", text)
+			}
+		})
+	}
+}
+
+func TestOtherSpecIsCopiedOnlyFromOutsideTheModule(t *testing.T) {
+	t.Parallel()
+	root := newFolder(t, map[string]string{
+		"team/go.mod": goMod, "team/api/orders.yaml": orders, "team/same.yaml": orders, "team/taken.yaml": "ours",
+		"orders.yaml": orders, "same.yaml": orders, "taken.yaml": orders, generator.ConfigFile: orders,
+		"split.yaml": orders + "  /more: {$ref: 'more.yaml'}\n",
+	})
+	if err := os.Symlink("team", filepath.Join(root, "link")); err != nil {
+		t.Fatal(err)
+	}
+	for _, test := range []struct {
+		dir, spec, want string
+		isCopied        bool
+	}{
+		{spec: "team/api/orders.yaml", want: "api/orders.yaml"},
+		{spec: "team/api/orders.yaml", dir: "team/cmd/new", want: "../../api/orders.yaml"},
+		{spec: "team/api/orders.yaml", dir: "link", want: "api/orders.yaml"},
+		{spec: "link/api/orders.yaml", want: "api/orders.yaml"},
+		{spec: "split.yaml", want: "../split.yaml"},
+		{spec: "same.yaml", want: "same.yaml"},
+		{spec: "orders.yaml", want: "orders.yaml", isCopied: true},
+		{spec: "taken.yaml", want: "onceberg-taken.yaml", isCopied: true},
+		{spec: generator.ConfigFile, want: "openapi.yaml", isCopied: true},
+	} {
+		folder := filepath.Join(root, cmp.Or(test.dir, "team"))
+		p, err := Plan(t.Context(), Options{Folder: folder, Spec: filepath.Join(root, test.spec), Generate: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, isCopied := p.files[filepath.Join(folder, test.want)]
+		if got := settingsOf(p); got != "spec: "+test.want+"\n"+commonSettings || isCopied != test.isCopied {
+			t.Errorf("%+v: copied: %v, settings:\n%s", test, isCopied, got)
+		}
+	}
+}
+
+func TestOnlyCatalogsNeedIcebergsKeys(t *testing.T) {
+	t.Parallel()
+	const advice = "use the spec of Iceberg 1.11.0"
+	keyless := strings.Replace(orders, "Idempotency-Key", "Request-Token", 1)
+	oldCatalog := strings.Replace(keyless, "/orders", "/v1/{prefix}/namespaces", 1)
+	for name, test := range map[string]struct {
+		spec, configured string // configured is the project's current spec, if it has one
+		server           bool
+		want             string // part of the error
+	}{
+		"old catalog":                {spec: oldCatalog, want: advice},
+		"not OpenAPI 3":              {spec: "swagger: '2.0'", want: "OpenAPI 3"},
+		"server for another API":     {spec: orders, server: true, want: "add --generate"},
+		"replaces another API":       {spec: keyless, configured: orders},
+		"replaces a catalog's spec":  {spec: keyless, configured: string(spec.Document()), want: advice},
+		"old catalog replaces a new": {spec: oldCatalog, configured: string(spec.Document()), want: advice},
+	} {
+		files := map[string]string{"go.mod": goMod, "own.yaml": test.spec}
+		if test.configured != "" {
+			files[generator.ConfigFile], files[specFile] = "spec: "+specFile, test.configured
+		}
+		folder := newFolder(t, files)
+		_, err := Plan(t.Context(), Options{Folder: folder, Spec: filepath.Join(folder, "own.yaml"), Generate: !test.server})
+		if (err != nil) != (test.want != "") || err != nil && !strings.Contains(err.Error(), test.want) {
+			t.Errorf("%s: got %v, want %q", name, err, test.want)
+		}
+	}
+}
