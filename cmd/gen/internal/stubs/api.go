@@ -39,6 +39,8 @@ type operation struct {
 	HasBuiltIn bool
 	// IsLoad is true if the rule of a keyed operation makes the guard call this one.
 	IsLoad bool
+	// Guidance is nil unless the spec is Iceberg's or extends it.
+	Guidance *guidance
 }
 
 func parseAPI(config generator.Config, p *plan.Plan, files []emit.File) (*generatedAPI, error) {
@@ -63,12 +65,16 @@ func parseAPI(config generator.Config, p *plan.Plan, files []emit.File) (*genera
 		lines := strings.Split(strings.TrimSpace(field.Doc.Text()), "\n")
 		op.Doc = slices.DeleteFunc(lines, func(line string) bool { return line == op.Method+" "+op.Path })
 
+		var result ast.Expr
 		if results := field.Type.(*ast.FuncType).Results.List; len(results) > 1 {
-			result := results[0].Type
+			result = results[0].Type
 			op.Result = qualify(fset, sources["server.gen.go"], result)
 			hasDefaults := strings.Contains(sources["operations.gen.go"], "WithConfigDefaults(api."+op.Field+",")
 			api.declaresEndpoints = api.declaresEndpoints || hasDefaults
 			op.HasBuiltIn = hasDefaults && api.isCatalogConfig(result)
+		}
+		if p.IsIceberg {
+			op.Guidance = api.newGuidance(op.ID, result)
 		}
 		api.operations = append(api.operations, op)
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/emit"
-	"github.com/onceberg/onceberg/generator/plan"
 )
 
 // Options holds the arguments of "gen stubs".
@@ -44,12 +43,12 @@ type method struct {
 }
 
 // Plan renders the missing files without writing them. generated is the code that the generator
-// rendered from p with the given settings.
-func Plan(o Options, settings generator.Settings, p *plan.Plan, generated []emit.File) (*Change, error) {
-	if err := checkOperations(o.Operations, p, settings); err != nil {
+// rendered from a with the given settings.
+func Plan(o Options, settings generator.Settings, a *generator.Analysis, generated []emit.File) (*Change, error) {
+	if err := checkOperations(o.Operations, a, settings); err != nil {
 		return nil, err
 	}
-	api, err := parseAPI(settings.Config, p, generated)
+	api, err := parseAPI(settings.Config, a.Plan, generated)
 	if err != nil {
 		return nil, fmt.Errorf("parse the generated code: %w", err)
 	}
