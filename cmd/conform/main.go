@@ -37,6 +37,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/internal/durations"
+	"github.com/onceberg/onceberg/internal/flaghelp"
 	"github.com/onceberg/onceberg/internal/version"
 )
 
@@ -76,6 +77,7 @@ func newCommand(exitCode *int) *cobra.Command {
 	command.CompletionOptions.DisableDefaultCmd = true
 	command.SetHelpCommand(&cobra.Command{Hidden: true})
 	command.AddCommand(newCatalogCommand(exitCode), newClusterCommand(exitCode), newEngineCommand(exitCode))
+	flaghelp.OmitBoolValues(command)
 	return command
 }
 

@@ -153,6 +153,9 @@ func newDiffCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if slices.ContainsFunc(files, isSpecOfProjectAbove) { // unrelated specs need no settings
+				noteProjectAbove(cmd, settings.Source)
+			}
 			specs, err := analyzeVersions(cmd, files, settings)
 			if err != nil {
 				return err

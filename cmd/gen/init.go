@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os/signal"
+	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,14 +24,16 @@ func newInitCommand() *cobra.Command {
 			"With --generate, it writes only the spec, the settings, the generated package and its\n" +
 			"go:generate directive. Next to existing Go code, --spec or an existing configuration\n" +
 			"implies --generate. \"gen stubs\" then writes methods for you to fill in.\n\n" +
+			"--generate also accepts the spec of another API, which gets none of Iceberg's settings.\n" +
+			"gen reads that file in place if it is inside the module, and otherwise copies it.\n\n" +
 			"To choose the module name, run \"go mod init\" first. If the directory or a parent has a\n" +
 			"go.mod, the server joins that module. init adds onceberg to go.mod, lists the versions\n" +
 			"it changes, and updates go.sum and vendor. In a workspace, it adds the module to go.work\n" +
 			"unless GOWORK is off.\n\n" +
 			"An existing onceberg.yaml is extended with the settings that the server needs. Your\n" +
-			"other files are kept, except that --spec replaces your copy of the spec; if you edited\n" +
-			"that copy, it is saved with an .old suffix. If init fails or is interrupted, it restores\n" +
-			"all files.\n\n" +
+			"other files are kept, except that --spec replaces your copy of Iceberg's spec; if you\n" +
+			"edited that copy, it is saved with an .old suffix. If init fails or is interrupted, it\n" +
+			"restores all files.\n\n" +
 			"If gen was built from a clone of onceberg, go.mod gets a replace directive pointing to\n" +
 			"the clone. Run \"gen vendor\" to make the module build on other machines.",
 		Example: "  gen init --dir catalog-server && cd catalog-server && go run .\n" +
@@ -41,7 +44,8 @@ func newInitCommand() *cobra.Command {
 	cmd.Flags().StringVar(&options.Folder, "dir", ".", "server directory")
 	cmd.Flags().StringVar(&options.Router, "router", "",
 		"echo, echo5, or http for net/http (default: taken from "+generator.ConfigFile+" or existing code, otherwise echo)")
-	cmd.Flags().StringVar(&options.Spec, "spec", "", "Iceberg spec, 1.11.0 or later (default: the bundled spec)")
+	cmd.Flags().StringVar(&options.Spec, "spec", "",
+		"Iceberg's spec, 1.11.0 or later, or with --generate another API's (default: the bundled spec)")
 	cmd.Flags().BoolVar(&options.Generate, "generate", false,
 		"write the generated package without a server, in an empty directory or next to existing code")
 	showOnlySharedFlags(cmd)
@@ -56,6 +60,7 @@ func runInit(cmd *cobra.Command, options starter.Options) error {
 	if err != nil {
 		return err
 	}
+	above := findProjectAbove(options.Folder)
 	ctx, stop := signal.NotifyContext(cmd.Context(), stopSignals...)
 	defer stop()
 	// The generator's output waits for the end, because a later step can still remove the files that it names.
@@ -66,6 +71,10 @@ func runInit(cmd *cobra.Command, options starter.Options) error {
 	}
 	fmt.Fprint(cmd.OutOrStdout(), &summary)
 	fmt.Fprint(cmd.ErrOrStderr(), &warnings)
+	if above != "" {
+		fmt.Fprintf(cmd.ErrOrStderr(), "gen: note: this is a separate project from %s; to use those settings, run init with --dir %s\n",
+			filepath.Join(above, generator.ConfigFile), above)
+	}
 	fmt.Fprint(cmd.OutOrStdout(), project.DescribeSpecCopy(options.Spec), project.NextSteps, project.DescribeModule())
 	return nil
 }

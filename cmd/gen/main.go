@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/onceberg/onceberg/generator"
+	"github.com/onceberg/onceberg/internal/flaghelp"
 	"github.com/onceberg/onceberg/internal/version"
 )
 
@@ -55,6 +56,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	acceptSpecArgument(root, generate, check, report)
 	root.AddCommand(generate, check, report, newDiffCommand(c), newStubsCommand(c))
 	root.AddCommand(newCopyWithoutDescriptionsCommand(), newInitCommand(), newVendorCommand(), newSpecCommand())
+	flaghelp.OmitBoolValues(root)
 	root.SetArgs(args)
 	root.SetIn(stdin)
 	root.SetOut(stdout)
@@ -152,11 +154,18 @@ func (c *config) findFile() string {
 // readConfigAndSpec returns the checked configuration, and the text of the spec that it names.
 func (c *config) readConfigAndSpec(cmd *cobra.Command) (generator.Settings, []byte, error) {
 	merged, err := c.readConfig(cmd)
-	if err == nil {
-		err = merged.Validate()
-	}
 	if err != nil {
 		return merged, nil, err
+	}
+	if advice := adviseProjectAbove(merged.Source); advice != "" && !cmd.Flags().Changed("spec") {
+		return merged, nil, fmt.Errorf("spec: missing, because %s", advice)
+	}
+	if err := merged.Validate(); err != nil {
+		return merged, nil, err
+	}
+	// Without --out, the command would work on a second package next to the project's.
+	if cmd.Name() != "report" && !cmd.Flags().Changed("out") {
+		noteProjectAbove(cmd, merged.Source)
 	}
 	spec, err := generator.ReadSpec(merged.Spec, cmd.InOrStdin())
 	return merged, spec, merged.Source.NameInError(err)

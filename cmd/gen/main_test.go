@@ -215,7 +215,7 @@ func TestHelp(t *testing.T) {
 	}
 	r := gen("", "--help")
 	for _, name := range names {
-		if !strings.Contains(r.stdout, "  "+name+" ") && !strings.Contains(r.stdout, "  "+name+"[") {
+		if !strings.Contains(r.stdout, "  "+name+" ") {
 			t.Errorf("--help does not list %s:\n%s", name, r.stdout)
 		}
 	}

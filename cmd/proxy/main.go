@@ -58,6 +58,7 @@ import (
 
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/internal/durations"
+	"github.com/onceberg/onceberg/internal/flaghelp"
 	"github.com/onceberg/onceberg/internal/proxy"
 	"github.com/onceberg/onceberg/internal/version"
 )
@@ -117,6 +118,7 @@ func run(ctx context.Context, network network, args []string, stdout, stderr io.
 	flags.Var(durations.NewFlag(&s.options.AttemptTimeout, 90*time.Second), "attempt-timeout", "timeout for each attempt that can be retried or checked")
 	flags.Var(durations.NewFlag(&s.options.CheckInterval, 5*time.Second), "check-interval", "how often to check the table while waiting for a response")
 	flags.BoolVar(&s.options.DisableKeys, "no-keys", false, "do not use keys, even if the catalog advertises them")
+	flaghelp.OmitBoolValues(command)
 	command.SetArgs(args)
 	command.SetOut(stdout)
 	command.SetErr(stderr)

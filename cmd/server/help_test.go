@@ -56,3 +56,13 @@ func TestHelpListsEachSettingOnceUnderItsTopic(t *testing.T) {
 		}
 	}
 }
+
+func TestHelpShowsBooleanFlagsWithoutAValue(t *testing.T) {
+	t.Parallel()
+	for _, command := range []string{"", "serve", "config", "migrate --print=false", "version"} {
+		code, help, _ := run(t, strings.Fields(command+" --help")...)
+		if code != exitOK || !strings.Contains(help, "--help  ") || strings.Contains(help, "[=") {
+			t.Errorf("%q: exit code %d\n%s", command, code, help)
+		}
+	}
+}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/onceberg/onceberg/cmd/server/internal/node"
 	"github.com/onceberg/onceberg/cmd/server/settings"
+	"github.com/onceberg/onceberg/internal/flaghelp"
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
@@ -89,6 +90,7 @@ func newRootCommand(build Build) *cobra.Command {
 	flags := root.PersistentFlags()
 	flags.StringVar(&file, "config", "", "YAML configuration file")
 	settings.AddFlags(flags)
+	flaghelp.OmitBoolValues(root)
 	groupSettingsInHelp(root)
 	root.AddCommand(serve, newConfigCommand(&file), newMigrateCommand(&file), newReleaseClaimCommand(&file), &cobra.Command{
 		Use:   "version",

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/onceberg/onceberg/generator"
+)
+
+// findProjectAbove returns the nearest directory above dir, within its module, that contains a
+// settings file. It returns "" if there is none, or if dir contains one itself.
+func findProjectAbove(dir string) string {
+	current, err := filepath.Abs(dir)
+	if err != nil || hasFile(dir, generator.ConfigFile) {
+		return ""
+	}
+	if target, err := filepath.EvalSymlinks(current); err == nil {
+		current = target // ".." leads to the parent of a link's target
+	}
+	project := ""
+	for !hasFile(current, "go.mod") {
+		if current == filepath.Dir(current) {
+			return ""
+		}
+		current = filepath.Dir(current)
+		dir = filepath.Join(dir, "..")
+		if project == "" && hasFile(current, generator.ConfigFile) {
+			project = dir
+		}
+	}
+	return project
+}
+
+func hasFile(dir, name string) bool {
+	_, err := os.Stat(filepath.Join(dir, name))
+	return err == nil
+}
+
+// isSpecOfProjectAbove reports whether the settings above the working directory name file as their spec.
+func isSpecOfProjectAbove(file string) bool {
+	project := findProjectAbove(".")
+	if project == "" {
+		return false
+	}
+	settings, err := generator.ReadConfig(filepath.Join(project, generator.ConfigFile))
+	if err != nil {
+		return false
+	}
+	configured, _ := os.Stat(settings.Spec) // SameFile is false for a missing file
+	given, _ := os.Stat(file)
+	return os.SameFile(configured, given)
+}
+
+// adviseProjectAbove explains how to use the settings above the working directory. It returns "" if
+// gen has read a settings file, or if there is none above.
+func adviseProjectAbove(source generator.Source) string {
+	if source.File != "" {
+		return ""
+	}
+	project := findProjectAbove(".")
+	if project == "" {
+		return ""
+	}
+	file := filepath.Join(project, generator.ConfigFile)
+	return fmt.Sprintf("this directory has no settings; to use %s, add --config %[1]s or run gen in %q", file, project)
+}
+
+// noteProjectAbove prints the advice of adviseProjectAbove for a command that continues with the
+// default settings.
+func noteProjectAbove(cmd *cobra.Command, source generator.Source) {
+	if advice := adviseProjectAbove(source); advice != "" {
+		fmt.Fprintln(cmd.ErrOrStderr(), "gen: note:", advice)
+	}
+}
