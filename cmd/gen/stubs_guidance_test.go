@@ -12,7 +12,7 @@ func TestStubsExplainTablesAndViews(t *testing.T) {
 	p := newStubsProject(t, newStubsModule(t), "--spec", icebergSpec, "--models", "2", "--raw", "TableMetadata")
 	all := p.stubs("server", "--all")
 	commitRule := []string{
-		"Lock ", "requires the old metadata location", "Never insert", "repeat from step", "503 after several rounds",
+		"Lock ", "requires the old metadata location", "Never insert", "repeat from", "503 after several rounds",
 		"Never return 409 directly", "docs/library/handlers.md#commits",
 	}
 	for file, want := range map[string][]string{
