@@ -45,8 +45,8 @@ func TestDependencies(t *testing.T) {
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"generator/...", "templates internal/iceberg internal/jsonread internal/requestdiff internal/unionvariant internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist", [][]string{iceberg, clouds, databases, routers}},
-		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/iceberg internal/jsonread internal/requestdiff internal/unionvariant internal/version internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
+		{"generator/...", "templates internal/iceberg internal/icebergspec internal/jsonread internal/requestdiff internal/unionvariant internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist", [][]string{iceberg, clouds, databases, routers}},
+		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/flaghelp internal/iceberg internal/icebergspec internal/jsonread internal/requestdiff internal/unionvariant internal/version internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},
@@ -65,11 +65,11 @@ func TestDependencies(t *testing.T) {
 		{"cmd/proxy", "client commitcheck internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
 		{"client", "commitcheck internal/retryafter " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"client/clienttest", "internal/faultproxy", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"cmd/conform", "conformance/... client/clienttest internal/durations internal/faultproxy spec internal/retryafter internal/speccheck internal/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
+		{"cmd/conform", "conformance/... client/clienttest internal/durations internal/faultproxy internal/flaghelp spec internal/retryafter internal/speccheck internal/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
 
 		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},
-		{"cmd/server", engine + "internal/durations internal/textfile internal/yamlhint cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
+		{"cmd/server", engine + "internal/durations internal/flaghelp internal/textfile internal/yamlhint cmd/server/... runtime/... store/... " + generated + " " + sqlstore, [][]string{generators}},
 	}
 	var patterns []string
 	for _, test := range tests {
