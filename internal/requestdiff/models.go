@@ -213,12 +213,19 @@ func (c *comparison) compareVisit(at document.Pointer, report func(place, effect
 	}
 	for value, target := range old.At("discriminator", "mapping").Members() {
 		if now := new.At("discriminator", "mapping", value); now != nil && now.Str() != target.Str() {
-			report(place, "passes the value "+value+" to the function for "+document.SchemaName(now.Str())+" now")
+			report(place, passesValue(value, document.SchemaName(now.Str())))
 		}
 	}
 
 	before := c.old.candidates(at)
 	after := c.new.candidates(at)
+	if c.old.mappedProperty(at) != c.new.mappedProperty(at) {
+		report(place, "changes its discriminator, so Visit may call another function")
+		return
+	}
+	for _, effect := range compareMappings(before, after) {
+		report(place, effect)
+	}
 	ranking := c.compareRanks(before, after)
 	for _, taker := range after {
 		var losers []string
@@ -238,6 +245,10 @@ type candidate struct {
 	name         string
 	descriptions []plan.Variant
 	exactShape   string // set if the descriptions cannot distinguish the variant from another
+
+	// These are set if a partial mapping selects the variant; see plan.Mapping.
+	mappedValues []string
+	mappedShape  string
 }
 
 func (v version) candidates(at document.Pointer) (list []candidate) {
@@ -248,6 +259,12 @@ func (v version) candidates(at document.Pointer) (list []candidate) {
 		next := candidate{name: names[i], descriptions: descriptions}
 		if j := slices.Index(overlap.Variants, i); j >= 0 {
 			next.exactShape = v.exactShapes.byName[overlap.Shape].AnyOf[j]
+		}
+		if m := overlap.Mapping; m != nil {
+			if j := slices.Index(m.Variants, i); j >= 0 {
+				next.mappedValues = m.Values[j]
+				next.mappedShape = v.exactShapes.byName[m.Shape].AnyOf[j]
+			}
 		}
 		list = append(list, next)
 	}
@@ -293,8 +310,14 @@ func (c *comparison) compareRanks(before, after []candidate) ranks {
 func (c *comparison) isUnchanged(old, new candidate) bool {
 	isSame := reflect.DeepEqual(old.descriptions, new.descriptions)
 	differs := func(string, string) { isSame = false }
-	compareShapes(c.old.exactShapes, c.new.exactShapes, differs).compare("", old.exactShape, new.exactShape)
-	compareShapes(c.new.exactShapes, c.old.exactShapes, differs).compare("", new.exactShape, old.exactShape)
+	compare := func(oldShape, newShape string) {
+		compareShapes(c.old.exactShapes, c.new.exactShapes, differs).compare("", oldShape, newShape)
+		compareShapes(c.new.exactShapes, c.old.exactShapes, differs).compare("", newShape, oldShape)
+	}
+	compare(old.exactShape, new.exactShape)
+	if old.mappedShape != "" && new.mappedShape != "" { // compareMappings covers the other cases
+		compare(old.mappedShape, new.mappedShape)
+	}
 	return isSame
 }
 

@@ -94,3 +94,54 @@ func TestTextOfNewVariant(t *testing.T) {
 		}
 	}
 }
+
+const entries = `
+openapi: 3.0.3
+info: {title: Entries, version: "1"}
+paths:
+  /entries:
+    post:
+      operationId: add
+      requestBody: {content: {application/json: {schema: {$ref: "#/components/schemas/Entry"}}}}
+      responses: {"204": {description: ok}}
+components:
+  schemas:
+    Entry:
+      anyOf: [{$ref: "#/components/schemas/Table"}, {$ref: "#/components/schemas/View"}, {type: object}]
+      discriminator: {propertyName: kind, mapping: {TABLE: Table, VIEW: View}}
+    Table: {type: object, required: [file], properties: {file: {type: string}, rows: {type: integer}}}
+    View: {type: object, required: [query], properties: {query: {type: string, deprecated: true}}}
+`
+
+func TestPartialMapping(t *testing.T) {
+	t.Parallel()
+	const mapping = "TABLE: Table, VIEW: View"
+	unmapped := strings.Replace(entries, "discriminator:", "x-unused:", 1)
+	// The variants' own enums tell them apart, and the inline one isn't an object.
+	distinct := strings.NewReplacer(
+		"{type: object}]", "{type: string}]",
+		"[file], properties: {", "[kind], properties: {kind: {type: string, enum: [TABLE, T]}, ",
+		"[query], properties: {", "[kind], properties: {kind: {type: string, enum: [VIEW]}, ",
+	).Replace(entries)
+
+	for _, c := range []struct{ spec, old, new, want string }{
+		{entries, mapping, "VIEW: View, TABLE: '#/components/schemas/Table'", ""},
+		{entries, mapping, "TABLE: View, VIEW: Table", "Entry passes the value TABLE to the function for View now"},
+		{entries, mapping, "TABLE: Table, VIEW: Table", "Entry passes the value VIEW to the function for Table now"},
+		{entries, mapping, mapping + ", V: View", "Entry passes the value V to the function for View now"},
+		{entries, mapping, "TABLE: Table", "Entry no longer maps the value VIEW"},
+		{entries, "propertyName: kind", "propertyName: type", "Entry changes its discriminator"},
+		{entries, "discriminator:", "x-unused:", "Entry changes its discriminator"},
+		{unmapped, "x-unused:", "discriminator:", "Entry changes its discriminator"},
+		{entries, "deprecated: true", "deprecated: false", "Entry may pass values of View to the function for"},
+		{distinct, mapping, mapping + ", T: Table", ""},
+	} {
+		got := ""
+		for _, change := range requestdiff.Compare(analyze(t, c.spec), analyze(t, strings.Replace(c.spec, c.old, c.new, 1))) {
+			got += change.String() + "\n"
+		}
+		if !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+			t.Errorf("%s: got %q, want %q", c.new, got, c.want)
+		}
+	}
+}
