@@ -37,6 +37,16 @@ func (u union) HasFields() bool {
 	return len(u.Schema.Properties) > 0 || u.Schema.HasAdditionalProperties
 }
 
+// optionalProperties returns those of names that the union declares and doesn't require.
+func (u union) optionalProperties(names []string) (optional []string) {
+	for _, p := range u.Schema.Properties {
+		if !p.Required && slices.Contains(names, p.JsonFieldName) {
+			optional = append(optional, p.JsonFieldName)
+		}
+	}
+	return optional
+}
+
 // Fallbacks returns the scalar variants that can take a value in place of another variant.
 func (u union) Fallbacks() []variant {
 	return slices.DeleteFunc(slices.Clone(u.Variants), func(v variant) bool { return !v.isScalar || v.Overlap < 0 })
@@ -60,6 +70,8 @@ type variant struct {
 	Overlap int
 	// Mapped is its index in plan.Mapping.Variants, or -1.
 	Mapped int
+	// Excluded has the quoted names of the union's properties that FromX clears.
+	Excluded string
 
 	isScalar bool
 }
@@ -67,7 +79,7 @@ type variant struct {
 // markUnions adds the extensions that describe needs to the unions.
 func markUnions(d *document.Document, p *plan.Plan, taken map[string]bool) unions {
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
-		if p.Unions[at] != nil {
+		if p.Unions[at] != nil || p.Excluded[at] != nil {
 			n.Set(extension.Union, document.NewString(string(at)))
 			markLiterals(d, n, slices.Concat(p.Unions[at]...))
 		}
@@ -107,6 +119,7 @@ func (all unions) describe(t codegen.TypeDefinition) union {
 	literals, _ := extensions[extension.Literals].(map[string]any)
 	planned := all.plan.Unions[document.Pointer(at)]
 	overlap := all.plan.Overlaps[document.Pointer(at)]
+	excluded := all.plan.Excluded[document.Pointer(at)]
 	for i, element := range t.Schema.UnionElements {
 		v := variant{UnionElement: element, Label: element.Method(), Overlap: -1, Mapped: -1}
 		if t.Schema.Discriminator != nil {
@@ -123,6 +136,9 @@ func (all unions) describe(t codegen.TypeDefinition) union {
 			if only := planned[i]; len(only) == 1 && only[0].Tag != "" && len(only[0].Values) == 1 {
 				v.setTag(only[0].Tag, only[0].Values)
 			}
+		}
+		if len(excluded) == len(t.Schema.UnionElements) {
+			v.Excluded = quoteList(u.optionalProperties(excluded[i]))
 		}
 		v.IsLiteral = len(v.Values) > 0 && literals[v.Values[0]] != nil
 		v.Decode = "As" + v.Method()

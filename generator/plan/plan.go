@@ -33,6 +33,10 @@ type Plan struct {
 	Unions map[document.Pointer][][]Variant
 	// Overlaps has the unions whose descriptions in Unions cannot distinguish all variants.
 	Overlaps map[document.Pointer]Overlap
+	// Excluded lists, for each variant of a union, the properties of other variants that it forbids.
+	// For a variant that is a union itself, it lists those that any inner variant forbids. Unions
+	// without such properties are omitted.
+	Excluded map[document.Pointer][][]string
 	// ExactShapes have all limits, also without Options.Validate. They are sorted by name, and describe the variants in
 	// Overlaps, idempotency keys, numbers in unparsed inputs, and responses with writeOnly properties.
 	ExactShapes []Shape
@@ -124,6 +128,7 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	p.Unions = b.shapes.plainUnions()
 	p.Overlaps = b.exact.overlaps(p.Unions)
 	p.Values = b.shapes.propertyValues()
+	p.Excluded = b.shapes.excludedProperties()
 	p.ExactShapes = b.exact.reachable(b.exact.roots...)
 	return p, nil
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"reflect"
 
+	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
@@ -123,6 +124,18 @@ func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMes
 	*holder = changed
 	*union = text
 	return nil
+}
+
+// ClearFields resets the holder's fields for the named properties, except for those present in
+// union. FromX calls it with the properties of other variants that X forbids.
+func ClearFields[U any](holder *U, union []byte, properties ...string) {
+	t, v := describeHolder(holder)
+	for _, name := range properties {
+		r := jsonread.New(union)
+		if i := t.FieldIndex([]byte(name)); i >= 0 && !r.Find(name) {
+			v.Field(t.Fields[i].Index).SetZero()
+		}
+	}
 }
 
 func describeHolder[U any](holder *U) (*gotype.Type, reflect.Value) {

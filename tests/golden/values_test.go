@@ -13,7 +13,7 @@ func TestValues(t *testing.T) {
 	m := newModule(t)
 	for _, name := range []string{
 		"ranked-variants", "literal-discriminators", "json-spellings", "finite-numbers", "ignored-go-names",
-		"partial-mappings", "union-fields", "scalar-variants",
+		"partial-mappings", "union-fields", "scalar-variants", "closed-variants",
 	} {
 		for _, models := range []int{1, 2} {
 			dir := fmt.Sprint(name, models)

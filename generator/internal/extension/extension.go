@@ -14,7 +14,7 @@ const (
 	Alias = "x-onceberg-alias"
 	// NotNull marks raw JSON that must not be null.
 	NotNull = "x-onceberg-not-null"
-	// Union is the pointer of a union without a discriminator.
+	// Union is the pointer under which the plan describes a union.
 	Union = "x-onceberg-union"
 	// Mapping lists the values of a discriminator in the order of the spec.
 	Mapping = "x-onceberg-mapping"
