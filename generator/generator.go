@@ -23,6 +23,7 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/emit"
 	"github.com/onceberg/onceberg/generator/internal/collision"
+	"github.com/onceberg/onceberg/generator/internal/icebergspec"
 	"github.com/onceberg/onceberg/generator/internal/setting"
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/plan"
@@ -39,7 +40,8 @@ type Analysis struct {
 	Plan     *plan.Plan
 	Warnings []string // non-fatal problems, one line each
 
-	config Settings
+	config    Settings
+	isIceberg bool // describes the whole spec, including the operations that Config.Only omits
 }
 
 // Source reports where the settings for this analysis came from.
@@ -119,7 +121,7 @@ func analyze(spec []byte, c Settings, allowMissing bool) (*Analysis, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Analysis{Read: read, config: c}
+	a := &Analysis{Read: read, config: c, isIceberg: icebergspec.Matches(read)}
 	a.removeStaleEntries()
 	a.config.Rules = a.selectedRules()
 	missing := a.removeUnlistedOperations()
@@ -203,6 +205,7 @@ func (a *Analysis) renderWithoutEarlierNames() ([]emit.File, error) {
 	for {
 		files, err := emit.Render(a.Repaired, a.Plan, emit.Options{
 			Package: a.config.Package, RuntimeImport: a.config.Runtime, Router: a.config.Router, Idiomatic: a.config.Models == 2,
+			IsIceberg: a.isIceberg,
 		})
 		if err == nil {
 			err = checkTypes(files)

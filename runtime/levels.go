@@ -41,8 +41,7 @@ func (r *Request) NamespaceLevels() ([]string, error) {
 // ParentLevels is like NamespaceLevels for the "parent" query parameter of listNamespaces. It
 // returns nil for the top level and for other operations.
 func (r *Request) ParentLevels() ([]string, error) {
-	_, path := iceberg.SplitBase(r.Operation.Path) // the spec may omit or rename {prefix}
-	if contract, _ := iceberg.ContractOf(r.Operation.Method, iceberg.BasePath+path); !contract.HasParent {
+	if !iceberg.ListsNamespaces(r.Operation.Method, r.Operation.Path) {
 		return nil, nil
 	}
 	query, err := url.ParseQuery(r.http.URL.RawQuery)

@@ -24,6 +24,9 @@ type Options struct {
 	Router string
 	// Idiomatic is true if the spec was repaired with the option of this name.
 	Idiomatic bool
+	// IsIceberg enables Iceberg's name checks even if Plan.IsIceberg is false, which happens when
+	// the operations that identify the spec were removed before planning.
+	IsIceberg bool
 }
 
 // File is a generated file.
@@ -43,6 +46,9 @@ func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 		return nil, err
 	}
 	setInvalidReads(d, p, operations)
+	for i := range operations {
+		operations[i].inIcebergSpec = p.IsIceberg || opts.IsIceberg
+	}
 	data := templateData{Plan: p, Operations: operations, Options: opts}
 	// The models must be in the first file that declares types. Otherwise the compiler of Go 1.26 panics on some
 	// schemas that contain themselves.

@@ -2,6 +2,7 @@ package emit
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
@@ -12,12 +13,23 @@ type levelsMethod struct {
 	IsOptional  bool
 }
 
+// DeclaresIceberg reports whether the handler must tell the runtime that the operation belongs to
+// Iceberg's spec, because its path doesn't show it.
+func (o operation) DeclaresIceberg() bool { return o.inIcebergSpec && !iceberg.HasPrefix(o.Path) }
+
 // Levels returns a method for each parameter that is a namespace of Iceberg.
 func (o operation) Levels() (methods []levelsMethod) {
+	hasNamespace := iceberg.HasNamespace(o.Path)
 	contract, _ := iceberg.ContractOf(o.Method, o.Path)
+	hasParent := contract.HasParent
+	if o.inIcebergSpec {
+		_, path := iceberg.SplitBase(o.Path)
+		hasNamespace = strings.Contains(path, iceberg.NamespacesPath+"/{namespace}")
+		hasParent = iceberg.ListsNamespaces(o.Method, o.Path)
+	}
 	for _, f := range o.Input {
-		isNamespace := f.Tag == `path:"namespace"` && f.Type == "string" && iceberg.HasNamespace(o.Path)
-		isParent := f.Tag == `query:"parent"` && f.Type == "*string" && contract.HasParent
+		isNamespace := f.Tag == `path:"namespace"` && f.Type == "string" && hasNamespace
+		isParent := f.Tag == `query:"parent"` && f.Type == "*string" && hasParent
 		if !isNamespace && !isParent {
 			continue
 		}

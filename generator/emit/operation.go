@@ -38,6 +38,8 @@ type operation struct {
 	Successes []success
 	// InvalidReads is as in runtime.Operation.
 	InvalidReads []string
+
+	inIcebergSpec bool
 }
 
 // newOperation adds the names and types of the Go code to an operation of the plan. op is the same operation,

@@ -16,19 +16,9 @@ import (
 // RequestField is a header, a cookie or an entry of the query. It has the fields of runtime.RequestField.
 type RequestField struct{ In, Name string }
 
-// isIceberg reports whether a spec is Iceberg's or extends it. That spec states its rules for keys only in prose.
-func isIceberg(d *document.Document) bool {
-	for path := range d.PathItems() {
-		if strings.Contains(path, "/{prefix}/namespaces") {
-			return true
-		}
-	}
-	return d.Lookup(schemasPointer.To("IcebergErrorResponse")) != nil
-}
-
 // setKeyRules sets KeyShape. An operation in Options.Also gets the schema that the spec has for other operations.
 func (b *builder) setKeyRules(p *Plan) {
-	if b.isIceberg {
+	if b.isIceberg { // that spec states its rules for keys only in prose
 		return
 	}
 	common := ""

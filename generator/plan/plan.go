@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/generator/internal/icebergspec"
 	"github.com/onceberg/onceberg/generator/internal/setting"
 	"github.com/onceberg/onceberg/internal/errorlist"
 )
@@ -87,7 +88,7 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 		opts:        opts,
 		header:      cmp.Or(opts.Header, DefaultHeader),
 		index:       newSecretIndex(original, opts),
-		isIceberg:   isIceberg(original),
+		isIceberg:   icebergspec.Matches(original),
 		headerNames: map[string]bool{},
 	}
 	b.shapes = b.newShapeBuilder()

@@ -22,8 +22,8 @@ func (r *Request) checkNames(contract iceberg.Contract, body []byte, shape *link
 		return nil
 	}
 	if !iceberg.HasPrefix(op.Path) {
-		contract, ok = contractWithoutPrefix(op)
-		if !ok {
+		contract, ok = r.contractWithoutPrefix(op)
+		if !ok && !r.inIcebergSpec {
 			return nil
 		}
 	}
@@ -44,14 +44,15 @@ func (r *Request) checkNames(contract iceberg.Contract, body []byte, shape *link
 }
 
 // contractWithoutPrefix returns the contract of an Iceberg mutation in a spec that omits or renames
-// {prefix}. Another API may have the same path, so the operation's rule must also say that it
-// belongs to a catalog. Without a rule, the operationId decides, as it does in the guard.
-func contractWithoutPrefix(op *runtime.Operation) (iceberg.Contract, bool) {
+// {prefix}. Another API may have the same path, so DeclareIceberg or the operation's rule must also
+// say that it belongs to a catalog. Without a rule, the operationId counts too, as in the guard.
+func (r *Request) contractWithoutPrefix(op *runtime.Operation) (iceberg.Contract, bool) {
 	var standard iceberg.Operation
-	switch {
-	case op.Rule == nil:
+	if op.Rule == nil {
 		standard = iceberg.Identify(op.ID, op.Method, op.Path)
-	case op.Rule.Load != "":
+	}
+	isCatalog := r.inIcebergSpec || (op.Rule != nil && op.Rule.Load != "")
+	if standard.ID == "" && isCatalog {
 		standard, _, _ = iceberg.Recognize(op.Method, op.Path)
 	}
 	if standard.ID == "" {

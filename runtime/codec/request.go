@@ -20,6 +20,7 @@ type Request struct {
 
 	allowsSemicolons bool
 	opaqueRanges     []string
+	inIcebergSpec    bool
 }
 
 // NewRequest returns a Request that finds the shapes of bodies and parameters in checker.
@@ -34,6 +35,11 @@ func (r *Request) AllowSemicolons() { r.allowsSemicolons = true }
 // DeclareOpaque declares that the spec describes bodies in these media ranges, such as */*, as
 // files. Their content is not inspected, even if it happens to be JSON.
 func (r *Request) DeclareOpaque(mediaRanges ...string) { r.opaqueRanges = mediaRanges }
+
+// DeclareIceberg declares that the operation belongs to Iceberg's spec or an extension of it,
+// although its path has no {prefix}. It then gets the same name checks as an operation under
+// {prefix}.
+func (r *Request) DeclareIceberg() { r.inIcebergSpec = true }
 
 // Err returns the error response for the first parameter or body that is missing or invalid, or nil.
 func (r *Request) Err() error { return r.err }

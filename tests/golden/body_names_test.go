@@ -1,6 +1,7 @@
 package golden
 
 import (
+	"bytes"
 	"fmt"
 	"testing"
 
@@ -25,4 +26,19 @@ func TestNamesInBodies(t *testing.T) {
 		m.write(t, dir+"/names_test.go", read(t, "testdata/names/names_test.go"))
 	}
 	m.runGo(t, "test", "-vet=off", "./...")
+}
+
+// TestNamesWithoutPrefix runs the tests in testdata/own-paths against the same operations in an
+// extension of Iceberg's spec and in another API.
+func TestNamesWithoutPrefix(t *testing.T) {
+	t.Parallel()
+	m := newModule(t)
+	spec := read(t, "testdata/own-paths/openapi.yaml")
+	c := specConfig("openapi.yaml")
+	c.Router = "http"
+	c.Only = []string{"getConfig", "compact", "rename", "inspect", "children"}
+	m.generate(t, "catalog", spec, c)
+	m.generate(t, "other", bytes.ReplaceAll(spec, []byte("/{prefix}/namespaces"), []byte("/{prefix}/orders")), c)
+	m.write(t, "names_test.go", read(t, "testdata/own-paths/names_test.go"))
+	m.runGo(t, "test", "-vet=off", ".")
 }

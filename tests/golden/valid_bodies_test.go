@@ -3,6 +3,7 @@ package golden
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"reflect"
@@ -16,20 +17,22 @@ import (
 
 // TestValidBodiesArriveUnchanged checks that a body that an independent validator accepts reaches
 // the function unchanged, unless "Names in bodies" in docs/library/handlers.md says that it is
-// rejected. The flag -first-spec sets the seed.
+// rejected. That doesn't depend on the base path or the key. The flag -first-spec sets the seed.
 func TestValidBodiesArriveUnchanged(t *testing.T) {
 	t.Parallel()
+	schemas := maps.Clone(levelSchemas)
+	schemas["IcebergErrorResponse"] = members{"type": "object"} // identifies the spec as Iceberg's
 	for _, models := range []int{1, 2} {
 		random := rand.New(rand.NewPCG(uint64(*firstSpec), uint64(models)))
 		w := namedBodyWriter{specWriter: specWriter{Rand: random}, addsUndeclared: models == 2}
 		var operations []namedOperation
 		paths := members{}
-		for id := range max(inputs(*randomSpecs/2), len(objectNames)) {
+		for id := range max(inputs(*randomSpecs/2), len(objectNames)*len(basePaths)) {
 			op := w.operation(id)
 			operations = append(operations, op)
 			paths[op.path] = op.pathItem(id)
 		}
-		_, h := startServer(t, specText("3.1.0", paths, levelSchemas), models == 2, models)
+		_, h := startServer(t, specText("3.1.0", paths, schemas), models == 2, models)
 
 		outcomes := map[string]int{}
 		for _, op := range operations {
@@ -75,10 +78,14 @@ var (
 	stringList   = members{"type": "array", "items": members{"type": "string"}}
 )
 
+// basePaths are the places where a spec may put an operation.
+var basePaths = []string{"/v1/{prefix}", "/v1/admin", "/v1/{catalog}"}
+
 type namedOperation struct {
 	path   string
 	schema members
 	names  nameTree
+	hasKey bool
 }
 
 var templateParameter = regexp.MustCompile(`\{(\w+)\}`)
@@ -87,6 +94,9 @@ func (op namedOperation) pathItem(id int) members {
 	var parameters []any
 	for _, match := range templateParameter.FindAllStringSubmatch(op.path, -1) {
 		parameters = append(parameters, members{"name": match[1], "in": "path", "required": true, "schema": members{"type": "string"}})
+	}
+	if op.hasKey {
+		parameters = append(parameters, members{"name": "Idempotency-Key", "in": "header", "schema": members{"type": "string"}})
 	}
 	return members{"post": members{
 		"operationId": operationID(id),
@@ -214,7 +224,8 @@ type namedBodyWriter struct {
 func (w namedBodyWriter) operation(id int) namedOperation {
 	path := sortedKeys(objectNames)[id%len(objectNames)]
 	names := objectNames[path]
-	return namedOperation{fmt.Sprintf("/base%d/v1/{prefix}%s", id, path), w.object(2, names), names}
+	base := basePaths[id/len(objectNames)%len(basePaths)]
+	return namedOperation{fmt.Sprint("/base", id, base, path), w.object(2, names), names, w.oneIn(2)}
 }
 
 // spellings returns a name in lowercase, capitalized, or both.

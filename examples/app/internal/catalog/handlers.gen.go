@@ -15,6 +15,7 @@ func (api *API) handleGetConfig(w http.ResponseWriter, r *http.Request) error {
 		return runtime.NotImplemented(OperationGetConfig)
 	}
 	request := codec.NewRequest(r, shapeChecker)
+	request.DeclareIceberg()
 	in := GetConfigInput{
 		Warehouse: codec.Optional[string](request.Query("warehouse")),
 	}
@@ -34,6 +35,7 @@ func (api *API) handleGetToken(w http.ResponseWriter, r *http.Request) error {
 		return runtime.NotImplemented(OperationGetToken)
 	}
 	request := codec.NewRequest(r, shapeChecker)
+	request.DeclareIceberg()
 	in := GetTokenInput{
 		Body: codec.Body[OAuthTokenRequest](request, "", "application/x-www-form-urlencoded"),
 	}
