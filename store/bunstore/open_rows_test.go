@@ -9,8 +9,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/uptrace/bun"
+
 	"github.com/onceberg/onceberg/store/bunstore"
+	"github.com/onceberg/onceberg/store/sqlstore/pgxtx"
 )
+
+// bufferingPools returns the PostgreSQL pools that OpenDB opens.
+func bufferingPools() []database { return []database{databases[0], driverNamed("OpenDB-pgx")} }
 
 // forEachNote calls visit while the rows are open.
 func forEachNote(query func() (*sql.Rows, error), visit func(note string) error) error {
@@ -31,8 +37,57 @@ func forEachNote(query func() (*sql.Rows, error), visit func(note string) error)
 	return rows.Err()
 }
 
+func TestStatementWhileRowsAreOpen(t *testing.T) {
+	const series = "SELECT generate_series(1, 3)"
+	onEachNotebookOf(t, bufferingPools(), func(t *testing.T, n notebook) {
+		handles := map[string]func(context.Context) bun.IConn{
+			"DB": func(ctx context.Context) bun.IConn { return bunstore.DB(ctx, nil) },
+			"Tx": func(ctx context.Context) bun.IConn {
+				tx, _ := bunstore.Tx(ctx)
+				return tx
+			},
+		}
+		for name, handle := range handles {
+			t.Run(name, func(t *testing.T) {
+				n.checkJoins(t, "123", func(ctx context.Context) error {
+					db := handle(ctx)
+					query := func() (*sql.Rows, error) { return db.QueryContext(ctx, series) }
+					return forEachNote(query, func(note string) error { return addNote(ctx, db, note) })
+				})
+				n.checkJoins(t, "a", func(ctx context.Context) error {
+					db := handle(ctx)
+					rows, err := db.QueryContext(ctx, series)
+					if err != nil {
+						return err
+					}
+					defer rows.Close()
+					if rows.Next() {
+						return addNote(ctx, db, "a")
+					}
+					return rows.Err()
+				})
+			})
+		}
+	})
+}
+
+// pgxtx bypasses database/sql, and so does not pass through the connection that buffers the rows.
+func TestPgxStatementWhileRowsAreOpen(t *testing.T) {
+	onEachNotebookOf(t, []database{driverNamed("OpenDB-pgx")}, func(t *testing.T, n notebook) {
+		n.checkJoins(t, "123", func(ctx context.Context) error {
+			query := func() (*sql.Rows, error) {
+				return bunstore.DB(ctx, nil).QueryContext(ctx, "SELECT generate_series(1, 3)")
+			}
+			return forEachNote(query, func(note string) error {
+				_, err := pgxtx.DB(ctx, nil).Exec(ctx, "INSERT INTO notes VALUES ($1)", note)
+				return err
+			})
+		})
+	})
+}
+
 func TestPreparedStatementsInRowsLoop(t *testing.T) {
-	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
+	onEachNotebookOf(t, bufferingPools(), func(t *testing.T, n notebook) {
 		n.checkJoins(t, "123", func(ctx context.Context) error {
 			tx, _ := bunstore.Tx(ctx)
 			series, err := tx.PrepareContext(ctx, "SELECT generate_series(1, 3)")
@@ -54,7 +109,7 @@ func TestPreparedStatementsInRowsLoop(t *testing.T) {
 }
 
 func TestBufferedRowsKeepColumnsAndError(t *testing.T) {
-	onEachNotebookOf(t, databases[:1], func(t *testing.T, n notebook) {
+	onEachNotebookOf(t, bufferingPools(), func(t *testing.T, n notebook) {
 		conn, _ := n.Base().Conn(t.Context())
 		defer conn.Close()
 		rows, err := conn.QueryContext(t.Context(), "SELECT 2 / n AS quotient FROM generate_series(2, 0, -1) n")

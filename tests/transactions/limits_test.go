@@ -23,10 +23,10 @@ var limits = []limit{
 		excuses: []invariant{terminates},
 	},
 	{
-		reason: "pgx, lib/pq and the MySQL driver reject a statement while rows are open, and DB streams its rows",
+		reason: "MySQL and an application's own pgx or lib/pq pool reject a statement while rows are open, and DB streams its rows",
 		applies: func(on target, h handler) bool {
 			streams := on.api == bunDB || on.api == pgxDB
-			return streams && on.pool != postgres && on.pool != sqlite && h.usesOpenRows()
+			return streams && slices.Contains([]string{mysql, ownPgx, ownPq}, on.pool) && h.usesOpenRows()
 		},
 		excuses: []invariant{matchesBoth, matchesPool},
 	},

@@ -25,7 +25,8 @@ import (
 type target struct{ pool, api string }
 
 const (
-	postgres    = "postgres" // from OpenDB, like the next two
+	postgres    = "postgres" // from OpenDB, like the next three
+	postgresPgx = "postgres-with-pgx"
 	sqlite      = "sqlite"
 	mysql       = "mysql"
 	ownPgx      = "postgres-pgx" // an application's own pool, like the next two
@@ -43,7 +44,8 @@ func targets() []target {
 	for _, pool := range []string{postgres, sqlite, mysql, ownPgx, ownPgdriver, ownPq} {
 		all = append(all, target{pool, bunDB}, target{pool, bunJoin})
 	}
-	return all
+	// A target's position seeds its handlers, so new ones go last.
+	return append(all, target{postgresPgx, bunDB}, target{postgresPgx, bunJoin})
 }
 
 func (on target) String() string { return on.pool + "/" + on.api }
@@ -103,7 +105,8 @@ func (on target) open(tb testing.TB) database {
 // openPool extends the drivers' timeouts, which a stalled machine would otherwise reach.
 func (on target) openPool(tb testing.TB) database {
 	openDB := func(dsn string) *bun.DB {
-		return must(sqlstore.OpenDB(tb.Context(), dsn, sqlstore.Options{MaxPoolSize: poolSize}))
+		options := sqlstore.Options{MaxPoolSize: poolSize, Pgx: on.pool == postgresPgx}
+		return must(sqlstore.OpenDB(tb.Context(), dsn, options))
 	}
 	openOwn := func(driver, dsn string) *bun.DB {
 		pool := must(sql.Open(driver, dsn))
@@ -123,7 +126,7 @@ func (on target) openPool(tb testing.TB) database {
 	}
 	dsn := testdb.Postgres(tb).Database(tb)
 	switch on.pool {
-	case postgres:
+	case postgres, postgresPgx:
 		return database{db: openDB(dsn + "&timeout=2m&statement_timeout=2min")}
 	case ownPgdriver:
 		return database{db: openOwn("pg", dsn+"&timeout=2m")}

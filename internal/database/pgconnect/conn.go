@@ -25,8 +25,9 @@ type session interface {
 	driver.Validator
 }
 
-// conn adds two things to a session. Its calls return when their context ends. And the pool does not
-// use it again after the server has closed it, has become read-only, or has stopped responding.
+// conn adds three things to a session. Its calls return when their context ends, they can start
+// while rows are open, and the pool does not use it again after the server has closed it, has
+// become read-only, or has stopped responding.
 type conn struct {
 	session
 	connector *connector
@@ -42,8 +43,8 @@ type conn struct {
 	localSettings string      // the statements with which each transaction begins
 	unreplicated  atomic.Bool // the server has stopped a commit's wait for the standby
 
-	openRows    atomic.Pointer[pgdriverRows] // still on the socket, or nil
-	onRowsError func(error)                  // see ObserveRows
+	openRows    atomic.Pointer[trackedRows] // still on the socket, or nil
+	onRowsError func(error)                 // see ObserveRows
 
 	// The next two functions are nil before Report.
 	onAbandon func(started time.Time)
@@ -81,10 +82,10 @@ func (c *conn) QueryContext(ctx context.Context, query string, args []driver.Nam
 	rows, err := closeOnCancel(ctx, c, func(ctx context.Context) (driver.Rows, error) {
 		return c.session.QueryContext(ctx, query, args)
 	})
-	if _, isPgdriver := c.session.(*pgdriver.Conn); isPgdriver && err == nil {
-		return c.trackRows(rows), nil
+	if err != nil {
+		return nil, err
 	}
-	return rows, err
+	return c.trackRows(rows), nil
 }
 
 // BeginTx implements driver.ConnBeginTx.
@@ -114,6 +115,13 @@ type cancelableTx struct {
 func (t cancelableTx) Commit() error {
 	_, err := closeOnCancel(t.ctx, t.conn, func(context.Context) (struct{}, error) { return struct{}{}, t.Tx.Commit() })
 	return err
+}
+
+// Rollback implements driver.Tx. database/sql closes the transaction's own rows first, but not
+// those of a query on its sql.Conn.
+func (t cancelableTx) Rollback() error {
+	_ = t.conn.BufferRows(context.Background())
+	return t.Tx.Rollback()
 }
 
 // Ping implements driver.Pinger.

@@ -149,8 +149,3 @@ func (c pgxConn) Conn() *pgx.Conn { return c.pgx.Conn.Conn() }
 
 // CheckNamedValue implements driver.NamedValueChecker.
 func (c pgxConn) CheckNamedValue(value *driver.NamedValue) error { return c.pgx.CheckNamedValue(value) }
-
-// PrepareContext implements driver.ConnPrepareContext.
-func (c pgxConn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
-	return c.pgx.PrepareContext(ctx, query)
-}

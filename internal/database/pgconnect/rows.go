@@ -8,33 +8,35 @@ import (
 	"slices"
 )
 
-// pgdriverRows makes up for two ways in which pgdriver differs from other drivers:
+// trackedRows are the rows of a query on either driver. They add two things:
 //
-//   - It doesn't notice a statement that starts while rows are open, and mistakes the remaining rows
-//     for that statement's response. The connection therefore buffers them first.
-//   - It returns from a query before the first row, so even a duplicate key in INSERT ... RETURNING
-//     surfaces only in the rows. See ObserveRows.
+//   - Another statement can start while they are open, because the connection buffers them first.
+//     Otherwise pgx would fail, and pgdriver would mistake the remaining rows for that statement's
+//     response.
+//   - Their errors can be observed; see ObserveRows. pgdriver returns from a query before the first
+//     row, so even a duplicate key in INSERT ... RETURNING surfaces only in the rows.
 //
 // database/sql serializes all calls on a connection and its rows.
-type pgdriverRows struct {
+type trackedRows struct {
 	source  driver.Rows
 	conn    *conn
 	columns []string
 
 	// buffer sets the remaining fields.
+	types  []columnType
 	unread [][]driver.Value
 	end    error // follows the unread rows; nil while the rows are streamed
 }
 
 // trackRows registers source as the connection's open rows.
-func (c *conn) trackRows(source driver.Rows) *pgdriverRows {
-	rows := &pgdriverRows{source: source, conn: c}
+func (c *conn) trackRows(source driver.Rows) driver.Rows {
+	rows := &trackedRows{source: source, conn: c}
 	c.openRows.Store(rows)
-	return rows
+	return withColumnScanner(rows)
 }
 
 // Columns implements driver.Rows.
-func (r *pgdriverRows) Columns() []string {
+func (r *trackedRows) Columns() []string {
 	if r.columns == nil {
 		r.columns = slices.Clone(r.source.Columns()) // pgdriver reuses the slice after the last row
 	}
@@ -42,7 +44,7 @@ func (r *pgdriverRows) Columns() []string {
 }
 
 // Next implements driver.Rows.
-func (r *pgdriverRows) Next(row []driver.Value) error {
+func (r *trackedRows) Next(row []driver.Value) error {
 	if r.end == nil {
 		return r.report(r.source.Next(row))
 	}
@@ -55,7 +57,7 @@ func (r *pgdriverRows) Next(row []driver.Value) error {
 }
 
 // Close implements driver.Rows.
-func (r *pgdriverRows) Close() error {
+func (r *trackedRows) Close() error {
 	if r.end == nil {
 		r.conn.openRows.Store(nil)
 		return r.report(r.source.Close())
@@ -67,7 +69,7 @@ func (r *pgdriverRows) Close() error {
 	return r.report(r.end)
 }
 
-func (r *pgdriverRows) report(err error) error {
+func (r *trackedRows) report(err error) error {
 	if err != nil && !errors.Is(err, io.EOF) && r.conn.onRowsError != nil {
 		r.conn.onRowsError(err)
 	}
@@ -75,8 +77,13 @@ func (r *pgdriverRows) report(err error) error {
 }
 
 // buffer reads the remaining rows into memory, and returns the error that ended them, if any.
-func (r *pgdriverRows) buffer() error {
+func (r *trackedRows) buffer() error {
 	defer r.source.Close() // drains the socket after a row that can't be decoded
+
+	// pgx reuses the column descriptions for the next statement.
+	for i := range r.Columns() {
+		r.types = append(r.types, readColumnType(r.source, i))
+	}
 	for {
 		row := make([]driver.Value, len(r.Columns()))
 		r.end = r.source.Next(row)
@@ -93,7 +100,7 @@ func (r *pgdriverRows) buffer() error {
 // HasOpenRows reports whether BufferRows has anything to read. It is safe for concurrent use.
 func (c *conn) HasOpenRows() bool { return c.openRows.Load() != nil }
 
-// BufferRows frees the connection for another statement by reading pgdriver's open rows into memory.
+// BufferRows frees the connection for another statement by reading its open rows into memory.
 // It returns the error that ended the rows, which their reader also gets. Call it within sql.Conn.Raw.
 func (c *conn) BufferRows(ctx context.Context) error {
 	rows := c.openRows.Swap(nil)
@@ -104,6 +111,6 @@ func (c *conn) BufferRows(ctx context.Context) error {
 	return err
 }
 
-// ObserveRows makes pgdriver's rows pass each error to observe, in the goroutine that reads them,
+// ObserveRows makes the connection's rows pass each error to observe, in the goroutine that reads them,
 // until the connection returns to its pool. Call it within sql.Conn.Raw.
 func (c *conn) ObserveRows(observe func(error)) { c.onRowsError = observe }

@@ -12,30 +12,30 @@ type contextStmt interface {
 	driver.StmtQueryContext
 }
 
-// pgdriverStmt buffers the connection's open rows before each call; see pgdriverRows.
+// bufferingStmt buffers the connection's open rows before each call; see trackedRows.
 // An error in those rows goes to their reader.
-type pgdriverStmt struct {
+type bufferingStmt struct {
 	contextStmt
 	conn *conn
 }
 
-// PrepareContext implements driver.ConnPrepareContext for pgdriver. pgxConn overrides it.
+// PrepareContext implements driver.ConnPrepareContext.
 func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
 	stmt, err := closeOnCancel(ctx, c, func(context.Context) (driver.Stmt, error) { return c.session.Prepare(query) })
 	if err != nil {
 		return nil, err
 	}
-	return pgdriverStmt{stmt.(contextStmt), c}, nil
+	return bufferingStmt{stmt.(contextStmt), c}, nil
 }
 
 // ExecContext implements driver.StmtExecContext.
-func (s pgdriverStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
+func (s bufferingStmt) ExecContext(ctx context.Context, args []driver.NamedValue) (driver.Result, error) {
 	_ = s.conn.BufferRows(ctx)
 	return s.contextStmt.ExecContext(ctx, args)
 }
 
 // QueryContext implements driver.StmtQueryContext.
-func (s pgdriverStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
+func (s bufferingStmt) QueryContext(ctx context.Context, args []driver.NamedValue) (driver.Rows, error) {
 	_ = s.conn.BufferRows(ctx)
 	rows, err := s.contextStmt.QueryContext(ctx, args)
 	if err != nil {
@@ -44,8 +44,8 @@ func (s pgdriverStmt) QueryContext(ctx context.Context, args []driver.NamedValue
 	return s.conn.trackRows(rows), nil
 }
 
-// Close implements driver.Stmt. It has no context, so only the read timeout limits it.
-func (s pgdriverStmt) Close() error {
+// Close implements driver.Stmt. It has no context, so only the driver's timeouts limit it.
+func (s bufferingStmt) Close() error {
 	_ = s.conn.BufferRows(context.Background())
 	return s.contextStmt.Close()
 }
