@@ -60,10 +60,16 @@ func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
 		if route, _ := routes.find(r.Method, escapedPath(r)); route == nil || h.g.isWrapping(r, route.op) {
 			server.ServeHTTP(w, r)
 		} else {
-			h.g.serveOuterLayer(w, entry.Mark(r, routerOf(server, r)), route.op, server, nextPass{})
+			marked := entry.Mark(r, routerOf(server, r))
+			defer entry.Track(r, marked).CopyBack()
+			h.g.serveOuterLayer(w, marked, route.op, server, nextPass{})
 		}
 	}))
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { outer.ServeHTTP(w, h.WithErrorForm(r)) })
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		withForm := h.WithErrorForm(r)
+		defer entry.Track(r, withForm).CopyBack()
+		outer.ServeHTTP(w, withForm)
+	})
 }
 
 // WithErrorForm implements entry.Guarded.

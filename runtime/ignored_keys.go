@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"net/http"
 	"sync/atomic"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
 // reachedGuardKey is the context key for an *atomic.Bool, which is true once a guard has served the request.
@@ -25,7 +27,7 @@ func (g *Guard) warnOfIgnoredKeys(server http.Handler) http.Handler {
 		var reached atomic.Bool
 		method := r.Method
 		path := escapedPath(r)
-		server.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), reachedGuardKey{}, &reached)))
+		entry.ServeWith(context.WithValue(r.Context(), reachedGuardKey{}, &reached), server, w, r)
 		if reached.Load() {
 			return
 		}

@@ -77,7 +77,9 @@ type protectedServer struct{ guarded http.Handler }
 
 func (p *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if server := entry.HTTPServerOf(r); server != nil && server.Handler != p {
-		r = entry.Mark(r, nil)
+		marked := entry.Mark(r, nil)
+		defer entry.Track(r, marked).CopyBack()
+		r = marked
 	}
 	p.guarded.ServeHTTP(w, r)
 }

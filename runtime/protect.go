@@ -127,7 +127,9 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case isOneOf(r.Method, http.MethodGet, http.MethodHead): // the guard sends no subrequests for these
 		p.server.ServeHTTP(w, r)
 	default:
+		original := r
 		r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
+		defer entry.Track(original, r).CopyBack()
 		entry.Of(r.Context()).IsProtected = true
 		if isUnguarded := p.g.serveOuterLayer(w, r, route.op, p.server, nextPass{}); isUnguarded {
 			p.checkUnguardedSuccess(r, route)

@@ -69,6 +69,7 @@ func (p *passage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c.SetRequest(r)
 	if w != p.response {
 		c.SetResponse(echo.NewResponse(w, c.Echo()))
+		c.Response().Status = http.StatusOK // Echo's default
 		defer c.SetResponse(p.response)
 		defer c.SetRequest(p.request) // the context of r ends with its transaction
 	}

@@ -101,6 +101,7 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 			// Echo reuses its contexts, also while a handler behind middleware.Timeout still writes to one.
 			// That response would be stored for another request.
 			c = e.NewContext(c.Request(), c.Response().Writer)
+			c.Response().Status = http.StatusOK // the default of a reused context
 			ctx := c.Request().Context()
 			c.Set(entry.ContextName, ctx)
 			if err := next(c); err != nil {

@@ -68,6 +68,7 @@ func (p *passage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	c.SetRequest(r)
 	inner := echo.NewResponse(w, c.Logger())
+	inner.Status = http.StatusOK // Echo's default
 	c.SetResponse(inner)
 	defer c.SetResponse(p.response)
 	defer c.SetRequest(p.request) // the context of r ends with its transaction

@@ -80,7 +80,11 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 	prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c *echo.Context) error {
 			if !pass.HasSent(c.Request()) {
-				outer.ServeHTTP(c.Response(), c.Request())
+				w := c.Response()
+				if response, ok := w.(*echo.Response); ok { // the second pass adds its own
+					w = response.ResponseWriter
+				}
+				outer.ServeHTTP(w, c.Request())
 				return nil
 			}
 			ctx := c.Request().Context()

@@ -102,16 +102,19 @@ func (s *SecondPass) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ServeWith(r.Context(), s, w, r)
 }
 
-// ServeWith gives a server a copy of r with another context. If the server is a SecondPass, it needs no further copy.
+// ServeWith gives a server a copy of r with another context, and copies the server's changes back;
+// see Copy. If the server is a SecondPass, it needs no further copy.
 func ServeWith(ctx context.Context, server http.Handler, w http.ResponseWriter, r *http.Request) {
-	pass, ok := server.(*SecondPass)
-	if !ok {
-		server.ServeHTTP(w, r.WithContext(ctx))
-		return
+	var copied *http.Request
+	if pass, ok := server.(*SecondPass); ok {
+		p := &passed{Context: ctx, pass: pass}
+		p.request = *r.WithContext(p)
+		server, copied = pass.Router, &p.request
+	} else {
+		copied = r.WithContext(ctx)
 	}
-	p := &passed{Context: ctx, pass: pass}
-	p.request = *r.WithContext(p)
-	pass.Router.ServeHTTP(w, &p.request)
+	defer Track(r, copied).CopyBack()
+	server.ServeHTTP(w, copied)
 }
 
 // passed is the request of a second pass with its context, in one allocation.
