@@ -469,6 +469,7 @@ func FindOperation(id string) *runtime.Operation {
 // Routes returns the routes for all operations. Pass them to echov4.Mount, or add them to your
 // router yourself. The guard authorizes each request before the handler runs.
 func Routes(api API, guard *runtime.Guard) []codec.Route {
+	guard.DeclareEndpoints(api.endpoints())
 	table := codec.NewRouteTable(Operations)
 	api.GetConfig = codec.WatchSeparator(table, api.GetConfig)
 	api.GetConfig = codec.WithConfigDefaults(api.GetConfig, api.endpoints(), guard)
