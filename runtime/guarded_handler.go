@@ -1,10 +1,12 @@
 package runtime
 
 import (
+	"cmp"
 	"log/slog"
 	"net/http"
 	"slices"
 
+	"github.com/onceberg/onceberg/internal/pathtemplate"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
@@ -19,6 +21,8 @@ type guardedHandler struct {
 	// subrequestRouter has the GET handlers of the same API, for the guard's own subrequests. It is nil if they are unknown.
 	subrequestRouter http.Handler
 	separatorSource  *separators.Source // see requestState
+	// hasConfig is true if the same API has an operation for GET /v1/config.
+	hasConfig bool
 }
 
 func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -84,6 +88,10 @@ func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
 	if siblings == nil {
 		return
 	}
+	h.hasConfig = slices.ContainsFunc(siblings, func(sibling entry.Guarded) bool {
+		s, ok := sibling.(*guardedHandler)
+		return ok && isConfig(s.op)
+	})
 	h.subrequestRouter = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var best *guardedHandler
 		path := escapedPath(r)
@@ -97,8 +105,7 @@ func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
 				continue
 			}
 			_, matches := pathmatch.Match(s.template, path)
-			isLongest := best == nil || len(s.template) > len(best.template)
-			if matches && isLongest {
+			if matches && (best == nil || s.precedes(best)) {
 				best = s
 			}
 		}
@@ -108,4 +115,9 @@ func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
 		}
 		best.ServeHTTP(w, r)
 	})
+}
+
+// precedes reports whether h gets a subrequest that also matches other.
+func (h *guardedHandler) precedes(other *guardedHandler) bool {
+	return cmp.Or(len(other.template)-len(h.template), pathtemplate.Compare(h.template, other.template)) < 0
 }

@@ -45,6 +45,8 @@ type middleware struct {
 	g      *Guard
 	layer  entry.Layer
 	routes routeTable
+	// acceptsKeys is false for a spec without keys, whose configuration must not invite retries.
+	acceptsKeys bool
 }
 
 func (g *Guard) newMiddleware(operations []*Operation, l entry.Layer) *middleware {
@@ -54,7 +56,7 @@ func (g *Guard) newMiddleware(operations []*Operation, l entry.Layer) *middlewar
 	if !slices.ContainsFunc(operations, isConfig) { // clients send no keys without the lifetime
 		operations = append(slices.Clone(operations), configOperation)
 	}
-	m := &middleware{g: g, layer: l, routes: newRoutes(operations)}
+	m := &middleware{g: g, layer: l, routes: newRoutes(operations), acceptsKeys: acceptsKeys(operations)}
 	if g != nil {
 		for _, route := range m.routes {
 			g.served.add(route.endpoint, l)
@@ -164,7 +166,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 	switch {
 	case err != nil:
 		g.sendError(w, r, e.op, err)
-	case isConfig(e.op) && (g.Lifetime() > 0 || g.cfg.HideLifetime):
+	case isConfig(e.op) && (h.acceptsKeys && g.Lifetime() > 0 || g.cfg.HideLifetime):
 		g.serveConfig(w, httpmsg.WithSupportedCodings(authorized), h.next)
 	default:
 		h.next.ServeHTTP(w, authorized)

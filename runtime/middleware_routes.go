@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/pathtemplate"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
@@ -17,35 +18,33 @@ type route struct {
 	endpoint
 	hasPrefix  bool
 	head, tail []string
-	// variableSegments and textLength order the routes with the same number of segments.
-	variableSegments, textLength int
+	// segments is head followed by tail. With textLength, it decides the order of the routes.
+	segments   []string
+	textLength int
 }
 
 // routeTable finds operations by the end of a path.
 type routeTable []route
 
 // newRoutes puts the longest templates first. Otherwise a commit to a table with the name
-// "namespaces" would look like createNamespace with a long prefix.
+// "namespaces" would look like createNamespace with a long prefix. Templates of equal length are
+// in the order in which routers try them, so that the guard and the router agree on the operation.
 func newRoutes(operations []*Operation) (routes routeTable) {
 	for _, op := range operations {
 		r := route{endpoint: newEndpoint(op), tail: strings.Split(op.Path, "/")[1:]}
 		r.textLength = mixedpath.TextLength(op.Path)
-		for _, segment := range r.tail {
-			if strings.Contains(segment, "{") {
-				r.variableSegments++
-			}
-		}
 		if i := slices.Index(r.tail, "{prefix}"); i >= 0 {
 			r.hasPrefix = true
 			r.head = r.tail[:i]
 			r.tail = r.tail[i+1:]
 		}
+		r.segments = slices.Concat(r.head, r.tail)
 		routes = append(routes, r)
 	}
 	slices.SortStableFunc(routes, func(a, b route) int {
 		return cmp.Or(
-			len(b.head)+len(b.tail)-len(a.head)-len(a.tail),
-			a.variableSegments-b.variableSegments,
+			len(b.segments)-len(a.segments),
+			pathtemplate.Compare(a.segments, b.segments),
 			b.textLength-a.textLength,
 		)
 	})

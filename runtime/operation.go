@@ -13,6 +13,10 @@ type Operation struct {
 	Method string
 	// Path is the path template, with parameters in braces.
 	Path string
+	// Verbatim is set by the generator if Path resembles a router's pattern, as the literal /:batch
+	// does, or if no operation in the spec accepts a key. Guard.CheckOperations takes either for a
+	// mistake in a handwritten operation.
+	Verbatim bool
 	// Status is the HTTP status of a successful response. Zero means 200.
 	Status int
 	// Idempotent is true if the operation accepts an idempotency key.

@@ -6,12 +6,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/pathtemplate"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
-	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
 
 // CheckOperations returns an error if using these operations would cause the guard to ignore keys
-// or settings. Middleware panics with the same error.
+// or settings. Middleware panics with the same error. The complete Operations of a generated package
+// are valid even if none of them accepts a key.
 func (g *Guard) CheckOperations(operations []*Operation) error {
 	ids := map[string]bool{}
 	routes := map[string]string{}
@@ -31,8 +32,8 @@ func (g *Guard) CheckOperations(operations []*Operation) error {
 		ids[op.ID] = true
 		routes[op.routeWithoutNames()] = op.ID
 	}
-	if !slices.ContainsFunc(operations, func(op *Operation) bool { return op.Idempotent }) {
-		return errors.New("runtime: no operation accepts an idempotency key")
+	if err := checkAnyKey(operations); err != nil {
+		return err
 	}
 	if g == nil {
 		return nil
@@ -43,6 +44,19 @@ func (g *Guard) CheckOperations(operations []*Operation) error {
 		}
 	}
 	return nil
+}
+
+// checkAnyKey returns an error if no operation accepts a key, unless their spec has no keys.
+func checkAnyKey(operations []*Operation) error {
+	isVerbatim := len(operations) > 0 && !slices.ContainsFunc(operations, func(op *Operation) bool { return !op.Verbatim })
+	if !isVerbatim && !acceptsKeys(operations) {
+		return errors.New("runtime: no operation accepts an idempotency key")
+	}
+	return nil
+}
+
+func acceptsKeys(operations []*Operation) bool {
+	return slices.ContainsFunc(operations, func(op *Operation) bool { return op.Idempotent })
 }
 
 // checkKey returns an error if the fields about the idempotency key contradict each other.
@@ -63,14 +77,7 @@ func (op *Operation) checkRoute() error {
 	if op.Method == "" || op.Method != strings.ToUpper(strings.TrimSpace(op.Method)) {
 		return fmt.Errorf("runtime: operation %q: Method must be an HTTP method in upper case, not %q", op.ID, op.Method)
 	}
-	isInvalid := func(segment string) bool {
-		name, _ := pathmatch.ParameterName(segment)
-		if mixedpath.IsMixed(segment) {
-			name = strings.ReplaceAll(mixedpath.WithoutNames(segment), "{}", "x")
-		}
-		return strings.ContainsAny(name, "{}*?") || strings.HasPrefix(name, ":") || strings.HasSuffix(name, "...")
-	}
-	if !strings.HasPrefix(op.Path, "/") || slices.ContainsFunc(strings.Split(op.Path, "/"), isInvalid) {
+	if !strings.HasPrefix(op.Path, "/") || !op.Verbatim && pathtemplate.ResemblesPattern(op.Path) {
 		return fmt.Errorf("runtime: operation %q: Path must have the form /v1/namespaces/{namespace}, not %q", op.ID, op.Path)
 	}
 	return nil

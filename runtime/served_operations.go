@@ -32,9 +32,9 @@ func newServedOperations() servedOperations {
 	}
 }
 
-// DeclareEndpoints tells the guard which generated operations have a function, in the form of Operation.Endpoint.
-// Protect leaves these operations to their generated handlers. Package codec calls it for generated code, so a server
-// need not. On a nil Guard it does nothing.
+// DeclareEndpoints tells the guard which generated operations have a function, in the form of
+// Operation.Endpoint. Protect leaves these operations to their generated handlers. Generated code
+// calls it, so a server need not. On a nil Guard it does nothing.
 func (g *Guard) DeclareEndpoints(endpoints []string) {
 	if g != nil {
 		g.served.markImplemented(endpoints)
@@ -105,13 +105,14 @@ func (s *servedOperations) addGenerated(h *guardedHandler) {
 	s.handlers[h.route] = append(s.handlers[h.route], h)
 }
 
-// onlyHandlerOf returns a generated handler of an operation. It returns nil if the operation has no function, or if several APIs
-// with configurations of their own serve it.
+// onlyHandlerOf returns a generated handler of an operation. It returns nil if the operation has no
+// function, if its API leaves the configuration to the application, or if several APIs with
+// configurations of their own serve it.
 func (s *servedOperations) onlyHandlerOf(e endpoint) *guardedHandler {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	handlers := s.handlers[e.route]
-	if len(handlers) == 0 || !s.implemented[handlers[0].op.Endpoint()] {
+	if len(handlers) == 0 || !handlers[0].hasConfig || !s.implemented[handlers[0].op.Endpoint()] {
 		return nil
 	}
 	isOfOtherAPI := func(h *guardedHandler) bool { return h.separatorSource != handlers[0].separatorSource }

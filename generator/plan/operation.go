@@ -21,6 +21,8 @@ type Operation struct {
 	ID string
 	// Method is the HTTP method, in upper case. Path is the path template.
 	Method, Path string
+	// Verbatim has the same meaning as in runtime.Operation.
+	Verbatim bool `json:"-"`
 	// Idempotent is true if the operation accepts an idempotency key.
 	Idempotent bool
 	// DeclaredAt is the JSON pointer of the parameter that declares the key. It is DeclaredByConfig

@@ -118,6 +118,7 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 	b.warnAboutReplays(p)
 	b.warnAboutUnadvertisedKeys(p)
 	b.setKeyRules(p)
+	b.planRoutes(p)
 	setErrorMediaTypes(p)
 	p.Warnings = b.warnings
 	p.Shapes = sortShapes(b.shapes.byName)

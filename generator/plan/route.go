@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
+	"github.com/onceberg/onceberg/internal/pathtemplate"
 )
 
 var pathParameter = regexp.MustCompile(`\{[^{}/]+\}`)
@@ -53,4 +54,62 @@ func pathProblem(path string) string {
 		}
 	}
 	return ""
+}
+
+// planRoutes sets Operation.Verbatim, and warns about operations that some requests won't reach.
+func (b *builder) planRoutes(p *Plan) {
+	acceptsKeys := p.AcceptsKeys()
+	for i, op := range p.Operations {
+		p.Operations[i].Verbatim = !acceptsKeys || pathtemplate.ResemblesPattern(op.Path)
+		// The application's own router probably takes the segment for a parameter, but the guard doesn't.
+		if b.opts.TableOnly && op.Idempotent && strings.Contains(op.Path, "/:") {
+			b.warn(operationPointer(op), "a segment that starts with a colon is literal text, so keys are ignored if your router "+
+				"treats it as a parameter; write a parameter as {name}")
+		}
+	}
+	if !b.opts.TableOnly {
+		b.warnAboutHiddenOperations(p)
+	}
+}
+
+// encodedPattern matches the escapes that Echo decodes to characters that a route can't contain.
+var encodedPattern = regexp.MustCompile(`%(2A|7B|7D)`)
+
+// warnAboutHiddenOperations warns about the overlaps between paths that the route tables can't resolve.
+func (b *builder) warnAboutHiddenOperations(p *Plan) {
+	warn := func(op Operation, format string, args ...any) {
+		b.warn(operationPointer(op), "a request may not reach %s, because %s", op.ID, fmt.Sprintf(format, args...))
+	}
+	var routes []pathtemplate.Route
+	var owners []Operation // of each route
+	for _, op := range p.Operations {
+		if escape := encodedPattern.FindString(op.Path); escape != "" {
+			warn(op, "Echo can't match %s in a path; use a parameter for that segment", escape)
+		}
+		for _, path := range slices.Compact([]string{op.Path, strings.Replace(op.Path, "/{prefix}/", "/", 1)}) {
+			routes = append(routes, pathtemplate.Route{Method: op.Method, Path: path})
+			owners = append(owners, op)
+		}
+	}
+	for _, alias := range pathtemplate.Aliases(routes) {
+		if alias.Displaces >= 0 {
+			other := owners[alias.Displaces]
+			warn(owners[alias.Of], "its path needs percent-encoding and overlaps %s; handle it in %s too, or change one of the paths",
+				other.Path, other.ID)
+			continue
+		}
+		routes = append(routes, alias.Route)
+		owners = append(owners, owners[alias.Of])
+	}
+	for i, route := range routes {
+		if !pathtemplate.HasMixedSegment(route.Path) {
+			continue
+		}
+		for j, other := range routes {
+			if route.Hides(other, routes) {
+				warn(owners[j], "routers try %s first and treat each segment with a parameter as matching anything; change one of the paths",
+					owners[i].Path)
+			}
+		}
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/pathtemplate"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
@@ -30,7 +31,7 @@ func NewRouter(routes []Route) http.Handler {
 	if len(routes) > 0 {
 		r.guarded, _ = routes[0].Handler.(entry.Guarded)
 	}
-	for _, route := range JoinRoutes(routes) {
+	for _, route := range JoinRoutes(withAliases(routes)) {
 		n := &r.root
 		for _, segment := range strings.Split(route.Path, "/") {
 			n = n.findOrAddChild(segment)
@@ -41,6 +42,22 @@ func NewRouter(routes []Route) http.Handler {
 		n.handlers[route.Operation.Method] = route.Handler
 	}
 	return r
+}
+
+// withAliases adds a route for each other spelling of a path, such as /caf%C3%A9 for /café.
+// RouteTable doesn't, because routers that decode paths would see the same route twice.
+func withAliases(routes []Route) []Route {
+	var templates []pathtemplate.Route
+	for _, route := range routes {
+		templates = append(templates, pathtemplate.Route{Method: route.Operation.Method, Path: route.Path})
+	}
+	all := slices.Clone(routes)
+	for _, alias := range pathtemplate.Aliases(templates) {
+		if alias.Displaces < 0 {
+			all = append(all, Route{routes[alias.Of].Operation, alias.Path, routes[alias.Of].Handler})
+		}
+	}
+	return all
 }
 
 // findOrAddChild returns the child for a segment of a path template. If the child does not exist, it

@@ -32,7 +32,7 @@ var (
 func TestDependencies(t *testing.T) {
 	t.Parallel()
 	const (
-		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/iceberg internal/jsonread internal/keytime internal/logkey internal/metadata/compression internal/rollback internal/secretname internal/wait store"
+		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/iceberg internal/jsonread internal/keytime internal/logkey internal/metadata/compression internal/pathtemplate internal/rollback internal/secretname internal/wait store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
 		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect internal/rollback"
 		engine    = "commitcheck internal/isotime internal/metadata/... internal/paging internal/rollback internal/work "
@@ -45,8 +45,8 @@ func TestDependencies(t *testing.T) {
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"generator/...", "templates internal/iceberg internal/jsonread internal/requestdiff internal/unionvariant internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist", [][]string{iceberg, clouds, databases, routers}},
-		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/iceberg internal/jsonread internal/requestdiff internal/unionvariant internal/version internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
+		{"generator/...", "templates internal/iceberg internal/jsonread internal/pathtemplate internal/requestdiff internal/unionvariant internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist", [][]string{iceberg, clouds, databases, routers}},
+		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/iceberg internal/jsonread internal/pathtemplate internal/requestdiff internal/unionvariant internal/version internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},

@@ -27,8 +27,7 @@ func (a *API[C]) routeHandler(path string, h http.Handler) func(C) error {
 		// In Echo v4, the last parameter of a route also matches further segments. A middleware could then check
 		// the rights for one table, and the handler, which reads the end of the path, would serve another.
 		if strings.Count(routedPath(r), "/") > strings.Count(a.base, "/")+strings.Count(path, "/") {
-			response := runtime.RouteNotFound(r)
-			return a.router.NewError(response.Status, response.Message, response)
+			return a.routeNotFound(c)
 		}
 		current := &call[C]{ResponseWriter: a.router.Response(c), c: c}
 		h.ServeHTTP(current, r)

@@ -122,12 +122,12 @@ func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtim
 	if probe := new(http.Request); a.Guarded != nil && a.Guarded.WithErrorForm(probe) != probe {
 		a.hasIcebergErrors = false
 	}
-	a.addRoutes(codec.JoinRoutes(routes), lacksFunction)
+	a.addRoutes(routes, lacksFunction)
 	return a
 }
 
 // addRoutes adds the routes to the group. If the application has the same route for an operation without a
-// function, that route stays.
+// function, or for another spelling of an operation's path, that route stays.
 func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Operation]bool) {
 	existing := map[Route]bool{}
 	for _, route := range a.router.Routes() {
@@ -135,11 +135,14 @@ func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Oper
 	}
 	// Echo shows the path and the host of a group only when a route is added, so the first route is added without a check.
 	// That is the longest one, which an application is least likely to have.
-	slices.SortStableFunc(routes, func(a, b codec.Route) int { return len(b.Path) - len(a.Path) })
-	for i, route := range routes {
+	declared, aliases := joinWithAliases(routes)
+	slices.SortStableFunc(declared, func(a, b codec.Route) int { return len(b.Path) - len(a.Path) })
+	var own []codec.Route
+	for i, route := range slices.Concat(declared, aliases) {
 		op := route.Operation
 		path := route.ColonPath()
-		if i > 0 && lacksFunction[op] && existing[withoutNames(Route{a.host, op.Method, a.base + path})] {
+		isAlias := i >= len(declared)
+		if i > 0 && (lacksFunction[op] || isAlias) && existing[withoutNames(Route{a.host, op.Method, a.base + path})] {
 			if op.Idempotent {
 				a.logger().Warn("your own route serves an operation that accepts keys, so it needs Protect; "+
 					"otherwise its retry runs again", "operation", op.ID)
@@ -154,7 +157,9 @@ func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Oper
 		if existing[withoutNames(added)] {
 			a.conflicts = append(a.conflicts, added.Method+" "+added.Path)
 		}
+		own = append(own, route)
 	}
+	a.uncoverHiddenRoutes(own)
 }
 
 // RefuseConflicts panics if the API has replaced a route of the application.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/pathtemplate"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
@@ -28,7 +29,7 @@ func Match(template []string, path string) ([]Value, bool) {
 	template = template[1:] // the text before the first slash is the base path
 	segments = segments[len(segments)-len(template):]
 	for i, text := range template {
-		if !strings.Contains(text, "{") && text != segments[i] {
+		if !strings.Contains(text, "{") && !isSpellingOf(text, segments[i]) {
 			return nil, false
 		}
 	}
@@ -47,11 +48,37 @@ func MatchEnd(template, segments []string) ([]Value, bool) {
 			if segments[i] == "" {
 				return nil, false
 			}
-		} else if decoded, _ := url.PathUnescape(segments[i]); decoded != text {
+		} else if decoded, _ := url.PathUnescape(segments[i]); decoded != text && !isSpellingOf(text, segments[i]) {
 			return nil, false
 		}
 	}
 	return ParametersIn(template, segments)
+}
+
+// isSpellingOf reports whether an escaped segment is the literal segment of a template.
+func isSpellingOf(literal, escaped string) bool {
+	if literal == escaped {
+		return true
+	}
+	if !strings.Contains(escaped, "%") && !strings.Contains(literal, "%") {
+		return false
+	}
+	return slices.ContainsFunc(append(pathtemplate.Spellings(literal), literal), func(spelling string) bool {
+		return escaped == spelling || escaped == strings.ReplaceAll(spelling, "+", "%2B") // the runtime escapes each plus
+	})
+}
+
+// matchMixed is mixedpath.Match for any spelling of the template.
+func matchMixed(template, escaped string) []string {
+	if found := mixedpath.Match(template, escaped); found != nil {
+		return found
+	}
+	for _, spelling := range pathtemplate.Spellings(template) {
+		if found := mixedpath.Match(spelling, escaped); found != nil {
+			return found
+		}
+	}
+	return nil
 }
 
 // ParametersIn returns the path parameters of segments, which has the same length as template. It returns false if
@@ -61,7 +88,7 @@ func ParametersIn(template, segments []string) ([]Value, bool) {
 	for i, text := range template {
 		if mixedpath.IsMixed(text) {
 			names := mixedpath.Names(text)
-			found := mixedpath.Match(text, segments[i])
+			found := matchMixed(text, segments[i])
 			if found == nil {
 				return nil, false
 			}

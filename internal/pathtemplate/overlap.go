@@ -1,0 +1,121 @@
+// Package pathtemplate compares the path templates of a spec. The runtime uses it to build route
+// tables, and the generator to warn about operations that those tables may not reach.
+//
+// Routers see only whole segments: a mixed segment such as {id}:cancel is a parameter to them, and
+// its text is checked after they have chosen a route.
+package pathtemplate
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Route is an HTTP method and a path template.
+type Route struct{ Method, Path string }
+
+var parameter = regexp.MustCompile(`\{[^{}/]+\}`)
+
+func hasParameter(segment string) bool { return strings.Contains(segment, "{") }
+
+func withoutNames(template string) string { return parameter.ReplaceAllString(template, "{}") }
+
+func textLength(template string) int { return len(parameter.ReplaceAllString(template, "")) }
+
+// HasMixedSegment reports whether some segment has both a parameter and text.
+func HasMixedSegment(template string) bool {
+	return slices.ContainsFunc(strings.Split(withoutNames(template), "/"), func(segment string) bool {
+		return hasParameter(segment) && segment != "{}"
+	})
+}
+
+// Compare orders the segments of two templates as routers try them: at the first position where
+// only one has a parameter, the other comes first. It ignores the rest of the longer template.
+func Compare(a, b []string) int {
+	for i := range min(len(a), len(b)) {
+		switch {
+		case !hasParameter(a[i]) && hasParameter(b[i]):
+			return -1
+		case hasParameter(a[i]) && !hasParameter(b[i]):
+			return 1
+		}
+	}
+	return 0
+}
+
+// canShareRequest reports whether two templates have no conflicting literal segments. It ignores
+// the rest of the longer template.
+func canShareRequest(a, b []string) bool {
+	for i := range min(len(a), len(b)) {
+		if a[i] != b[i] && !hasParameter(a[i]) && !hasParameter(b[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// canShareSegment reports whether some text matches both segments, judging by how they begin and end.
+func canShareSegment(a, b string) bool {
+	x, y := parameter.Split(a, -1), parameter.Split(b, -1)
+	if len(x) > len(y) {
+		return canShareSegment(b, a)
+	}
+	if len(y) == 1 {
+		return a == b
+	}
+	xEnd, yEnd := x[len(x)-1], y[len(y)-1]
+	if len(x) == 1 {
+		return len(a) > textLength(b) && strings.HasPrefix(a, y[0]) && strings.HasSuffix(a, yEnd)
+	}
+	return (strings.HasPrefix(x[0], y[0]) || strings.HasPrefix(y[0], x[0])) &&
+		(strings.HasSuffix(xEnd, yEnd) || strings.HasSuffix(yEnd, xEnd))
+}
+
+// takesRequestsOf reports whether a router would give r some request that matches other.
+func (r Route) takesRequestsOf(other Route) bool {
+	a, b := strings.Split(r.Path, "/"), strings.Split(other.Path, "/")
+	if r.Method != other.Method || len(a) != len(b) || !canShareRequest(a, b) {
+		return false
+	}
+	if order := Compare(a, b); order != 0 {
+		return order < 0
+	}
+	// The templates share a route, whose handler prefers the one with more text.
+	return textLength(r.Path) >= textLength(other.Path) && slices.EqualFunc(a, b, canShareSegment)
+}
+
+// Hides reports whether a router may choose r for a request to other, and then reject that request
+// because it lacks the text of a mixed segment: /jobs/{id}:cancel hides /{kind}/{id} for /jobs/7.
+// It returns false if one of routes, such as /jobs/{id}, serves the requests that r doesn't match.
+func (r Route) Hides(other Route, routes []Route) bool {
+	a, b := strings.Split(r.Path, "/"), strings.Split(other.Path, "/")
+	if !r.takesRequestsOf(other) || Compare(a, b) == 0 {
+		return false
+	}
+	accepts := func(own, wanted string) bool {
+		if !hasParameter(own) || withoutNames(own) == "{}" || withoutNames(own) == withoutNames(wanted) {
+			return true
+		}
+		return !hasParameter(wanted) && strings.Count(own, "{") == 1 && canShareSegment(own, wanted)
+	}
+	return !slices.ContainsFunc(routes, func(sibling Route) bool {
+		s := strings.Split(sibling.Path, "/")
+		return sibling.Method == r.Method && Compare(s, a) == 0 && canShareRequest(s, a) && slices.EqualFunc(s, b, accepts)
+	})
+}
+
+// Swallows reports whether Echo would choose r for a request to the longer route other. Echo lets a
+// trailing parameter match the rest of the path, unless one of routes continues after it.
+func (r Route) Swallows(other Route, routes []Route) bool {
+	if r.Method != other.Method || !strings.HasSuffix(r.Path, "}") || strings.Count(other.Path, "/") <= strings.Count(r.Path, "/") {
+		return false
+	}
+	a, b := strings.Split(r.Path, "/"), strings.Split(other.Path, "/")
+	if !canShareRequest(a, b) || Compare(a, b) >= 0 {
+		return false
+	}
+	return !slices.ContainsFunc(routes, func(child Route) bool {
+		c := strings.Split(child.Path, "/")
+		return len(c) > len(a) && Compare(a, c) == 0 && canShareRequest(a, c)
+	})
+}

@@ -1,0 +1,70 @@
+package mount
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/internal/pathtemplate"
+	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
+)
+
+const (
+	// notFoundMethod is the method of a RouteNotFound route in both versions of Echo.
+	notFoundMethod = "echo_route_not_found"
+	// terminator is a segment that no client sends. A bare "/" would do, but Echo stops searching at
+	// a RouteNotFound route, which would hide routes with a trailing slash.
+	terminator = "/onceberg-end-of-parameter"
+)
+
+// uncoverHiddenRoutes makes trailing parameters end at the next slash where they would otherwise
+// hide another operation, as /invoices/:id hides /:kind/:id/notes. Echo does that once any route
+// continues after the parameter. Other parameters are left alone, because the application's routes
+// for other methods share them.
+func (a *API[C]) uncoverHiddenRoutes(routes []codec.Route) {
+	templates := templatesOf(routes)
+	for i, route := range routes {
+		hides := func(other pathtemplate.Route) bool {
+			return templates[i].Swallows(other, templates) && !isReservedPrefix(route, other)
+		}
+		if slices.ContainsFunc(templates, hides) {
+			route.Path += terminator
+			a.routes[a.router.Add(notFoundMethod, route.ColonPath(), a.routeNotFound)] = true
+			templates = append(templates, pathtemplate.Route{Method: notFoundMethod, Path: route.Path})
+		}
+	}
+}
+
+// isReservedPrefix reports whether route overlaps other only for a catalog whose prefix is
+// "namespaces". Such a catalog can't work, because Iceberg's paths are also served without a prefix.
+func isReservedPrefix(route codec.Route, other pathtemplate.Route) bool {
+	return strings.Contains(route.Operation.Path, "/{prefix}/namespaces/") &&
+		!strings.Contains(route.Path, "/{prefix}/") && strings.Contains(other.Path, "/{prefix}/")
+}
+
+// routeNotFound returns the error for a request that Echo has routed to the API, but that matches no operation.
+func (a *API[C]) routeNotFound(c C) error {
+	response := runtime.RouteNotFound(c.Request())
+	return a.router.NewError(response.Status, response.Message, response)
+}
+
+func templatesOf(routes []codec.Route) (templates []pathtemplate.Route) {
+	for _, route := range routes {
+		templates = append(templates, pathtemplate.Route{Method: route.Operation.Method, Path: route.Path})
+	}
+	return templates
+}
+
+// joinWithAliases returns the joined routes, and those that only serve other spellings of their paths.
+func joinWithAliases(routes []codec.Route) (declared, aliases []codec.Route) {
+	count := len(codec.JoinRoutes(routes))
+	for _, alias := range pathtemplate.Aliases(templatesOf(routes)) {
+		if alias.Displaces < 0 {
+			route := routes[alias.Of]
+			route.Path = alias.Path
+			routes = append(routes, route)
+		}
+	}
+	joined := codec.JoinRoutes(routes)
+	return joined[:count], joined[count:]
+}
