@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"path/filepath"
+	"strings"
 	"testing"
 )
 
@@ -28,10 +29,37 @@ func TestReplay(t *testing.T) {
 	}
 }`
 
+// readOnlyTest retries a request after the middleware has stopped allowing mutations. The catalog
+// has no getConfig, and the guard's own reads still succeed.
+const readOnlyTest = `package server
+import ("net/http"; "net/http/httptest"; "testing"; "github.com/onceberg/onceberg/runtime"; "github.com/onceberg/onceberg/store/memory")
+func TestRetryPassesMiddleware(t *testing.T) {
+	records, _ := memory.New(memory.Options{})
+	guard, _ := runtime.NewGuard(records, runtime.Config{})
+	isReadOnly := false
+	ts := httptest.NewServer(new(Server).Handler(guard, func(next http.Handler) http.Handler {
+		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if isReadOnly && r.Method != "GET" {
+				w.WriteHeader(403)
+				return
+			}
+			requireTestToken(next).ServeHTTP(w, r)
+		})
+	}))
+	defer ts.Close()
+	req := newKeyedRequest(t, "POST", ts.URL+"/v1/p/namespaces", "")
+	for _, want := range []int{204, 403} {
+		if resp, body := sendRequest(t, req); resp.StatusCode != want {
+			t.Errorf("got %d %s, want %d", resp.StatusCode, body, want)
+		}
+		isReadOnly = true
+	}
+}`
+
 func TestStubsForUnusualPaths(t *testing.T) {
 	t.Parallel()
 	module := newStubsModule(t)
-	mixed := []string{"/plain", "/a:cancel", "/b/:x", "/c?op=new", "/d#new", "/e/more..."}
+	mixed := []string{"/plain", "/a:cancel", "/b/:x", "/c?op=new", "/d#new", "/e/more...", "/f g/é"}
 	for name, test := range map[string]struct {
 		router string
 		paths  []string
@@ -40,6 +68,7 @@ func TestStubsForUnusualPaths(t *testing.T) {
 		"echo5":        {"echo5", mixed},
 		"http":         {"http", mixed},
 		"only unusual": {"http", []string{"/b/:x"}},
+		"keyless":      {"http", []string{"/plain"}},
 		"catalog":      {"http", []string{"/v1/{prefix}/namespaces", "/v1/b/:x"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -54,11 +83,17 @@ func TestStubsForUnusualPaths(t *testing.T) {
 `, path, i)
 				methods += fmt.Sprintf("func (s *Server) Op%d(context.Context, api.Op%[1]dInput) error { return nil }\n", i)
 			}
+			if name == "keyless" {
+				spec = strings.ReplaceAll(spec, "Idempotency-Key", "X-Other")
+			}
 			file := filepath.Join(module, name+".yaml")
 			writeFile(t, file, spec)
 			p := newStubsProject(t, module, "--spec", file, "--router", test.router)
 			p.write(map[string]string{"server/methods.go": methods, "server/replay_test.go": replayTest})
-			p.stubs("server", "--all")
+			if name == "catalog" {
+				p.write(map[string]string{"server/read_only_test.go": readOnlyTest})
+			}
+			checkFragments(t, p.stubs("server", "--all"), "!runtime.Middleware", "!slices.", "!defer resp.Body.Close()")
 			p.wireAll()
 		})
 	}

@@ -23,8 +23,6 @@ type generatedAPI struct {
 	operations []operation
 	imports    map[string]string   // paths by package name
 	types      map[string]ast.Expr // definitions by type name
-	// declaresEndpoints is true if the code tells the guard which operations have a function.
-	declaresEndpoints bool
 }
 
 // operation is a field of the generated API struct.
@@ -67,7 +65,6 @@ func parseAPI(config generator.Config, p *plan.Plan, files []emit.File) (*genera
 			result := results[0].Type
 			op.Result = qualify(fset, sources["server.gen.go"], result)
 			hasDefaults := strings.Contains(sources["operations.gen.go"], "WithConfigDefaults(api."+op.Field+",")
-			api.declaresEndpoints = api.declaresEndpoints || hasDefaults
 			op.HasBuiltIn = hasDefaults && api.isCatalogConfig(result)
 		}
 		api.operations = append(api.operations, op)

@@ -4,8 +4,6 @@ import (
 	"embed"
 	"fmt"
 	"go/format"
-	"regexp"
-	"slices"
 	"strings"
 	"text/template"
 
@@ -16,10 +14,6 @@ import (
 var templateFiles embed.FS
 
 var templates = template.Must(template.ParseFS(templateFiles, "templates/*.tmpl"))
-
-// rejectedPath matches the paths that the generator accepts but runtime.Guard.CheckOperations takes
-// for a router's pattern, such as /things/:id.
-var rejectedPath = regexp.MustCompile(`[*?]|/\{?:|\.\.\.\}?(/|$)`)
 
 // templateData is the input of every template.
 type templateData struct {
@@ -37,13 +31,6 @@ type templateData struct {
 	HasKeys       bool
 	// HasUnreachablePaths is true if a path contains a query or a fragment.
 	HasUnreachablePaths bool
-	// RejectedPaths lists the paths that would make Protect and Middleware panic.
-	RejectedPaths []string
-	// CanProtect is true if an operation with any other path takes a key.
-	CanProtect bool
-	// NeedsMiddleware is true for a catalog without a config operation. Its generated code doesn't
-	// declare its endpoints to the guard, so Protect would handle keys before authentication.
-	NeedsMiddleware bool
 
 	names scope
 }
@@ -60,21 +47,11 @@ func (c *Change) newTemplateData() templateData {
 	for _, op := range c.api.operations {
 		data.HasKeys = data.HasKeys || op.Idempotent
 		data.HasUnreachablePaths = data.HasUnreachablePaths || strings.ContainsAny(op.Path, "?#")
-		if rejectedPath.MatchString(op.Path) {
-			data.RejectedPaths = append(data.RejectedPaths, op.Path)
-		} else if op.Idempotent {
-			data.CanProtect = true
-			hasIcebergKey := op.KeyShape == ""
-			if hasIcebergKey && !c.api.declaresEndpoints {
-				data.NeedsMiddleware = true
-			}
-		}
 		if op.HasBuiltIn {
 			data.Config = &op
 			data.CanTestConfig = !c.api.needsInput(op)
 		}
 	}
-	data.RejectedPaths = slices.Compact(data.RejectedPaths)
 	for _, m := range c.methods {
 		if m.Name != "" {
 			data.Methods = append(data.Methods, m)
