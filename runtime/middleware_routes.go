@@ -31,7 +31,7 @@ type routeTable []route
 // in the order in which routers try them, so that the guard and the router agree on the operation.
 func newRoutes(operations []*Operation) (routes routeTable) {
 	for _, op := range operations {
-		r := route{endpoint: newEndpoint(op), tail: strings.Split(op.Path, "/")[1:]}
+		r := route{endpoint: newEndpoint(op), tail: strings.Split(strings.TrimPrefix(op.Path, "/"), "/")}
 		r.textLength = mixedpath.TextLength(op.Path)
 		if i := slices.Index(r.tail, "{prefix}"); i >= 0 {
 			r.hasPrefix = true

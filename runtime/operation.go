@@ -13,9 +13,9 @@ type Operation struct {
 	Method string
 	// Path is the path template, with parameters in braces.
 	Path string
-	// Verbatim is set by the generator if Path resembles a router's pattern, as the literal /:batch
-	// does, or if no operation in the spec accepts a key. Guard.CheckOperations takes either for a
-	// mistake in a handwritten operation.
+	// Verbatim is set by the generator if Path has an unusual form, such as the literal /:batch, or
+	// if no operation in the spec accepts a key. Without it, Guard.CheckOperations reports either as
+	// a mistake.
 	Verbatim bool
 	// Status is the HTTP status of a successful response. Zero means 200.
 	Status int

@@ -77,7 +77,7 @@ func (op *Operation) checkRoute() error {
 	if op.Method == "" || op.Method != strings.ToUpper(strings.TrimSpace(op.Method)) {
 		return fmt.Errorf("runtime: operation %q: Method must be an HTTP method in upper case, not %q", op.ID, op.Method)
 	}
-	if !strings.HasPrefix(op.Path, "/") || !op.Verbatim && pathtemplate.ResemblesPattern(op.Path) {
+	if !op.Verbatim && pathtemplate.LooksMistaken(op.Path) {
 		return fmt.Errorf("runtime: operation %q: Path must have the form /v1/namespaces/{namespace}, not %q", op.ID, op.Path)
 	}
 	return nil

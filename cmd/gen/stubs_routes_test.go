@@ -59,7 +59,7 @@ func TestRetryPassesMiddleware(t *testing.T) {
 func TestStubsForUnusualPaths(t *testing.T) {
 	t.Parallel()
 	module := newStubsModule(t)
-	mixed := []string{"/plain", "/a:cancel", "/b/:x", "/c?op=new", "/d#new", "/e/more...", "/f g/é"}
+	mixed := []string{"/plain", "/a:cancel", "/b/:x", "/c?op=new", "/d#new", "/e/more...", "/f g/é", "/h%20i", "/j()"}
 	for name, test := range map[string]struct {
 		router string
 		paths  []string

@@ -60,7 +60,7 @@ func pathProblem(path string) string {
 func (b *builder) planRoutes(p *Plan) {
 	acceptsKeys := p.AcceptsKeys()
 	for i, op := range p.Operations {
-		p.Operations[i].Verbatim = !acceptsKeys || pathtemplate.ResemblesPattern(op.Path)
+		p.Operations[i].Verbatim = !acceptsKeys || pathtemplate.LooksMistaken(op.Path)
 		// The application's own router probably takes the segment for a parameter, but the guard doesn't.
 		if b.opts.TableOnly && op.Idempotent && strings.Contains(op.Path, "/:") {
 			b.warn(operationPointer(op), "a segment that starts with a colon is literal text, so keys are ignored if your router "+
@@ -83,6 +83,9 @@ func (b *builder) warnAboutHiddenOperations(p *Plan) {
 	var routes []pathtemplate.Route
 	var owners []Operation // of each route
 	for _, op := range p.Operations {
+		if !strings.HasPrefix(op.Path, "/") {
+			warn(op, "its path doesn't start with a slash; add one")
+		}
 		if escape := encodedPattern.FindString(op.Path); escape != "" {
 			warn(op, "Echo can't match %s in a path; use a parameter for that segment", escape)
 		}
@@ -102,11 +105,12 @@ func (b *builder) warnAboutHiddenOperations(p *Plan) {
 		owners = append(owners, owners[alias.Of])
 	}
 	for i, route := range routes {
-		if !pathtemplate.HasMixedSegment(route.Path) {
-			continue
-		}
+		isMixed, hasColon := pathtemplate.HasMixedSegment(route.Path), pathtemplate.HasColonInName(route.Path)
 		for j, other := range routes {
-			if route.Hides(other, routes) {
+			switch {
+			case hasColon && route.SharesRoute(other):
+				warn(owners[j], "Echo can't match a parameter of %s, whose name contains a colon; rename it", owners[i].Path)
+			case isMixed && route.Hides(other, routes):
 				warn(owners[j], "routers try %s first and treat each segment with a parameter as matching anything; change one of the paths",
 					owners[i].Path)
 			}

@@ -29,6 +29,12 @@ func HasMixedSegment(template string) bool {
 	})
 }
 
+var colonInName = regexp.MustCompile(`\{[^{}/]*:`)
+
+// HasColonInName reports whether the name of some parameter contains a colon. Echo takes the colon
+// and the rest of the name for literal text.
+func HasColonInName(template string) bool { return colonInName.MatchString(template) }
+
 // Compare orders the segments of two templates as routers try them: at the first position where
 // only one has a parameter, the other comes first. It ignores the rest of the longer template.
 func Compare(a, b []string) int {
@@ -71,6 +77,13 @@ func canShareSegment(a, b string) bool {
 		(strings.HasSuffix(xEnd, yEnd) || strings.HasSuffix(yEnd, xEnd))
 }
 
+// SharesRoute reports whether routers see r and other as one route, as they do /jobs/{id}:cancel and
+// /jobs/{id}.
+func (r Route) SharesRoute(other Route) bool {
+	a, b := strings.Split(r.Path, "/"), strings.Split(other.Path, "/")
+	return r.Method == other.Method && len(a) == len(b) && Compare(a, b) == 0 && canShareRequest(a, b)
+}
+
 // takesRequestsOf reports whether a router would give r some request that matches other.
 func (r Route) takesRequestsOf(other Route) bool {
 	a, b := strings.Split(r.Path, "/"), strings.Split(other.Path, "/")
@@ -88,8 +101,7 @@ func (r Route) takesRequestsOf(other Route) bool {
 // because it lacks the text of a mixed segment: /jobs/{id}:cancel hides /{kind}/{id} for /jobs/7.
 // It returns false if one of routes, such as /jobs/{id}, serves the requests that r doesn't match.
 func (r Route) Hides(other Route, routes []Route) bool {
-	a, b := strings.Split(r.Path, "/"), strings.Split(other.Path, "/")
-	if !r.takesRequestsOf(other) || Compare(a, b) == 0 {
+	if !r.takesRequestsOf(other) || r.SharesRoute(other) {
 		return false
 	}
 	accepts := func(own, wanted string) bool {
@@ -99,8 +111,7 @@ func (r Route) Hides(other Route, routes []Route) bool {
 		return !hasParameter(wanted) && strings.Count(own, "{") == 1 && canShareSegment(own, wanted)
 	}
 	return !slices.ContainsFunc(routes, func(sibling Route) bool {
-		s := strings.Split(sibling.Path, "/")
-		return sibling.Method == r.Method && Compare(s, a) == 0 && canShareRequest(s, a) && slices.EqualFunc(s, b, accepts)
+		return r.SharesRoute(sibling) && slices.EqualFunc(strings.Split(sibling.Path, "/"), strings.Split(other.Path, "/"), accepts)
 	})
 }
 
@@ -116,6 +127,6 @@ func (r Route) Swallows(other Route, routes []Route) bool {
 	}
 	return !slices.ContainsFunc(routes, func(child Route) bool {
 		c := strings.Split(child.Path, "/")
-		return len(c) > len(a) && Compare(a, c) == 0 && canShareRequest(a, c)
+		return len(c) > len(a) && Compare(a, c) == 0 && canShareRequest(a, c) && !HasColonInName(child.Path)
 	})
 }

@@ -2,9 +2,9 @@ package pathtemplate
 
 import "strings"
 
-// ResemblesPattern reports whether a template seems to use a router's syntax instead of OpenAPI's,
-// as /:id, /files/* and /{rest...} do.
-func ResemblesPattern(template string) bool {
+// LooksMistaken reports whether a template lacks its leading slash, or seems to use a router's syntax
+// instead of OpenAPI's, as /:id, /files/* and /{rest...} do.
+func LooksMistaken(template string) bool {
 	for segment := range strings.SplitSeq(template, "/") {
 		text := segment
 		if strings.LastIndexByte(segment, '{') == 0 && strings.HasSuffix(segment, "}") {
@@ -16,5 +16,5 @@ func ResemblesPattern(template string) bool {
 			return true
 		}
 	}
-	return false
+	return !strings.HasPrefix(template, "/")
 }

@@ -21,11 +21,7 @@ type Route struct {
 // ColonPath returns the path in the form of Echo and other routers that mark parameters with
 // a colon, such as /v1/:prefix/namespaces.
 func (r Route) ColonPath() string {
-	path := strings.ReplaceAll(r.Path, ":", `\:`)
-	for _, name := range mixedpath.Names(path) { // an escaped colon would end the name
-		path = strings.Replace(path, "{"+name+"}", "{"+strings.ReplaceAll(name, `\:`, ":")+"}", 1)
-	}
-	return strings.NewReplacer("/{", "/:", "}", "").Replace(path)
+	return strings.NewReplacer(":", `\:`, "/{", "/:", "}", "").Replace(r.Path)
 }
 
 // RouteTable collects the routes of the operations of a spec.

@@ -23,6 +23,12 @@ func TestSpellingsOfLiterals(t *testing.T) {
 		"/a|b/{id}":       {"/a|b/7", "/a%7Cb/7"},
 		"/c++/{id}":       {"/c++/7"},
 		"/a%2Fb/{id}":     {"/a%2Fb/7"},
+		"/":               {"/"},
+		"/a//b":           {"/a//b"},
+		"/a/../b":         {"/a/../b"},
+		`/a\:b`:           {"/a%5C:b"},
+		"/f({id})":        {"/f(7)", "/f(a%20b)"},
+		"/a;b/[c]/$d":     {"/a;b/[c]/$d"},
 		"/b/:x":           {"/b/:x"},
 		"/b/{rest...}":    {"/b/7"},
 	} {
@@ -70,12 +76,50 @@ func TestEncodedRequestsKeepTheirFunction(t *testing.T) {
 	}
 }
 
+// Echo adds the missing slash, so such specs are in use.
+func TestPathWithoutLeadingSlash(t *testing.T) {
+	t.Parallel()
+	for _, path := range []string{"orders", "orders/{id}"} {
+		a := mustGenerate(t, "POST "+path)
+		for _, u := range allSetups() {
+			s := u.start(t, a)
+			if u.Router == "http" || u.Base != "" {
+				continue
+			}
+			var values []string
+			if strings.Contains(path, "{id}") {
+				values = []string{"7"}
+			}
+			if problem := s.check("POST", "/"+strings.Replace(path, "{id}", "7", 1), []string{describeCall(a.operations[0], values)}); problem != "" {
+				t.Errorf("%+v: %s: %s", u, path, problem)
+			}
+		}
+
+		other := &server{Handler: runtime.Middleware(newGuard(t, runtime.Config{}), a.operations)(http.NotFoundHandler())}
+		if w, _ := other.send("POST", "/users/7", ""); w.Code != http.StatusNotFound {
+			t.Errorf("the guard took another route for %s: %d %s", path, w.Code, w.Body)
+		}
+	}
+}
+
+// If the two disagreed, both would reserve the key, each for its own operation.
+func TestMiddlewareAgreesWithTheRouter(t *testing.T) {
+	t.Parallel()
+	a := mustGenerate(t, "POST /{kind}/b/c", "POST /a/{x}/{y}")
+	s := setup{Router: "http", Middleware: true}.start(t, a)
+	if problem := s.check("POST", "/a/b/c", []string{`POST /a/{x}/{y} ["b" "c"]`}); problem != "" {
+		t.Error(problem)
+	}
+}
+
 func TestWarnings(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct{ router, endpoints, want string }{
 		{"echo", "POST /jobs/{id}:cancel,POST /{kind}/{id}", "may not reach op1, because routers try /jobs/{id}:cancel first"},
 		{"echo", "POST /é,POST /{id}", "may not reach op0, because its path needs percent-encoding and overlaps /{id}"},
 		{"echo", "POST /%7Bid%7D", "may not reach op0, because Echo can't match %7B"},
+		{"echo", "POST /{db:id}", "may not reach op0, because Echo can't match a parameter of /{db:id}"},
+		{"echo", "POST orders", "may not reach op0, because its path doesn't start with a slash"},
 		{"none", "POST /things/:id", "write a parameter as {name}"},
 
 		{"echo", "POST /jobs/{id}:cancel,POST /jobs/{id},POST /{kind}/{id}", ""},

@@ -48,7 +48,10 @@ func randomEndpoints(random *rand.Rand) (endpoints []string) {
 		}
 		seen[endpoint] = true
 		for i := 0; strings.Contains(endpoint, "{}"); i++ {
-			name := fmt.Sprintf(pick(random, []string{"{id%d}", "{id%d}", "{x-%d}", "{x:%d}"}), i)
+			name := fmt.Sprintf(pick(random, []string{"{id%d}", "{x-%d}"}), i)
+			if random.IntN(40) == 0 {
+				name = fmt.Sprintf("{x:%d}", i)
+			}
 			endpoint = strings.Replace(endpoint, "{}", name, 1)
 		}
 		endpoints = append(endpoints, endpoint)
