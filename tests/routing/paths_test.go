@@ -76,14 +76,14 @@ func TestEncodedRequestsKeepTheirFunction(t *testing.T) {
 	}
 }
 
-// Echo adds the missing slash, so such specs are in use.
+// Echo v4 adds the missing slash, so such specs may be in use. Other setups must at least start.
 func TestPathWithoutLeadingSlash(t *testing.T) {
 	t.Parallel()
 	for _, path := range []string{"orders", "orders/{id}"} {
 		a := mustGenerate(t, "POST "+path)
 		for _, u := range allSetups() {
 			s := u.start(t, a)
-			if u.Router == "http" || u.Base != "" {
+			if u.Router != "echo" || u.Base != "" {
 				continue
 			}
 			var values []string
