@@ -155,7 +155,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 			state.routeSubrequestsTo(subrequestRouter, r)
 		}
 		outer, handler := detectBypass(w, func(w http.ResponseWriter, r *http.Request) error {
-			h.next.ServeHTTP(w, httpmsg.WithSupportedCodings(r))
+			entry.ServeAndRemoveUploads(h.next, w, httpmsg.WithSupportedCodings(r))
 			return nil
 		})
 		g.serveOperation(outer, r, state, handler)

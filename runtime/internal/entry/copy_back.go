@@ -63,3 +63,16 @@ func copyPathValues(to, from *http.Request) {
 		}
 	}
 }
+
+// ServeAndRemoveUploads serves one run of a guarded operation, and then removes the temporary files
+// of a form that the server has parsed. The guard may run the operation again, so the form can't be
+// copied back for net/http to remove.
+func ServeAndRemoveUploads(server http.Handler, w http.ResponseWriter, r *http.Request) {
+	earlier := r.MultipartForm
+	defer func() {
+		if form := r.MultipartForm; form != nil && form != earlier {
+			_ = form.RemoveAll() // net/http ignores this error too
+		}
+	}()
+	server.ServeHTTP(w, r)
+}
