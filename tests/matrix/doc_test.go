@@ -1,5 +1,6 @@
-// Package matrix is the fault matrix. It tests that onceberg is never worse than its absence, and that
-// it loses no data that a response could save. A cell has a name with seven parts:
+// Package matrix is the fault matrix. It tests that, outside the limits in limits_test.go, onceberg
+// is never worse than its absence and loses no data that a response could save. docs/testing.md
+// counts the cells that those limits leave worse. A cell has a name with seven parts:
 //
 //	entry point/set-up/backend/operation/client/fault/event before the retry
 //
