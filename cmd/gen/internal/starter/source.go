@@ -59,9 +59,14 @@ func (m *module) locate(file string) string {
 
 // noKeysError explains why a project can't use a spec that doesn't mention the key. Advice about
 // Iceberg's version would mislead a team whose own spec merely fails to load.
-func (p *Project) noKeysError(source string, text []byte) error {
-	if _, _, err := document.Load(source, text); err != nil && !p.writesServer {
+func noKeysError(source string, text []byte) error {
+	if _, _, err := document.Load(source, text); err != nil {
 		return err
 	}
 	return fmt.Errorf("--spec: %s declares no Idempotency-Key; use the spec of Iceberg 1.11.0 or later", source)
+}
+
+// notIcebergError explains why init can't write the starter server for another API's spec.
+func notIcebergError(file string) error {
+	return fmt.Errorf("%s is not Iceberg's spec, which the catalog server needs; for another API, add --generate", file)
 }

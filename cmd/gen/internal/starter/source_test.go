@@ -106,6 +106,48 @@ func TestOtherSpecIsCopiedOnlyFromOutsideTheModule(t *testing.T) {
 	}
 }
 
+func TestServerIsNotWrittenForAConfiguredOtherAPI(t *testing.T) {
+	t.Parallel()
+	catalog := string(spec.Document())
+	for name, test := range map[string]struct {
+		configured, given string // the texts of the project's spec and of --spec
+		isRejected        bool
+	}{
+		"configured":                {configured: orders, isRejected: true},
+		"configured and given":      {configured: orders, given: orders, isRejected: true},
+		"replaces a catalog's spec": {configured: catalog, given: orders, isRejected: true},
+		"replaces a missing spec":   {given: orders, isRejected: true},
+		"replaced by Iceberg's":     {configured: orders, given: catalog},
+		"configured catalog":        {configured: catalog},
+	} {
+		files := map[string]string{"go.mod": goMod, generator.ConfigFile: "spec: " + specFile, "own.yaml": test.given}
+		if test.configured != "" {
+			files[specFile] = test.configured
+		}
+		options := Options{Folder: newFolder(t, files)}
+		if test.given != "" {
+			options.Spec = filepath.Join(options.Folder, "own.yaml")
+		}
+		_, err := Plan(t.Context(), options)
+		if (err != nil) != test.isRejected || err != nil && !strings.Contains(err.Error(), "add --generate") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestRerunSaysHowToUpdateACopy(t *testing.T) {
+	t.Parallel()
+	root := newFolder(t, map[string]string{
+		"team/go.mod": goMod, "team/" + generator.ConfigFile: "spec: orders.yaml", "team/orders.yaml": orders,
+		"orders.yaml": orders + "# changed",
+	})
+	source := filepath.Join(root, "orders.yaml")
+	_, err := Plan(t.Context(), Options{Folder: filepath.Join(root, "team"), Spec: source, Generate: true})
+	if want := "copy " + source + " over it"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
 func TestOnlyCatalogsNeedIcebergsKeys(t *testing.T) {
 	t.Parallel()
 	const advice = "use the spec of Iceberg 1.11.0"
@@ -118,6 +160,8 @@ func TestOnlyCatalogsNeedIcebergsKeys(t *testing.T) {
 	}{
 		"old catalog":                {spec: oldCatalog, want: advice},
 		"not OpenAPI 3":              {spec: "swagger: '2.0'", want: "OpenAPI 3"},
+		"syntax error":               {spec: orders + "\tbroken", want: "own.yaml:9: invalid YAML"},
+		"syntax error, for a server": {spec: "\tbroken", server: true, want: "own.yaml:1: invalid YAML"},
 		"server for another API":     {spec: orders, server: true, want: "add --generate"},
 		"replaces another API":       {spec: keyless, configured: orders},
 		"replaces a catalog's spec":  {spec: keyless, configured: string(spec.Document()), want: advice},

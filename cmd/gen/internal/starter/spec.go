@@ -38,11 +38,11 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 		text = own
 	}
 	file := cmp.Or(source, filepath.Join(p.folder, specFile))
-	d, _, _ := document.Load(file, text) // the generator reports why a spec doesn't load
+	d, _, loadErr := document.Load(file, text)
 	isOther := d != nil && !icebergspec.Matches(d)
 	switch v.Spec = specFile; {
 	case isOther && p.writesServer:
-		return fmt.Errorf("%s is not Iceberg's spec, which the catalog server needs; for another API, add --generate", file)
+		return notIcebergError(file)
 	case isOther:
 		if v.Spec, err = p.placeOtherSpec(file, text); err != nil {
 			return err
@@ -51,8 +51,10 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 		if v.Spec, err = relativePath(p.folder, source); err != nil {
 			return err
 		}
+	case loadErr != nil: // the generator would report it for a copy, which init then removes
+		return loadErr
 	case !declaresKeys(text): // the server would invite retries, and apply them twice
-		return p.noKeysError(source, text)
+		return noKeysError(source, text)
 	case !bytes.Equal(text, own):
 		for exists(filepath.Join(p.folder, v.Spec)) {
 			v.Spec = "onceberg-" + v.Spec
@@ -93,12 +95,16 @@ func (p *Project) addConfiguredSpec(source, target string) error {
 	// Another API may get its keys from the settings also and header. The generator warns if it doesn't.
 	servesOtherAPI := !p.writesServer && isOtherAPI(source, text) && (!hasTarget || isOtherAPI(target, current))
 	switch {
+	case hasTarget && !asksForOtherSpec && p.writesServer && isOtherAPI(target, current):
+		return notIcebergError(target)
 	case hasTarget && !asksForOtherSpec:
 		return nil
 	case hasTarget && !isCopy:
-		return fmt.Errorf("--spec does not replace %s; change spec in %s", target, p.ConfigFile)
+		return fmt.Errorf("--spec does not replace %s; copy %s over it, or change spec in %s", target, source, p.ConfigFile)
 	case !declaresKeys(text) && !servesOtherAPI:
-		return p.noKeysError(source, text)
+		return noKeysError(source, text)
+	case p.writesServer && isOtherAPI(source, text):
+		return notIcebergError(source)
 	case hasTarget && !bytes.Equal(current, spec.Document()):
 		backup := target + ".old"
 		for exists(backup) {
