@@ -56,3 +56,14 @@ func TestRequiredNumberGetsOneWarning(t *testing.T) {
 	jobs := jobsSpec("{required: [tokens], properties: {tokens: {type: integer}}}")
 	expectWarning(t, reportOn(jobs), "omit /tokens, which the spec requires", "under --stored-fields")
 }
+
+func TestRedirectsGetTheSameWarnings(t *testing.T) {
+	t.Parallel()
+	for schema, problem := range map[string]string{
+		"{properties: {tokens: {type: integer}}}":                     "omit /tokens, a number or boolean",
+		"{required: [tokens], properties: {tokens: {type: integer}}}": "omit /tokens, which the spec requires",
+	} {
+		r := reportOn(strings.Replace(jobsSpec(schema), "{200:", "{303:", 1))
+		expectWarning(t, r, problem, "")
+	}
+}

@@ -132,12 +132,12 @@ func (b *builder) warnAboutUnstoredBody(op Operation) {
 	}
 }
 
-// successSchemas returns the schemas of the JSON bodies of an operation's success responses.
+// successSchemas returns the schemas of the JSON bodies of an operation's successes and redirects.
 func (b *builder) successSchemas(op document.Pointer) []*document.Node {
 	var schemas []*document.Node
 	for status, response := range b.read.Lookup(op.To("responses")).Members() {
 		isDefaultSuccess := status == "default" && !b.doc.Lookup(op.To("responses", status)).IsErrorResponse()
-		isSuccess := strings.HasPrefix(status, "2") || isDefaultSuccess
+		isSuccess := strings.HasPrefix(status, "2") || strings.HasPrefix(status, "3") || isDefaultSuccess
 		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
 			if isSuccess && IsJSON(mediaType) {
 				schemas = append(schemas, b.read.Resolve(media.Get("schema")))

@@ -56,15 +56,14 @@ func (x *secretIndex) unnamedSecrets(schema *document.Node) []Secret {
 	return []Secret{{Pointer: pointer}}
 }
 
-// otherStoredSchemas returns the schemas of an operation's redirects, and of its successes that are no JSON. The guard
+// otherStoredSchemas returns the schemas of an operation's successes and redirects that aren't JSON. The guard
 // cannot remove a secret from a form or from XML, so it stores no such body if its schema has a secret.
 func (b *builder) otherStoredSchemas(op document.Pointer) []*document.Node {
 	var schemas []*document.Node
 	for status, response := range b.read.Lookup(op.To("responses")).Members() {
 		for mediaType, media := range b.read.Resolve(response).Get("content").Members() {
-			isRedirect := strings.HasPrefix(status, "3")
-			isOtherSuccess := strings.HasPrefix(status, "2") && !IsJSON(mediaType)
-			if isRedirect || isOtherSuccess {
+			isStored := strings.HasPrefix(status, "2") || strings.HasPrefix(status, "3")
+			if isStored && !IsJSON(mediaType) {
 				schemas = append(schemas, b.read.Resolve(media.Get("schema")))
 			}
 		}
