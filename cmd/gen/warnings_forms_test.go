@@ -26,14 +26,17 @@ func bodyOf(mediaType, content string) string {
 	return fmt.Sprintf("{required: true, content: {%q: %s}}", mediaType, content)
 }
 
-// generateFrom generates code from api.yaml among files, after applying overlay.yaml if they
-// include it.
+// generateFrom generates code from api.yaml among files, using overlay.yaml and onceberg.yaml if
+// they include them.
 func generateFrom(t *testing.T, files map[string]string) (string, result) {
 	t.Helper()
 	dir := saveFiles(t, files)
 	args := []string{"--spec", filepath.Join(dir, "api.yaml"), "--models=2", "--validate"}
 	if files["overlay.yaml"] != "" {
 		args = append(args, "--overlays", filepath.Join(dir, "overlay.yaml"))
+	}
+	if files["onceberg.yaml"] != "" {
+		args = append(args, "--config", filepath.Join(dir, "onceberg.yaml"))
 	}
 	return generatedCode(t, args...)
 }
@@ -44,7 +47,8 @@ func applyPrintedOverlay(t *testing.T, files map[string]string, problem string) 
 	t.Helper()
 	before, r := generateFrom(t, files)
 	expectWarning(t, r, problem, "remove: true}]}")
-	_, files["overlay.yaml"], _ = strings.Cut(r.stderr, "list it under --overlays: ")
+	_, overlay, _ := strings.Cut(r.stderr, ": {overlay:")
+	files["overlay.yaml"] = "{overlay:" + overlay
 	after, r = generateFrom(t, files)
 	expectWarning(t, r, "", "")
 	return before, after
@@ -86,6 +90,17 @@ func TestPrintedOverlayFindsTheForm(t *testing.T) {
 		"shared component": {"api.yaml": refundsSpec("{$ref: '"+component+"'}") + sharedWith(component) +
 			"components: {requestBodies: {Refund: " + body + "}}\n"},
 		"body of another operation": {"api.yaml": refundsSpec(body) + sharedWith("#/paths/~1refunds/post/requestBody")},
+		"body in an extension": {"api.yaml": refundsSpec("{$ref: '#/x-bodies/Refund'}") + sharedWith("#/x-bodies/Refund") +
+			"x-bodies: {Refund: " + body + "}\n"},
+		"body in a list": {"api.yaml": refundsSpec("{$ref: '#/x-bodies/1/0'}") + "x-bodies: [{}, {'0': " + body + "}]\n"},
+		"body in another section": {"api.yaml": refundsSpec("{$ref: '#/components/x-bodies/Refund'}") +
+			"components: {x-bodies: {Refund: " + body + "}}\n"},
+		"component that is an alias": {"api.yaml": "x-body: &body " + body + "\n" + refundsSpec("{$ref: '"+component+"'}") +
+			"components: {requestBodies: {Refund: *body}}\n"},
+		"body of an omitted operation": {
+			"api.yaml":      refundsSpec(body) + sharedWith("#/paths/~1refunds/post/requestBody"),
+			"onceberg.yaml": "{only: [other], except: [refund]}",
+		},
 		"path item in another file": {
 			"api.yaml":          "openapi: 3.0.3\npaths: {/refunds: {$ref: paths/refund.yaml}}\n",
 			"paths/refund.yaml": refundItem(bodyOf(charsetForm, "{$ref: form.yaml}")),

@@ -23,6 +23,7 @@ type bundler struct {
 	spec       *Document
 	components map[componentKey]Pointer // the component for each target
 	added      []addedComponent
+	copies     []componentCopy
 	taken      map[Pointer]bool // the names of the components
 	inlined    int              // number of references that were replaced by their targets
 }
@@ -37,6 +38,24 @@ type componentKey struct {
 type addedComponent struct {
 	valueType, name string
 	node            *Node
+}
+
+// componentCopy records that the bundler created a component from another part of the main file.
+type componentCopy struct{ component, original Pointer }
+
+// OriginalPointer returns the place in the main file that p was copied from, if p is inside a
+// component that Load created for a $ref to something other than a component. Otherwise it returns
+// p. Overlays are applied before such components exist, so they must target the original.
+func (d *Document) OriginalPointer(p Pointer) Pointer {
+	if d.copies == nil {
+		return p
+	}
+	for _, c := range *d.copies {
+		if c.component == p.Component() {
+			return c.original + p[len(c.component):]
+		}
+	}
+	return p
 }
 
 func newBundler(d *Document) *bundler {
@@ -54,6 +73,7 @@ func (d *Document) bundle() {
 		b.rewrite(c.valueType, c.node, 0)
 		d.Root.object("components").object(sections[c.valueType]).Set(c.name, c.node)
 	}
+	d.copies = new(b.copies)
 }
 
 // registerComponents records the components of the main file. If a component is only a $ref to another file, the target
@@ -224,6 +244,9 @@ func (b *bundler) componentFor(valueType string, target *Node, at Pointer) Point
 	b.components[key] = p
 	b.taken[p] = true
 	b.added = append(b.added, addedComponent{valueType, p.Last(), target.Clone()})
+	if target.File == b.spec.File {
+		b.copies = append(b.copies, componentCopy{p, at})
+	}
 	if valueType == "schema" && target.Has("discriminator") && !target.Get("discriminator").Has("mapping") {
 		b.addSubtypes(target)
 	}

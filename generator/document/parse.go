@@ -28,7 +28,8 @@ type Document struct {
 	// UnmatchedTargets joins an error for each target of an overlay that matches nothing. It is nil if all match.
 	UnmatchedTargets error
 
-	overlays *overlayState // only while overlays are applied; a pointer keeps Document comparable
+	overlays *overlayState    // only while overlays are applied; a pointer keeps Document comparable
+	copies   *[]componentCopy // never changed after bundling, so clones can share it
 }
 
 // Parse reads a single file in YAML or JSON. It refuses duplicate keys, and values that JSON cannot express.

@@ -2,13 +2,13 @@ package plan
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	jsonpath "github.com/theory/jsonpath/spec"
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/media"
-	"github.com/onceberg/onceberg/generator/internal/origin"
 )
 
 const multipartType = "multipart/form-data"
@@ -17,9 +17,12 @@ const multipartType = "multipart/form-data"
 // generated code doesn't treat as a form. Accepting such a spelling would change the Go types of
 // existing projects, so the warning offers an overlay instead. at points to the body's content.
 func (b *builder) warnAboutFormSpellings(at document.Pointer) {
-	if b.opts.TableOnly {
+	original := b.read.OriginalPointer(at)
+	if b.opts.TableOnly || b.checkedForms[original] { // an overlay can be applied only once
 		return
 	}
+	b.checkedForms[original] = true
+
 	content := b.read.Lookup(at)
 	var forms, multiparts []string
 	for mediaType, declared := range content.Members() {
@@ -33,7 +36,7 @@ func (b *builder) warnAboutFormSpellings(at document.Pointer) {
 		}
 	}
 
-	if len(forms) > 0 && !b.isCopyOfInlineBody(at) {
+	if len(forms) > 0 {
 		kept := forms[0]
 		if content.Has(FormType) {
 			kept = FormType
@@ -41,25 +44,10 @@ func (b *builder) warnAboutFormSpellings(at document.Pointer) {
 		b.warn(at.To(forms[0]), "a form declared as %q is passed on as bytes, and its schema is not checked; to get %s, %s",
 			forms[0], b.describeForm(at.To(kept)), b.respellingFix(at, forms, FormType))
 	}
-	if len(multiparts) > 0 && !b.isCopyOfInlineBody(at) {
+	if len(multiparts) > 0 {
 		b.warn(at.To(multiparts[0]), "a form declared as %q is not recognized as multipart, so the function may not get its boundary; "+
 			"to get a ContentType field, %s", multiparts[0], b.respellingFix(at, multiparts, multipartType))
 	}
-}
-
-// isCopyOfInlineBody reports whether content belongs to a component that the bundler created for a
-// $ref to another operation's request body. An overlay can change only the original.
-func (b *builder) isCopyOfInlineBody(content document.Pointer) bool {
-	if content.Component() == "" {
-		return false
-	}
-	position := origin.Of(b.read.Lookup(content))
-	for _, op := range b.read.Operations() {
-		if inline := op.At("requestBody", "content"); inline != nil && origin.Of(inline) == position {
-			return true
-		}
-	}
-	return false
 }
 
 // describeForm says what the function would get for a form if it were declared as FormType.
@@ -81,24 +69,31 @@ func (b *builder) respellingFix(at document.Pointer, spellings []string, mediaTy
 		return fix + " in " + content.File
 	}
 
+	target := func(names ...string) string { return b.overlayTarget(b.read.OriginalPointer(at).To(names...)) }
 	var actions []string
 	if !content.Has(mediaType) { // overlays have no action that renames
 		actions = append(actions,
-			fmt.Sprintf("{target: %q, update: {%s: {}}}", overlayTarget(at), mediaType),
-			fmt.Sprintf("{target: %q, copy: %q}", overlayTarget(at.To(mediaType)), overlayTarget(at.To(spellings[0]))))
+			fmt.Sprintf("{target: %q, update: {%s: {}}}", target(), mediaType),
+			fmt.Sprintf("{target: %q, copy: %q}", target(mediaType), target(spellings[0])))
 	}
 	for _, spelling := range spellings {
-		actions = append(actions, fmt.Sprintf("{target: %q, remove: true}", overlayTarget(at.To(spelling))))
+		actions = append(actions, fmt.Sprintf("{target: %q, remove: true}", target(spelling)))
 	}
 	return fmt.Sprintf(`%s, or save this overlay and list it under %s: {overlay: 1.1.0, info: {title: Form, version: "1"}, actions: [%s]}`,
 		fix, b.opts.Source.Where("overlays"), strings.Join(actions, ", "))
 }
 
-// overlayTarget converts a pointer that contains no array index to a JSONPath query.
-func overlayTarget(at document.Pointer) string {
+// overlayTarget converts a pointer to a JSONPath query.
+func (b *builder) overlayTarget(at document.Pointer) string {
 	var path jsonpath.NormalizedPath
-	for _, name := range at.Tokens() {
-		path = append(path, jsonpath.Name(name))
+	var parent document.Pointer
+	for _, token := range at.Tokens() {
+		if index, err := strconv.Atoi(token); err == nil && len(b.read.Lookup(parent).Elements()) > 0 {
+			path = append(path, jsonpath.Index(index))
+		} else {
+			path = append(path, jsonpath.Name(token))
+		}
+		parent = parent.To(token)
 	}
 	return path.String()
 }

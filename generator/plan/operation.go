@@ -119,6 +119,8 @@ type builder struct {
 
 	isIceberg   bool
 	headerNames map[string]bool // of the declared headers and cookies, in lower case
+
+	checkedForms map[document.Pointer]bool // the bodies that warnAboutFormSpellings has seen
 }
 
 func (b *builder) newOperation(path, method string, item *document.Node) (Operation, error) {

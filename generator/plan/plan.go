@@ -90,6 +90,8 @@ func Build(original, repaired *document.Document, opts Options) (*Plan, error) {
 		index:       newSecretIndex(original, opts),
 		isIceberg:   icebergspec.Matches(original),
 		headerNames: map[string]bool{},
+
+		checkedForms: map[document.Pointer]bool{},
 	}
 	b.shapes = b.newShapeBuilder()
 	b.exact = b.shapes.newExactBuilder()
