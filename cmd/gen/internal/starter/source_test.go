@@ -38,6 +38,8 @@ func TestSettingsFitTheSpec(t *testing.T) {
 	t.Parallel()
 	const schemas = "components:\n  schemas:\n    TableMetadata: {type: object}\n    CreateViewRequest: {required: [properties]}\n"
 	const catalog = "spec: " + specFile + "\nout: catalog\npackage: catalog\nrouter: echo\nmodels: 2\n"
+	const allSettings = "raw: [TableMetadata, ViewMetadata]\nvalidate: true\nalso: [createView]\n" +
+		"optional: [CreateViewRequest.properties]\nrules:\n"
 	namespaces := strings.Replace(orders, "/orders", "/v1/{prefix}/namespaces", 1)
 	for name, test := range map[string]struct{ spec, want string }{
 		"other API":       {orders, "spec: own.yaml\n" + commonSettings},
@@ -48,9 +50,13 @@ func TestSettingsFitTheSpec(t *testing.T) {
 			namespaces + schemas,
 			catalog + "raw: [TableMetadata]\nvalidate: true\noptional: [CreateViewRequest.properties]\nrules:\n",
 		},
+		"all of the names, in another layout": {
+			strings.NewReplacer("{prefix}", "{catalog}", "IcebergErrorResponse", "Failure").Replace(string(spec.Document())),
+			strings.Replace(catalog, specFile, "own.yaml", 1) + allSettings,
+		},
 		"all of the names": {
 			string(spec.Document()) + "# own",
-			catalog + "raw: [TableMetadata, ViewMetadata]\nvalidate: true\nalso: [createView]\noptional: [CreateViewRequest.properties]\nrules:\n",
+			catalog + allSettings,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
