@@ -14,7 +14,6 @@ import (
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/repair"
-	"github.com/onceberg/onceberg/internal/icebergspec"
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
@@ -45,22 +44,18 @@ var icebergSetting = regexp.MustCompile(`\n(?:#.*\n)+(raw|also|optional|rules):(
 
 // fitConfig removes the names that a spec lacks from newConfig's result, and any setting left
 // without a name. Another API gets none of these settings, because its createView or TableMetadata
-// would have nothing to do with Iceberg's. But a spec that has every name derives from Iceberg's,
-// however it spells its paths and errors.
+// would have nothing to do with Iceberg's.
 func fitConfig(text []byte, d *document.Document) []byte {
-	fitted := icebergSetting.ReplaceAllFunc(text, func(paragraph []byte) []byte {
+	isIceberg := derivesFromIceberg(d)
+	return icebergSetting.ReplaceAllFunc(text, func(paragraph []byte) []byte {
 		match := icebergSetting.FindSubmatch(paragraph)
 		key, list := string(match[1]), string(match[2])
 		names := slices.DeleteFunc(strings.Split(list, ", "), func(name string) bool { return !hasName(d, key, name) })
-		if list != "" && len(names) == 0 {
+		if !isIceberg || list != "" && len(names) == 0 {
 			return nil
 		}
 		return bytes.Replace(paragraph, []byte("["+list+"]"), []byte("["+strings.Join(names, ", ")+"]"), 1)
 	})
-	if icebergspec.Matches(d) || bytes.Equal(fitted, text) {
-		return fitted
-	}
-	return icebergSetting.ReplaceAll(text, nil)
 }
 
 // hasName reports whether a spec has what an entry of the setting raw, optional or also refers to.

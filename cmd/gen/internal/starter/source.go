@@ -11,10 +11,17 @@ import (
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
+// derivesFromIceberg reports whether a spec is Iceberg's or a variation of it. A copy that renames
+// both the prefix and the error schema still needs Iceberg's settings, and suits the starter server.
+func derivesFromIceberg(d *document.Document) bool {
+	return icebergspec.Matches(d) ||
+		hasName(d, "also", "createView") && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata")
+}
+
 // isOtherAPI reports whether text is the OpenAPI spec of an API other than Iceberg's.
 func isOtherAPI(file string, text []byte) bool {
 	d, _, err := document.Load(file, text)
-	return err == nil && !icebergspec.Matches(d)
+	return err == nil && !derivesFromIceberg(d)
 }
 
 // placeOtherSpec returns the spec setting for an API other than Iceberg's. The team maintains that

@@ -52,7 +52,7 @@ func TestSettingsFitTheSpec(t *testing.T) {
 		},
 		"all of the names, in another layout": {
 			strings.NewReplacer("{prefix}", "{catalog}", "IcebergErrorResponse", "Failure").Replace(string(spec.Document())),
-			strings.Replace(catalog, specFile, "own.yaml", 1) + allSettings,
+			catalog + allSettings,
 		},
 		"all of the names": {
 			string(spec.Document()) + "# own",
@@ -124,6 +124,7 @@ func TestServerIsNotWrittenForAConfiguredOtherAPI(t *testing.T) {
 		"replaces a catalog's spec": {configured: catalog, given: orders, isRejected: true},
 		"replaces a missing spec":   {given: orders, isRejected: true},
 		"replaced by Iceberg's":     {configured: orders, given: catalog},
+		"catalog in another layout": {configured: strings.NewReplacer("{prefix}", "{catalog}", "IcebergErrorResponse", "Failure").Replace(catalog)},
 		"configured catalog":        {configured: catalog},
 	} {
 		files := map[string]string{"go.mod": goMod, generator.ConfigFile: "spec: " + specFile, "own.yaml": test.given}

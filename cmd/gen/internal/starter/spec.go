@@ -11,7 +11,6 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/internal/icebergspec"
 	"github.com/onceberg/onceberg/internal/textfile"
 	"github.com/onceberg/onceberg/spec"
 )
@@ -39,7 +38,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 	}
 	file := cmp.Or(source, filepath.Join(p.folder, specFile))
 	d, _, loadErr := document.Load(file, text)
-	isOther := d != nil && !icebergspec.Matches(d)
+	isOther := d != nil && !derivesFromIceberg(d)
 	switch v.Spec = specFile; {
 	case isOther && p.writesServer:
 		return notIcebergError(file)
