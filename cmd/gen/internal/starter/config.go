@@ -14,7 +14,6 @@ import (
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/repair"
-	"github.com/onceberg/onceberg/internal/icebergspec"
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
@@ -47,7 +46,7 @@ var icebergSetting = regexp.MustCompile(`\n(?:#.*\n)+(raw|also|optional|rules):(
 // without a name. Another API gets none of these settings, because its createView or TableMetadata
 // would have nothing to do with Iceberg's.
 func fitConfig(text []byte, d *document.Document) []byte {
-	isIceberg := icebergspec.Matches(d)
+	isIceberg := derivesFromIceberg(d)
 	return icebergSetting.ReplaceAllFunc(text, func(paragraph []byte) []byte {
 		match := icebergSetting.FindSubmatch(paragraph)
 		key, list := string(match[1]), string(match[2])

@@ -11,10 +11,17 @@ import (
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
+// derivesFromIceberg reports whether a spec is Iceberg's or a variation of it. A copy that renames
+// both the prefix and the error schema still needs Iceberg's settings, and suits the starter server.
+func derivesFromIceberg(d *document.Document) bool {
+	return icebergspec.Matches(d) ||
+		hasName(d, "also", "createView") && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata")
+}
+
 // isOtherAPI reports whether text is the OpenAPI spec of an API other than Iceberg's.
 func isOtherAPI(file string, text []byte) bool {
 	d, _, err := document.Load(file, text)
-	return err == nil && !icebergspec.Matches(d)
+	return err == nil && !derivesFromIceberg(d)
 }
 
 // placeOtherSpec returns the spec setting for an API other than Iceberg's. The team maintains that
@@ -59,9 +66,14 @@ func (m *module) locate(file string) string {
 
 // noKeysError explains why a project can't use a spec that doesn't mention the key. Advice about
 // Iceberg's version would mislead a team whose own spec merely fails to load.
-func (p *Project) noKeysError(source string, text []byte) error {
-	if _, _, err := document.Load(source, text); err != nil && !p.writesServer {
+func noKeysError(source string, text []byte) error {
+	if _, _, err := document.Load(source, text); err != nil {
 		return err
 	}
 	return fmt.Errorf("--spec: %s declares no Idempotency-Key; use the spec of Iceberg 1.11.0 or later", source)
+}
+
+// notIcebergError explains why init can't write the starter server for another API's spec.
+func notIcebergError(file string) error {
+	return fmt.Errorf("%s is not Iceberg's spec, which the catalog server needs; for another API, add --generate", file)
 }

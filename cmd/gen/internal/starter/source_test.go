@@ -38,6 +38,8 @@ func TestSettingsFitTheSpec(t *testing.T) {
 	t.Parallel()
 	const schemas = "components:\n  schemas:\n    TableMetadata: {type: object}\n    CreateViewRequest: {required: [properties]}\n"
 	const catalog = "spec: " + specFile + "\nout: catalog\npackage: catalog\nrouter: echo\nmodels: 2\n"
+	const allSettings = "raw: [TableMetadata, ViewMetadata]\nvalidate: true\nalso: [createView]\n" +
+		"optional: [CreateViewRequest.properties]\nrules:\n"
 	namespaces := strings.Replace(orders, "/orders", "/v1/{prefix}/namespaces", 1)
 	for name, test := range map[string]struct{ spec, want string }{
 		"other API":       {orders, "spec: own.yaml\n" + commonSettings},
@@ -48,9 +50,13 @@ func TestSettingsFitTheSpec(t *testing.T) {
 			namespaces + schemas,
 			catalog + "raw: [TableMetadata]\nvalidate: true\noptional: [CreateViewRequest.properties]\nrules:\n",
 		},
+		"all of the names, in another layout": {
+			strings.NewReplacer("{prefix}", "{catalog}", "IcebergErrorResponse", "Failure").Replace(string(spec.Document())),
+			catalog + allSettings,
+		},
 		"all of the names": {
 			string(spec.Document()) + "# own",
-			catalog + "raw: [TableMetadata, ViewMetadata]\nvalidate: true\nalso: [createView]\noptional: [CreateViewRequest.properties]\nrules:\n",
+			catalog + allSettings,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -106,6 +112,49 @@ func TestOtherSpecIsCopiedOnlyFromOutsideTheModule(t *testing.T) {
 	}
 }
 
+func TestServerIsNotWrittenForAConfiguredOtherAPI(t *testing.T) {
+	t.Parallel()
+	catalog := string(spec.Document())
+	for name, test := range map[string]struct {
+		configured, given string // the texts of the project's spec and of --spec
+		isRejected        bool
+	}{
+		"configured":                {configured: orders, isRejected: true},
+		"configured and given":      {configured: orders, given: orders, isRejected: true},
+		"replaces a catalog's spec": {configured: catalog, given: orders, isRejected: true},
+		"replaces a missing spec":   {given: orders, isRejected: true},
+		"replaced by Iceberg's":     {configured: orders, given: catalog},
+		"catalog in another layout": {configured: strings.NewReplacer("{prefix}", "{catalog}", "IcebergErrorResponse", "Failure").Replace(catalog)},
+		"configured catalog":        {configured: catalog},
+	} {
+		files := map[string]string{"go.mod": goMod, generator.ConfigFile: "spec: " + specFile, "own.yaml": test.given}
+		if test.configured != "" {
+			files[specFile] = test.configured
+		}
+		options := Options{Folder: newFolder(t, files)}
+		if test.given != "" {
+			options.Spec = filepath.Join(options.Folder, "own.yaml")
+		}
+		_, err := Plan(t.Context(), options)
+		if (err != nil) != test.isRejected || err != nil && !strings.Contains(err.Error(), "add --generate") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}
+
+func TestRerunSaysHowToUpdateACopy(t *testing.T) {
+	t.Parallel()
+	root := newFolder(t, map[string]string{
+		"team/go.mod": goMod, "team/" + generator.ConfigFile: "spec: orders.yaml", "team/orders.yaml": orders,
+		"orders.yaml": orders + "# changed",
+	})
+	source := filepath.Join(root, "orders.yaml")
+	_, err := Plan(t.Context(), Options{Folder: filepath.Join(root, "team"), Spec: source, Generate: true})
+	if want := "copy " + source + " over it"; err == nil || !strings.Contains(err.Error(), want) {
+		t.Errorf("got %v, want %q", err, want)
+	}
+}
+
 func TestOnlyCatalogsNeedIcebergsKeys(t *testing.T) {
 	t.Parallel()
 	const advice = "use the spec of Iceberg 1.11.0"
@@ -118,6 +167,8 @@ func TestOnlyCatalogsNeedIcebergsKeys(t *testing.T) {
 	}{
 		"old catalog":                {spec: oldCatalog, want: advice},
 		"not OpenAPI 3":              {spec: "swagger: '2.0'", want: "OpenAPI 3"},
+		"syntax error":               {spec: orders + "\tbroken", want: "own.yaml:9: invalid YAML"},
+		"syntax error, for a server": {spec: "\tbroken", server: true, want: "own.yaml:1: invalid YAML"},
 		"server for another API":     {spec: orders, server: true, want: "add --generate"},
 		"replaces another API":       {spec: keyless, configured: orders},
 		"replaces a catalog's spec":  {spec: keyless, configured: string(spec.Document()), want: advice},
