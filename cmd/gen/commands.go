@@ -82,7 +82,7 @@ func newCheckCommand(c *config) *cobra.Command {
 				fmt.Fprintf(cmd.OutOrStdout(), "%s/%s: %s\n", settings.Out, file.Name, file.Why)
 			}
 			if len(stale) > 0 {
-				fmt.Fprintln(cmd.ErrOrStderr(), "gen: the generated code is stale; run", regenerateCommand(settings.Source))
+				fmt.Fprintln(cmd.ErrOrStderr(), "gen: the generated code is stale; run", regenerateCommand(cmd, settings.Source))
 				return errFindings
 			}
 			fmt.Fprintf(cmd.OutOrStdout(), "%s is up to date\n", settings.Out)
@@ -92,7 +92,11 @@ func newCheckCommand(c *config) *cobra.Command {
 }
 
 // regenerateCommand describes the command that writes the code for which check has looked.
-func regenerateCommand(source generator.Source) string {
+func regenerateCommand(cmd *cobra.Command, source generator.Source) string {
+	// With the same flags, gen would write a second package next to the project's.
+	if adviseProjectAbove(source) != "" && !cmd.Flags().Changed("out") {
+		return fmt.Sprintf(`"gen generate" in %q, and then add --config to this command`, findProjectAbove("."))
+	}
 	if len(source.Flags) > 0 {
 		return `"gen generate" with the same flags`
 	}

@@ -34,6 +34,8 @@ func TestCommandsNameTheSettingsAbove(t *testing.T) {
 		{"lake/server", "stubs --dir . createPayment", exitError, advice},
 		{"lake/server", "stubs --dir . createPayment --spec ../api.yaml", exitError, advice},
 		{"lake/server", "check ../api.yaml", exitFindings, advice},
+		{"lake/server", "stubs --dir . --all --spec ../api.yaml", exitError, `first run "gen generate" in ".."`},
+		{"lake/server", "check ../api.yaml", exitFindings, "!the same flags"},
 		{"lake/server", "diff ../api.yaml ../api.yaml", exitOK, advice},
 		{"lake/a/b", "check", exitError, "--config ../../onceberg.yaml"},
 		{"lake/own/a", "check", exitError, advice},

@@ -57,7 +57,7 @@ func runStubs(cmd *cobra.Command, c *config, options stubs.Options) error {
 		return err
 	}
 	if len(stale) > 0 {
-		return fmt.Errorf("the generated code in %s is missing or stale; first run %s", settings.Out, regenerateCommand(settings.Source))
+		return fmt.Errorf("the generated code in %s is missing or stale; first run %s", settings.Out, regenerateCommand(cmd, settings.Source))
 	}
 	change, err := stubs.Plan(options, settings, a, generated)
 	if err != nil {
