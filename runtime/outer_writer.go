@@ -51,8 +51,18 @@ func (w *outerWriter) runMiddlewares(server http.Handler) (hasReturned bool) {
 		w.pending.fail(errMiddlewarePanicked)
 		w.pending.end(&attempt{status: http.StatusOK, header: http.Header{}})
 	}()
+	defer w.hideMethodPattern(w.r.Pattern)
 	entry.ServeWith(w.ctx, server, w, w.r)
 	return true
+}
+
+// hideMethodPattern restores the request's earlier pattern if the server has set one with a method.
+// If the caller served the same request again, routerOf would take that pattern for an outer
+// router's, and Protect would replay ahead of the middleware.
+func (w *outerWriter) hideMethodPattern(earlier string) {
+	if w.r.Pattern != earlier && hasMethodPattern(w.r) {
+		w.r.Pattern = earlier
+	}
 }
 
 // finish runs when the middlewares have returned. It lets the waiting exchange store its outcome, and then

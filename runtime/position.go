@@ -64,11 +64,14 @@ func (g *Guard) hasAllHooks() bool {
 // routerOf returns a server for the guard's subrequests. It returns nil if the server is mounted for a single
 // method: it may then take a subrequest for the mutation.
 func routerOf(server http.Handler, r *http.Request) http.Handler {
-	if strings.Contains(r.Pattern, " ") {
+	if hasMethodPattern(r) {
 		return nil
 	}
 	return server
 }
+
+// hasMethodPattern reports whether r has matched a pattern such as "POST /v1/namespaces".
+func hasMethodPattern(r *http.Request) bool { return strings.Contains(r.Pattern, " ") }
 
 // protectedServer is the result of Protect for a handler that may not be a router. The method Use of a
 // router passes the handler of a single route, and a subrequest that reached dropTable would drop the table. So the

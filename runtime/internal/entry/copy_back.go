@@ -42,8 +42,10 @@ func (c Copy) CopyBack() {
 	if before.PostForm == nil && after.PostForm != nil {
 		to.PostForm = after.PostForm
 	}
-	if after.Pattern != before.Pattern {
-		to.Pattern = after.Pattern
+	copyChange(&to.Pattern, before.Pattern, after.Pattern)
+	// The path values of an outer router are shared with its own request, which another goroutine
+	// may be reading.
+	if before.Pattern == "" {
 		copyPathValues(to, after)
 	}
 }
