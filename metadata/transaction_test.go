@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -194,4 +195,41 @@ func postTransaction(ctx context.Context, url, key string, changes []change) int
 	response := must(http.DefaultClient.Do(request))
 	response.Body.Close()
 	return response.StatusCode
+}
+
+// Format version 1 has no sequence numbers, so an ordinary conflict makes Apply read the log.
+func TestConflictInLongOrIncompleteLog(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		ctx := t.Context()
+		bucket := new(memoryBucket)
+		c := newTestCatalog(ctx, 1)
+		c.files = bucket.warehouse()
+		c.create(ctx, "a")
+		c.create(ctx, "b")
+		must(0, c.commit(ctx, c.append("a")))
+		oldest := c.tables["a"]
+		for range 30 {
+			must(0, c.commit(ctx, c.setProperty("a")))
+		}
+		changes := []change{c.append("a"), c.append("b")}
+		must(0, c.commit(ctx, c.append("a")))
+		ctx = runtime.WithRawBody(ctx, transactionBody(changes...))
+
+		bucket.delay = 50 * time.Millisecond
+		start := time.Now()
+		if err := c.commit(ctx, changes...); status(0, err) != 409 || time.Since(start) > 8*bucket.delay {
+			t.Errorf("got %v after %v", err, time.Since(start))
+		}
+
+		bucket.objects.Delete(keyOf(oldest))
+		if err := c.commit(ctx, changes...); status(0, err) != 409 {
+			t.Errorf("with a deleted file: got %v", err)
+		}
+
+		bucket.failure = errors.New("connection reset")
+		if err := c.commit(ctx, changes...); !isStateUnknown(nil, err) {
+			t.Errorf("during an outage: got %v", err)
+		}
+	})
 }

@@ -74,10 +74,7 @@ func RuleOut(ctx context.Context, commit *tables.Commit, current *tables.Table, 
 	if s.hasParent, err = commit.HasParentIn(current); err != nil {
 		return err
 	}
-	if files.IsConcurrent {
-		return s.scanAhead(ctx)
-	}
-	return s.scan(ctx, files.Open)
+	return s.readAhead(ctx, s.scan)
 }
 
 // search looks for one commit in one table's log.
@@ -139,8 +136,11 @@ func isOutage(ctx context.Context, err error) bool {
 	return err != nil && (ctx.Err() != nil || fault.Is(err, fault.Unavailable))
 }
 
-// scanAhead is scan with concurrent downloads.
-func (s search) scanAhead(ctx context.Context) error {
+// readAhead runs a scan of the log, with concurrent downloads if the files allow them.
+func (s search) readAhead(ctx context.Context, scan func(context.Context, Open) error) error {
+	if !s.files.IsConcurrent {
+		return scan(ctx, s.files.Open)
+	}
 	ctx, cancel := context.WithCancel(ctx)
 	ahead := readahead.New(func(location string) (fs.File, error) { return s.files.Open(ctx, location) }, s.log)
 	defer ahead.Close()
@@ -149,7 +149,7 @@ func (s search) scanAhead(ctx context.Context) error {
 		file, content, err := ahead.Open(location)
 		return startedFile{file, content}, err
 	}
-	return s.scan(ctx, open)
+	return scan(ctx, open)
 }
 
 // scan reads the log from newest to oldest, for a commit that could have produced any version.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/onceberg/onceberg/internal/metadata/fault"
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
@@ -40,16 +41,18 @@ func RuleOutTransaction(ctx context.Context, commit *tables.Commit, current *tab
 	if s.hasParent, err = commit.HasParentIn(current); err != nil {
 		return err
 	}
-	return s.scanForDiscarded(ctx)
+	return s.readAhead(ctx, s.scanForDiscarded)
 }
 
 // scanForDiscarded reads the log back to the commit's base, and returns [ErrApplied] if a version
 // contains the commit. Unlike scan, it continues past versions that show no sign of the commit.
-func (s search) scanForDiscarded(ctx context.Context) error {
+func (s search) scanForDiscarded(ctx context.Context, open Open) error {
 	hasSeenParent := s.hasParent
 	for _, location := range s.log {
-		v, err := s.examine(ctx, location, s.files.Open)
+		v, err := s.examine(ctx, location, open)
 		switch {
+		case fault.Is(err, fault.NotFound): // cleanup removes the oldest files first, so the log ends here
+			return nil
 		case err != nil:
 			return err
 		case v.evidence == tables.Present:
