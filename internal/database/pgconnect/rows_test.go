@@ -1,6 +1,7 @@
 package pgconnect_test
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"fmt"
@@ -160,4 +161,21 @@ func TestRawReachesPgx(t *testing.T) {
 	if err != nil {
 		t.Error(err)
 	}
+}
+
+func TestPrepareWithEndedContextKeepsConnection(t *testing.T) {
+	t.Parallel()
+	dsn := testdb.Postgres(t).Database(t)
+	onBothDrivers(t, func(t *testing.T, options pgconnect.Options) {
+		conn := must(open(t, dsn, options).Conn(t.Context()))
+		defer conn.Close()
+		ended, cancel := context.WithCancel(t.Context())
+		cancel()
+		if err := errorOf(conn.PrepareContext(ended, otherQuery)); !errors.Is(err, context.Canceled) {
+			t.Errorf("got %v", err)
+		}
+		if err := conn.PingContext(t.Context()); err != nil {
+			t.Error(err)
+		}
+	})
 }
