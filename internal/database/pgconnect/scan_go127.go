@@ -5,6 +5,7 @@ package pgconnect
 import (
 	"database/sql"
 	"database/sql/driver"
+	"encoding/json"
 	"reflect"
 	"strings"
 
@@ -40,11 +41,11 @@ func (r *scanningRows) NextRow() error {
 
 // ScanColumn implements driver.RowsColumnScanner.
 func (r *scanningRows) ScanColumn(ctx driver.ScanContext, index int, dest any) error {
-	if r.end == nil {
+	if r.end == nil && !takesDecodedValue(dest) {
 		return r.scanner.ScanColumn(ctx, index, dest)
 	}
 	err := sql.ConvertAssign(ctx, dest, r.current[index])
-	if err == nil || !acceptsPgxScan(dest) {
+	if err == nil || r.end == nil || !acceptsPgxScan(dest) {
 		return err
 	}
 
@@ -65,6 +66,16 @@ func (r *scanningRows) ScanColumn(ctx driver.ScanContext, index int, dest any) e
 		return r.typeMap.Scan(oid, format, value, dest)
 	}
 	return err
+}
+
+// takesDecodedValue reports whether dest is a common destination for large values that pgx would
+// fill with the value that NextRow has already decoded.
+func takesDecodedValue(dest any) bool {
+	switch dest.(type) {
+	case sql.Scanner, *string, *[]byte, *sql.RawBytes, *json.RawMessage, *any:
+		return !reflect.ValueOf(dest).IsZero()
+	}
+	return false
 }
 
 // acceptsPgxScan reports whether pgx may try a destination that database/sql has rejected.
