@@ -116,17 +116,30 @@ func (r Route) Hides(other Route, routes []Route) bool {
 }
 
 // Swallows reports whether Echo would choose r for a request to the longer route other. Echo lets a
-// trailing parameter match the rest of the path, unless one of routes continues after it.
-func (r Route) Swallows(other Route, routes []Route) bool {
+// trailing parameter match the rest of the path, unless some route continues after it; see IsContinuedBy.
+func (r Route) Swallows(other Route) bool {
 	if r.Method != other.Method || !strings.HasSuffix(r.Path, "}") || strings.Count(other.Path, "/") <= strings.Count(r.Path, "/") {
 		return false
 	}
-	a, b := strings.Split(r.Path, "/"), strings.Split(other.Path, "/")
-	if !canShareRequest(a, b) || Compare(a, b) >= 0 {
+	if !strings.HasPrefix(r.Path, literalStart(other.Path)) {
 		return false
 	}
-	return !slices.ContainsFunc(routes, func(child Route) bool {
-		c := strings.Split(child.Path, "/")
-		return len(c) > len(a) && Compare(a, c) == 0 && canShareRequest(a, c) && !HasColonInName(child.Path)
-	})
+	a, b := strings.Split(r.Path, "/"), strings.Split(other.Path, "/")
+	return canShareRequest(a, b) && Compare(a, b) < 0
+}
+
+// IsContinuedBy reports whether Echo puts child below the last segment of r.
+func (r Route) IsContinuedBy(child Route) bool {
+	if !strings.HasPrefix(child.Path, literalStart(r.Path)) {
+		return false
+	}
+	a, c := strings.Split(r.Path, "/"), strings.Split(child.Path, "/")
+	return len(c) > len(a) && Compare(a, c) == 0 && canShareRequest(a, c) && !HasColonInName(child.Path)
+}
+
+// literalStart returns the segments before the first one with a parameter. It allocates nothing, so
+// it rules out most pairs of a large spec's routes cheaply.
+func literalStart(template string) string {
+	before, _, _ := strings.Cut(template, "{")
+	return before[:strings.LastIndexByte(before, '/')+1]
 }

@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	echo5 "github.com/labstack/echo/v5"
 
 	"github.com/onceberg/onceberg/generated"
+	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/runtime/echov5"
@@ -110,5 +112,22 @@ func TestMiddlewareSeesTheUncoveredRoute(t *testing.T) {
 	e.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest("GET", "/api/invoices/7/notes", nil))
 	if want := "/api/:kind/:id/notes invoices 7"; seen != want {
 		t.Errorf("the middleware saw %q, want %q", seen, want)
+	}
+}
+
+// Mount compares pairs of routes. Comparing triples would delay the start of a large API by minutes.
+func TestMountScales(t *testing.T) {
+	allocations := func(resources int) float64 {
+		var a api
+		for i := range resources {
+			for _, format := range []string{"/r%d/{id}", "/r%d/{id}/parts", "/{kind}/{id}/n%d"} {
+				a.operations = append(a.operations, &runtime.Operation{Method: "GET", Path: fmt.Sprintf(format, i)})
+			}
+		}
+		routes := new(server).routes(a, nil)
+		return testing.AllocsPerRun(1, func() { echoApps["v4"](routes) })
+	}
+	if small, large := allocations(20), allocations(40); large > 5*small {
+		t.Errorf("twice the routes need %.0f allocations instead of %.0f", large, small)
 	}
 }

@@ -25,9 +25,9 @@ func (a *API[C]) uncoverHiddenRoutes(routes []codec.Route) {
 	templates := templatesOf(routes)
 	for i, route := range routes {
 		hides := func(other pathtemplate.Route) bool {
-			return templates[i].Swallows(other, templates) && !isReservedPrefix(route, other)
+			return templates[i].Swallows(other) && !isReservedPrefix(route, other)
 		}
-		if slices.ContainsFunc(templates, hides) {
+		if slices.ContainsFunc(templates, hides) && !slices.ContainsFunc(templates, templates[i].IsContinuedBy) {
 			route.Path += terminator
 			a.routes[a.router.Add(notFoundMethod, route.ColonPath(), a.routeNotFound)] = true
 			templates = append(templates, pathtemplate.Route{Method: notFoundMethod, Path: route.Path})
