@@ -41,7 +41,8 @@ func (r *Request) NamespaceLevels() ([]string, error) {
 // ParentLevels is like NamespaceLevels for the "parent" query parameter of listNamespaces. It
 // returns nil for the top level and for other operations.
 func (r *Request) ParentLevels() ([]string, error) {
-	if !iceberg.ListsNamespaces(r.Operation.Method, r.Operation.Path) {
+	_, path := iceberg.SplitBase(r.Operation.Path) // the spec may omit or rename {prefix}
+	if contract, _ := iceberg.ContractOf(r.Operation.Method, iceberg.BasePath+path); !contract.HasParent {
 		return nil, nil
 	}
 	query, err := url.ParseQuery(r.http.URL.RawQuery)

@@ -2,7 +2,6 @@ package emit
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
@@ -19,17 +18,10 @@ func (o operation) DeclaresIceberg() bool { return o.inIcebergSpec && !iceberg.H
 
 // Levels returns a method for each parameter that is a namespace of Iceberg.
 func (o operation) Levels() (methods []levelsMethod) {
-	hasNamespace := iceberg.HasNamespace(o.Path)
 	contract, _ := iceberg.ContractOf(o.Method, o.Path)
-	hasParent := contract.HasParent
-	if o.inIcebergSpec {
-		_, path := iceberg.SplitBase(o.Path)
-		hasNamespace = strings.Contains(path, iceberg.NamespacesPath+"/{namespace}")
-		hasParent = iceberg.ListsNamespaces(o.Method, o.Path)
-	}
 	for _, f := range o.Input {
-		isNamespace := f.Tag == `path:"namespace"` && f.Type == "string" && hasNamespace
-		isParent := f.Tag == `query:"parent"` && f.Type == "*string" && hasParent
+		isNamespace := f.Tag == `path:"namespace"` && f.Type == "string" && iceberg.HasNamespace(o.Path)
+		isParent := f.Tag == `query:"parent"` && f.Type == "*string" && contract.HasParent
 		if !isNamespace && !isParent {
 			continue
 		}

@@ -62,14 +62,6 @@ func ContractOf(method, template string) (contract Contract, ok bool) {
 	return contract, ok
 }
 
-// ListsNamespaces reports whether an operation has the route of listNamespaces, in a spec that may
-// omit or rename {prefix}.
-func ListsNamespaces(method, template string) bool {
-	_, path := SplitBase(template)
-	contract, _ := ContractOf(method, BasePath+path)
-	return contract.HasParent
-}
-
 // HasNamespace reports whether a path template has a namespace as Iceberg's spec encodes it, also for an extension of that spec.
 func HasNamespace(template string) bool { return strings.Contains(template, "/{prefix}"+namespace) }
 

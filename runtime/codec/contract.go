@@ -28,12 +28,8 @@ func (p *Parameter) isEmptyParent(texts []string) bool {
 	if p.name != "parent" || len(texts) != 1 || texts[0] != "" {
 		return false
 	}
-	op, ok := p.request.http.Context().Value(entry.OperationKey{}).(*runtime.Operation)
-	if !ok {
-		return false
-	}
-	isIceberg := p.request.inIcebergSpec || iceberg.HasPrefix(op.Path)
-	return isIceberg && iceberg.ListsNamespaces(op.Method, op.Path)
+	contract, _ := p.request.contract()
+	return contract.HasParent
 }
 
 // checkContract returns the error response for a body that has the form of its schema, but that no catalog may accept.

@@ -2,11 +2,8 @@ package names
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
-	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -47,44 +44,28 @@ func TestOnlyCatalogRejectsAmbiguousBodies(t *testing.T) {
 	}
 }
 
-func TestAuthorizeAndFunctionSeeSameLevels(t *testing.T) {
-	var authorized, received []string
-	guard, err := runtime.NewGuard(nil, runtime.Config{Authorize: func(_ context.Context, req *runtime.Request) error {
-		namespace, namespaceErr := req.NamespaceLevels()
-		parent, parentErr := req.ParentLevels()
-		authorized = append(namespace, parent...)
-		return errors.Join(namespaceErr, parentErr)
-	}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer guard.Close(t.Context())
+// The name checks must not change the inputs of existing functions, or make them depend on GetConfig.
+func TestInputsStayAsDeclared(t *testing.T) {
 	handler := catalog.Handler(catalog.API{
 		GetConfig: func(context.Context, catalog.GetConfigInput) (*catalog.CatalogConfig, error) {
-			return &catalog.CatalogConfig{Overrides: map[string]string{"namespace-separator": "%2E"}}, nil
+			return nil, runtime.Errorf(http.StatusServiceUnavailable, "", "unavailable")
 		},
-		Inspect:  func(_ context.Context, in catalog.InspectInput) error { received = in.NamespaceLevels(); return nil },
-		Children: func(_ context.Context, in catalog.ChildrenInput) error { received = in.ParentLevels(); return nil },
-	}, guard)
-
-	for target, want := range map[string][]string{
-		"/namespaces/hr%2Epay/usage":  {"hr", "pay"},
-		"/namespaces/hr%1Fpay/usage":  {"hr", "pay"},
-		"/namespaces?parent=hr.pay":   {"hr", "pay"},
-		"/namespaces?parent=hr%1Fpay": {"hr", "pay"},
-		"/namespaces?parent=":         nil,
-	} {
-		status := send(handler, "GET", target, "")
-		if status != http.StatusNoContent || !slices.Equal(authorized, want) || !slices.Equal(received, want) {
-			t.Errorf("%s: got %d, authorized %q and received %q, want %q", target, status, authorized, received, want)
-		}
-	}
-}
-
-func TestOtherAPIHasNoLevels(t *testing.T) {
-	for _, input := range []reflect.Type{reflect.TypeFor[other.InspectInput](), reflect.TypeFor[other.ChildrenInput]()} {
-		if input.NumField() != 1 || input.NumMethod() != 0 {
-			t.Errorf("%s has %d fields and %d methods", input, input.NumField(), input.NumMethod())
+		Inspect: func(_ context.Context, in catalog.InspectInput) error {
+			if in != catalog.InspectInput(other.InspectInput{Namespace: "hr.pay"}) {
+				t.Errorf("got %+v", in)
+			}
+			return nil
+		},
+		Children: func(_ context.Context, in catalog.ChildrenInput) error {
+			if other.ChildrenInput(in).Parent == nil {
+				t.Error("the parent is missing")
+			}
+			return nil
+		},
+	}, nil)
+	for _, target := range []string{"/namespaces/hr.pay/usage", "/namespaces?parent=hr.pay", "/namespaces?parent="} {
+		if status := send(handler, "GET", target, ""); status != http.StatusNoContent {
+			t.Errorf("%s: got %d", target, status)
 		}
 	}
 }
