@@ -25,6 +25,9 @@ import (
 // lifetime to the GET /v1/config response. All other requests pass through unchanged and skip
 // Config.Authorize. With a nil guard, every request passes through.
 //
+// The longest matching template wins, so under the base path /base, a request for /x is mistaken
+// for /{a}/{b} or /base/x. If you have such paths, remove the base path first with http.StripPrefix.
+//
 // The guard issues its own reads, such as loadTable, using the caller's headers and context. It
 // uses them to check whether a failed request was applied and whether the caller may see a replay,
 // and to obtain fresh credentials for a replay. If next is a net/http, chi, gorilla/mux, Gin or

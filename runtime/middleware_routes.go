@@ -1,53 +1,29 @@
 package runtime
 
 import (
-	"cmp"
 	"net/http"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/pathtemplate"
-	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
 
-// route has the path template of an operation, as the segments before and after {prefix}. Without
-// {prefix}, all segments are in tail.
+// route is an operation with its path template.
 type route struct {
 	endpoint
-	hasPrefix  bool
-	head, tail []string
-	// segments is head followed by tail. With textLength, it decides the order of the routes.
-	segments   []string
-	textLength int
+	pathtemplate.Suffix
 }
 
 // routeTable finds operations by the end of a path.
 type routeTable []route
 
-// newRoutes puts the longest templates first. Otherwise a commit to a table with the name
-// "namespaces" would look like createNamespace with a long prefix. Templates of equal length are
-// in the order in which routers try them, so that the guard and the router agree on the operation.
 func newRoutes(operations []*Operation) (routes routeTable) {
 	for _, op := range operations {
-		r := route{endpoint: newEndpoint(op), tail: strings.Split(strings.TrimPrefix(op.Path, "/"), "/")}
-		r.textLength = mixedpath.TextLength(op.Path)
-		if i := slices.Index(r.tail, "{prefix}"); i >= 0 {
-			r.hasPrefix = true
-			r.head = r.tail[:i]
-			r.tail = r.tail[i+1:]
-		}
-		r.segments = slices.Concat(r.head, r.tail)
-		routes = append(routes, r)
+		routes = append(routes, route{newEndpoint(op), pathtemplate.NewSuffix(op.Path)})
 	}
-	slices.SortStableFunc(routes, func(a, b route) int {
-		return cmp.Or(
-			len(b.segments)-len(a.segments),
-			pathtemplate.Compare(a.segments, b.segments),
-			b.textLength-a.textLength,
-		)
-	})
+	slices.SortStableFunc(routes, func(a, b route) int { return a.Compare(b.Suffix) })
 	return routes
 }
 
@@ -80,14 +56,14 @@ func (routes routeTable) find(method, escaped string) (*endpoint, []pathmatch.Va
 
 // match returns the path parameters. It prefers the shortest prefix.
 func (r *route) match(segments []string) ([]pathmatch.Value, bool) {
-	values, ok := pathmatch.MatchEnd(r.tail, segments)
-	if !ok || !r.hasPrefix {
+	values, ok := pathmatch.MatchEnd(r.Tail, segments)
+	if !ok || !r.HasPrefix {
 		return values, ok
 	}
-	segments = segments[:len(segments)-len(r.tail)]
+	segments = segments[:len(segments)-len(r.Tail)]
 	for start := len(segments); start >= 0; start-- {
-		before, ok := pathmatch.MatchEnd(r.head, segments[:start])
-		isPrefixTooShort := len(r.head) == 0 && start > 0 // without a head, the prefix begins at the first segment
+		before, ok := pathmatch.MatchEnd(r.Head, segments[:start])
+		isPrefixTooShort := len(r.Head) == 0 && start > 0 // without a head, the prefix begins at the first segment
 		if !ok || isPrefixTooShort {
 			continue
 		}

@@ -70,6 +70,39 @@ func (b *builder) planRoutes(p *Plan) {
 	if !b.opts.TableOnly {
 		b.warnAboutHiddenOperations(p)
 	}
+	b.warnAboutMistakenOperations(p)
+}
+
+// warnAboutMistakenOperations warns about the operations that the guard can't always identify
+// without the router's help.
+func (b *builder) warnAboutMistakenOperations(p *Plan) {
+	suffixes := make([]pathtemplate.Suffix, len(p.Operations))
+	var unanchored []string
+	for i, op := range p.Operations {
+		suffixes[i] = pathtemplate.NewSuffix(op.Path)
+		if suffixes[i].HasUnanchoredPrefix() {
+			unanchored = append(unanchored, op.ID)
+		}
+	}
+	if len(unanchored) > 0 {
+		b.warn("/paths", "Middleware and Protect may misread the path parameters of %s, because {prefix} spans any number of segments; "+
+			"put a literal segment before it, or rename it", strings.Join(unanchored, ", "))
+	}
+	for i, op := range p.Operations {
+		for j, other := range p.Operations {
+			if i == j || op.Method != other.Method || !suffixes[j].Captures(suffixes[i]) {
+				continue
+			}
+			reason := "under a base path, %s also matches the end of its path; change one of the paths, " +
+				"start both with the base path, or remove it with http.StripPrefix before the guard"
+			if suffixes[i].HasPrefix || suffixes[j].HasPrefix {
+				reason = "%s also matches the end of its path, where {prefix} spans any number of segments; change one of the paths"
+			}
+			b.warn(operationPointer(op), "Middleware and Protect may mistake %s for %s, because %s",
+				op.ID, other.ID, fmt.Sprintf(reason, other.Path))
+			break
+		}
+	}
 }
 
 // encodedPattern matches the escapes that Echo decodes to characters that a route can't contain.

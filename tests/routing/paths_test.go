@@ -105,10 +105,16 @@ func TestPathWithoutLeadingSlash(t *testing.T) {
 // If the two disagreed, both would reserve the key, each for its own operation.
 func TestMiddlewareAgreesWithTheRouter(t *testing.T) {
 	t.Parallel()
-	a := mustGenerate(t, "POST /{kind}/b/c", "POST /a/{x}/{y}")
-	s := setup{Router: "http", Middleware: true}.start(t, a)
-	if problem := s.check("POST", "/a/b/c", []string{`POST /a/{x}/{y} ["b" "c"]`}); problem != "" {
-		t.Error(problem)
+	for _, test := range []struct{ other, want, path, values string }{
+		{"/{kind}/b/c", "/a/{x}/{y}", "/a/b/c", `["b" "c"]`},
+		{"/v1/{prefix}/things", "/v1/things", "/v1/things", "[]"},
+		{"/prefixes/{prefix}", "/prefixes", "/prefixes", "[]"},
+		{"/jobs/{id}", "/jobs/{prefix}/{id}:cancel", "/jobs/7:cancel", `["7"]`},
+	} {
+		s := setup{Router: "http", Middleware: true, Authorize: true}.start(t, mustGenerate(t, "POST "+test.other, "POST "+test.want))
+		if problem := s.check("POST", test.path, []string{"POST " + test.want + " " + test.values}); problem != "" {
+			t.Errorf("%s: %s", test.path, problem)
+		}
 	}
 }
 
@@ -120,14 +126,22 @@ func TestWarnings(t *testing.T) {
 		{"echo", "POST /%7Bid%7D", "may not reach op0, because Echo can't match %7B"},
 		{"echo", "POST /{db:id}", "may not reach op0, because Echo can't match a parameter of /{db:id}"},
 		{"echo", "POST orders", "may not reach op0, because its path doesn't start with a slash"},
+		{"echo", "POST /x,POST /{a}/{b}", "may mistake op0 for op1, because under a base path, /{a}/{b} also matches"},
+		{"none", "GET /{tenant}/users/{id},GET /users/{id}", "may mistake op1 for op0"},
+		{"http", "POST /a/{prefix}/b,POST /{x}/{y}/{z}", "may mistake op0 for op1, because /{x}/{y}/{z} also matches"},
+		{"http", "GET /{bucket}/{prefix},POST /{prefix}/b", "may misread the path parameters of op0, op1,"},
 		{"none", "POST /things/:id", "write a parameter as {name}"},
 
 		{"echo", "POST /jobs/{id}:cancel,POST /jobs/{id},POST /{kind}/{id}", ""},
 		{"echo", "POST /jobs/{id}:cancel,POST /{kind}/{id}:cancel,GET /{kind}/{id}", ""},
 		{"echo", "POST /jobs/{id}.json,POST /{kind}/all.json", ""},
-		{"echo", "POST /invoices/{id},POST /{kind}/{id}/notes", ""},
+		{"echo", "POST /api/invoices/{id},POST /api/{kind}/{id}/notes", ""},
 		{"echo", "POST /é/{id},POST /é/new,GET /{kind}/{id},POST /{id}", ""},
 		{"echo", "POST /things/:batch", ""},
+		{"echo", "POST /api/x,POST /api/{a}/{b},GET /{a}/{b}/{c}", ""},
+		{"echo", "POST /users,POST /orgs/{org}/users,POST /{org}/teams", ""},
+		{"echo", "POST /v1/things,POST /v1/{prefix}/things", ""},
+		{"echo", "POST /prefixes,POST /prefixes/{prefix}", ""},
 		{"none", "POST /jobs/{id}:cancel,POST /{kind}/{id}", ""},
 	} {
 		a, err := generate(test.router, strings.Split(test.endpoints, ",")...)
@@ -135,7 +149,7 @@ func TestWarnings(t *testing.T) {
 			t.Fatal(err)
 		}
 		warnings := slices.DeleteFunc(a.warnings, func(warning string) bool {
-			return !strings.Contains(warning, "may not reach") && !strings.Contains(warning, "colon")
+			return !strings.Contains(warning, "may not reach") && !strings.Contains(warning, "may mis") && !strings.Contains(warning, "colon")
 		})
 		if test.want == "" && len(warnings) > 0 || test.want != "" && (len(warnings) != 1 || !strings.Contains(warnings[0], test.want)) {
 			t.Errorf("%+v: got %q", test, warnings)

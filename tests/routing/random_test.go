@@ -151,14 +151,12 @@ func TestRandomPaths(t *testing.T) {
 			}()
 			matcher := newReference(a.operations)
 			for _, u := range allSetups() {
-				if u.Middleware && strings.Contains(fmt.Sprint(endpoints), "{prefix}") {
-					continue // Middleware lets a prefix span any number of segments
-				}
 				s := u.start(t, a)
 				for _, c := range slices.Repeat(matcher, 3) {
 					path := randomRequest(random, c.template)
 					operations, calls := matcher.match(c.op.Method, path)
-					if strings.Contains(path, "?") && a.warnsAbout(c.op) || slices.ContainsFunc(operations, a.warnsAbout) {
+					isExcused := func(op *runtime.Operation) bool { return a.warnsAbout(op) || u.mayMistake(a, op, path) }
+					if strings.Contains(path, "?") && a.warnsAbout(c.op) || slices.ContainsFunc(operations, isExcused) {
 						excused++
 						if call := s.repeatedCall(c.op.Method, path); call != "" {
 							t.Fatalf("%q\n%+v: a retry of %s called [%s] again", endpoints, u, path, call)
@@ -185,6 +183,11 @@ func (s *server) check(method, path string, calls []string) (problem string) {
 	w, call := s.send(method, path, key)
 	if w.Code != http.StatusNoContent || !slices.Contains(calls, call) {
 		return fmt.Sprintf("got %d %s and the call [%s], want %s", w.Code, w.Body, call, calls)
+	}
+	for _, endpoint := range s.authorized {
+		if strings.HasPrefix(endpoint, method) && !strings.HasPrefix(call, endpoint+" [") {
+			return fmt.Sprintf("authorized %s for the call [%s]", endpoint, call)
+		}
 	}
 	if method != http.MethodPost {
 		return ""

@@ -1,6 +1,7 @@
 package routing
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -104,11 +105,21 @@ func (a api) warnsAbout(op *runtime.Operation) bool {
 	})
 }
 
+// mayMistake reports whether a warning says that Middleware may mistake op or its parameters.
+func (a api) mayMistake(op *runtime.Operation) bool {
+	return slices.ContainsFunc(a.warnings, func(warning string) bool {
+		return strings.Contains(warning, "may mistake "+op.ID+" ") ||
+			strings.Contains(warning, "may misread") && strings.Contains(warning, " "+op.ID+",")
+	})
+}
+
 // server serves an api, and records the calls of its functions.
 type server struct {
 	http.Handler
 	base  string
 	calls []string
+	// authorized has the endpoints for which Config.Authorize was called.
+	authorized []string
 }
 
 // describeCall identifies an operation and its arguments.
@@ -137,7 +148,7 @@ func (s *server) routes(a api, guard *runtime.Guard) []codec.Route {
 
 // send sends a request with a key, and returns the response and the calls that it caused.
 func (s *server) send(method, path, key string) (*httptest.ResponseRecorder, string) {
-	s.calls = nil
+	s.calls, s.authorized = nil, nil
 	w, r := httptest.NewRecorder(), httptest.NewRequest(method, s.base+path, nil)
 	if method == http.MethodPost {
 		r.Header.Set(keyHeader, key)
@@ -152,16 +163,36 @@ func newKey() string { return uuid.Must(uuid.NewV7()).String() }
 type setup struct {
 	Router, Base string
 	// With Middleware, the guard has to identify the operation without the router's help.
-	Protect, Middleware bool
+	Protect, Middleware, Authorize bool
+	// StripsFirst removes the base path before Protect, as a server with the stubs' handler does.
+	StripsFirst bool
 }
 
 func allSetups() (setups []setup) {
-	for _, router := range []string{"http", "echo", "echo5"} {
-		for _, base := range []string{"", "/base"} {
-			setups = append(setups, setup{Router: router, Base: base}, setup{Router: router, Base: base, Protect: true})
+	for _, base := range []string{"", "/base"} {
+		for _, router := range []string{"http", "echo", "echo5"} {
+			setups = append(setups, setup{Router: router, Base: base}, setup{Router: router, Base: base, Protect: true},
+				setup{Router: router, Base: base, Protect: true, Authorize: true})
 		}
+		setups = append(setups, setup{Router: "http", Base: base, Protect: true, Middleware: true, Authorize: base != ""})
 	}
-	return append(setups, setup{Router: "http", Protect: true, Middleware: true})
+	return append(setups,
+		setup{Router: "http", Base: "/base", Protect: true, StripsFirst: true},
+		setup{Router: "http", Base: "/base", Protect: true, StripsFirst: true, Middleware: true, Authorize: true})
+}
+
+// mayMistake reports whether the guard has to identify a request for op by the end of its path, and
+// is known to fail at that. With Authorize, Echo's Protect doesn't leave this to the generated handlers.
+func (u setup) mayMistake(a api, op *runtime.Operation, path string) bool {
+	if guardsBySuffix := u.Middleware || u.Protect && u.Authorize && u.Router != "http"; !guardsBySuffix {
+		return false
+	}
+	hasPrefix := func(op *runtime.Operation) bool { return strings.Contains(op.Path, "{prefix}") }
+	if segments := strings.Split(path, "/"); hasPrefix(op) && len(slices.Compact(slices.Clone(segments))) < len(segments) {
+		return true // /v1/v1/things also looks like /v1/things under the base path /v1
+	}
+	seesBase := u.Base != "" && !u.StripsFirst
+	return (seesBase || slices.ContainsFunc(a.operations, hasPrefix)) && a.mayMistake(op)
 }
 
 func newGuard(t *testing.T, config runtime.Config) *runtime.Guard {
@@ -184,8 +215,15 @@ func passOn[H any](next H) H { return next }
 
 func (u setup) start(t *testing.T, a api) *server {
 	t.Helper()
-	guard := newGuard(t, runtime.Config{})
 	s := &server{base: u.Base}
+	var config runtime.Config
+	if u.Authorize {
+		config.Authorize = func(_ context.Context, r *runtime.Request) error {
+			s.authorized = append(s.authorized, r.Operation.Endpoint())
+			return nil
+		}
+	}
+	guard := newGuard(t, config)
 	routes := s.routes(a, guard)
 	switch u.Router {
 	case "echo":
@@ -204,12 +242,17 @@ func (u setup) start(t *testing.T, a api) *server {
 		s.Handler = e
 	default:
 		s.Handler = codec.NewRouter(routes)
+		if !u.StripsFirst {
+			s.Handler = http.StripPrefix(u.Base, s.Handler)
+		}
 		if u.Middleware {
 			s.Handler = runtime.Middleware(guard, a.operations)(s.Handler)
 		}
-		s.Handler = http.StripPrefix(u.Base, s.Handler)
 		if u.Protect {
 			s.Handler = runtime.Protect(s.Handler, guard, a.operations...)
+		}
+		if u.StripsFirst {
+			s.Handler = http.StripPrefix(u.Base, s.Handler)
 		}
 	}
 	return s
