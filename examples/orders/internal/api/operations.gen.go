@@ -93,21 +93,16 @@ func FindOperation(id string) *runtime.Operation {
 // Routes returns the routes for all operations. Pass them to echov4.Mount, or add them to your
 // router yourself. The guard authorizes each request before the handler runs.
 func Routes(api API, guard *runtime.Guard) []codec.Route {
-	guard.DeclareEndpoints(api.endpoints())
+	guard.DeclareEndpoints(codec.Endpoints(Operations, map[*runtime.Operation]bool{
+		OperationCreateOrder: api.CreateOrder != nil,
+		OperationGetOrder:    api.GetOrder != nil,
+		OperationRepeatOrder: api.RepeatOrder != nil,
+	}))
 	table := codec.NewRouteTable(Operations)
 	table.Add(OperationCreateOrder, guard, api.handleCreateOrder) // runs once per key
 	table.Add(OperationGetOrder, guard, api.handleGetOrder)
 	table.Add(OperationRepeatOrder, guard, api.handleRepeatOrder) // runs once per key
 	return table.Routes()
-}
-
-// endpoints returns the endpoints of the implemented operations.
-func (api *API) endpoints() []string {
-	return codec.Endpoints(Operations, map[*runtime.Operation]bool{
-		OperationCreateOrder: api.CreateOrder != nil,
-		OperationGetOrder:    api.GetOrder != nil,
-		OperationRepeatOrder: api.RepeatOrder != nil,
-	})
 }
 
 // Handler serves all operations. A nil guard ignores idempotency keys.

@@ -60,3 +60,6 @@ func TestFromReplacesDiscriminatedVariant(t *testing.T) {
 	wantJSON(t, partial.FromByPost(ByPost{Street: "s"}), &partial, `{"street":"s"}`)
 	partial.Visit(PartialFuncs{Other: wantVariant(t, "ByPost")})
 }
+
+// In a package without getConfig, an application may have a method with this name.
+func (*API) endpoints() {}
