@@ -37,14 +37,21 @@ func (u union) HasFields() bool {
 	return len(u.Schema.Properties) > 0 || u.Schema.HasAdditionalProperties
 }
 
-// optionalProperties returns those of names that the union declares and doesn't require.
-func (u union) optionalProperties(names []string) (optional []string) {
-	for _, p := range u.Schema.Properties {
-		if !p.Required && slices.Contains(names, p.JsonFieldName) {
-			optional = append(optional, p.JsonFieldName)
+// clearFieldArguments returns the arguments of codec.ClearField for each exclusion whose property
+// the union declares and doesn't require.
+func (u union) clearFieldArguments(exclusions []plan.Exclusion) (calls []string) {
+	for _, exclusion := range exclusions {
+		isOptional := func(p codegen.Property) bool { return !p.Required && p.JsonFieldName == exclusion.Property }
+		if !slices.ContainsFunc(u.Schema.Properties, isOptional) {
+			continue
 		}
+		arguments := quoteList([]string{exclusion.Property})
+		for _, required := range exclusion.Unless {
+			arguments += ", []string{" + quoteList(required) + "}"
+		}
+		calls = append(calls, arguments)
 	}
-	return optional
+	return calls
 }
 
 // Fallbacks returns the scalar variants that can take a value in place of another variant.
@@ -70,8 +77,8 @@ type variant struct {
 	Overlap int
 	// Mapped is its index in plan.Mapping.Variants, or -1.
 	Mapped int
-	// Excluded has the quoted names of the union's properties that FromX clears.
-	Excluded string
+	// Excluded has the arguments of codec.ClearField for each of the union's fields that FromX clears.
+	Excluded []string
 
 	isScalar bool
 }
@@ -138,7 +145,7 @@ func (all unions) describe(t codegen.TypeDefinition) union {
 			}
 		}
 		if len(excluded) == len(t.Schema.UnionElements) {
-			v.Excluded = quoteList(u.optionalProperties(excluded[i]))
+			v.Excluded = u.clearFieldArguments(excluded[i])
 		}
 		v.IsLiteral = len(v.Values) > 0 && literals[v.Values[0]] != nil
 		v.Decode = "As" + v.Method()

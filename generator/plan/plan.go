@@ -35,9 +35,8 @@ type Plan struct {
 	// Overlaps has the unions whose descriptions in Unions cannot distinguish all variants.
 	Overlaps map[document.Pointer]Overlap
 	// Excluded lists, for each variant of a union, the properties of other variants that it forbids.
-	// For a variant that is a union itself, it lists those that any inner variant forbids. Unions
-	// without such properties are omitted.
-	Excluded map[document.Pointer][][]string
+	// Unions without such properties are omitted.
+	Excluded map[document.Pointer][][]Exclusion
 	// ExactShapes have all limits, also without Options.Validate. They are sorted by name, and describe the variants in
 	// Overlaps, idempotency keys, numbers in unparsed inputs, and responses with writeOnly properties.
 	ExactShapes []Shape

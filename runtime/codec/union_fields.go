@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"reflect"
+	"slices"
 
 	"github.com/onceberg/onceberg/internal/jsonread"
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
@@ -126,15 +127,18 @@ func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMes
 	return nil
 }
 
-// ClearFields resets the holder's fields for the named properties, except for those present in
-// union. FromX calls it with the properties of other variants that X forbids.
-func ClearFields[U any](holder *U, union []byte, properties ...string) {
-	t, v := describeHolder(holder)
-	for _, name := range properties {
+// ClearField resets the holder's field for a property of another variant that the variant in union
+// forbids. It does nothing if union has that property, or every property in one of the unless lists,
+// which identify the inner variants that allow it.
+func ClearField[U any](holder *U, union []byte, property string, unless ...[]string) {
+	lacks := func(name string) bool {
 		r := jsonread.New(union)
-		if i := t.FieldIndex([]byte(name)); i >= 0 && !r.Find(name) {
-			v.Field(t.Fields[i].Index).SetZero()
-		}
+		return !r.Find(name)
+	}
+	isAllowed := slices.ContainsFunc(unless, func(required []string) bool { return !slices.ContainsFunc(required, lacks) })
+	t, v := describeHolder(holder)
+	if i := t.FieldIndex([]byte(property)); i >= 0 && !isAllowed && lacks(property) {
+		v.Field(t.Fields[i].Index).SetZero()
 	}
 }
 

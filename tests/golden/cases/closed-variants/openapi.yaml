@@ -15,6 +15,8 @@ components:
         contact: {$ref: "#/components/schemas/Contact"}
         extended: {$ref: "#/components/schemas/Extended"}
         nested: {$ref: "#/components/schemas/Nested"}
+        mixed: {$ref: "#/components/schemas/Mixed"}
+        open: {$ref: "#/components/schemas/Open"}
         tagged: {$ref: "#/components/schemas/Tagged"}
         partial: {$ref: "#/components/schemas/Partial"}
         named: {$ref: "#/components/schemas/Named"}
@@ -40,6 +42,21 @@ components:
       oneOf: [{$ref: "#/components/schemas/Direct"}, {$ref: "#/components/schemas/ByPager"}]
     Direct:
       oneOf: [{$ref: "#/components/schemas/ByEmail"}, {$ref: "#/components/schemas/ByPhone"}]
+    Mixed:
+      type: object
+      properties: {id: {type: string}, email: {type: string}}
+      oneOf: [{$ref: "#/components/schemas/Inner"}, {$ref: "#/components/schemas/ByPager"}]
+    Inner:
+      anyOf: [{$ref: "#/components/schemas/ByEmail"}, {$ref: "#/components/schemas/ByFax"}, {$ref: "#/components/schemas/OpenPhone"}]
+    ByFax: {type: object, required: [fax], properties: {fax: {type: string}, id: {type: string}}, additionalProperties: false}
+    Open:
+      type: object
+      properties: {id: {type: string}, email: {type: string}, phone: {type: string}}
+      oneOf: [{$ref: "#/components/schemas/OpenDirect"}, {$ref: "#/components/schemas/ByPager"}]
+    OpenDirect:
+      oneOf: [{$ref: "#/components/schemas/OpenEmail"}, {$ref: "#/components/schemas/OpenPhone"}]
+    OpenEmail: {type: object, required: [email], properties: {email: {type: string}, id: {type: string}}}
+    OpenPhone: {type: object, required: [phone], properties: {phone: {type: string}}}
     Tagged:
       type: object
       properties: {kind: {type: string}, email: {type: string}, phone: {type: string}}

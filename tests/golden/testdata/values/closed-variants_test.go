@@ -50,6 +50,25 @@ func TestFromReplacesInnerVariant(t *testing.T) {
 	direct.Visit(DirectFuncs{Other: wantVariant(t, "ByPhone")})
 }
 
+func TestFromKeepsFieldsThatTheInnerVariantAllows(t *testing.T) {
+	for inner, want := range map[string]string{
+		`{"fax":"1"}`:   `{"fax":"1","id":"7"}`,
+		`{"phone":"1"}`: `{"email":"a","id":"7","phone":"1"}`,
+		`{"email":"b"}`: `{"email":"b"}`,
+	} {
+		mixed := parse[Mixed](t, `{"id":"7","email":"a"}`)
+		wantJSON(t, mixed.FromInner(parse[Inner](t, inner)), &mixed, want)
+	}
+}
+
+func TestFromReplacesOpenInnerVariant(t *testing.T) {
+	open := parse[Open](t, `{"id":"7","email":"a"}`)
+	err := open.FromOpenDirect(parse[OpenDirect](t, `{"phone":"1"}`))
+	direct, asErr := open.AsOpenDirect()
+	wantJSON(t, errors.Join(err, asErr), open, `{"id":"7","phone":"1"}`)
+	direct.Visit(OpenDirectFuncs{Other: wantVariant(t, "OpenPhone")})
+}
+
 func TestFromReplacesDiscriminatedVariant(t *testing.T) {
 	tagged := parse[Tagged](t, `{"kind":"Mail","email":"a"}`)
 	wantJSON(t, tagged.FromCall(Call{Phone: "1"}), &tagged, `{"kind":"Call","phone":"1"}`)
