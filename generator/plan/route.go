@@ -88,20 +88,28 @@ func (b *builder) warnAboutMistakenOperations(p *Plan) {
 		b.warn("/paths", "Middleware and Protect may misread the path parameters of %s, because {prefix} spans any number of segments; "+
 			"put a literal segment before it, or rename it", strings.Join(unanchored, ", "))
 	}
+
+	var pairs []string
 	for i, op := range p.Operations {
 		for j, other := range p.Operations {
 			if i == j || op.Method != other.Method || !suffixes[j].Captures(suffixes[i]) {
 				continue
 			}
-			reason := "under a base path, %s also matches the end of its path; change one of the paths, " +
-				"start both with the base path, or remove it with http.StripPrefix before the guard"
 			if suffixes[i].HasPrefix || suffixes[j].HasPrefix {
-				reason = "%s also matches the end of its path, where {prefix} spans any number of segments; change one of the paths"
+				pairs = append(pairs, op.ID+" for "+other.ID)
+			} else {
+				b.warn(operationPointer(op), "Middleware and Protect may mistake %s for %s, because under a base path, "+
+					"%s also matches the end of its path; change one of the paths, start both with the base path, "+
+					"or remove it with http.StripPrefix before the guard", op.ID, other.ID, other.Path)
 			}
-			b.warn(operationPointer(op), "Middleware and Protect may mistake %s for %s, because %s",
-				op.ID, other.ID, fmt.Sprintf(reason, other.Path))
 			break
 		}
+	}
+	// These share one warning, because a spec with /v1/{prefix} and /v2/{prefix} has a pair for every operation.
+	if len(pairs) > 0 {
+		b.warn("/paths", "with some prefixes, Middleware and Protect may mistake %s, because they match the end of a path "+
+			"and let {prefix} span any number of segments; change one path of each pair",
+			strings.Join(pairs, ", "))
 	}
 }
 

@@ -128,7 +128,7 @@ func TestWarnings(t *testing.T) {
 		{"echo", "POST orders", "may not reach op0, because its path doesn't start with a slash"},
 		{"echo", "POST /x,POST /{a}/{b}", "may mistake op0 for op1, because under a base path, /{a}/{b} also matches"},
 		{"none", "GET /{tenant}/users/{id},GET /users/{id}", "may mistake op1 for op0"},
-		{"http", "POST /a/{prefix}/b,POST /{x}/{y}/{z}", "may mistake op0 for op1, because /{x}/{y}/{z} also matches"},
+		{"http", "POST /a/{prefix}/b,POST /{x}/{y}/{z}", "with some prefixes, Middleware and Protect may mistake op0 for op1"},
 		{"http", "GET /{bucket}/{prefix},POST /{prefix}/b", "may misread the path parameters of op0, op1,"},
 		{"none", "POST /things/:id", "write a parameter as {name}"},
 

@@ -108,7 +108,7 @@ func (a api) warnsAbout(op *runtime.Operation) bool {
 // mayMistake reports whether a warning says that Middleware may mistake op or its parameters.
 func (a api) mayMistake(op *runtime.Operation) bool {
 	return slices.ContainsFunc(a.warnings, func(warning string) bool {
-		return strings.Contains(warning, "may mistake "+op.ID+" ") ||
+		return strings.Contains(warning, "may mistake ") && strings.Contains(warning, " "+op.ID+" for ") ||
 			strings.Contains(warning, "may misread") && strings.Contains(warning, " "+op.ID+",")
 	})
 }
