@@ -87,17 +87,20 @@ var races = []struct {
 	{"append, duplicate", appendSnapshot(1), []string{appendSnapshot(1)}, "[200 200] a.t[1]", "[200 200] a.t[1]"},
 	{"commit, duplicate", setProperty("x"), []string{setProperty("x")}, "[200 200] a.t[x]", "[200 200] a.t[x]"},
 	{
-		"append, duplicate and commit", appendSnapshot(1), []string{appendSnapshot(1), setProperty("y")},
+		"append, duplicate and commit", appendSnapshot(1),
+		[]string{appendSnapshot(1), setProperty("y")},
 		"[200 200 200] a.t[y 1]", "[200 200 200] a.t[y 1]",
 	},
 	{"commit, drop", setProperty("x"), []string{dropTable}, "[200 204]", "[404 204]"},
 	{"commit, rename", setProperty("x"), []string{rename("b", "u")}, "[200 204] b.u[x]", "[404 204] b.u[]"},
 	{
-		"commit, drop and create", setProperty("x"), []string{dropTable, create("a", "t")},
+		"commit, drop and create", setProperty("x"),
+		[]string{dropTable, create("a", "t")},
 		"[200 204 200] a.t[]", "[409 204 200] a.t[]",
 	},
 	{
-		"commit, rename and create", setProperty("x"), []string{rename("b", "u"), create("a", "t")},
+		"commit, rename and create", setProperty("x"),
+		[]string{rename("b", "u"), create("a", "t")},
 		"[200 204 200] a.t[] b.u[x]", "[409 204 200] a.t[] b.u[]",
 	},
 
@@ -116,7 +119,8 @@ var races = []struct {
 	{"drop, rename", dropTable, []string{rename("b", "u")}, "[204 404]", "[404 204] b.u[]"},
 	{"drop namespace twice", dropNamespace, []string{dropNamespace}, "[204 404] a.t[]", "[404 204] a.t[]"},
 	{
-		"namespace properties", setNamespaceProperty("x"), []string{setNamespaceProperty("y")},
+		"namespace properties", setNamespaceProperty("x"),
+		[]string{setNamespaceProperty("y")},
 		"[200 200] a.t[] b[x y]", "[200 200] a.t[] b[x y]",
 	},
 }

@@ -130,9 +130,9 @@ func TestCallsWhileRowsAreOpen(t *testing.T) {
 		nothing := func() error { return nil }
 		for queryName, query := range queries {
 			for skip := range 3 {
-				want := must(describe(must(query(t, plain)), skip, nothing))
+				want := must(describe(must(query(t, plain)), skip, nothing)) //nolint:rowserrcheck // describe returns it
 				check := func(name string, interrupt func() error) {
-					got, err := describe(must(query(t, conn)), skip, interrupt)
+					got, err := describe(must(query(t, conn)), skip, interrupt) //nolint:rowserrcheck // describe returns it
 					if got != want || err != nil {
 						t.Fatalf("%s query, %s after %d rows: error %v, got\n%.600s\nwant\n%.600s", queryName, name, skip, err, got, want)
 					}
