@@ -67,7 +67,7 @@ func TestIcebergsKeylessMutations(t *testing.T) {
 	r := gen("", "--spec", icebergSpec, "--out", t.TempDir(), "--router=none")
 	expectWarning(t, r, "warning: createView accepts no", "list it under --also")
 
-	const catalog = "openapi: 3.1.0\npaths:\n  /{prefix}/namespaces: {get: {parameters: [{name: prefix, in: path, schema: {type: string}}]}}\n"
+	const catalog = "openapi: 3.1.0\npaths:\n  /v1/{prefix}/namespaces: {get: {parameters: [{name: prefix, in: path, schema: {type: string}}]}}\n"
 	const moved = catalog + "  /signer: {post: {operationId: signRequest}}\n"
 	expectWarning(t, reportOn(moved), "", "")
 	old := filepath.Join(saveFiles(t, map[string]string{"old.yaml": catalog}), "old.yaml")

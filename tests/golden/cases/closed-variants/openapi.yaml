@@ -22,7 +22,7 @@ components:
         named: {$ref: "#/components/schemas/Named"}
     Contact:
       type: object
-      properties: {id: {type: string}, email: {type: string}, phone: {type: string, nullable: true}}
+      properties: {id: {type: string}, email: {type: string}, phone: {type: string}}
       oneOf:
         - $ref: "#/components/schemas/ByEmail"
         - $ref: "#/components/schemas/ByPhone"
@@ -31,7 +31,7 @@ components:
     ByPhone: {type: object, required: [phone], properties: {phone: {type: string}}, additionalProperties: false}
     ByPager: {type: object, required: [pager], properties: {pager: {type: integer}}, additionalProperties: {type: integer}}
     ByPost: {type: object, required: [street], properties: {street: {type: string}}, additionalProperties: false}
-    Fields: {type: object, properties: {email: {type: string}, phone: {type: string}}}
+    Fields: {type: object, properties: {email: {type: string, nullable: true}, phone: {type: string}}}
     Extended:
       allOf:
         - $ref: "#/components/schemas/Fields"
