@@ -88,9 +88,8 @@ func (p *pace) noteResponse(took time.Duration, isReused bool) {
 	if p.keepsAlive && !isReused {
 		return
 	}
-	if isReused && !p.keepsAlive {
+	if isReused {
 		p.keepsAlive = true
-		p.quickest = took
 	}
 	p.quickest = min(p.quickest, took)
 	p.window = append(p.window, took)
