@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/pathtemplate"
-	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
 // CheckOperations returns an error if using these operations would cause the guard to ignore keys
@@ -85,5 +84,5 @@ func (op *Operation) checkRoute() error {
 
 // routeWithoutNames returns the method and the path, without the names of the parameters.
 func (op *Operation) routeWithoutNames() string {
-	return op.Method + " " + mixedpath.WithoutNames(op.Path)
+	return op.Method + " " + pathtemplate.WithoutNames(op.Path)
 }

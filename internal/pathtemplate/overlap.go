@@ -18,13 +18,9 @@ var parameter = regexp.MustCompile(`\{[^{}/]+\}`)
 
 func hasParameter(segment string) bool { return strings.Contains(segment, "{") }
 
-func withoutNames(template string) string { return parameter.ReplaceAllString(template, "{}") }
-
-func textLength(template string) int { return len(parameter.ReplaceAllString(template, "")) }
-
 // HasMixedSegment reports whether some segment has both a parameter and text.
 func HasMixedSegment(template string) bool {
-	return slices.ContainsFunc(strings.Split(withoutNames(template), "/"), func(segment string) bool {
+	return slices.ContainsFunc(strings.Split(WithoutNames(template), "/"), func(segment string) bool {
 		return hasParameter(segment) && segment != "{}"
 	})
 }
@@ -71,7 +67,7 @@ func canShareSegment(a, b string) bool {
 	}
 	xEnd, yEnd := x[len(x)-1], y[len(y)-1]
 	if len(x) == 1 {
-		return len(a) > textLength(b) && strings.HasPrefix(a, y[0]) && strings.HasSuffix(a, yEnd)
+		return len(a) > TextLength(b) && strings.HasPrefix(a, y[0]) && strings.HasSuffix(a, yEnd)
 	}
 	return (strings.HasPrefix(x[0], y[0]) || strings.HasPrefix(y[0], x[0])) &&
 		(strings.HasSuffix(xEnd, yEnd) || strings.HasSuffix(yEnd, xEnd))
@@ -94,7 +90,7 @@ func (r Route) takesRequestsOf(other Route) bool {
 		return order < 0
 	}
 	// The templates share a route, whose handler prefers the one with more text.
-	return textLength(r.Path) >= textLength(other.Path) && slices.EqualFunc(a, b, canShareSegment)
+	return TextLength(r.Path) >= TextLength(other.Path) && slices.EqualFunc(a, b, canShareSegment)
 }
 
 // Hides reports whether a router may choose r for a request to other, and then reject that request
@@ -105,7 +101,7 @@ func (r Route) Hides(other Route, routes []Route) bool {
 		return false
 	}
 	accepts := func(own, wanted string) bool {
-		if !hasParameter(own) || withoutNames(own) == "{}" || withoutNames(own) == withoutNames(wanted) {
+		if !hasParameter(own) || WithoutNames(own) == "{}" || WithoutNames(own) == WithoutNames(wanted) {
 			return true
 		}
 		return !hasParameter(wanted) && strings.Count(own, "{") == 1 && canShareSegment(own, wanted)

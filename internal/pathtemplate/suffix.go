@@ -27,7 +27,7 @@ func NewSuffix(template string) Suffix {
 		s.Head, s.Tail = s.Tail[:i], s.Tail[i+1:]
 	}
 	s.segments = slices.Concat(s.Head, s.Tail)
-	s.textLength = textLength(strings.Join(s.segments, "/"))
+	s.textLength = TextLength(strings.Join(s.segments, "/"))
 	return s
 }
 

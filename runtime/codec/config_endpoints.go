@@ -8,8 +8,8 @@ import (
 	"sync"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/internal/pathtemplate"
 	"github.com/onceberg/onceberg/runtime"
-	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
 // standardRoot is the path that contains all operations in Iceberg's spec.
@@ -98,10 +98,10 @@ func newPathLayout(root string, endpoints []string) pathLayout {
 		}
 		prefix, rest := iceberg.SplitBase(path[len(root):])
 		if strings.HasPrefix(rest, iceberg.NamespacesPath) {
-			prefixes = append(prefixes, mixedpath.WithoutNames(prefix))
+			prefixes = append(prefixes, pathtemplate.WithoutNames(prefix))
 		}
 	}
-	layout := pathLayout{root: mixedpath.WithoutNames(root)}
+	layout := pathLayout{root: pathtemplate.WithoutNames(root)}
 	if len(prefixes) > 0 {
 		layout.prefix = slices.MinFunc(prefixes, compareLength)
 	}
@@ -111,7 +111,7 @@ func newPathLayout(root string, endpoints []string) pathLayout {
 // standardEndpoint returns an endpoint as Iceberg's spec spells it, or "" if it isn't Iceberg's.
 func (l pathLayout) standardEndpoint(endpoint string) string {
 	method, path, _ := strings.Cut(endpoint, " ")
-	path, isUnderRoot := strings.CutPrefix(mixedpath.WithoutNames(path), l.root)
+	path, isUnderRoot := strings.CutPrefix(pathtemplate.WithoutNames(path), l.root)
 	if !isUnderRoot {
 		return ""
 	}

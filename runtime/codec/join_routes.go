@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/pathtemplate"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
@@ -46,7 +47,7 @@ func wholeSegments(path string) string {
 
 // selectRoute returns a handler that calls the matching route with the most text.
 func selectRoute(routes []Route) http.HandlerFunc {
-	slices.SortStableFunc(routes, func(a, b Route) int { return mixedpath.TextLength(b.Path) - mixedpath.TextLength(a.Path) })
+	slices.SortStableFunc(routes, func(a, b Route) int { return pathtemplate.TextLength(b.Path) - pathtemplate.TextLength(a.Path) })
 	return func(w http.ResponseWriter, r *http.Request) {
 		segments := strings.Split(cmp.Or(r.URL.RawPath, r.URL.EscapedPath()), "/")
 		for _, route := range routes {

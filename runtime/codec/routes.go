@@ -4,9 +4,9 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/onceberg/onceberg/internal/pathtemplate"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
-	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
@@ -69,5 +69,5 @@ func (t *RouteTable) Routes() []Route {
 
 // routeWithoutNames returns a route without the names of its parameters, which routers ignore.
 func routeWithoutNames(method, path string) string {
-	return method + " " + mixedpath.WithoutNames(path)
+	return method + " " + pathtemplate.WithoutNames(path)
 }
