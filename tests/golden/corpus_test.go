@@ -133,7 +133,14 @@ func TestCorpusCompiles(t *testing.T) {
 				pkg := fmt.Sprint("spec", i, "v", models)
 				a := m.generate(t, pkg, upstream.Spec(t, name), c)
 				m.runGo(t, "build", "./"+pkg)
-				for _, warning := range a.Warnings {
+				warnings := a.Warnings
+				if name == "corpus/prs/pr17543.yaml" { // under /v2/{prefix}, the prefix "v1" looks like /v1
+					if len(warnings) == 0 || !strings.Contains(warnings[0], "may mistake listTables for listTablesV2") {
+						t.Fatalf("want a warning about the two versions, got %q", warnings)
+					}
+					warnings = warnings[1:]
+				}
+				for _, warning := range warnings {
 					isNameConflict := strings.Contains(warning, "would not compile") || strings.Contains(warning, "two Go types")
 					if models == 2 && isNameConflict || strings.HasPrefix(name, "corpus/prs/") {
 						t.Errorf("unexpected warning: %s", warning)
