@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
-	"github.com/onceberg/onceberg/internal/retryafter"
+	"github.com/onceberg/onceberg/internal/wire/retryafter"
 	"github.com/onceberg/onceberg/runtime"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/onceberg/onceberg/internal/iceberg"
 	"github.com/onceberg/onceberg/internal/keytime"
-	"github.com/onceberg/onceberg/internal/retryafter"
+	"github.com/onceberg/onceberg/internal/wire/retryafter"
 	"github.com/onceberg/onceberg/runtime"
 )
 

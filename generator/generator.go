@@ -27,9 +27,9 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 	"github.com/onceberg/onceberg/generator/plan"
 	"github.com/onceberg/onceberg/generator/repair"
-	"github.com/onceberg/onceberg/internal/icebergspec"
+	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
+	"github.com/onceberg/onceberg/internal/codegen/yamlsettings"
 	"github.com/onceberg/onceberg/internal/textfile"
-	"github.com/onceberg/onceberg/internal/yamlsettings"
 )
 
 // Analysis is the result of the stages before emit.

@@ -13,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/rollback"
+	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
 )

@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/internal/metadata/storage"
-	"github.com/onceberg/onceberg/internal/rollback"
 )
 
 // Warehouse reads and writes a catalog's metadata files in local directories ([OpenWarehouse]) or

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/onceberg/onceberg/internal/pathtemplate"
+	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 	"github.com/onceberg/onceberg/runtime/internal/separators"

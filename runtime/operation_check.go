@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/pathtemplate"
+	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
 )
 
 // CheckOperations returns an error if using these operations would cause the guard to ignore keys

@@ -3,7 +3,7 @@ package runtime
 import (
 	"log/slog"
 
-	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 	"github.com/onceberg/onceberg/runtime/internal/outcome"
 	"github.com/onceberg/onceberg/store"

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"os"
 
-	"github.com/onceberg/onceberg/internal/rollback"
+	"github.com/onceberg/onceberg/internal/database/rollback"
 )
 
 // reportUnusedTransaction logs an error if a mutation has succeeded without the transaction in ctx. Its handler probably

@@ -15,7 +15,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/report"
-	"github.com/onceberg/onceberg/internal/requestdiff"
+	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
 // stopSignals are the signals that must not end gen while only a part of the files is written.

@@ -2,7 +2,7 @@ package main
 
 import (
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/yamlsettings"
+	"github.com/onceberg/onceberg/internal/codegen/yamlsettings"
 )
 
 // rulesFlag is the value of --rules: the YAML of the setting with that name.

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/extension"
 	"github.com/onceberg/onceberg/generator/internal/tags"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/unionvariant"
+	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
 )
 
 // unions describes unions for their template.

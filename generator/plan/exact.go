@@ -8,7 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/origin"
-	"github.com/onceberg/onceberg/internal/unionvariant"
+	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
 )
 
 // Overlap describes the variants of a union that only a check of the whole value can distinguish.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/internal/setting"
-	"github.com/onceberg/onceberg/internal/errorlist"
-	"github.com/onceberg/onceberg/internal/icebergspec"
+	"github.com/onceberg/onceberg/internal/codegen/errorlist"
+	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
 )
 
 // Plan describes the operations of a spec.

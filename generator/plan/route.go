@@ -8,7 +8,7 @@ import (
 	"unicode"
 
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/internal/pathtemplate"
+	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
 )
 
 var pathParameter = regexp.MustCompile(`\{[^{}/]+\}`)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/requestdiff"
+	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
 // KeyChange is an operation for which the spec declares the idempotency key differently, or a new mutation.

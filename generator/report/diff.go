@@ -10,7 +10,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/internal/requestdiff"
+	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
 // Diff lists the differences between two specs.

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/onceberg/onceberg/internal/iceberg"
-	"github.com/onceberg/onceberg/internal/pathtemplate"
+	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
 	"github.com/onceberg/onceberg/runtime"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/pathtemplate"
+	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )

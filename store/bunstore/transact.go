@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 	"github.com/onceberg/onceberg/internal/database/sqltx"
-	"github.com/onceberg/onceberg/internal/rollback"
 	"github.com/onceberg/onceberg/store"
 )
 

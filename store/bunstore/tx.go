@@ -6,8 +6,8 @@ import (
 
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/internal/database/sqltx"
-	"github.com/onceberg/onceberg/internal/rollback"
 )
 
 // DB returns the transaction of the mutation in ctx. In transactional mode every mutation has one,

@@ -32,10 +32,10 @@ var (
 func TestDependencies(t *testing.T) {
 	t.Parallel()
 	const (
-		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/iceberg internal/jsonread internal/keytime internal/logkey internal/metadata/compression internal/pathtemplate internal/rollback internal/secretname internal/wait store"
+		runtime   = "commitcheck runtime runtime/internal/... runtime/jsoncodec internal/iceberg internal/jsonread internal/keytime internal/logkey internal/metadata/compression internal/wire/pathtemplate internal/database/rollback internal/wire/secretname internal/wait store"
 		generated = "generated runtime/codec runtime/echov4 " + runtime
-		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect internal/rollback"
-		engine    = "commitcheck internal/isotime internal/metadata/... internal/paging internal/rollback internal/work "
+		sqlstore  = "store/sqlstore store/bunstore internal/database/sqlpool internal/database/migration internal/database/sqldialect internal/database/sqltx internal/database/dsntext internal/database/pgconnect internal/database/rollback"
+		engine    = "commitcheck internal/isotime internal/metadata/... internal/paging internal/database/rollback internal/work "
 		catalog   = engine + "cmd/server/internal/audit cmd/server/internal/deletionstate cmd/server/catalog/internal/... "
 	)
 	tests := []struct {
@@ -45,8 +45,8 @@ func TestDependencies(t *testing.T) {
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
 		{"templates", "", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"generator/...", "templates internal/iceberg internal/icebergspec internal/jsonread internal/pathtemplate internal/requestdiff internal/unionvariant internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist", [][]string{iceberg, clouds, databases, routers}},
-		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/flaghelp internal/iceberg internal/icebergspec internal/jsonread internal/pathtemplate internal/requestdiff internal/unionvariant internal/version internal/textfile internal/yamlhint internal/yamlsettings internal/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
+		{"generator/...", "templates internal/iceberg internal/codegen/icebergspec internal/jsonread internal/wire/pathtemplate internal/codegen/requestdiff internal/codegen/unionvariant internal/textfile internal/yamlhint internal/codegen/yamlsettings internal/codegen/errorlist", [][]string{iceberg, clouds, databases, routers}},
+		{"cmd/gen", "cmd/gen/internal/starter cmd/gen/internal/stubs internal/flaghelp internal/iceberg internal/codegen/icebergspec internal/jsonread internal/wire/pathtemplate internal/codegen/requestdiff internal/codegen/unionvariant internal/version internal/textfile internal/yamlhint internal/codegen/yamlsettings internal/codegen/errorlist spec examples generator/... templates", [][]string{iceberg, clouds, databases, routers}},
 
 		{"store", "", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"store/memory", "store", [][]string{iceberg, clouds, databases, generators, routers}},
@@ -63,9 +63,9 @@ func TestDependencies(t *testing.T) {
 		{"metadata", engine + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"commitcheck", "internal/iceberg internal/jsonread", [][]string{iceberg, clouds, databases, generators, routers}},
 		{"cmd/proxy", "client commitcheck internal/... " + generated, [][]string{iceberg, clouds, databases, generators}},
-		{"client", "commitcheck internal/retryafter " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
+		{"client", "commitcheck internal/wire/retryafter " + runtime, [][]string{iceberg, clouds, databases, generators, routers}},
 		{"client/clienttest", "internal/faultproxy", [][]string{iceberg, clouds, databases, generators, routers}},
-		{"cmd/conform", "conformance/... client/clienttest internal/durations internal/faultproxy internal/flaghelp spec internal/retryafter internal/speccheck internal/textfile internal/version internal/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
+		{"cmd/conform", "conformance/... client/clienttest internal/durations internal/faultproxy internal/flaghelp spec internal/wire/retryafter internal/conform/speccheck internal/textfile internal/version internal/conform/workload " + generated, [][]string{iceberg, clouds, databases, generators}},
 
 		{"cmd/server/catalog/metadata/...", catalog + runtime, [][]string{optionalClouds, databases, generators, routers}},
 		{"cmd/server/catalog/...", catalog + generated + " " + sqlstore, [][]string{optionalClouds, generators}},

@@ -14,7 +14,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/requestdiff"
+	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 

@@ -15,8 +15,8 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"github.com/onceberg/onceberg/internal/retryafter"
-	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/internal/wire/retryafter"
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
 
 const (

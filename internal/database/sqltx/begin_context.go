@@ -3,7 +3,7 @@ package sqltx
 import (
 	"context"
 
-	"github.com/onceberg/onceberg/internal/rollback"
+	"github.com/onceberg/onceberg/internal/database/rollback"
 )
 
 // beginContext is the context of BEGIN. bun also passes it to the query hooks of COMMIT and

@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"github.com/onceberg/onceberg/internal/rollback"
+	"github.com/onceberg/onceberg/internal/database/rollback"
 )
 
 // gate decides whether a call still belongs to a Tx. A goroutine of the handler can make its call at any moment.

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
-	"github.com/onceberg/onceberg/internal/rollback"
 )
 
 // Result tells how a transaction has ended.

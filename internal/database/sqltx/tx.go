@@ -12,9 +12,9 @@ import (
 
 	"github.com/uptrace/bun"
 
+	"github.com/onceberg/onceberg/internal/database/rollback"
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
-	"github.com/onceberg/onceberg/internal/rollback"
 )
 
 // Tx is the transaction of a single run of Work.Do. It is safe for concurrent use.

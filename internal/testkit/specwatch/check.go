@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/onceberg/onceberg/internal/speccheck"
+	"github.com/onceberg/onceberg/internal/conform/speccheck"
 )
 
 // maxBodySize is the size of the largest body that is checked.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/speccheck"
+	"github.com/onceberg/onceberg/internal/conform/speccheck"
 )
 
 // object is a JSON object of the specification.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
 
 // processSecret is a part of the digests of passwords. Without it, a copy of the records would let

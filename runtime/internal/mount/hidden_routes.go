@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/onceberg/onceberg/internal/pathtemplate"
+	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/runtime/codec"
 )

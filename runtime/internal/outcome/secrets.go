@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/jsonread"
-	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 

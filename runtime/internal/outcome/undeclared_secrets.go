@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/internal/jsonread"
-	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
 
 // This file finds the secrets of a response that no spec declares. Users put credentials into properties,

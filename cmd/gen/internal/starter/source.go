@@ -7,7 +7,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/document"
-	"github.com/onceberg/onceberg/internal/icebergspec"
+	"github.com/onceberg/onceberg/internal/codegen/icebergspec"
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 

@@ -1,6 +1,6 @@
 package chaos
 
-import "github.com/onceberg/onceberg/internal/workload"
+import "github.com/onceberg/onceberg/internal/conform/workload"
 
 // checkChains follows the versions of each table and view from its creation to its current
 // metadata. Each version must follow the previous version.

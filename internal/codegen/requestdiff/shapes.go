@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/unionvariant"
+	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
 )
 
 const (

@@ -9,7 +9,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator/document"
 	"github.com/onceberg/onceberg/generator/plan"
-	"github.com/onceberg/onceberg/internal/unionvariant"
+	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
 )
 
 // This file compares what the Go types decide, and not the shapes: the range of an integer, and the variant of a union.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/speccheck"
+	"github.com/onceberg/onceberg/internal/conform/speccheck"
 )
 
 func TestCheckResponse(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/report"
-	"github.com/onceberg/onceberg/internal/requestdiff"
+	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
 const pets = `

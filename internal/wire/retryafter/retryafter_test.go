@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/onceberg/onceberg/internal/retryafter"
+	"github.com/onceberg/onceberg/internal/wire/retryafter"
 )
 
 func TestParse(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/onceberg/onceberg/internal/secretname"
+	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
 
 // The files list the storage and login properties of iceberg-go 0.7.0, and of Iceberg's Java, Python and

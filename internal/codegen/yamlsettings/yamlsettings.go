@@ -12,7 +12,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/onceberg/onceberg/internal/errorlist"
+	"github.com/onceberg/onceberg/internal/codegen/errorlist"
 	"github.com/onceberg/onceberg/internal/textfile"
 	"github.com/onceberg/onceberg/internal/yamlhint"
 )
