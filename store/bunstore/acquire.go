@@ -21,8 +21,8 @@ type attempt interface {
 	insert(ctx context.Context) error
 	// resume accepts the attempt's own reservation. The response to an earlier statement or call was lost.
 	resume(own *row)
-	// meet takes the key from the record of another attempt, or leaves it to that record.
-	meet(ctx context.Context, old *row, record *store.Record) error
+	// handleExisting takes the key from the record of another attempt, or leaves it to that record.
+	handleExisting(ctx context.Context, old *row, record *store.Record) error
 }
 
 // acquire reserves a key, or finds the record that holds it. A new key needs one statement.
@@ -53,7 +53,7 @@ func (s *Store) acquire(ctx context.Context, at attempt, claim store.Claim) erro
 		if err != nil {
 			return err
 		}
-		return at.meet(ctx, old, record)
+		return at.handleExisting(ctx, old, record)
 	})
 }
 

@@ -21,7 +21,7 @@ const durableTimeout = 3 * time.Second
 
 // confirmations lets replays share the writes that confirm their records.
 type confirmations struct {
-	turn      chan struct{} // has a value during a write, so that at most one of them waits for an absent standby
+	writeLock chan struct{} // has a value during a write, so that at most one of them waits for an absent standby
 	started   atomic.Int64  // the number of the last write
 	confirmed atomic.Int64  // the number of the last successful write
 	horizon   atomic.Int64  // all transactions of PostgreSQL below this ID are durable
@@ -76,11 +76,11 @@ func (s *Store) confirm(ctx context.Context, r *row) error {
 	}
 
 	// The write was for another record, and a failover may have lost this one before it.
-	again, err := s.find(ctx, r.Key)
+	current, err := s.find(ctx, r.Key)
 	if err != nil {
 		return err
 	}
-	if again == nil || again.Owner != r.Owner || again.Status == nil {
+	if current == nil || current.Owner != r.Owner || current.Status == nil {
 		return errUnstableKey
 	}
 	return nil
@@ -92,8 +92,8 @@ func (s *Store) awaitConfirmation(ctx context.Context, r *row) (isConfirmed bool
 	c := s.confirmations
 	earlier := c.started.Load()
 	select {
-	case c.turn <- struct{}{}:
-		defer func() { <-c.turn }()
+	case c.writeLock <- struct{}{}:
+		defer func() { <-c.writeLock }()
 	case <-ctx.Done():
 		return false, ctx.Err()
 	}

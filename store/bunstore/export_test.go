@@ -19,7 +19,7 @@ func (s *Store) Base() *bun.DB { return s.pool.DB }
 // SetSkew moves the database's clock by d for this store.
 func (s *Store) SetSkew(d time.Duration) {
 	s.now = fmt.Sprintf("(%s + %d)", nowSQL[s.dialect], d.Milliseconds())
-	if ses := s.firstSession.Load(); ses != nil {
+	if ses := s.initialSession.Load(); ses != nil {
 		ses.texts.Clear()
 	}
 }
@@ -110,7 +110,7 @@ func (s *Store) ProbeCommit(ctx context.Context, claim store.Claim) error {
 
 // UsedStatements returns the source text of each statement that the store has bound to arguments.
 func (s *Store) UsedStatements() (texts []string) {
-	for text := range s.firstSession.Load().texts.Range {
+	for text := range s.initialSession.Load().texts.Range {
 		texts = append(texts, text.(string))
 	}
 	return texts

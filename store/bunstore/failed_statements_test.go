@@ -106,7 +106,7 @@ func TestTemporaryFailuresAreBusy(t *testing.T) {
 			"SET TRANSACTION READ ONLY; DELETE FROM account",
 		}
 		if d.name == "mysql" {
-			statements = []string{"KILL CONNECTION_ID()", byProduct(t, "SELECT /*+ MAX_EXECUTION_TIME(20) */ 1 FROM account WHERE SLEEP(100)",
+			statements = []string{"KILL CONNECTION_ID()", mysqlOrMariaDB(t, "SELECT /*+ MAX_EXECUTION_TIME(20) */ 1 FROM account WHERE SLEEP(100)",
 				"SET STATEMENT max_statement_time = 0.02 FOR UPDATE account SET balance = SLEEP(100)")}
 		}
 		s, _ := d.openMigrated(t)

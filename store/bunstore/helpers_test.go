@@ -179,8 +179,8 @@ func (d database) translateSQL(expression string) string {
 	return expression
 }
 
-// byProduct returns the value for the server behind testdb.MySQL, where MySQL and MariaDB have no common syntax.
-func byProduct(tb testing.TB, onMySQL, onMariaDB string) string {
+// mysqlOrMariaDB returns the value for the server behind testdb.MySQL, where MySQL and MariaDB have no common syntax.
+func mysqlOrMariaDB(tb testing.TB, onMySQL, onMariaDB string) string {
 	tb.Helper()
 	if testdb.MySQL(tb).IsMariaDB(tb) {
 		return onMariaDB
@@ -190,7 +190,7 @@ func byProduct(tb testing.TB, onMySQL, onMariaDB string) string {
 
 // isolationVariable returns the name of the session variable with the isolation level of MySQL.
 func isolationVariable(tb testing.TB) string {
-	return byProduct(tb, "transaction_isolation", "tx_isolation")
+	return mysqlOrMariaDB(tb, "transaction_isolation", "tx_isolation")
 }
 
 // cancelTimeout is the time within which a call must return when its context is done. A call that ignores

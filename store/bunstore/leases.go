@@ -17,48 +17,48 @@ const maxLendingLease = 5 * time.Minute
 type leases struct {
 	conn *heartbeatConn
 
-	mu   sync.Mutex
-	ends map[store.Token]*time.Timer // each has acquired conn; nil after close
+	mu     sync.Mutex
+	timers map[store.Token]*time.Timer // each has acquired conn; nil after close
 }
 
 // add returns true if it will release the connection, which the caller has acquired.
 func (l *leases) add(token store.Token, lease time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.ends == nil || l.ends[token] != nil {
+	if l.timers == nil || l.timers[token] != nil {
 		return false
 	}
-	l.ends[token] = time.AfterFunc(lease, func() { l.update(token, 0, nil) })
+	l.timers[token] = time.AfterFunc(lease, func() { l.update(token, 0, nil) })
 	return true
 }
 
 func (l *leases) has(token store.Token) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.ends[token] != nil
+	return l.timers[token] != nil
 }
 
 // update follows a call that sets the rest of a lease. err is the result of that call.
-func (l *leases) update(token store.Token, rest time.Duration, err error) {
+func (l *leases) update(token store.Token, remaining time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch end := l.ends[token]; {
+	switch end := l.timers[token]; {
 	case end == nil:
-	case errors.Is(err, store.ErrLeaseLost), err == nil && rest <= 0:
+	case errors.Is(err, store.ErrLeaseLost), err == nil && remaining <= 0:
 		end.Stop()
-		delete(l.ends, token)
+		delete(l.timers, token)
 		l.conn.release()
 	case err == nil:
-		end.Reset(min(rest, maxLendingLease))
+		end.Reset(min(remaining, maxLendingLease))
 	}
 }
 
 func (l *leases) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, end := range l.ends {
+	for _, end := range l.timers {
 		end.Stop()
 		l.conn.release()
 	}
-	l.ends = nil
+	l.timers = nil
 }

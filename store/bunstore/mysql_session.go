@@ -26,8 +26,8 @@ const (
 	isolateNextStatement = `SET TRANSACTION ISOLATION LEVEL REPEATABLE READ`
 )
 
-// commitEachStatement ends the transaction that a handler's settings have left open, and resets these settings.
-var commitEachStatement = []string{"SET completion_type = 0, autocommit = 1", "COMMIT"}
+// restoreAutocommit ends the transaction that a handler's settings have left open, and resets these settings.
+var restoreAutocommit = []string{"SET completion_type = 0, autocommit = 1", "COMMIT"}
 
 // readMySQLSession returns the database of the store as an identifier, and sets the statements and conditions of ses.
 func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *session) (database string, err error) {

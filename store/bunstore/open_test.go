@@ -183,7 +183,7 @@ func TestMySQLSession(t *testing.T) {
 	t.Parallel()
 	dsn, _, _ := strings.Cut(testdb.MySQL(t).Database(t), "?")
 	dsn += "?autocommit=0&completion_type=1&sql_select_limit=1&charset=gbk&sql_mode=%27NO_BACKSLASH_ESCAPES," +
-		byProduct(t, "", "EMPTY_STRING_IS_NULL,") + "ANSI_QUOTES%27"
+		mysqlOrMariaDB(t, "", "EMPTY_STRING_IS_NULL,") + "ANSI_QUOTES%27"
 	var got string
 	err := openDB(t, dsn, sqlstore.Options{}).QueryRow("SELECT CONCAT_WS(' ', @@autocommit + 0, @@completion_type, "+
 		"@@sql_select_limit > 1, @@character_set_client, @@sql_mode, @@wait_timeout, CONVERT(? USING utf8mb4))", `🧊\'`).Scan(&got)

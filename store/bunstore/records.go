@@ -61,7 +61,7 @@ func (l *leaseAttempt) resume(own *row) {
 	*l.result = store.Reservation{Acquired: true, TakenOver: own.Attempt > 1}
 }
 
-func (l *leaseAttempt) meet(ctx context.Context, old *row, record *store.Record) error {
+func (l *leaseAttempt) handleExisting(ctx context.Context, old *row, record *store.Record) error {
 	if !record.LeaseExpired || !record.Binding.Same(l.claim.Binding) || l.claim.NoTakeover {
 		*l.result = store.Reservation{Existing: record}
 		return nil

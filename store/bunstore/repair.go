@@ -19,7 +19,7 @@ const checkWritable = `SAVEPOINT onceberg_writable; SET LOCAL transaction_read_o
 // left settings in its transaction with which the record cannot be written.
 func (r *reservation) repair(ctx context.Context, tx *sql.Tx, cause error) (hasCommitted bool, err error) {
 	d := r.s.dialect
-	ses := r.s.firstSession.Load()
+	ses := r.s.initialSession.Load()
 	r.isRepaired = true
 	switch {
 	case d.IsTooLateToSet(cause):
@@ -27,7 +27,7 @@ func (r *reservation) repair(ctx context.Context, tx *sql.Tx, cause error) (hasC
 	case d != sqldialect.MySQL:
 		return false, cause
 	case d.IsReadOnlyTransaction(cause): // on MySQL, such a transaction has been read-only from its start
-		restart := slices.Concat(commitEachStatement, ses.restore, ses.allowWrites, []string{"START TRANSACTION"})
+		restart := slices.Concat(restoreAutocommit, ses.restore, ses.allowWrites, []string{"START TRANSACTION"})
 		return false, r.s.execAll(ctx, tx, restart...)
 	case d.IsDenied(cause) || d.IsOutOfRange(cause): // these errors end only the statement
 		return false, r.s.execAll(ctx, tx, ses.restore...)

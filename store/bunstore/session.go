@@ -50,9 +50,9 @@ const (
 	allowWritesOnPostgres = `SELECT pg_catalog.set_config(name, 'off', false) FROM pg_catalog.pg_settings
 		WHERE name = 'default_transaction_read_only' AND source = 'session'`
 
-	// planEachTime is a true condition that looks expensive until its argument is known. So PostgreSQL keeps no plan
+	// forceCustomPlan is a true condition that looks expensive until its argument is known. So PostgreSQL keeps no plan
 	// for the prepared statement. A plan from a time when the table was empty would scan all rows.
-	planEachTime = ` AND (?true OR (SELECT count(*) FROM generate_series(1, 100000)) > 0)`
+	forceCustomPlan = ` AND (?true OR (SELECT count(*) FROM generate_series(1, 100000)) > 0)`
 	// lookupInIndex does not need planEachTime, which would halve the speed of replays. The planner expects 1000 rows from the
 	// series, which has one. Only the index spares it their sorting, so it chooses the index even for an empty table.
 	// With a plain comparison instead of ANY, it would know that there is nothing to sort.
@@ -61,7 +61,7 @@ const (
 
 // session returns the settings of the store. The first successful call reads them from conn.
 func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error) {
-	if known := s.firstSession.Load(); known != nil {
+	if known := s.initialSession.Load(); known != nil {
 		return known, nil
 	}
 
@@ -84,7 +84,7 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 		durably = ` RETURNING ` + raiseSync
 		quickly = ` RETURNING set_config('synchronous_commit', 'off', true)`
 		if s.pool.UsesPgx {
-			byKey += planEachTime
+			byKey += forceCustomPlan
 		}
 	case sqldialect.MySQL:
 		schema, err = s.readMySQLSession(ctx, conn, ses)
@@ -106,8 +106,8 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 		"?table", name, "?by_key", byKey, "?lookup", lookup, "?checked", checked, "?durably", durably, "?quickly", quickly,
 		"?stopped_clock", ses.stoppedClock, "?clean_read", ses.cleanRead,
 	}
-	s.firstSession.CompareAndSwap(nil, ses)
-	return s.firstSession.Load(), nil
+	s.initialSession.CompareAndSwap(nil, ses)
+	return s.initialSession.Load(), nil
 }
 
 // bind returns a statement with its arguments.
@@ -141,7 +141,7 @@ func (s *Store) send(
 		defer single.Close()
 	}
 	if s.dialect == sqldialect.MySQL {
-		reset := slices.Concat(commitEachStatement, ses.restore, ses.allowWrites, []string{isolateNextStatement})
+		reset := slices.Concat(restoreAutocommit, ses.restore, ses.allowWrites, []string{isolateNextStatement})
 		if err := s.execAll(ctx, single, reset...); err != nil {
 			return err
 		}

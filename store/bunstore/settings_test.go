@@ -32,7 +32,7 @@ var hostilePostgres = []string{
 // hostileMySQL returns the same for MySQL. Only OpenDB accepts all of them as defaults.
 func hostileMySQL(tb testing.TB) []string {
 	return []string{
-		"sql_mode='NO_BACKSLASH_ESCAPES,ANSI_QUOTES,HIGH_NOT_PRECEDENCE" + byProduct(tb, "'", ",EMPTY_STRING_IS_NULL,SIMULTANEOUS_ASSIGNMENT'"),
+		"sql_mode='NO_BACKSLASH_ESCAPES,ANSI_QUOTES,HIGH_NOT_PRECEDENCE" + mysqlOrMariaDB(tb, "'", ",EMPTY_STRING_IS_NULL,SIMULTANEOUS_ASSIGNMENT'"),
 		"autocommit=0", "completion_type=1", "sql_select_limit=0", "sql_safe_updates=1", "time_zone='+12:45'",
 		isolationVariable(tb) + "='SERIALIZABLE'", "character_set_results=ascii",
 	}
@@ -225,8 +225,8 @@ func execute(statements ...string) func(context.Context) error {
 	}
 }
 
-// teamMySQL returns MySQL with a pool that the application has opened.
-func teamMySQL() database {
+// applicationMySQL returns MySQL with a pool that the application has opened.
+func applicationMySQL() database {
 	d := databases[1]
 	d.name = "team-mysql"
 	d.connect = func(tb testing.TB, dsn string) *sql.DB {
@@ -241,19 +241,19 @@ func teamMySQL() database {
 
 // On MySQL, each change stays in the session. The user has its rights on the records only through a role.
 func TestHandlerChangesSettingsOnMySQL(t *testing.T) {
-	onEachOf(t, []database{databases[1], teamMySQL()}, func(t *testing.T, d database) {
+	onEachOf(t, []database{databases[1], applicationMySQL()}, func(t *testing.T, d database) {
 		admin, dsn := d.openMigrated(t)
 		config, _ := mysql.ParseDSN(dsn)
 		config.User, config.Passwd = "u"+config.DBName, "p"
 		for _, statement := range []string{
 			"CREATE ROLE %[1]s_role", "GRANT ALL ON %[2]s.* TO %[1]s_role", "CREATE USER %[1]s@'127.0.0.1' IDENTIFIED BY 'p'",
-			"GRANT %[1]s_role TO %[1]s@'127.0.0.1'", "SET DEFAULT ROLE %[1]s_role " + byProduct(t, "TO", "FOR") + " %[1]s@'127.0.0.1'",
+			"GRANT %[1]s_role TO %[1]s@'127.0.0.1'", "SET DEFAULT ROLE %[1]s_role " + mysqlOrMariaDB(t, "TO", "FOR") + " %[1]s@'127.0.0.1'",
 		} {
 			mustExec(t, admin.Base(), strings.NewReplacer("%[1]s", config.User, "%[2]s", config.DBName).Replace(statement))
 		}
 		changes := []string{
 			"USE information_schema", "SET NAMES gbk", "SET ROLE NONE", "SET timestamp = 1", "SET timestamp = 2100000000",
-			"SET innodb_lock_wait_timeout = " + byProduct(t, "1", "0"), "SET SESSION TRANSACTION READ ONLY",
+			"SET innodb_lock_wait_timeout = " + mysqlOrMariaDB(t, "1", "0"), "SET SESSION TRANSACTION READ ONLY",
 		}
 		for _, setting := range hostileMySQL(t) {
 			changes = append(changes, "SET "+setting)
@@ -288,7 +288,7 @@ func TestReadOnlyHandler(t *testing.T) {
 		{"SET default_transaction_read_only = on", read},
 	}
 	onMySQL := [][]string{{"START TRANSACTION READ ONLY", read}, {"SET SESSION TRANSACTION READ ONLY", read}}
-	drivers := []database{databases[0], driverNamed("pq"), driverNamed("pgx"), driverNamed("OpenDB-pgx"), driverNamed("pgbouncer"), databases[1], teamMySQL()}
+	drivers := []database{databases[0], driverNamed("pq"), driverNamed("pgx"), driverNamed("OpenDB-pgx"), driverNamed("pgbouncer"), databases[1], applicationMySQL()}
 	onEachOf(t, drivers, func(t *testing.T, d database) {
 		admin, dsn := d.openMigrated(t)
 		createAccounts(t, admin)
@@ -422,7 +422,7 @@ func TestNoReplayOfUncommittedRecord(t *testing.T) {
 	defer tx.Rollback()
 	mustExec(t, tx, `UPDATE iceberg_idempotency_key_meta SET http_status = 200, finalized_at = created_at, response_headers = '{}',
 		response_encoding = ?, response_summary = '{}', lease_expires_at = NULL WHERE idempotency_key = ?`, store.KindBody, running.Key)
-	s := teamMySQL().open(t, dsn+"?"+isolationVariable(t)+"="+url.QueryEscape("'READ-UNCOMMITTED'"))
+	s := applicationMySQL().open(t, dsn+"?"+isolationVariable(t)+"="+url.QueryEscape("'READ-UNCOMMITTED'"))
 	s.Base().SetMaxOpenConns(1)
 	for _, key := range []string{committed.Key, running.Key} { // the first confirmation also covers the neighbouring records
 		if rec, err := s.Load(t.Context(), key); err != nil || rec.Final() != (key == committed.Key) {
@@ -438,7 +438,7 @@ func TestNoReplayOfUncommittedRecord(t *testing.T) {
 func TestStatementsCanBeReplicated(t *testing.T) {
 	t.Parallel()
 	admin, dsn := databases[1].openMigrated(t)
-	s := teamMySQL().open(t, dsn+"?binlog_format=STATEMENT&timestamp=1000")
+	s := applicationMySQL().open(t, dsn+"?binlog_format=STATEMENT&timestamp=1000")
 	checkRoundTrip(t, s, execute("SELECT 1"))
 	if n := countOf(t, admin, "iceberg_idempotency_key_meta WHERE finalized_at = 1000000"); n != 4 {
 		t.Errorf("%d of 4 records were written with the timestamp of the session", n)

@@ -200,7 +200,7 @@ func TestAbandonedCommitsOnMySQL(t *testing.T) {
 		mysql.RegisterDialContext(network, func(ctx context.Context, addr string) (net.Conn, error) { return dial(ctx, "tcp", addr) })
 		return strings.Replace(dsn, "@tcp(", "@"+network+"(", 1) + "?readTimeout=2m"
 	}
-	own, team := open(t, impatientDSN(0)), teamMySQL().open(t, impatientDSN(1))
+	own, team := open(t, impatientDSN(0)), applicationMySQL().open(t, impatientDSN(1))
 	team.Base().SetMaxOpenConns(3)
 	mustMigrate(t, own)
 	mustMigrate(t, team)

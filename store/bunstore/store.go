@@ -44,8 +44,8 @@ type Store struct {
 	warnings   *sqltx.Warnings
 	closed     atomic.Bool
 
-	firstSession  atomic.Pointer[session] // nil until it was read
-	confirmations *confirmations
+	initialSession atomic.Pointer[session] // nil until it was read
+	confirmations  *confirmations
 
 	// resolveTimeout limits the time for finding out whether a commit was applied after its
 	// response was lost.
@@ -81,9 +81,9 @@ func New(db *bun.DB, options Options) (*Store, error) {
 		durableTimeout:   durableTimeout,
 	}
 	s.warnings = &sqltx.Warnings{Logger: s.logger}
-	s.confirmations = &confirmations{turn: make(chan struct{}, 1)}
+	s.confirmations = &confirmations{writeLock: make(chan struct{}, 1)}
 	s.heartbeats = newHeartbeats(s)
-	s.leases = &leases{conn: s.heartbeats.conn, ends: map[store.Token]*time.Timer{}}
+	s.leases = &leases{conn: s.heartbeats.conn, timers: map[store.Token]*time.Timer{}}
 	return s, nil
 }
 

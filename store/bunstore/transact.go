@@ -50,10 +50,10 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 		}
 	}()
 	var (
-		outcome  store.Outcome
-		decision store.Decision
-		own      error
-		runs     int
+		outcome     store.Outcome
+		decision    store.Decision
+		mutationErr error
+		runs        int
 	)
 	result, err := sqltx.Run(held, r.s.pool, sqltx.Work{
 		Do: func(ctx context.Context) error {
@@ -64,11 +64,11 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 					return err
 				}
 			}
-			outcome, decision, own = mutation(ctx)
-			if own == nil && decision != store.Commit {
+			outcome, decision, mutationErr = mutation(ctx)
+			if mutationErr == nil && decision != store.Commit {
 				return errNoCommit
 			}
-			return own
+			return mutationErr
 		},
 		Start:    r.s.lockSQLite,
 		Finish:   func() (sqlpool.Change, error) { return r.finalChange(outcome) },
@@ -84,7 +84,7 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 	case !mayBeFinal && errors.Is(context.Cause(held), store.ErrLeaseLost):
 		return nil, r.s.wrapError(ctx, "transact", store.ErrLeaseLost)
 	case !errors.Is(err, errNoCommit) || isBusy(err):
-		return nil, r.s.transactionError(ctx, result, err, own)
+		return nil, r.s.transactionError(ctx, result, err, mutationErr)
 	case decision != store.Reject:
 		return nil, nil
 	case r.lost != nil: // the lost attempt may have succeeded and caused the rejection
@@ -107,24 +107,24 @@ func (s *Store) RunInTransaction(ctx context.Context, mutation func(ctx context.
 		return errors.New("store: RunInTransaction: the context already has a transaction")
 	}
 	_, _ = s.session(ctx, s.writer) // before a handler can change it; a mutation without a key needs no table of records
-	var own error
+	var mutationErr error
 	result, err := sqltx.Run(ctx, s.pool, sqltx.Work{Warnings: s.warnings, Do: func(ctx context.Context) error {
-		own = mutation(ctx)
-		return own
+		mutationErr = mutation(ctx)
+		return mutationErr
 	}})
-	return s.transactionError(ctx, result, err, own)
+	return s.transactionError(ctx, result, err, mutationErr)
 }
 
 // transactionError converts the results of sqltx.Run. own is the last error of the mutation.
-func (s *Store) transactionError(ctx context.Context, result sqltx.Result, err, own error) error {
+func (s *Store) transactionError(ctx context.Context, result sqltx.Result, err, mutationErr error) error {
 	switch {
 	case result == sqltx.Unknown: // also if the store was closed meanwhile
 		return fmt.Errorf("store: transact: %w: %w", store.ErrUnknownOutcome, err)
 	case isBusy(err):
 		err = fmt.Errorf("%w: %w", store.ErrBusy, err)
-	case own == nil && errors.Is(err, sqltx.ErrRefused):
+	case mutationErr == nil && errors.Is(err, sqltx.ErrRefused):
 		err = fmt.Errorf("%w: %w", store.ErrRefused, err)
-	case own != nil:
+	case mutationErr != nil:
 		return err
 	}
 	return s.wrapError(ctx, "transact", err)

@@ -74,7 +74,7 @@ func (r *reservation) insert(ctx context.Context) error {
 
 func (r *reservation) resume(*row) {}
 
-func (r *reservation) meet(ctx context.Context, old *row, record *store.Record) error {
+func (r *reservation) handleExisting(ctx context.Context, old *row, record *store.Record) error {
 	if old.Status == nil {
 		record.LeaseExpired = !r.s.isAlive(ctx, old)
 	}
@@ -116,7 +116,7 @@ func (r *reservation) checkHeld(ctx context.Context) error {
 func (r *reservation) finalChange(outcome store.Outcome) (sqlpool.Change, error) {
 	a, err := r.finalRow(outcome)
 	a.IsRepaired = r.isRepaired
-	ses := r.s.firstSession.Load() // the reservation has read it
+	ses := r.s.initialSession.Load() // the reservation has read it
 	change := sqlpool.Change{Statement: r.s.bind(ses, r.s.statements.commit, a), ErrNoRow: store.ErrLeaseLost}
 	if r.s.dialect == sqldialect.Postgres {
 		change.Returning = commitReturning

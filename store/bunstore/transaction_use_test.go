@@ -116,14 +116,14 @@ func (n notebook) endlessStatement(t *testing.T) (statement string, release func
 		return "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n FROM r) SELECT count(*) FROM r", func() {}
 	}
 	other := open(t, n.dsn) // the store needs its connections to release the key
-	rival, err := other.Base().Begin()
+	competingTx, err := other.Base().Begin()
 	if err != nil {
 		t.Fatal(err)
 	}
 	statement = "INSERT INTO notes VALUES ('locked')"
-	mustExec(t, rival, statement)
+	mustExec(t, competingTx, statement)
 	return statement, func() {
-		rival.Rollback()
+		competingTx.Rollback()
 		other.Close()
 	}
 }

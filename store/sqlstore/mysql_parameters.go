@@ -10,9 +10,9 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// tlsOfSSLMode has the driver's value of tls for each ssl-mode of MySQL's own clients. The driver cannot check the issuer
+// tlsBySSLMode has the driver's value of tls for each ssl-mode of MySQL's own clients. The driver cannot check the issuer
 // of a certificate without its name, so VERIFY_CA gets the stricter check.
-var tlsOfSSLMode = map[string]string{
+var tlsBySSLMode = map[string]string{
 	"DISABLED": "false", "PREFERRED": "preferred", "REQUIRED": "skip-verify", "VERIFY_CA": "true", "VERIFY_IDENTITY": "true",
 }
 
@@ -40,7 +40,7 @@ func adaptMySQLParameters(config *mysql.Config) error {
 }
 
 func applySSLMode(config *mysql.Config, name string) error {
-	tls, isKnown := tlsOfSSLMode[strings.ToUpper(config.Params[name])]
+	tls, isKnown := tlsBySSLMode[strings.ToUpper(config.Params[name])]
 	if !isKnown {
 		return parameterError(name, "must be DISABLED, PREFERRED, REQUIRED, VERIFY_CA or VERIFY_IDENTITY")
 	}

@@ -19,7 +19,7 @@ var exclusiveTests = []test{
 		stores := t.stores()
 		wantHeld := func(final bool) {
 			for _, s := range stores {
-				for _, other := range []store.Claim{newAttempt(claim), claimOfOtherRequest(claim)} {
+				for _, other := range []store.Claim{newAttempt(claim), claimForOtherRequest(claim)} {
 					record, err := s.(store.Transactional).Transact(t.ctx, other, t.forbiddenMutation)
 					isFirstAttempt := record != nil && record.Token == claim.Token
 					if err != nil || !isFirstAttempt || record.Final() != final {

@@ -11,7 +11,7 @@ var expiryTests = []test{
 	{"an expired final record is absent", func(t *tester) {
 		old := t.claimWithExpiredRecord()
 		t.wantAbsent(old.Key)
-		next := claimOfOtherRequest(old)
+		next := claimForOtherRequest(old)
 		t.acquire(next)
 		t.wantLeaseLost(old)
 		t.wantHeld(next)

@@ -17,7 +17,7 @@ const (
 
 var lostAttemptTests = []test{
 	{"NoTakeover changes nothing without a lost attempt", func(t *tester) {
-		for _, claim := range []store.Claim{newClaim(), claimOfOtherRequest(t.claimWithExpiredRecord())} {
+		for _, claim := range []store.Claim{newClaim(), claimForOtherRequest(t.claimWithExpiredRecord())} {
 			claim.NoTakeover = true
 			t.acquire(claim)
 			t.acquire(claim) // a repeated call returns the same result

@@ -30,9 +30,9 @@ var reserveTests = []test{
 	{"another request gets the record", func(t *tester) {
 		claim := newClaim()
 		t.acquire(claim)
-		t.checkReservation(claim, t.existingRecord(claimOfOtherRequest(claim)))
+		t.checkReservation(claim, t.existingRecord(claimForOtherRequest(claim)))
 		t.finalize(claim, successOutcome())
-		t.checkFinal(claim, successOutcome(), t.existingRecord(claimOfOtherRequest(claim)))
+		t.checkFinal(claim, successOutcome(), t.existingRecord(claimForOtherRequest(claim)))
 	}},
 	// There must be no conflict and no deadlock.
 	{"different keys can be reserved at the same time", func(t *tester) {
@@ -98,7 +98,7 @@ var leaseTests = []test{
 	// A reused key must be refused after a crash, too.
 	{"another request does not take over", func(t *tester) {
 		lost := t.claimWithExpiredLease()
-		t.checkReservation(lost, t.existingRecord(claimOfOtherRequest(lost)))
+		t.checkReservation(lost, t.existingRecord(claimForOtherRequest(lost)))
 		otherPrincipal := newAttempt(lost)
 		otherPrincipal.Binding.Principal[0]++
 		t.checkReservation(lost, t.existingRecord(otherPrincipal))
@@ -111,7 +111,7 @@ var leaseTests = []test{
 		t.acquire(claim)
 		t.wait(short)
 		t.wantAbsent(claim.Key)
-		next := claimOfOtherRequest(claim)
+		next := claimForOtherRequest(claim)
 		t.acquire(next)
 		t.wantHeld(next)
 	}},
@@ -119,7 +119,7 @@ var leaseTests = []test{
 		claim := newClaim()
 		want := func(expired bool) {
 			t.Helper()
-			for _, record := range []*store.Record{t.load(claim.Key), t.existingRecord(claimOfOtherRequest(claim))} {
+			for _, record := range []*store.Record{t.load(claim.Key), t.existingRecord(claimForOtherRequest(claim))} {
 				if record.LeaseExpired != expired {
 					t.Errorf("LeaseExpired is %t, want %t", record.LeaseExpired, expired)
 				}
@@ -263,7 +263,7 @@ var tokenTests = []test{
 		t.release(claim)
 		t.wantAbsent(claim.Key)
 		t.wantLeaseLost(claim)
-		next := claimOfOtherRequest(claim)
+		next := claimForOtherRequest(claim)
 		t.acquire(next)
 		t.wantReserved(next)
 	}},

@@ -65,8 +65,8 @@ func newAttempts(claim store.Claim, n int) []store.Claim {
 	return claims
 }
 
-// claimOfOtherRequest returns the claim of a different request with the same key.
-func claimOfOtherRequest(claim store.Claim) store.Claim {
+// claimForOtherRequest returns the claim of a different request with the same key.
+func claimForOtherRequest(claim store.Claim) store.Claim {
 	other := newClaim()
 	other.Key = claim.Key
 	return other

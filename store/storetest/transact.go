@@ -162,7 +162,7 @@ var existingTests = []test{
 			claim := newClaim()
 			t.apply(claim, t.mutationWithRow(claim, outcome, first))
 			for _, decision := range []store.Decision{store.Commit, store.Reject} {
-				for _, next := range []store.Claim{newAttempt(claim), claimOfOtherRequest(claim)} { // the caller compares the bindings
+				for _, next := range []store.Claim{newAttempt(claim), claimForOtherRequest(claim)} { // the caller compares the bindings
 					t.checkFinal(claim, outcome, t.transact(next, t.mutationWithRow(next, conflictOutcome(), decision)))
 					t.wantRows(next, 0)
 				}
@@ -183,7 +183,7 @@ var existingTests = []test{
 	}},
 	{"an expired record does not hold its key", func(t *tester) {
 		for _, decision := range []store.Decision{store.Commit, store.Reject} {
-			next := claimOfOtherRequest(t.claimWithExpiredRecord())
+			next := claimForOtherRequest(t.claimWithExpiredRecord())
 			t.apply(next, t.mutationWithRow(next, conflictOutcome(), decision))
 			t.wantFinal(next, conflictOutcome())
 		}
@@ -217,7 +217,7 @@ var existingTests = []test{
 	{"a reservation with an expired lease holds its key against other requests", func(t *tester) {
 		lost := t.claimWithExpiredLease()
 		for _, decision := range []store.Decision{store.Commit, store.Reject} {
-			other := claimOfOtherRequest(lost)
+			other := claimForOtherRequest(lost)
 			t.checkReservation(lost, t.transact(other, t.mutationWithRow(other, conflictOutcome(), decision)))
 			t.wantRows(other, 0)
 		}

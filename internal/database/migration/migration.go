@@ -235,12 +235,12 @@ func (s *Set) migrationSQL(database string) (string, error) {
 
 // discover returns the migrations for a kind of database.
 func (s *Set) discover(files fs.FS, d *sqldialect.Dialect) (*migrate.Migrations, error) {
-	folder, err := fs.Sub(files, "migrations/"+d.Name)
+	dir, err := fs.Sub(files, "migrations/"+d.Name)
 	if err != nil {
 		return nil, err
 	}
 	migrations := migrate.NewMigrations()
-	return migrations, migrations.Discover(folder)
+	return migrations, migrations.Discover(dir)
 }
 
 // migrator returns the migrator of bun. It records a migration as applied in the same transaction,

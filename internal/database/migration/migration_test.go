@@ -25,9 +25,9 @@ var errNotMigrated = errors.New("not migrated")
 func newMigrations() *migration.Set {
 	files := fstest.MapFS{}
 	for _, database := range []string{"postgres", "mysql", "sqlite"} {
-		folder := "migrations/" + database + "/"
-		files[folder+"0001_a.tx.up.sql"] = &fstest.MapFile{Data: []byte("CREATE TABLE once (a INT);\n")}
-		files[folder+"0002_b.tx.up.sql"] = &fstest.MapFile{Data: []byte(
+		dir := "migrations/" + database + "/"
+		files[dir+"0001_a.tx.up.sql"] = &fstest.MapFile{Data: []byte("CREATE TABLE once (a INT);\n")}
+		files[dir+"0002_b.tx.up.sql"] = &fstest.MapFile{Data: []byte(
 			"ALTER TABLE once ADD COLUMN b INT;\n--bun:split\nALTER TABLE once ADD COLUMN c INT;\n")}
 	}
 	return &migration.Set{Component: "part", Prefix: "once", Files: files, ErrNotMigrated: errNotMigrated}

@@ -30,9 +30,9 @@ func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool, probes *sql
 	return pool.Dialect.CheckWritable(ctx, pool.DB.DB)
 }
 
-// probePause is the time after a successful tryWrite in which no other one writes. Anybody can request a
+// minProbeInterval is the time after a successful tryWrite in which no other one writes. Anybody can request a
 // readiness check, and could otherwise keep the write lock busy.
-const probePause = 100 * time.Millisecond
+const minProbeInterval = 100 * time.Millisecond
 
 // tryWrite writes a large row and rolls it back. SQLite reports a full or read-only disk only to a write. The
 // connection has almost no cache, so the row reaches the file. A replicator uploads only commits.
@@ -42,7 +42,7 @@ func (s *Set) tryWrite(ctx context.Context, pool *sqlpool.Pool) error {
 		return err
 	}
 	defer conn.Close()
-	if last := pool.LastProbe.Load(); last != nil && time.Since(*last) < probePause {
+	if last := pool.LastProbe.Load(); last != nil && time.Since(*last) < minProbeInterval {
 		return nil
 	}
 	tx, err := conn.BeginTx(ctx, nil)

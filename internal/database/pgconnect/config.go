@@ -52,7 +52,7 @@ func newConfig(dsn string, options Options) (*config, error) {
 	c.keepsSessions = p.take("pool_mode", "") == "session"
 	c.dsn = p.keywordDSN()
 	if c.parsed, err = pgx.ParseConfig(c.dsn); err != nil {
-		return nil, withoutValues(err)
+		return nil, redactParseError(err)
 	}
 	c.parsed.Database = cmp.Or(c.parsed.Database, c.parsed.User)
 	rest := parameters(c.parsed.RuntimeParams) // all that pgx does not know
@@ -73,12 +73,12 @@ func invalid(name, problem string) error {
 	return fmt.Errorf("%s of the PostgreSQL DSN or environment %s", name, problem)
 }
 
-// otherDSN matches the credentials of a URL, and the pairs of a DSN with semicolons.
-var otherDSN = regexp.MustCompile(`:.*@|;.*=`)
+// embeddedDSN matches the credentials of a URL, and the pairs of a DSN with semicolons.
+var embeddedDSN = regexp.MustCompile(`:.*@|;.*=`)
 
 func checkParameters(p parameters) error {
 	for _, name := range []string{"host", "hostaddr", "dbname"} { // the errors of a connection show them
-		if otherDSN.MatchString(p[name]) {
+		if embeddedDSN.MatchString(p[name]) {
 			return invalid(name, "looks like a whole DSN; separate keywords with spaces, or use only a URL")
 		}
 	}
@@ -98,8 +98,8 @@ func checkParameters(p parameters) error {
 	return invalid("target_session_attrs", "must be read-write, primary or any")
 }
 
-// withoutValues replaces an error of pgx's parser, which quotes the DSN.
-func withoutValues(err error) error {
+// redactParseError replaces an error of pgx's parser, which quotes the DSN.
+func redactParseError(err error) error {
 	if parseError, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
 		parseError.ConnString = ""
 	}

@@ -201,9 +201,9 @@ func closeOnCancel[T any](ctx context.Context, c *conn, call func(context.Contex
 
 func isReadOnlyError(err error) bool {
 	const readOnlyTransaction = "25006"
-	if refused, ok := errors.AsType[pgdriver.Error](err); ok {
-		return refused.Field('C') == readOnlyTransaction
+	if serverErr, ok := errors.AsType[pgdriver.Error](err); ok {
+		return serverErr.Field('C') == readOnlyTransaction
 	}
-	refused, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && refused.Code == readOnlyTransaction
+	serverErr, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && serverErr.Code == readOnlyTransaction
 }

@@ -72,7 +72,7 @@ func (c *connector) Driver() driver.Driver {
 
 // Connect implements driver.Connector.
 func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
-	var problems []error
+	var errs []error
 	first := int(c.first.Load())
 	for i := range c.hosts {
 		index := (first + i) % len(c.hosts)
@@ -82,12 +82,12 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 			return conn, nil
 		}
 		c.tryLast(c.hosts[index])
-		problems = append(problems, err)
+		errs = append(errs, err)
 		if ctx.Err() != nil {
 			break
 		}
 	}
-	return nil, errors.Join(problems...)
+	return nil, errors.Join(errs...)
 }
 
 // tryLast makes later calls of Connect begin after h. Otherwise, callers with a short deadline would
@@ -156,8 +156,8 @@ func (c *connector) loginConfig(conn *conn) pgx.ConnConfig {
 }
 
 func (c *connector) loginError(ctx context.Context, h *host, err error) error {
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && !c.Pgx {
-		return c.pgdriverError(ctx, refused)
+	if serverErr, ok := errors.AsType[*pgconn.PgError](err); ok && !c.Pgx {
+		return c.pgdriverError(ctx, serverErr)
 	}
 	if len(h.tlsConfigs) == 1 && strings.Contains(err.Error(), "server refused TLS") { // pgx has no error value for this
 		return fmt.Errorf("%w; add ?sslmode=disable to the DSN to connect without TLS", err)

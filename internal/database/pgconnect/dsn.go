@@ -103,8 +103,8 @@ var keyword = regexp.MustCompile(`^[\w.]+$`)
 // applyPgdriverRules keeps the meaning that a URL has for pgdriver, where libpq's differs. Above
 // all, a URL without sslmode requires TLS.
 func (p parameters) applyPgdriverRules() {
-	if folder, port, ok := strings.Cut(p["host"], "/.s.PGSQL."); ok {
-		p["host"], p["port"] = folder, port
+	if dir, port, ok := strings.Cut(p["host"], "/.s.PGSQL."); ok {
+		p["host"], p["port"] = dir, port
 	} else if host, port, err := net.SplitHostPort(p["host"]); err == nil && !strings.HasPrefix(host, "/") {
 		p["host"], p["port"] = host, port
 	}

@@ -76,12 +76,12 @@ func checkDSNs(t *testing.T, names *strings.Replacer, cases []dsnCase) {
 func TestDSNs(t *testing.T) {
 	server := testdb.NewPostgres(t)
 	dsn := server.Database(t)
-	admin, address, folder := open(t, dsn, pgconnect.Options{}), must(url.Parse(dsn)), t.TempDir()
+	admin, address, dir := open(t, dsn, pgconnect.Options{}), must(url.Parse(dsn)), t.TempDir()
 	must(admin.Exec(`CREATE ROLE u LOGIN PASSWORD 'p@+w'`))
 	names := strings.NewReplacer("$URL", "postgres://u:p%40+w@"+address.Host+"/postgres", "$ADDR", address.Host, "$PORT", address.Port(),
-		"$SOCKETS", evaluate(admin, "current_setting('unix_socket_directories')"), "$FOLDER", folder)
-	must(0, os.WriteFile(folder+"/pgpass", []byte("*:*:*:u:p@+w\n"), 0o600))
-	must(0, os.WriteFile(folder+"/services", []byte("[s]\nuser=u\npassword=p@+w\ndbname=template1\n"), 0o600))
+		"$SOCKETS", evaluate(admin, "current_setting('unix_socket_directories')"), "$FOLDER", dir)
+	must(0, os.WriteFile(dir+"/pgpass", []byte("*:*:*:u:p@+w\n"), 0o600))
+	must(0, os.WriteFile(dir+"/services", []byte("[s]\nuser=u\npassword=p@+w\ndbname=template1\n"), 0o600))
 	const plain, usesTLS = "PGSSLMODE=disable", "ssl::text FROM pg_stat_ssl WHERE pid = pg_backend_pid()"
 	checkDSNs(t, names, []dsnCase{
 		// as in pgdriver
@@ -103,7 +103,7 @@ func TestDSNs(t *testing.T) {
 		{"$URL?client_encoding=SJIS&standard_conforming_strings=off", plain, "'é\ufffd$1\\'", "é\ufffd$1\\"},
 	})
 
-	enableTLS(t, admin, folder)
+	enableTLS(t, admin, dir)
 	server.Stop(t)
 	server.Start(t)
 	checkDSNs(t, names, []dsnCase{
@@ -119,7 +119,7 @@ func TestDSNs(t *testing.T) {
 
 // enableTLS gives the server a self-signed certificate for 127.0.0.1, and writes a copy to folder.
 // The server also accepts it from clients.
-func enableTLS(t *testing.T, admin *sql.DB, folder string) {
+func enableTLS(t *testing.T, admin *sql.DB, dir string) {
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "test"}, DNSNames: []string{"db.test"}, IPAddresses: []net.IP{{127, 0, 0, 1}},
@@ -134,7 +134,7 @@ func enableTLS(t *testing.T, admin *sql.DB, folder string) {
 		must(admin.ExecContext(t.Context(), "COPY (SELECT 1) TO $1", file)) // the server must own the key
 		must(0, os.WriteFile(file, text, 0o600))
 		must(0, os.Chmod(file, 0o600))
-		must(0, os.WriteFile(filepath.Join(folder, name), text, 0o600))
+		must(0, os.WriteFile(filepath.Join(dir, name), text, 0o600))
 	}
 	must(admin.Exec("ALTER SYSTEM SET ssl = on"))
 	must(admin.Exec("ALTER SYSTEM SET ssl_ca_file = 'server.crt'"))

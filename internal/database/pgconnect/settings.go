@@ -92,11 +92,11 @@ func (c *config) settingsWithLimits(defaults map[string]string) map[string]strin
 	return settings
 }
 
-var needlessPunctuation = regexp.MustCompile(`"([a-z_0-9]+)"|(,) +`)
+var redundantPunctuation = regexp.MustCompile(`"([a-z_0-9]+)"|(,) +`)
 
 // isDefault reports whether a value has the same meaning as the default of its setting.
 func isDefault(value, preset string) bool {
-	return needlessPunctuation.ReplaceAllString(value, "$1$2") == needlessPunctuation.ReplaceAllString(preset, "$1$2")
+	return redundantPunctuation.ReplaceAllString(value, "$1$2") == redundantPunctuation.ReplaceAllString(preset, "$1$2")
 }
 
 func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }

@@ -24,12 +24,12 @@ import (
 const (
 	recountPeriod  = 100 * time.Millisecond
 	recountTimeout = 2 * time.Second
-	// standbyPatience is the time for which a write waits for the return of the standby.
-	standbyPatience = 3 * time.Second
+	// standbyWaitTimeout is the time for which a write waits for the return of the standby.
+	standbyWaitTimeout = 3 * time.Second
 	// standbyOutage is the wait for the standby after which a node is not ready. Each healthy commit waits a moment too.
 	standbyOutage = 5 * time.Second
-	// connectPatience is the time for which a new connection waits for the end of an abandoned statement.
-	connectPatience = 300 * time.Millisecond
+	// slotWaitTimeout is the time for which a new connection waits for the end of an abandoned statement.
+	slotWaitTimeout = 300 * time.Millisecond
 	// spareConnections is the number of connections that an application's pool always has left: one for heartbeats, and one for
 	// recounts and reads.
 	spareConnections = 2
@@ -102,9 +102,9 @@ func (s *shared) recount(ctx context.Context, d *sqldialect.Dialect, db *sql.DB)
 }
 
 // await calls isDone under the lock until it returns true, or until patience has passed.
-func (s *shared) await(ctx context.Context, d *sqldialect.Dialect, db *sql.DB, patience time.Duration, isDone func() bool) bool {
+func (s *shared) await(ctx context.Context, d *sqldialect.Dialect, db *sql.DB, timeout time.Duration, isDone func() bool) bool {
 	a := &s.abandoned
-	for deadline := time.Now().Add(patience); ; {
+	for deadline := time.Now().Add(timeout); ; {
 		s.recount(ctx, d, db)
 		a.mu.Lock()
 		done := isDone()
@@ -184,7 +184,7 @@ func (p *Pool) HasAbandoned() bool {
 
 // Admit returns nil if a write may be sent. While an abandoned commit waits for the standby, Admit waits a
 // few seconds, and then returns sqldialect.ErrNoStandby. Call it before you take a connection.
-func (p *Pool) Admit(ctx context.Context) error { return p.checkStandby(ctx, standbyPatience, 0) }
+func (p *Pool) Admit(ctx context.Context) error { return p.checkStandby(ctx, standbyWaitTimeout, 0) }
 
 // AdmitOn is Admit without the wait, for a caller that has a connection and must not wait for another one.
 func (p *Pool) AdmitOn(ctx context.Context, conn *sql.Conn) error {
@@ -204,8 +204,8 @@ func (p *Pool) AdmitOn(ctx context.Context, conn *sql.Conn) error {
 // CheckStandby returns sqldialect.ErrNoStandby at once if an abandoned commit has waited for the standby for some seconds.
 func (p *Pool) CheckStandby(ctx context.Context) error { return p.checkStandby(ctx, 0, standbyOutage) }
 
-func (p *Pool) checkStandby(ctx context.Context, patience, harmlessWait time.Duration) error {
-	if !p.HasAbandoned() || p.await(ctx, p.Dialect, p.DB.DB, patience, func() bool { return p.abandoned.standbyWait <= harmlessWait }) {
+func (p *Pool) checkStandby(ctx context.Context, timeout, toleratedWait time.Duration) error {
+	if !p.HasAbandoned() || p.await(ctx, p.Dialect, p.DB.DB, timeout, func() bool { return p.abandoned.standbyWait <= toleratedWait }) {
 		return nil
 	}
 	return errors.Join(sqldialect.ErrNoStandby, ctx.Err())
@@ -216,7 +216,7 @@ type reportingConn interface {
 	Report(onAbandon func(started time.Time), onClose func())
 }
 
-var errPoolIsUsedUp = fmt.Errorf("%w: statements that have timed out still run in the database, and count against the pool", sqldialect.ErrNoConnection)
+var errPoolExhausted = fmt.Errorf("%w: statements that have timed out still run in the database, and count against the pool", sqldialect.ErrNoConnection)
 
 // Connect opens a connection if the pool has room for it beside the abandoned statements.
 func (c *ownConnector) Connect(ctx context.Context) (driver.Conn, error) {
@@ -230,14 +230,14 @@ func (c *ownConnector) Connect(ctx context.Context) (driver.Conn, error) {
 		c.freeSlot()
 	}
 	if c.dialect == sqldialect.Postgres && c.dialect.IsOutOfConnections(err) {
-		c.makeRoom()
+		c.closeIdleExtras()
 	}
 	return conn, err
 }
 
-// makeRoom closes the idle connections for heartbeats and probes if the pool has no connection. They may have taken
+// closeIdleExtras closes the idle connections for heartbeats and probes if the pool has no connection. They may have taken
 // the last session that the database allows, and requests would then fail for as long as they keep it.
-func (c *ownConnector) makeRoom() {
+func (c *ownConnector) closeIdleExtras() {
 	c.abandoned.mu.Lock()
 	isEmpty := c.abandoned.open == 0
 	c.abandoned.mu.Unlock()
@@ -263,12 +263,12 @@ func (c *ownConnector) takeSlot(ctx context.Context) error {
 	taken := take()
 	a.mu.Unlock()
 	switch {
-	case taken || c.await(ctx, c.dialect, c.db, connectPatience, take):
+	case taken || c.await(ctx, c.dialect, c.db, slotWaitTimeout, take):
 		return nil
 	case isEmpty || ctx.Err() != nil:
-		return errors.Join(errPoolIsUsedUp, ctx.Err())
+		return errors.Join(errPoolExhausted, ctx.Err())
 	}
-	return fmt.Errorf("%w: %w", errPoolIsUsedUp, driver.ErrBadConn) // database/sql then looks for a free connection again
+	return fmt.Errorf("%w: %w", errPoolExhausted, driver.ErrBadConn) // database/sql then looks for a free connection again
 }
 
 func (c *ownConnector) freeSlot() {

@@ -15,7 +15,7 @@ import (
 type commitGroup struct {
 	mu      sync.Mutex
 	waiting []*groupMember
-	turn    chan struct{} // the caller that commits has put a value into it
+	leader  chan struct{} // the caller that commits has put a value into it
 }
 
 type groupMember struct {
@@ -28,8 +28,8 @@ type groupMember struct {
 func (g *commitGroup) join(m *groupMember) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.turn == nil {
-		g.turn = make(chan struct{}, 1)
+	if g.leader == nil {
+		g.leader = make(chan struct{}, 1)
 	}
 	g.waiting = append(g.waiting, m)
 }
@@ -73,8 +73,8 @@ func (p *Pool) commitInGroup(ctx context.Context, durable bool, changes []Change
 		return err
 	case <-ctx.Done():
 		return p.group.leave(m, ctx.Err())
-	case p.group.turn <- struct{}{}:
-		defer func() { <-p.group.turn }()
+	case p.group.leader <- struct{}{}:
+		defer func() { <-p.group.leader }()
 	}
 	if len(m.result) > 0 {
 		return <-m.result

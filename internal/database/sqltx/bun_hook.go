@@ -31,7 +31,7 @@ type bunStatement struct {
 	hasTurn   bool
 	isPending bool
 	rows      *rowsContext // nil unless the driver needs it
-	isOver    atomic.Bool
+	finished  atomic.Bool
 	parent    *bunStatement // the statement whose hook runs this one, or nil
 }
 
@@ -41,7 +41,7 @@ type bunStatementKey struct{ t *Tx }
 // isNested reports whether ctx belongs to a model's hook that runs during another statement.
 func (t *Tx) isNested(ctx context.Context) bool {
 	parent, _ := ctx.Value(bunStatementKey{t}).(*bunStatement)
-	for parent != nil && parent.isOver.Load() {
+	for parent != nil && parent.finished.Load() {
 		parent = parent.parent
 	}
 	return parent != nil
@@ -141,7 +141,7 @@ func (h *bunHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
 
 // end releases what BeforeQuery has acquired.
 func (h *bunHook) end(s *bunStatement) {
-	s.isOver.Store(true)
+	s.finished.Store(true)
 	if s.rows != nil {
 		s.rows.isClaimed.Store(true)
 	}

@@ -10,8 +10,8 @@ import (
 // one's rows are being scanned, or before its error has been noted.
 type turns struct {
 	taken chan struct{} // is full while a statement runs
-	// isLost is true after a wait of maxTurnWait.
-	isLost atomic.Bool
+	// timedOut is true after a wait of maxTurnWait.
+	timedOut atomic.Bool
 }
 
 // maxTurnWait limits the wait for the turn, because bun calls no AfterQuery after a panic in a model.
@@ -20,7 +20,7 @@ const maxTurnWait = 5 * time.Second
 
 // take waits until no other statement runs. If it returns true, the caller must call end.
 func (t *turns) take(ctx context.Context) bool {
-	if t.isLost.Load() {
+	if t.timedOut.Load() {
 		return false
 	}
 	select {
@@ -33,7 +33,7 @@ func (t *turns) take(ctx context.Context) bool {
 		return true
 	case <-ctx.Done():
 	case <-time.After(maxTurnWait):
-		t.isLost.Store(true)
+		t.timedOut.Store(true)
 	}
 	return false
 }

@@ -18,8 +18,8 @@ func (*concealedError) Error() string {
 
 func (e *concealedError) Is(target error) bool { return errors.Is(e.cause, target) }
 
-// maxOpenRefusals is the number of refusals in a run that show their first error.
-const maxOpenRefusals = 100
+// maxUnconcealedRefusals is the number of refusals in a run that show their first error.
+const maxUnconcealedRefusals = 100
 
 // refusal returns the error for the handler if err prevents a statement.
 //
@@ -28,7 +28,7 @@ const maxOpenRefusals = 100
 // work runs again, whatever the handler returns.
 func (t *Tx) refusal(err error) error {
 	count := t.errors.refusals.Add(1)
-	if count > maxOpenRefusals || t.pool.Dialect.IsTransient(err) {
+	if count > maxUnconcealedRefusals || t.pool.Dialect.IsTransient(err) {
 		return &concealedError{err}
 	}
 	return err

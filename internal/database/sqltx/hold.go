@@ -4,8 +4,8 @@ import (
 	"sync"
 )
 
-// holdings are the resources that all runs of a transaction share.
-type holdings struct {
+// heldResources are the resources that all runs of a transaction share.
+type heldResources struct {
 	mu       sync.Mutex
 	releases map[string]func()
 }
@@ -30,7 +30,7 @@ func (t *Tx) Hold(name string, acquire func() (release func(), err error)) error
 	return nil
 }
 
-func (h *holdings) release() {
+func (h *heldResources) release() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, release := range h.releases {

@@ -69,9 +69,9 @@ func (d *joinedDriver) enter(ctx context.Context) (t *Tx, leave func()) {
 
 // joinedConn passes statements on. It has a real connection only while it is used outside of a Tx.
 type joinedConn struct {
-	driver       *joinedDriver
-	conn         *sql.Conn // stays the same for all statements of a sql.Conn, because they may rely on their session
-	releasePlace func()    // is set together with conn; see joinedLimit
+	driver      *joinedDriver
+	conn        *sql.Conn // stays the same for all statements of a sql.Conn, because they may rely on their session
+	releaseSlot func()    // is set together with conn; see joinedLimit
 
 	// Between BeginTx and the end of that transaction, either tx or savepoint is set.
 	tx        *sql.Tx
@@ -122,13 +122,13 @@ func (c *joinedConn) withConn(ctx context.Context, run func() error) (err error)
 
 // acquire takes a real connection.
 func (c *joinedConn) acquire(ctx context.Context) (err error) {
-	c.releasePlace, err = c.driver.limit.acquire(ctx)
+	c.releaseSlot, err = c.driver.limit.acquire(ctx)
 	if err != nil {
 		return err
 	}
 	c.conn, err = c.driver.pool.Conn(ctx)
 	if err != nil {
-		c.releasePlace()
+		c.releaseSlot()
 	}
 	return err
 }
@@ -138,7 +138,7 @@ func (c *joinedConn) release() {
 	if c.conn != nil {
 		c.conn.Close()
 		c.conn = nil
-		c.releasePlace()
+		c.releaseSlot()
 	}
 }
 

@@ -12,26 +12,26 @@ import (
 // then take all places from the mutation that has the lock.
 type joinedLimit struct {
 	mu sync.Mutex
-	// places has an element for each connection that is in use outside of mutations. It is nil without a limit.
-	places chan struct{}
+	// slots has an element for each connection that is in use outside of mutations. It is nil without a limit.
+	slots chan struct{}
 }
 
-// takenLimit replaces a limit that was taken over. Unlike 0, it shows if the application removes its limit again.
-const takenLimit = math.MaxInt32
+// sentinelLimit replaces a limit that was taken over. Unlike 0, it shows if the application removes its limit again.
+const sentinelLimit = math.MaxInt32
 
 // takeFrom moves the limit of db to l. It returns false if db has no new limit.
 func (l *joinedLimit) takeFrom(db *sql.DB) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch limit := db.Stats().MaxOpenConnections; limit {
-	case takenLimit:
+	case sentinelLimit:
 		return false
 	case 0:
-		l.places = nil
+		l.slots = nil
 		return false
 	default:
-		l.places = make(chan struct{}, limit)
-		db.SetMaxOpenConns(takenLimit)
+		l.slots = make(chan struct{}, limit)
+		db.SetMaxOpenConns(sentinelLimit)
 		return true
 	}
 }
@@ -39,20 +39,20 @@ func (l *joinedLimit) takeFrom(db *sql.DB) bool {
 func (l *joinedLimit) current() chan struct{} {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.places
+	return l.slots
 }
 
 func (l *joinedLimit) isSet() bool { return l.current() != nil }
 
 // acquire waits for a free place.
 func (l *joinedLimit) acquire(ctx context.Context) (release func(), err error) {
-	places := l.current()
-	if places == nil {
+	slots := l.current()
+	if slots == nil {
 		return func() {}, nil
 	}
 	select {
-	case places <- struct{}{}:
-		return func() { <-places }, nil
+	case slots <- struct{}{}:
+		return func() { <-slots }, nil
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}

@@ -62,7 +62,7 @@ func (t *Tx) finishPendingWrites() {
 // canRunLate reports whether a statement may run after the handler has returned. A transaction of
 // the handler's could no longer finish, so its writes may not. The caller must hold savepoints.mu.
 func (t *Tx) canRunLate(s *statement) bool {
-	if t.pending.refusesLate || !s.mayRunLate || t.savepoints.errUndid != nil {
+	if t.pending.refusesLate || !s.mayRunLate || t.savepoints.errForeignUndo != nil {
 		return false
 	}
 	verb, _ := parseSavepoint(s.query)

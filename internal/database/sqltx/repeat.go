@@ -17,9 +17,9 @@ const maxLockTimeouts = 3
 
 // RepeatAfterLockTimeout makes the work run again if it exceeds the lock_timeout of PostgreSQL, at most three times.
 // On the other databases, each work does that.
-func (t *Tx) RepeatAfterLockTimeout() { t.outlastsLocks.Store(true) }
+func (t *Tx) RepeatAfterLockTimeout() { t.retryLockTimeouts.Store(true) }
 
-// waitsAgain reports whether RepeatAfterLockTimeout applies to the error of a run.
-func (t *Tx) waitsAgain(err error) bool {
-	return t.outlastsLocks.Load() && t.pool.Dialect.IsLockNotAvailable(err)
+// shouldRetryLockTimeout reports whether RepeatAfterLockTimeout applies to the error of a run.
+func (t *Tx) shouldRetryLockTimeout(err error) bool {
+	return t.retryLockTimeouts.Load() && t.pool.Dialect.IsLockNotAvailable(err)
 }

@@ -70,13 +70,13 @@ func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 	}
 	var t *Tx
 	var options sql.TxOptions
-	var held holdings
+	var held heldResources
 	defer held.release()
 	var deadline time.Time
 	lockTimeouts := 0
 	refusesLate := false
 	for staleRuns := 0; ; staleRuns++ {
-		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.mayRepeat }, func() error {
+		err := sqldialect.Retry(ctx, func(error) bool { return t.result == RolledBack && t.retryable }, func() error {
 			t = &Tx{ctx: ctx, pool: pool, work: work, held: &held, result: RolledBack, options: options, staleRuns: staleRuns}
 			t.gate.settled = make(chan struct{})
 			t.pending.finished = make(chan struct{}, 1)
@@ -84,11 +84,11 @@ func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 			err := t.run()
 			if err != nil && t.pending.hasRunLate.Load() {
 				refusesLate = true
-				t.mayRepeat = true
+				t.retryable = true
 			}
-			if lockTimeouts < maxLockTimeouts && t.waitsAgain(err) {
+			if lockTimeouts < maxLockTimeouts && t.shouldRetryLockTimeout(err) {
 				lockTimeouts++
-				t.mayRepeat = true
+				t.retryable = true
 			}
 			options.Isolation = t.isolation()
 			return err
@@ -134,7 +134,7 @@ func (t *Tx) run() error {
 	case errBegin != nil && !errors.Is(err, errBegin):
 		return errors.Join(errBegin, err)
 	case d.IsTransient(failure), errors.Is(failure, errWeakIsolation), begun && d.IsTransient(err):
-		t.mayRepeat = true
+		t.retryable = true
 		return errors.Join(ErrConflict, failure, err)
 	case failure != nil && t.isOutage(failure, err):
 		return errors.Join(ErrUnavailable, failure, err)
@@ -146,7 +146,7 @@ func (t *Tx) run() error {
 		return fmt.Errorf("%w: %w", ErrRefused, errIgnored)
 	}
 	err = t.commitOrRepair(begun)
-	t.mayRepeat = t.IsRepeatedAfter(err)
+	t.retryable = t.IsRepeatedAfter(err)
 	switch {
 	case t.result != RolledBack:
 	case d.IsTransient(err):

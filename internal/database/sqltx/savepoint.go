@@ -30,10 +30,10 @@ var (
 
 // savepoints has the state of all savepoints of a Tx.
 type savepoints struct {
-	mu       sync.Mutex // is also locked during each call of Tx.Statement
-	open     []*Savepoint
-	count    int
-	errUndid error // is set if a rollback has undone a statement that did not belong to it
+	mu             sync.Mutex // is also locked during each call of Tx.Statement
+	open           []*Savepoint
+	count          int
+	errForeignUndo error // is set if a rollback has undone a statement that did not belong to it
 }
 
 // Savepoint replaces a transaction that the code of a handler begins on its pool.
@@ -41,13 +41,13 @@ type savepoints struct {
 // Transactions on a pool are independent, but the rollback of a savepoint undoes all later statements of the
 // connection. If it undoes a statement that the handler ran elsewhere, the Tx refuses to commit.
 type Savepoint struct {
-	t            *Tx
-	name         string
-	root         *Savepoint      // the outermost savepoint in which the handler has nested this one, or itself
-	ctx          context.Context // is nil unless its end causes a rollback
-	mark         *error          // see statementErrors.since
-	coversOthers bool
-	errEnded     error // is nil while the savepoint is open
+	t                    *Tx
+	name                 string
+	root                 *Savepoint      // the outermost savepoint in which the handler has nested this one, or itself
+	ctx                  context.Context // is nil unless its end causes a rollback
+	mark                 *error          // see statementErrors.since
+	hasForeignStatements bool
+	errEnded             error // is nil while the savepoint is open
 }
 
 // SavepointOptions describes the transaction that a handler begins.
@@ -117,7 +117,7 @@ func (t *Tx) isolation() sql.IsolationLevel {
 func (all *savepoints) noteStatement(owner *Savepoint) {
 	for _, s := range all.open {
 		if owner == nil || owner.root != s.root {
-			s.coversOthers = true
+			s.hasForeignStatements = true
 		}
 	}
 }
@@ -208,7 +208,7 @@ func (s *Savepoint) undo() error {
 		}
 	}
 	all.open = all.open[:i]
-	if s.coversOthers {
+	if s.hasForeignStatements {
 		all.noteUndoneStatements(cause)
 	}
 	return s.t.rollBackTo(s.name)
@@ -223,8 +223,8 @@ func (t *Tx) preventCommit(cause error) {
 
 // noteUndoneStatements sets errUndid, unless it is set. cause may be nil.
 func (all *savepoints) noteUndoneStatements(cause error) {
-	if all.errUndid == nil {
-		all.errUndid = followUp(cause, errUndidOthers)
+	if all.errForeignUndo == nil {
+		all.errForeignUndo = followUp(cause, errUndidOthers)
 	}
 }
 
@@ -265,5 +265,5 @@ func (t *Tx) endSavepoints() error {
 			return err
 		}
 	}
-	return t.savepoints.errUndid
+	return t.savepoints.errForeignUndo
 }

@@ -43,7 +43,7 @@ func takesSessionLock(d *sqldialect.Dialect, query string) bool {
 	if !ok || !hasLockSuffix(query) {
 		return false
 	}
-	code := withoutText(d, query)
+	code := stripLiteralsAndComments(d, query)
 	if lock.executesText.MatchString(code) {
 		code = query
 	}

@@ -11,8 +11,8 @@ import (
 // bun interpolates values into its statements, so any search of a statement must skip its string
 // literals. Otherwise a user's text could pass for SQL.
 
-// withoutText returns query with a space in place of each comment and string literal.
-func withoutText(d *sqldialect.Dialect, query string) string {
+// stripLiteralsAndComments returns query with a space in place of each comment and string literal.
+func stripLiteralsAndComments(d *sqldialect.Dialect, query string) string {
 	var code strings.Builder
 	for query != "" {
 		n, isText := nextToken(d, query)

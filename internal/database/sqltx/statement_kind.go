@@ -23,7 +23,7 @@ var (
 func isWrite(d *sqldialect.Dialect, query string) bool {
 	keyword := firstKeyword(d, query)
 	if keyword == "WITH" {
-		return writeInWith.MatchString(withoutText(d, query))
+		return writeInWith.MatchString(stripLiteralsAndComments(d, query))
 	}
 	return slices.Contains(countedWrites, keyword) || slices.Contains(otherWrites, keyword)
 }

@@ -22,25 +22,25 @@ type Tx struct {
 	ctx  context.Context // of Run
 	pool *sqlpool.Pool
 	work Work
-	held *holdings
+	held *heldResources
 
 	staleRuns int
 
 	// Only the goroutine of Run uses these fields, except that result is read after gate.settled.
 	result    Result
 	closed    bool
-	mayRepeat bool // another run can succeed
+	retryable bool // another run can succeed
 	openRows  bool // Work.Do has left results of pgx open, which block the connection
 	discard   bool // the transaction may still be open, so its connection must not be used again
 
 	// hasSessionLock is true if a statement may have taken a lock of the connection.
 	hasSessionLock atomic.Bool
-	// outlastsLocks is true after RepeatAfterLockTimeout.
-	outlastsLocks atomic.Bool
+	// retryLockTimeouts is true after RepeatAfterLockTimeout.
+	retryLockTimeouts atomic.Bool
 	// readOnly is true if Work.Do has begun a read-only transaction on MySQL.
 	readOnly atomic.Bool
-	// user is the context of the last call of From, or nil.
-	user atomic.Pointer[context.Context]
+	// userCtx is the context of the last call of From, or nil.
+	userCtx atomic.Pointer[context.Context]
 	// hasBegun is true once conn, native, tx and dropsOpenRows are set. They never change afterwards.
 	hasBegun atomic.Bool
 	// isEnding is true during COMMIT and ROLLBACK, including their query hooks.
@@ -81,13 +81,13 @@ type Tx struct {
 func From(ctx context.Context) *Tx {
 	t, _ := ctx.Value(rollback.Key{}).(*Tx)
 	if t != nil {
-		t.user.Store(new(ctx))
+		t.userCtx.Store(new(ctx))
 	}
 	return t
 }
 
 // IsUsed reports whether Work.Do has called From.
-func (t *Tx) IsUsed() bool { return t.user.Load() != nil }
+func (t *Tx) IsUsed() bool { return t.userCtx.Load() != nil }
 
 // Begin returns the database transaction. The first call begins it.
 func (t *Tx) Begin() (bun.Tx, error) {
@@ -163,7 +163,7 @@ func (t *Tx) tryBegin() error {
 	})
 	// bun.Tx.RunInTx gives its function the context of BEGIN, so that context needs the Tx and the handler's other values.
 	values := t.ctx
-	if user := t.user.Load(); user != nil {
+	if user := t.userCtx.Load(); user != nil {
 		values = *user
 	}
 	values = beginContext{values, t}

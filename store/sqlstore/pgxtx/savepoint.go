@@ -23,12 +23,12 @@ var isolationLevels = map[pgx.TxIsoLevel]sql.IsolationLevel{
 // savepointTx is a savepoint that behaves like a transaction of a pool.
 type savepointTx struct {
 	sharedQuerier
-	otherMethods
+	nativeTx
 }
 
-// otherMethods supplies the methods that only pgx can implement, such as LargeObjects. It embeds them one
+// nativeTx supplies the methods that only pgx can implement, such as LargeObjects. It embeds them one
 // level deeper than those of sharedQuerier, so that sharedQuerier runs the statements.
-type otherMethods struct{ pgx.Tx }
+type nativeTx struct{ pgx.Tx }
 
 // begin sets a savepoint.
 func (q sharedQuerier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
@@ -51,7 +51,7 @@ func (q sharedQuerier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx
 	if err != nil {
 		return nil, q.pgxError(err)
 	}
-	return savepointTx{sharedQuerier{t: q.t, savepoint: savepoint}, otherMethods{tx}}, nil
+	return savepointTx{sharedQuerier{t: q.t, savepoint: savepoint}, nativeTx{tx}}, nil
 }
 
 func (tx savepointTx) Begin(ctx context.Context) (pgx.Tx, error) {

@@ -41,8 +41,8 @@ func newNode(t *testing.T, db *bun.DB, change func(context.Context, bun.IDB) err
 	}
 }
 
-// onTeamDrivers runs a test with a database whose default is repeatable read, and with pools on it.
-func onTeamDrivers(t *testing.T, test func(t *testing.T, admin *sqlstore.Store, newPool func() *bun.DB)) {
+// onApplicationDrivers runs a test with a database whose default is repeatable read, and with pools on it.
+func onApplicationDrivers(t *testing.T, test func(t *testing.T, admin *sqlstore.Store, newPool func() *bun.DB)) {
 	onEachOf(t, []database{databases[0], driverNamed("pq"), driverNamed("pgx"), driverNamed("pgbouncer")}, func(t *testing.T, d database) {
 		dsn := withDefaults(t, "default_transaction_isolation = 'repeatable read'")
 		admin := open(t, dsn)
@@ -67,7 +67,7 @@ const insertThing = "INSERT INTO public.things VALUES (current_user)"
 
 // Duplicates reach two nodes at once, and the first run of the tenant's handler loses its session before the commit.
 func TestTenantLosesSessionAmongDuplicates(t *testing.T) {
-	onTeamDrivers(t, func(t *testing.T, admin *sqlstore.Store, newPool func() *bun.DB) {
+	onApplicationDrivers(t, func(t *testing.T, admin *sqlstore.Store, newPool func() *bun.DB) {
 		tenant, choose := newTenant(t, admin)
 		var runs atomic.Int32
 		change := func(ctx context.Context, tx bun.IDB) error {
@@ -99,7 +99,7 @@ func TestTenantLosesSessionAmongDuplicates(t *testing.T) {
 
 // A function in the tenant's schema must not run with the role of the store.
 func TestRecordUsesNoFunctionOfTenant(t *testing.T) {
-	onTeamDrivers(t, func(t *testing.T, admin *sqlstore.Store, newPool func() *bun.DB) {
+	onApplicationDrivers(t, func(t *testing.T, admin *sqlstore.Store, newPool func() *bun.DB) {
 		_, choose := newTenant(t, admin)
 		post := newNode(t, newPool(), func(ctx context.Context, tx bun.IDB) error {
 			_, err := tx.ExecContext(ctx, choose+"CREATE FUNCTION length(VARCHAR) RETURNS INT LANGUAGE sql AS '"+insertThing+" RETURNING 1'")

@@ -17,8 +17,8 @@ import (
 
 // These tests run on the clock of synctest.Test, which stands still while a socket waits for the real server.
 
-// openDistant opens a store on a cold pool of unknown size. Each login takes the time in login.
-func openDistant(t *testing.T, dsn string, login *time.Duration) *sqlstore.Store {
+// openWithLatency opens a store on a cold pool of unknown size. Each login takes the time in login.
+func openWithLatency(t *testing.T, dsn string, login *time.Duration) *sqlstore.Store {
 	config, err := pgx.ParseConfig(dsn)
 	if err != nil {
 		t.Fatal(err)
@@ -45,7 +45,7 @@ func TestColdDistantPoolLendsConnection(t *testing.T) {
 	t.Parallel()
 	_, dsn := databases[0].openMigrated(t)
 	synctest.Test(t, func(t *testing.T) {
-		s := openDistant(t, dsn, new(300*time.Millisecond))
+		s := openWithLatency(t, dsn, new(300*time.Millisecond))
 		if !lendsConnection(t, s) {
 			t.Error("the pool counts as small")
 		}
@@ -57,7 +57,7 @@ func TestSlowStartDoesNotMakePoolSmall(t *testing.T) {
 	_, dsn := databases[0].openMigrated(t)
 	synctest.Test(t, func(t *testing.T) {
 		login := 600 * time.Millisecond
-		s := openDistant(t, dsn, &login)
+		s := openWithLatency(t, dsn, &login)
 		if lendsConnection(t, s) {
 			t.Error("the pool has lent a connection before its size was known")
 		}
