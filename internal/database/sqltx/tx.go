@@ -163,8 +163,8 @@ func (t *Tx) tryBegin() error {
 	})
 	// bun.Tx.RunInTx gives its function the context of BEGIN, so that context needs the Tx and the handler's other values.
 	values := t.ctx
-	if user := t.userCtx.Load(); user != nil {
-		values = *user
+	if userCtx := t.userCtx.Load(); userCtx != nil {
+		values = *userCtx
 	}
 	values = beginContext{values, t}
 	// The transaction has its own context, so that Native can postpone the rollback.
