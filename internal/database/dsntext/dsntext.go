@@ -1,4 +1,5 @@
-// Package dsntext decides which parts of a DSN can be shown without showing its password.
+// Package dsntext makes DSNs safe to display. [Redact] masks the password, and [IsAmbiguous]
+// detects DSNs whose password could leak through a driver's errors.
 package dsntext
 
 import (
@@ -13,22 +14,22 @@ var (
 	knownScheme = regexp.MustCompile(`^(postgres|postgresql|mysql|mariadb):`)
 	anyScheme   = regexp.MustCompile(`^[\w+:]+://`)
 
-	// The groups of both forms are the scheme, the user, the password, the @, and the address with
-	// the database. Neither form matches if an @ follows the host: the "host" may
-	// then be a part of a password that is not percent-encoded.
+	// Both forms capture the scheme, the user, the password, the @, and the address with the
+	// database name. Neither matches if an @ follows the host, because the "host" may then be part
+	// of a password that wasn't percent-encoded.
 	urlForm   = regexp.MustCompile(`^(\w+://)(?:([^:/?#=]*)(:[^/?#]*)?(@))?(` + address + `(?:,` + address + `)*(?:/[^@?#=]*)?)(?:[?#][^@]*)?$`)
 	mysqlForm = regexp.MustCompile(`^()(?:([^:/]*)(:.*)?(@))?((?:[\w-]+\([^()@=]*\)|tcp|unix)?/[^@?/=]*)(?:\?[^@/]*)?$`)
 )
 
 const address = `(?:\[[\w:.%]+\]|[\pL\w.%-]*)(?::\d{0,5})?`
 
-// IsKeywordForm reports whether a DSN has libpq's form "host=db user=u".
+// IsKeywordForm reports whether dsn is in libpq's keyword/value form, such as "host=db user=u".
 func IsKeywordForm(dsn string) bool {
 	return keywordForm.MatchString(dsn) && !strings.Contains(dsn, "@tcp(") && !strings.Contains(dsn, "@unix(")
 }
 
-// Redact returns a DSN without its parameters and with a masked password. Of an ambiguous DSN and of
-// the keyword form, it returns at most the kind of database.
+// Redact returns dsn with its parameters removed and its password masked. For an ambiguous DSN or
+// one in keyword form, it reveals at most the kind of database.
 func Redact(dsn string) string {
 	switch groups := split(dsn); {
 	case dsn == "" || isSQLite(dsn):
@@ -46,8 +47,8 @@ func Redact(dsn string) string {
 	}
 }
 
-// IsAmbiguous reports whether a driver could read a part of the password as a host or a database.
-// The errors of the driver must then not be shown.
+// IsAmbiguous reports whether a driver could mistake part of the password for a host or database
+// name, in which case the driver's errors must not be shown.
 func IsAmbiguous(dsn string) bool { return !isSQLite(dsn) && !IsKeywordForm(dsn) && split(dsn) == nil }
 
 func split(dsn string) []string {

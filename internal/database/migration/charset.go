@@ -12,8 +12,9 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// filesFor returns the migrations as a server can run them. OceanBase's engine speaks MySQL's protocol, but lacks
-// the character set ascii. It gets utf8mb4, which compares these columns in the same way.
+// filesFor returns the migration files, adapted to the server if necessary. OceanBase speaks the
+// MySQL protocol but lacks the ascii character set, so it gets utf8mb4, which compares these
+// columns the same way.
 func (s *Set) filesFor(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) (fs.FS, error) {
 	if d != sqldialect.MySQL {
 		return s.Files, nil
@@ -29,7 +30,7 @@ func (s *Set) filesFor(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) (
 	return withoutASCII{s.Files}, nil
 }
 
-// withoutASCII replaces the character set ascii in the SQL files.
+// withoutASCII rewrites SQL files to use utf8mb4 instead of ascii.
 type withoutASCII struct{ fs.FS }
 
 // Open implements fs.FS.

@@ -11,13 +11,13 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// lockPoll is the interval between attempts to get the lock.
+// lockPoll is the interval between attempts to acquire the migration lock.
 const lockPoll = 100 * time.Millisecond
 
-// lock waits until no other node migrates. Other nodes then wait until unlock is called or this
-// process ends. It holds a row lock in a separate transaction, because MySQL commits the
-// transaction of a migration at every CREATE and ALTER. SQLite needs no lock, because the
-// transaction of a migration locks the whole database.
+// lock acquires the migration lock, which is held until unlock is called or the process exits. It
+// is a row lock in a separate transaction, because MySQL implicitly commits the migration's own
+// transaction on every CREATE and ALTER. SQLite needs no lock, since a migration's transaction
+// locks the whole database.
 func (s *Set) lock(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) (unlock func(), err error) {
 	if d.ForUpdate == "" {
 		return func() {}, nil
@@ -50,8 +50,8 @@ func (s *Set) lock(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) (unlo
 	}
 }
 
-// tryLock begins the transaction that holds the lock. It returns sql.ErrNoRows if another
-// node has the lock.
+// tryLock begins the transaction that holds the lock. It returns sql.ErrNoRows if another node
+// already holds it.
 func (s *Set) tryLock(ctx context.Context, db *bun.DB) (bun.Tx, error) {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {

@@ -1,6 +1,6 @@
-// Package migration creates and upgrades the tables of the store and of the catalog. It extends the
-// migrations of bun: several nodes can migrate a database at the same time, and an administrator
-// can print the SQL and run it.
+// Package migration creates and upgrades the store's and the catalog's tables. It builds on bun's
+// migrator, adding support for concurrent migration by several nodes and for printing the SQL so
+// that an administrator can run it. Start with [Set].
 package migration
 
 import (
@@ -23,32 +23,32 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// Set is the set of migrations of a component.
+// Set holds one component's migrations.
 type Set struct {
-	// Component is the name of the component, for errors.
+	// Component names the component in error messages.
 	Component string
 
-	// Prefix begins the names of the two tables that record the state of the migrations.
-	// So an application can use bun's migrations for its own tables.
+	// Prefix is the name prefix of the two tables that track migration state. It keeps them apart
+	// from bun's default tables, which an application may use for its own migrations.
 	Prefix string
 
-	// Files has a folder for each database, such as migrations/postgres, with a file for each
-	// migration. The name ends in .tx.up.sql, so that bun runs the file in a transaction.
-	// Statements are separated by --bun:split. Released files never change, and there are no
-	// down migrations.
+	// Files contains one directory per database, such as migrations/postgres, with one file per
+	// migration. File names end in .tx.up.sql so that bun runs each file in a transaction, and
+	// statements are separated by --bun:split. Released files never change, and there are no down
+	// migrations.
 	//
-	// Older releases must be able to work with the changed tables, so that nodes can be upgraded
-	// and rolled back separately. If they cannot, the number of the migration must end in 00, such
-	// as 0100. Older releases then refuse the database.
+	// A migration must keep the tables usable by older releases, so that nodes can be upgraded and
+	// rolled back independently. If it can't, its number must end in 00, such as 0100, which makes
+	// older releases reject the database.
 	Files fs.FS
 
-	// ErrNotMigrated is the error of CheckMigrations if migrations are missing.
+	// ErrNotMigrated is the error that CheckMigrations returns if migrations are pending.
 	ErrNotMigrated error
 }
 
-// Migrate applies the missing migrations. Several nodes can call it at the same time: the first
-// node migrates, and the rest wait. It needs two connections and enlarges a smaller pool until it
-// returns.
+// Migrate applies pending migrations. Multiple nodes can call it concurrently: the first migrates
+// while the rest wait. It needs two connections, and grows a smaller pool for the duration of the
+// call.
 func (s *Set) Migrate(ctx context.Context, db *bun.DB) error {
 	if err := s.migrate(ctx, db); err != nil {
 		return fmt.Errorf("%s: migrate: %w", s.Component, err)
@@ -61,7 +61,7 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 	if err != nil {
 		return err
 	}
-	if s.checkApplied(ctx, db, d) == nil { // the user may lack the right to create tables
+	if s.checkApplied(ctx, db, d) == nil { // the user may lack permission to create tables
 		if foreign, err := s.seesForeignTables(ctx, db, d); !foreign {
 			return err
 		}
@@ -97,8 +97,9 @@ func (s *Set) migrate(ctx context.Context, db *bun.DB) error {
 	})
 }
 
-// seesForeignTables reports whether the tables are only in a later schema of the search path, although the
-// user can create them in the first. They then belong to another catalog.
+// seesForeignTables reports whether the migration tables were found only in a later schema on the
+// search path, even though the user could create them in the first. Such tables belong to another
+// catalog.
 func (s *Set) seesForeignTables(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) (foreign bool, err error) {
 	if d != sqldialect.Postgres {
 		return false, nil
@@ -108,10 +109,10 @@ func (s *Set) seesForeignTables(ctx context.Context, db *bun.DB, d *sqldialect.D
 	return foreign, err
 }
 
-// CheckMigrations returns nil if all migrations of this release have been applied and the database accepts
-// changes. It returns ErrNotMigrated if some migrations are missing, and sqldialect.ErrReadOnly if the
-// database is read-only. It returns a different error if a newer release has changed the tables so that
-// this release cannot use them.
+// CheckMigrations returns nil if all of this release's migrations have been applied and the
+// database is writable. It returns ErrNotMigrated if any are pending, sqldialect.ErrReadOnly if the
+// database is read-only, and a different error if a newer release has changed the tables
+// incompatibly.
 func (s *Set) CheckMigrations(ctx context.Context, db *bun.DB) error {
 	pool, err := sqlpool.Of(db)
 	if err == nil {
@@ -125,7 +126,8 @@ func (s *Set) CheckMigrations(ctx context.Context, db *bun.DB) error {
 	return err
 }
 
-// check uses the connection probes, which does not wait behind requests. If it is nil, check uses the pool.
+// check implements CheckMigrations on the dedicated probes connection, which doesn't queue behind
+// requests. If probes is nil, it uses the main pool.
 func (s *Set) check(ctx context.Context, pool *sqlpool.Pool, probes *sql.DB) error {
 	db := pool.DB
 	if probes != nil {
@@ -137,7 +139,7 @@ func (s *Set) check(ctx context.Context, pool *sqlpool.Pool, probes *sql.DB) err
 	return s.checkWritable(ctx, pool, probes)
 }
 
-// checkApplied is CheckMigrations without the check that the database accepts changes.
+// checkApplied is CheckMigrations without the writability check.
 func (s *Set) checkApplied(ctx context.Context, db *bun.DB, d *sqldialect.Dialect) error {
 	applied, err := s.readApplied(ctx, db)
 	if d.IsMissingTable(err) {
@@ -157,8 +159,8 @@ func (s *Set) checkApplied(ctx context.Context, db *bun.DB, d *sqldialect.Dialec
 	return checkNewerRelease(known, applied)
 }
 
-// readApplied returns the numbers of the applied migrations. Unlike bun's query, it depends neither on the format of
-// dates nor on MySQL's sql_select_limit.
+// readApplied returns the numbers of the applied migrations. Unlike bun's own query, it works with
+// any date format and any MySQL sql_select_limit.
 func (s *Set) readApplied(ctx context.Context, db *bun.DB) (applied []string, err error) {
 	if err := db.NewSelect().Table(s.stateTable()).Column("name").Limit(1_000_000).Scan(ctx, &applied); err != nil {
 		return nil, fmt.Errorf("read the state of the migrations: %w", err)
@@ -177,9 +179,8 @@ func checkNewerRelease(known *migrate.Migrations, applied []string) error {
 	return nil
 }
 
-// Print writes the SQL of all migrations, for an administrator who runs it on an empty
-// database. After that, Migrate has no effect. The database is "postgres", "mysql" (also for
-// MariaDB) or "sqlite".
+// Print writes the SQL for all migrations, for an administrator to run on an empty database.
+// Migrate is then a no-op. database is "postgres", "mysql" (including MariaDB) or "sqlite".
 func (s *Set) Print(w io.Writer, database string) error {
 	script, err := s.migrationSQL(database)
 	if err == nil {
@@ -191,8 +192,9 @@ func (s *Set) Print(w io.Writer, database string) error {
 	return nil
 }
 
-// printedLockTimeout applies to all printed migrations, because the script also repeats those that a database has already.
-// While a statement waits for a lock, the running nodes wait behind it.
+// printedLockTimeout limits lock waits in the printed script, because running nodes queue behind a
+// statement that is waiting for a lock. Every migration gets it, since the script also reruns those
+// that the database already has.
 const printedLockTimeout = "SET LOCAL lock_timeout = '1s';"
 
 var addColumn = regexp.MustCompile(`ADD COLUMN (IF NOT EXISTS )?`)
@@ -222,8 +224,8 @@ func (s *Set) migrationSQL(database string) (string, error) {
 		file := name[strings.LastIndex(name, "/")+1:]
 		number, _, _ := strings.Cut(file, "_")
 		statements := append(splitStatements(string(text)), s.recordAppliedSQL(number)+";")
-		if database == sqldialect.Postgres.Name { // it ignores SET LOCAL outside of a transaction
-			for i := range statements { // the database may have this migration already
+		if database == sqldialect.Postgres.Name { // SET LOCAL needs a transaction
+			for i := range statements { // the migration may already have been applied
 				statements[i] = addColumn.ReplaceAllString(statements[i], "ADD COLUMN IF NOT EXISTS ")
 			}
 			statements = slices.Concat([]string{"BEGIN;", printedLockTimeout}, statements, []string{"COMMIT;"})
@@ -233,7 +235,7 @@ func (s *Set) migrationSQL(database string) (string, error) {
 	return script.String(), nil
 }
 
-// discover returns the migrations for a kind of database.
+// discover loads the migrations for dialect d from files.
 func (s *Set) discover(files fs.FS, d *sqldialect.Dialect) (*migrate.Migrations, error) {
 	dir, err := fs.Sub(files, "migrations/"+d.Name)
 	if err != nil {
@@ -243,8 +245,8 @@ func (s *Set) discover(files fs.FS, d *sqldialect.Dialect) (*migrate.Migrations,
 	return migrations, migrations.Discover(dir)
 }
 
-// migrator returns the migrator of bun. It records a migration as applied in the same transaction,
-// where the database supports that. Bun then records it again, which has no effect.
+// migrator returns a bun migrator that records each migration as applied within the migration's own
+// transaction, where the database supports that. bun then records it again, which is a no-op.
 func (s *Set) migrator(db *bun.DB, migrations *migrate.Migrations) *migrate.Migrator {
 	return migrate.NewMigrator(db, migrations,
 		migrate.WithTableName(s.stateTable()),
@@ -252,7 +254,8 @@ func (s *Set) migrator(db *bun.DB, migrations *migrate.Migrations) *migrate.Migr
 		migrate.WithUpsert(true),
 		migrate.BeforeMigration(s.checkNotApplied),
 		migrate.AfterMigration(func(ctx context.Context, conn bun.IConn, m *migrate.Migration) error {
-			m.MigratedAt = time.Now() // bun would otherwise read the time back, which fails with another DateStyle
+			// Otherwise bun reads the time back, which fails with a non-default DateStyle.
+			m.MigratedAt = time.Now()
 			_, err := conn.ExecContext(ctx, s.recordAppliedSQL(m.Name))
 			return err
 		}),
@@ -273,13 +276,13 @@ func (s *Set) checkNotApplied(ctx context.Context, conn bun.IConn, m *migrate.Mi
 	return err
 }
 
-// tables has the SQL of the two migration tables for each database. The first has a row for
-// each applied migration, the second a row to lock.
+// tables contains the DDL of the two migration tables for each database. One table has a row per
+// applied migration, and the other has a single row that serves as the lock.
 //
 //go:embed tables
 var tables embed.FS
 
-// stateTable returns the name of the table with the applied migrations.
+// stateTable returns the name of the table that lists the applied migrations.
 func (s *Set) stateTable() string { return s.Prefix + "_migrations" }
 
 // recordAppliedSQL returns the statement that records a migration as applied, unless it is recorded
@@ -289,13 +292,11 @@ func (s *Set) recordAppliedSQL(migration string) string {
 		" WHERE NOT EXISTS (SELECT 1 FROM %[1]s WHERE name = '%[2]s')", s.stateTable(), migration)
 }
 
-// createTablesSQL returns the statements that create the migration tables.
 func (s *Set) createTablesSQL(database string) ([]string, error) {
 	text, err := tables.ReadFile("tables/" + database + ".sql")
 	return splitStatements(strings.ReplaceAll(string(text), "{prefix}", s.Prefix)), err
 }
 
-// splitStatements returns the statements of a file.
 func splitStatements(text string) []string {
 	statements := strings.Split(text, "--bun:split\n")
 	for i := range statements {

@@ -10,10 +10,10 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// checkWritable returns an error if the database accepts no changes.
+// checkWritable returns an error if the database can't accept writes.
 func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool, probes *sql.DB) error {
 	if pool.Dialect == sqldialect.SQLite && probes != nil {
-		// If the database is locked, another connection is writing.
+		// A locked database just means that another connection is writing.
 		if err := s.tryWrite(ctx, pool); err != nil && !pool.Dialect.IsTransient(err) {
 			return fmt.Errorf("check whether the database accepts changes: %w", err)
 		}
@@ -30,12 +30,13 @@ func (s *Set) checkWritable(ctx context.Context, pool *sqlpool.Pool, probes *sql
 	return pool.Dialect.CheckWritable(ctx, pool.DB.DB)
 }
 
-// minProbeInterval is the time after a successful tryWrite in which no other one writes. Anybody can request a
+// minProbeInterval is how long tryWrite skips its write after a success. Anyone can request a
 // readiness check, and could otherwise keep the write lock busy.
 const minProbeInterval = 100 * time.Millisecond
 
-// tryWrite writes a large row and rolls it back. SQLite reports a full or read-only disk only to a write. The
-// connection has almost no cache, so the row reaches the file. A replicator uploads only commits.
+// tryWrite inserts a large row and rolls it back, because SQLite reports a full or read-only disk
+// only on a write. The probe connection has almost no page cache, so the row spills to the file.
+// Replication tools upload only commits, so they never see it.
 func (s *Set) tryWrite(ctx context.Context, pool *sqlpool.Pool) error {
 	conn, err := pool.Probes.Conn(ctx) // waits for concurrent checks
 	if err != nil {

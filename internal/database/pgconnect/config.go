@@ -17,18 +17,20 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// config is a DSN, completed from the environment and the defaults.
+// config is a parsed DSN, with omitted values filled in from the environment and the defaults.
 type config struct {
 	Options
-	dsn    string // as pgx gets it
+	dsn    string // the keyword-form DSN passed to pgx
 	parsed *pgx.ConnConfig
 	hosts  []*host
 	dialer net.Dialer
-	// loginTimeout limits the time from the dial until a connection is ready. Zero is no limit.
+	// loginTimeout limits the time from dialing until a connection is ready. Zero means no limit.
 	loginTimeout time.Duration
-	// settings are set after the login. PgBouncer refuses most of them in the startup message.
+	// settings are applied after login, because PgBouncer rejects most of them in the startup
+	// message.
 	settings map[string]string
-	// keepsSessions is true if the DSN says that a pooler gives each client a session of its own.
+	// keepsSessions is set by pool_mode=session, which declares that the pooler gives each client
+	// its own session.
 	keepsSessions bool
 }
 
@@ -55,35 +57,36 @@ func newConfig(dsn string, options Options) (*config, error) {
 		return nil, redactParseError(err)
 	}
 	c.parsed.Database = cmp.Or(c.parsed.Database, c.parsed.User)
-	rest := parameters(c.parsed.RuntimeParams) // all that pgx does not know
+	rest := parameters(c.parsed.RuntimeParams) // everything that pgx doesn't recognize
 	if err := cmp.Or(c.readHosts(rest), c.readKeepAlives(rest), c.readSettings(rest)); err != nil {
 		return nil, err
 	}
 	if c.loginTimeout == 0 && c.DialTimeout > 0 {
 		c.loginTimeout = c.DialTimeout
-		if len(c.hosts) == 1 { // without another host to try, a slow login is better than none
+		if len(c.hosts) == 1 { // with no other host to try, a slow login is better than none
 			c.loginTimeout += options.ReadTimeout
 		}
 	}
 	return c, nil
 }
 
-// invalid returns the error for a parameter. It has no value, which could be a part of a password.
+// invalid returns an error about a parameter. It omits the value, which could be part of a
+// password.
 func invalid(name, problem string) error {
 	return fmt.Errorf("%s of the PostgreSQL DSN or environment %s", name, problem)
 }
 
-// embeddedDSN matches the credentials of a URL, and the pairs of a DSN with semicolons.
+// embeddedDSN matches URL credentials or semicolon-separated pairs inside a parameter's value.
 var embeddedDSN = regexp.MustCompile(`:.*@|;.*=`)
 
 func checkParameters(p parameters) error {
-	for _, name := range []string{"host", "hostaddr", "dbname"} { // the errors of a connection show them
+	for _, name := range []string{"host", "hostaddr", "dbname"} { // connection errors reveal these
 		if embeddedDSN.MatchString(p[name]) {
 			return invalid(name, "looks like a whole DSN; separate keywords with spaces, or use only a URL")
 		}
 	}
 	for name, value := range p {
-		// After "user= password=x", errors would show the password as the name of the user.
+		// With "user= password=x", errors would show the password as the user name.
 		if !strings.HasSuffix(name, "password") && strings.Contains(strings.ToLower(value), "password=") {
 			return invalid(name, `contains "password="; is a value empty, or a separator wrong?`)
 		}
@@ -98,7 +101,8 @@ func checkParameters(p parameters) error {
 	return invalid("target_session_attrs", "must be read-write, primary or any")
 }
 
-// redactParseError replaces an error of pgx's parser, which quotes the DSN.
+// redactParseError replaces a pgx parse error, which quotes the DSN, with one that names only the
+// offending parameter.
 func redactParseError(err error) error {
 	if parseError, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
 		parseError.ConnString = ""
@@ -121,7 +125,8 @@ func redactParseError(err error) error {
 	return invalid("a parameter", "is invalid")
 }
 
-// readTimeouts takes the timeouts of libpq and pgdriver. A value is a number of seconds or a Go duration.
+// readTimeouts consumes libpq's and pgdriver's timeout parameters. Each value is a number of
+// seconds or a Go duration.
 func (c *config) readTimeouts(p parameters) error {
 	p.set("connect_timeout", p.get("connect_timeout", "PGCONNECT_TIMEOUT"))
 	for _, t := range []struct {
@@ -149,7 +154,7 @@ func (c *config) readTimeouts(p parameters) error {
 			*to = max(timeout, 0)
 		}
 	}
-	p["connect_timeout"] = "0" // the connector applies it for both drivers
+	p["connect_timeout"] = "0" // the connector enforces it for both drivers
 	c.dialer.Timeout = c.DialTimeout
 	return nil
 }
@@ -166,7 +171,7 @@ func (c *config) readKeepAlives(p parameters) error {
 			}
 		}
 	}
-	c.dialer.KeepAlive = -1 // only KeepAliveConfig decides
+	c.dialer.KeepAlive = -1 // defer to KeepAliveConfig
 	c.dialer.KeepAliveConfig = net.KeepAliveConfig{
 		Enable: enabled != 0, Idle: time.Duration(idle) * time.Second, Interval: time.Duration(interval) * time.Second, Count: count,
 	}
@@ -198,7 +203,7 @@ func (c *config) readHosts(p parameters) error {
 	}
 	if list := p.take("hostaddr", "PGHOSTADDR"); list != "" {
 		addresses := strings.Split(list, ",")
-		// A socket has no TLS configuration, so its replacement by an address would ignore sslmode.
+		// A Unix socket has no TLS config, so replacing it with an address would bypass sslmode.
 		if len(addresses) != len(c.hosts) || slices.ContainsFunc(c.hosts, func(h *host) bool { return strings.HasPrefix(h.name, "/") }) {
 			return invalid("hostaddr", "needs a name in host for each address")
 		}
@@ -212,9 +217,10 @@ func (c *config) readHosts(p parameters) error {
 // settingOption matches "-c name=value" in libpq's parameter "options".
 var settingOption = regexp.MustCompile(`(?:^|\s)-c\s*([\w.]+)=((?:[^\s\\]|\\.)*)`)
 
-// readSettings divides the remaining parameters between the startup message and c.settings.
+// readSettings splits the remaining parameters between the startup message and c.settings.
 func (c *config) readSettings(p parameters) error {
-	for _, name := range []string{"sslcrl", "sslcrldir", "requirepeer"} { // ignoring them would weaken the connection
+	// Silently ignoring these would make the connection less secure than requested.
+	for _, name := range []string{"sslcrl", "sslcrldir", "requirepeer"} {
 		if p.take(name, "PG"+strings.ToUpper(name)) != "" {
 			return invalid(name, "is not supported")
 		}
@@ -227,7 +233,7 @@ func (c *config) readSettings(p parameters) error {
 	}
 	startup := parameters{
 		"application_name": cmp.Or(p.take("application_name", ""), p.take("fallback_application_name", ""), "onceberg"),
-		// bun writes values into the text of a query. Its quoting is only safe with these settings.
+		// bun interpolates values into queries, and its quoting is only safe with these settings.
 		"client_encoding": "UTF8", "standard_conforming_strings": "on",
 	}
 	options := p.take("options", "")
@@ -236,7 +242,8 @@ func (c *config) readSettings(p parameters) error {
 		c.settings[strings.ToLower(m[1])] = escapeSequence.ReplaceAllString(m[2], "$1")
 	}
 	startup.set("options", strings.TrimSpace(settingOption.ReplaceAllString(options, "")))
-	for _, name := range slices.Backward(slices.Sorted(maps.Keys(p))) { // the DSN's TimeZone after PGTZ's timezone
+	// Iterate in reverse so that TimeZone from the DSN overrides timezone from PGTZ.
+	for _, name := range slices.Backward(slices.Sorted(maps.Keys(p))) {
 		c.settings[strings.ToLower(name)] = p[name]
 	}
 	delete(c.settings, "client_encoding")

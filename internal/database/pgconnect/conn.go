@@ -14,7 +14,7 @@ import (
 	"github.com/uptrace/bun/driver/pgdriver"
 )
 
-// session is the connection of a driver.
+// session is the underlying pgx or pgdriver connection.
 type session interface {
 	driver.Conn
 	driver.ConnBeginTx
@@ -25,35 +25,35 @@ type session interface {
 	driver.Validator
 }
 
-// conn adds three things to a session. Its calls return when their context ends, they can start
-// while rows are open, and the pool does not use it again after the server has closed it, has
-// become read-only, or has stopped responding.
+// conn wraps a session so that calls return when their context is done and can start while rows are
+// open. It also keeps the pool from reusing the connection once the server has closed it, become
+// read-only, or stopped responding.
 type conn struct {
 	session
 	connector *connector
 	host      *host
-	outages   int64 // of the host, at the time of the login
-	readOnly  bool  // likewise
+	outages   int64 // host.outages at login
+	readOnly  bool  // whether the server was read-only at login
 	socket    net.Conn
 	lastCall  time.Time
 	unusable  bool
 
 	loggedIn      atomic.Bool
-	pooled        bool        // each transaction may run in another session
-	localSettings string      // the statements with which each transaction begins
-	unreplicated  atomic.Bool // the server has stopped a commit's wait for the standby
+	pooled        bool        // behind a pooler: transactions may change sessions
+	localSettings string      // SET LOCAL statements that start each transaction
+	unreplicated  atomic.Bool // a commit's wait for the standby was canceled
 
-	openRows    atomic.Pointer[trackedRows] // still on the socket, or nil
+	openRows    atomic.Pointer[trackedRows] // rows still streaming from the socket, or nil
 	onRowsError func(error)                 // see ObserveRows
 
-	// The next two functions are nil before Report.
+	// onAbandon and onClose are nil until Report is called.
 	onAbandon func(started time.Time)
 	onClose   func()
-	callStart time.Time // of a statement without a response; zero if the server has responded to all
+	callStart time.Time // start of the first unanswered statement, or zero
 }
 
-// Report makes the connection call onClose when it is closed. If a statement may then still run in the server,
-// it first calls onAbandon with the start of that statement.
+// Report registers callbacks for when the connection closes. If a statement may still be running on
+// the server, onAbandon is called first with its start time. onClose is called once.
 func (c *conn) Report(onAbandon func(started time.Time), onClose func()) {
 	c.onAbandon, c.onClose = onAbandon, sync.OnceFunc(onClose)
 }
@@ -104,7 +104,8 @@ func (c *conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx
 	return cancelableTx{tx, ctx, c}, nil
 }
 
-// cancelableTx ends a commit with the context of its transaction. Only the read timeout limits a rollback.
+// cancelableTx lets the transaction's context interrupt a commit. A rollback is limited only by the
+// read timeout.
 type cancelableTx struct {
 	driver.Tx
 	ctx  context.Context
@@ -128,24 +129,24 @@ func (t cancelableTx) Rollback() error {
 func (c *conn) Ping(ctx context.Context) error {
 	earlier := c.callStart
 	_, err := closeOnCancel(ctx, c, func(ctx context.Context) (struct{}, error) { return struct{}{}, c.session.Ping(ctx) })
-	c.callStart = earlier // a ping does not continue in the server
+	c.callStart = earlier // an unanswered ping doesn't keep running on the server
 	return err
 }
 
-// IsValid implements driver.Validator. The pool calls it when it gets the connection back.
+// IsValid implements driver.Validator. It is called when the connection returns to the pool.
 func (c *conn) IsValid() bool {
 	c.onRowsError = nil
 	return !c.unusable && c.session.IsValid()
 }
 
 const (
-	// pingAfter is the idle time after which a connection must respond to a ping before it is used.
+	// pingAfter is how long a connection can be idle before reuse requires a ping.
 	pingAfter = time.Second
 	// failoverPingTimeout limits that ping if there is another host to try.
 	failoverPingTimeout = time.Second
 )
 
-// ResetSession implements driver.SessionResetter. The pool calls it before it uses an idle connection.
+// ResetSession implements driver.SessionResetter. It is called before an idle connection is reused.
 func (c *conn) ResetSession(ctx context.Context) error {
 	if c.unusable || c.outages != c.host.outages.Load() || c.readOnly != c.host.readOnly.Load() || !isReusable(c.socket) {
 		return driver.ErrBadConn
@@ -156,8 +157,8 @@ func (c *conn) ResetSession(ctx context.Context) error {
 	return c.session.ResetSession(ctx)
 }
 
-// responds sends a ping. If the host is silent, its other connections are given up too, so that
-// each of them does not cost another timeout.
+// responds reports whether the server answers a ping. If it doesn't, the host's other connections
+// are invalidated too, so that they don't each cost another timeout.
 func (c *conn) responds(ctx context.Context) bool {
 	timeout := c.connector.DialTimeout
 	if len(c.connector.hosts) > 1 {
@@ -172,18 +173,18 @@ func (c *conn) responds(ctx context.Context) bool {
 	if c.Ping(ctx) == nil && !c.unusable {
 		return true
 	}
-	// A caller that gives up early says nothing about the host.
+	// A quick failure, such as the caller giving up, doesn't show that the host is unresponsive.
 	if time.Since(start) > failoverPingTimeout/2 && c.host.outages.CompareAndSwap(c.outages, c.outages+1) {
 		c.connector.tryLast(c.host)
 	}
 	return false
 }
 
-// closeOnCancel runs a call, and closes the socket if ctx ends before the call returns. The
-// statement may then continue in the server, so its outcome is unknown. The call gets a context without
-// a deadline, because the driver would otherwise time out a moment before ctx ends.
+// closeOnCancel runs call, and closes the socket if ctx is done before it returns. The statement
+// may then keep running on the server, so its outcome is unknown. call gets a context with no
+// deadline, because the driver would otherwise time out slightly before ctx does.
 func closeOnCancel[T any](ctx context.Context, c *conn, call func(context.Context) (T, error)) (T, error) {
-	_ = c.BufferRows(ctx) // an error goes to the reader of the rows
+	_ = c.BufferRows(ctx) // any error is reported to the rows' reader
 	stop := context.AfterFunc(ctx, func() { c.socket.Close() })
 	started := time.Now()
 	value, err := call(context.WithoutCancel(ctx))

@@ -1,6 +1,7 @@
-// Package pgconnect opens connections to PostgreSQL with pgx or with bun's pgdriver. With both
-// drivers it reads libpq's DSNs and environment variables, follows a failover, checks idle
-// connections, and ends each call with its context.
+// Package pgconnect opens PostgreSQL connections with either pgx or bun's pgdriver. With both
+// drivers, it accepts libpq's DSNs and environment variables, follows failovers, checks idle
+// connections before reuse, and interrupts calls when their context is done. Start with
+// [NewConnector].
 package pgconnect
 
 import (
@@ -25,35 +26,39 @@ import (
 type Options struct {
 	// Pgx selects pgx instead of pgdriver.
 	Pgx bool
-	// User and Password replace those of the DSN, unless they are empty.
+	// User and Password, if non-empty, override the DSN's credentials.
 	User, Password string
-	// The timeouts apply unless the DSN sets its own. Zero is no limit.
+	// These timeouts apply unless the DSN sets its own. Zero means no limit.
 	DialTimeout, ReadTimeout, WriteTimeout time.Duration
-	// Limits are timeouts of the server by name, such as lock_timeout. Each applies unless the DSN sets
-	// it, or the server has a shorter one.
+	// Limits maps server timeout settings, such as lock_timeout, to their values. Each applies
+	// unless the DSN sets it or the server's default is shorter.
 	Limits map[string]time.Duration
 }
 
-// host is a server in the DSN.
+// host is one of the servers listed in the DSN.
 type host struct {
 	name       string
 	port       uint16
-	tlsConfigs []*tls.Config // in the order of the attempts; nil is no TLS
-	// outages counts how often the host has stopped responding. Older connections are not used again.
+	tlsConfigs []*tls.Config // tried in order; nil means no TLS
+	// outages counts the times that the host stopped responding. Connections opened before the
+	// latest outage aren't reused.
 	outages atomic.Int64
-	// readOnly is the state at the last login. Connections with another state may go to another server.
+	// readOnly is the state seen at the latest login. A connection that saw a different state may
+	// lead to a different server, and isn't reused.
 	readOnly atomic.Bool
 }
 
-// connector connects to the first host that accepts changes. A single host may be read-only.
+// connector connects to the first writable host. If there is only one host, it may be read-only.
 type connector struct {
 	*config
-	dial  func(ctx context.Context, network, address string) (net.Conn, error) // only tests replace it
-	first atomic.Int32                                                         // the index of the host that Connect tries first
+	// dial is replaced in tests.
+	dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// first is the index of the host that Connect tries first.
+	first atomic.Int32
 }
 
-// NewConnector returns a connector for a DSN. It does not connect. Its errors contain no value of
-// the DSN.
+// NewConnector returns a connector for dsn, without connecting. Its errors never include values
+// from the DSN.
 func NewConnector(dsn string, options Options) (driver.Connector, error) {
 	config, err := newConfig(dsn, options)
 	if err != nil {
@@ -90,14 +95,15 @@ func (c *connector) Connect(ctx context.Context) (driver.Conn, error) {
 	return nil, errors.Join(errs...)
 }
 
-// tryLast makes later calls of Connect begin after h. Otherwise, callers with a short deadline would
-// never get past a host that does not respond.
+// tryLast makes later Connect calls start with the host after h. Otherwise, callers with a short
+// deadline would never get past an unresponsive host.
 func (c *connector) tryLast(h *host) {
 	index := slices.Index(c.hosts, h)
 	c.first.CompareAndSwap(int32(index), int32((index+1)%len(c.hosts)))
 }
 
-// connectHost logs in with pgx, for both drivers, and applies the settings.
+// connectHost logs in to h and applies the session settings. The login always uses pgx, even if
+// pgdriver takes over the session afterward.
 func (c *connector) connectHost(ctx context.Context, h *host) (driver.Conn, error) {
 	if c.loginTimeout > 0 {
 		var cancel context.CancelFunc
@@ -105,7 +111,8 @@ func (c *connector) connectHost(ctx context.Context, h *host) (driver.Conn, erro
 		defer cancel()
 	}
 	conn := &conn{connector: c, host: h, outages: h.outages.Load()}
-	noPing := stdlib.OptionShouldPing(func(context.Context, stdlib.ShouldPingParams) bool { return false }) // conn pings with a timeout
+	// Disable pgx's ping, because conn sends its own with a timeout.
+	noPing := stdlib.OptionShouldPing(func(context.Context, stdlib.ShouldPingParams) bool { return false })
 	opened, err := stdlib.GetConnector(c.loginConfig(conn), noPing).Connect(ctx)
 	if err != nil {
 		return nil, c.loginError(ctx, h, err)
@@ -127,10 +134,10 @@ func (c *connector) connectHost(ctx context.Context, h *host) (driver.Conn, erro
 	return conn, nil
 }
 
-// loginConfig returns the configuration of pgx for the host of a new connection.
+// loginConfig returns the pgx configuration for connecting to conn's host.
 func (c *connector) loginConfig(conn *conn) pgx.ConnConfig {
 	config, h := *c.parsed, conn.host
-	if current, err := pgconn.ParseConfig(c.dsn); err == nil { // reads .pgpass and the service file again
+	if current, err := pgconn.ParseConfig(c.dsn); err == nil { // rereads .pgpass and the service file
 		config.Password = current.Password
 	}
 	config.Host, config.Port, config.TLSConfig, config.Fallbacks, config.ValidateConnect = h.name, h.port, h.tlsConfigs[0], nil, nil
@@ -139,8 +146,8 @@ func (c *connector) loginConfig(conn *conn) pgx.ConnConfig {
 	}
 	config.LookupFunc = func(_ context.Context, name string) ([]string, error) { return []string{name}, nil }
 	config.DialFunc = func(ctx context.Context, network, address string) (_ net.Conn, err error) {
-		// When a connection breaks, pgx dials again to cancel the statement. That would end a commit's
-		// wait for the synchronous standby, and readers would see a change that a failover can lose.
+		// When a connection breaks, pgx dials again to cancel the statement. That would end a
+		// commit's wait for the synchronous standby, exposing a change that a failover can lose.
 		if conn.loggedIn.Load() {
 			return nil, errors.New("cancel requests are disabled")
 		}
@@ -159,7 +166,8 @@ func (c *connector) loginError(ctx context.Context, h *host, err error) error {
 	if serverErr, ok := errors.AsType[*pgconn.PgError](err); ok && !c.Pgx {
 		return c.pgdriverError(ctx, serverErr)
 	}
-	if len(h.tlsConfigs) == 1 && strings.Contains(err.Error(), "server refused TLS") { // pgx has no error value for this
+	// pgx has no sentinel error for this.
+	if len(h.tlsConfigs) == 1 && strings.Contains(err.Error(), "server refused TLS") {
 		return fmt.Errorf("%w; add ?sslmode=disable to the DSN to connect without TLS", err)
 	}
 	return err

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// parameters are the parts of a DSN, by libpq's keywords.
+// parameters holds the values of a DSN, keyed by libpq keyword.
 type parameters map[string]string
 
 var (
@@ -17,8 +17,8 @@ var (
 	errKeywordSyntax = errors.New("cannot parse the PostgreSQL DSN; are empty values and values with spaces in single quotes?")
 )
 
-// parseDSN splits a URL or a list of keywords and values. pgx has a parser too, but it does not
-// show which parameters are set, and it refuses URLs that pgdriver accepts.
+// parseDSN parses a DSN in URL or keyword/value form. pgx's parser won't do, because it doesn't
+// reveal which parameters were set, and it rejects URLs that pgdriver accepts.
 func parseDSN(dsn string) (parameters, error) {
 	scheme, rest, _ := strings.Cut(dsn, ":")
 	if scheme != "postgres" && scheme != "postgresql" {
@@ -54,8 +54,8 @@ func parseKeywords(dsn string) (parameters, error) {
 	return p, nil
 }
 
-// parseURL parses the part of a URL after "//". url.Parse accepts neither several hosts nor the
-// folder of a socket.
+// parseURL parses the part of a URL after "//". url.Parse can't handle multiple hosts or a socket
+// directory.
 func parseURL(text string) (parameters, error) {
 	text, _, _ = strings.Cut(text, "#")
 	text, query, _ := strings.Cut(text, "?")
@@ -100,8 +100,8 @@ func parseURL(text string) (parameters, error) {
 
 var keyword = regexp.MustCompile(`^[\w.]+$`)
 
-// applyPgdriverRules keeps the meaning that a URL has for pgdriver, where libpq's differs. Above
-// all, a URL without sslmode requires TLS.
+// applyPgdriverRules interprets a URL as pgdriver does wherever libpq differs. Most importantly, a
+// URL without sslmode requires TLS.
 func (p parameters) applyPgdriverRules() {
 	if dir, port, ok := strings.Cut(p["host"], "/.s.PGSQL."); ok {
 		p["host"], p["port"] = dir, port
@@ -112,10 +112,10 @@ func (p parameters) applyPgdriverRules() {
 		p["sslmode"] = "prefer"
 	}
 	if schema := p["search_path"]; schema != "" && !strings.ContainsAny(schema, `,"`) {
-		p["search_path"] = `"` + schema + `"` // keeps upper case
+		p["search_path"] = `"` + schema + `"` // preserve case
 	}
 	if p.get("service", "PGSERVICE") != "" {
-		return // the defaults would replace the values in the service file
+		return // the defaults would override the service file
 	}
 	for _, d := range []struct{ name, variable, value string }{
 		{"host", "PGHOST", "localhost"},
@@ -142,7 +142,7 @@ func (p parameters) set(name, value string) {
 	}
 }
 
-// get returns a parameter, or else the environment variable. The variable may be "".
+// get returns the named parameter, falling back to an environment variable. variable may be empty.
 func (p parameters) get(name, variable string) string {
 	if value, ok := p[name]; ok {
 		return value
@@ -150,13 +150,13 @@ func (p parameters) get(name, variable string) string {
 	return os.Getenv(variable)
 }
 
-// take is like get, and removes the parameter.
+// take is like get, but also removes the parameter.
 func (p parameters) take(name, variable string) string {
 	defer delete(p, name)
 	return p.get(name, variable)
 }
 
-// keywordDSN returns the parameters as a DSN of keywords and values.
+// keywordDSN formats the parameters in keyword/value form.
 func (p parameters) keywordDSN() string {
 	var dsn strings.Builder
 	escaper := strings.NewReplacer(`\`, `\\`, `'`, `\'`)

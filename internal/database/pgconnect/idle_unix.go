@@ -22,7 +22,7 @@ func isReusable(conn net.Conn) bool {
 		return false
 	}
 	idle := false
-	err = raw.Control(func(fd uintptr) { // raw.Read fails after the deadline of the last query
+	err = raw.Control(func(fd uintptr) { // raw.Read fails once the last query's deadline passes
 		var peek [1]byte
 		_, _, err := unix.Recvfrom(int(fd), peek[:], unix.MSG_PEEK|unix.MSG_DONTWAIT)
 		idle = errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EWOULDBLOCK)

@@ -9,8 +9,8 @@ import (
 	"github.com/uptrace/bun/driver/pgdriver"
 )
 
-// handOverToPgdriver lets pgdriver continue a session of pgx. So both drivers have pgx's TLS modes,
-// certificates and methods of authentication.
+// handOverToPgdriver transfers a logged-in pgx session to pgdriver, so that both drivers support
+// pgx's TLS modes, certificates and authentication methods.
 func (c *config) handOverToPgdriver(ctx context.Context, from *pgconn.PgConn) (session, error) {
 	if err := from.SyncConn(ctx); err != nil {
 		return nil, err
@@ -22,7 +22,8 @@ func (c *config) handOverToPgdriver(ctx context.Context, from *pgconn.PgConn) (s
 	return c.startPgdriver(ctx, taken.Conn, &pgproto3.ReadyForQuery{TxStatus: taken.TxStatus})
 }
 
-// pgdriverError converts the error of a login to a pgdriver.Error, which only pgdriver can create.
+// pgdriverError converts a login error to a pgdriver.Error. Only pgdriver can construct one, so
+// this replays the error to it as a login response.
 func (c *config) pgdriverError(ctx context.Context, e *pgconn.PgError) error {
 	unused, _ := net.Pipe()
 	defer unused.Close()
@@ -32,7 +33,7 @@ func (c *config) pgdriverError(ctx context.Context, e *pgconn.PgError) error {
 	return err
 }
 
-// startPgdriver opens a connection of pgdriver, which gets result as the response to its login.
+// startPgdriver opens a pgdriver connection on socket, faking result as the response to its login.
 func (c *config) startPgdriver(ctx context.Context, socket net.Conn, result pgproto3.BackendMessage) (session, error) {
 	response, err := result.Encode(nil)
 	if err != nil {
@@ -50,7 +51,8 @@ func (c *config) startPgdriver(ctx context.Context, socket net.Conn, result pgpr
 	return conn.(*pgdriver.Conn), nil
 }
 
-// loggedInSocket drops a startup message and responds to it. Then it is an ordinary socket.
+// loggedInSocket discards the startup message and answers it with response. After that it behaves
+// like an ordinary socket.
 type loggedInSocket struct {
 	net.Conn
 	response []byte

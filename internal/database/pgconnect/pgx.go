@@ -12,14 +12,15 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// pgxSession adds read and write timeouts to a connection of pgx, and chooses the protocol of each query.
+// pgxSession adds read and write timeouts to a pgx connection, and picks each query's exec mode.
 type pgxSession struct {
 	*stdlib.Conn
 	owner *conn
 }
 
-// withMode puts the protocol before the arguments. The queries of bun have their values in the text.
-// Caching them would cost a round trip each. Behind a pooler, the next session would lack the cache.
+// withMode prepends the pgx exec mode to args where the default won't do. bun's queries have their
+// values inlined, so caching them would cost a round trip each. Behind a pooler, a cached statement
+// would be missing from the next session.
 func (s *pgxSession) withMode(args []driver.NamedValue) []driver.NamedValue {
 	if len(args) == 0 {
 		return []driver.NamedValue{{Value: pgx.QueryExecModeSimpleProtocol}}
@@ -34,15 +35,17 @@ func (s *pgxSession) isInTransaction() bool {
 	return s.Conn.Conn().PgConn().TxStatus() != 'I'
 }
 
-// call runs a call with the timeouts. They stay set, because the caller of a query still reads its rows.
+// call sets the socket deadlines and calls run. It leaves the deadlines in place, because the
+// caller of a query has yet to read its rows.
 func (s *pgxSession) call(run func() error) error {
 	if s.Conn.Conn().IsClosed() {
 		return driver.ErrBadConn
 	}
-	_ = s.owner.socket.SetReadDeadline(deadline(s.owner.connector.ReadTimeout)) // on a closed socket, the call fails too
+	// These fail only on a closed socket, in which case run fails too.
+	_ = s.owner.socket.SetReadDeadline(deadline(s.owner.connector.ReadTimeout))
 	_ = s.owner.socket.SetWriteDeadline(deadline(s.owner.connector.WriteTimeout))
 	err := run()
-	if s.owner.unreplicated.Swap(false) && err == nil { // the server reports a success with a warning
+	if s.owner.unreplicated.Swap(false) && err == nil { // the server reports success, with a warning
 		return errors.New("the wait for the synchronous standby was cancelled")
 	}
 	return err
@@ -61,7 +64,8 @@ func (s *pgxSession) clearTimeouts() { _ = s.owner.socket.SetDeadline(time.Time{
 func (s *pgxSession) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (result driver.Result, err error) {
 	defer s.clearTimeouts()
 	if s.owner.localSettings != "" && len(args) > 0 && !s.isInTransaction() {
-		// The statements of one message are a transaction, so the timeouts cost no round trip.
+		// Statements sent in one message share an implicit transaction, so the SET LOCALs apply
+		// without an extra round trip.
 		query, args = s.owner.localSettings+query, append(s.withMode(nil), args...)
 	} else {
 		args = s.withMode(args)
@@ -96,7 +100,8 @@ func (s *pgxSession) Ping(ctx context.Context) error {
 // IsValid implements driver.Validator.
 func (s *pgxSession) IsValid() bool { return !s.Conn.Conn().IsClosed() }
 
-// Close implements driver.Conn. pgx would keep the socket of a broken connection for 15 seconds.
+// Close implements driver.Conn. It closes the socket itself, because pgx would keep a broken
+// connection's socket open for 15 seconds.
 func (s *pgxSession) Close() error {
 	defer s.owner.socket.Close()
 	return s.Conn.Close()
@@ -124,7 +129,7 @@ func (t pgxTx) Commit() error {
 		return nil
 	}
 	defer t.session.clearTimeouts()
-	if t.session.Conn.Conn().PgConn().TxStatus() == 'E' { // pgx reports that the transaction has failed
+	if t.session.Conn.Conn().PgConn().TxStatus() == 'E' { // let pgx report the failed transaction
 		return t.session.call(t.tx.Commit)
 	}
 	return t.session.call(func() error {
@@ -138,7 +143,7 @@ func (t pgxTx) Rollback() error {
 	return t.session.call(t.tx.Rollback)
 }
 
-// pgxConn is a conn with the methods that only pgx has.
+// pgxConn extends conn with the pgx-specific methods.
 type pgxConn struct {
 	*conn
 	pgx *pgxSession

@@ -22,7 +22,7 @@ type trackedRows struct {
 	conn    *conn
 	columns []string
 
-	// buffer sets the remaining fields.
+	// The remaining fields are set by buffer.
 	types  []columnType
 	unread [][]driver.Value
 	end    error // follows the unread rows; nil while the rows are streamed
@@ -100,8 +100,8 @@ func (r *trackedRows) buffer() error {
 // HasOpenRows reports whether BufferRows has anything to read. It is safe for concurrent use.
 func (c *conn) HasOpenRows() bool { return c.openRows.Load() != nil }
 
-// BufferRows frees the connection for another statement by reading its open rows into memory.
-// It returns the error that ended the rows, which their reader also gets. Call it within sql.Conn.Raw.
+// BufferRows frees the connection for another statement by reading its open rows into memory. It
+// returns the error that ended the rows, which their reader also gets. Call it within sql.Conn.Raw.
 func (c *conn) BufferRows(ctx context.Context) error {
 	rows := c.openRows.Swap(nil)
 	if rows == nil {
@@ -111,6 +111,6 @@ func (c *conn) BufferRows(ctx context.Context) error {
 	return err
 }
 
-// ObserveRows makes the connection's rows pass each error to observe, in the goroutine that reads them,
-// until the connection returns to its pool. Call it within sql.Conn.Raw.
+// ObserveRows makes the connection's rows pass each error to observe, in the goroutine that reads
+// them, until the connection returns to its pool. Call it within sql.Conn.Raw.
 func (c *conn) ObserveRows(observe func(error)) { c.onRowsError = observe }

@@ -23,7 +23,7 @@ func withColumnScanner(rows *trackedRows) driver.Rows {
 	return &scanningRows{trackedRows: rows, scanner: scanner, typeMap: session.Conn.Conn().TypeMap()}
 }
 
-// scanningRows are pgx's rows.
+// scanningRows adds pgx's column scanning to trackedRows.
 type scanningRows struct {
 	*trackedRows
 	scanner driver.RowsColumnScanner

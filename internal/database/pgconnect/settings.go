@@ -16,15 +16,15 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// A pooler in transaction mode passes a session on to other clients, with its settings. Our next
-// statement may then run with the search_path of another catalog. So behind a pooler, timeouts are set
-// in each transaction, and other settings must be the defaults of the user.
+// A transaction-mode pooler hands a session to other clients along with its settings, so our next
+// statement could run with another catalog's search_path. Behind a pooler, timeouts are therefore
+// set per transaction, and other settings must match the user's defaults.
 
 // trackedSettings are the settings that poolers restore for each client.
 var trackedSettings = []string{"timezone", "datestyle"}
 
-// corrections replace the defaults with which the drivers cannot read values, or a commit is not confirmed. A value
-// in the DSN has priority.
+// corrections override server defaults that would keep the drivers from reading values, or leave a
+// commit unconfirmed. A value in the DSN takes precedence.
 var corrections = []struct {
 	name    string
 	isWrong func(value string) bool
@@ -54,7 +54,7 @@ func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
 	if c.host.readOnly.Store(c.readOnly); c.readOnly && len(c.connector.hosts) > 1 {
 		return sqldialect.ErrReadOnly
 	}
-	// A pooler invents the process ID that it sends at the login.
+	// A pooler makes up the process ID that it reports at login.
 	c.pooled = !c.connector.keepsSessions && string(state[0]) != fmt.Sprint(session.PID())
 	settings, script := c.connector.settingsWithLimits(defaults), ""
 	var local []string
@@ -67,7 +67,8 @@ func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
 		switch value := settings[name]; {
 		case !c.pooled || slices.Contains(trackedSettings, name):
 			script += fmt.Sprintf("SELECT set_config(%s, %s, false);", quote(name), quote(value))
-		case name == "bytea_output" && slices.Contains(local, name): // reads outside of transactions need it too
+		// SET LOCAL isn't enough, because reads outside transactions need this setting too.
+		case name == "bytea_output" && slices.Contains(local, name):
 			return errors.New("bytea_output must be hex behind a pooler; set it with ALTER ROLE")
 		case strings.HasSuffix(name, "_timeout") || slices.Contains(local, name):
 			c.localSettings += fmt.Sprintf("SET LOCAL %s = %s;", pgx.Identifier{name}.Sanitize(), quote(value))
@@ -79,7 +80,8 @@ func (c *conn) configure(ctx context.Context, session *pgconn.PgConn) error {
 	return session.Exec(ctx, script).Close()
 }
 
-// settingsWithLimits returns the settings of the DSN, and the limits that are stricter than the defaults.
+// settingsWithLimits returns the DSN's settings, plus any limits that are stricter than the
+// server's defaults.
 func (c *config) settingsWithLimits(defaults map[string]string) map[string]string {
 	settings := maps.Clone(c.settings)
 	for name, limit := range c.Limits {
@@ -94,7 +96,7 @@ func (c *config) settingsWithLimits(defaults map[string]string) map[string]strin
 
 var redundantPunctuation = regexp.MustCompile(`"([a-z_0-9]+)"|(,) +`)
 
-// isDefault reports whether a value has the same meaning as the default of its setting.
+// isDefault reports whether value equals preset, ignoring redundant quotes and spaces after commas.
 func isDefault(value, preset string) bool {
 	return redundantPunctuation.ReplaceAllString(value, "$1$2") == redundantPunctuation.ReplaceAllString(preset, "$1$2")
 }

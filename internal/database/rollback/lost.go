@@ -4,10 +4,12 @@ import "context"
 
 type lostAttemptKey struct{}
 
-// AfterLostAttempt returns the context for a mutation whose store has taken the key from a lost transaction.
+// AfterLostAttempt marks ctx as belonging to a mutation that took over its key from a lost
+// transactional attempt.
 func AfterLostAttempt(ctx context.Context) context.Context {
 	return context.WithValue(ctx, lostAttemptKey{}, true)
 }
 
-// IsAfterLostAttempt reports whether ctx comes from AfterLostAttempt. That attempt was rolled back, so it matters only for the log.
+// IsAfterLostAttempt reports whether ctx was marked by AfterLostAttempt. The lost attempt was
+// rolled back, so this matters only for logging.
 func IsAfterLostAttempt(ctx context.Context) bool { return ctx.Value(lostAttemptKey{}) != nil }

@@ -2,13 +2,15 @@ package rollback
 
 import "context"
 
-// IsRepeatedAfter reports whether the store runs the transaction in ctx again if its handler fails with err, such as a deadlock.
+// IsRepeatedAfter reports whether the store reruns the transaction in ctx if its handler fails with
+// err, as it does after a deadlock.
 func IsRepeatedAfter(ctx context.Context, err error) bool {
 	tx, ok := ctx.Value(Key{}).(interface{ IsRepeatedAfter(err error) bool })
 	return ok && tx.IsRepeatedAfter(err)
 }
 
-// ReportsOutage reports whether err shows a temporary failure of the database that has the transaction in ctx.
+// ReportsOutage reports whether err is a temporary failure of the database that runs the
+// transaction in ctx.
 func ReportsOutage(ctx context.Context, err error) bool {
 	tx, ok := ctx.Value(Key{}).(interface{ ReportsOutage(err error) bool })
 	return ok && tx.ReportsOutage(err)

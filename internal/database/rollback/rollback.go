@@ -1,20 +1,22 @@
-// Package rollback lets a package that links no database undo an effect if the request's transaction is rolled back.
+// Package rollback gives access to the request's transaction without linking any database code. Its
+// main use is [OnRollback], which undoes a side effect if the transaction rolls back.
 package rollback
 
 import "context"
 
-// Key is the key of the transaction in the context of a handler.
+// Key is the context key for a handler's transaction.
 type Key struct{}
 
-// OnRollback registers a function that runs if the transaction in ctx is certainly rolled back. Without a transaction, it does nothing.
+// OnRollback registers a function that runs if the transaction in ctx is known to have rolled back.
+// It does nothing if ctx has no transaction.
 func OnRollback(ctx context.Context, undo func()) {
 	if tx, ok := ctx.Value(Key{}).(interface{ OnRollback(undo func()) }); ok {
 		tx.OnRollback(undo)
 	}
 }
 
-// IsUnused reports whether ctx has a transaction that its handler has never asked for. A rollback then undoes none of
-// the handler's statements. For the transactions of other stores than ours, IsUnused returns false.
+// IsUnused reports whether ctx has a transaction that the handler never asked for, in which case a
+// rollback undoes none of the handler's statements. It returns false for third-party stores.
 func IsUnused(ctx context.Context) bool {
 	tx, ok := ctx.Value(Key{}).(interface{ IsUsed() bool })
 	return ok && !tx.IsUsed()

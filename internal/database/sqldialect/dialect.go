@@ -1,5 +1,6 @@
-// Package sqldialect has the differences between the supported databases: PostgreSQL, MySQL or
-// MariaDB, and SQLite. It classifies their errors and retries transactions.
+// Package sqldialect captures the differences between the supported databases: PostgreSQL, MySQL or
+// MariaDB, and SQLite. [Of] returns a database's [Dialect], whose methods classify errors, and
+// [Retry] reruns an operation with backoff.
 package sqldialect
 
 import (
@@ -23,36 +24,36 @@ import (
 type Dialect struct {
 	// Name is "postgres", "mysql" or "sqlite".
 	Name string
-	// ForUpdate and ForShare end a SELECT statement that locks rows. They are empty for
+	// ForUpdate and ForShare are the row-locking clauses to append to a SELECT. They are empty for
 	// SQLite, where a transaction locks the whole database.
 	ForUpdate, ForShare string
-	// readOnly is a query that returns "on" if the server refuses changes. It is empty for SQLite.
+	// readOnly is a query that returns "on" if the server rejects writes. It is empty for SQLite.
 	readOnly string
 	// readOnlyReason names the settings that make readOnly return "on".
 	readOnlyReason string
 
-	// code returns the database's code of an error. It returns "" for other errors.
+	// code extracts the database's error code, or returns "" if the error has none.
 	code       func(error) string
 	conditions map[string]condition // by code
-	// rollbacks are the codes that prove a rollback in the response to COMMIT. MySQL has no such
-	// code: a cluster can report even a deadlock for a transaction that its other nodes apply.
+	// rollbacks lists the COMMIT error codes that prove a rollback. MySQL has none, because a
+	// cluster can report even a deadlock for a transaction that its other nodes apply.
 	rollbacks []string
 }
 
-// condition is the meaning of an error code.
+// condition is a class of error codes.
 type condition int
 
 const (
-	transient    condition = iota + 1 // the statement or transaction was rolled back and can run again
+	transient    condition = iota + 1 // the statement or transaction rolled back and can be retried
 	disconnected                      // the server ended the session
-	unavailable                       // the server accepts no changes, lacks a resource, or has timed out
+	unavailable                       // the server is read-only, out of resources, or timed out
 	missingTable
 	tooLarge
-	unprepared // a prepared statement is missing, exists already, or is out of date
-	permanent  // a constraint, a trigger or a missing right refuses the change, also if it is sent again
+	unprepared // a prepared statement is missing, duplicated or stale
+	permanent  // rejected by a constraint, trigger or privilege; retrying won't help
 )
 
-// Postgres is the dialect of PostgreSQL with pgdriver, pgx or lib/pq.
+// Postgres is the dialect for PostgreSQL with pgdriver, pgx or lib/pq.
 var Postgres = &Dialect{
 	Name:      "postgres",
 	ForUpdate: " FOR UPDATE",
@@ -61,7 +62,7 @@ var Postgres = &Dialect{
 	code:      postgresCode,
 
 	readOnlyReason: "it is a standby, or default_transaction_read_only is on",
-	// Conflicts, deferred constraints, and exceptions of deferred triggers.
+	// Conflicts, deferred constraints, and exceptions raised by deferred triggers.
 	rollbacks: []string{"40001", "40P01", "23000", "23001", "23502", "23503", "23505", "23514", "23P01", "P0001"},
 	conditions: map[string]condition{
 		"40001": transient,    // serialization_failure
@@ -73,27 +74,27 @@ var Postgres = &Dialect{
 		"25P03": disconnected, // idle_in_transaction_session_timeout
 		"57P05": disconnected, // idle_session_timeout
 		"25P04": disconnected, // transaction_timeout
-		"08":    unavailable,  // the class of connection errors, which poolers use for their own errors
-		"28":    unavailable,  // the class of refused logins: a pool that the caller has opened does not add ErrNoConnection
-		"53":    unavailable,  // the class of missing resources: connections, memory, disk space
-		"57":    unavailable,  // the class of interventions, such as statement_timeout
-		"58":    unavailable,  // the class of I/O errors
+		"08":    unavailable,  // class: connection errors, which poolers also use for their own
+		"28":    unavailable,  // class: rejected logins; an application's pool doesn't add ErrNoConnection
+		"53":    unavailable,  // class: insufficient resources (connections, memory, disk space)
+		"57":    unavailable,  // class: operator intervention, such as statement_timeout
+		"58":    unavailable,  // class: I/O errors
 		"55P03": unavailable,  // lock_timeout
 		"25006": unavailable,  // read_only_sql_transaction
 		"42P01": missingTable, // undefined_table
 		"26000": unprepared,   // invalid_sql_statement_name
 		"42P05": unprepared,   // duplicate_prepared_statement
-		"0A000": unprepared,   // the type of a column has changed
-		"22":    permanent,    // the class of invalid data
-		"23":    permanent,    // the class of violated constraints
-		"27":    permanent,    // the class of violations by triggers
-		"42":    permanent,    // the class of invalid statements and missing rights
-		"44":    permanent,    // the class of violated checks of views
-		"P0":    permanent,    // the class of exceptions in PL/pgSQL
+		"0A000": unprepared,   // a column's type has changed
+		"22":    permanent,    // class: invalid data
+		"23":    permanent,    // class: constraint violations
+		"27":    permanent,    // class: triggered data change violations
+		"42":    permanent,    // class: invalid statements and insufficient privileges
+		"44":    permanent,    // class: WITH CHECK OPTION violations
+		"P0":    permanent,    // class: PL/pgSQL exceptions
 	},
 }
 
-// MySQL is also the dialect of MariaDB.
+// MySQL is the dialect for MySQL and MariaDB.
 var MySQL = &Dialect{
 	Name:      "mysql",
 	ForUpdate: " FOR UPDATE",
@@ -118,7 +119,7 @@ var MySQL = &Dialect{
 		"1874": unavailable,  // InnoDB is read-only
 		"1037": unavailable,  // out of memory
 		"1041": unavailable,  // out of resources
-		"1045": unavailable,  // refused login: a pool that the caller has opened does not add ErrNoConnection
+		"1045": unavailable,  // access denied; an application's pool doesn't add ErrNoConnection
 		"1206": unavailable,  // the lock table is full
 		"1637": unavailable,  // too many transactions
 		"1317": unavailable,  // the query was killed
@@ -129,13 +130,13 @@ var MySQL = &Dialect{
 		"4031": disconnected, // wait_timeout (MySQL)
 		"1146": missingTable,
 		"1153": tooLarge,
-		"1142": permanent, // a missing right for a table
-		"1143": permanent, // a missing right for a column
+		"1142": permanent, // missing table privilege
+		"1143": permanent, // missing column privilege
 		"1644": permanent, // SIGNAL in a trigger
 	},
 }
 
-// SQLite is the dialect of SQLite with any driver.
+// SQLite is the dialect for SQLite with any driver.
 var SQLite = &Dialect{
 	Name:      "sqlite",
 	code:      sqliteCode,
@@ -154,7 +155,7 @@ var SQLite = &Dialect{
 	},
 }
 
-// noSuchTable is the text of an error that has no code of its own.
+// noSuchTable is the message of a SQLite error that has no code of its own.
 const noSuchTable = "no such table"
 
 // Of returns the dialect of a database.
@@ -183,47 +184,51 @@ func (d *Dialect) condition(err error) condition {
 // of a conflict, such as a deadlock. Running it again can succeed.
 func (d *Dialect) IsTransient(err error) bool { return d.condition(err) == transient }
 
-// IsPermanent reports whether the database has refused a change for a reason that a retry does not remove.
+// IsPermanent reports whether the database rejected a change for a reason that retrying won't fix.
 func (d *Dialect) IsPermanent(err error) bool {
 	return d.condition(err) == permanent || d.IsTooLarge(err)
 }
 
-// IsFromServer reports whether the database itself has reported an error.
+// IsFromServer reports whether err came from the database, rather than the driver or the network.
 func (d *Dialect) IsFromServer(err error) bool { return d.code(err) != "" }
 
-// IsAborted reports whether PostgreSQL has refused a statement because an earlier one has aborted the transaction.
+// IsAborted reports whether PostgreSQL rejected a statement because an earlier one aborted the
+// transaction.
 func (d *Dialect) IsAborted(err error) bool { return d.code(err) == "25P02" }
 
-// IsAbortedAndClosed is IsAborted for an error of pgdriver, which closes its connection after this error.
+// IsAbortedAndClosed is like IsAborted, but matches only pgdriver, which closes its connection
+// after this error.
 func (d *Dialect) IsAbortedAndClosed(err error) bool {
 	_, isPgdriver := errors.AsType[pgdriverError](err)
 	return isPgdriver && d.IsAborted(err)
 }
 
-// IsLockTimeout reports whether a statement of MySQL has not got a lock in time. MariaDB uses this error for NOWAIT too.
+// IsLockTimeout reports whether a MySQL statement timed out waiting for a lock. MariaDB also uses
+// this error for NOWAIT.
 func (d *Dialect) IsLockTimeout(err error) bool { return d.code(err) == "1205" }
 
-// IsLockNotAvailable reports whether a statement of PostgreSQL has exceeded its lock_timeout.
+// IsLockNotAvailable reports whether a PostgreSQL statement exceeded lock_timeout or failed to get
+// a NOWAIT lock.
 func (d *Dialect) IsLockNotAvailable(err error) bool { return d.code(err) == "55P03" }
 
-// IsDuplicateKey reports whether an INSERT of MySQL has found a row with its key.
+// IsDuplicateKey reports whether err is MySQL's duplicate key error.
 func (d *Dialect) IsDuplicateKey(err error) bool { return d.code(err) == "1062" }
 
-// IsOutOfRange reports whether an addition of MySQL has overflowed.
+// IsOutOfRange reports whether err is MySQL's arithmetic overflow error.
 func (d *Dialect) IsOutOfRange(err error) bool { return d.code(err) == "1690" }
 
-// IsDenied reports whether the current role of a session lacks a right.
+// IsDenied reports whether the session's current role lacks a required privilege.
 func (d *Dialect) IsDenied(err error) bool {
 	return slices.Contains([]string{"42501", "1044", "1142", "1143"}, d.code(err))
 }
 
-// ErrReadOnlyTransaction means that a change was not sent, because its transaction is read-only.
+// ErrReadOnlyTransaction means that a write was not sent because its transaction is read-only.
 var ErrReadOnlyTransaction = errors.New("the transaction is read-only")
 
-// IsTooLateToSet reports whether PostgreSQL has refused to change the mode of a running transaction.
+// IsTooLateToSet reports whether PostgreSQL rejected a change to the mode of an active transaction.
 func (d *Dialect) IsTooLateToSet(err error) bool { return d.code(err) == "25001" }
 
-// IsReadOnlyTransaction reports whether a change was refused because its transaction is read-only.
+// IsReadOnlyTransaction reports whether a write failed because its transaction is read-only.
 func (d *Dialect) IsReadOnlyTransaction(err error) bool {
 	return d.code(err) == "25006" || d.code(err) == "1792" || errors.Is(err, ErrReadOnlyTransaction)
 }
@@ -231,7 +236,7 @@ func (d *Dialect) IsReadOnlyTransaction(err error) bool {
 // IsMissingTable reports whether a statement used a table that does not exist.
 func (d *Dialect) IsMissingTable(err error) bool { return d.condition(err) == missingTable }
 
-// IsTooLarge reports whether a statement exceeded max_allowed_packet of the server.
+// IsTooLarge reports whether a statement exceeded MySQL's max_allowed_packet.
 func (d *Dialect) IsTooLarge(err error) bool {
 	return d.condition(err) == tooLarge || hasCause(err, mysqlPacketTooLarge)
 }
@@ -253,12 +258,11 @@ func (d *Dialect) IsConnectionLost(err error) bool {
 	return d.condition(err) == disconnected || hasCause(err, mysqlInvalidConn) || hasCause(err, pgxConnClosed)
 }
 
-// ErrReadOnly means that the database accepts no changes, for example because another server has
-// taken over its role.
+// ErrReadOnly means that the database rejects writes, for example after a failover.
 var ErrReadOnly = errors.New("the database is read-only")
 
-// CheckWritable returns ErrReadOnly if the database accepts no changes. It first closes the idle connections
-// to read-only servers, because a new connection may reach the server that has taken over.
+// CheckWritable returns ErrReadOnly if the database rejects writes. It first closes idle
+// connections to read-only servers, because a new connection may reach the new primary.
 func (d *Dialect) CheckWritable(ctx context.Context, db *sql.DB) error {
 	if d.readOnly == "" {
 		return nil
@@ -289,57 +293,57 @@ func (d *Dialect) CloseIfReadOnly(ctx context.Context, db *sql.DB) (closed bool,
 	if state != "on" {
 		return false, nil
 	}
-	_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // the pool then closes it
+	_ = conn.Raw(func(any) error { return driver.ErrBadConn }) // makes the pool close it
 	return true, nil
 }
 
-// IsUnavailable reports whether the database cannot be reached, accepts no connections or no
-// changes, has no disk space left, or the connection broke.
+// IsUnavailable reports whether the database is unreachable, rejects connections or writes, or is
+// out of disk space, or whether the connection broke.
 func (d *Dialect) IsUnavailable(err error) bool {
 	_, network := errors.AsType[*net.OpError](err)
 	return network || d.IsConnectionLost(err) || d.ReportsOutage(err)
 }
 
-// IsRolledBack reports whether the error of a COMMIT proves that the transaction had no effect.
-// After every other error the outcome is unknown. For example, a proxy can respond with an error
-// after it has forwarded the COMMIT, and a context can end while the server commits.
+// IsRolledBack reports whether a COMMIT error proves that the transaction had no effect. After any
+// other error the outcome is unknown: a proxy can return an error after forwarding the COMMIT, for
+// example, and a context can be canceled while the server is committing.
 func (d *Dialect) IsRolledBack(err error) bool {
 	return slices.Contains(d.rollbacks, d.code(err)) || hasCause(err, pgxCommitRollback)
 }
 
-// ErrNoConnection means that a statement was not sent, because no connection was available. In the pools of sqlstore,
-// every failure to open a connection has this cause, whatever the database has responded.
+// ErrNoConnection means that a statement was not sent because no connection was available. Pools
+// opened by sqlstore wrap every failure to connect in it, whatever the database's response.
 var ErrNoConnection = errors.New("no connection to the database")
 
-// ReportsOutage is like IsUnavailable, but only for errors that certainly come from the database. A
-// handler's network error can belong to any other service.
+// ReportsOutage is like IsUnavailable, but matches only errors that definitely come from the
+// database. A network error returned by a handler could come from any other service.
 func (d *Dialect) ReportsOutage(err error) bool {
 	c := d.condition(err)
 	return c == unavailable || c == disconnected || errors.Is(err, ErrReadOnly) || errors.Is(err, ErrNoConnection) || d.IsOutOfConnections(err) ||
 		errors.Is(err, ErrNoStandby) || errors.Is(err, driver.ErrBadConn) || hasCause(err, mysqlInvalidConn)
 }
 
-// IsDivisionByZero reports whether a statement of PostgreSQL has divided by zero.
+// IsDivisionByZero reports whether err is PostgreSQL's division by zero error.
 func (d *Dialect) IsDivisionByZero(err error) bool { return d.code(err) == "22012" }
 
-// IsRefused is IsRolledBack for a statement of PostgreSQL that commits itself. The server raises
-// these errors only before the commit, and PgBouncer only before it forwards the statement.
+// IsRefused is the equivalent of IsRolledBack for an autocommit statement on PostgreSQL. The server
+// raises these errors only before committing, and PgBouncer only before forwarding the statement.
 func (d *Dialect) IsRefused(err error) bool {
 	code := d.code(err)
 	switch code {
 	case "55P03", "25001", "25006", "25P02":
 		return true
-	case "57014": // a cancel request has the same code, and can arrive during the commit
+	case "57014": // a cancel request has the same code, and can arrive mid-commit
 		return strings.Contains(err.Error(), "statement timeout")
 	case "08P01":
 		return strings.Contains(err.Error(), "query_wait_timeout") || strings.Contains(err.Error(), "cannot connect to server")
-	case "53100": // a full disk for the log ends the server instead, perhaps after the commit
+	case "53100": // a full WAL disk stops the server instead, possibly after the commit
 		return strings.Contains(err.Error(), "could not extend file")
 	}
 	return strings.HasPrefix(code, "42") || strings.HasPrefix(code, "22") || d.IsUnprepared(err) || d.IsRolledBack(err)
 }
 
-// IsOutOfConnections reports whether the server or the user has reached a limit of connections.
+// IsOutOfConnections reports whether the server or the user has reached a connection limit.
 func (d *Dialect) IsOutOfConnections(err error) bool {
 	return slices.Contains([]string{"53300", "1040", "1203", "1226"}, d.code(err))
 }

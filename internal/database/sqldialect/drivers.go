@@ -11,8 +11,9 @@ import (
 	"strings"
 )
 
-// This file recognises the drivers and their errors by methods and texts. An import would link each
-// driver into all programs. The tests compare the texts with the drivers' own values.
+// This file recognizes drivers and their errors by type name, method set and message, because
+// importing the drivers would link all of them into every binary. Tests check the messages against
+// the drivers' own errors.
 
 const (
 	mysqlInvalidConn    = "invalid connection"
@@ -21,22 +22,23 @@ const (
 	pgxCommitRollback   = "commit unexpectedly resulted in rollback"
 )
 
-// UsesPgx reports whether the driver of a pool is pgx.
+// UsesPgx reports whether db uses the pgx driver.
 func UsesPgx(db *sql.DB) bool { return fmt.Sprintf("%T", db.Driver()) == "*stdlib.Driver" }
 
-// IsPgdriverConn reports whether a driver's connection comes directly from pgdriver.
+// IsPgdriverConn reports whether driverConn is an unwrapped pgdriver connection.
 func IsPgdriverConn(driverConn any) bool { return fmt.Sprintf("%T", driverConn) == "*pgdriver.Conn" }
 
-// ClosePgxSession closes the session behind a connection of pgx. database/sql cannot do that if the connection
-// comes from a pgxpool, because that pool gets the session back. With other drivers, it does nothing.
+// ClosePgxSession closes the session behind a pgx connection, and does nothing for other drivers.
+// database/sql can't do this for a connection from a pgxpool, because closing it only returns the
+// session to that pool.
 func ClosePgxSession(ctx context.Context, driverConn any) {
 	if fmt.Sprintf("%T", driverConn) != "*stdlib.Conn" {
 		return
 	}
-	// No interface can describe this method without an import of pgx.
+	// An interface for this method would require importing pgx.
 	result := reflect.ValueOf(driverConn).MethodByName("Conn").Call(nil)[0]
 	if session, ok := result.Interface().(interface{ Close(context.Context) error }); ok {
-		_ = session.Close(ctx) // closes the socket also after an error
+		_ = session.Close(ctx) // closes the socket even on error
 	}
 }
 
@@ -65,12 +67,12 @@ type (
 		error
 		Field(byte) string
 	}
-	// sqlStateError is an error of pgx or lib/pq.
+	// sqlStateError is a pgx or lib/pq error.
 	sqlStateError interface {
 		error
 		SQLState() string
 	}
-	// moderncError is an error of modernc.org/sqlite or of a fork.
+	// moderncError is an error from modernc.org/sqlite or one of its forks.
 	moderncError interface {
 		error
 		Code() int
@@ -97,7 +99,7 @@ func mysqlCode(err error) string {
 	return ""
 }
 
-// sqliteCodes maps the messages of SQLite itself to their result codes.
+// sqliteCodes maps SQLite's own error messages to result codes, for drivers with no Code method.
 var sqliteCodes = map[string]string{
 	"database is locked":                   "5",
 	"database table is locked":             "6",

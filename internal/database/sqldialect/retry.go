@@ -8,12 +8,12 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// maxTries is sufficient for deadlocks and serialization failures. More tries would only
-// delay the error of an overloaded database.
+// maxTries is enough for deadlocks and serialization failures. More tries would only delay the
+// error when the database is overloaded.
 const maxTries = 10
 
-// Retry calls f up to 10 times, with growing random pauses, as long as f returns an error
-// that is retryable and the context is not done. It returns the last error.
+// Retry calls f up to 10 times with jittered exponential backoff, for as long as it returns a
+// retryable error and ctx is not done. It returns the last error.
 func Retry(ctx context.Context, retryable func(error) bool, f func() error) error {
 	for try := 1; ; try++ {
 		err := f()
@@ -28,9 +28,8 @@ const (
 	longestPause = 250 * time.Millisecond
 )
 
-// Pause waits before another try. The pause is random, so that colliding transactions do not
-// collide again, and grows with the number of tries. Pause returns false if the context is
-// done first.
+// Pause sleeps before the next try, and returns false if ctx is done first. The delay grows with
+// try, and is random so that colliding transactions don't collide again.
 func Pause(ctx context.Context, try int) bool {
 	return wait.For(ctx, rand.N(min(firstPause<<min(try, 10), longestPause))) == nil
 }

@@ -15,41 +15,43 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// A statement continues in the database after its client has given up and closed the connection. While
-// a synchronous standby is away, a commit continues for ever, and keeps its session. So a pool counts its
-// abandoned statements until the database shows that they have ended. It sends no further writes while
-// one of them waits for the standby, and it opens no connections in their place. On PostgreSQL, the connector of
-// our own pool refuses these connections. Other pools do not get the broken connections back; see Keep.
+// A statement keeps running in the database after its client gives up and closes the connection.
+// While a synchronous standby is down, an abandoned commit waits indefinitely and holds on to its
+// session. A pool therefore counts its abandoned statements until the database shows that they have
+// ended. It sends no more writes while any of them is waiting for the standby, and it doesn't open
+// replacement connections. For a PostgreSQL pool from Open, the connector enforces that. For other
+// pools, Keep withholds the broken connections so that they still count as in use.
 
 const (
 	recountPeriod  = 100 * time.Millisecond
 	recountTimeout = 2 * time.Second
-	// standbyWaitTimeout is the time for which a write waits for the return of the standby.
+	// standbyWaitTimeout is how long a write waits for the standby to come back.
 	standbyWaitTimeout = 3 * time.Second
-	// standbyOutage is the wait for the standby after which a node is not ready. Each healthy commit waits a moment too.
+	// standbyOutage is how long a commit must have waited for the standby before the node reports
+	// that it isn't ready. Healthy commits wait briefly too.
 	standbyOutage = 5 * time.Second
-	// slotWaitTimeout is the time for which a new connection waits for the end of an abandoned statement.
+	// slotWaitTimeout is how long a new connection waits for an abandoned statement to end.
 	slotWaitTimeout = 300 * time.Millisecond
-	// spareConnections is the number of connections that an application's pool always has left: one for heartbeats, and one for
-	// recounts and reads.
+	// spareConnections is how many connections of an application's pool are never withheld: one for
+	// heartbeats, and one for recounts and reads.
 	spareConnections = 2
 )
 
-// abandoned has the statements that a pool has given up, and that may still run.
+// abandoned tracks the statements that a pool gave up on and that may still be running.
 type abandoned struct {
 	mu          sync.Mutex
 	count       int
-	firstStart  time.Time     // none of the statements has started earlier
-	lastEnd     time.Time     // none of the statements was given up later
-	standbyWait time.Duration // the longest wait for the standby at the last recount, or zero
+	firstStart  time.Time     // when the earliest statement started
+	lastEnd     time.Time     // when the latest statement was abandoned
+	standbyWait time.Duration // longest wait for the standby at the last recount, or zero
 	recounted   time.Time
-	recounting  chan struct{} // is closed at the end of the running recount; nil without one
-	open        int           // the connections that report their statements
-	kept        []*sql.Conn   // broken connections that take the places of the statements in the pool
-	isWatched   bool          // a timer repeats the recount while kept has connections
+	recounting  chan struct{} // closed when the current recount ends; nil if there is none
+	open        int           // number of open reportingConns
+	kept        []*sql.Conn   // broken connections that hold the statements' pool slots
+	isWatched   bool          // freeKept is scheduled, because kept isn't empty
 }
 
-// add counts a statement that has started at a given time, and was given up now.
+// add records a statement that began at started and has just been abandoned.
 func (a *abandoned) add(started time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -59,14 +61,15 @@ func (a *abandoned) add(started time.Time) {
 	a.lastEnd, a.recounted = time.Now(), time.Time{}
 }
 
-// ages returns the range of the times for which the statements have been running. The caller must hold the lock.
+// ages returns bounds on how long the statements have been running. The caller must hold a.mu.
 func (a *abandoned) ages() (minAge, maxAge time.Duration) {
 	return time.Since(a.lastEnd), time.Since(a.firstStart) + recountTimeout
 }
 
-// recount forgets the statements that have ended. Behind a pooler, a client does not know its session. So
-// recount looks for the sessions of its user whose statement began at a fitting time.
-// It uses the connection for probes. If there is none, or the database refuses it, recount uses the pool db.
+// recount removes the statements that have ended from the count. Behind a pooler a client can't
+// identify its session, so recount looks for the user's sessions whose statement started in the
+// right time range. It uses the probe connection, and falls back to db if there is none or the
+// database is out of connections.
 func (s *shared) recount(ctx context.Context, d *sqldialect.Dialect, db *sql.DB) {
 	a := &s.abandoned
 	a.mu.Lock()
@@ -95,13 +98,15 @@ func (s *shared) recount(ctx context.Context, d *sqldialect.Dialect, db *sql.DB)
 	defer a.mu.Unlock()
 	close(a.recounting)
 	a.recounting = nil
-	if err == nil || ctx.Err() == nil && !d.IsUnavailable(err) { // a database may not show its sessions
+	// Accept errors other than outages, because a database may not expose its sessions.
+	if err == nil || ctx.Err() == nil && !d.IsUnavailable(err) {
 		a.count -= max(before-running, 0)
 		a.standbyWait = standbyWait
 	}
 }
 
-// await calls isDone under the lock until it returns true, or until patience has passed.
+// await recounts until isDone returns true or timeout elapses, and returns isDone's last result.
+// isDone is called with the lock held.
 func (s *shared) await(ctx context.Context, d *sqldialect.Dialect, db *sql.DB, timeout time.Duration, isDone func() bool) bool {
 	a := &s.abandoned
 	for deadline := time.Now().Add(timeout); ; {
@@ -115,17 +120,19 @@ func (s *shared) await(ctx context.Context, d *sqldialect.Dialect, db *sql.DB, t
 	}
 }
 
-// keepers has each *sql.DB with kept connections, so that several stores on one pool cannot take its spare connections.
+// keepers maps each *sql.DB to the one tracker that may withhold its connections, so that several
+// stores sharing a pool can't use up its spare connections.
 var keepers sync.Map
 
-// Keep counts a statement as abandoned if its error shows that the driver has stopped waiting for it. If Keep returns
-// true, the caller must not close the broken connection. The pool keeps it until the statement has ended, because
-// database/sql would replace a closed connection at once.
+// Keep counts a statement as abandoned if err shows that the driver stopped waiting for it. If Keep
+// returns true, the caller must not close the broken connection. The pool holds on to it until the
+// statement ends, because database/sql would immediately replace a closed connection.
 func (p *Pool) Keep(conn *sql.Conn, started time.Time, err error) bool {
 	return p.needsCount() && p.count(conn, started, err)
 }
 
-// needsCount is false for SQLite, which has no sessions, and for a pool whose connections implement reportingConn.
+// needsCount reports whether the Pool must detect abandoned statements itself. That is unnecessary
+// for SQLite, which has no sessions, and for connections that implement reportingConn.
 func (p *Pool) needsCount() bool {
 	return p.Dialect == sqldialect.MySQL || p.Dialect == sqldialect.Postgres && !p.IsOwn
 }
@@ -143,7 +150,8 @@ func (p *Pool) count(conn *sql.Conn, started time.Time, err error) (isKept bool)
 	a.add(started)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if conn == nil || len(a.kept) >= room || errors.Is(err, driver.ErrBadConn) { // after this error, database/sql has closed conn
+	// After ErrBadConn, database/sql has already closed conn.
+	if conn == nil || len(a.kept) >= room || errors.Is(err, driver.ErrBadConn) {
 		return false
 	}
 	if keeper, _ := keepers.LoadOrStore(p.DB.DB, a); keeper != a {
@@ -156,8 +164,8 @@ func (p *Pool) count(conn *sql.Conn, started time.Time, err error) (isKept bool)
 	return true
 }
 
-// freeKept closes one kept connection for each statement that has ended. It repeats itself until none is left. That
-// is also the case after the pool was closed, because recount then forgets all statements.
+// freeKept closes one kept connection for each statement that has ended, and reschedules itself
+// until none remain. It also stops once the pool is closed, because recount then clears the count.
 func (p *Pool) freeKept() {
 	p.recount(context.Background(), p.Dialect, p.DB.DB)
 	a := &p.abandoned
@@ -175,18 +183,20 @@ func (p *Pool) freeKept() {
 	}
 }
 
-// HasAbandoned reports whether an abandoned statement may still run.
+// HasAbandoned reports whether an abandoned statement may still be running.
 func (p *Pool) HasAbandoned() bool {
 	p.abandoned.mu.Lock()
 	defer p.abandoned.mu.Unlock()
 	return p.abandoned.count > 0
 }
 
-// Admit returns nil if a write may be sent. While an abandoned commit waits for the standby, Admit waits a
-// few seconds, and then returns sqldialect.ErrNoStandby. Call it before you take a connection.
+// Admit returns nil if a write may be sent. If an abandoned commit is waiting for the standby, it
+// blocks for a few seconds and then returns sqldialect.ErrNoStandby. Call it before acquiring a
+// connection.
 func (p *Pool) Admit(ctx context.Context) error { return p.checkStandby(ctx, standbyWaitTimeout, 0) }
 
-// AdmitOn is Admit without the wait, for a caller that has a connection and must not wait for another one.
+// AdmitOn is a non-blocking Admit, for a caller that already holds conn and must not wait for
+// another connection.
 func (p *Pool) AdmitOn(ctx context.Context, conn *sql.Conn) error {
 	p.abandoned.mu.Lock()
 	count := p.abandoned.count
@@ -195,13 +205,15 @@ func (p *Pool) AdmitOn(ctx context.Context, conn *sql.Conn) error {
 	if count == 0 {
 		return nil
 	}
-	if _, standbyWait, _ := p.Dialect.CountRunning(ctx, conn, minAge, maxAge); standbyWait > 0 { // after an error, the write decides
+	// If the query fails, let the write go ahead.
+	if _, standbyWait, _ := p.Dialect.CountRunning(ctx, conn, minAge, maxAge); standbyWait > 0 {
 		return sqldialect.ErrNoStandby
 	}
 	return nil
 }
 
-// CheckStandby returns sqldialect.ErrNoStandby at once if an abandoned commit has waited for the standby for some seconds.
+// CheckStandby returns sqldialect.ErrNoStandby, without waiting, if an abandoned commit has been
+// waiting for the standby for several seconds.
 func (p *Pool) CheckStandby(ctx context.Context) error { return p.checkStandby(ctx, 0, standbyOutage) }
 
 func (p *Pool) checkStandby(ctx context.Context, timeout, toleratedWait time.Duration) error {
@@ -211,14 +223,14 @@ func (p *Pool) checkStandby(ctx context.Context, timeout, toleratedWait time.Dur
 	return errors.Join(sqldialect.ErrNoStandby, ctx.Err())
 }
 
-// reportingConn is a connection of package pgconnect.
+// reportingConn is implemented by pgconnect's connections.
 type reportingConn interface {
 	Report(onAbandon func(started time.Time), onClose func())
 }
 
 var errPoolExhausted = fmt.Errorf("%w: statements that have timed out still run in the database, and count against the pool", sqldialect.ErrNoConnection)
 
-// Connect opens a connection if the pool has room for it beside the abandoned statements.
+// Connect opens a connection if the pool has room for it, counting abandoned statements.
 func (c *ownConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	if err := c.takeSlot(ctx); err != nil {
 		return nil, err
@@ -235,8 +247,9 @@ func (c *ownConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	return conn, err
 }
 
-// closeIdleExtras closes the idle connections for heartbeats and probes if the pool has no connection. They may have taken
-// the last session that the database allows, and requests would then fail for as long as they keep it.
+// closeIdleExtras closes the idle heartbeat and probe connections if the main pool has none open.
+// They may be using the last sessions that the database allows, which would make requests fail for
+// as long as they stay open.
 func (c *ownConnector) closeIdleExtras() {
 	c.abandoned.mu.Lock()
 	isEmpty := c.abandoned.open == 0
@@ -268,7 +281,8 @@ func (c *ownConnector) takeSlot(ctx context.Context) error {
 	case isEmpty || ctx.Err() != nil:
 		return errors.Join(errPoolExhausted, ctx.Err())
 	}
-	return fmt.Errorf("%w: %w", errPoolExhausted, driver.ErrBadConn) // database/sql then looks for a free connection again
+	// ErrBadConn makes database/sql look for a free connection again.
+	return fmt.Errorf("%w: %w", errPoolExhausted, driver.ErrBadConn)
 }
 
 func (c *ownConnector) freeSlot() {

@@ -14,25 +14,28 @@ import (
 // ErrUnconfirmed means that changes may or may not have been committed.
 var ErrUnconfirmed = errors.New("the database has not confirmed the commit")
 
-// Change is a statement that must change a row. An UPDATE must end with a WHERE clause whose
-// conditions are joined by AND. Changes of the same commit need different names for their arguments.
+// Change is a statement that must affect a row. An UPDATE must end with a WHERE clause whose
+// conditions are joined by AND. Changes that are committed together must use distinct argument
+// names.
 type Change struct {
 	Statement
-	// ErrNoRow is the error if the statement changes no row. The transaction is then rolled back.
+	// ErrNoRow is returned if the statement affects no row. The transaction is then rolled back.
 	ErrNoRow error
 
-	// The other fields are optional, and only for the last change of a transaction on PostgreSQL.
+	// The remaining fields are optional, and apply only to the last change of a PostgreSQL
+	// transaction.
 
-	// Returning has expressions that are evaluated for the changed row. A division by zero means ErrNoRow.
+	// Returning lists expressions to evaluate for the affected row. A division by zero in one of
+	// them is reported as ErrNoRow.
 	Returning string
-	// Enter has statements that replace the settings of a transaction that has begun. They share the round
-	// trip of the change. Leave has expressions that restore the settings.
+	// Enter contains statements that override the settings of an open transaction, sent in the same
+	// round trip as the change. Leave lists expressions that restore those settings.
 	Enter, Leave string
 }
 
 func (c Change) returning() string { return " RETURNING " + cmp.Or(c.Returning, "1") }
 
-// inTransaction returns the text of a change of PostgreSQL for a transaction that has begun, without Enter.
+// inTransaction returns the SQL for running c in an open PostgreSQL transaction, excluding Enter.
 func (p *Pool) inTransaction(c Change) string {
 	return p.Format(c.Statement) + c.returning() + ", " + cmp.Or(c.Leave, "1")
 }
@@ -60,9 +63,9 @@ func (c Change) check(result sql.Result, err error) error {
 // CanCommit reports whether the database supports Commit.
 func (p *Pool) CanCommit() bool { return p.Dialect != sqldialect.MySQL }
 
-// Commit commits one or two updates atomically. PostgreSQL gets a single statement, so a paused
-// process holds no lock. SQLite commits concurrent calls together. After each error except
-// ErrUnconfirmed, nothing was changed.
+// Commit atomically commits one or two updates. On PostgreSQL they are sent as a single statement,
+// so a paused process holds no locks. On SQLite, concurrent calls are committed as a group. Any
+// error other than ErrUnconfirmed means that nothing changed.
 func (p *Pool) Commit(ctx context.Context, changes ...Change) error {
 	if p.Dialect == sqldialect.SQLite {
 		return p.commitInGroup(ctx, true, changes)
@@ -71,7 +74,8 @@ func (p *Pool) Commit(ctx context.Context, changes ...Change) error {
 	st := first.Statement
 	st.Text += first.returning()
 	if len(changes) > 1 {
-		// The division rolls the first change back. Its own failure is frequent, and raises no error.
+		// If the second change affects no row, the division by zero rolls back the first. The first
+		// often affects no row, so that case doesn't raise a database error.
 		st.Text = "WITH one AS (" + st.Text + "), two AS (" + last.Text +
 			" AND EXISTS (SELECT FROM one)" + last.returning() + ") SELECT 1 / (SELECT count(*) FROM two) FROM one"
 		st.Args = maps.Clone(last.Args)
@@ -95,14 +99,14 @@ func (p *Pool) Commit(ctx context.Context, changes ...Change) error {
 	return first.check(result, nil)
 }
 
-// CommitInline runs the last change of a transaction and its COMMIT in one round trip. It needs
-// Extras.InlineCommit. The errors are those of Commit.
+// CommitInline sends a transaction's last change and its COMMIT in one round trip. It requires
+// Extras.InlineCommit, and returns the same errors as Commit.
 func (p *Pool) CommitInline(ctx context.Context, tx *sql.Tx, c Change) error {
 	_, err := tx.ExecContext(ctx, c.Enter+"WITH one AS ("+p.inTransaction(c)+") SELECT 1 / count(*) FROM one; "+sqldialect.CommitWithWarnings)
 	if err != nil {
 		return p.commitError(err, c)
 	}
-	_ = tx.Commit() // only frees the connection
+	_ = tx.Commit() // only releases the connection
 	return nil
 }
 

@@ -10,17 +10,17 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// commitGroup has the calls that wait for the write lock of SQLite. One of the callers commits all
-// of them in one transaction, so that they share its pages and its wait for the disk.
+// commitGroup implements group commit for SQLite. Calls queue for the write lock, and one caller
+// commits them all in a single transaction, so that they share its page writes and its fsync.
 type commitGroup struct {
 	mu      sync.Mutex
 	waiting []*groupMember
-	leader  chan struct{} // the caller that commits has put a value into it
+	leader  chan struct{} // semaphore held by the caller that is committing
 }
 
 type groupMember struct {
 	changes []Change
-	calls   []call // of the changes
+	calls   []call // one per change
 	durable bool
 	result  chan error
 }
@@ -34,7 +34,8 @@ func (g *commitGroup) join(m *groupMember) {
 	g.waiting = append(g.waiting, m)
 }
 
-// leave removes a member and returns cause. If its transaction has begun, leave returns its result.
+// leave withdraws m from the group and returns an error wrapping cause. If m's transaction has
+// already begun, leave waits for its result instead.
 func (g *commitGroup) leave(m *groupMember, cause error) error {
 	g.mu.Lock()
 	if i := slices.Index(g.waiting, m); i >= 0 {
@@ -52,8 +53,8 @@ func (g *commitGroup) takeAll() (members []*groupMember) {
 	return members
 }
 
-// CommitWithoutSync is like Commit, for any change of SQLite that a power failure may lose. Other
-// processes see the change when the call returns.
+// CommitWithoutSync is like Commit, for any SQLite change that can safely be lost in a power
+// failure. The change is visible to other processes when the call returns.
 func (p *Pool) CommitWithoutSync(ctx context.Context, change Change) error {
 	return p.commitInGroup(ctx, false, []Change{change})
 }
@@ -89,7 +90,8 @@ func (p *Pool) commitInGroup(ctx context.Context, durable bool, changes []Change
 	return <-m.result
 }
 
-// commitMembers gives each member its result. If a member fails, the others run again without it.
+// commitMembers commits the group and sends each member its result. If one member fails, the rest
+// are retried without it.
 func (p *Pool) commitMembers(ctx context.Context, conn *sql.Conn, members []*groupMember) {
 	if !slices.ContainsFunc(members, func(m *groupMember) bool { return m.durable }) {
 		defer disableSync(ctx, conn)()
@@ -137,8 +139,8 @@ func (c call) execIn(ctx context.Context, tx *sql.Tx) (sql.Result, error) {
 	return prepared.ExecContext(ctx, c.args...)
 }
 
-// disableSync lets a connection commit without waiting for the disk. That is safe only in WAL mode.
-// After an error, the commit is only slower.
+// disableSync stops conn from syncing to disk on commit, if it is in WAL mode, where that is safe.
+// Errors are ignored because they only make the commit slower.
 func disableSync(ctx context.Context, conn *sql.Conn) (restore func()) {
 	const normal = 1
 	var journal string

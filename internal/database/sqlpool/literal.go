@@ -11,7 +11,7 @@ import (
 
 var postgresEscapes = strings.NewReplacer(`\`, `\134`, "'", "''")
 
-// postgresLiteral returns a value in a form that has the same meaning with each standard_conforming_strings.
+// postgresLiteral wraps value so that its literal doesn't depend on standard_conforming_strings.
 func postgresLiteral(value any) any {
 	switch v := value.(type) {
 	case *string:
@@ -19,7 +19,7 @@ func postgresLiteral(value any) any {
 			return postgresLiteral(*v)
 		}
 	case string:
-		if strings.Contains(v, `\`) && !strings.Contains(v, "\x00") { // bun refuses NUL
+		if strings.Contains(v, `\`) && !strings.Contains(v, "\x00") { // bun rejects NUL
 			return bun.Safe("E'" + postgresEscapes.Replace(v) + "'")
 		}
 	case []byte:
@@ -30,8 +30,8 @@ func postgresLiteral(value any) any {
 	return value
 }
 
-// Text returns the argument for a value of a text column. On MySQL, it has the same meaning with each sql_mode:
-// its literals are not empty, and contain no backslash.
+// Text returns value as an argument for a text column. On MySQL, it avoids empty literals and
+// backslashes, whose meaning depends on sql_mode.
 func (p *Pool) Text(value string) any {
 	if p.Dialect != sqldialect.MySQL || value != "" && !strings.Contains(value, `\`) {
 		return value

@@ -1,5 +1,6 @@
-// Package sqlpool adds to a connection pool what the store and the catalog server need: connections
-// that never wait behind requests, prepared statements, and a commit of several changes in one step.
+// Package sqlpool extends a connection pool with what the store and the catalog server need:
+// dedicated connections that never queue behind requests, prepared statements, and committing
+// several changes in one step. Start with [Pool], which [Of] returns for any database.
 package sqlpool
 
 import (
@@ -17,14 +18,14 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// Extras are the additional connections and abilities of a pool that sqlstore.OpenDB has opened.
-// All fields are optional.
+// Extras holds the additional connections and capabilities of a pool opened by sqlstore.OpenDB. All
+// fields are optional.
 type Extras struct {
-	// Heartbeats and Probes each have one connection, for heartbeats and for readiness checks.
+	// Heartbeats and Probes are single-connection pools for heartbeats and readiness checks.
 	Heartbeats, Probes *sql.DB
-	// Reads has the connections of SQLite for reads outside of transactions.
+	// Reads is SQLite's pool for reads outside transactions.
 	Reads *sql.DB
-	// RefuseCommits makes a connection of SQLite turn each commit into a rollback, or ends that.
+	// RefuseCommits sets whether a SQLite connection turns every commit into a rollback.
 	RefuseCommits func(driverConn any, refuse bool)
 	// InlineCommit is true if a statement may end with COMMIT. sql.Tx.Commit then sends nothing.
 	InlineCommit bool
@@ -39,12 +40,12 @@ type Pool struct {
 	*shared
 }
 
-// shared is the state that all users of a pool from Open have in common.
+// shared is the state common to all Pools for the same database from Open.
 type shared struct {
 	Extras
-	IsOwn     bool     // Open has opened the pool
-	templates sync.Map // *template by the text of its statement
-	prepared  sync.Map // *sql.Stmt by preparedKey
+	IsOwn     bool     // the pool came from Open
+	templates sync.Map // statement text -> *template
+	prepared  sync.Map // preparedKey -> *sql.Stmt
 	group     commitGroup
 	abandoned abandoned
 	priority  sync.RWMutex // see WithPriority
@@ -52,8 +53,8 @@ type shared struct {
 	LastProbe atomic.Pointer[time.Time]
 }
 
-// opened has the *shared of each open *sql.DB from Open. The public functions pass only a *bun.DB,
-// which has no place for it.
+// opened maps each open *sql.DB from Open to its *shared. The public API passes around only a
+// *bun.DB, which has nowhere to store it.
 var opened sync.Map
 
 // Open opens a pool with extras. Closing the pool closes them too.
@@ -64,7 +65,7 @@ func Open(d *sqldialect.Dialect, connector driver.Connector, extras Extras) *sql
 	return c.db
 }
 
-// ownConnector is the connector of a pool from Open.
+// ownConnector is the connector behind a pool from Open.
 type ownConnector struct {
 	driver.Connector
 	*shared
@@ -83,7 +84,7 @@ func (c *ownConnector) Close() (err error) {
 	return err
 }
 
-// Of returns the Pool of any database.
+// Of returns a Pool for db, which need not come from Open.
 func Of(db *bun.DB) (*Pool, error) {
 	d, err := sqldialect.Of(db)
 	if err != nil {
@@ -96,8 +97,8 @@ func Of(db *bun.DB) (*Pool, error) {
 	return p, nil
 }
 
-// Reader returns the connections for reads outside of transactions. It ignores bun's resolver, which
-// could choose a replica.
+// Reader returns the pool for reads outside transactions. It bypasses bun's resolver, which could
+// pick a replica.
 func (p *Pool) Reader() *sql.DB { return cmp.Or(p.Reads, p.DB.DB) }
 
 // IsFull reports whether a statement would have to wait for a connection.
@@ -106,18 +107,18 @@ func (p *Pool) IsFull() bool {
 	return stats.MaxOpenConnections > 0 && stats.InUse >= stats.MaxOpenConnections
 }
 
-// Wrap returns a bun.DB for other connections to the same database.
+// Wrap returns a bun.DB with p's dialect for db, another pool on the same database.
 func (p *Pool) Wrap(db *sql.DB) *bun.DB { return bun.NewDB(db, initializedDialect{p.DB.Dialect()}) }
 
-// initializedDialect prevents a second Init of a dialect, which would query the
-// version of a MySQL server again.
+// initializedDialect keeps bun from initializing a dialect twice, which would query a MySQL
+// server's version again.
 type initializedDialect struct{ schema.Dialect }
 
 // Init has no effect.
 func (initializedDialect) Init(*sql.DB) {}
 
-// WithPriority runs a short write before the transactions that have not begun yet. SQLite has no
-// queue for its write lock, so a busy connection could keep another one out for ever.
+// WithPriority runs a short write ahead of any transactions that haven't begun yet. SQLite doesn't
+// queue waiters for its write lock, so a busy connection could starve another indefinitely.
 func (p *Pool) WithPriority(write func() error) error {
 	if p.Dialect == sqldialect.SQLite {
 		p.priority.Lock()
@@ -126,7 +127,7 @@ func (p *Pool) WithPriority(write func() error) error {
 	return write()
 }
 
-// Yield waits for a running call of WithPriority. Call it directly before BEGIN.
+// Yield waits for any WithPriority call in progress. Call it immediately before BEGIN.
 func (p *Pool) Yield() {
 	p.priority.RLock()
 	defer p.priority.RUnlock()

@@ -13,14 +13,15 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// Statement is a constant SQL text with arguments such as ?name. Any other question mark must follow a backslash.
+// Statement is constant SQL with named arguments such as ?name. Any other question mark must be
+// escaped with a backslash.
 type Statement struct {
 	Text string
 	Args Args
 }
 
-// Args are the arguments of a statement by name. A value is a string, an int64, a pointer to one of
-// them, a bool or a []byte. An argument must have the same type in each call.
+// Args maps argument names to values. A value is a string or an int64, a pointer to either, a bool
+// or a []byte. An argument must have the same type in every call.
 type Args map[string]any
 
 // Conn is a *sql.DB, a *sql.Conn or a *sql.Tx.
@@ -29,21 +30,21 @@ type Conn interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }
 
-// template is the text of a statement with numbers instead of names.
+// template is a statement's text with its named arguments replaced by positional ones.
 type template struct {
 	names     []string
 	forBun    string
 	forDriver string
 }
 
-// nameCharacters are the characters in the name of an argument.
+// nameCharacters are the characters allowed in an argument name.
 const nameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 
-// EscapedQuestionMark stands for a question mark that is no argument, such as one in the name of a schema.
+// EscapedQuestionMark is a literal question mark in a Statement, for example in a schema name.
 const EscapedQuestionMark = `\?`
 
-// newTemplate numbers the arguments of a statement. Each pool does so for each statement, and a regular expression
-// would be slow.
+// newTemplate numbers a statement's arguments. It runs for every statement on every pool, so it
+// avoids regular expressions, which would be slow.
 func (p *Pool) newTemplate(st Statement) *template {
 	pieces := strings.Split(st.Text, "?")
 	t := &template{forBun: pieces[0], forDriver: pieces[0]}
@@ -69,7 +70,8 @@ func (p *Pool) newTemplate(st Statement) *template {
 	return t
 }
 
-// postgresType returns the type of an argument. The server would guess a number of 32 bits.
+// postgresType returns the SQL type to cast an argument to. Without a cast, the server would infer
+// a 32-bit integer.
 func postgresType(value any) string {
 	switch value.(type) {
 	case int64, *int64:
@@ -118,9 +120,10 @@ type preparedKey struct {
 	template *template
 }
 
-// newCall chooses the form of a statement. Parsing and planning cost more than running it. pgx
-// prepares and caches statements itself. For SQLite, the Pool keeps them until the database is
-// closed. The other drivers get literals, because arguments would cost them a round trip.
+// newCall picks the fastest way to send st, since parsing and planning cost more than execution.
+// pgx prepares and caches statements itself. For SQLite, the Pool caches prepared statements until
+// the database is closed. Other drivers get inlined literals, because arguments would cost them an
+// extra round trip.
 func (p *Pool) newCall(ctx context.Context, conn Conn, st Statement) (call, error) {
 	if !p.UsesPgx && (!p.IsOwn || p.Dialect != sqldialect.SQLite) {
 		return call{text: p.Format(st)}, nil
@@ -130,7 +133,7 @@ func (p *Pool) newCall(ctx context.Context, conn Conn, st Statement) (call, erro
 	if p.UsesPgx || !isPool {
 		return call{text: t.forDriver, args: values}, nil
 	}
-	if db == p.DB.DB && p.Heartbeats != nil { // such a statement is a transaction of its own
+	if db == p.DB.DB && p.Heartbeats != nil { // the statement is its own transaction
 		p.Yield()
 	}
 	cached, ok := p.prepared.Load(preparedKey{db, t})
@@ -158,7 +161,8 @@ func (p *Pool) Exec(ctx context.Context, conn Conn, st Statement) (sql.Result, e
 	return p.ExecText(ctx, conn, c.text, c.args...)
 }
 
-// ExecText runs a statement in the form of the driver. It counts the statement if the driver abandons it.
+// ExecText runs SQL that is already in the driver's syntax. If the driver gives up on the
+// statement, it is counted as abandoned.
 func (p *Pool) ExecText(ctx context.Context, conn Conn, text string, args ...any) (result sql.Result, err error) {
 	if conn != Conn(p.DB.DB) || !p.needsCount() {
 		started := time.Now()
@@ -167,7 +171,7 @@ func (p *Pool) ExecText(ctx context.Context, conn Conn, text string, args ...any
 		}
 		return result, err
 	}
-	for range 3 { // database/sql also sends a statement three times if it has not reached the server
+	for range 3 { // like database/sql, try three times if the statement never reached the server
 		var single *sql.Conn
 		if single, err = p.DB.DB.Conn(ctx); err != nil {
 			return nil, err
@@ -179,7 +183,7 @@ func (p *Pool) ExecText(ctx context.Context, conn Conn, text string, args ...any
 	return result, err
 }
 
-// execAndClose runs a statement, and then gives its connection back to the pool.
+// execAndClose runs c and then releases conn, unless Keep holds on to it.
 func (p *Pool) execAndClose(ctx context.Context, conn *sql.Conn, c call) (sql.Result, error) {
 	started := time.Now()
 	result, err := conn.ExecContext(ctx, c.text, c.args...)
@@ -189,12 +193,12 @@ func (p *Pool) execAndClose(ctx context.Context, conn *sql.Conn, c call) (sql.Re
 	return result, err
 }
 
-// Change runs a statement and reports whether it has changed a row.
+// Change runs a statement and reports whether it affected a row.
 func (p *Pool) Change(ctx context.Context, conn Conn, st Statement) (bool, error) {
 	return HasChangedRow(p.Exec(ctx, conn, st))
 }
 
-// HasChangedRow reports whether a statement has changed a row.
+// HasChangedRow reports whether a statement affected a row, given the results of Exec.
 func HasChangedRow(result sql.Result, err error) (bool, error) {
 	if err != nil {
 		return false, err
