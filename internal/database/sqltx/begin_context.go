@@ -6,18 +6,18 @@ import (
 	"github.com/onceberg/onceberg/internal/database/rollback"
 )
 
-// beginContext is the context of BEGIN. bun also passes it to the query hooks of COMMIT and
-// ROLLBACK, and to the function of RunInTx.
+// beginContext is the context passed to BEGIN. bun reuses it for the COMMIT and ROLLBACK query
+// hooks, and for the RunInTx callback.
 type beginContext struct {
 	context.Context
 	t *Tx
 }
 
-// beginKey is the key for which a beginContext returns its Tx.
+// beginKey is the context key under which a beginContext exposes its Tx.
 type beginKey struct{}
 
 // Value implements context.Context. It hides the Tx until BEGIN has returned, because a query hook
-// that asked for the transaction would wait for itself.
+// that asked for the transaction would deadlock.
 func (c beginContext) Value(key any) any {
 	switch key.(type) {
 	case beginKey:

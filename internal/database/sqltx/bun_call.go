@@ -10,7 +10,7 @@ import (
 	"github.com/uptrace/bun"
 )
 
-// bunCall describes the call of bun that has issued a statement.
+// bunCall describes the bun method call that issued a statement.
 //
 // bun attaches hooks to a DB, not to a transaction, and hands that DB to the application's own
 // hooks as event.DB and query.DB(). Their statements run on the pool, and must not wait for the
@@ -19,11 +19,12 @@ import (
 // part of the transaction, which is the safe choice.
 type bunCall struct {
 	isOnPool       bool
-	isExec         bool // ExecContext, which is called for its effect whatever the statement is
+	isExec         bool // ExecContext, so presumably run for its side effects
 	leavesRowsOpen bool // QueryContext or QueryRowContext
 }
 
-// inspectBunCall must be called directly from BeforeQuery. tx is the mutation's transaction.
+// inspectBunCall classifies the call behind event, given the mutation's transaction tx. It reads
+// the call stack at a fixed depth, so it must be called directly from BeforeQuery.
 func inspectBunCall(event *bun.QueryEvent, tx *sql.Tx) bunCall {
 	if event.IQuery != nil {
 		return bunCall{isOnPool: isBuilderOnPool(event.IQuery, tx)}

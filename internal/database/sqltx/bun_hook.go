@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// bunHook gives the statements of bun the steps of Tx.Statement. It is the last hook, so it runs
-// after the application's BeforeQuery hooks and before its AfterQuery hooks.
+// bunHook puts bun's statements through the same steps as Tx.Statement. It is registered last, so
+// it runs after the application's BeforeQuery hooks and before its AfterQuery hooks.
 type bunHook struct {
 	t          *Tx
 	savepoints bunSavepoints
@@ -47,7 +47,8 @@ func (t *Tx) isNested(ctx context.Context) bool {
 	return parent != nil
 }
 
-// isOwnStatement reports whether the Tx itself sends a statement. It may hold its locks then.
+// isOwnStatement reports whether query is one that the Tx sends itself, possibly with its locks
+// held.
 func isOwnStatement(query string) bool {
 	return query == "BEGIN" || query == "COMMIT" || query == "ROLLBACK"
 }
@@ -63,7 +64,7 @@ func (h *bunHook) BeforeQuery(ctx context.Context, event *bun.QueryEvent) contex
 	if call.isOnPool && event.Query == "BEGIN" {
 		return context.WithValue(ctx, poolTxKey{}, true)
 	}
-	if call.isOnPool || t.gate.isSettled() { // database/sql itself rejects statements on an ended transaction
+	if call.isOnPool || t.gate.isSettled() { // database/sql rejects statements on an ended transaction
 		return ctx
 	}
 	if isOwnStatement(event.Query) {
@@ -95,7 +96,8 @@ func (h *bunHook) admit(s *statement) error {
 	if err == nil {
 		err = h.t.BetweenStatements(func() error { return h.t.admit(s) })
 	}
-	// If the caller takes another transaction's error for its own and ignores it, a change is missing.
+	// The caller could mistake another transaction's error for its own and ignore it, which would
+	// lose a write.
 	if s.showsForeignError(err) && h.savepoints.mayOverlap(s.query) {
 		refusal, _ := errors.AsType[*followUpError](err)
 		h.t.preventCommit(refusal.first)
@@ -103,8 +105,8 @@ func (h *bunHook) admit(s *statement) error {
 	return err
 }
 
-// startsReadOnly matches the only statement that makes the running transaction of MySQL read-only. No variable shows
-// its effect, and the driver would report the next change as a lost connection.
+// startsReadOnly matches the only statement that makes a running MySQL transaction read-only. No
+// session variable reflects it, and the driver would report the next write as a lost connection.
 var startsReadOnly = regexp.MustCompile(`(?is)^\s*START\s+TRANSACTION\b.*\bREAD\s+ONLY\b`)
 
 // AfterQuery implements bun.QueryHook.
@@ -112,7 +114,7 @@ func (h *bunHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
 	t := h.t
 	wasRefused := liftRefusal(ctx)
 	s, ok := ctx.Value(bunStatementKey{t}).(*bunStatement)
-	if !ok || s.event != event { // BeforeQuery has let the statement pass
+	if !ok || s.event != event { // BeforeQuery didn't track this statement
 		t.releaseAfterEnd(ctx, event)
 		isLate := t.gate.isSettled() && errors.Is(event.Err, sql.ErrTxDone)
 		if isLate && event.Query != "ROLLBACK" { // a deferred rollback on the pool fails in the same way
@@ -139,7 +141,7 @@ func (h *bunHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
 	}
 }
 
-// end releases what BeforeQuery has acquired.
+// end releases what BeforeQuery acquired.
 func (h *bunHook) end(s *bunStatement) {
 	s.finished.Store(true)
 	if s.rows != nil {

@@ -23,7 +23,7 @@ func refuse(ctx context.Context, err error) context.Context {
 	return &refusedContext{Context: ctx, err: err}
 }
 
-// liftRefusal makes ctx usable again, and reports whether it had refused its statement.
+// liftRefusal makes ctx usable again, and reports whether its statement was rejected.
 func liftRefusal(ctx context.Context) bool {
 	refused, ok := ctx.(*refusedContext)
 	return ok && !refused.isLifted.Swap(true)

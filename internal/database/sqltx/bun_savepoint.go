@@ -7,17 +7,20 @@ import (
 	"sync"
 )
 
-// bunSavepointStatement matches the statements with which bun begins and ends a transaction within a bun.Tx.
+// bunSavepointStatement matches the statements that bun sends to begin and end a nested
+// transaction.
 var bunSavepointStatement = regexp.MustCompile(
 	`^(` + setSavepoint + `|` + releaseSavepoint + `|` + rollBackToSavepoint + `)(SP_[0-9a-f]{28})$`)
 
-// bunSavepoints makes the savepoints of bun end once, as transactions do. bun itself sends a statement for each
-// call of Commit and Rollback. On PostgreSQL, a deferred Rollback after Commit would then abort the whole transaction.
+// bunSavepoints ensures that each of bun's savepoints ends only once, like a real transaction. bun
+// sends a statement for every Commit and Rollback call, so on PostgreSQL a deferred Rollback after
+// Commit would otherwise abort the whole transaction.
 type bunSavepoints struct {
 	t    *Tx
 	mu   sync.Mutex
 	open []bunSavepoint
-	// undone has the error for the commit of each savepoint that the rollback of an earlier one has ended.
+	// undone maps each savepoint that was ended by a rollback to an earlier one to the error that
+	// its commit should return.
 	undone map[string]error
 }
 
@@ -30,7 +33,7 @@ func (all *bunSavepoints) index(name string) int {
 	return slices.IndexFunc(all.open, func(s bunSavepoint) bool { return s.name == name })
 }
 
-// check returns an error if a statement belongs to a savepoint that has ended.
+// check returns an error if query releases or rolls back to a savepoint that has already ended.
 func (all *bunSavepoints) check(query string) error {
 	match := bunSavepointStatement.FindStringSubmatch(query)
 	if match == nil {
@@ -38,7 +41,7 @@ func (all *bunSavepoints) check(query string) error {
 	}
 	verb, name := match[1], match[2]
 	if verb == setSavepoint {
-		// The savepoint of checkIntact must come first, or else it would end together with this one.
+		// Set checkIntact's savepoint first, or else it would end together with this one.
 		_, err := all.t.SQL()
 		return err
 	}
@@ -53,8 +56,9 @@ func (all *bunSavepoints) check(query string) error {
 	return sql.ErrTxDone
 }
 
-// mayOverlap reports whether a statement may belong to another transaction of the handler than the last error.
-// bun does not show to which savepoint a statement belongs, so nested savepoints count too.
+// mayOverlap reports whether query may belong to a different nested transaction than the last error
+// did. bun doesn't reveal which savepoint a statement belongs to, so properly nested savepoints
+// count too.
 func (all *bunSavepoints) mayOverlap(query string) bool {
 	all.mu.Lock()
 	defer all.mu.Unlock()
@@ -65,7 +69,7 @@ func (all *bunSavepoints) mayOverlap(query string) bool {
 	return match != nil && all.index(match[2]) < 0
 }
 
-// note keeps track of the open savepoints. err is the result of the statement.
+// note updates the list of open savepoints after query has returned err.
 func (all *bunSavepoints) note(query string, err error) {
 	match := bunSavepointStatement.FindStringSubmatch(query)
 	if match == nil {
@@ -83,8 +87,9 @@ func (all *bunSavepoints) note(query string, err error) {
 		return
 	}
 	if verb == releaseSavepoint && err == nil {
-		// The release has ended the later savepoints and kept their changes. They stay in the list, so that their
-		// rollback reaches the database, and its error prevents the commit.
+		// The release also ended any later savepoints, keeping their changes. They stay in the list
+		// so that an attempt to roll one back reaches the database, where its error prevents the
+		// commit.
 		all.open = slices.Delete(all.open, i, i+1)
 		return
 	}
@@ -92,8 +97,9 @@ func (all *bunSavepoints) note(query string, err error) {
 	if err == nil {
 		return
 	}
-	// For example, the context of BeginTx has ended, and the handler relies on a rollback.
-	_ = all.t.BetweenStatements(func() error { // an error makes the transaction fail
+	// The statement failed, perhaps because BeginTx's context is done, but the handler relies on a
+	// rollback.
+	_ = all.t.BetweenStatements(func() error { // an error fails the transaction
 		if all.t.pending.isClosed.Load() {
 			return nil // the handler has returned, and a rollback could undo its writes
 		}
@@ -101,7 +107,7 @@ func (all *bunSavepoints) note(query string, err error) {
 	})
 }
 
-// endFrom notes the rollback to the open savepoint with the index i, which also ends all later savepoints.
+// endFrom records a rollback to open[i], which also ends all later savepoints.
 func (all *bunSavepoints) endFrom(i int) {
 	cause := all.t.errors.since(all.open[i].mark)
 	for _, later := range all.open[i+1:] {

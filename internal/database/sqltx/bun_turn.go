@@ -6,25 +6,25 @@ import (
 	"time"
 )
 
-// turns runs bun's statements one at a time. database/sql would start a statement while another
-// one's rows are being scanned, or before its error has been noted.
+// turns serializes bun's statements. database/sql would start a statement while another one's rows
+// are being scanned, or before its error has been recorded.
 type turns struct {
-	taken chan struct{} // is full while a statement runs
-	// timedOut is true after a wait of maxTurnWait.
+	taken chan struct{} // semaphore held while a statement runs
+	// timedOut is set once a wait exceeds maxTurnWait, after which statements stop taking turns.
 	timedOut atomic.Bool
 }
 
-// maxTurnWait limits the wait for the turn, because bun calls no AfterQuery after a panic in a model.
-// A statement without the turn still runs. Only its error may then lack the first error.
+// maxTurnWait limits the wait for a turn, because bun skips AfterQuery if a model panics. A
+// statement that doesn't get a turn still runs, but its error may not wrap the first error.
 const maxTurnWait = 5 * time.Second
 
-// take waits until no other statement runs. If it returns true, the caller must call end.
+// take waits until no other statement is running. If it returns true, the caller must call end.
 func (t *turns) take(ctx context.Context) bool {
 	if t.timedOut.Load() {
 		return false
 	}
 	select {
-	case t.taken <- struct{}{}: // the usual case needs no timer
+	case t.taken <- struct{}{}: // fast path that avoids a timer
 		return true
 	default:
 	}

@@ -5,11 +5,11 @@ import (
 	"log/slog"
 )
 
-// A refused statement's error wraps the error that aborted the transaction, so that an errgroup
+// A rejected statement's error wraps the error that aborted the transaction, so that an errgroup
 // reports the cause whichever goroutine returns first. This file implements the exceptions, in
 // which the caller would mistake that cause for a new failure.
 
-// concealedError matches its cause only for errors.Is. Neither errors.As nor the text shows the cause.
+// concealedError exposes its cause only to errors.Is, hiding it from errors.As and the message.
 type concealedError struct{ cause error }
 
 func (*concealedError) Error() string {
@@ -18,14 +18,15 @@ func (*concealedError) Error() string {
 
 func (e *concealedError) Is(target error) bool { return errors.Is(e.cause, target) }
 
-// maxUnconcealedRefusals is the number of refusals in a run that show their first error.
+// maxUnconcealedRefusals is how many rejected statements per run reveal the first error.
 const maxUnconcealedRefusals = 100
 
-// refusal returns the error for the handler if err prevents a statement.
+// refusal returns the error to give the handler when err prevents a statement from running.
 //
-// A handler may repeat a statement for as long as it gets a certain error, and each refusal would look like that error.
-// So the cause is concealed after many refusals. A conflict is concealed at once: its loops often pause, and the whole
-// work runs again, whatever the handler returns.
+// A handler may retry a statement for as long as it gets a particular error, and every rejection
+// would look like that error. To break such loops, the cause is concealed after many rejections. A
+// conflict is concealed immediately, because loops that retry conflicts often sleep, and the whole
+// transaction is rerun whatever the handler returns.
 func (t *Tx) refusal(err error) error {
 	count := t.errors.refusals.Add(1)
 	if count > maxUnconcealedRefusals || t.pool.Dialect.IsTransient(err) {
@@ -60,7 +61,7 @@ func (t *Tx) concealRepeat(err error) error {
 	return &concealedError{err}
 }
 
-// refuseStatement returns the handler's error for a statement that err prevents.
+// refuseStatement returns the error to give the handler for s, which can't run because of err.
 func (t *Tx) refuseStatement(s *statement, err error) error {
 	s.repeatsError = isRepeat(err)
 	if startsRollback.MatchString(s.query) { // GORM lets a rollback's error replace the first error

@@ -5,7 +5,7 @@ import "sync/atomic"
 // concurrency detects statements that overlap. They are safe until a savepoint is rolled back,
 // because that undoes the statements of all goroutines.
 type concurrency struct {
-	issued  atomic.Int64 // numbers the statements in the order of their calls
+	issued  atomic.Int64 // numbers statements in call order
 	active  atomic.Int32 // statements that are running or waiting for their turn
 	wasSeen atomic.Bool
 }
@@ -21,7 +21,8 @@ func (c *concurrency) enter(isNested bool) int64 {
 
 func (c *concurrency) leave() { c.active.Add(-1) }
 
-// warnIfConcurrent is called after each rollback to a savepoint.
+// warnIfConcurrent warns if any statements overlapped. It is called after each rollback to a
+// savepoint.
 func (t *Tx) warnIfConcurrent() {
 	if t.concurrency.wasSeen.Load() {
 		t.warn(concurrentRollback)

@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// poolTxKey marks the context of a transaction that one of the application's hooks begins on the pool.
+// poolTxKey marks the context of a transaction that an application hook begins on the pool.
 type poolTxKey struct{}
 
 // releaseAfterEnd returns the connection to the pool if event is the Tx's own COMMIT or ROLLBACK.
@@ -30,7 +30,7 @@ func (t *Tx) releaseAfterEnd(ctx context.Context, event *bun.QueryEvent) {
 	}
 }
 
-// end calls the Commit or Rollback method of the bun.Tx.
+// end calls the bun.Tx's Commit or Rollback method with isEnding set.
 func (t *Tx) end(commitOrRollback func() error) error {
 	t.isEnding.Store(true)
 	defer t.isEnding.Store(false)

@@ -11,18 +11,21 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// statementErrors has the errors that can explain a later error.
+// statementErrors remembers the errors that can explain a later one.
 type statementErrors struct {
-	// failure has ended the transaction. Nothing is committed then, even if Work.Do ignores the error.
+	// failure is the error that ended the transaction. Once it is set nothing is committed, even if
+	// Work.Do ignores the error.
 	failure atomic.Pointer[error]
-	// suspect may have aborted the transaction or closed its connection. A rollback to a savepoint can cure
-	// the first case without our knowledge, so only the database can tell; see Tx.checkUsable.
+	// suspect is an error that may have aborted the transaction or closed its connection. A
+	// rollback to a savepoint can recover an aborted transaction without our knowledge, so only the
+	// database can tell; see Tx.checkUsable.
 	suspect atomic.Pointer[error]
-	// latest is the last error of a statement, and thus the likely reason for the rollback of a savepoint.
+	// latest is the most recent statement error, and thus the likely reason for a savepoint
+	// rollback.
 	latest atomic.Pointer[error]
-	// concealed is the last error that Tx.concealRepeat has hidden from the handler.
+	// concealed is the last error that Tx.concealRepeat hid from the handler.
 	concealed atomic.Pointer[error]
-	// refusals counts the calls of Tx.refusal.
+	// refusals counts calls to Tx.refusal.
 	refusals atomic.Int32
 }
 
@@ -33,7 +36,8 @@ func load(stored *atomic.Pointer[error]) error {
 	return nil
 }
 
-// since returns the last error of a statement, or nil if there was none since latest had the value mark.
+// since returns the most recent statement error, or nil if there has been none since mark was
+// loaded from e.latest.
 func (e *statementErrors) since(mark *error) error {
 	if latest := e.latest.Load(); latest != mark {
 		return *latest
@@ -41,7 +45,7 @@ func (e *statementErrors) since(mark *error) error {
 	return nil
 }
 
-// followUpError is an error that only follows from an earlier error.
+// followUpError pairs an error with the earlier error that caused it.
 type followUpError struct{ first, later error }
 
 // followUp returns an error that wraps both errors. If first is nil, it returns later.
@@ -56,19 +60,19 @@ func (e *followUpError) Error() string {
 	return fmt.Sprintf("%v; the first error was: %v", e.later, e.first)
 }
 
-// Unwrap begins with the first error, so that errors.As prefers it.
+// Unwrap lists the first error first, so that errors.As prefers it.
 func (e *followUpError) Unwrap() []error { return []error{e.first, e.later} }
 
-// Fail makes the transaction end with an error, whatever Work.Do returns.
+// Fail makes the transaction end with err, whatever Work.Do returns. Only the first call counts.
 func (t *Tx) Fail(err error) { t.errors.failure.CompareAndSwap(nil, &err) }
 
 func (t *Tx) failed() error { return load(&t.errors.failure) }
 
-// NoteResult keeps the error of a statement, so that later errors can wrap it. err may be nil.
-// Statement calls it. Call it yourself for an error that arrives after Statement has returned.
+// NoteResult records a statement's error, which may be nil, so that later errors can wrap it.
+// Statement does this automatically; call NoteResult for errors that arrive after it has returned.
 func (t *Tx) NoteResult(ctx context.Context, err error) { _ = t.noteResult(ctx, err) }
 
-// noteResult implements NoteResult, and returns the error in the form in which it is kept.
+// noteResult implements NoteResult, and returns the error as it was recorded.
 func (t *Tx) noteResult(ctx context.Context, err error) error {
 	if errors.Is(err, sql.ErrNoRows) {
 		err = nil
@@ -86,7 +90,7 @@ func (t *Tx) noteResult(ctx context.Context, err error) error {
 }
 
 func (t *Tx) noteError(err error) {
-	if t.pool.Dialect.IsAborted(err) { // it only follows from another error
+	if t.pool.Dialect.IsAborted(err) { // only a symptom of an earlier error
 		return
 	}
 	t.errors.latest.Store(&err)
@@ -95,16 +99,18 @@ func (t *Tx) noteError(err error) {
 	}
 }
 
-// abortsTransaction reports whether the database accepts only a rollback after err. PostgreSQL does so after each of its errors.
+// abortsTransaction reports whether the database accepts nothing but a rollback after err, as
+// PostgreSQL does after every server error.
 func (t *Tx) abortsTransaction(err error) bool {
 	return t.pool.Dialect == sqldialect.Postgres && t.pool.Dialect.IsFromServer(err)
 }
 
-// errCancelledAfterError marks a statement whose context was cancelled with a cause, as an errgroup does after its first error.
+// errCancelledAfterError marks a statement whose context was canceled with a cause, as an
+// errgroup's is after its first error.
 var errCancelledAfterError = errors.New("the statement was cancelled after an error")
 
-// withContextError adds the error of ctx, if that has ended. Drivers report the end of a context in many ways,
-// and may close their connection although the statement has succeeded.
+// withContextError adds ctx's error to err if ctx is done. Drivers report cancellation in many
+// different ways, and may close the connection even though the statement succeeded.
 func withContextError(ctx context.Context, err error) error {
 	ended := ctx.Err()
 	if ended == nil {
@@ -120,7 +126,7 @@ func withContextError(ctx context.Context, err error) error {
 	return err
 }
 
-// explain adds the suspect to an error that follows from it. err may be nil.
+// explain adds the suspect error to err if it is the likely cause. err may be nil.
 func (t *Tx) explain(err error) error {
 	suspect := load(&t.errors.suspect)
 	if err == nil || suspect == nil {
@@ -129,16 +135,20 @@ func (t *Tx) explain(err error) error {
 	if t.pool.Dialect.IsAborted(err) {
 		return followUp(suspect, err)
 	}
-	if !t.isTemporary(suspect) { // it closes no connection, so an outage after a duplicate key keeps its own class
+	// A permanent error doesn't close the connection, so an outage that follows a duplicate key
+	// error is still reported as an outage.
+	if !t.isTemporary(suspect) {
 		return err
 	}
-	if errors.Is(err, driver.ErrBadConn) { // database/sql would close a sql.Conn of Join, whose next error would have no cause
+	// ErrBadConn would make database/sql close a sql.Conn from Join, whose next error would then
+	// lack the cause.
+	if errors.Is(err, driver.ErrBadConn) {
 		err = sql.ErrConnDone
 	}
 	return followUp(suspect, err)
 }
 
-// isTemporary reports whether a later request can succeed after err.
+// isTemporary reports whether a later request could succeed despite err.
 func (t *Tx) isTemporary(err error) bool {
 	d := t.pool.Dialect
 	if d.IsTransient(err) || d.IsUnavailable(err) || d.IsUnprepared(err) {
@@ -147,8 +157,8 @@ func (t *Tx) isTemporary(err error) bool {
 	return errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
 }
 
-// checkUsable returns an error if the transaction accepts no statement. The transaction must have begun.
-// It needs a round trip only after an error.
+// checkUsable returns an error if the transaction, which must have begun, can't run statements. It
+// costs a round trip only after an error.
 func (t *Tx) checkUsable() error {
 	if failure := t.failed(); failure != nil {
 		return followUp(failure, sql.ErrTxDone)

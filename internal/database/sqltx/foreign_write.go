@@ -10,7 +10,7 @@ type undoneStatements struct {
 	savepoint loggedSavepoint
 	enclosing []loggedSavepoint
 	entries   []logEntry
-	by        goroutineID // rolled back
+	by        goroutineID // the goroutine that rolled back
 }
 
 func (u undoneStatements) isFromOtherGoroutine(e logEntry) bool {
@@ -20,7 +20,7 @@ func (u undoneStatements) isFromOtherGoroutine(e logEntry) bool {
 // hasForeignWrite reports whether the rollback undid a write that its caller believes to be stored.
 func (u undoneStatements) hasForeignWrite() bool {
 	outsiders := u.outsiders()
-	// Only the outermost RunInTx gets the context of BEGIN, and its function may ignore that context.
+	// Only the outermost RunInTx gets BEGIN's context, and its callback may ignore that context.
 	usesBeginContext := slices.ContainsFunc(u.entries, func(e logEntry) bool { return e.depth == 1 && e.hasBeginContext })
 
 	return slices.ContainsFunc(u.entries, func(e logEntry) bool {

@@ -4,14 +4,15 @@ import (
 	"sync"
 )
 
-// heldResources are the resources that all runs of a transaction share.
+// heldResources tracks the resources acquired with Hold, which all runs of a transaction share.
 type heldResources struct {
 	mu       sync.Mutex
 	releases map[string]func()
 }
 
-// Hold acquires a resource until Run returns, unless this run or an earlier one has acquired that
-// name. So a lock in the process covers the commit, and a second run keeps its place.
+// Hold acquires the named resource and holds it until Run returns. It does nothing if this run or
+// an earlier one already acquired that name. An in-process lock taken this way covers the commit,
+// and a rerun doesn't have to queue for it again.
 func (t *Tx) Hold(name string, acquire func() (release func(), err error)) error {
 	h := t.held
 	h.mu.Lock()

@@ -10,12 +10,12 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// After some errors, SQLite and MySQL roll the whole transaction back, and then commit each later
-// statement separately. If Work.Do ignores such an error, three things prevent a false success:
+// After some errors, SQLite and MySQL roll back the whole transaction and then autocommit each
+// later statement. If Work.Do ignores such an error, three things prevent a false success:
 //
-//   - bunHook and Tx.Statement see the errors of statements, and make the later ones fail.
-//   - A savepoint ends with the transaction, so checkIntact notices every other rollback.
-//   - If the pool can, SQLite refuses all commits until ours.
+//   - bunHook and Tx.Statement see statement errors, and make later statements fail.
+//   - A marker savepoint ends with the transaction, so checkIntact detects any other rollback.
+//   - If the pool supports it, SQLite rejects every commit but ours.
 
 const savepoint = "SAVEPOINT onceberg_intact"
 
@@ -39,7 +39,8 @@ func (t *Tx) mark(ctx context.Context, tx *sql.Tx) error {
 	return err
 }
 
-// SQL is like Begin, for statements that do not go through bun.
+// SQL is like Begin, for statements that bypass bun. bunHook can't see their errors, so on MySQL it
+// also sets checkIntact's savepoint.
 func (t *Tx) SQL() (*sql.Tx, error) {
 	tx, err := t.Begin()
 	t.mu.Lock()
@@ -81,28 +82,29 @@ func (t *Tx) checkIntact() (err error) {
 	return err
 }
 
-// isEndedBy reports whether the error of a statement has ended the transaction.
+// isEndedBy reports whether the statement error err ended the transaction.
 func (t *Tx) isEndedBy(err error) bool {
 	d := t.pool.Dialect
 	switch {
-	case t.tx.Tx == nil: // tryBegin has failed
+	case t.tx.Tx == nil: // tryBegin failed
 		return false
 	case d.IsConnectionLost(err), d.IsAbortedAndClosed(err):
 		return true
 	case d.IsLockTimeout(err) || d == sqldialect.MySQL && d.ReportsOutage(err):
 		// On MySQL, a timeout or NOWAIT usually ends only the statement, but that depends on
-		// innodb_rollback_on_timeout. Outside of a transaction, a savepoint ends with its own statement.
+		// innodb_rollback_on_timeout. Test with a savepoint, which outlives its own statement only
+		// inside a transaction.
 		return !t.keepsSavepoint()
 	case d.IsTransient(err):
 		return true
-	case d == sqldialect.SQLite: // the error does not show it, but BEGIN succeeds only after a rollback
+	case d == sqldialect.SQLite: // the error doesn't tell, but BEGIN succeeds only after a rollback
 		_, err = t.tx.Tx.ExecContext(t.ctx, "BEGIN")
 		return err == nil
 	}
 	return false
 }
 
-// keepsSavepoint reports whether a new savepoint still exists at the next statement.
+// keepsSavepoint reports whether a new savepoint survives until the next statement.
 func (t *Tx) keepsSavepoint() bool {
 	// With autocommit off, a savepoint would begin a new transaction.
 	var autocommit bool

@@ -11,8 +11,8 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// Join returns a database that runs each statement in the Tx of its context, or else on pool. It needs a driver,
-// because only a driver can change the effect of sql.Tx.Commit.
+// Join returns a database that runs each statement in its context's Tx, or on pool if there is
+// none. It is implemented as a driver, because only a driver can change what sql.Tx.Commit does.
 func Join(pool *sql.DB) *sql.DB {
 	d := &joinedDriver{pool: pool}
 	d.joined = sql.OpenDB(d)
@@ -46,8 +46,9 @@ func (d *joinedDriver) Open(string) (driver.Conn, error) {
 	return &joinedConn{driver: d}, nil
 }
 
-// takeLimit runs before each use of a connection. If it finds a limit, it returns driver.ErrBadConn.
-// database/sql then repeats the call, and also opens connections for the calls that the limit has queued.
+// takeLimit runs before each use of a connection, and returns driver.ErrBadConn if it took over a
+// new limit. That makes database/sql retry the call, and also open connections for any calls that
+// were queued behind the limit.
 func (d *joinedDriver) takeLimit() error {
 	if d.limit.takeFrom(d.joined) {
 		return driver.ErrBadConn
@@ -55,7 +56,7 @@ func (d *joinedDriver) takeLimit() error {
 	return nil
 }
 
-// enter is like Enter. It also logs the mistakes in the set-up of the joined pool.
+// enter is like Enter, but also warns if the joined pool is misconfigured.
 func (d *joinedDriver) enter(ctx context.Context) (t *Tx, leave func()) {
 	t, leave = Enter(ctx)
 	if t != nil && t.pool.DB.DB != d.pool {
@@ -67,19 +68,20 @@ func (d *joinedDriver) enter(ctx context.Context) (t *Tx, leave func()) {
 	return t, leave
 }
 
-// joinedConn passes statements on. It has a real connection only while it is used outside of a Tx.
+// joinedConn forwards statements. It holds a real connection only while in use outside a Tx.
 type joinedConn struct {
 	driver      *joinedDriver
-	conn        *sql.Conn // stays the same for all statements of a sql.Conn, because they may rely on their session
-	releaseSlot func()    // is set together with conn; see joinedLimit
+	conn        *sql.Conn // pinned for a sql.Conn, whose statements may share session state
+	releaseSlot func()    // set together with conn; see joinedLimit
 
-	// Between BeginTx and the end of that transaction, either tx or savepoint is set.
+	// From BeginTx until that transaction ends, either tx or savepoint is set.
 	tx        *sql.Tx
 	savepoint *Savepoint
 	txContext context.Context
 }
 
-// send calls run with the connection or the transaction for a statement. isShared is true in a Tx.
+// send calls run with the connection or transaction that the statement should use. isShared is true
+// inside a Tx.
 func (c *joinedConn) send(ctx context.Context, query string, run func(conn bun.IConn, isShared bool) (sql.Result, error)) error {
 	inTx := func(tx *sql.Tx) (sql.Result, error) { return run(tx, true) }
 	onPool := func(conn bun.IConn) error {
@@ -102,7 +104,8 @@ func (c *joinedConn) send(ctx context.Context, query string, run func(conn bun.I
 	return c.withConn(ctx, func() error { return onPool(c.conn) })
 }
 
-// withConn sets c.conn and calls run. After a restart of the database, it skips the broken connections of the pool.
+// withConn ensures that c.conn is set and calls run. It skips broken connections, such as those
+// left in the pool by a database restart.
 func (c *joinedConn) withConn(ctx context.Context, run func() error) (err error) {
 	if c.conn != nil {
 		return run()
@@ -112,7 +115,7 @@ func (c *joinedConn) withConn(ctx context.Context, run func() error) (err error)
 			return err
 		}
 		err = run()
-		if !errors.Is(err, driver.ErrBadConn) { // this error guarantees that the statement has not run
+		if !errors.Is(err, driver.ErrBadConn) { // ErrBadConn guarantees that the statement didn't run
 			break
 		}
 		c.Close()
@@ -120,7 +123,7 @@ func (c *joinedConn) withConn(ctx context.Context, run func() error) (err error)
 	return err
 }
 
-// acquire takes a real connection.
+// acquire takes a real connection from the pool.
 func (c *joinedConn) acquire(ctx context.Context) (err error) {
 	c.releaseSlot, err = c.driver.limit.acquire(ctx)
 	if err != nil {
@@ -133,7 +136,7 @@ func (c *joinedConn) acquire(ctx context.Context) (err error) {
 	return err
 }
 
-// release gives the real connection back, if there is one.
+// release returns the real connection, if any, to the pool.
 func (c *joinedConn) release() {
 	if c.conn != nil {
 		c.conn.Close()
@@ -142,16 +145,18 @@ func (c *joinedConn) release() {
 	}
 }
 
-// IsValid frees the real connection. database/sql calls it at the end of each use.
+// IsValid releases the real connection. database/sql calls it at the end of each use.
 func (c *joinedConn) IsValid() bool {
 	c.release()
 	return true
 }
 
-// ResetSession is called before each further use. Without it, database/sql would discard the connection of each cancelled transaction.
+// ResetSession is called before each reuse. Without this method, database/sql would discard the
+// connection of every canceled transaction.
 func (c *joinedConn) ResetSession(context.Context) error { return c.driver.takeLimit() }
 
-// Close discards a real connection that IsValid has not freed, because its user has reported it as broken.
+// Close discards the real connection if IsValid hasn't released it, which means that its user
+// reported it as broken.
 func (c *joinedConn) Close() error {
 	if c.conn != nil {
 		sqlpool.Discard(c.conn)
@@ -160,7 +165,7 @@ func (c *joinedConn) Close() error {
 	return nil
 }
 
-// CheckNamedValue leaves the conversion of arguments to the real driver.
+// CheckNamedValue leaves argument conversion to the real driver.
 func (*joinedConn) CheckNamedValue(*driver.NamedValue) error { return nil }
 
 func (c *joinedConn) Ping(ctx context.Context) error {
@@ -247,7 +252,8 @@ func (c *joinedConn) forgetTransaction() {
 
 func (c *joinedConn) Prepare(query string) (driver.Stmt, error) { return joinedStmt{c, query}, nil }
 
-// joinedStmt keeps only the text of a prepared statement, because each call can belong to another transaction.
+// joinedStmt stores only the statement's text, because each call may run in a different
+// transaction.
 type joinedStmt struct {
 	conn  *joinedConn
 	query string
@@ -264,7 +270,7 @@ func (s joinedStmt) QueryContext(ctx context.Context, args []driver.NamedValue) 
 	return s.conn.QueryContext(ctx, s.query, args)
 }
 
-// The interfaces of package driver require these methods, but database/sql calls their variants with a context.
+// The driver interfaces require these methods, but database/sql calls their context variants.
 
 func (*joinedConn) Begin() (driver.Tx, error)                 { return nil, errors.ErrUnsupported }
 func (joinedStmt) Exec([]driver.Value) (driver.Result, error) { return nil, errors.ErrUnsupported }

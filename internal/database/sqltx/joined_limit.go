@@ -7,19 +7,21 @@ import (
 	"sync"
 )
 
-// joinedLimit takes over a call of SetMaxOpenConns on the result of Join. database/sql would apply that limit to the
-// statements of mutations too, although they need no further connection. Mutations that wait for a locked row could
-// then take all places from the mutation that has the lock.
+// joinedLimit enforces a SetMaxOpenConns limit on the result of Join in place of database/sql,
+// which would also count mutations' statements even though they need no extra connection. Mutations
+// waiting for a row lock could then take every slot and starve the one that holds the lock.
 type joinedLimit struct {
 	mu sync.Mutex
-	// slots has an element for each connection that is in use outside of mutations. It is nil without a limit.
+	// slots is a semaphore for the connections in use outside mutations, or nil if there is no
+	// limit.
 	slots chan struct{}
 }
 
-// sentinelLimit replaces a limit that was taken over. Unlike 0, it shows if the application removes its limit again.
+// sentinelLimit replaces a limit that joinedLimit has taken over. Unlike 0, it lets us notice when
+// the application removes its limit.
 const sentinelLimit = math.MaxInt32
 
-// takeFrom moves the limit of db to l. It returns false if db has no new limit.
+// takeFrom moves db's connection limit to l, and reports whether there was a new limit to move.
 func (l *joinedLimit) takeFrom(db *sql.DB) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -44,7 +46,7 @@ func (l *joinedLimit) current() chan struct{} {
 
 func (l *joinedLimit) isSet() bool { return l.current() != nil }
 
-// acquire waits for a free place.
+// acquire waits for a free slot.
 func (l *joinedLimit) acquire(ctx context.Context) (release func(), err error) {
 	slots := l.current()
 	if slots == nil {

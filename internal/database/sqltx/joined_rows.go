@@ -9,7 +9,7 @@ import (
 	"reflect"
 )
 
-// columns passes the real driver's description of a result on.
+// columns exposes the real driver's column metadata.
 type columns []*sql.ColumnType
 
 func (c columns) Columns() []string {
@@ -26,7 +26,7 @@ func (c columns) ColumnTypeLength(i int) (int64, bool)                { return c
 func (c columns) ColumnTypeNullable(i int) (bool, bool)               { return c[i].Nullable() }
 func (c columns) ColumnTypePrecisionScale(i int) (int64, int64, bool) { return c[i].DecimalSize() }
 
-// streamedRows reads each row from the database when its caller needs it.
+// streamedRows reads rows from the database on demand.
 type streamedRows struct {
 	columns
 	source  *sql.Rows
@@ -55,7 +55,7 @@ func (r *streamedRows) Next(row []driver.Value) error {
 	return r.source.Scan(r.targets...)
 }
 
-// HasNextResultSet relies on sql.Rows, which closes itself after the last row of its last result.
+// HasNextResultSet relies on sql.Rows closing itself after the last row of its last result set.
 func (r *streamedRows) HasNextResultSet() bool {
 	_, errClosed := r.source.Columns()
 	return errClosed == nil
@@ -69,15 +69,15 @@ func (r *streamedRows) NextResultSet() (err error) {
 	return err
 }
 
-// bufferedRows has a whole result in memory. Code that was written for a pool runs statements while it reads rows,
-// but a Tx has only one connection.
+// bufferedRows holds an entire result in memory. Code written for a pool may run statements while
+// reading rows, but a Tx has only one connection.
 type bufferedRows struct {
 	columns
 	rows [][]driver.Value
 	next *bufferedRows
 }
 
-// bufferRows reads all results of source, and closes it.
+// bufferRows reads all of source's result sets and closes it.
 func bufferRows(source *sql.Rows) (*bufferedRows, error) {
 	defer source.Close()
 	stream, err := streamRows(source)

@@ -7,12 +7,13 @@ import (
 	"github.com/onceberg/onceberg/internal/database/rollback"
 )
 
-// gate decides whether a call still belongs to a Tx. A goroutine of the handler can make its call at any moment.
+// gate decides whether a call still belongs to a Tx. Goroutines started by the handler can make
+// calls at any time, even after it has returned.
 type gate struct {
 	mu       sync.Mutex
 	isClosed bool           // Work.Do has returned
-	calls    sync.WaitGroup // have entered before that
-	settled  chan struct{}  // is closed when Tx.result no longer changes
+	calls    sync.WaitGroup // calls that entered before the gate closed
+	settled  chan struct{}  // closed once Tx.result is final
 }
 
 // enter returns false if the gate is closed. Otherwise the caller must call calls.Done.
@@ -25,7 +26,7 @@ func (g *gate) enter() bool {
 	return !g.isClosed
 }
 
-// close refuses further calls, and waits for those that have entered.
+// close rejects further calls and waits for those in progress.
 func (g *gate) close() {
 	g.mu.Lock()
 	g.isClosed = true
@@ -44,11 +45,12 @@ func (g *gate) isSettled() bool {
 	}
 }
 
-// Enter returns the Tx in which a statement with ctx must run, or nil if the statement belongs to the pool.
-// The Tx does not end before the caller has called leave.
+// Enter returns the Tx in which a statement with ctx must run, or nil if it should run on the pool.
+// The Tx doesn't end until the caller calls leave.
 //
-// If Work.Do has returned, Enter waits for the result. After a commit it returns nil. After any other result
-// it returns the Tx, which refuses the statement: that may rely on changes that do not exist.
+// If Work.Do has already returned, Enter waits for the result. It returns nil after a commit.
+// Otherwise it returns the Tx, which rejects the statement because it may depend on changes that
+// were never committed.
 func Enter(ctx context.Context) (t *Tx, leave func()) {
 	t = From(ctx)
 	switch {
@@ -74,9 +76,10 @@ func Exists(ctx context.Context) bool {
 	return !t.awaitCommit(ctx)
 }
 
-// awaitCommit waits for the result, and reports whether it is Committed. It returns false if ctx ends first.
+// awaitCommit waits for the result and reports whether it is Committed. It returns false if ctx is
+// done first.
 func (t *Tx) awaitCommit(ctx context.Context) bool {
-	// The query hooks of COMMIT and ROLLBACK would wait for themselves, as would a pending write's model.
+	// Waiting would deadlock in a COMMIT or ROLLBACK query hook, or in a pending write's model.
 	if ctx.Value(beginKey{}) != t && !t.isNested(ctx) {
 		select {
 		case <-t.gate.settled:

@@ -11,14 +11,14 @@ import (
 // The connections of sqlstore.OpenDB prevent that by buffering them. On an application's own pool
 // we can only warn: rejecting the statement would break loops over a single row, which work.
 
-// bufferingConn is a connection of package pgconnect.
+// bufferingConn is implemented by pgconnect's connections.
 type bufferingConn interface {
 	HasOpenRows() bool
 	BufferRows(context.Context) error
 	ObserveRows(func(error))
 }
 
-// observeRows notes the errors that arrive while the handler reads rows, which no hook of bun sees.
+// observeRows records the errors that arrive while the handler reads rows, which bun's hooks miss.
 func (t *Tx) observeRows(driverConn any) {
 	if conn, ok := driverConn.(bufferingConn); ok {
 		conn.ObserveRows(func(err error) { t.NoteResult(t.ctx, err) })

@@ -44,7 +44,7 @@ func (p *pendingWrites) done() {
 	}
 }
 
-// finishPendingWrites refuses new statements, and waits for the pending writes.
+// finishPendingWrites stops admitting new statements and waits for the pending writes.
 func (t *Tx) finishPendingWrites() {
 	t.gate.close()
 	t.pending.isClosed.Store(true)
@@ -59,8 +59,9 @@ func (t *Tx) finishPendingWrites() {
 	}
 }
 
-// canRunLate reports whether a statement may run after the handler has returned. A transaction of
-// the handler's could no longer finish, so its writes may not. The caller must hold savepoints.mu.
+// canRunLate reports whether a statement may run after the handler has returned. Writes in one of
+// the handler's own transactions may not, because that transaction could no longer finish. The
+// caller must hold savepoints.mu.
 func (t *Tx) canRunLate(s *statement) bool {
 	if t.pending.refusesLate || !s.mayRunLate || t.savepoints.errForeignUndo != nil {
 		return false
@@ -74,7 +75,7 @@ func (t *Tx) canRunLate(s *statement) bool {
 
 const lateSavepoint = "onceberg_late"
 
-// beginLate sets the savepoint of a late write. The caller must hold savepoints.mu.
+// beginLate sets the savepoint for a late write. The caller must hold savepoints.mu.
 func (t *Tx) beginLate(s *statement) error {
 	if err := s.ctx.Err(); err != nil {
 		return err
@@ -88,9 +89,10 @@ func (t *Tx) beginLate(s *statement) error {
 	return nil
 }
 
-// finishLate ends the savepoint of a late write. The caller must hold savepoints.mu.
+// finishLate releases a late write's savepoint, first rolling back to it if the write failed. The
+// caller must hold savepoints.mu.
 func (t *Tx) finishLate(errWrite error) {
-	if t.hasEnded() { // the wait has timed out, and a rollback could now undo the store's own change
+	if t.hasEnded() { // the wait timed out, and a rollback could now undo the store's own change
 		return
 	}
 	verbs := []string{releaseSavepoint}

@@ -12,58 +12,60 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// Result tells how a transaction has ended.
+// Result describes how a transaction ended.
 type Result int
 
 const (
 	// Unknown means that the transaction may have been committed.
 	Unknown Result = iota
-	// Committed means that the database has confirmed the commit.
+	// Committed means that the database confirmed the commit.
 	Committed
-	// RolledBack means that the transaction certainly had no effect.
+	// RolledBack means that the transaction definitely had no effect.
 	RolledBack
 )
 
 var (
-	// ErrUnavailable means that the transaction could not begin, or that a temporary failure of the
-	// database has rolled it back.
+	// ErrUnavailable means that the transaction could not begin, or was rolled back by a temporary
+	// database failure.
 	ErrUnavailable = errors.New("the database is unavailable")
 	// ErrConflict means that conflicts with other transactions rolled back every run.
 	ErrConflict = errors.New("conflict with another transaction")
-	// ErrRefused means that the database has refused the commit or an ignored statement, and would refuse it again.
+	// ErrRefused means that the database rejected the commit, or a statement whose error was
+	// ignored, and would do so again.
 	ErrRefused = errors.New("permanent error")
-	// ErrStale means that a compare-and-swap has failed. Run then runs the work again.
+	// ErrStale means that a compare-and-swap failed. It makes Run rerun the work.
 	ErrStale = errors.New("another transaction has changed the row")
 )
 
-// staleTimeout limits the runs after ErrStale. Their number is not limited: each of them means that
-// another transaction has made progress.
+// staleTimeout limits the time spent on reruns after ErrStale. Their number is unlimited, because
+// each one means that another transaction made progress.
 const staleTimeout = 10 * time.Second
 
-// Work is the content of a transaction.
+// Work describes what to run in a transaction. Only Do is required.
 type Work struct {
-	// Do makes the changes. It gets the transaction from its context with From. If it returns an
+	// Do makes the changes, obtaining the transaction from its context with From. If it returns an
 	// error, the transaction is rolled back.
 	Do func(ctx context.Context) error
-	// ReturnsAllErrors is true if Do never ignores a failed statement. That can save a round trip.
+	// ReturnsAllErrors promises that Do never ignores a failed statement, which can save a round
+	// trip.
 	ReturnsAllErrors bool
-	// Start runs the first statement after BEGIN. It is optional.
+	// Start runs immediately after BEGIN.
 	Start func(ctx context.Context, tx *sql.Tx) error
-	// Finish returns the last change of the transaction. It is optional.
+	// Finish returns the transaction's last change.
 	Finish func() (sqlpool.Change, error)
-	// Repair is called once if the change of Finish has failed in the open transaction tx. If Repair removes the cause
-	// and returns no error, Finish is called again. hasCommitted is true if Repair may have committed changes of Do.
-	// Repair is optional.
+	// Repair is called once if Finish's change fails in the open transaction tx. If it fixes the
+	// cause and returns no error, Finish is called again. hasCommitted reports whether Repair may
+	// have committed Do's changes.
 	Repair func(ctx context.Context, tx *sql.Tx, cause error) (hasCommitted bool, err error)
-	// Resolve finds out the result of a commit that was not confirmed. The change of Finish may still
-	// be on its way to the database. Resolve is optional.
+	// Resolve determines the result of an unconfirmed commit. Finish's change may still be in
+	// flight when it is called.
 	Resolve func(ctx context.Context) (Result, error)
-	// Warnings is optional.
+	// Warnings logs misuse of the transaction.
 	Warnings *Warnings
 }
 
-// Run runs work in a transaction. The error is nil exactly if the result is Committed. An error of
-// Work.Do is returned unchanged, unless it is joined with ErrUnavailable or ErrConflict.
+// Run runs work in a transaction. The error is nil if and only if the result is Committed. An error
+// from Work.Do is returned as is, or joined with ErrUnavailable or ErrConflict.
 func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 	if isJoined(pool.DB.DB) {
 		return RolledBack, errJoinedPool
@@ -105,9 +107,9 @@ func Run(ctx context.Context, pool *sqlpool.Pool, work Work) (Result, error) {
 	}
 }
 
-// run runs the work once, and sets t.result and t.mayRepeat.
+// run runs the work once, setting t.result and t.retryable.
 func (t *Tx) run() error {
-	defer func() { // also after a panic
+	defer func() { // runs on panic too
 		t.close()
 		close(t.gate.settled)
 		if t.result == RolledBack {
@@ -159,7 +161,8 @@ func (t *Tx) run() error {
 	return err
 }
 
-// checkIgnoredErrors returns an error if the transaction cannot be committed, although Work.Do has succeeded.
+// checkIgnoredErrors returns an error if the transaction can't be committed even though Work.Do
+// succeeded.
 func (t *Tx) checkIgnoredErrors() error {
 	t.settleOpenRows(t.ctx)
 	if err := t.endSavepoints(); err != nil {
@@ -172,10 +175,11 @@ func (t *Tx) checkIgnoredErrors() error {
 	return nil
 }
 
-// isOutage reports whether the failure of the transaction is temporary, and thus outranks errWork, the result of Work.Do.
-// A handler may have turned the failure into a refusal, which must not be stored.
+// isOutage reports whether the transaction's failure is temporary, and therefore takes precedence
+// over errWork, the result of Work.Do. The handler may have turned that failure into a rejection,
+// which must not be stored.
 func (t *Tx) isOutage(failure, errWork error) bool {
-	// An errgroup cancels its other statements after an error, and that can close the connection.
+	// An errgroup cancels its other statements after an error, which can close the connection.
 	isCancelledByHandler := errors.Is(failure, errCancelledAfterError) && t.ctx.Err() == nil
 	if isCancelledByHandler && errWork != nil {
 		return false
@@ -194,7 +198,8 @@ func (t *Tx) isOutage(failure, errWork error) bool {
 	return !t.pool.Dialect.IsPermanent(failure)
 }
 
-// workError rolls back, and adds ErrUnavailable to an error of Work.Do if the database has caused it.
+// workError rolls back and returns Work.Do's error, adding ErrUnavailable if the database caused
+// it.
 func (t *Tx) workError(err error) error {
 	t.close()
 	d := t.pool.Dialect
@@ -204,7 +209,7 @@ func (t *Tx) workError(err error) error {
 	return err
 }
 
-// commitOrRepair commits. If the last change fails, it calls Work.Repair and commits again.
+// commitOrRepair commits. If the last change fails, it calls Work.Repair and tries once more.
 func (t *Tx) commitOrRepair(begun bool) error {
 	err := t.commit(begun)
 	if t.result != RolledBack || t.work.Repair == nil || t.tx.Tx == nil || t.deferred != nil || errors.Is(err, sqlpool.ErrUnconfirmed) {
@@ -235,7 +240,8 @@ func (t *Tx) commit(begun bool) error {
 		return nil
 	case !begun:
 		err := t.send(func() error { return t.pool.Commit(t.ctx, changes...) })
-		// An earlier handler may have left its role or a read-only default on the connection. Only a transaction can replace them.
+		// An earlier handler may have left its role or a read-only default on the connection.
+		// Overriding those requires a transaction, so fall back to one.
 		if d := t.pool.Dialect; t.result != RolledBack || !d.IsDenied(err) && !d.IsReadOnlyTransaction(err) || t.beginAtEnd() != nil {
 			return err
 		}
@@ -247,7 +253,7 @@ func (t *Tx) commit(begun bool) error {
 	return t.applyAndCommit(changes)
 }
 
-// applyAndCommit ends a transaction that has begun.
+// applyAndCommit applies changes in the open transaction and commits it.
 func (t *Tx) applyAndCommit(changes []sqlpool.Change) error {
 	if err := t.checkIntact(); err != nil {
 		return err
@@ -281,15 +287,16 @@ func (t *Tx) beginAtEnd() error {
 	return t.tryBegin()
 }
 
-// send runs the call that commits, and sets t.result.
+// send calls commit and sets t.result, consulting Work.Resolve if the outcome is unknown.
 func (t *Tx) send(commit func() error) error {
 	if err := t.ctx.Err(); err != nil {
 		return err
 	}
-	t.result = Unknown // also if a query hook panics
+	t.result = Unknown // in case a query hook panics
 	err := commit()
 	if err == nil && t.ctx.Err() != nil && t.pool.Dialect == sqldialect.Postgres && !t.pool.IsOwn {
-		// On another pool, a cancel request ends the wait for the standby, and the server reports a success.
+		// On an application's pool, the driver may have sent a cancel request. That ends the wait
+		// for the standby, yet the server still reports success.
 		err = fmt.Errorf("%w: %w", sqlpool.ErrUnconfirmed, t.ctx.Err())
 	}
 	switch {
@@ -299,7 +306,7 @@ func (t *Tx) send(commit func() error) error {
 		t.result = RolledBack
 	default:
 		t.discard = true
-		t.close() // Resolve needs a connection, and waits for the locks of this transaction
+		t.close() // Resolve needs a connection, and would block on this transaction's locks
 	}
 	if t.result == Unknown && t.work.Resolve != nil {
 		var errResolve error

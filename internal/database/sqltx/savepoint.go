@@ -18,7 +18,8 @@ const (
 	rollBackToSavepoint = "ROLLBACK TO SAVEPOINT "
 )
 
-// ErrCommitRolledBack means that Savepoint.Commit has undone the changes, because an earlier error had aborted the transaction.
+// ErrCommitRolledBack means that Savepoint.Commit rolled back instead, because an earlier error had
+// aborted the transaction.
 var ErrCommitRolledBack = errors.New("the commit has become a rollback")
 
 var (
@@ -28,39 +29,40 @@ var (
 	errUndoneByOther = fmt.Errorf("%w, because the rollback of an overlapping transaction of the handler has undone it", sql.ErrTxDone)
 )
 
-// savepoints has the state of all savepoints of a Tx.
+// savepoints tracks a Tx's savepoints.
 type savepoints struct {
-	mu             sync.Mutex // is also locked during each call of Tx.Statement
+	mu             sync.Mutex // also held throughout each Tx.Statement call
 	open           []*Savepoint
 	count          int
-	errForeignUndo error // is set if a rollback has undone a statement that did not belong to it
+	errForeignUndo error // set if a rollback undid a statement that wasn't its own
 }
 
-// Savepoint replaces a transaction that the code of a handler begins on its pool.
+// Savepoint stands in for a transaction that handler code begins on what it takes to be a pool.
 //
-// Transactions on a pool are independent, but the rollback of a savepoint undoes all later statements of the
-// connection. If it undoes a statement that the handler ran elsewhere, the Tx refuses to commit.
+// Transactions on a pool are independent, but rolling back to a savepoint undoes every later
+// statement on the connection. If that includes a statement that the handler ran outside this
+// transaction, the Tx refuses to commit.
 type Savepoint struct {
 	t                    *Tx
 	name                 string
-	root                 *Savepoint      // the outermost savepoint in which the handler has nested this one, or itself
-	ctx                  context.Context // is nil unless its end causes a rollback
+	root                 *Savepoint      // outermost enclosing savepoint, or itself
+	ctx                  context.Context // nil unless EndsWithContext is set
 	mark                 *error          // see statementErrors.since
 	hasForeignStatements bool
-	errEnded             error // is nil while the savepoint is open
+	errEnded             error // nil while the savepoint is open
 }
 
 // SavepointOptions describes the transaction that a handler begins.
 type SavepointOptions struct {
-	// Parent is the savepoint in which the handler nests the new one. It is optional.
+	// Parent is the enclosing savepoint, if any.
 	Parent *Savepoint
-	// Isolation becomes the level of the whole transaction; see Tx.requireIsolation.
+	// Isolation applies to the whole transaction; see Tx.requireIsolation.
 	Isolation sql.IsolationLevel
-	// EndsWithContext makes the end of the context roll the savepoint back, before the next statement.
+	// EndsWithContext rolls back the savepoint before the next statement once its context is done.
 	EndsWithContext bool
 }
 
-// Savepoint begins a savepoint. exec must run the statement that sets it.
+// Savepoint creates a savepoint. exec must run the SAVEPOINT statement that it is given.
 func (t *Tx) Savepoint(ctx context.Context, options SavepointOptions, exec func(tx *sql.Tx, statement string) error) (*Savepoint, error) {
 	t.requireIsolation(options.Isolation)
 	s := &Savepoint{t: t}
@@ -87,10 +89,11 @@ func (t *Tx) Savepoint(ctx context.Context, options SavepointOptions, exec func(
 	return s, nil
 }
 
-// requireIsolation gives the transaction a level that the handler asks for. A running transaction cannot change
-// its level. If that may be too weak, this run fails, and the next run begins at the stricter level.
+// requireIsolation raises the transaction's isolation level at the handler's request. A running
+// transaction can't change its level, so if the current one may be too weak, this run fails and the
+// next begins at the stricter level.
 func (t *Tx) requireIsolation(level sql.IsolationLevel) {
-	if t.pool.Dialect == sqldialect.SQLite { // it is always serializable
+	if t.pool.Dialect == sqldialect.SQLite { // always serializable
 		return
 	}
 	t.mu.Lock()
@@ -113,7 +116,8 @@ func (t *Tx) isolation() sql.IsolationLevel {
 	return t.options.Isolation
 }
 
-// noteStatement marks the open savepoints to which a statement does not belong. owner may be nil.
+// noteStatement marks the open savepoints that a statement runs under without belonging to them.
+// owner may be nil.
 func (all *savepoints) noteStatement(owner *Savepoint) {
 	for _, s := range all.open {
 		if owner == nil || owner.root != s.root {
@@ -122,18 +126,19 @@ func (all *savepoints) noteStatement(owner *Savepoint) {
 	}
 }
 
-// undoCancelled rolls back the savepoints whose context has ended. database/sql does that in a goroutine, and the
-// handler's next statement can be quicker.
+// undoCancelled rolls back the savepoints whose context is done. database/sql does that too, but in
+// a goroutine that the handler's next statement can outrun.
 func (all *savepoints) undoCancelled() {
 	i := slices.IndexFunc(all.open, (*Savepoint).isCancelled)
 	if i >= 0 {
-		_ = all.open[i].undo() // an error makes the transaction fail
+		_ = all.open[i].undo() // an error fails the transaction
 	}
 }
 
 func (s *Savepoint) isCancelled() bool { return s.ctx != nil && s.ctx.Err() != nil }
 
-// Commit keeps the changes since the savepoint. If it fails, it undoes them, as a failed COMMIT does.
+// Commit keeps the changes made since the savepoint. On failure it undoes them, as a failed COMMIT
+// does.
 func (s *Savepoint) Commit(ctx context.Context) error {
 	return s.t.BetweenStatements(func() error {
 		if err := s.t.checkOpen(nil); err != nil {
@@ -145,9 +150,9 @@ func (s *Savepoint) Commit(ctx context.Context) error {
 		all := &s.t.savepoints
 		i := slices.Index(all.open, s)
 		others := slices.DeleteFunc(slices.Clone(all.open[i:]), func(later *Savepoint) bool { return later.root == s.root })
-		if len(others) == 0 { // a release would end the other savepoints too
+		if len(others) == 0 { // RELEASE would end the other savepoints too
 			if err := s.release(ctx); err != nil {
-				_ = s.undo() // an error makes the transaction fail
+				_ = s.undo() // an error fails the transaction
 				return err
 			}
 		}
@@ -161,7 +166,8 @@ func (s *Savepoint) Commit(ctx context.Context) error {
 	})
 }
 
-// release sends the statement for Commit. The end of ctx does not interrupt it, because that would close the connection.
+// release sends RELEASE SAVEPOINT. Canceling ctx doesn't interrupt it, because that would close the
+// connection.
 func (s *Savepoint) release(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
@@ -174,7 +180,8 @@ func (s *Savepoint) release(ctx context.Context) error {
 	return s.t.finish(s.t.ctx, err)
 }
 
-// Rollback undoes the changes since the savepoint. If its owner has ended it before, the error is sql.ErrTxDone itself.
+// Rollback undoes the changes made since the savepoint. If the savepoint's owner has already ended
+// it, Rollback returns sql.ErrTxDone unwrapped.
 func (s *Savepoint) Rollback() error {
 	s.t.savepoints.mu.Lock()
 	defer s.t.savepoints.mu.Unlock()
@@ -182,7 +189,8 @@ func (s *Savepoint) Rollback() error {
 		return sql.ErrTxDone
 	}
 	s.t.savepoints.undoCancelled()
-	// The changes are undone, as the caller asks. GORM would let an error of the rollback replace the first error.
+	// The changes are already undone, so report success. GORM would let a rollback error replace
+	// the first error.
 	if errors.Is(s.errEnded, errUndoneByOther) {
 		s.errEnded = sql.ErrTxDone
 		return nil
@@ -214,21 +222,21 @@ func (s *Savepoint) undo() error {
 	return s.t.rollBackTo(s.name)
 }
 
-// preventCommit has the effect of a rollback that has undone the statements of others. cause is its reason.
+// preventCommit blocks the commit as if a rollback caused by cause had undone unrelated statements.
 func (t *Tx) preventCommit(cause error) {
 	t.savepoints.mu.Lock()
 	defer t.savepoints.mu.Unlock()
 	t.savepoints.noteUndoneStatements(cause)
 }
 
-// noteUndoneStatements sets errUndid, unless it is set. cause may be nil.
+// noteUndoneStatements sets errForeignUndo unless it is already set. cause may be nil.
 func (all *savepoints) noteUndoneStatements(cause error) {
 	if all.errForeignUndo == nil {
 		all.errForeignUndo = followUp(cause, errUndidOthers)
 	}
 }
 
-// rollbackCause returns the error because of which the savepoint is rolled back, or nil if only the handler knows it.
+// rollbackCause returns the error that prompted the rollback, or nil if only the handler knows it.
 func (s *Savepoint) rollbackCause() error {
 	if err := s.t.errors.since(s.mark); err != nil {
 		return err
@@ -236,13 +244,14 @@ func (s *Savepoint) rollbackCause() error {
 	if !s.isCancelled() {
 		return nil
 	}
-	if cause := context.Cause(s.ctx); !errors.Is(cause, context.Canceled) { // a plain cancellation has no reason
+	if cause := context.Cause(s.ctx); !errors.Is(cause, context.Canceled) { // plain cancellation explains nothing
 		return cause
 	}
 	return nil
 }
 
-// rollBackTo rolls back to a savepoint. Handlers ignore the error of a rollback, so an error makes the whole transaction fail.
+// rollBackTo rolls back to the named savepoint. Handlers ignore rollback errors, so an error fails
+// the whole transaction.
 func (t *Tx) rollBackTo(name string) error {
 	_, err := t.tx.Tx.ExecContext(t.ctx, rollBackToSavepoint+name)
 	if err != nil {
@@ -255,8 +264,8 @@ func (t *Tx) rollBackTo(name string) error {
 	return nil
 }
 
-// endSavepoints rolls back the savepoints that the handler has not ended, because a pool would never commit
-// such transactions. It returns an error if the transaction must not be committed.
+// endSavepoints rolls back any savepoints that the handler left open, since a pool would never
+// commit such transactions either. It returns an error if the transaction must not be committed.
 func (t *Tx) endSavepoints() error {
 	t.savepoints.mu.Lock()
 	defer t.savepoints.mu.Unlock()

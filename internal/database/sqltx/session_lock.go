@@ -7,10 +7,11 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqldialect"
 )
 
-// sessionLock describes the functions of a database whose locks belong to the connection, and not to the transaction.
+// sessionLock describes how to recognize a database's session-level lock functions, whose locks
+// aren't tied to the transaction.
 type sessionLock struct {
 	call *regexp.Regexp
-	// executesText matches the statements whose string literals are code.
+	// executesText matches statements that execute their string literals as code.
 	executesText *regexp.Regexp
 	warning      warning
 }
@@ -28,8 +29,8 @@ var sessionLocks = map[*sqldialect.Dialect]sessionLock{
 	},
 }
 
-// noteSessionLock reports a statement that takes a lock of the connection. After an error the handler cannot release
-// that lock, so the connection does not return to the pool.
+// noteSessionLock warns if query takes a session-level lock. After an error the handler can't
+// release that lock, so the connection is closed rather than returned to the pool.
 func (t *Tx) noteSessionLock(query string) {
 	if takesSessionLock(t.pool.Dialect, query) {
 		t.hasSessionLock.Store(true)
@@ -50,8 +51,9 @@ func takesSessionLock(d *sqldialect.Dialect, query string) bool {
 	return lock.call.MatchString(code)
 }
 
-// hasLockSuffix reports whether query contains "_lock" in any case. A statement of bun includes its values, and can
-// have megabytes. This search is much quicker than a regular expression.
+// hasLockSuffix reports whether query contains "_lock", ignoring case. It is a prefilter that is
+// much faster than a regular expression, which matters because bun inlines values and a statement
+// can run to megabytes.
 func hasLockSuffix(query string) bool {
 	const word = "lock"
 	for part := range strings.SplitSeq(query, "_") {

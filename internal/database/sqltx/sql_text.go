@@ -11,7 +11,7 @@ import (
 // bun interpolates values into its statements, so any search of a statement must skip its string
 // literals. Otherwise a user's text could pass for SQL.
 
-// stripLiteralsAndComments returns query with a space in place of each comment and string literal.
+// stripLiteralsAndComments replaces each comment and string literal in query with a space.
 func stripLiteralsAndComments(d *sqldialect.Dialect, query string) string {
 	var code strings.Builder
 	for query != "" {

@@ -11,13 +11,15 @@ import (
 type statement struct {
 	ctx    context.Context
 	query  string
-	owner  *Savepoint // nil outside of the transactions on Join
+	owner  *Savepoint // nil unless run in a transaction begun on Join
 	number int64      // see concurrency.issued
-	result sql.Result // nil if it is unknown
+	result sql.Result // nil if unknown
 
-	// repeatsError is true if it was refused because of an error that its goroutine already received.
+	// repeatsError is true if the statement was rejected because of an error that its goroutine had
+	// already received.
 	repeatsError bool
-	// mayRunLate is true for a pending write, and runsLate once it is admitted after the handler returned.
+	// mayRunLate is set for a pending write, and runsLate once that write has been admitted after
+	// the handler returned.
 	mayRunLate bool
 	runsLate   bool
 }
@@ -27,13 +29,14 @@ func (t *Tx) issue(ctx context.Context, owner *Savepoint, query string) statemen
 	return statement{ctx: ctx, query: query, owner: owner, number: t.concurrency.enter(t.isNested(ctx))}
 }
 
-// Statement calls run, which sends the handler's statement query. If the statement belongs to no savepoint, owner is nil.
-// Concurrent calls wait for each other. After the end of the owner or the transaction, the error matches sql.ErrTxDone.
+// Statement calls run to send the handler's statement query. owner is the savepoint that the
+// statement belongs to, or nil. Concurrent calls are serialized. Once owner or the transaction has
+// ended, the error matches sql.ErrTxDone.
 func (t *Tx) Statement(ctx context.Context, owner *Savepoint, query string, run func(*sql.Tx) error) error {
 	return t.execute(ctx, owner, query, func(tx *sql.Tx) (sql.Result, error) { return nil, run(tx) })
 }
 
-// execute is Statement for a caller that may know how many rows the statement has changed.
+// execute is like Statement, for callers that may know how many rows the statement affected.
 func (t *Tx) execute(ctx context.Context, owner *Savepoint, query string, run func(*sql.Tx) (sql.Result, error)) error {
 	s := t.issue(ctx, owner, query)
 	defer t.concurrency.leave()
@@ -51,7 +54,8 @@ func (t *Tx) execute(ctx context.Context, owner *Savepoint, query string, run fu
 	return err
 }
 
-// BetweenStatements calls run while no call of Statement runs. After Work.Do has returned, the error is sql.ErrTxDone.
+// BetweenStatements calls run while no Statement call is in progress. After Work.Do has returned,
+// it returns sql.ErrTxDone.
 func (t *Tx) BetweenStatements(run func() error) error {
 	t.savepoints.mu.Lock()
 	defer t.savepoints.mu.Unlock()
@@ -61,8 +65,8 @@ func (t *Tx) BetweenStatements(run func() error) error {
 	return run()
 }
 
-// AnnounceStatement must precede a statement of the handler that cannot go through Statement. Otherwise the
-// rollback of a Savepoint could undo it unnoticed.
+// AnnounceStatement must be called before any handler statement that can't go through Statement.
+// Otherwise rolling back a Savepoint could undo that statement unnoticed.
 func (t *Tx) AnnounceStatement() {
 	t.savepoints.mu.Lock()
 	defer t.savepoints.mu.Unlock()
@@ -70,10 +74,11 @@ func (t *Tx) AnnounceStatement() {
 	t.savepoints.noteStatement(nil)
 }
 
-// startsRollback matches the statements that an aborted transaction accepts, such as ROLLBACK TO SAVEPOINT.
+// startsRollback matches the statements that an aborted transaction still accepts, such as ROLLBACK
+// TO SAVEPOINT.
 var startsRollback = regexp.MustCompile(`(?is)^(\s|;|--[^\n]*\n|/\*.*?\*/)*(ROLLBACK|ABORT)\b`)
 
-// admit returns an error if a statement must not be sent. The transaction must have begun, and the caller
+// admit returns an error if s must not be sent. The transaction must have begun, and the caller
 // must hold savepoints.mu.
 func (t *Tx) admit(s *statement) error {
 	isLate := t.pending.isClosed.Load()
@@ -85,7 +90,8 @@ func (t *Tx) admit(s *statement) error {
 	if err := t.checkOpen(s.owner); err != nil {
 		return t.refuseStatement(s, err)
 	}
-	// A refused statement counts too. Its caller may take the wrapped error for its own, and ignore it.
+	// A rejected statement counts too, because its caller may mistake the wrapped error for its own
+	// and ignore it.
 	t.savepoints.noteStatement(s.owner)
 	if t.errors.suspect.Load() != nil && !startsRollback.MatchString(s.query) {
 		if err := t.checkUsable(); err != nil {
@@ -111,7 +117,8 @@ func (t *Tx) checkOpen(owner *Savepoint) error {
 	return nil
 }
 
-// finish notes the result of a statement that admit has accepted, and returns the error for the handler. err may be nil.
+// finish records the result of an admitted statement, and returns the error to give the handler.
+// err may be nil.
 func (t *Tx) finish(ctx context.Context, err error) error {
 	explained := t.explain(err)
 	noted := t.noteResult(ctx, explained)
@@ -121,7 +128,8 @@ func (t *Tx) finish(ctx context.Context, err error) error {
 	return explained
 }
 
-// NoteConflict returns err. If that is a conflict with another transaction, the work runs again, whatever Work.Do returns.
+// NoteConflict returns err unchanged. If err is a conflict with another transaction, the work is
+// rerun whatever Work.Do returns.
 func (t *Tx) NoteConflict(err error) error {
 	if t.pool.Dialect.IsTransient(err) {
 		t.Fail(err)

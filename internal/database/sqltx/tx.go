@@ -17,31 +17,32 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// Tx is the transaction of a single run of Work.Do. It is safe for concurrent use.
+// Tx is the transaction for a single run of Work.Do. It is safe for concurrent use.
 type Tx struct {
-	ctx  context.Context // of Run
+	ctx  context.Context // the context passed to Run
 	pool *sqlpool.Pool
 	work Work
 	held *heldResources
 
 	staleRuns int
 
-	// Only the goroutine of Run uses these fields, except that result is read after gate.settled.
+	// These fields belong to Run's goroutine, except that others read result after gate.settled.
 	result    Result
 	closed    bool
-	retryable bool // another run can succeed
-	openRows  bool // Work.Do has left results of pgx open, which block the connection
-	discard   bool // the transaction may still be open, so its connection must not be used again
+	retryable bool // a rerun could succeed
+	openRows  bool // Work.Do left pgx results open, blocking the connection
+	discard   bool // the transaction may still be open, so don't reuse its connection
 
-	// hasSessionLock is true if a statement may have taken a lock of the connection.
+	// hasSessionLock is true if a statement may have taken a session-level lock.
 	hasSessionLock atomic.Bool
-	// retryLockTimeouts is true after RepeatAfterLockTimeout.
+	// retryLockTimeouts is set by RepeatAfterLockTimeout.
 	retryLockTimeouts atomic.Bool
-	// readOnly is true if Work.Do has begun a read-only transaction on MySQL.
+	// readOnly is true if Work.Do started a read-only transaction on MySQL.
 	readOnly atomic.Bool
-	// userCtx is the context of the last call of From, or nil.
+	// userCtx is the context passed to the latest From call, or nil.
 	userCtx atomic.Pointer[context.Context]
-	// hasBegun is true once conn, native, tx and dropsOpenRows are set. They never change afterwards.
+	// hasBegun is true once conn, native, tx and dropsOpenRows are set. They never change after
+	// that.
 	hasBegun atomic.Bool
 	// isEnding is true during COMMIT and ROLLBACK, including their query hooks.
 	isEnding atomic.Bool
@@ -56,28 +57,29 @@ type Tx struct {
 	savepoints  savepoints
 	undoLog     undoLog // protected by savepoints.mu
 
-	committing sync.Mutex // keeps free from closing the connection, above all during COMMIT; protects isKept
-	isKept     bool       // the pool closes the connection; see sqlpool.Pool.Keep
+	committing sync.Mutex // keeps free from closing conn, notably during COMMIT; protects isKept
+	isKept     bool       // the pool will close conn; see sqlpool.Pool.Keep
 
 	mu       sync.Mutex
 	conn     bun.Conn
-	native   any // the same connection, as the driver has it
+	native   any // the driver connection underlying conn
 	tx       bun.Tx
 	errBegin error
 	ended    bool // Work.Do has returned
 	undo     []func()
 	deferred []sqlpool.Change // at most one; see Defer
 	options  sql.TxOptions
-	marked   bool // the transaction has the savepoint of checkIntact
-	// abort rolls back and frees the connection. It runs when ctx ends, unless stopWatch was called.
+	marked   bool // checkIntact's savepoint is set
+	// abort rolls back and frees the connection. It runs when ctx is done, unless stopWatch was
+	// called.
 	abort     func()
 	stopWatch func() bool
-	isBusy    func(driverConn any) bool // not nil if Native has called stopWatch
+	isBusy    func(driverConn any) bool // non-nil if Native called stopWatch
 	failing   *bun.DB
 }
 
-// From returns the transaction in the context of Work.Do. For other contexts it returns nil.
-// The transaction then counts as used, even if the caller finds that it needs no statement.
+// From returns the transaction in Work.Do's context, or nil for any other context. The transaction
+// then counts as used, even if the caller ends up running no statements.
 func From(ctx context.Context) *Tx {
 	t, _ := ctx.Value(rollback.Key{}).(*Tx)
 	if t != nil {
@@ -89,7 +91,7 @@ func From(ctx context.Context) *Tx {
 // IsUsed reports whether Work.Do has called From.
 func (t *Tx) IsUsed() bool { return t.userCtx.Load() != nil }
 
-// Begin returns the database transaction. The first call begins it.
+// Begin returns the database transaction, beginning it on the first call.
 func (t *Tx) Begin() (bun.Tx, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -114,8 +116,9 @@ func (t *Tx) Begin() (bun.Tx, error) {
 	return t.tx, t.errBegin
 }
 
-// UseReadCommitted makes a transaction of PostgreSQL independent of default_transaction_isolation. It has no
-// effect if the transaction has begun.
+// UseReadCommitted makes a PostgreSQL transaction use READ COMMITTED regardless of
+// default_transaction_isolation, unless a stricter level was requested. It has no effect once the
+// transaction has begun.
 func (t *Tx) UseReadCommitted() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -124,8 +127,8 @@ func (t *Tx) UseReadCommitted() {
 	}
 }
 
-// Defer postpones the first change of the transaction. If no other statement follows, it is sent
-// together with the commit. Defer returns false if the caller must run the change itself.
+// Defer postpones the transaction's first change, so that it can be sent with the commit if no
+// other statement follows. It returns false if the caller must run the change itself.
 func (t *Tx) Defer(change sqlpool.Change) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -161,7 +164,8 @@ func (t *Tx) tryBegin() error {
 		t.observeRows(driverConn)
 		return nil
 	})
-	// bun.Tx.RunInTx gives its function the context of BEGIN, so that context needs the Tx and the handler's other values.
+	// bun.Tx.RunInTx passes BEGIN's context to its callback, so that context must carry the Tx and
+	// the handler's other values.
 	values := t.ctx
 	if userCtx := t.userCtx.Load(); userCtx != nil {
 		values = *userCtx
@@ -187,16 +191,16 @@ func (t *Tx) tryBegin() error {
 	return nil
 }
 
-// free ends the transaction on conn by a call of cancel, and gives conn back to the pool, or closes it.
+// free ends the transaction on conn by calling cancel, then returns conn to the pool or closes it.
 func (t *Tx) free(conn bun.Conn, cancel context.CancelFunc) {
 	if !t.committing.TryLock() {
-		cancel() // ends the wait for the COMMIT
+		cancel() // interrupts the COMMIT in progress
 		t.committing.Lock()
 	}
 	defer t.committing.Unlock()
 
 	if t.hasSessionLock.Load() && !t.isKept {
-		// After cancel, database/sql could pass the connection on to a pgxpool, unless Raw holds it.
+		// Cancel inside Raw, or database/sql could hand the connection back to a pgxpool first.
 		_ = conn.Raw(func(driverConn any) error {
 			sqldialect.ClosePgxSession(t.ctx, driverConn)
 			cancel()
@@ -210,7 +214,7 @@ func (t *Tx) free(conn bun.Conn, cancel context.CancelFunc) {
 	}
 }
 
-// DB is like Begin. After an error, it returns a database whose statements fail.
+// DB is like Begin, but on error it returns a database whose statements all fail.
 func (t *Tx) DB() bun.IDB {
 	tx, err := t.Begin()
 	if err == nil {
@@ -218,7 +222,7 @@ func (t *Tx) DB() bun.IDB {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.ended && t.tx.Tx != nil { // each of its statements fails with sql.ErrTxDone
+	if t.ended && t.tx.Tx != nil { // its statements fail with sql.ErrTxDone
 		return t.tx
 	}
 	if t.failing == nil {
@@ -231,8 +235,9 @@ func (t *Tx) DB() bun.IDB {
 }
 
 // Native begins the transaction and returns the driver's connection, which is valid until Work.Do
-// returns. isBusy must report whether open results block that connection. The transaction then stays
-// open when its context ends, because database/sql would roll it back while the caller uses it.
+// returns. isBusy must report whether open results are blocking that connection. Until then, the
+// transaction stays open even if its context is done, because database/sql would otherwise roll it
+// back while the caller is using the connection.
 func (t *Tx) Native(isBusy func(driverConn any) bool) (driverConn any, err error) {
 	if _, err := t.Begin(); err != nil {
 		return nil, err
@@ -248,8 +253,8 @@ func (t *Tx) Native(isBusy func(driverConn any) bool) (driverConn any, err error
 	return t.native, t.ctx.Err()
 }
 
-// OnRollback registers a function that undoes an effect outside of the database. The functions run
-// in reverse order if the result is RolledBack.
+// OnRollback registers a function that undoes a side effect outside the database. If the result is
+// RolledBack, the functions run in reverse order.
 func (t *Tx) OnRollback(undo func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -265,10 +270,10 @@ func (t *Tx) undoEffects() {
 	}
 }
 
-// endUse makes later calls of Begin fail. It may be called more than once.
+// endUse makes later Begin calls fail. It may be called more than once.
 func (t *Tx) endUse() (begun bool, errBegin error) {
 	t.gate.close()
-	t.savepoints.mu.Lock() // a goroutine of Work.Do may still use the connection
+	t.savepoints.mu.Lock() // a goroutine started by Work.Do may still be using the connection
 	defer t.savepoints.mu.Unlock()
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -283,7 +288,7 @@ func (t *Tx) endUse() (begun bool, errBegin error) {
 	return t.tx.Tx != nil, t.errBegin
 }
 
-// close rolls back unless COMMIT was sent, and frees the connection. It may be called more than once.
+// close rolls back unless COMMIT was sent, and frees the connection. It may be called repeatedly.
 func (t *Tx) close() {
 	if begun, _ := t.endUse(); !begun {
 		return
@@ -293,15 +298,16 @@ func (t *Tx) close() {
 		err := t.end(t.tx.Rollback) // has no effect after COMMIT
 		t.discard = t.discard || err != nil && !errors.Is(err, sql.ErrTxDone)
 	}
-	// SQLite's driver ends the transaction itself, and a database in memory ends with its connection.
+	// Never discard a SQLite connection: its driver ends the transaction itself, and an in-memory
+	// database would be lost.
 	mayBeOpen := t.stopWatch() && t.discard && t.pool.Dialect != sqldialect.SQLite
-	if mayBeOpen && !t.isKept && !t.hasSessionLock.Load() { // with such a lock, abort closes the connection
+	if mayBeOpen && !t.isKept && !t.hasSessionLock.Load() { // with a session lock, abort closes it
 		sqlpool.Discard(t.conn.Conn)
 	}
 	t.abort()
 }
 
-// failingConnector opens no connection and returns an error instead.
+// failingConnector fails every connection attempt with err.
 type failingConnector struct{ err error }
 
 // Connect implements driver.Connector.

@@ -20,11 +20,11 @@ type undoLog struct {
 }
 
 type loggedSavepoint struct {
-	logEntry   // of the SAVEPOINT statement
+	logEntry   // the SAVEPOINT statement
 	name       string
 	isFromBun  bool   // bun ends each of its savepoints, whereas GORM releases none
-	lastIssued int64  // the number of the last statement that was issued before SAVEPOINT returned
-	start      int    // the index of its first entry
+	lastIssued int64  // number of the last statement issued before SAVEPOINT returned
+	start      int    // index of its first entry
 	mark       *error // see statementErrors.since
 }
 
@@ -34,11 +34,11 @@ type logEntry struct {
 	root      *Savepoint  // the statement's outermost transaction on Join, or nil
 	depth     int         // the number of open savepoints
 	isWrite   bool
-	// hasBeginContext is true if the context derives from the one that RunInTx passes to its function.
+	// hasBeginContext is true if the context derives from the one that RunInTx gives its callback.
 	hasBeginContext bool
 }
 
-// logStatement records a statement that has ended with err. The caller must hold savepoints.mu.
+// logStatement records a statement that returned err. The caller must hold savepoints.mu.
 func (t *Tx) logStatement(s *statement, err error) {
 	log := &t.undoLog
 	verb, name := parseSavepoint(s.query)
@@ -71,7 +71,8 @@ func (t *Tx) newLogEntry(s *statement, err error) logEntry {
 	if s.owner != nil {
 		entry.root = s.owner.root
 	}
-	// A goroutine that takes another one's duplicate key for its own believes that its row exists.
+	// A goroutine that mistakes another's duplicate key error for its own believes that its row
+	// exists.
 	if err == nil || s.showsForeignError(err) {
 		entry.isWrite = changedRows(t.pool.Dialect, s.query, s.result)
 	}
@@ -122,7 +123,7 @@ func (t *Tx) logRollback(name string) {
 	log.end(name)
 }
 
-// index returns the position of the latest open savepoint with a name, or -1.
+// index returns the position of the latest open savepoint with the given name, or -1.
 func (log *undoLog) index(name string) int {
 	for i, s := range slices.Backward(log.open) {
 		if s.name == name {

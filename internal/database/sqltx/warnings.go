@@ -6,13 +6,14 @@ import (
 	"sync"
 )
 
-// Warnings logs the ways in which handlers treat their transaction as a pool. Each message appears once.
+// Warnings logs the ways in which handlers misuse their transaction as a pool. Each message is
+// logged once.
 type Warnings struct {
 	Logger *slog.Logger
-	logged sync.Map // by the warning
+	logged sync.Map // set of warnings already logged
 }
 
-// warning names a cause and its cure.
+// warning is a log message that describes a problem and its fix.
 type warning struct {
 	level   slog.Level
 	message string
@@ -60,7 +61,7 @@ var (
 	}
 )
 
-// log logs a warning unless it was logged before. On a nil receiver it does nothing.
+// log logs entry unless it was already logged. It does nothing on a nil receiver.
 func (w *Warnings) log(ctx context.Context, entry warning) {
 	if w == nil {
 		return
@@ -72,5 +73,6 @@ func (w *Warnings) log(ctx context.Context, entry warning) {
 
 func (t *Tx) warn(entry warning) { t.work.Warnings.log(t.ctx, entry) }
 
-// WarnOfOtherPool logs that a statement of a joined pool runs in the transaction of another pool.
+// WarnOfOtherPool warns that a statement on a joined pool is running in a transaction that belongs
+// to a different pool.
 func (t *Tx) WarnOfOtherPool() { t.warn(otherPool) }
