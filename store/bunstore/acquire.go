@@ -10,29 +10,30 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// errUnstableKey means that the row of a key has changed between two statements. A caller gets it only if
-// that has happened many times.
+// errUnstableKey means that a key's row changed between two statements. It reaches the caller only
+// if that keeps happening.
 var errUnstableKey = errors.New("the key could be neither reserved nor read, because other requests reserve and release it all the time")
 
-// attempt has the steps in which Reserve and Transact differ. A step returns errUnstableKey if it finds
-// another row than it expects.
+// attempt abstracts the steps of acquire that differ between Reserve and Transact. A step returns
+// errUnstableKey if the row isn't in the state that it expects.
 type attempt interface {
 	// insert reserves a key that has no row.
 	insert(ctx context.Context) error
-	// resume accepts the attempt's own reservation. The response to an earlier statement or call was lost.
+	// resume adopts the attempt's own reservation, written by an earlier statement or call whose
+	// response was lost.
 	resume(own *row)
-	// handleExisting takes the key from the record of another attempt, or leaves it to that record.
+	// handleExisting either takes the key over from another attempt's record or yields to it.
 	handleExisting(ctx context.Context, old *row, record *store.Record) error
 }
 
-// acquire reserves a key, or finds the record that holds it. A new key needs one statement.
+// acquire reserves a key or finds the record that holds it. A new key takes one statement.
 func (s *Store) acquire(ctx context.Context, at attempt, claim store.Claim) error {
-	// While the standby is away, the insert is refused, but a read can still find the record.
+	// During a standby outage the insert is rejected, but a read can still find the record.
 	readFirst := claim.Retry || s.pool.HasAbandoned()
 	retryable := func(err error) bool { return errors.Is(err, errUnstableKey) || s.isRetryable(err) }
 	return sqldialect.Retry(ctx, retryable, func() error {
 		if !readFirst {
-			readFirst = true // also after an error, because the statement may have written the row
+			readFirst = true // even on error, since the insert may have been applied
 			if err := at.insert(ctx); !errors.Is(err, errUnstableKey) {
 				return err
 			}
@@ -57,7 +58,7 @@ func (s *Store) acquire(ctx context.Context, at attempt, claim store.Claim) erro
 	})
 }
 
-// replace deletes the old row with the statement remove, and inserts the reservation.
+// replace deletes the old row using the remove statement, then inserts the reservation.
 func (s *Store) replace(ctx context.Context, at attempt, remove string, old *row) error {
 	if _, err := s.change(ctx, s.writer, remove, &arguments{Key: old.Key, Owner: old.Owner}); err != nil {
 		return err
@@ -65,7 +66,7 @@ func (s *Store) replace(ctx context.Context, at attempt, remove string, old *row
 	return at.insert(ctx)
 }
 
-// takeOver replaces the reservation of a lost attempt by the one in a.
+// takeOver replaces a lost attempt's reservation with the one described by a.
 func (s *Store) takeOver(ctx context.Context, a *arguments, lost *store.Record) error {
 	a.NewOwner = a.Owner
 	a.Owner = string(lost.Token)
@@ -73,7 +74,7 @@ func (s *Store) takeOver(ctx context.Context, a *arguments, lost *store.Record) 
 	return s.changeOrUnstable(ctx, takeOverRow, a)
 }
 
-// changeOrUnstable runs a statement, and returns errUnstableKey if it changes no row.
+// changeOrUnstable runs a statement, and returns errUnstableKey if it affects no row.
 func (s *Store) changeOrUnstable(ctx context.Context, text string, a *arguments) error {
 	changed, err := s.change(ctx, s.writer, text, a)
 	if err == nil && !changed {
@@ -82,13 +83,15 @@ func (s *Store) changeOrUnstable(ctx context.Context, text string, a *arguments)
 	return err
 }
 
-// beginOnSQLite inserts a reservation of Transact. It returns errUnstableKey if the key has a row.
+// beginOnSQLite inserts a Transact reservation. It returns errUnstableKey if the key already has a
+// row.
 func (s *Store) beginOnSQLite(ctx context.Context, a *arguments) error {
 	ses, err := s.session(ctx, s.writer)
 	if err != nil {
 		return err
 	}
-	// A duplicate must not wait for the write lock, which the first attempt may hold.
+	// Read first, so that a duplicate doesn't wait for the write lock, which the first attempt may
+	// hold.
 	switch found, err := s.pool.QueryRow(ctx, s.pool.Reader(), s.bind(ses, findOwner, a), new(string)); {
 	case err != nil:
 		return err
@@ -98,8 +101,8 @@ func (s *Store) beginOnSQLite(ctx context.Context, a *arguments) error {
 	return s.pool.CommitWithoutSync(ctx, sqlpool.Change{Statement: s.bind(ses, s.statements.begin, a), ErrNoRow: errUnstableKey})
 }
 
-// lockSQLite takes the write lock, which the BEGIN of a caller's pool may not do. Otherwise a
-// transaction that has read could not write after a heartbeat on another connection.
+// lockSQLite takes the write lock, which BEGIN may not do on an application's pool. Without it, a
+// transaction that started by reading couldn't write after a heartbeat on another connection.
 func (s *Store) lockSQLite(ctx context.Context, tx *sql.Tx) error {
 	if s.dialect != sqldialect.SQLite || s.writer.Stats().MaxOpenConnections == 1 {
 		return nil

@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// arguments are the named arguments of the statements. Times are in milliseconds, durations start at
-// the time of the database.
+// arguments holds the statements' named arguments. Times and durations are in milliseconds, and
+// durations count from the database's current time.
 type arguments struct {
 	Key         string
 	KeyTime     int64 // see keyTime
@@ -19,7 +19,7 @@ type arguments struct {
 	Request     string
 	Owner       string
 	NewOwner    string
-	Attempt     int64 // 1 if the attempt can be applied without its record, or else 0
+	Attempt     int64 // 1 if the attempt can be applied without its record, otherwise 0
 	OldLeaseEnd int64
 	Lease       int64
 	Status      int64
@@ -31,7 +31,7 @@ type arguments struct {
 	Retain      int64
 	Limit       int64
 	Horizon     int64 // see row.Horizon
-	IsRepaired  bool  // the store has just reset the settings of the MySQL session
+	IsRepaired  bool  // the store has just reset the MySQL session's settings
 }
 
 func (a *arguments) named(p *sqlpool.Pool) sqlpool.Args {
@@ -44,7 +44,7 @@ func (a *arguments) named(p *sqlpool.Pool) sqlpool.Args {
 	}
 }
 
-// setOutcome sets the arguments for a final record.
+// setOutcome sets the arguments for finalizing a record.
 func (a *arguments) setOutcome(outcome store.Outcome, retain time.Duration) (err error) {
 	if err := outcome.Validate(); err != nil {
 		return err
@@ -61,8 +61,8 @@ func (a *arguments) setOutcome(outcome store.Outcome, retain time.Duration) (err
 	return err
 }
 
-// reservationRow returns the arguments that put a reservation into the table. The reservation
-// expires no earlier than its lease, so that a short retention cannot end a running attempt.
+// reservationRow returns the arguments for inserting a reservation. The row never expires before
+// its lease does, so that a short retention can't end a running attempt.
 func reservationRow(claim store.Claim) *arguments {
 	return &arguments{
 		Key:       claim.Key,
@@ -77,14 +77,13 @@ func reservationRow(claim store.Claim) *arguments {
 	}
 }
 
-// replaceInvalidText replaces the bytes that some databases refuse in text. Names in request paths
-// can contain any byte.
+// replaceInvalidText replaces NULs and invalid UTF-8, which some databases reject in text columns.
+// Names in request paths can contain any byte.
 func replaceInvalidText(s string) string {
 	return strings.ToValidUTF8(strings.ReplaceAll(s, "\x00", "\ufffd"), "\ufffd")
 }
 
-// keyTime returns the time in a version 7 key, in milliseconds since 1970. It returns 0 for other
-// keys.
+// keyTime returns a UUIDv7 key's timestamp in Unix milliseconds, or 0 for any other key.
 func keyTime(key string) int64 {
 	created, ok := keytime.Of(key)
 	if !ok {

@@ -12,29 +12,30 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// PostgreSQL shows a commit that no synchronous standby has, if a restart or a cancel request has
-// ended its wait. MySQL can show a commit before its disk or its semi-synchronous replica has it. Both
-// write their logs in order, so a later commit that they confirm proves the earlier one durable.
+// PostgreSQL exposes a commit that no synchronous standby has received if a restart or a cancel
+// request ended its wait. MySQL can expose a commit before it reaches the disk or the
+// semi-synchronous replica. Both write their logs in order, so confirming a later commit proves
+// that the earlier one is durable.
 
 // durableTimeout limits the wait for that confirmation.
 const durableTimeout = 3 * time.Second
 
 // confirmations lets replays share the writes that confirm their records.
 type confirmations struct {
-	writeLock chan struct{} // has a value during a write, so that at most one of them waits for an absent standby
-	started   atomic.Int64  // the number of the last write
-	confirmed atomic.Int64  // the number of the last successful write
-	horizon   atomic.Int64  // all transactions of PostgreSQL below this ID are durable
-	known     knownRecords  // replaces horizon on MySQL, whose rows do not show their transaction
+	writeLock chan struct{} // semaphore, so that at most one write waits for a missing standby
+	started   atomic.Int64  // sequence number of the last write started
+	confirmed atomic.Int64  // sequence number of the last successful write
+	horizon   atomic.Int64  // all PostgreSQL transactions below this ID are durable
+	known     knownRecords  // used instead on MySQL, whose rows have no transaction ID
 }
 
-// covers reports whether an earlier write has confirmed the transaction that wrote a row.
+// covers reports whether an earlier write already confirmed the transaction that wrote r.
 func (c *confirmations) covers(r *row) bool {
 	if r.Horizon == 0 {
 		return c.known.has(r)
 	}
 	horizon := c.horizon.Load()
-	// The IDs in rows wrap around, so they can be compared only with a recent horizon.
+	// A row's 32-bit transaction ID wraps around, so it can only be compared with a recent horizon.
 	isRecent := horizon > 0 && horizon <= r.Horizon && r.Horizon-horizon < 1<<30
 	return isRecent && int32(horizon-r.Writer) > 0
 }
@@ -44,7 +45,8 @@ func (s *Store) AwaitDurable(ctx context.Context) error {
 	if s.statements.barrier == "" {
 		return nil
 	}
-	// A session that waits for the standby outlives its client. With a single row, only one can do so.
+	// A session waiting for the standby outlives its client. Always writing the same row means that
+	// only one session can be in that state.
 	a := reservationRow(store.Claim{Key: "barrier", Token: "none"})
 	a.Audit = rand.Text()
 	_, err := s.changeDurably(ctx, s.statements.barrier, a)
@@ -61,10 +63,11 @@ func (s *Store) changeDurably(ctx context.Context, text string, a *arguments) (c
 		}
 		return err
 	})
-	return changed, cmp.Or(err, ctx.Err()) // after a cancel request, a success proves nothing
+	return changed, cmp.Or(err, ctx.Err()) // after a cancel request, success proves nothing
 }
 
-// confirm returns nil if a row is a reservation, or a final record that is durable.
+// confirm returns nil if r is a reservation or a durable finalized record, making a confirming
+// write if necessary.
 func (s *Store) confirm(ctx context.Context, r *row) error {
 	if r.Status == nil || !r.MayBeLost || s.confirmations.covers(r) {
 		return nil
@@ -75,7 +78,7 @@ func (s *Store) confirm(ctx context.Context, r *row) error {
 		return err
 	}
 
-	// The write was for another record, and a failover may have lost this one before it.
+	// The write was for another record, and a failover may have lost this one in the meantime.
 	current, err := s.find(ctx, r.Key)
 	if err != nil {
 		return err
@@ -86,8 +89,9 @@ func (s *Store) confirm(ctx context.Context, r *row) error {
 	return nil
 }
 
-// awaitConfirmation waits for the success of a write that has begun after this call. If no other call has
-// made such a write, it writes the record of r itself. isConfirmed is false if the write may not have seen r.
+// awaitConfirmation waits until a write that began after this call has succeeded. If no concurrent
+// call makes such a write, it makes one on r's record. isConfirmed is false if the write was
+// another call's, and so may not have seen r.
 func (s *Store) awaitConfirmation(ctx context.Context, r *row) (isConfirmed bool, err error) {
 	c := s.confirmations
 	earlier := c.started.Load()
@@ -118,8 +122,8 @@ func (s *Store) awaitConfirmation(ctx context.Context, r *row) (isConfirmed bool
 	return true, nil
 }
 
-// recordOf decodes a row. Until a final record is durable, its request counts as in progress. An
-// error instead would tell the client that the request was not applied.
+// recordOf decodes a row. A finalized record that isn't known to be durable is reported as still in
+// progress, because an error would tell the client that the request wasn't applied.
 func (s *Store) recordOf(ctx context.Context, r *row) (*store.Record, error) {
 	record, err := r.decode()
 	if err != nil {

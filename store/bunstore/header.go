@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 )
 
-// encodeHeader returns the headers as a JSON object of lists. Header values are bytes (RFC 9110,
-// section 5.5), and JSON is text. So each byte becomes the character with the same number, as in
+// encodeHeader encodes header as a JSON object of string arrays. Header values are bytes (RFC 9110,
+// section 5.5) whereas JSON is text, so each byte maps to the code point with the same value, as in
 // ISO-8859-1.
 func encodeHeader(header http.Header) (string, error) {
 	encode := func(value string) string {
@@ -32,7 +32,7 @@ func encodeHeader(header http.Header) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("encode the response headers: %w", err)
 	}
-	// With only ASCII, the text does not depend on the character set of a connection.
+	// Escape everything but ASCII, so that the connection's character set doesn't matter.
 	var ascii strings.Builder
 	for _, r := range string(b) {
 		if r < utf8.RuneSelf {

@@ -19,21 +19,22 @@ import (
 const (
 	heartbeatPeriod  = 750 * time.Millisecond
 	heartbeatTimeout = 3 * time.Second
-	// sendTimeout limits a heartbeat with all its tries.
+	// sendTimeout limits a heartbeat, including retries.
 	sendTimeout = 10 * time.Second
 )
 
-// heartbeats shows that the attempts of a store are alive. One row lists the tokens of all running
-// attempts, so an attempt that could not release its key loses it too. If heartbeats changed the
-// reservations, a transaction with the isolation level REPEATABLE READ could not make them final.
+// heartbeats tells other nodes that this store's attempts are alive. A single row lists the tokens
+// of all running attempts, so an attempt that failed to release its key still loses it by dropping
+// off the list. Heartbeats don't touch the reservations themselves, because a REPEATABLE READ
+// transaction could then no longer finalize them.
 type heartbeats struct {
 	s    *Store
-	key  string // of the row; it is no UUID
+	key  string // key of the heartbeat row; not a UUID
 	conn *heartbeatConn
 
 	mu      sync.Mutex
-	running map[*reservation]context.CancelCauseFunc // nil until the key is acquired
-	stop    func()                                   // ends the goroutines, which run while there are attempts
+	running map[*reservation]context.CancelCauseFunc // value is nil until the key is acquired
+	stop    func()                                   // stops the goroutines, which run while there are attempts
 }
 
 func newHeartbeats(s *Store) *heartbeats {
@@ -43,7 +44,7 @@ func newHeartbeats(s *Store) *heartbeats {
 	}
 }
 
-// add includes an attempt in the heartbeats until remove is called, also after ctx is done.
+// add includes an attempt in the heartbeats until remove is called, even if ctx is done first.
 func (h *heartbeats) add(ctx context.Context, r *reservation) (remove func()) {
 	r.monitored = h.conn.acquire(ctx)
 	h.mu.Lock()
@@ -67,7 +68,8 @@ func (h *heartbeats) add(ctx context.Context, r *reservation) (remove func()) {
 	}
 }
 
-// watch calls cancel with store.ErrLeaseLost if another attempt takes over the key of r.
+// watch arranges for cancel to be called with store.ErrLeaseLost if another attempt takes over r's
+// key.
 func (h *heartbeats) watch(r *reservation, cancel context.CancelCauseFunc) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -99,7 +101,7 @@ func (h *heartbeats) start() (stop func()) {
 	}
 }
 
-// repeat calls f now, and then in each heartbeatPeriod until ctx ends.
+// repeat calls f immediately and then every heartbeatPeriod until ctx is done.
 func repeat(ctx context.Context, f func()) {
 	tick := time.NewTicker(heartbeatPeriod)
 	defer tick.Stop()
@@ -125,15 +127,17 @@ func (h *heartbeats) tokens() (tokens []string) {
 	return tokens
 }
 
-// isSlow reports whether an attempt needs heartbeats. Before that, its row shows that it is new.
+// isSlow reports whether the attempt has run long enough to need heartbeats. Until then, its row's
+// creation time shows that it is alive.
 func (r *reservation) isSlow() bool { return time.Since(r.started) > heartbeatPeriod/3 }
 
 func (h *heartbeats) hasSlowAttempt() bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(h.attempts())), (*reservation).isSlow)
 }
 
-// send writes one heartbeat for all attempts. The caller must wait for background later. send does not wait itself, because
-// some drivers end a cancelled call only at its deadline, and the next heartbeat is due earlier.
+// send writes one heartbeat covering all attempts. The caller must eventually wait for background.
+// send doesn't wait itself, because some drivers return from a canceled call only at its deadline,
+// and the next heartbeat is due before then.
 func (h *heartbeats) send(ctx context.Context, background *sync.WaitGroup) error {
 	ctx, cancel := context.WithTimeout(ctx, h.s.sendTimeout)
 	defer cancel()
@@ -144,8 +148,9 @@ func (h *heartbeats) send(ctx context.Context, background *sync.WaitGroup) error
 		return err
 	}
 	if h.s.dialect != sqldialect.SQLite {
-		// A firewall may have forgotten the connection, or a pooler may have no free session. A second heartbeat on the pool
-		// helps in the first case, and keeps its place in the pooler's queue in the second. It ends with ctx.
+		// A firewall may have dropped the connection, or a pooler may have no free session, so also
+		// send a slow heartbeat through the pool until ctx is done. That bypasses a dropped
+		// connection, and holds a place in the pooler's queue.
 		background.Go(func() {
 			if wait.For(ctx, heartbeatPeriod) == nil {
 				repeat(ctx, func() { _ = write(ctx, h.s.writer) })
@@ -155,8 +160,9 @@ func (h *heartbeats) send(ctx context.Context, background *sync.WaitGroup) error
 	return sqldialect.Retry(ctx, h.s.isRetryable, func() error { return h.conn.use(ctx, write) })
 }
 
-// cancelLostAttempts stops handlers whose results can no longer be committed. Otherwise such a handler would run beside
-// its retry, and its row locks would block that retry. It uses the pool, because the data does not depend on it.
+// cancelLostAttempts cancels handlers whose results can no longer be committed. Such a handler
+// would otherwise run concurrently with its retry and block it with row locks. The check goes
+// through the main pool, because correctness doesn't depend on it.
 func (h *heartbeats) cancelLostAttempts(ctx context.Context) {
 	for r, cancel := range h.attempts() {
 		if cancel != nil && r.isSlow() && errors.Is(r.checkHeld(ctx), store.ErrLeaseLost) {

@@ -14,32 +14,35 @@ import (
 )
 
 const (
-	// minLendingPool is the size of the smallest pool that can spare a connection. A handler may need
-	// two: its transaction, and a read beside it.
+	// minLendingPool is the smallest pool that can spare a connection. A handler may need two: one
+	// for its transaction, and one for a read outside it.
 	minLendingPool = 3
-	// sizeTestTimeout is how long requests wait for the test of a pool that hides its size; see canLend.
+	// sizeTestTimeout is how long requests wait while a pool of unknown size is tested; see
+	// canLend.
 	sizeTestTimeout = 500 * time.Millisecond
-	// A pool that fails this test may be small, but also cold or busy, or the request may have ended. So the next test
-	// follows soon. The pause then grows, because each test holds up the requests on a pool that really is small.
+	// A pool can fail that test because it is small, but also because it is cold or busy, or
+	// because the request was canceled, so the first retest comes soon. The pause then grows,
+	// because on a pool that really is small every test stalls requests.
 	firstSizeTestPause   = 2 * time.Second
 	longestSizeTestPause = time.Minute
-	// responseTimeout is the time after which a silent connection is replaced. The heartbeat on the new connection
-	// then still arrives within heartbeatTimeout.
+	// responseTimeout is how long to wait before replacing an unresponsive connection. It leaves
+	// time for a heartbeat on the new connection to arrive within heartbeatTimeout.
 	responseTimeout = 2 * heartbeatPeriod
 )
 
-// lenders has each *sql.DB that has lent a connection, so that several stores cannot exhaust it.
+// lenders maps each *sql.DB that has lent a connection to its borrower, so that several stores
+// sharing a pool can't exhaust it.
 var lenders sync.Map
 
-// heartbeatConn is the connection for heartbeats. A pool of sqlstore.OpenDB has an additional one.
-// Any other pool lends one of its connections while attempts run, if it is large enough.
+// heartbeatConn manages the connection for heartbeats. A pool from sqlstore.OpenDB has a dedicated
+// one. Any other pool, if it is large enough, lends one of its own while attempts are running.
 type heartbeatConn struct {
 	pool    *sqlpool.Pool
-	sending chan struct{} // has a value during use, which keeps the heartbeats in order
+	sending chan struct{} // semaphore held during use, which keeps heartbeats in order
 
-	sizeTestTimeout time.Duration // tests change it
+	sizeTestTimeout time.Duration // overridden in tests
 
-	borrowing     chan struct{} // has a value during acquire, and protects the next three fields
+	borrowing     chan struct{} // semaphore held during acquire; protects the next three fields
 	isLarge       bool
 	sizeTested    time.Time
 	sizeTestPause time.Duration
@@ -53,7 +56,8 @@ func newHeartbeatConn(pool *sqlpool.Pool) *heartbeatConn {
 	return &heartbeatConn{pool: pool, sending: make(chan struct{}, 1), borrowing: make(chan struct{}, 1), sizeTestTimeout: sizeTestTimeout}
 }
 
-// acquire returns true if heartbeats have a connection of their own until release is called.
+// acquire reports whether heartbeats have a connection of their own. If so, they keep it until
+// release is called.
 func (c *heartbeatConn) acquire(ctx context.Context) bool {
 	if c.pool.Heartbeats != nil {
 		return true
@@ -85,12 +89,12 @@ func (c *heartbeatConn) borrow(ctx context.Context) bool {
 	return c.connect(ctx) == nil
 }
 
-// isUnlimited reports whether the pool certainly opens a connection whenever none is free.
+// isUnlimited reports whether the pool is known to open a new connection whenever none is free.
 func (c *heartbeatConn) isUnlimited() bool {
 	return c.pool.Dialect != sqldialect.Postgres && c.pool.DB.Stats().MaxOpenConnections == 0
 }
 
-// connect replaces the borrowed connection.
+// connect borrows a connection from the pool, replacing any previous one.
 func (c *heartbeatConn) connect(ctx context.Context) error {
 	conn, err := c.pool.DB.DB.Conn(ctx)
 	if err != nil {
@@ -125,8 +129,8 @@ func (c *heartbeatConn) release() {
 	}
 }
 
-// canLend reports whether the pool is known to have at least minLendingPool connections. Without this knowledge,
-// other nodes do not take a missing heartbeat for a crash.
+// canLend reports whether the pool is known to have at least minLendingPool connections. If it
+// isn't, other nodes don't treat a missing heartbeat as a crash.
 func (c *heartbeatConn) canLend(ctx context.Context) bool {
 	size := c.pool.DB.Stats().MaxOpenConnections
 	switch {
@@ -137,21 +141,22 @@ func (c *heartbeatConn) canLend(ctx context.Context) bool {
 	case time.Since(c.sizeTested) < c.sizeTestPause:
 		return false
 	}
-	c.isLarge = c.testSize(ctx) // database/sql does not know the limit of a pgxpool below it
+	c.isLarge = c.testSize(ctx) // database/sql doesn't know the limit of an underlying pgxpool
 	c.sizeTested = time.Now()
 	c.sizeTestPause = min(max(4*c.sizeTestPause, firstSizeTestPause), longestSizeTestPause)
 	return c.isLarge
 }
 
-// testSize reports whether the pool gives minLendingPool connections at once. It requests them concurrently, because
-// each login with TLS and SCRAM needs about seven round trips.
+// testSize reports whether the pool can supply minLendingPool connections at once. It requests them
+// concurrently, because a login with TLS and SCRAM takes about seven round trips.
 func (c *heartbeatConn) testSize(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.sizeTestTimeout)
 	defer cancel()
 	conns := make([]*sql.Conn, minLendingPool)
 	var logins sync.WaitGroup
 	for i := range conns {
-		logins.Go(func() { conns[i], _ = c.pool.DB.DB.Conn(ctx) }) // the request's own statement reports an outage
+		// Ignore errors, since the request's own statement will report an outage.
+		logins.Go(func() { conns[i], _ = c.pool.DB.DB.Conn(ctx) })
 	}
 	logins.Wait()
 
@@ -163,9 +168,9 @@ func (c *heartbeatConn) testSize(ctx context.Context) bool {
 	return !slices.Contains(conns, nil)
 }
 
-// use calls send with the connection for heartbeats, or with the pool if there is no such connection. If send gets no
-// response within responseTimeout, use replaces the connection and calls send again. The timeout doubles each time, so
-// that a slow database still gets the heartbeat.
+// use calls send with the heartbeat connection, or with the pool if there is none. If send gets no
+// response within responseTimeout, use replaces the connection and tries again. The timeout doubles
+// each time, so that heartbeats still get through to a slow database.
 func (c *heartbeatConn) use(ctx context.Context, send sendFunc) error {
 	select {
 	case c.sending <- struct{}{}:
@@ -187,8 +192,9 @@ func (c *heartbeatConn) use(ctx context.Context, send sendFunc) error {
 	}
 }
 
-// try calls send once. The context limited has the timeout for the connection for heartbeats. The longer ctx applies to
-// the waits for the pool: if there is no such connection, and when try replaces a borrowed connection that has failed.
+// try calls send once. limited carries the timeout for the heartbeat connection. The longer-lived
+// ctx applies when waiting for the pool, either because there is no heartbeat connection or to
+// replace a borrowed one that failed.
 func (c *heartbeatConn) try(ctx, limited context.Context, send sendFunc) error {
 	if c.pool.Heartbeats != nil || c.isUnlimited() {
 		err := c.pool.WithPriority(func() error { return send(limited, cmp.Or(c.pool.Heartbeats, c.pool.DB.DB)) })

@@ -9,20 +9,22 @@ import (
 )
 
 const (
-	// maxKnownRecords is the size of each of the two generations of knownRecords. Both take about 3 MB together.
+	// maxKnownRecords is the capacity of each of the two generations in knownRecords, which
+	// together take about 3 MB.
 	maxKnownRecords = 8192
-	// neighbourCount is the number of records on each side of a key that its confirmation covers. Keys are in the
-	// order of their time, so these are the requests that the same outage has made retry.
+	// neighbourCount is how many records on each side of a key are confirmed along with it. Keys
+	// sort by time, so these are the requests likely to be retried after the same outage.
 	neighbourCount = 128
 )
 
-// recordID identifies a final record. finalizedAt is zero if this node has committed the record itself.
+// recordID identifies a finalized record. finalizedAt is zero if this node committed it.
 type recordID struct {
 	key, owner  string
 	finalizedAt int64
 }
 
-// knownRecords has the latest records that are certainly durable, so that their replays need no write.
+// knownRecords caches recent records that are known to be durable, so that replaying them needs no
+// write.
 type knownRecords struct {
 	mu           sync.Mutex
 	newer, older map[recordID]bool
@@ -53,14 +55,15 @@ func (k *knownRecords) has(r *row) bool {
 	return r.FinalizedAt != nil && has(*r.FinalizedAt)
 }
 
-// noteDurable remembers a record whose commit the database has confirmed to this node.
+// noteDurable remembers a record whose commit the database confirmed to this node.
 func (s *Store) noteDurable(key, owner string) {
 	if s.statements.neighbours != "" {
 		s.confirmations.known.add(recordID{key: key, owner: owner})
 	}
 }
 
-// findNeighbours returns the final records next to a key. They are visible now, so the next confirmed write proves them durable.
+// findNeighbours returns the finalized records on either side of key. They are already visible, so
+// the next confirmed write proves them durable.
 func (s *Store) findNeighbours(ctx context.Context, key string) (found []recordID, err error) {
 	if s.statements.neighbours == "" {
 		return nil, nil

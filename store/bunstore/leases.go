@@ -8,20 +8,22 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// maxLendingLease is the longest lease for which a pool lends a connection. An abandoned reservation keeps
-// it until the lease ends or the store is closed, and the Close of a pgxpool waits so long.
+// maxLendingLease is the longest lease for which a connection is borrowed. An abandoned reservation
+// holds the connection until its lease ends or the store is closed, and pgxpool's Close blocks
+// until then.
 const maxLendingLease = 5 * time.Minute
 
-// leases keeps the connection that a caller's pool lends while reservations of Reserve are running, so
-// that their renewals do not wait behind other work.
+// leases holds the connection borrowed from an application's pool while two-phase reservations are
+// active, so that renewing them doesn't queue behind other work.
 type leases struct {
 	conn *heartbeatConn
 
 	mu     sync.Mutex
-	timers map[store.Token]*time.Timer // each has acquired conn; nil after close
+	timers map[store.Token]*time.Timer // each holds a reference to conn; nil after close
 }
 
-// add returns true if it will release the connection, which the caller has acquired.
+// add starts tracking a lease for which the caller has acquired the connection. It reports whether
+// it took responsibility for releasing that connection.
 func (l *leases) add(token store.Token, lease time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -38,7 +40,8 @@ func (l *leases) has(token store.Token) bool {
 	return l.timers[token] != nil
 }
 
-// update follows a call that sets the rest of a lease. err is the result of that call.
+// update adjusts a lease's timer after a call that set its remaining time and returned err. It
+// releases the connection if the lease has ended.
 func (l *leases) update(token store.Token, remaining time.Duration, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

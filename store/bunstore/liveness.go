@@ -10,15 +10,16 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// markerFormat is the audit_info of a reservation of Transact. Earlier releases do not know it, and
-// wait for the end of the lease. This release does the same with their reservations.
+// markerFormat is the format of audit_info in a Transact reservation. Releases that predate the
+// marker don't recognize it and wait for the lease to expire, and isAlive does the same for their
+// reservations.
 const markerFormat = "transaction %d of %s monitored=%t"
 
 func (r *reservation) marker() string {
 	return fmt.Sprintf(markerFormat, r.epoch, r.s.heartbeats.key, r.monitored)
 }
 
-// isAlive reports whether the attempt of a reservation may still be running.
+// isAlive reports whether the attempt that holds a reservation may still be running.
 func (s *Store) isAlive(ctx context.Context, reserved *row) bool {
 	var node string
 	var monitored bool
@@ -38,11 +39,11 @@ func (s *Store) isAlive(ctx context.Context, reserved *row) bool {
 	if alive {
 		return true
 	}
-	if !reserved.leaseExpired() && s.isWriterBusy(ctx) { // the writer may hold up the heartbeats
+	if !reserved.leaseExpired() && s.isWriterBusy(ctx) { // the writer may be blocking heartbeats
 		return true
 	}
 
-	// The database or a pooler may have held up all nodes until now.
+	// The database or a pooler may have stalled every node until now, so allow one more heartbeat.
 	if wait.For(ctx, heartbeatPeriod+heartbeatPeriod/10) != nil {
 		return true
 	}
@@ -50,7 +51,8 @@ func (s *Store) isAlive(ctx context.Context, reserved *row) bool {
 	return alive || after > before
 }
 
-// lastHeartbeat returns the end of a node's last heartbeat, or 0 if it does not list the attempt.
+// lastHeartbeat returns when a node's last heartbeat expires, or 0 if it doesn't list the attempt.
+// alive is true if the heartbeat lists the attempt and hasn't expired, or if it couldn't be read.
 func (s *Store) lastHeartbeat(ctx context.Context, node string, reserved *row) (end int64, alive bool) {
 	beat, err := s.find(ctx, node)
 	if beat == nil || beat.LeaseExpiresAt == nil || !strings.Contains(beat.Audit, reserved.Owner) {
@@ -59,13 +61,13 @@ func (s *Store) lastHeartbeat(ctx context.Context, node string, reserved *row) (
 	return *beat.LeaseExpiresAt, !beat.leaseExpired()
 }
 
-// isWriterBusy reports whether a long transaction of SQLite may block all heartbeats.
+// isWriterBusy reports whether a long SQLite transaction may be blocking all heartbeats.
 func (s *Store) isWriterBusy(ctx context.Context) bool {
 	if s.dialect != sqldialect.SQLite {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, heartbeatPeriod)
 	defer cancel()
-	_, err := s.change(ctx, s.writer, markRow, &arguments{}) // changes no row, but needs the lock
+	_, err := s.change(ctx, s.writer, markRow, &arguments{}) // affects no row, but needs the lock
 	return err != nil
 }

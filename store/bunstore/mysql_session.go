@@ -14,24 +14,30 @@ import (
 )
 
 const (
-	// failIf starts a condition that is true, or that overflows if the expression after it is true.
+	// failIf prefixes a boolean expression to form an assertion: the result is true if the
+	// expression is false, and an overflow error otherwise.
 	failIf = `0 < 18446744073709551615 + `
-	// isClockStopped is true after SET timestamp, which stops NOW and UTC_TIMESTAMP, but not SYSDATE. It is also true for a slow
-	// statement, so the store does not check again after it has reset the clock. SYSDATE cannot be the store's clock,
-	// because it has the session's time zone, in which an hour can occur twice.
+	// isClockStopped is true after SET timestamp, which freezes NOW and UTC_TIMESTAMP but not
+	// SYSDATE. A slow statement can trigger it too, so the check is skipped once the store has
+	// reset the clock. The store can't simply use SYSDATE as its clock, because that is in the
+	// session's time zone, where an hour can repeat.
 	isClockStopped = `(?is_repaired = FALSE AND TIMESTAMPDIFF(SECOND, NOW(6), SYSDATE(6)) <> 0)`
-	// mayNotCommit is true if a statement outside of a transaction might not be committed.
+	// mayNotCommit is true if a statement outside a transaction might not be committed.
 	mayNotCommit = `@@autocommit = 0 OR @@completion_type <> 'NO_CHAIN'`
-	// isolateNextStatement keeps uncommitted changes away from the next statement, and leaves the session's isolation level.
+	// isolateNextStatement hides uncommitted changes from the next statement, without changing the
+	// session's isolation level.
 	isolateNextStatement = `SET TRANSACTION ISOLATION LEVEL REPEATABLE READ`
 )
 
-// restoreAutocommit ends the transaction that a handler's settings have left open, and resets these settings.
+// restoreAutocommit resets the commit settings that a handler may have changed, and ends any
+// transaction that they left open.
 var restoreAutocommit = []string{"SET completion_type = 0, autocommit = 1", "COMMIT"}
 
-// readMySQLSession returns the database of the store as an identifier, and sets the statements and conditions of ses.
+// readMySQLSession fills in the MySQL-specific fields of ses, and returns the store's database name
+// as a quoted identifier.
 func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *session) (database string, err error) {
-	// read returns "" for NULL, and if the server does not know the expression. Their names differ between its versions.
+	// read returns "" for NULL, or if the server rejects the expression, since variable names
+	// differ between versions.
 	read := func(expression string) string {
 		var value sql.NullString
 		_, failure := s.pool.QueryRow(ctx, conn, sqlpool.Statement{Text: "SELECT " + expression + " LIMIT 1"}, &value)
@@ -49,7 +55,7 @@ func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *se
 	}
 	ses.restore = []string{"SET timestamp = DEFAULT"}
 	switch role := read("CURRENT_ROLE()"); {
-	case strings.HasPrefix(role, "`"): // MySQL returns a list of identifiers, and MariaDB a name
+	case strings.HasPrefix(role, "`"): // MySQL returns quoted identifiers, MariaDB a bare name
 		ses.restore = append(ses.restore, "SET ROLE "+role)
 	case role != "" && role != "NONE":
 		ses.restore = append(ses.restore, "SET ROLE "+quote(role))
@@ -57,7 +63,8 @@ func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *se
 	if read("@@transaction_read_only + 0") == "0" || read("@@tx_read_only + 0") == "0" {
 		ses.allowWrites = []string{"SET SESSION TRANSACTION READ WRITE"}
 	}
-	// A replica repeats a logged statement with the original timestamp. If it lags, the check would stop its replication.
+	// A replica replays a logged statement with its original timestamp, so on a lagging replica the
+	// check would fail and stop replication.
 	ses.stoppedClock = isClockStopped
 	if read("@@binlog_format") == "STATEMENT" {
 		ses.stoppedClock = "FALSE"
@@ -72,8 +79,8 @@ func (s *Store) readMySQLSession(ctx context.Context, conn sqlpool.Conn, ses *se
 	return quote(database), err
 }
 
-// checkMySQLSession returns an error if the connections of a MySQL pool would lose or change records.
-// That can only happen to a pool that OpenDB has not opened.
+// checkMySQLSession returns an error if a MySQL pool's session settings would lose or corrupt
+// records. That can only happen on a pool that doesn't come from sqlstore.OpenDB.
 func checkMySQLSession(ctx context.Context, db *bun.DB) error {
 	if pool, err := sqlpool.Of(db); err != nil || pool.Dialect != sqldialect.MySQL || pool.IsOwn {
 		return nil

@@ -39,7 +39,7 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 	return reservation, s.wrapError(ctx, "reserve", err)
 }
 
-// leaseAttempt is the attempt of a call of Reserve. Its methods set the result.
+// leaseAttempt implements attempt for Reserve. Its methods set *result.
 type leaseAttempt struct {
 	s      *Store
 	claim  store.Claim
@@ -116,9 +116,10 @@ func (s *Store) Renew(ctx context.Context, key string, token store.Token, lease 
 	return err
 }
 
-// renewsOnHeartbeatConn reports whether a lease is renewed on the connection for heartbeats instead of the pool.
+// renewsOnHeartbeatConn reports whether to renew a lease on the heartbeat connection rather than
+// the pool.
 func (s *Store) renewsOnHeartbeatConn(token store.Token) bool {
-	if s.leases.has(token) { // Reserve has borrowed the connection for this lease
+	if s.leases.has(token) { // Reserve borrowed the connection for this lease
 		return true
 	}
 	return s.pool.Heartbeats != nil && s.pool.IsFull()
@@ -139,11 +140,12 @@ type sendFunc func(ctx context.Context, conn sqlpool.Conn) error
 
 func (s *Store) usePool(ctx context.Context, send sendFunc) error { return send(ctx, s.writer) }
 
-// changeReservation runs a statement that changes the reservation of a token. If the token holds no
-// reservation, it returns store.ErrLeaseLost.
+// changeReservation runs a statement that modifies the reservation held by a.Owner, and returns
+// store.ErrLeaseLost if there is none.
 //
-// After the loss of a connection, the statement may already have run. isDone then reports from the
-// row of the token whether it has. If isDone is nil, the statement is not repeated in this case.
+// After a lost connection, the statement may already have been applied. isDone decides that by
+// inspecting the owner's row. If isDone is nil, the statement isn't retried after a lost
+// connection.
 func (s *Store) changeReservation(ctx context.Context, use useConn, operation, st string, a *arguments, isDone func(*row) bool) error {
 	if s.closed.Load() {
 		return store.ErrClosed
@@ -186,8 +188,7 @@ func rowsAffected(result sql.Result, err error) (int, error) {
 	return int(n), err
 }
 
-// maxPurge is the maximum number of rows that a statement deletes, so that requests do not wait
-// long for its locks.
+// maxPurge caps the rows deleted per statement, so that requests don't wait long for its locks.
 const maxPurge = 500
 
 // PurgeExpired implements store.Store. It selects the expired keys, then deletes by key those that
@@ -212,8 +213,8 @@ func (s *Store) PurgeExpired(ctx context.Context, limit int) (int, error) {
 	return total, nil
 }
 
-// purge finds up to limit expired records and deletes them. It returns both numbers, because another node may delete some
-// of them in between.
+// purge finds up to limit expired records and deletes them. It returns both counts, because another
+// node may delete some of the records in between.
 func (s *Store) purge(ctx context.Context, limit int) (found, deleted int, err error) {
 	var keys []string
 	err = sqldialect.Retry(ctx, s.isRetryable, func() error {
@@ -236,7 +237,8 @@ func (s *Store) purge(ctx context.Context, limit int) (found, deleted int, err e
 		}
 		return s.send(ctx, s.writer, purgeSQL, &arguments{}, func(conn sqlpool.Conn, st sqlpool.Statement) (err error) {
 			st.Args["keys"] = bun.List(keys)
-			deleted, err = rowsAffected(s.pool.ExecText(ctx, conn, s.pool.Format(st))) // the drivers have no common form for a list
+			// Inline the arguments, because the drivers have no common way to bind a list.
+			deleted, err = rowsAffected(s.pool.ExecText(ctx, conn, s.pool.Format(st)))
 			return err
 		})
 	})

@@ -12,11 +12,12 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// checkWritable fails in a read-only transaction of PostgreSQL. The savepoint preserves the handler's changes in that case.
+// checkWritable fails in a read-only PostgreSQL transaction. The savepoint keeps that failure from
+// discarding the handler's changes.
 const checkWritable = `SAVEPOINT onceberg_writable; SET LOCAL transaction_read_only = off; RELEASE onceberg_writable;`
 
-// repair implements sqltx.Work.Repair. A handler that succeeds without a key must also succeed with one, even if it has
-// left settings in its transaction with which the record cannot be written.
+// repair implements sqltx.Work.Repair. A handler that succeeds without a key must also succeed with
+// one, even if it leaves its transaction with settings that prevent writing the record.
 func (r *reservation) repair(ctx context.Context, tx *sql.Tx, cause error) (hasCommitted bool, err error) {
 	d := r.s.dialect
 	ses := r.s.initialSession.Load()
@@ -26,18 +27,19 @@ func (r *reservation) repair(ctx context.Context, tx *sql.Tx, cause error) (hasC
 		return r.leaveReadOnly(ctx, tx, ses)
 	case d != sqldialect.MySQL:
 		return false, cause
-	case d.IsReadOnlyTransaction(cause): // on MySQL, such a transaction has been read-only from its start
+	case d.IsReadOnlyTransaction(cause): // on MySQL, it has been read-only from the start
 		restart := slices.Concat(restoreAutocommit, ses.restore, ses.allowWrites, []string{"START TRANSACTION"})
 		return false, r.s.execAll(ctx, tx, restart...)
-	case d.IsDenied(cause) || d.IsOutOfRange(cause): // these errors end only the statement
+	case d.IsDenied(cause) || d.IsOutOfRange(cause): // these errors abort only the statement
 		return false, r.s.execAll(ctx, tx, ses.restore...)
 	}
 	return false, cause
 }
 
-// leaveReadOnly commits a read-only transaction of PostgreSQL, and begins another one for the record. If the handler has
-// written before it made the transaction read-only, a crash could leave its changes without a record. So the reservation
-// first becomes one of two-phase mode, after whose loss the guard does not simply run the handler again.
+// leaveReadOnly commits a read-only PostgreSQL transaction and begins a new one for the record. If
+// the handler wrote before making the transaction read-only, a crash could leave its changes
+// without a record. In that case the reservation is first converted to two-phase mode, so that the
+// guard won't simply rerun the handler if the attempt is lost.
 func (r *reservation) leaveReadOnly(ctx context.Context, tx *sql.Tx, ses *session) (hasCommitted bool, err error) {
 	var hasWritten bool
 	if err := r.s.execAll(ctx, tx, slices.Concat([]string{"ROLLBACK TO onceberg_writable"}, ses.allowWrites)...); err != nil {
@@ -56,7 +58,8 @@ func (r *reservation) leaveReadOnly(ctx context.Context, tx *sql.Tx, ses *sessio
 	return hasWritten && !r.s.dialect.IsRolledBack(err), err
 }
 
-// becomeTwoPhase changes the reservation on the connection for heartbeats, because the pool may have no free one.
+// becomeTwoPhase converts the reservation to two-phase mode. It uses the heartbeat connection,
+// because the pool may have none free.
 func (r *reservation) becomeTwoPhase(ctx context.Context) error {
 	if r.s.pool.Heartbeats == nil && r.s.writer.Stats().MaxOpenConnections == 1 {
 		return fmt.Errorf("%w: the pool has only one", sqltx.ErrRefused)

@@ -11,10 +11,10 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// table is the name of the table with the records.
+// table is the name of the records table.
 const table = "iceberg_idempotency_key_meta"
 
-// row is a row of the table. No column has a default value, and zero is not stored as NULL.
+// row is a row of the records table. No column has a default, and zero is not stored as NULL.
 type row struct {
 	bun.BaseModel `bun:"table:iceberg_idempotency_key_meta,alias:r"`
 
@@ -34,14 +34,14 @@ type row struct {
 	FinalizedAt    *int64  `bun:"finalized_at"`
 	ExpiresAt      int64   `bun:"expires_at"`
 
-	ReadAt    int64 `bun:"read_at,scanonly"` // the time of the database when it read the row
-	MayBeLost bool  `bun:"-"`                // the database can show rows before they are durable
-	// On PostgreSQL, Writer has the low 32 bits of the ID of the transaction that has written the row. All
-	// transactions below Horizon had ended before the row was read. Other databases have zero in both.
+	ReadAt    int64 `bun:"read_at,scanonly"` // database time when the row was read
+	MayBeLost bool  `bun:"-"`                // the row may be visible before it is durable
+	// On PostgreSQL, Writer is the low 32 bits of the ID of the transaction that wrote the row, and
+	// all transactions below Horizon had ended when it was read. Elsewhere both are zero.
 	Writer, Horizon int64 `bun:"-"`
 }
 
-// expired reports whether the row counts as absent.
+// expired reports whether the row has expired and must be treated as absent.
 func (r *row) expired() bool { return r.ExpiresAt <= r.ReadAt }
 
 // leaseExpired reports whether the row is a reservation whose lease has expired.
@@ -52,8 +52,8 @@ func (r *row) leaseExpired() bool {
 // ownedBy reports whether the token reserved or finalized the row.
 func (r *row) ownedBy(token store.Token) bool { return r.Owner == string(token) }
 
-// decode converts the row to a record. If a column has an impossible value, decode returns
-// store.ErrCorrupt with the name of the column, but without the value.
+// decode converts the row to a record. If a column is invalid, it returns a store.ErrCorrupt that
+// names the column but omits its value.
 func (r *row) decode() (*store.Record, error) {
 	rec := &store.Record{
 		Key:       r.Key,
@@ -121,7 +121,7 @@ func corruptError(column, problem string) error {
 	return fmt.Errorf("%w: column %s: %s", store.ErrCorrupt, column, problem)
 }
 
-// decodeHash decodes the text of Hash.String. It returns false for any other text.
+// decodeHash parses the output of Hash.String, and returns false for any other text.
 func decodeHash(text string, into *store.Hash) bool {
 	if len(text) != hex.EncodedLen(len(into)) || strings.ToLower(text) != text {
 		return false

@@ -12,54 +12,61 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// The store shares its sessions with handlers, which select their tenant with a role, a search path or a
-// database. So it reads once where its table is and which role it has, and then depends on neither setting.
+// The store shares database sessions with handlers, which may select a tenant by changing the role,
+// search path or current database. It therefore reads its table's location and its own role once,
+// and from then on doesn't rely on the session's current settings.
 
-// session has the SQL that depends on these first settings.
+// session holds the SQL derived from those initial settings.
 type session struct {
-	placeholders []string // pairs of a name and its SQL; see statements.go
-	texts        sync.Map // the statements without placeholders, by their original text
-	// enter changes to the store's role and search path until the end of a transaction of PostgreSQL.
+	placeholders []string // alternating names and SQL; see statements.go
+	texts        sync.Map // original statement text -> text with placeholders expanded
+	// enter switches to the store's role and search path for the rest of a PostgreSQL transaction.
 	enter string
-	// restore has the statements that reset the clock and the role of a MySQL session. They do not end a transaction.
+	// restore resets a MySQL session's clock and role, without ending its transaction.
 	restore []string
-	// allowWrites resets a read-only default that a handler has left in the session. It leaves an administrator's default.
+	// allowWrites clears a read-only default that a handler left in the session. It doesn't
+	// override an administrator's default.
 	allowWrites []string
-	// stoppedClock and cleanRead are the SQL of ?stopped_clock and ?clean_read.
+	// stoppedClock and cleanRead are the expansions of ?stopped_clock and ?clean_read.
 	stoppedClock, cleanRead string
 }
 
 const (
-	// readSession returns the schema of the table as an identifier, and the user, the role and the search path as literals.
+	// readSession returns the table's schema as an identifier, the user, role and search path as
+	// literals, and whether transactions default to read-only.
 	readSession = `SELECT CAST(CAST(relnamespace AS regnamespace) AS TEXT), quote_literal(session_user),
 		quote_literal(current_setting('role')), quote_literal(current_setting('search_path')),
 		current_setting('default_transaction_read_only') = 'on' FROM pg_class WHERE oid = CAST('` + table + `' AS regclass)`
-	// leaveSession restores the settings that session.enter has replaced. Deferred triggers need them at the commit.
+	// leaveSession restores the settings that session.enter replaced, because deferred triggers
+	// need them at commit.
 	leaveSession = `CASE WHEN session_user <> current_setting('onceberg.user')
 		THEN set_config('session_authorization', current_setting('onceberg.user'), true) END,
 		set_config('role', current_setting('onceberg.role'), true), set_config('search_path', current_setting('onceberg.path'), true)`
-	// enterSession is the format of session.enter. With the handler's search path, a function or an operator of its tenant
-	// could run with the role of the store.
+	// enterSession is the format string for session.enter. Under the handler's search path, a
+	// function or operator defined by its tenant could run with the store's role.
 	enterSession = `SELECT set_config('onceberg.user', session_user, true), set_config('onceberg.role', current_setting('role'), true),
 		set_config('onceberg.path', current_setting('search_path'), true),
 		CASE WHEN session_user <> %[1]s THEN set_config('session_authorization', %[1]s, true) END, set_config('role', %[2]s, true),
 		set_config('search_path', %[3]s, true);`
-	// replaceTimeout keeps the handler's statement_timeout away from the record, as it does not apply to a commit either.
+	// replaceTimeout exempts the write of the record from the handler's statement_timeout, which
+	// doesn't apply to a commit either.
 	replaceTimeout = `SET LOCAL statement_timeout = '29s';`
-	// allowWritesOnPostgres is session.allowWrites.
+	// allowWritesOnPostgres is PostgreSQL's value for session.allowWrites.
 	allowWritesOnPostgres = `SELECT pg_catalog.set_config(name, 'off', false) FROM pg_catalog.pg_settings
 		WHERE name = 'default_transaction_read_only' AND source = 'session'`
 
-	// forceCustomPlan is a true condition that looks expensive until its argument is known. So PostgreSQL keeps no plan
-	// for the prepared statement. A plan from a time when the table was empty would scan all rows.
+	// forceCustomPlan is an always-true condition that looks expensive until its argument is known,
+	// which stops PostgreSQL from caching a generic plan for the prepared statement. A plan made
+	// while the table was empty would scan every row.
 	forceCustomPlan = ` AND (?true OR (SELECT count(*) FROM generate_series(1, 100000)) > 0)`
-	// lookupInIndex does not need planEachTime, which would halve the speed of replays. The planner expects 1000 rows from the
-	// series, which has one. Only the index spares it their sorting, so it chooses the index even for an empty table.
-	// With a plain comparison instead of ANY, it would know that there is nothing to sort.
+	// lookupInIndex forces an index scan without forceCustomPlan, which would halve the speed of
+	// replays. The series yields one row, but the planner estimates 1000 and can avoid sorting them
+	// only by using the index, so it picks the index even for an empty table. With a plain
+	// comparison instead of ANY, it would know that there is nothing to sort.
 	lookupInIndex = `FROM %s, pg_catalog.generate_series(1, (SELECT 1)) WHERE idempotency_key = ANY (ARRAY[?key]) ORDER BY idempotency_key`
 )
 
-// session returns the settings of the store. The first successful call reads them from conn.
+// session returns the store's initial session settings, reading them from conn until that succeeds.
 func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error) {
 	if known := s.initialSession.Load(); known != nil {
 		return known, nil
@@ -110,7 +117,7 @@ func (s *Store) session(ctx context.Context, conn sqlpool.Conn) (*session, error
 	return s.initialSession.Load(), nil
 }
 
-// bind returns a statement with its arguments.
+// bind expands the placeholders in text and attaches the arguments.
 func (s *Store) bind(ses *session, text string, a *arguments) sqlpool.Statement {
 	replaced, ok := ses.texts.Load(text)
 	if !ok {
@@ -119,8 +126,8 @@ func (s *Store) bind(ses *session, text string, a *arguments) sqlpool.Statement 
 	return sqlpool.Statement{Text: replaced.(string), Args: a.named(s.pool)}
 }
 
-// send calls run with a connection and a statement. If an earlier handler has left settings on the connection that make the
-// statement fail, send calls run again with the right ones.
+// send binds a statement and calls run with it. If the statement fails because of settings that an
+// earlier handler left on the connection, send corrects them and calls run again.
 func (s *Store) send(
 	ctx context.Context, conn sqlpool.Conn, text string, a *arguments, run func(sqlpool.Conn, sqlpool.Statement) error,
 ) error {
@@ -167,7 +174,7 @@ func (s *Store) send(
 	return tx.Commit()
 }
 
-// execAll runs statements without arguments until one of them fails.
+// execAll runs statements that take no arguments, stopping at the first error.
 func (s *Store) execAll(ctx context.Context, conn sqlpool.Conn, statements ...string) error {
 	for _, statement := range statements {
 		if _, err := s.pool.ExecText(ctx, conn, statement); err != nil {
@@ -177,8 +184,9 @@ func (s *Store) execAll(ctx context.Context, conn sqlpool.Conn, statements ...st
 	return nil
 }
 
-// admit returns sqldialect.ErrNoStandby if a change would join abandoned changes that wait for the standby.
-// On MySQL, each change waits for the standby.
+// admit returns sqldialect.ErrNoStandby if the statement would join abandoned writes that are
+// waiting for the standby. On MySQL every write waits for the standby; elsewhere only those marked
+// ?durably do.
 func (s *Store) admit(ctx context.Context, conn sqlpool.Conn, text string) error {
 	if s.dialect != sqldialect.MySQL && !strings.Contains(text, "?durably") {
 		return nil
@@ -189,7 +197,7 @@ func (s *Store) admit(ctx context.Context, conn sqlpool.Conn, text string) error
 	return s.pool.Admit(ctx)
 }
 
-// change runs a statement and reports whether it has changed a row.
+// change runs a statement and reports whether it affected a row.
 func (s *Store) change(ctx context.Context, conn sqlpool.Conn, text string, a *arguments) (changed bool, err error) {
 	if err := s.admit(ctx, conn, text); err != nil {
 		return false, err
@@ -198,13 +206,14 @@ func (s *Store) change(ctx context.Context, conn sqlpool.Conn, text string, a *a
 		changed, err = s.pool.Change(ctx, conn, st)
 		return err
 	})
-	if s.dialect.IsDivisionByZero(err) || s.dialect.IsDuplicateKey(err) { // see PostgreSQL's finalize and MySQL's reserve
+	// These errors mean "no row" in PostgreSQL's finalize and MySQL's reserve.
+	if s.dialect.IsDivisionByZero(err) || s.dialect.IsDuplicateKey(err) {
 		return false, nil
 	}
 	return changed && err == nil, err
 }
 
-// find returns the row of a key, expired or not. It returns nil if the key has no row.
+// find returns the row for key, even if it has expired, or nil if there is none.
 func (s *Store) find(ctx context.Context, key string) (*row, error) {
 	r := new(row)
 	found := false
@@ -219,7 +228,7 @@ func (s *Store) find(ctx context.Context, key string) (*row, error) {
 		return nil, err
 	}
 	r.Payload = payload.V
-	if payload.Valid && payload.V == nil { // some drivers return nil for no bytes
+	if payload.Valid && payload.V == nil { // some drivers return nil for an empty value
 		r.Payload = []byte{}
 	}
 	return r, nil

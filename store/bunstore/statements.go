@@ -26,8 +26,8 @@ import (
 //	?stopped_clock  a condition that is true if the session has stopped its clock
 //	?clean_read     TRUE, or an error if the session would read changes that are not committed
 
-// nowSQL is the time of the database in milliseconds since 1970. It does not depend on the time
-// zone of the session, and advances during a transaction.
+// nowSQL is the database's current time in Unix milliseconds. It is independent of the session's
+// time zone, and advances during a transaction.
 var nowSQL = map[*sqldialect.Dialect]string{
 	// extract would return a numeric, which is slower.
 	sqldialect.Postgres: `CAST(date_part('epoch', clock_timestamp()) * 1000 AS BIGINT)`,
@@ -38,7 +38,7 @@ var nowSQL = map[*sqldialect.Dialect]string{
 
 // statements holds the SQL of one dialect.
 type statements struct {
-	// reserve and begin insert the reservations of Reserve and Transact, unless the key has a row.
+	// reserve and begin insert the reservation for Reserve and Transact, unless the key has a row.
 	reserve, begin string
 	// finalize stores the outcome in two-phase mode.
 	finalize string
@@ -53,9 +53,10 @@ type statements struct {
 	heartbeat string
 	// find reads the row of a key.
 	find string
-	// barrier and confirm are empty if the database shows only durable changes; see durable.go.
+	// barrier and confirm are empty if the database exposes only durable changes; see durable.go.
 	barrier, confirm string
-	// neighbours finds the final records next to a key, which confirm covers too. Only MySQL needs it.
+	// neighbours finds the finalized records around a key, which confirm also covers. Only MySQL
+	// needs it.
 	neighbours string
 }
 
@@ -67,7 +68,7 @@ var statementsByDialect = map[*sqldialect.Dialect]*statements{
 
 // All dialects share the statements that recover from lost attempts.
 var (
-	// takeOverRow gives an expired reservation to another attempt.
+	// takeOverRow transfers a reservation whose lease has expired to another attempt.
 	takeOverRow = compact(`
 		UPDATE ?table SET
 			operation_binding = ?operation,
@@ -91,7 +92,7 @@ var (
 		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
 		?durably`)
 
-	// markTwoPhase notes that an attempt can be applied without its record.
+	// markTwoPhase records that an attempt can be applied without its record.
 	markTwoPhase = compact(`
 		UPDATE ?table SET
 			attempt = attempt + 1,
@@ -106,7 +107,7 @@ var (
 		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
 		?durably`)
 
-	// deleteLostRow deletes the reservation of another call of Transact.
+	// deleteLostRow deletes the reservation of a lost Transact attempt.
 	deleteLostRow = compact(`
 		DELETE FROM ?table
 		WHERE ?by_key AND owner = ?owner AND http_status IS NULL
@@ -119,8 +120,8 @@ const (
 	findOwner        = `SELECT owner FROM ?table WHERE ?by_key`
 	deleteExpiredRow = `DELETE FROM ?table WHERE ?by_key AND expires_at <= ?now?quickly`
 
-	// purgeable selects the records that may be deleted. A running lease protects its record
-	// even if expires_at was edited. PostgreSQL searches the index only if the clock is in a subquery.
+	// purgeable selects the records that may be deleted. An active lease protects its record even
+	// if expires_at was edited. PostgreSQL uses the index only if the clock is in a subquery.
 	purgeable        = `expires_at <= (SELECT ?now) AND (http_status IS NOT NULL OR lease_expires_at <= ?now) AND ?checked`
 	purgeableKeysSQL = `SELECT idempotency_key FROM ?table WHERE ` + purgeable + ` ORDER BY expires_at LIMIT ?limit`
 	purgeSQL         = `DELETE FROM ?table WHERE idempotency_key IN (?keys) AND ` + purgeable + `?quickly`

@@ -34,7 +34,7 @@ type Options struct {
 // Store keeps records in a SQL table. It implements store.Exclusive.
 type Store struct {
 	pool       *sqlpool.Pool
-	writer     *sql.DB // of the pool
+	writer     *sql.DB // the pool's primary *sql.DB
 	now        string  // the SQL expression for ?now
 	heartbeats *heartbeats
 	leases     *leases
@@ -44,13 +44,13 @@ type Store struct {
 	warnings   *sqltx.Warnings
 	closed     atomic.Bool
 
-	initialSession atomic.Pointer[session] // nil until it was read
+	initialSession atomic.Pointer[session] // nil until it has been read
 	confirmations  *confirmations
 
-	// resolveTimeout limits the time for finding out whether a commit was applied after its
+	// resolveTimeout limits the time spent determining whether a commit was applied after its
 	// response was lost.
 	resolveTimeout time.Duration
-	// These fields have the values of the constants with the same names. Only tests change them.
+	// These default to the constants of the same names, and are overridden only in tests.
 	heartbeatTimeout, sendTimeout, durableTimeout time.Duration
 }
 
@@ -74,7 +74,7 @@ func New(db *bun.DB, options Options) (*Store, error) {
 		statements:     statementsByDialect[pool.Dialect],
 		dialect:        pool.Dialect,
 		logger:         cmp.Or(options.Logger, slog.Default()),
-		resolveTimeout: 10 * time.Second, // enough for a restart of the database
+		resolveTimeout: 10 * time.Second, // long enough for a database restart
 
 		heartbeatTimeout: heartbeatTimeout,
 		sendTimeout:      sendTimeout,
@@ -136,17 +136,17 @@ func (s *Store) Migrate(ctx context.Context) error { return s.prepare(ctx, Migra
 // CheckMigrations calls [CheckMigrations] on the store's database.
 func (s *Store) CheckMigrations(ctx context.Context) error { return s.prepare(ctx, CheckMigrations) }
 
-// prepare runs a step of the start, and then reads the settings of the session before a handler can change them.
+// prepare runs a startup step, then captures the session settings before a handler can change them.
 func (s *Store) prepare(ctx context.Context, step func(context.Context, *bun.DB) error) error {
 	err := step(ctx, s.pool.DB)
 	if err == nil && !s.pool.IsFull() {
-		_, _ = s.session(ctx, s.writer) // after an error, the first statement reads them
+		_, _ = s.session(ctx, s.writer) // on error, the first statement tries again
 	}
 	return err
 }
 
-// wrapError turns errors of the database into errors of the store. If the context is done, the
-// error also matches the context's error.
+// wrapError converts a database error to a store error. If ctx is done, the result also matches
+// ctx.Err().
 func (s *Store) wrapError(ctx context.Context, operation string, err error) error {
 	switch {
 	case err == nil:
@@ -161,7 +161,7 @@ func (s *Store) wrapError(ctx context.Context, operation string, err error) erro
 		err = fmt.Errorf("the server's max_allowed_packet is too small for this record: %w", err)
 	}
 	if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) <= 0 {
-		<-ctx.Done() // a driver that puts the deadline on its socket fails a moment earlier
+		<-ctx.Done() // a driver that sets the deadline on its socket fails slightly early
 	}
 	if done := ctx.Err(); done != nil && !errors.Is(err, done) {
 		err = fmt.Errorf("%w: %w", done, err)
@@ -169,14 +169,14 @@ func (s *Store) wrapError(ctx context.Context, operation string, err error) erro
 	return fmt.Errorf("store: %s: %w", operation, err)
 }
 
-// isTransient reports whether a statement or transaction was rolled back and can run again. That
-// includes an outdated prepared statement, which the driver prepares again.
+// isTransient reports whether a statement or transaction was rolled back and can be retried. That
+// includes a stale prepared statement, which the driver prepares again.
 func (s *Store) isTransient(err error) bool {
 	return s.dialect.IsTransient(err) || s.dialect.IsUnprepared(err)
 }
 
-// isRetryable is like isTransient, and also returns true after the loss of a connection. It
-// is for calls that can safely run twice.
+// isRetryable is like isTransient, but also matches a lost connection. Use it only for calls that
+// can safely run twice.
 func (s *Store) isRetryable(err error) bool {
 	return s.isTransient(err) || s.dialect.IsConnectionLost(err) || errors.Is(err, sql.ErrConnDone)
 }

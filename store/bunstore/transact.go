@@ -38,13 +38,13 @@ func (s *Store) Transact(ctx context.Context, claim store.Claim, mutation store.
 // errNoCommit rolls back a mutation whose decision is not store.Commit.
 var errNoCommit = errors.New("the mutation is not to be committed")
 
-// run runs the mutation while r holds the key. Then it records the outcome or releases the key.
+// run runs the mutation while r holds the key, then records the outcome or releases the key.
 func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.Record, error) {
 	held, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	r.s.heartbeats.watch(r, cancel)
 	mayBeFinal := false
-	defer func() { // also after a panic
+	defer func() { // runs on panic too
 		if !mayBeFinal {
 			r.release(ctx)
 		}
@@ -106,7 +106,9 @@ func (s *Store) RunInTransaction(ctx context.Context, mutation func(ctx context.
 	if sqltx.Exists(ctx) {
 		return errors.New("store: RunInTransaction: the context already has a transaction")
 	}
-	_, _ = s.session(ctx, s.writer) // before a handler can change it; a mutation without a key needs no table of records
+	// Capture the session settings before a handler can change them. Ignore errors, because a
+	// keyless mutation doesn't need the records table.
+	_, _ = s.session(ctx, s.writer)
 	var mutationErr error
 	result, err := sqltx.Run(ctx, s.pool, sqltx.Work{Warnings: s.warnings, Do: func(ctx context.Context) error {
 		mutationErr = mutation(ctx)
@@ -115,10 +117,11 @@ func (s *Store) RunInTransaction(ctx context.Context, mutation func(ctx context.
 	return s.transactionError(ctx, result, err, mutationErr)
 }
 
-// transactionError converts the results of sqltx.Run. own is the last error of the mutation.
+// transactionError converts the results of sqltx.Run to a store error. mutationErr is the error
+// from the mutation's last run.
 func (s *Store) transactionError(ctx context.Context, result sqltx.Result, err, mutationErr error) error {
 	switch {
-	case result == sqltx.Unknown: // also if the store was closed meanwhile
+	case result == sqltx.Unknown: // even if the store has since been closed
 		return fmt.Errorf("store: transact: %w: %w", store.ErrUnknownOutcome, err)
 	case isBusy(err):
 		err = fmt.Errorf("%w: %w", store.ErrBusy, err)

@@ -12,30 +12,31 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// reservation holds a key during a call of Transact. It is a row and not a lock, so that it needs no
-// connection while the mutation reads files, and works behind a pooler.
+// reservation holds a key during a Transact call. It is a row rather than a lock, so that it needs
+// no connection while the mutation reads files, and works behind a pooler.
 //
-// Its row differs from that of Reserve in the meaning of three columns:
+// Three of its columns mean something different than in a row written by Reserve:
 //
-//   - attempt is 0: if the attempt is lost, it was rolled back.
-//   - audit_info names the heartbeat of the node; see marker.
-//   - lease_expires_at is the end of the mutation's context. Reserve waits so long for a lost
-//     attempt. Transact waits only while the attempt sends heartbeats.
+//   - attempt is 0, because a lost attempt is known to have rolled back.
+//   - audit_info identifies the node's heartbeat row; see marker.
+//   - lease_expires_at is the mutation's deadline. Reserve waits until then before it considers the
+//     attempt lost, whereas Transact waits only as long as heartbeats continue.
 type reservation struct {
 	s       *Store
 	claim   store.Claim
 	started time.Time
-	// holder is the record that has prevented the reservation, or nil.
+	// holder is the record that prevented the reservation, or nil.
 	holder *store.Record
-	// lost is the expired reservation of Reserve that this one has taken over, or nil.
+	// lost is the expired two-phase reservation that this one took over, or nil.
 	lost *store.Record
-	// followsLostTransaction is true if the key had the reservation of a Transact whose node no longer runs it.
+	// followsLostTransaction is true if the key was reserved by a Transact call that is no longer
+	// running.
 	followsLostTransaction bool
-	// monitored is true if the heartbeats of this attempt never wait for a connection.
+	// monitored is true if this attempt's heartbeats never have to wait for a connection.
 	monitored bool
 	// epoch counts the probes for unconfirmed commits; see probeCommit.
 	epoch int
-	// isRepaired is true if repair has prepared the running transaction for the record.
+	// isRepaired is true once repair has prepared the current transaction for writing the record.
 	isRepaired bool
 }
 
@@ -54,7 +55,7 @@ func (r *reservation) row() *arguments {
 	return a
 }
 
-// finalRow returns the arguments that make the reservation final.
+// finalRow returns the arguments that finalize the reservation.
 func (r *reservation) finalRow(outcome store.Outcome) (*arguments, error) {
 	a := reservationRow(r.claim)
 	a.Marker = r.marker()
@@ -66,7 +67,7 @@ func (r *reservation) insert(ctx context.Context) error {
 	if r.s.dialect == sqldialect.SQLite {
 		return r.s.beginOnSQLite(ctx, r.row())
 	}
-	if err := r.s.pool.Admit(ctx); err != nil { // the mutation could not commit
+	if err := r.s.pool.Admit(ctx); err != nil { // fail early, since the mutation couldn't commit
 		return err
 	}
 	return r.s.changeOrUnstable(ctx, r.s.statements.begin, r.row())
@@ -90,10 +91,11 @@ func (r *reservation) handleExisting(ctx context.Context, old *row, record *stor
 		return r.s.replace(ctx, r, deleteLostRow, old)
 	}
 
-	// The lost attempt may have been applied. Its row stays, so that later attempts know about it.
+	// The lost attempt may have been applied. Keep its row, so that later attempts know about it.
 	var background sync.WaitGroup
 	defer background.Wait()
-	if err := r.s.heartbeats.send(ctx, &background); err != nil { // created_at does not show that this attempt is new
+	// A takeover keeps the old created_at, so only a heartbeat can show that this attempt is alive.
+	if err := r.s.heartbeats.send(ctx, &background); err != nil {
 		return err
 	}
 	r.lost = record
@@ -112,11 +114,11 @@ func (r *reservation) checkHeld(ctx context.Context) error {
 	return nil
 }
 
-// finalChange returns the change that stores the outcome in the transaction of the mutation.
+// finalChange returns the change that stores the outcome in the mutation's transaction.
 func (r *reservation) finalChange(outcome store.Outcome) (sqlpool.Change, error) {
 	a, err := r.finalRow(outcome)
 	a.IsRepaired = r.isRepaired
-	ses := r.s.initialSession.Load() // the reservation has read it
+	ses := r.s.initialSession.Load() // loaded when the key was reserved
 	change := sqlpool.Change{Statement: r.s.bind(ses, r.s.statements.commit, a), ErrNoRow: store.ErrLeaseLost}
 	if r.s.dialect == sqldialect.Postgres {
 		change.Returning = commitReturning
@@ -139,8 +141,8 @@ func (r *reservation) recordRejection(ctx context.Context, outcome store.Outcome
 	return r.s.changeReservation(ctx, r.s.usePool, operation, r.s.statements.reject, a, func(own *row) bool { return own.Status != nil })
 }
 
-// release frees the key after a rollback, even if ctx is done. If that fails, the missing
-// heartbeats free it.
+// release frees the key after a rollback, even if ctx is done. If that fails, the key becomes free
+// once the attempt drops out of the heartbeats.
 func (r *reservation) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.s.resolveTimeout)
 	defer cancel()
@@ -160,8 +162,8 @@ func (r *reservation) release(ctx context.Context) {
 	}
 }
 
-// resolveCommit finds out from the record whether an unconfirmed commit was applied. While the
-// database is unavailable it tries again, even if ctx is done.
+// resolveCommit uses the record to determine whether an unconfirmed commit was applied. While the
+// database is unavailable it retries for up to resolveTimeout, even if ctx is done.
 func (r *reservation) resolveCommit(ctx context.Context) (sqltx.Result, error) {
 	r.s.logger.WarnContext(ctx, "a commit was not confirmed; looking for its record", "key", r.claim.Key)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), r.s.resolveTimeout)
@@ -174,9 +176,10 @@ func (r *reservation) resolveCommit(ctx context.Context) (sqltx.Result, error) {
 	}
 }
 
-// probeCommit changes the reservation, which succeeds only if the transaction was rolled back.
-// Unlike a read, the change waits for a commit that is still running, also on another node of a
-// cluster. The new marker makes a commit fail that has not reached the record yet.
+// probeCommit tries to update the reservation, which succeeds only if the transaction didn't
+// commit. Unlike a read, the update waits for a commit in progress, even on another node of a
+// cluster. It also changes the marker, which fences off a commit that hasn't reached the record
+// yet.
 func (r *reservation) probeCommit(ctx context.Context) (sqltx.Result, error) {
 	r.epoch++
 	reserved, err := r.s.change(ctx, r.s.writer, markRow, r.row())
@@ -197,7 +200,7 @@ func (r *reservation) probeCommit(ctx context.Context) (sqltx.Result, error) {
 		return sqltx.Committed, nil
 	case time.Since(r.started) >= r.claim.Retain: // the record may have expired
 		return sqltx.Unknown, nil
-	case current == nil: // a crash has lost the reservation; the next probe changes the new one
+	case current == nil: // a crash lost the reservation; recreate it for the next probe to update
 		return sqltx.Unknown, errors.Join(errUnstableKey, r.insert(ctx))
 	case current.ownedBy(r.claim.Token):
 		return sqltx.Unknown, errUnstableKey

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// expiryHeap orders entries by their expiry, the earliest first. It implements heap.Interface.
+// expiryHeap implements heap.Interface as a min-heap ordered by expiry.
 type expiryHeap []*entry
 
 func (h *expiryHeap) Len() int           { return len(*h) }
@@ -33,14 +33,15 @@ func (h *expiryHeap) Pop() any {
 	return e
 }
 
-// setExpiry changes the expiry of an entry. The caller holds mu.
+// setExpiry changes an entry's expiry. The caller must hold mu.
 func (s *Store) setExpiry(e *entry, at time.Time) {
 	e.ExpiresAt = at
 	heap.Fix(&s.byExpiry, e.heapIndex)
 }
 
-// deleteExpired deletes at most limit expired records, the oldest first, and returns how
-// many. A reservation never expires before its lease. The caller holds mu.
+// deleteExpired deletes up to limit expired records, oldest first, and returns how many it deleted.
+// It needn't check leases, because a reservation never expires before its lease. The caller must
+// hold mu.
 func (s *Store) deleteExpired(now time.Time, limit int) (deleted int) {
 	for ; deleted != limit && len(s.byExpiry) > 0 && s.byExpiry[0].expired(now); deleted++ {
 		s.delete(s.byExpiry[0])

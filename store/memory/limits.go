@@ -7,7 +7,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// The default limits.
+// Defaults for Options.MaxEntries and Options.MaxBytes.
 const (
 	DefaultMaxEntries = 10_000
 	DefaultMaxBytes   = 256 << 20
@@ -15,15 +15,15 @@ const (
 
 // Options configures New. The zero value is a working configuration.
 type Options struct {
-	// MaxEntries is the maximum number of records, reservations included. A principal can have half
-	// of them. Zero means DefaultMaxEntries.
+	// MaxEntries is the maximum number of records, including reservations. A single principal can
+	// use half of them. Zero means DefaultMaxEntries.
 	MaxEntries int
-	// MaxBytes limits the total size of the stored payloads. When it is reached, new keys are
-	// refused; requests that are already running may still add their responses. A principal can use
-	// half of it. Zero means DefaultMaxBytes.
+	// MaxBytes limits the total size of the stored payloads. Once it is reached new keys are
+	// rejected, but requests that are already running may still store their responses. A single
+	// principal can use half of it. Zero means DefaultMaxBytes.
 	MaxBytes int64
-	// Clock returns the time for all leases and expiries. It must be safe for
-	// concurrent use. Nil means time.Now.
+	// Clock returns the current time, for leases and expiry. It must be safe for concurrent use.
+	// Nil means time.Now.
 	Clock func() time.Time
 }
 
@@ -43,14 +43,14 @@ func (o Options) withDefaults() (Options, error) {
 	return o, nil
 }
 
-// usage is the number and the total size of the records of a principal.
+// usage is the count and total payload size of a principal's records.
 type usage struct {
 	entries int
 	bytes   int64
 }
 
-// addUsage adds to the number and the size of the records of a principal. The numbers are negative
-// when a record is deleted. The caller holds mu.
+// addUsage adjusts a principal's usage. The deltas are negative when a record is deleted. The
+// caller must hold mu.
 func (s *Store) addUsage(principal store.Hash, entries, bytes int) {
 	s.bytes += int64(bytes)
 	u := s.principals[principal]
@@ -62,8 +62,8 @@ func (s *Store) addUsage(principal store.Hash, entries, bytes int) {
 	}
 }
 
-// checkLimits returns store.ErrFull if the principal cannot add a record. If a limit is
-// reached, it first deletes the expired records. The caller holds mu.
+// checkLimits returns store.ErrFull if the principal can't add a record, even after expired records
+// have been deleted. The caller must hold mu.
 func (s *Store) checkLimits(principal store.Hash, now time.Time) error {
 	if s.reachedLimit(principal) == "" {
 		return nil

@@ -1,15 +1,14 @@
-// Package memory keeps idempotency records in the memory of the process. It is for
-// tests and for small servers with a single node: other nodes do not see the records,
-// and a restart deletes them. Package store/sqlstore keeps records in a database.
+// Package memory stores idempotency records in process memory. It is meant for tests and small
+// single-node servers: other nodes can't see the records, and a restart loses them. To keep records
+// in a database, use package store/sqlstore.
 //
-// A Store holds at most Options.MaxEntries records. It also refuses new keys while the stored
-// payloads have Options.MaxBytes or more. A principal can use half of each limit, so that the other
-// principals can still add keys. A refused key gets store.ErrFull, with a text that names the
-// limit.
+// A [Store] holds at most Options.MaxEntries records, and also rejects new keys while its payloads
+// total Options.MaxBytes or more. A single principal can use only half of each limit, which leaves
+// room for the others. A rejected key gets store.ErrFull, with a message that names the limit.
 //
-// A full store deletes expired records, but never a live record, because its client may
-// still retry. So MaxEntries must be at least the number of keyed mutations per second
-// times the retention in seconds.
+// A full store deletes expired records but never evicts a live one, because its client may still
+// retry. MaxEntries must therefore be at least the number of keyed mutations per second times the
+// retention in seconds.
 package memory
 
 import (
@@ -31,18 +30,18 @@ type Store struct {
 	closed     bool
 	entries    map[string]*entry
 	principals map[store.Hash]usage
-	bytes      int64 // the size of all payloads
+	bytes      int64 // total size of all payloads
 	byExpiry   expiryHeap
 }
 
 var _ store.Store = (*Store)(nil)
 
-// entry is a record with internal data.
+// entry is a record plus the store's bookkeeping.
 type entry struct {
 	store.Record
-	retain    time.Duration // of the claim
+	retain    time.Duration // from the claim
 	takenOver bool          // the reservation was taken over from an earlier attempt
-	heapIndex int           // the position in Store.byExpiry
+	heapIndex int           // position in Store.byExpiry
 }
 
 func (e *entry) expired(now time.Time) bool { return !now.Before(e.ExpiresAt) }
@@ -50,8 +49,8 @@ func (e *entry) expired(now time.Time) bool { return !now.Before(e.ExpiresAt) }
 // leaseExpired reports whether e is a reservation whose lease has expired.
 func (e *entry) leaseExpired(now time.Time) bool { return !e.Final() && !now.Before(e.LeaseExpiresAt) }
 
-// copyAt returns a copy of the record with its state at the time now. Headers and payload are
-// shared, because they never change.
+// copyAt returns a copy of the record as of now. It shares the header and payload, which are never
+// modified.
 func (e *entry) copyAt(now time.Time) *store.Record {
 	r := e.Record
 	r.LeaseExpired = e.leaseExpired(now)
@@ -62,7 +61,7 @@ func (e *entry) copyAt(now time.Time) *store.Record {
 	return &r
 }
 
-// New returns an empty store. Negative limits are an error.
+// New returns an empty store, or an error if a limit is negative.
 func New(options Options) (*Store, error) {
 	options, err := options.withDefaults()
 	if err != nil {
@@ -71,8 +70,8 @@ func New(options Options) (*Store, error) {
 	return &Store{options: options, entries: map[string]*entry{}, principals: map[store.Hash]usage{}}, nil
 }
 
-// lock locks mu and returns the time. It returns an error, without the lock, if the
-// context is done or the store is closed.
+// lock acquires mu and returns the current time. If ctx is done or the store is closed, it returns
+// an error without holding the lock.
 func (s *Store) lock(ctx context.Context) (now time.Time, err error) {
 	if err := ctx.Err(); err != nil {
 		return now, fmt.Errorf("memory: %w", err)
@@ -85,8 +84,8 @@ func (s *Store) lock(ctx context.Context) (now time.Time, err error) {
 	return s.options.Clock(), nil
 }
 
-// Len returns the number of records. It includes reservations and expired records that
-// were not deleted yet, and never exceeds MaxEntries.
+// Len returns the number of records, including reservations and expired records that haven't been
+// deleted yet. It never exceeds MaxEntries.
 func (s *Store) Len() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -138,7 +137,7 @@ func (s *Store) Reserve(ctx context.Context, claim store.Claim) (store.Reservati
 		heap.Push(&s.byExpiry, e)
 		s.entries[claim.Key] = e
 		s.addUsage(claim.Binding.Principal, 1, 0)
-	case e.Token == claim.Token && !e.Final() && !e.leaseExpired(now): // the caller repeats the call
+	case e.Token == claim.Token && !e.Final() && !e.leaseExpired(now): // a repeated call
 		return store.Reservation{Acquired: true, TakenOver: e.takenOver}, nil
 	case !e.leaseExpired(now) || claim.NoTakeover || !e.Binding.Same(claim.Binding):
 		return store.Reservation{Existing: e.copyAt(now)}, nil
@@ -180,7 +179,7 @@ func (s *Store) Finalize(ctx context.Context, key string, token store.Token, out
 	if !isOwn || hasOtherOutcome {
 		return fmt.Errorf("memory: finalize %s: %w", key, store.ErrLeaseLost)
 	}
-	if e.Final() { // the caller repeats the call
+	if e.Final() { // a repeated call
 		return nil
 	}
 
@@ -197,7 +196,7 @@ func (s *Store) Release(ctx context.Context, key string, token store.Token) erro
 	return s.changeReservation(ctx, "release", key, token, func(e *entry, _ time.Time) { s.delete(e) })
 }
 
-// Renew implements store.Store. The retention starts again, too.
+// Renew implements store.Store. It also restarts the retention period.
 func (s *Store) Renew(ctx context.Context, key string, token store.Token, lease time.Duration) error {
 	return s.changeReservation(ctx, "renew", key, token, func(e *entry, now time.Time) { s.startLease(e, now, lease) })
 }
@@ -228,7 +227,7 @@ func (s *Store) PurgeExpired(ctx context.Context, limit int) (int, error) {
 	return s.deleteExpired(now, limit), nil
 }
 
-// delete deletes a record. The caller holds mu.
+// delete removes a record. The caller must hold mu.
 func (s *Store) delete(e *entry) {
 	payload := 0
 	if e.Final() {

@@ -1,9 +1,9 @@
-// Package purge deletes expired records in the background. An expired record counts as absent in any
-// case, so the purger only limits the size of the table.
+// Package purge deletes expired records in the background. Stores already treat an expired record
+// as absent, so purging only limits the size of the table.
 //
-// Every node can run a [Purger]. The first round starts after a random part of the interval, so that
-// nodes do not purge at the same time. After each batch the purger pauses for as long as the batch
-// took, so that it causes less load when the database is slow.
+// Every node can run a [Purger]. The first round starts after a random fraction of the interval, so
+// that nodes don't all purge at once. After each batch the purger pauses for as long as the batch
+// took, which reduces its load when the database is slow.
 package purge
 
 import (
@@ -33,14 +33,14 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Purger repeatedly deletes the expired records of a store.
+// Purger periodically deletes a store's expired records.
 type Purger struct {
 	store    store.Store
 	interval time.Duration
 	options  Options
 }
 
-// New returns a purger that starts a round about every interval.
+// New returns a purger that starts a round roughly once per interval.
 func New(s store.Store, interval time.Duration, options Options) (*Purger, error) {
 	if interval <= 0 {
 		return nil, fmt.Errorf("purge: interval must be positive, not %v", interval)
@@ -60,7 +60,7 @@ func New(s store.Store, interval time.Duration, options Options) (*Purger, error
 	return &Purger{store: s, interval: interval, options: options}, nil
 }
 
-// Run purges until the context is done or the store is closed. After a failure it waits for the next
+// Run purges until ctx is done or the store is closed. After a failure, it waits for the next
 // round.
 func (p *Purger) Run(ctx context.Context) {
 	pause := rand.N(p.interval) + 1

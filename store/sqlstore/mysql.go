@@ -16,8 +16,8 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// minPacket is the max_allowed_packet that the largest default response needs: 16 MiB as
-// hexadecimal digits, and the rest of the statement.
+// minPacket is the max_allowed_packet needed for the largest response allowed by default: 16 MiB
+// encoded as hexadecimal, plus the rest of the statement.
 const minPacket = 34 << 20
 
 func openMySQL(ctx context.Context, dsn string, options Options) (*bun.DB, error) {
@@ -35,10 +35,11 @@ func openMySQL(ctx context.Context, dsn string, options Options) (*bun.DB, error
 	if err != nil {
 		return nil, dsnSyntaxError("MySQL")
 	}
-	// The server's timeout applies to all idle connections, so the pool closes them earlier.
+	// The server's wait_timeout applies to every idle connection, so have the pool close them
+	// first.
 	idleTime := options.frozenSessionTimeout() * 2 / 3
 	sqldb := openPool(sqldialect.MySQL, mysqlConnector{connector, config, options}, options.MaxPoolSize, idleTime, sqlpool.Extras{})
-	if err := sqldb.PingContext(ctx); err != nil { // before the dialect reads the version
+	if err := sqldb.PingContext(ctx); err != nil { // fail before the dialect queries the version
 		sqldb.Close()
 		return nil, err
 	}
@@ -55,7 +56,7 @@ func openMySQL(ctx context.Context, dsn string, options Options) (*bun.DB, error
 	return db, nil
 }
 
-// mysqlConfig parses both forms of DSN and sets the defaults.
+// mysqlConfig parses a DSN in URL or driver form and applies the defaults.
 func mysqlConfig(dsn string) (*mysql.Config, error) {
 	var config *mysql.Config
 	var err error
@@ -68,7 +69,7 @@ func mysqlConfig(dsn string) (*mysql.Config, error) {
 		return nil, dsnSyntaxError("MySQL")
 	}
 	if err := adaptMySQLParameters(config); err != nil {
-		if dsntext.IsAmbiguous(dsn) { // the name of the parameter may be a part of the password
+		if dsntext.IsAmbiguous(dsn) { // the parameter name could be part of the password
 			return nil, dsnSyntaxError("MySQL")
 		}
 		return nil, err
@@ -82,8 +83,8 @@ func mysqlConfig(dsn string) (*mysql.Config, error) {
 	}
 	config.ParseTime = true
 	config.ClientFoundRows = true
-	config.RejectReadOnly = true       // renews the connection after a failover
-	config.Logger = &mysql.NopLogger{} // it only repeats returned errors
+	config.RejectReadOnly = true       // reconnect after a failover
+	config.Logger = &mysql.NopLogger{} // it only logs errors that are also returned
 	if config.Params == nil {
 		config.Params = map[string]string{}
 	}
@@ -97,8 +98,8 @@ func setDefaultParam(config *mysql.Config, name, value string) {
 	}
 }
 
-// parseMySQLURL parses a URL. User and password can contain any character, so they do not go
-// through the parser of the driver.
+// parseMySQLURL parses a mysql:// or mariadb:// URL. The user and password can contain any
+// character, so they bypass the driver's parser.
 func parseMySQLURL(dsn string) (*mysql.Config, error) {
 	u, err := url.Parse(dsn)
 	if err != nil {
@@ -108,7 +109,8 @@ func parseMySQLURL(dsn string) (*mysql.Config, error) {
 	if port == "" {
 		port = "3306"
 	}
-	query := strings.ReplaceAll(u.RawQuery, "/", "%2F") // the driver looks for the database after the last slash
+	// The driver takes whatever follows the last slash as the database name.
+	query := strings.ReplaceAll(u.RawQuery, "/", "%2F")
 	config, err := mysql.ParseDSN("tcp(" + net.JoinHostPort(u.Hostname(), port) + ")/" +
 		url.PathEscape(strings.TrimPrefix(u.Path, "/")) + "?" + query)
 	if err != nil {

@@ -10,8 +10,9 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// tlsBySSLMode has the driver's value of tls for each ssl-mode of MySQL's own clients. The driver cannot check the issuer
-// of a certificate without its name, so VERIFY_CA gets the stricter check.
+// tlsBySSLMode maps the ssl-mode values of MySQL's own clients to the driver's tls parameter. The
+// driver can't verify a certificate's issuer without also verifying its host name, so VERIFY_CA
+// gets the stricter check.
 var tlsBySSLMode = map[string]string{
 	"DISABLED": "false", "PREFERRED": "preferred", "REQUIRED": "skip-verify", "VERIFY_CA": "true", "VERIFY_IDENTITY": "true",
 }
@@ -21,8 +22,9 @@ var (
 	sslParameter     = regexp.MustCompile(`(?i)^(use|require)?ssl`)
 )
 
-// adaptMySQLParameters translates or refuses the parameters of other clients. The driver takes each parameter that it
-// does not know for a session variable, so the user would get a syntax error of SQL.
+// adaptMySQLParameters translates or rejects parameters meant for other MySQL clients. The driver
+// treats any unknown parameter as a session variable, so the user would otherwise get a SQL syntax
+// error.
 func adaptMySQLParameters(config *mysql.Config) error {
 	for _, name := range slices.Sorted(maps.Keys(config.Params)) {
 		switch {

@@ -62,16 +62,17 @@ func (c mysqlConnector) sessionStatements(sqlMode string, charsets []string) []s
 	modes := slices.DeleteFunc(strings.Split(sqlMode, ","), func(mode string) bool {
 		return mode == "" || slices.Contains(sqldialect.HarmfulMySQLModes, mode)
 	})
-	modes = append(modes, "STRICT_ALL_TABLES") // a value that does not fit must fail instead of being cut
+	modes = append(modes, "STRICT_ALL_TABLES") // reject oversized values instead of truncating them
 	assignments := []string{
 		"sql_mode = '" + strings.Join(modes, ",") + "'",
-		"autocommit = 1",      // a statement outside of a transaction would never be committed
-		"completion_type = 0", // COMMIT would begin another transaction, or close the connection
-		// OceanBase refuses a larger number. In MySQL, GREATEST returns a decimal here, which the variable does not accept.
+		"autocommit = 1",      // or statements outside a transaction would never commit
+		"completion_type = 0", // or COMMIT would begin a new transaction or disconnect
+		// OceanBase rejects any larger number. The cast is for MySQL, where GREATEST returns a
+		// decimal that the variable doesn't accept.
 		"sql_select_limit = CAST(GREATEST(@@sql_select_limit, 9223372036854775807) AS UNSIGNED)",
 		"sql_safe_updates = 0", "unique_checks = 1", "foreign_key_checks = 1",
 	}
-	// Shorter than the read timeout, so that a lock gives an error instead of breaking the connection.
+	// Keep lock waits below the read timeout, so that they fail instead of breaking the connection.
 	limits := map[string]time.Duration{"innodb_lock_wait_timeout": 10 * time.Second, "wait_timeout": c.options.frozenSessionTimeout()}
 	if c.options.ShortTransactions {
 		limits["innodb_lock_wait_timeout"] = shortLockTimeout
@@ -86,8 +87,8 @@ func (c mysqlConnector) sessionStatements(sqlMode string, charsets []string) []s
 	if len(slices.Compact(charsets)) > 1 || !slices.Contains(sqldialect.LosslessMySQLCharsets, charsets[0]) {
 		statements = append(statements, "SET NAMES utf8mb4")
 	}
-	// At the default level, inserts and deletes lock the gaps between keys, and other inserts wait.
-	// No variable for the level exists in all versions of MySQL and MariaDB.
+	// At the default isolation level, inserts and deletes take gap locks that block other inserts.
+	// Use a statement, because no variable for the level exists in all MySQL and MariaDB versions.
 	if c.config.Params["transaction_isolation"] == "" && c.config.Params["tx_isolation"] == "" {
 		statements = append(statements, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
 	}

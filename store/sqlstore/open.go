@@ -17,22 +17,22 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// The default timeouts of a connection. They end calls that have no context, such as a commit
-// to a server that does not respond.
+// Default connection timeouts. They bound calls that have no context, such as a commit to an
+// unresponsive server.
 const (
 	dialTimeout  = 5 * time.Second
 	readTimeout  = 30 * time.Second
 	writeTimeout = 30 * time.Second
 )
 
-// shortLockTimeout limits the wait for a lock with Options.ShortTransactions.
+// shortLockTimeout limits lock waits when Options.ShortTransactions is set.
 const shortLockTimeout = 2 * time.Second
 
-// maxIdleTime is the time after which the pool closes an unused connection.
+// maxIdleTime is how long the pool keeps an unused connection open.
 const maxIdleTime = 5 * time.Minute
 
-// frozenSessionTimeout returns the time after which the database ends the transaction of a frozen
-// node and releases its locks.
+// frozenSessionTimeout returns how long the database waits before it terminates a frozen node's
+// transaction and releases its locks.
 func (o Options) frozenSessionTimeout() time.Duration {
 	if o.ShortTransactions {
 		return 6 * time.Second
@@ -102,7 +102,7 @@ func DatabaseOf(dsn string) (string, error) {
 	case scheme == "mysql" || scheme == "mariadb":
 		return sqldialect.MySQL.Name, nil
 	}
-	if strings.ContainsAny(dsn, "@(") { // the form of go-sql-driver/mysql has no scheme
+	if strings.ContainsAny(dsn, "@(") { // go-sql-driver/mysql DSNs have no scheme
 		if _, err := mysql.ParseDSN(dsn); err == nil {
 			return sqldialect.MySQL.Name, nil
 		}
@@ -118,13 +118,13 @@ type DSNError struct{ text string }
 // Error describes the problem without quoting the DSN.
 func (e *DSNError) Error() string { return e.text }
 
-// dsnSyntaxError replaces the error of a DSN parser, which would quote the password.
+// dsnSyntaxError replaces a DSN parser's error, which would quote the password.
 func dsnSyntaxError(database string) error {
 	return &DSNError{"cannot parse the " + database + " DSN; are special characters in the password percent-encoded?"}
 }
 
-// hiddenError hides the text of a driver's error, which names the host or the database of an
-// ambiguous DSN.
+// hiddenError hides a driver error's message when the DSN is ambiguous, because the host or
+// database that it names could be part of the password.
 type hiddenError struct{ cause error }
 
 func (e hiddenError) Error() string {
@@ -134,8 +134,9 @@ func (e hiddenError) Error() string {
 
 func (e hiddenError) Unwrap() error { return e.cause }
 
-// openPool opens the pool for a database server, with its connections for heartbeats and probes.
-// Connections are replaced after a while, so that they follow a database that moves to another machine.
+// openPool opens the pool for a database server, along with its heartbeat and probe connections.
+// Connections have a limited lifetime, so that they follow a database that moves to another
+// machine.
 func openPool(d *sqldialect.Dialect, connector driver.Connector, size int, idleTime time.Duration, extras sqlpool.Extras) *sql.DB {
 	connector = outageConnector{connector}
 	extras.Heartbeats = withSize(sql.OpenDB(connector), 1)
@@ -148,8 +149,9 @@ func openPool(d *sqldialect.Dialect, connector driver.Connector, size int, idleT
 	return pool
 }
 
-// outageConnector marks every failure to open a connection as an outage. No statement was sent, so a retry is safe, and the
-// reasons are too many for a list: a locked account, an expired certificate, a missing database.
+// outageConnector marks every failure to connect as an outage. No statement was sent, so retrying
+// is safe, and the possible causes are too many to list: a locked account, an expired certificate,
+// a missing database, and so on.
 type outageConnector struct{ driver.Connector }
 
 // Connect implements driver.Connector.
@@ -167,7 +169,7 @@ func withSize(db *sql.DB, size int) *sql.DB {
 	return db
 }
 
-// pingOrClose closes the database if it does not respond.
+// pingOrClose pings db, and closes it if the ping fails.
 func pingOrClose(ctx context.Context, db *bun.DB) (*bun.DB, error) {
 	if err := db.PingContext(ctx); err != nil {
 		db.Close()

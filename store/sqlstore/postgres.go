@@ -14,8 +14,9 @@ import (
 
 func openPostgres(ctx context.Context, dsn string, options Options) (*bun.DB, error) {
 	limits := map[string]time.Duration{
-		// If a connection is closed while its statement waits for a lock, the server continues to wait,
-		// and the session still counts against the pool. This timeout ends it, before the driver gives up.
+		// If a connection is closed while its statement is waiting for a lock, the server keeps
+		// waiting and the session still counts against the pool. This timeout ends the statement
+		// before the driver gives up.
 		"statement_timeout":                   readTimeout - time.Second,
 		"idle_in_transaction_session_timeout": options.frozenSessionTimeout(),
 	}

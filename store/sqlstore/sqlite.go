@@ -19,11 +19,11 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// memoryDSN is a database that exists as long as its connection.
+// memoryDSN names an in-memory database, which lasts only as long as its connection.
 const memoryDSN = ":memory:"
 
-// openSQLite opens a single connection for writes and a pool for reads. Writers wait for the
-// connection in order instead of polling the file. In WAL mode, reads can run during a write.
+// openSQLite opens a single write connection and a pool of read connections. Writers queue for the
+// connection instead of polling the file lock, and WAL mode lets reads proceed during a write.
 func openSQLite(ctx context.Context, dsn string, options Options) (*bun.DB, error) {
 	if options.User != "" || options.Password != "" {
 		return nil, errors.New("SQLite has no user and no password")
@@ -45,7 +45,8 @@ func openSQLite(ctx context.Context, dsn string, options Options) (*bun.DB, erro
 	db, err := pingOrClose(ctx, bun.NewDB(writer, sqlitedialect.New(), bun.WithConnResolver(readResolver{extras.Reads})))
 	if err != nil {
 		path, _, _ := strings.Cut(dsn, "?")
-		return nil, fmt.Errorf("%s: %w", path[strings.Index(path, ":")+1:], err) // the error does not name the file
+		// The driver's error doesn't name the file.
+		return nil, fmt.Errorf("%s: %w", path[strings.Index(path, ":")+1:], err)
 	}
 	return db, nil
 }
@@ -59,8 +60,8 @@ func sqliteConnector(dsn string, readOnly bool) (driver.Connector, error) {
 	return outageConnector{connector}, err
 }
 
-// probeConnector opens connections that hardly wait for the write lock, and that write changes to the file before
-// the commit.
+// probeConnector opens connections for readiness checks. They wait only briefly for the write lock,
+// and spill changes to the file before commit.
 type probeConnector struct{ driver.Connector }
 
 // Connect implements driver.Connector.
@@ -86,10 +87,10 @@ func refuseCommits(driverConn any, refuse bool) {
 	driverConn.(sqlite.HookRegisterer).RegisterCommitHook(hook)
 }
 
-// readResolver sends the SELECT queries of bun outside of transactions to the pool for reads.
+// readResolver routes bun's SELECT queries outside transactions to the read pool.
 type readResolver struct{ *sql.DB }
 
-// ResolveConn implements bun.ConnResolver. Nil is the connection for writes.
+// ResolveConn implements bun.ConnResolver. A nil result selects the write connection.
 func (r readResolver) ResolveConn(_ context.Context, query bun.Query) bun.IConn {
 	if _, ok := query.(*bun.SelectQuery); ok {
 		return r.DB
@@ -97,12 +98,11 @@ func (r readResolver) ResolveConn(_ context.Context, query bun.Query) bun.IConn 
 	return nil
 }
 
-// sqliteURI returns the URI for the driver. It adds the default of each option that the DSN does not
-// set.
+// sqliteURI converts dsn to a URI for the driver, adding defaults for any options that it omits.
 //
-// A transaction locks the database when it begins. Otherwise, a transaction that reads first would
-// fail at its first write after a concurrent write. The busy timeout is short, so that the store
-// notices between two attempts if the context is done.
+// Transactions take the write lock when they begin. Otherwise, one that reads first would fail on
+// its first write if another had written in between. The busy timeout is short, so that the store
+// can check between retries whether the context is done.
 func sqliteURI(dsn string, readOnly bool) (string, error) {
 	path, query, _ := strings.Cut(dsn, "?")
 	if dsn == memoryDSN {

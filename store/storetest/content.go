@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// wantStoredUnchanged stores an outcome under a new key and checks that the store returns it unchanged.
+// wantStoredUnchanged stores an outcome under a new key and checks that it round-trips.
 func (t *tester) wantStoredUnchanged(outcome store.Outcome) {
 	t.Helper()
 	claim := newClaim()
@@ -21,7 +21,7 @@ func (t *tester) wantStoredUnchanged(outcome store.Outcome) {
 	t.wantFinal(claim, outcome)
 }
 
-// testPayloads returns payloads that a text column would change, and a large payload.
+// testPayloads returns payloads that a text column would corrupt, plus a large one.
 func testPayloads() map[string][]byte {
 	everyByte := make([]byte, 256)
 	for i := range everyByte {
@@ -62,7 +62,8 @@ var contentTests = []test{
 			t.wantStoredUnchanged(outcome)
 		}
 	}},
-	// The spelling matters, too: clients look for "ETag", and http.Header would write "Etag".
+	// Spelling matters too: clients look for "ETag", which http.Header would canonicalize to
+	// "Etag".
 	{"headers", func(t *tester) {
 		for _, header := range []http.Header{nil, {}, {
 			"ETag":         {`W/"a,b"`},
@@ -77,7 +78,7 @@ var contentTests = []test{
 			t.wantStoredUnchanged(outcome)
 		}
 	}},
-	// The operation contains a namespace of many levels, which clients separate by 0x1F.
+	// The operation contains a deeply nested namespace, whose levels clients separate with 0x1F.
 	{"long and special text", func(t *tester) {
 		for _, audit := range []string{"", "first line\nsecond line: it's \"quoted\" \\ ünïcode 表\n"} {
 			claim := newClaim()
@@ -113,7 +114,7 @@ var contentTests = []test{
 		delete(outcome.Header, "Content-Type")
 		t.wantFinal(claim, successOutcome())
 	}},
-	// The caller must not change the content of headers and payloads.
+	// Callers must not modify the contents of headers or payloads, so this doesn't test that.
 	{"the caller can change a returned record", func(t *tester) {
 		claim := newClaim()
 		t.acquire(claim)
@@ -160,13 +161,14 @@ var contentTests = []test{
 	}},
 }
 
-// period is the time between two readings of the clock.
+// period is the interval between two clock readings.
 type period struct{ from, until time.Time }
 
 func (p period) add(d time.Duration) period { return period{p.from.Add(d), p.until.Add(d)} }
 func (p period) extendTo(end period) period { return period{p.from, end.until} }
 
-// contains reports whether a time is in the period. The zero period contains only the zero time.
+// contains reports whether at falls within the period, give or take precision. The zero period
+// contains only the zero time.
 func (p period) contains(at time.Time, precision time.Duration) bool {
 	if p == (period{}) {
 		return at.IsZero()
@@ -176,7 +178,7 @@ func (p period) contains(at time.Time, precision time.Duration) bool {
 	return !at.IsZero() && !isTooEarly && !isTooLate
 }
 
-// measure runs f and returns when it ran, by the clock of the store.
+// measure runs f and returns when it ran, according to the store's clock.
 func (t *tester) measure(f func()) period {
 	t.Helper()
 	now := t.Now
@@ -188,7 +190,7 @@ func (t *tester) measure(f func()) period {
 	return period{from, now()}
 }
 
-// times are the expected times of a record. A zero period means the zero time.
+// times holds a record's expected timestamps. A zero period stands for the zero time.
 type times struct{ created, finalized, lease, expires period }
 
 // wantTimes checks the times that Load and Reserve return.

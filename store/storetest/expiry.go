@@ -40,7 +40,7 @@ var expiryTests = []test{
 	}},
 }
 
-// addExpiredRecords adds n expired final records.
+// addExpiredRecords adds n finalized records and waits for them to expire.
 func (t *tester) addExpiredRecords(n int) {
 	t.Helper()
 	var next atomic.Int64
@@ -135,8 +135,8 @@ var purgeTests = []test{
 	}},
 }
 
-// fillStore reserves keys until the store is full. They belong to ten principals, because a store may limit the
-// records of each.
+// fillStore reserves keys until the store is full. It spreads them over ten principals, because a
+// store may have a per-principal limit.
 func (t *tester) fillStore() []store.Claim {
 	t.Helper()
 	claims := make([]store.Claim, t.Capacity)
@@ -156,7 +156,7 @@ func (t *tester) wantFull(claim store.Claim) {
 	t.wantAbsent(claim.Key)
 }
 
-// advance moves the clock if that is possible. Unlike wait, it does not need space for another record.
+// advance moves the clock forward if possible. Unlike wait, it needs no room for another record.
 func (t *tester) advance(d time.Duration) {
 	if t.Advance != nil {
 		t.Advance(d + t.ClockPrecision)

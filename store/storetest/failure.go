@@ -10,14 +10,14 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// call calls a method of store.Store with fixed arguments. name is the name of the method.
+// call invokes the named store.Store method with fixed arguments.
 type call struct {
 	name string
 	run  func(ctx context.Context, s store.Store) error
 }
 
-// writeCalls returns the calls that change the store. The claim must hold its key. Some of the
-// calls fail after a previous call, because the claim no longer holds its key.
+// writeCalls returns the calls that modify the store. claim must hold its key. When run in
+// sequence, the later calls can fail because claim no longer holds it.
 func writeCalls(claim store.Claim) []call {
 	return []call{
 		{"Reserve", func(ctx context.Context, s store.Store) error {
@@ -36,7 +36,7 @@ func writeCalls(claim store.Claim) []call {
 	}
 }
 
-// allCalls returns all calls with a context.
+// allCalls returns a call for every method that takes a context.
 func allCalls(claim store.Claim) []call {
 	return append(writeCalls(claim), call{"Load", func(ctx context.Context, s store.Store) error {
 		_, err := s.Load(ctx, claim.Key)
@@ -123,7 +123,7 @@ var reopenTests = []test{
 	}},
 }
 
-// stall blocks the writes to the database until resume is called or the test ends.
+// stall blocks database writes until resume is called or the test ends.
 func (t *tester) stall() (resume func()) {
 	t.Helper()
 	resume = sync.OnceFunc(t.Stall())
@@ -136,7 +136,7 @@ var stallTests = []test{
 		for _, withDeadline := range []bool{true, false} {
 			claim := newClaim()
 			t.acquire(claim)
-			t.addExpiredRecords(1) // otherwise PurgeExpired only reads, and a stall need not block reads
+			t.addExpiredRecords(1) // or PurgeExpired only reads, which a stall need not block
 			resume := t.stall()
 			for _, c := range writeCalls(claim) {
 				ctx, cancel := context.WithCancel(t.ctx)
@@ -151,7 +151,7 @@ var stallTests = []test{
 					t.Fatalf("%s returned %v although the database was blocked", c.name, err)
 				}
 				t.wantErr(c.name, err, ctx.Err())
-				if took := time.Since(start); took > 20*time.Second { // earlier than the timeouts of a driver
+				if took := time.Since(start); took > 20*time.Second { // less than a driver's own timeouts
 					t.Errorf("%s returned after %v", c.name, took)
 				}
 				cancel()
@@ -182,7 +182,6 @@ var stallTests = []test{
 	}},
 }
 
-// waitUntilWorking waits until the store works again.
 func (t *tester) waitUntilWorking() {
 	t.Helper()
 	var err error
@@ -205,8 +204,8 @@ func (t *tester) outage() (restore func()) {
 	return restore
 }
 
-// watchedContext records whether Err has returned an error. A check of the context after a call could not tell
-// whether it ended before the call returned.
+// watchedContext records whether Err ever returned an error. Checking the context after a call
+// couldn't tell whether it was done before the call returned.
 type watchedContext struct {
 	context.Context
 	endSeen atomic.Bool
@@ -222,7 +221,8 @@ func (c *watchedContext) Err() error {
 }
 
 var outageTests = []test{
-	// With an error of package store, a caller could run the request again or give up its key.
+	// Returning one of package store's errors could make a caller rerun the request or give up its
+	// key.
 	{"calls fail with an unknown error, and records survive", func(t *tester) {
 		final := newClaim()
 		running := newClaim()
@@ -231,7 +231,7 @@ var outageTests = []test{
 		t.acquire(running)
 		restore := t.outage()
 		calls := allCalls(running)
-		runConcurrently(len(calls), func(i int) { // a store may try again for seconds
+		runConcurrently(len(calls), func(i int) { // a store may retry for several seconds
 			c := calls[i]
 			ctx, cancel := context.WithTimeout(t.ctx, 10*time.Second)
 			err := c.run(ctx, t.Store)
@@ -259,8 +259,8 @@ var outageTests = []test{
 		t.acquire(claim)
 		t.outage()
 		for _, c := range allCalls(claim) {
-			// The connection may be refused before the context is done, so the store may return another error.
-			// But once it has seen the error of the context, it must return that.
+			// The connection may be refused before the context is done, so the store may return
+			// some other error. Once it has seen the context's error, though, it must return that.
 			ctx, cancel := context.WithTimeout(t.ctx, 200*time.Millisecond)
 			watched := &watchedContext{Context: ctx}
 			err := c.run(watched, t.Store)

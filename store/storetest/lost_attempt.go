@@ -6,10 +6,10 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file tests the parts of the contract from which the guard learns about a lost attempt:
+// This file tests the parts of the contract that tell the guard about a lost attempt:
 // Claim.NoTakeover and Claim.Audit.
 
-// The texts have the form and the length of the guard's evidence.
+// These have the same format and length as the evidence that the guard stores in Audit.
 const (
 	shortEvidence = `unobserved start=1772366400000 before="" file=""`
 	longEvidence  = `unobserved start=1772366400000 before="0123456789abcdef01234567" file="89abcdef0123456789abcdef"`
@@ -48,7 +48,8 @@ var lostAttemptTests = []test{
 		if got := t.auditOfLostAttempt(shortEvidence); got != shortEvidence {
 			t.Errorf("Audit is %q, want %q", got, shortEvidence)
 		}
-		// The guard concludes nothing from a missing end, so a store with a short column is still safe.
+		// The guard infers nothing from a truncated tail, so a store with a short column is still
+		// safe.
 		switch got := t.auditOfLostAttempt(longEvidence); {
 		case !strings.HasPrefix(longEvidence, got):
 			t.Errorf("Audit is %q, want %q", got, longEvidence)
@@ -77,8 +78,8 @@ var lostAttemptTransactTests = []test{
 	}},
 }
 
-// checkLostAttempt checks that a record is the expired reservation of a claim, with the same times as before.
-// The guard compares these times to find out whether the attempt's node has crashed.
+// checkLostAttempt checks that record is lost's expired reservation, with the same timestamps as
+// before. The guard compares these to tell whether the attempt's node crashed.
 func (t *tester) checkLostAttempt(lost store.Claim, before, record *store.Record) {
 	t.Helper()
 	t.checkReservation(lost, record)
@@ -90,8 +91,8 @@ func (t *tester) checkLostAttempt(lost store.Claim, before, record *store.Record
 	}
 }
 
-// auditOfLostAttempt stores a text as the guard does after an unknown outcome: it takes the key over, and ends
-// the lease. It returns the text that the next retry can read.
+// auditOfLostAttempt stores audit the way the guard does after an unknown outcome, by taking over
+// the key and ending the lease. It returns the Audit that the next retry would see.
 func (t *tester) auditOfLostAttempt(audit string) string {
 	t.Helper()
 	claim := newAttempt(t.claimWithExpiredLease())

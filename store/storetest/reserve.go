@@ -95,7 +95,7 @@ var leaseTests = []test{
 	{"one of 64 callers takes over", func(t *tester) {
 		t.reserveConcurrently(newAttempts(t.claimWithExpiredLease(), 64), true)
 	}},
-	// A reused key must be refused after a crash, too.
+	// A reused key must be rejected even after a crash.
 	{"another request does not take over", func(t *tester) {
 		lost := t.claimWithExpiredLease()
 		t.checkReservation(lost, t.existingRecord(claimForOtherRequest(lost)))
@@ -180,7 +180,7 @@ var leaseTests = []test{
 }
 
 var tokenTests = []test{
-	// The first attempt continues after a second one has taken over its reservation.
+	// The first attempt keeps running after a second has taken over its reservation.
 	{"a lost token changes nothing", func(t *tester) {
 		lost := t.claimWithExpiredLease()
 		next := newAttempt(lost)

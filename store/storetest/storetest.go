@@ -1,4 +1,4 @@
-// Package storetest tests implementations of store.Store:
+// Package storetest is a test suite for implementations of store.Store:
 //
 //	func TestStore(t *testing.T) {
 //		storetest.Run(t, func(tb testing.TB) storetest.Instance {
@@ -8,21 +8,22 @@
 //		})
 //	}
 //
-// RunTransactional tests implementations of store.Transactional. It needs an Instance with a Counter.
+// [RunTransactional] tests implementations of store.Transactional, and requires an [Instance] with
+// a Counter.
 //
-// The tests do not depend on the speed of the machine. Leases and retentions last an hour or 50
-// milliseconds. To let the short leases and retentions expire, the tests call Instance.Advance. If it is
-// nil, they wait for the real clock.
+// The tests don't depend on machine speed. Leases and retentions last either an hour or 50
+// milliseconds. To expire the short ones, the tests call Instance.Advance, or wait for the real
+// clock if it is nil.
 //
-// The largest payload has 16 MiB, or 1 MiB with the flag -short.
+// The largest payload is 16 MiB, or 1 MiB with -short.
 //
-// Where package store leaves a choice, the tests require the following:
+// Where package store leaves room for interpretation, the tests require the following:
 //
 //   - A reservation does not expire before its lease, even if its retention is shorter.
-//   - Only a claim with the same binding takes over a reservation with an expired lease. A claim with
-//     another binding gets the reservation in Existing. When the retention has passed, too, anyone can
+//   - Only a claim with the same binding can take over a reservation whose lease has expired. Any
+//     other claim gets the reservation in Existing. Once the retention has also passed, anyone can
 //     reserve the key, and TakenOver is false.
-//   - A takeover keeps CreatedAt.
+//   - A takeover preserves CreatedAt.
 package storetest
 
 import (
@@ -33,25 +34,26 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// Factory opens a new, empty store for a test, and registers its cleanup with tb.Cleanup. The tests run
-// in parallel, so two instances must not share data or outages.
+// Factory opens a new, empty store for a test, and registers its cleanup with tb.Cleanup. Tests run
+// in parallel, so instances must not share data or outages.
 type Factory func(tb testing.TB) Instance
 
-// Instance is a store and its test controls. Only Store is required. If a function is nil, the tests that
-// need it do not run.
+// Instance is a store together with the hooks that tests use to control it. Only Store is required.
+// Tests that need a nil hook don't run.
 type Instance struct {
 	// Store is the store under test. Tests may close it.
 	Store store.Store
 
-	// Reopen opens the same data a second time, like another node, and registers its cleanup.
+	// Reopen opens a second store on the same data, as another node would, and registers its
+	// cleanup.
 	Reopen func(tb testing.TB) store.Store
 
-	// Advance moves the clock of the store and of its reopened copies forward. If it is nil, the tests
+	// Advance moves the clock of the store and its reopened copies forward. If it is nil, the tests
 	// wait for the real clock.
 	Advance func(d time.Duration)
 
-	// Now returns the time of the store. If it is nil, the clock of the store must agree with that of
-	// this machine, apart from a few seconds.
+	// Now returns the store's current time. If it is nil, the store's clock must be within a few
+	// seconds of this machine's.
 	Now func() time.Time
 
 	// ClockPrecision is the precision of the stored times, such as time.Millisecond. Zero means
@@ -64,21 +66,22 @@ type Instance struct {
 	// Stall blocks all writes, like a table lock, until resume is called.
 	Stall func() (resume func())
 
-	// Capacity is the maximum number of records, or zero without a limit. A principal must be able to
-	// have 3,000 records.
+	// Capacity is the maximum number of records, or zero for no limit. A single principal must be
+	// able to hold 3,000 records.
 	Capacity int
 
 	// Counter is required by RunTransactional.
 	Counter Counter
 }
 
-// Counter is the backend in the tests of store.Transactional. It stores rows in the store's database.
+// Counter acts as the backend in the store.Transactional tests. It keeps rows in the store's
+// database.
 type Counter interface {
 	// Add writes a row with the given name. In a mutation it uses the transaction in ctx.
 	Add(ctx context.Context, name string) error
 
-	// Count returns the number of visible rows with that name. In a mutation it uses the transaction in
-	// ctx.
+	// Count returns the number of visible rows with the given name. In a mutation it uses the
+	// transaction in ctx.
 	Count(ctx context.Context, name string) (int, error)
 }
 
@@ -128,7 +131,7 @@ func RunTransactional(t *testing.T, factory Factory) {
 	}
 }
 
-// test is a test that runs on a new store.
+// test is a test case that runs on a fresh store.
 type test struct {
 	name string
 	run  func(t *tester)

@@ -21,11 +21,12 @@ const (
 	long = time.Hour
 	// short is a lease or retention that expires during a test.
 	short = 50 * time.Millisecond
-	// waitLimit is how long a test waits for something.
+	// waitLimit is the longest that a test waits for a condition.
 	waitLimit = time.Minute
 )
 
-// tester has the steps of the tests. A step ends the test if the store returns an unexpected result.
+// tester provides the steps that tests are built from. A step fails the test immediately if the
+// store returns an unexpected result.
 type tester struct {
 	Instance
 	*testing.T
@@ -33,7 +34,7 @@ type tester struct {
 	ctx context.Context
 }
 
-// newClaim returns a claim on a new key. Its lease and its retention are long.
+// newClaim returns a claim on a new key, with a long lease and retention.
 func newClaim() store.Claim {
 	key := uuid.Must(uuid.NewV7()).String()
 	return store.Claim{
@@ -50,13 +51,13 @@ func newClaim() store.Claim {
 	}
 }
 
-// newAttempt returns the claim of a further attempt at the same request.
+// newAttempt returns a claim for another attempt at the same request.
 func newAttempt(claim store.Claim) store.Claim {
 	claim.Token = store.NewToken()
 	return claim
 }
 
-// newAttempts returns the claims of n attempts at the same request.
+// newAttempts returns claims for n attempts at the same request.
 func newAttempts(claim store.Claim, n int) []store.Claim {
 	claims := make([]store.Claim, n)
 	for i := range claims {
@@ -65,7 +66,7 @@ func newAttempts(claim store.Claim, n int) []store.Claim {
 	return claims
 }
 
-// claimForOtherRequest returns the claim of a different request with the same key.
+// claimForOtherRequest returns a claim for a different request with the same key.
 func claimForOtherRequest(claim store.Claim) store.Claim {
 	other := newClaim()
 	other.Key = claim.Key
@@ -176,20 +177,20 @@ func (t *tester) wantAbsent(key string) {
 	}
 }
 
-// wantReserved checks that Load returns the reservation of the claim.
+// wantReserved checks that Load returns claim's reservation.
 func (t *tester) wantReserved(claim store.Claim) {
 	t.Helper()
 	t.checkReservation(claim, t.load(claim.Key))
 }
 
-// wantHeld checks that Load and Reserve return the reservation of the claim.
+// wantHeld checks that both Load and Reserve return claim's reservation.
 func (t *tester) wantHeld(claim store.Claim) {
 	t.Helper()
 	t.wantReserved(claim)
 	t.checkReservation(claim, t.existingRecord(newAttempt(claim)))
 }
 
-// wantFinal checks that Load and Reserve return the outcome of the claim.
+// wantFinal checks that both Load and Reserve return claim's record with the given outcome.
 func (t *tester) wantFinal(claim store.Claim, outcome store.Outcome) {
 	t.Helper()
 	t.checkFinal(claim, outcome, t.load(claim.Key))
@@ -253,8 +254,8 @@ func (t *tester) wantLeaseLost(claim store.Claim) {
 	t.wantErr("Renew to zero", t.Store.Renew(t.ctx, claim.Key, claim.Token, 0), store.ErrLeaseLost)
 }
 
-// wait returns when the store's clock has moved by d. If the clock cannot be moved, wait reserves a key
-// for d and waits until it can be taken over.
+// wait returns once the store's clock has advanced by d. If the clock can't be moved, it reserves a
+// key with a lease of d and polls until that can be taken over.
 func (t *tester) wait(d time.Duration) {
 	t.Helper()
 	d += t.ClockPrecision
@@ -286,7 +287,7 @@ func (t *tester) claimWithExpiredLease() store.Claim {
 	return claim
 }
 
-// claimWithExpiredRecord returns the claim of an expired final record.
+// claimWithExpiredRecord returns the claim of a finalized record that has expired.
 func (t *tester) claimWithExpiredRecord() store.Claim {
 	t.Helper()
 	claim := newClaim()
@@ -317,8 +318,8 @@ func (t *tester) stores() []store.Store {
 	return []store.Store{t.Store, t.Reopen(t)}
 }
 
-// runConcurrently runs n calls of f at the same time and returns when all have returned. f must not
-// call methods that end the test.
+// runConcurrently runs n calls of f concurrently and waits for them all. f must not call methods
+// that stop the test, such as Fatal.
 func runConcurrently(n int, f func(i int)) {
 	start := make(chan struct{})
 	var all sync.WaitGroup
@@ -332,7 +333,7 @@ func runConcurrently(n int, f func(i int)) {
 	all.Wait()
 }
 
-// reserveAndFinalize reserves and finalizes a new key. It can run in any goroutine.
+// reserveAndFinalize reserves and finalizes a new key. It is safe to call from any goroutine.
 func (t *tester) reserveAndFinalize(s store.Store, claim store.Claim) error {
 	got, err := s.Reserve(t.ctx, claim)
 	if err != nil {
@@ -344,8 +345,8 @@ func (t *tester) reserveAndFinalize(s store.Store, claim store.Claim) error {
 	return s.Finalize(t.ctx, claim.Key, claim.Token, successOutcome(), claim.Retain)
 }
 
-// reserveConcurrently makes all claims at the same time. One claim must acquire the key, and the others must get its
-// reservation.
+// reserveConcurrently submits all claims at once. Exactly one must acquire the key, and the others
+// must get its reservation.
 func (t *tester) reserveConcurrently(claims []store.Claim, wantTakenOver bool) {
 	t.Helper()
 	stores := t.stores()

@@ -7,8 +7,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// mutationWithRow returns a mutation that adds a row and returns the outcome and the decision. The name of
-// the row is the claim's token.
+// mutationWithRow returns a mutation that adds a row named after claim's token, then returns
+// outcome and decision.
 func (t *tester) mutationWithRow(claim store.Claim, outcome store.Outcome, decision store.Decision) store.Mutation {
 	return func(ctx context.Context) (store.Outcome, store.Decision, error) {
 		if err := t.Counter.Add(ctx, string(claim.Token)); err != nil {
@@ -28,7 +28,7 @@ func (t *tester) transact(claim store.Claim, mutation store.Mutation) *store.Rec
 	return record
 }
 
-// apply runs a mutation. No record may hold its key.
+// apply runs a mutation, and fails the test if another record holds its key.
 func (t *tester) apply(claim store.Claim, mutation store.Mutation) {
 	t.Helper()
 	if record := t.transact(claim, mutation); record != nil {
@@ -134,7 +134,7 @@ var transactTests = []test{
 			t.wantFinal(claims[applied], outcome)
 		}
 	}},
-	// This must also work if a database allows a single writer.
+	// This must work even if the database allows only one writer.
 	{"requests with different keys are all applied", func(t *tester) {
 		claims := make([]store.Claim, 80)
 		for i := range claims {
@@ -188,7 +188,7 @@ var existingTests = []test{
 			t.wantFinal(next, conflictOutcome())
 		}
 	}},
-	// The lost attempt ran on a node in two-phase mode. The success of its retry decides.
+	// The lost attempt ran on a node in two-phase mode. A successful retry settles the outcome.
 	{"Commit replaces a reservation with an expired lease", func(t *tester) {
 		lost := t.claimWithExpiredLease()
 		retry := newAttempt(lost)
@@ -197,7 +197,7 @@ var existingTests = []test{
 		t.wantLeaseLost(lost)
 		t.wantFinal(retry, successOutcome())
 	}},
-	// The lost attempt may have succeeded and caused the rejection, also of the next retry.
+	// The lost attempt may have succeeded and caused the rejection, for this retry and the next.
 	{"Reject and Abort keep a reservation with an expired lease", func(t *tester) {
 		lost := t.claimWithExpiredLease()
 		for range 2 {
@@ -245,7 +245,7 @@ var existingTests = []test{
 
 var errBackend = errors.New("an error of the backend")
 
-// wantNoEffect checks that a failed transaction had no effect and does not block the next transaction.
+// wantNoEffect checks that a failed transaction had no effect and doesn't block the next one.
 func (t *tester) wantNoEffect(claim store.Claim) {
 	t.Helper()
 	t.wantRows(claim, 0)
@@ -295,7 +295,7 @@ var failureTests = []test{
 		}()
 		t.wantNoEffect(claim)
 	}},
-	// As after a crash before the commit.
+	// This simulates a crash before the commit.
 	{"a cancelled context rolls back", func(t *tester) {
 		for _, decision := range []store.Decision{store.Commit, store.Reject} {
 			for _, before := range []bool{true, false} {

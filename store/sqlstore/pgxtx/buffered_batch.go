@@ -12,7 +12,7 @@ import (
 
 var errEndOfBatch = errors.New("the batch has no further result")
 
-// bufferedBatch has the results of a batch in memory.
+// bufferedBatch holds a batch's results in memory.
 type bufferedBatch struct {
 	pgx.BatchResults // the closed source
 	unread           []batchResult
@@ -24,10 +24,12 @@ type batchResult struct {
 	callback func(pgx.BatchResults) error // may be nil
 }
 
-// bufferBatch reads all results of source, and closes it. The callbacks run later, because they may send statements.
+// bufferBatch reads all of source's results and closes it. The batch's callbacks are deferred,
+// because they may run statements.
 func bufferBatch(t *sqltx.Tx, batch *pgx.Batch, source pgx.BatchResults) *bufferedBatch {
 	b := &bufferedBatch{BatchResults: source}
-	for _, query := range batch.QueuedQueries { // also after an error, so that source.Close finds no callback to run
+	// Keep reading after an error, so that source.Close has no callbacks left to run.
+	for _, query := range batch.QueuedQueries {
 		rows, err := source.Query()
 		if err == nil {
 			rows = bufferRows(t, rows)
@@ -52,7 +54,7 @@ func (b *bufferedBatch) Query() (pgx.Rows, error) {
 }
 
 func (b *bufferedBatch) QueryRow() pgx.Row {
-	rows, _ := b.Query() // the rows have the error too
+	rows, _ := b.Query() // the rows carry the error too
 	return firstRow{rows}
 }
 
@@ -62,7 +64,7 @@ func (b *bufferedBatch) Exec() (pgconn.CommandTag, error) {
 	return rows.CommandTag(), err
 }
 
-// Close runs the callbacks of the unread results, until one of them fails.
+// Close runs the callbacks of any unread results, stopping at the first error.
 func (b *bufferedBatch) Close() error {
 	for len(b.unread) > 0 {
 		var err error

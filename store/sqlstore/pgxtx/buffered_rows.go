@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
-// bufferedRows has a whole result in memory.
+// bufferedRows holds an entire result in memory.
 type bufferedRows struct {
 	pgx.Rows // the closed source, for CommandTag and TypeMap
 	t        *sqltx.Tx
@@ -21,7 +21,7 @@ type bufferedRows struct {
 	err      error
 }
 
-// bufferRows reads source to its end. It copies all data, because pgx uses its buffers again.
+// bufferRows reads all of source's rows. It copies their data, because pgx reuses its buffers.
 func bufferRows(t *sqltx.Tx, source pgx.Rows) *bufferedRows {
 	r := &bufferedRows{Rows: source, t: t, fields: slices.Clone(source.FieldDescriptions())}
 	for source.Next() {
@@ -80,7 +80,7 @@ func (r *bufferedRows) Values() ([]any, error) {
 	return values, err
 }
 
-// value returns a column in its default Go type. A type that pgx does not know keeps the form in which it has arrived.
+// value decodes a column to its default Go type. Types unknown to pgx are returned in wire format.
 func (r *bufferedRows) value(field pgconn.FieldDescription, raw []byte) (any, error) {
 	known, isKnown := r.TypeMap().TypeForOID(field.DataTypeOID)
 	switch {
@@ -94,12 +94,13 @@ func (r *bufferedRows) value(field pgconn.FieldDescription, raw []byte) (any, er
 	return raw, nil
 }
 
-// decode calls a function that uses the connection's type map, which is not safe for concurrent use.
+// decode calls run with exclusive access to the connection, whose type map isn't safe for
+// concurrent use.
 func (r *bufferedRows) decode(run func() error) error {
 	return r.keepError(r.t.BetweenStatements(run))
 }
 
-// keepError returns err, and keeps the first error for Err.
+// keepError returns err, and saves it for Err if it is the first error.
 func (r *bufferedRows) keepError(err error) error {
 	if r.err == nil {
 		r.err = err

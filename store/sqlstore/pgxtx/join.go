@@ -17,23 +17,27 @@ type Pool interface {
 	BeginTx(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error)
 }
 
-// Join returns a way to the transaction of [DB] for code that holds a pool. Call it once, with the pool on which you
-// create the store. A call with the context of a mutation runs in the transaction of that mutation. After the commit
-// it goes to pool, and after a rollback it fails. Other calls go to pool.
+// Join returns a Pool that joins the same transaction as [DB], for code that holds on to a pool.
+// Call it once with the pool on which you created the store. A call that uses a mutation's context
+// runs in that mutation's transaction. After a commit it runs on pool, and after a rollback it
+// fails. All other calls run on pool.
 //
-// In a mutation, the result is no pool: it has one connection, and its changes become visible only after the mutation
-// has returned. docs/library/transactions.md lists the differences.
+// Inside a mutation, the result doesn't behave like a pool: it has a single connection, and its
+// changes become visible only after the mutation returns. See docs/library/transactions.md for the
+// differences.
 //
-// In a mutation, the statements of goroutines take turns. A query or a batch reads all its rows at once, so that other
-// statements can run while you use them. Only CopyFrom, large objects and a pgx.Conn must not overlap other statements.
+// Concurrent statements in a mutation are serialized. Queries and batches read all their rows up
+// front, so other statements can run while you iterate. Only CopyFrom, large objects and direct use
+// of a pgx.Conn must not overlap with other statements.
 //
-// In a mutation, Begin and BeginTx set a savepoint, as bunstore.Join describes. BeginTx refuses a BeginQuery
-// and a CommitQuery there.
+// Calling Begin or BeginTx in a mutation creates a savepoint, as described for bunstore.Join.
+// There, BeginTx rejects the BeginQuery and CommitQuery options.
 func Join(pool Pool) Pool { return joinedPool{pool} }
 
 type joinedPool struct{ pool Pool }
 
-// enter returns the transaction of the mutation in ctx, or else the pool. The caller must call leave after its statement.
+// enter returns the transaction of the mutation in ctx, or the pool if there is none. The caller
+// must call leave after its statement.
 func (p joinedPool) enter(ctx context.Context) (target Pool, leave func()) {
 	t, leave := sqltx.Enter(ctx)
 	if t == nil {
@@ -42,7 +46,7 @@ func (p joinedPool) enter(ctx context.Context) (target Pool, leave func()) {
 	return joinedTx{sharedQuerier{t: t, pool: p.pool}}, leave
 }
 
-// joinedTx is the transaction of a mutation as a Pool.
+// joinedTx adapts a mutation's transaction to the Pool interface.
 type joinedTx struct{ sharedQuerier }
 
 func (j joinedTx) Begin(ctx context.Context) (pgx.Tx, error) { return j.begin(ctx, pgx.TxOptions{}) }

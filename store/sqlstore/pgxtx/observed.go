@@ -8,14 +8,16 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
-// observer passes the result of a statement to its transaction. pgx reports that result only when the handler reads it.
+// observer reports a statement's result to its transaction. pgx reveals that result only when the
+// handler reads it.
 type observer struct {
 	ctx     context.Context
 	t       *sqltx.Tx
 	isNoted bool
 }
 
-// note passes err on, unless the result is noted already. A deferred Close must not replace the results of later statements.
+// note reports err on the first call only, so that a deferred Close doesn't overwrite the results
+// of later statements.
 func (o *observer) note(err error) {
 	if !o.isNoted {
 		o.isNoted = true
@@ -52,7 +54,8 @@ func (r observedRow) Scan(targets ...any) error {
 	return err
 }
 
-// observedBatch needs only Close, because that returns the first error of the batch, and frees the connection.
+// observedBatch only needs to wrap Close, which returns the batch's first error and frees the
+// connection.
 type observedBatch struct {
 	pgx.BatchResults
 	result *observer

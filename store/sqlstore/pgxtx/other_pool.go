@@ -11,8 +11,9 @@ type inspectablePool interface {
 	Config() *pgxpool.Config
 }
 
-// isFromOtherPool reports whether conn certainly does not come from pool, which may be nil. conn must be in use.
-// pgx cannot name the pool of a connection. But that pool has a connection in use, and has the same connection string.
+// isFromOtherPool reports whether conn, which must be in use, definitely doesn't come from pool.
+// pool may be nil. pgx can't tell which pool a connection belongs to, but that pool must have an
+// acquired connection and the same connection string.
 func isFromOtherPool(conn *pgx.Conn, pool Pool) bool {
 	inspected, ok := pool.(inspectablePool)
 	if !ok {

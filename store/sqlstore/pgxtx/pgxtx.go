@@ -16,7 +16,8 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
-// Querier runs statements. *pgxpool.Pool implements it, and sqlc's interface DBTX is a part of it.
+// Querier runs statements. *pgxpool.Pool implements it, and it is a superset of sqlc's DBTX
+// interface.
 type Querier interface {
 	Exec(ctx context.Context, sql string, args ...any) (pgconn.CommandTag, error)
 	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
@@ -25,8 +26,9 @@ type Querier interface {
 	CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error)
 }
 
-// DB returns the same transaction as bunstore.DB. If ctx has no transaction, or after its commit, DB returns fallback.
-// The transaction begins with the first statement. Its statements fail after the handler has returned.
+// DB returns the same transaction as bunstore.DB. It returns fallback if ctx has no transaction or
+// that transaction has committed. The transaction begins with the first statement, and its
+// statements fail once the handler has returned.
 //
 // In two-phase mode, the default, DB always returns fallback, so each statement commits by itself
 // and FOR UPDATE holds no lock. A lock or a multi-statement change then needs its own transaction.
@@ -47,10 +49,10 @@ func DB(ctx context.Context, fallback Querier) Querier {
 	return querier{t: t}
 }
 
-// querier streams its results from the connection of a transaction.
+// querier streams results from the transaction's connection, without buffering them.
 type querier struct{ t *sqltx.Tx }
 
-// stdlibConn is a connection of database/sql that uses pgx.
+// stdlibConn is a database/sql driver connection backed by pgx.
 type stdlibConn interface{ Conn() *pgx.Conn }
 
 // conn returns the connection for the next statement.
@@ -104,16 +106,18 @@ func (q querier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row 
 	return observedRow{conn.QueryRow(ctx, sql, args...), &observer{ctx: ctx, t: q.t}}
 }
 
-// errBatchTransaction refuses a batch whose Commit would commit the request's changes without their record.
+// errBatchTransaction rejects a batch whose Commit would commit the request's changes without their
+// record.
 var errBatchTransaction = errors.New(
 	"a batch with BeginTx cannot join the transaction of the request; call Begin on the result of pgxtx.Join")
 
-// beginsTransaction reports whether BeginTx was called on batch. pgx shows that only in the results.
+// beginsTransaction reports whether BeginTx was called on batch, which pgx reveals only through the
+// batch's results.
 func beginsTransaction(batch *pgx.Batch) bool {
 	return pgx.FailedBatchResults(batch, errBatchTransaction).Tx() != nil
 }
 
-// batchText returns the statements of a batch as one text.
+// batchText concatenates a batch's statements.
 func batchText(batch *pgx.Batch) string {
 	var text strings.Builder
 	for _, query := range batch.QueuedQueries {
@@ -144,8 +148,8 @@ func (q querier) CopyFrom(ctx context.Context, table pgx.Identifier, columns []s
 	return count, err
 }
 
-// failedRows is the result of a query that has failed. Callers of pgx may ignore the error of
-// Query and get it from the rows.
+// failedRows is the result of a failed query. pgx callers may ignore the error from Query and read
+// it from the rows instead.
 type failedRows struct {
 	pgx.Rows // nil; pgx adds methods to this interface in minor releases
 	err      error

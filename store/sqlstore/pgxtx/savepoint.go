@@ -20,17 +20,17 @@ var isolationLevels = map[pgx.TxIsoLevel]sql.IsolationLevel{
 	pgx.Serializable:    sql.LevelSerializable,
 }
 
-// savepointTx is a savepoint that behaves like a transaction of a pool.
+// savepointTx is a savepoint that behaves like a transaction begun on a pool.
 type savepointTx struct {
 	sharedQuerier
 	nativeTx
 }
 
-// nativeTx supplies the methods that only pgx can implement, such as LargeObjects. It embeds them one
-// level deeper than those of sharedQuerier, so that sharedQuerier runs the statements.
+// nativeTx supplies the methods that only pgx can implement, such as LargeObjects. The extra level
+// of embedding lets sharedQuerier's methods take precedence, so that it runs the statements.
 type nativeTx struct{ pgx.Tx }
 
-// begin sets a savepoint.
+// begin creates a savepoint.
 func (q sharedQuerier) begin(ctx context.Context, options pgx.TxOptions) (pgx.Tx, error) {
 	if options.BeginQuery != "" || options.CommitQuery != "" {
 		return nil, errors.New("a transaction with a BeginQuery or a CommitQuery cannot join the transaction of the request")
@@ -66,7 +66,7 @@ func (tx savepointTx) Commit(ctx context.Context) error {
 	return tx.pgxError(err)
 }
 
-// Rollback ignores its context. If that has ended, the changes must still be undone.
+// Rollback ignores its context, because the changes must be undone even if that is done.
 func (tx savepointTx) Rollback(context.Context) error { return tx.pgxError(tx.savepoint.Rollback()) }
 
 func (tx savepointTx) Prepare(ctx context.Context, name, query string) (description *pgconn.StatementDescription, err error) {
@@ -77,7 +77,8 @@ func (tx savepointTx) Prepare(ctx context.Context, name, query string) (descript
 	return description, err
 }
 
-// pgxError returns the error that the users of a pgx.Tx expect after its end, and other errors unchanged.
+// pgxError translates sql.ErrTxDone to the pgx.ErrTxClosed that users of a pgx.Tx expect. Other
+// errors are returned unchanged.
 func (q sharedQuerier) pgxError(err error) error {
 	if q.savepoint == nil || !errors.Is(err, sql.ErrTxDone) {
 		return err

@@ -10,18 +10,19 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
-// sharedQuerier lets code that was written for a pool share the one connection of a transaction. Such code uses
-// goroutines, and runs statements while it reads rows. So the statements take turns, and each reads its whole result.
+// sharedQuerier lets code written for a pool share a transaction's single connection. Such code
+// uses goroutines and runs statements while reading rows, so statements are serialized and each
+// result is buffered in full.
 //
-// The store sees their errors, and runs the whole mutation again after a serialization failure. Code that repeats
-// its own transaction could not succeed, because a savepoint keeps the snapshot.
+// The store sees their errors, and reruns the whole mutation after a serialization failure. Code
+// that retries its own transaction could never succeed, because a savepoint keeps the old snapshot.
 type sharedQuerier struct {
 	t         *sqltx.Tx
-	savepoint *sqltx.Savepoint // nil outside of the handler's own transactions
-	pool      Pool             // the argument of Join; it is nil in a savepoint and for DB
+	savepoint *sqltx.Savepoint // nil outside the handler's own transactions
+	pool      Pool             // the pool passed to Join; nil in a savepoint and for DB
 }
 
-// nativeConn returns the connection of the transaction, and warns if that does not come from the joined pool.
+// nativeConn returns the transaction's connection, and warns if it isn't from the joined pool.
 func (q sharedQuerier) nativeConn() (*pgx.Conn, error) {
 	conn, err := nativeConn(q.t)
 	if err == nil && isFromOtherPool(conn, q.pool) {
@@ -30,7 +31,7 @@ func (q sharedQuerier) nativeConn() (*pgx.Conn, error) {
 	return conn, err
 }
 
-// withConn calls run while no other statement uses the connection.
+// withConn calls run with exclusive use of the connection.
 func (q sharedQuerier) withConn(ctx context.Context, query string, run func(*pgx.Conn) error) error {
 	return q.pgxError(q.t.Statement(ctx, q.savepoint, query, func(*sql.Tx) error {
 		conn, err := q.nativeConn()
@@ -41,8 +42,8 @@ func (q sharedQuerier) withConn(ctx context.Context, query string, run func(*pgx
 	}))
 }
 
-// conn returns the connection for a statement that does not take turns with others.
-// The caller must pass its result to NoteResult.
+// conn returns the connection for a statement that isn't serialized with others. The caller must
+// pass the statement's result to NoteResult.
 func (q sharedQuerier) conn(ctx context.Context, query string) (conn *pgx.Conn, err error) {
 	err = q.withConn(ctx, query, func(native *pgx.Conn) error {
 		conn = native
@@ -76,7 +77,7 @@ func (q sharedQuerier) Query(ctx context.Context, sql string, args ...any) (pgx.
 }
 
 func (q sharedQuerier) QueryRow(ctx context.Context, sql string, args ...any) pgx.Row {
-	rows, _ := q.Query(ctx, sql, args...) // the rows have the error too
+	rows, _ := q.Query(ctx, sql, args...) // the rows carry the error too
 	return firstRow{rows}
 }
 
@@ -95,7 +96,7 @@ func (q sharedQuerier) SendBatch(ctx context.Context, batch *pgx.Batch) pgx.Batc
 	return results
 }
 
-// CopyFrom does not take turns, because its source may read the rows of a query and would then wait for itself.
+// CopyFrom isn't serialized, because its source may read a query's rows, which would deadlock.
 func (q sharedQuerier) CopyFrom(ctx context.Context, table pgx.Identifier, columns []string, rows pgx.CopyFromSource) (int64, error) {
 	conn, err := q.conn(ctx, "")
 	if err != nil {
