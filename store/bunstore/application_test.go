@@ -20,9 +20,10 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// The tests in this file set a server up as docs/library/transactions.md says.
+// The tests in this file set up a server as described in docs/library/transactions.md.
 
-// newNode returns a function that posts a request to a new node. The node runs change in the guard's transaction.
+// newNode starts a node that runs change in the guard's transaction, and returns a function that
+// posts a request to it.
 func newNode(t *testing.T, db *bun.DB, change func(context.Context, bun.IDB) error) (post func(key string) *httptest.ResponseRecorder) {
 	guard, closeGuard, err := sqlguard.New(t.Context(), db, runtime.Config{Mode: runtime.ModeTransactional, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
@@ -41,7 +42,8 @@ func newNode(t *testing.T, db *bun.DB, change func(context.Context, bun.IDB) err
 	}
 }
 
-// onApplicationDrivers runs a test with a database whose default is repeatable read, and with pools on it.
+// onApplicationDrivers runs a test with each driver's pools, on a database that defaults to
+// REPEATABLE READ.
 func onApplicationDrivers(t *testing.T, test func(t *testing.T, admin *sqlstore.Store, newPool func() *bun.DB)) {
 	onEachOf(t, []database{databases[0], driverNamed("pq"), driverNamed("pgx"), driverNamed("pgbouncer")}, func(t *testing.T, d database) {
 		dsn := withDefaults(t, "default_transaction_isolation = 'repeatable read'")
@@ -55,7 +57,8 @@ func onApplicationDrivers(t *testing.T, test func(t *testing.T, admin *sqlstore.
 	})
 }
 
-// newTenant creates a role that owns a schema of the same name, and returns the statements that select both.
+// newTenant creates a role that owns a schema of the same name. It returns that name and the
+// statements that switch to both.
 func newTenant(t *testing.T, admin *sqlstore.Store) (name, choose string) {
 	name = "tenant_" + strings.ReplaceAll(uuid.NewString(), "-", "")
 	mustExec(t, admin.Base(), fmt.Sprintf("CREATE ROLE %[1]s; CREATE SCHEMA AUTHORIZATION %[1]s; GRANT INSERT ON things TO %[1]s", name))

@@ -32,7 +32,7 @@ func (d database) openDurable(b *testing.B) *sqlstore.Store {
 	return s
 }
 
-// inParallel runs an operation n times. As many goroutines as clients call it at the same time.
+// inParallel runs operation n times in total, spread over one goroutine per client.
 func inParallel(b *testing.B, n int, operation func(context.Context) error) {
 	b.Helper()
 	var next atomic.Int64
@@ -103,7 +103,7 @@ func reserve(ctx context.Context, s *sqlstore.Store, claim store.Claim) error {
 	return err
 }
 
-// storeOutcomes stores records with an outcome and returns their claims.
+// storeOutcomes stores finalized records and returns their claims.
 func storeOutcomes(b *testing.B, s *sqlstore.Store, retry bool) []store.Claim {
 	b.Helper()
 	claims := make([]store.Claim, 1000)
@@ -117,7 +117,7 @@ func storeOutcomes(b *testing.B, s *sqlstore.Store, retry bool) []store.Claim {
 	return claims
 }
 
-// replay reserves a random key of the claims. It returns an error if it does not get the outcome.
+// replay reserves the key of a random claim, and returns an error unless it gets the stored record.
 func replay(ctx context.Context, s *sqlstore.Store, claims []store.Claim) error {
 	claim := claims[rand.N(len(claims))]
 	got, err := s.Reserve(ctx, newAttempt(claim))

@@ -72,7 +72,7 @@ func postgresDrivers() (drivers []database) {
 	return drivers
 }
 
-// open opens a store with the driver of d until the end of the test.
+// open opens a store with d's driver, and closes it when the test ends.
 func (d database) open(tb testing.TB, dsn string) *sqlstore.Store {
 	tb.Helper()
 	if d.connect == nil {
@@ -113,7 +113,7 @@ func TestDrivers(t *testing.T) {
 	}
 }
 
-// cheapDSNs returns a replacement for newDSN that does not create a database for each test of a suite.
+// cheapDSNs returns a replacement for newDSN that avoids creating a database for every test.
 func (d database) cheapDSNs(t *testing.T) func(testing.TB) string {
 	if d.name != "pgbouncer" {
 		return newSchemas(t, d.newDSN(t))
@@ -134,7 +134,8 @@ func (d database) cheapDSNs(t *testing.T) func(testing.TB) string {
 	}
 }
 
-// newSchemas returns a function that returns the DSN of a new schema, which is faster than a database.
+// newSchemas returns a function that creates a schema and returns its DSN, which is faster than
+// creating a database.
 func newSchemas(t *testing.T, dsn string) func(testing.TB) string {
 	db := open(t, dsn).Base()
 	return func(tb testing.TB) string {
@@ -144,7 +145,7 @@ func newSchemas(t *testing.T, dsn string) func(testing.TB) string {
 	}
 }
 
-// checkFailedStatements checks that the store understands the errors of a driver.
+// checkFailedStatements checks that the store classifies a driver's errors correctly.
 func checkFailedStatements(t *testing.T, s *sqlstore.Store) {
 	mustExec(t, s.Base(), "CREATE TABLE deferred (n INT UNIQUE DEFERRABLE INITIALLY DEFERRED)")
 	for name, test := range map[string]struct {

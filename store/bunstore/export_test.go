@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// Base returns the database under the store.
+// Base returns the store's underlying database.
 func (s *Store) Base() *bun.DB { return s.pool.DB }
 
 // SetSkew moves the database's clock by d for this store.
@@ -24,7 +24,7 @@ func (s *Store) SetSkew(d time.Duration) {
 	}
 }
 
-// Now returns the time of the database.
+// Now returns the database's current time.
 func (s *Store) Now(ctx context.Context) (time.Time, error) {
 	var millis int64
 	err := s.pool.DB.NewRaw("SELECT "+s.now).Scan(ctx, &millis)
@@ -34,19 +34,19 @@ func (s *Store) Now(ctx context.Context) (time.Time, error) {
 // SetResolveTimeout sets how long the store looks for the record of a lost commit.
 func (s *Store) SetResolveTimeout(d time.Duration) { s.resolveTimeout = d }
 
-// SetHeartbeatTimeout sets how long a new reservation or a heartbeat shows that an attempt is alive.
+// SetHeartbeatTimeout sets how long a new reservation or a heartbeat counts as a sign of life.
 func (s *Store) SetHeartbeatTimeout(d time.Duration) { s.heartbeatTimeout = d }
 
 // SetSendTimeout sets how long the store tries to send a heartbeat.
 func (s *Store) SetSendTimeout(d time.Duration) { s.sendTimeout = d }
 
-// SetDurableTimeout sets how long the store waits for the confirmation that a change is durable.
+// SetDurableTimeout sets how long the store waits for confirmation that a change is durable.
 func (s *Store) SetDurableTimeout(d time.Duration) { s.durableTimeout = d }
 
-// DefaultHeartbeatTimeout is the value before SetHeartbeatTimeout.
+// DefaultHeartbeatTimeout is the timeout that applies unless SetHeartbeatTimeout is called.
 const DefaultHeartbeatTimeout = heartbeatTimeout
 
-// SetSizeTestTimeout sets how long the store waits for the connections of a pool that hides its size.
+// SetSizeTestTimeout sets how long the store waits for connections from a pool of unknown size.
 func (s *Store) SetSizeTestTimeout(d time.Duration) { s.heartbeats.conn.sizeTestTimeout = d }
 
 // Internal functions for tests.
@@ -84,10 +84,10 @@ func (s *Store) PurgeableKeysSQL() string {
 	return strings.NewReplacer("?limit", "?", "?is_repaired", "FALSE").Replace(s.bind(ses, purgeableKeysSQL, &arguments{}).Text)
 }
 
-// StopHeartbeats makes all heartbeats fail, on a pool of sqlstore.OpenDB.
+// StopHeartbeats makes all heartbeats fail. The pool must come from sqlstore.OpenDB.
 func (s *Store) StopHeartbeats() { s.pool.Heartbeats.Close() }
 
-// CheckMySQLSession is the part of CheckMigrations that reads the settings of the application's own pool.
+// CheckMySQLSession is the part of CheckMigrations that checks an application pool's settings.
 var CheckMySQLSession = checkMySQLSession
 
 // SendHeartbeat writes one heartbeat now.
@@ -102,7 +102,7 @@ func (s *Store) Confirm(ctx context.Context, claim store.Claim) error {
 	return s.confirm(ctx, &row{Key: claim.Key, Owner: string(claim.Token), Status: new(int64), MayBeLost: true, Horizon: 3})
 }
 
-// ProbeCommit acts as if the response to the commit of an attempt was lost.
+// ProbeCommit acts as if the response to an attempt's commit was lost.
 func (s *Store) ProbeCommit(ctx context.Context, claim store.Claim) error {
 	_, err := s.newReservation(ctx, claim).probeCommit(ctx)
 	return err
@@ -116,7 +116,7 @@ func (s *Store) UsedStatements() (texts []string) {
 	return texts
 }
 
-// DialectStatements returns the source texts in the struct statements for a database, by the names of their fields.
+// DialectStatements returns the source text of a database's statements, keyed by field name.
 func DialectStatements(database string) map[string]string {
 	texts := map[string]string{}
 	for dialect, all := range statementsByDialect {

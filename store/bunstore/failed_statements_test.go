@@ -29,7 +29,7 @@ func transact(ctx context.Context, s *sqlstore.Store, keyed bool, work func(cont
 	return err
 }
 
-// ignoring returns a handler that makes two deposits with a statement between them, and ignores all errors.
+// ignoring returns a handler that runs statement between two deposits, ignoring all errors.
 func ignoring(statement string, throughBun bool) func(context.Context) error {
 	return func(ctx context.Context) error {
 		var db bun.IConn = sqlstore.DB(ctx, nil)

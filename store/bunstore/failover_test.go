@@ -48,8 +48,8 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// The primary dies before the standby has received a commit. Only with an asynchronous standby has the client got a
-// success for this commit.
+// The primary dies before the standby receives a commit. The client should have seen that commit
+// succeed only if the standby is asynchronous.
 func TestLaggingStandby(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

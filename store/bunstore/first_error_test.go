@@ -28,7 +28,8 @@ type runner = func(ctx context.Context, query string) error
 
 func (n notebook) isPostgres() bool { return n.Base().Dialect().Name() == dialect.PG }
 
-// observedRunners returns the ways to run a statement whose result the store sees. The plain sql.Tx is none of them.
+// observedRunners returns the ways to run a statement whose result the store can see, which
+// excludes the plain sql.Tx.
 func (n notebook) observedRunners() map[string]runner {
 	runners := n.statementRunners()
 	delete(runners, "Tx")
@@ -82,7 +83,7 @@ func (n notebook) isDuplicate(err error) bool {
 	return d.IsPermanent(err) || d.IsDuplicateKey(err)
 }
 
-// isConcealed reports whether a statement was refused without revealing an earlier duplicate key.
+// isConcealed reports whether a statement was rejected without revealing an earlier duplicate key.
 func (n notebook) isConcealed(err error) bool {
 	return strings.Contains(fmt.Sprint(err), "an earlier error has ended the transaction") && !n.isDuplicate(err)
 }
@@ -381,7 +382,8 @@ func TestConnOfJoinKeepsFirstError(t *testing.T) {
 	})
 }
 
-// isDeadline also accepts the error of pgdriver, which puts the deadline on its socket.
+// isDeadline reports whether err is a context or socket deadline error. pgdriver returns the
+// latter.
 func isDeadline(err error) bool {
 	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
@@ -438,7 +440,7 @@ func TestOwnRetryLoopEnds(t *testing.T) {
 	})
 }
 
-// nestingNote runs a statement while its own row is read.
+// nestingNote is a model that runs a statement while its own row is being scanned.
 type nestingNote struct{ Note string }
 
 func (nestingNote) AfterScanRow(ctx context.Context) error {

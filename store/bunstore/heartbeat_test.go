@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// exhaust takes connections of a pool until none is left.
+// exhaust holds all of a pool's connections until release is called.
 func exhaust(t *testing.T, db *bun.DB) (release func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var holders sync.WaitGroup
@@ -36,7 +36,7 @@ func exhaust(t *testing.T, db *bun.DB) (release func()) {
 	}
 }
 
-// ownPool returns PostgreSQL with an application's pgxpool of some size.
+// ownPool returns PostgreSQL accessed through an application's pgxpool of the given size.
 func ownPool(size int) database {
 	d := databases[0]
 	d.name = fmt.Sprint("pgxpool-", size)

@@ -69,7 +69,7 @@ func onEach(t *testing.T, test func(t *testing.T, d database)) { onEachOf(t, dat
 // onServers runs a test on PostgreSQL and MySQL.
 func onServers(t *testing.T, test func(t *testing.T, d database)) { onEachOf(t, databases[:2], test) }
 
-// onEachOf gives each database a subtest, so that the flag -short skips only the subtest of MySQL.
+// onEachOf runs a subtest per database, so that -short skips only the MySQL subtest.
 func onEachOf(t *testing.T, databases []database, test func(t *testing.T, d database)) {
 	t.Parallel()
 	for _, d := range databases {
@@ -80,7 +80,7 @@ func onEachOf(t *testing.T, databases []database, test func(t *testing.T, d data
 	}
 }
 
-// open opens a store until the end of the test.
+// open opens a store, and closes it when the test ends.
 func open(tb testing.TB, dsn string) *sqlstore.Store {
 	tb.Helper()
 	s, err := sqlstore.Open(context.Background(), withLongLimits(dsn), sqlstore.Options{Logger: slog.New(slog.DiscardHandler)})
@@ -91,11 +91,11 @@ func open(tb testing.TB, dsn string) *sqlstore.Store {
 	return withLongTimeouts(s)
 }
 
-// longTimeout ends only a call that hangs.
+// longTimeout is long enough that only a hung call reaches it.
 const longTimeout = 2 * time.Minute
 
-// withLongLimits adds parameters to a DSN of package sqlstore that extend the time limits of its connections to
-// longTimeout. A stall of the machine would reach the defaults.
+// withLongLimits adds parameters to a sqlstore DSN that raise its connection timeouts to
+// longTimeout. A stalled machine could exceed the defaults.
 func withLongLimits(dsn string) string {
 	address, parameters, _ := strings.Cut(dsn, "?")
 	switch kind, _ := sqlstore.DatabaseOf(dsn); kind {
@@ -107,8 +107,8 @@ func withLongLimits(dsn string) string {
 	return dsn
 }
 
-// withLongTimeouts extends the time limits of a store, so that a slow machine does not reach them. A test of a
-// limit sets that limit again.
+// withLongTimeouts raises a store's timeouts so that a slow machine doesn't hit them. A test of a
+// particular timeout lowers it again.
 func withLongTimeouts(s *sqlstore.Store) *sqlstore.Store {
 	s.SetResolveTimeout(longTimeout)
 	s.SetHeartbeatTimeout(longTimeout)
@@ -132,8 +132,8 @@ func mustMigrate(tb testing.TB, s *sqlstore.Store) {
 	}
 }
 
-// stall blocks the statements of the store until resume is called. On SQLite it also uses the only
-// connection for writes.
+// stall blocks the store's statements until resume is called. On SQLite it also occupies the only
+// write connection.
 func (d database) stall(tb testing.TB, s *sqlstore.Store, dsn string) (resume func()) {
 	tb.Helper()
 	ctx := context.Background()
@@ -168,7 +168,7 @@ func mustExec(tb testing.TB, conn bun.IConn, statement string, args ...any) {
 	}
 }
 
-// translateSQL translates an expression into the SQL of the database.
+// translateSQL adapts an expression to the database's SQL dialect.
 func (d database) translateSQL(expression string) string {
 	switch d.name {
 	case "mysql":
@@ -179,7 +179,8 @@ func (d database) translateSQL(expression string) string {
 	return expression
 }
 
-// mysqlOrMariaDB returns the value for the server behind testdb.MySQL, where MySQL and MariaDB have no common syntax.
+// mysqlOrMariaDB picks the value for the server behind testdb.MySQL, for cases where MySQL and
+// MariaDB have no common syntax.
 func mysqlOrMariaDB(tb testing.TB, onMySQL, onMariaDB string) string {
 	tb.Helper()
 	if testdb.MySQL(tb).IsMariaDB(tb) {
@@ -188,13 +189,13 @@ func mysqlOrMariaDB(tb testing.TB, onMySQL, onMariaDB string) string {
 	return onMySQL
 }
 
-// isolationVariable returns the name of the session variable with the isolation level of MySQL.
+// isolationVariable returns the name of MySQL's session variable for the isolation level.
 func isolationVariable(tb testing.TB) string {
 	return mysqlOrMariaDB(tb, "transaction_isolation", "tx_isolation")
 }
 
-// cancelTimeout is the time within which a call must return when its context is done. A call that ignores
-// its context lasts until longTimeout ends it; see withLongLimits.
+// cancelTimeout is how quickly a call must return once its context is done. A call that ignores its
+// context runs until longTimeout; see withLongLimits.
 const cancelTimeout = longTimeout / 2
 
 // newClaim returns a claim on a new key. Nothing expires during a test.
@@ -213,7 +214,7 @@ func newClaim() store.Claim {
 	}
 }
 
-// newAttempt returns the claim of another attempt at the same request.
+// newAttempt returns a claim for another attempt at the same request.
 func newAttempt(claim store.Claim) store.Claim {
 	claim.Token = store.NewToken()
 	return claim
@@ -228,7 +229,7 @@ func successOutcome() store.Outcome {
 	}
 }
 
-// concurrently runs n calls of f at the same time and returns when all have returned.
+// concurrently runs n calls of f concurrently and waits for them all.
 func concurrently(n int, f func(i int)) {
 	var wg sync.WaitGroup
 	start := make(chan struct{})

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// impatientDialer opens connections on which the read timeout of a commit expires as soon as isWaiting returns true.
-// A short timeout of the driver would also end other statements, if the machine stalls.
+// impatientDialer opens connections on which a commit's read times out as soon as isWaiting returns
+// true. A short driver timeout would also interrupt other statements if the machine stalled.
 func impatientDialer(isWaiting func() bool) func(ctx context.Context, network, addr string) (net.Conn, error) {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		conn, err := new(net.Dialer).DialContext(ctx, network, addr)

@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// logged is a notebook whose store has a log.
+// logged is a notebook that captures its store's log.
 type logged struct {
 	notebook
 	log *strings.Builder
@@ -35,7 +35,8 @@ func (n notebook) withLog(t *testing.T) logged {
 	return logged{n, log}
 }
 
-// wantLog checks that the log has exactly one line, with all the words. Without words, the log must be empty.
+// wantLog checks that the log is a single line containing all the words, or is empty if none are
+// given.
 func (l logged) wantLog(t *testing.T, words ...string) {
 	t.Helper()
 	log := l.log.String()

@@ -24,7 +24,7 @@ type notebook struct {
 	joined *sql.DB
 }
 
-// onEachNotebook runs a test on each database, and on each driver for PostgreSQL.
+// onEachNotebook runs a test on each database, and with each PostgreSQL driver.
 func onEachNotebook(t *testing.T, test func(t *testing.T, n notebook)) {
 	all := slices.Clone(databases)
 	for _, name := range []string{"pgdriver", "pq", "pgxpool-cache_statement", "OpenDB-pgx"} {
@@ -61,7 +61,8 @@ func (n notebook) wantNotes(t *testing.T, want string) {
 	mustExec(t, n.Base(), "DELETE FROM notes")
 }
 
-// checkJoins checks that a change leaves the same notes with and without a key, and none after a rollback.
+// checkJoins checks that change leaves the same notes with and without a key, and none after a
+// rollback.
 func (n notebook) checkJoins(t *testing.T, want string, change func(context.Context) error) {
 	t.Helper()
 	for decision, notes := range map[store.Decision]string{store.Commit: want, store.Abort: ""} {
@@ -92,7 +93,8 @@ func wantTxDone(err error) error {
 	return errors.Join(errors.New("want sql.ErrTxDone"), err)
 }
 
-// ownTxEndings has the ways to end a transaction that has added the note "b". cancel ends the context of its BeginTx.
+// ownTxEndings lists the ways to end a transaction that has added the note "b". cancel cancels the
+// context passed to its BeginTx.
 var ownTxEndings = map[string]struct {
 	want string
 	end  func(ctx context.Context, tx ownTx, cancel func()) error

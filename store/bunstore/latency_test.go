@@ -15,9 +15,10 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// These tests run on the clock of synctest.Test, which stands still while a socket waits for the real server.
+// These tests use synctest's fake clock, which stands still while a socket waits for the real
+// server.
 
-// openWithLatency opens a store on a cold pool of unknown size. Each login takes the time in login.
+// openWithLatency opens a store on a cold pool of unknown size, where each login takes *login.
 func openWithLatency(t *testing.T, dsn string, login *time.Duration) *sqlstore.Store {
 	config, err := pgx.ParseConfig(dsn)
 	if err != nil {
@@ -28,7 +29,7 @@ func openWithLatency(t *testing.T, dsn string, login *time.Duration) *sqlstore.S
 	return d.open(t, dsn)
 }
 
-// lendsConnection reports whether the heartbeats of a new attempt have a connection of their own.
+// lendsConnection reports whether a new attempt's heartbeats get a connection of their own.
 func lendsConnection(t *testing.T, s *sqlstore.Store) (isLent bool) {
 	t.Helper()
 	_, err := s.Transact(t.Context(), newClaim(), func(ctx context.Context) (store.Outcome, store.Decision, error) {

@@ -218,7 +218,7 @@ func TestReadinessChecksShareWrites(t *testing.T) {
 	}
 }
 
-// probeWrites counts the calls of the SQL function count_probe, also in transactions that are rolled back.
+// probeWrites counts calls to the SQL function count_probe, even in transactions that roll back.
 var probeWrites atomic.Int64
 
 func init() {

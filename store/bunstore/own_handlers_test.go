@@ -35,7 +35,7 @@ func newTransactionalGuard(t *testing.T, readOnly ...*runtime.Operation) *runtim
 	return guard
 }
 
-// lockedError is a conflict of SQLite.
+// lockedError mimics a SQLite lock conflict.
 type lockedError struct{}
 
 func (lockedError) Error() string { return "database is locked" }

@@ -23,7 +23,8 @@ func (s *slowScanner) AfterScanRow(context.Context) error {
 	return nil
 }
 
-// onNotebooksInBubble runs a test in a bubble, where synctest.Wait shows that a statement is queued.
+// onNotebooksInBubble runs a test in a synctest bubble, where synctest.Wait shows that a statement
+// is queued.
 func onNotebooksInBubble(t *testing.T, test func(t *testing.T, n notebook)) {
 	onEachOf(t, []database{driverNamed("pq"), databases[2]}, func(t *testing.T, d database) {
 		dsn := d.newDSN(t)

@@ -46,7 +46,7 @@ func TestZeroAndNull(t *testing.T) {
 	})
 }
 
-// corruptions are changes that no store makes.
+// corruptions are row modifications that no store would make.
 var corruptions = map[string]string{
 	"status 0":                     "http_status = 0",
 	"status 99":                    "http_status = 99",

@@ -21,7 +21,8 @@ import (
 	"github.com/onceberg/onceberg/store/storetest"
 )
 
-// hostilePostgres has an unusual value for each setting that the store works with; see the package comment.
+// hostilePostgres gives an unusual value to each setting that the store tolerates; see the package
+// documentation.
 var hostilePostgres = []string{
 	"default_transaction_isolation = 'serializable'", "synchronous_commit = off", "client_min_messages = error",
 	"standard_conforming_strings = off", "backslash_quote = off", "bytea_output = escape", "datestyle = German",
@@ -29,7 +30,7 @@ var hostilePostgres = []string{
 	"plan_cache_mode = force_generic_plan", "row_security = off", "track_activities = off",
 }
 
-// hostileMySQL returns the same for MySQL. Only OpenDB accepts all of them as defaults.
+// hostileMySQL is the MySQL equivalent. Only OpenDB accepts all of these as defaults.
 func hostileMySQL(tb testing.TB) []string {
 	return []string{
 		"sql_mode='NO_BACKSLASH_ESCAPES,ANSI_QUOTES,HIGH_NOT_PRECEDENCE" + mysqlOrMariaDB(tb, "'", ",EMPTY_STRING_IS_NULL,SIMULTANEOUS_ASSIGNMENT'"),
@@ -43,7 +44,7 @@ func driverNamed(name string) database {
 	return drivers[slices.IndexFunc(drivers, func(d database) bool { return d.name == name })]
 }
 
-// withDefaults returns the DSN of a new PostgreSQL database with other defaults.
+// withDefaults returns the DSN of a new PostgreSQL database with the given default settings.
 func withDefaults(tb testing.TB, settings ...string) string {
 	dsn := databases[0].newDSN(tb)
 	address, _ := url.Parse(dsn)
@@ -55,7 +56,8 @@ func withDefaults(tb testing.TB, settings ...string) string {
 	return dsn
 }
 
-// checkRoundTrip stores a response with characters that settings could change, with each kind of statement.
+// checkRoundTrip uses each kind of statement to store a response containing characters that session
+// settings could corrupt.
 func checkRoundTrip(t *testing.T, s *sqlstore.Store, handler func(context.Context) error) {
 	t.Helper()
 	outcome := successOutcome()
@@ -225,7 +227,7 @@ func execute(statements ...string) func(context.Context) error {
 	}
 }
 
-// applicationMySQL returns MySQL with a pool that the application has opened.
+// applicationMySQL returns MySQL accessed through an application's own pool.
 func applicationMySQL() database {
 	d := databases[1]
 	d.name = "team-mysql"

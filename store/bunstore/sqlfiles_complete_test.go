@@ -51,7 +51,8 @@ func TestSQLFilesAreComplete(t *testing.T) {
 	}
 }
 
-// sqlPattern matches SQL without white space, with any text in the place of its placeholders and arguments.
+// sqlPattern returns a pattern for text without whitespace, in which placeholders and arguments are
+// wildcards.
 func sqlPattern(text string) *regexp.Regexp {
 	pieces := sqlBlank.Split(text, -1)
 	for i, piece := range pieces {
@@ -60,8 +61,8 @@ func sqlPattern(text string) *regexp.Regexp {
 	return regexp.MustCompile(strings.Join(pieces, "[^;]*"))
 }
 
-// constantSQL returns the value of each constant expression in the package that starts like SQL,
-// without its comments and layout.
+// constantSQL returns every constant expression in the package that starts like SQL, stripped of
+// comments and layout.
 func constantSQL(t *testing.T) map[token.Position]string {
 	names, _ := filepath.Glob("*.go")
 	positions := token.NewFileSet()

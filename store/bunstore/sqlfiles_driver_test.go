@@ -15,8 +15,9 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// tapSQLite opens a pool that records the calls of its driver, because SQLite has no network protocol.
-// sqlstore.OpenDB accepts no other driver, so this function repeats those of its options that affect the SQL.
+// tapSQLite opens a pool that records driver calls, since SQLite has no wire protocol to tap.
+// sqlstore.OpenDB can't be given another driver, so this duplicates its options that affect the
+// SQL.
 func tapSQLite(t *testing.T, dsn string, sent *transcript) *bun.DB {
 	path, _, _ := strings.Cut(strings.TrimPrefix(dsn, "sqlite:"), "?")
 	connector, err := sqlite.NewConnector("file:" + path + "?_txlock=immediate&_pragma=synchronous(FULL)")
@@ -44,7 +45,8 @@ func (c tappedConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	return tappedConn{conn, c.sent}, err
 }
 
-// tappedConn has no ExecContext and no QueryContext, so database/sql sends each statement through Prepare.
+// tappedConn omits ExecContext and QueryContext, so database/sql sends every statement through
+// Prepare.
 type tappedConn struct {
 	driver.Conn
 	sent *transcript

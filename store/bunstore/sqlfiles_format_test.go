@@ -9,13 +9,14 @@ import (
 // sqlWidth is the length above which formatSQL breaks a line.
 const sqlWidth = 120
 
-// sqlToken matches a literal, a keyword or another piece of SQL, with the white space before it.
+// sqlToken matches a literal, keyword or other SQL token, along with any leading whitespace.
 var sqlToken = regexp.MustCompile(`\s*('[^']*'|DELETE FROM|DO UPDATE SET|KEY UPDATE|UNION ALL|BETWEEN \d+ AND|\w+|\S)`)
 
-// sqlTokens is a piece of a statement. A token starts with a space if white space has preceded it.
+// sqlTokens is part of a statement. A token starts with a space if whitespace preceded it.
 type sqlTokens []string
 
-// formatSQL breaks long statements into indented lines. It changes only white space outside of literals.
+// formatSQL breaks long statements into indented lines. It changes only whitespace outside
+// literals.
 func formatSQL(text string) string {
 	var tokens sqlTokens
 	for _, match := range sqlToken.FindAllStringSubmatch(text, -1) {
@@ -36,7 +37,7 @@ func layOutEach(parts []sqlTokens, indent string) string {
 	return strings.Join(lines, "\n")
 }
 
-// layOut breaks the tokens at their weakest bond until each line fits.
+// layOut breaks lines at the loosest-binding tokens until each line fits.
 func (s sqlTokens) layOut(indent string) string {
 	line := indent + s.String()
 	if len(line) <= sqlWidth {
@@ -70,7 +71,7 @@ func layOutBlock(head, body sqlTokens, indent string) string {
 	return indent + head.String() + "\n" + body.layOut(indent+"  ")
 }
 
-// layOutList gives each expression a line. Plain names and values share their lines.
+// layOutList puts each expression on its own line, except that plain names and values share lines.
 func layOutList(items []sqlTokens, indent string) string {
 	var lines []string
 	for len(items) > 0 {
@@ -108,7 +109,7 @@ func (s sqlTokens) is(i int, words ...string) bool {
 	return i < len(s) && slices.Contains(words, strings.TrimSpace(s[i]))
 }
 
-// topLevel returns the indexes of the tokens that are neither between parentheses, nor between CASE and END.
+// topLevel returns the indexes of the tokens that aren't inside parentheses or CASE ... END.
 func (s sqlTokens) topLevel() (indexes []int) {
 	depth := 0
 	for i := range s {

@@ -29,7 +29,8 @@ const (
 	lostAttempt   = "owner = 'lost-token', lease_expires_at = 1718000030000"
 )
 
-// sqlScript makes a store send each of its statements. A section has the name of its statement or function in the source.
+// sqlScript makes a store send each of its statements. Each section is named after the statement or
+// function in the source.
 type sqlScript struct {
 	*transcript
 	t        *testing.T
@@ -53,7 +54,7 @@ func (x *sqlScript) run() {
 	x.pause()
 }
 
-// useRole gives the session of MySQL a role, because the store otherwise sends no SET ROLE.
+// useRole gives the MySQL session a role, because the store otherwise never sends SET ROLE.
 func (x *sqlScript) useRole() (drop func()) {
 	var role string
 	x.must(x.s.Base().NewRaw("SELECT CONCAT(DATABASE(), '_role')").Scan(x.t.Context(), &role))

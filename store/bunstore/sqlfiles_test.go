@@ -23,7 +23,7 @@ var update = flag.Bool("update", false, "write the files in the folder sql")
 
 const updateCommand = "go test ./store/bunstore -run TestSQLFiles -update"
 
-// sqlVariant is a database with a driver. Each has a file in the folder sql.
+// sqlVariant is a database and driver combination. Each has a file in the sql directory.
 type sqlVariant struct {
 	name     string
 	database database
@@ -103,7 +103,8 @@ func (v sqlVariant) read(t *testing.T) string {
 	return string(text)
 }
 
-// record runs the script on a new database. It returns the content of the file, and the source texts of the statements.
+// record runs the script on a new database, and returns the file's content and the source text of
+// the statements used.
 func (v sqlVariant) record(t *testing.T) (file string, used []string) {
 	d := v.database
 	if os.Getenv("ONCEBERG_TEST_"+strings.ToUpper(d.name)) != "" {
@@ -144,7 +145,7 @@ var (
 	testDatabase = regexp.MustCompile(`\bt_[a-z2-7]{16}`)
 )
 
-// withExampleValues replaces the values that differ between runs, and the long hashes of exampleClaim.
+// withExampleValues replaces values that vary between runs, and exampleClaim's long hashes.
 func withExampleValues(text string) string {
 	text = randomText.ReplaceAllString(text, "RANDOM")
 	text = testDatabase.ReplaceAllString(text, "catalog")

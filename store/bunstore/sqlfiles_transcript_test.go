@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// transcript collects the SQL that a database gets, in named sections.
+// transcript collects the SQL that a database receives, in named sections.
 type transcript struct {
 	mu          sync.Mutex
 	sections    []*sqlSection
@@ -21,7 +21,7 @@ type sqlSection struct {
 	requests   []sqlRequest
 }
 
-// sqlRequest has the statements of one call to the database.
+// sqlRequest holds the statements sent in one call to the database.
 type sqlRequest struct {
 	text      string
 	arguments []string
@@ -44,7 +44,7 @@ func (r *transcript) pause() {
 	r.current = nil
 }
 
-// add records a request. In its text, the number of an argument follows prefix.
+// add records a request. prefix is what precedes an argument's number in text, such as "$".
 func (r *transcript) add(text, prefix string, values ...any) {
 	request := sqlRequest{text: withExampleValues(text)}
 	for i, value := range values {
@@ -72,7 +72,7 @@ func (r *transcript) markAsApplication() {
 	}
 }
 
-// format returns all sections. A long request that occurs again, with the same values, becomes a reference.
+// format renders all sections, replacing an exact repeat of a long request with a reference.
 func (r *transcript) format(t *testing.T) string {
 	r.mu.Lock()
 	defer r.mu.Unlock()

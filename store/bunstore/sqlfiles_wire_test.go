@@ -15,7 +15,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// tapServer returns a DSN whose SQL is recorded on its way to the server. So the transcript includes what a driver adds.
+// tapServer returns a DSN whose SQL is recorded on the wire, so that the transcript includes
+// whatever the driver adds.
 func tapServer(t *testing.T, d database, dsn string, sent *transcript) string {
 	proxy, dsn := d.server(t).Proxy(t, dsn) // It knows where each form of DSN has its address.
 	forward := forwardPostgres
@@ -111,7 +112,7 @@ func forwardPostgres(server io.Writer, client io.Reader, sent *transcript) {
 	}
 }
 
-// decodeParameters decodes the binary values of pgx. The casts in the statement have their types.
+// decodeParameters decodes pgx's binary parameters, taking their types from the statement's casts.
 func decodeParameters(text string, parameters [][]byte) (values []any) {
 	for i, raw := range parameters {
 		switch cast := fmt.Sprintf("$%d AS ", i+1); {

@@ -23,7 +23,7 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// requireStandby changes synchronous_standby_names, and waits until commits follow the new value.
+// requireStandby sets synchronous_standby_names and waits for the new value to take effect.
 func requireStandby(t *testing.T, admin *sqlstore.Store, names string) {
 	mustExec(t, admin.Base(), "ALTER SYSTEM SET synchronous_standby_names = ?", names)
 	mustExec(t, admin.Base(), "SELECT pg_reload_conf()")
@@ -41,8 +41,8 @@ func countOf(t *testing.T, s *sqlstore.Store, query string) (n int) {
 	return n
 }
 
-// abandonCommits starts commits and gives each up when it waits, until the store refuses to send more of them.
-// Each transaction ends with the statement change, unless that is empty.
+// abandonCommits starts commits and abandons each once it is waiting, until the store stops sending
+// them. If change isn't empty, it is each transaction's last statement.
 func abandonCommits(t *testing.T, s *sqlstore.Store, change string, countWaiting func() int) {
 	const most = 1
 	for waiting := countWaiting(); waiting <= most; waiting = countWaiting() {
@@ -66,7 +66,7 @@ func abandonCommits(t *testing.T, s *sqlstore.Store, change string, countWaiting
 	t.Fatalf("more than %d commits wait for the standby", most)
 }
 
-// These are the sessions whose commits wait for the standby.
+// These select the sessions whose commits are waiting for the standby.
 const (
 	waitingOnPostgres = "pg_stat_activity WHERE datname = current_database() AND wait_event = 'SyncRep'"
 	waitingOnMySQL    = "information_schema.processlist WHERE info = 'COMMIT' AND (state LIKE '%semi-sync%' OR state = 'waiting for handler commit')"
@@ -142,7 +142,8 @@ func TestAbandonedCommitsCount(t *testing.T) {
 	}
 }
 
-// waitForBusy waits until a given number of the places in a pool are taken, by connections or by abandoned statements.
+// waitForBusy waits until want of the pool's slots are taken by connections or abandoned
+// statements.
 func waitForBusy(t *testing.T, s *sqlstore.Store, want int) {
 	testkit.Wait(t, fmt.Sprint(want, " taken places in the pool"), func() bool { return s.Base().Stats().InUse == want })
 }

@@ -27,7 +27,8 @@ func TestTransactional(t *testing.T) {
 	onEach(t, func(t *testing.T, d database) { storetest.RunTransactional(t, d.withSchemas(t).instance) })
 }
 
-// withSchemas returns d with a newDSN that creates a schema on PostgreSQL, where a new database is slow.
+// withSchemas returns d with a newDSN that creates only a schema on PostgreSQL, where creating a
+// database is slow.
 func (d database) withSchemas(t *testing.T) database {
 	if d.name == "postgres" {
 		d.newDSN = newSchemas(t, d.newDSN(t))
@@ -80,10 +81,10 @@ func (d database) instance(tb testing.TB) storetest.Instance {
 	return instance
 }
 
-// isInGroup reports whether a test belongs to a group of package storetest.
+// isInGroup reports whether the test belongs to the given storetest group.
 func isInGroup(tb testing.TB, group string) bool { return strings.Contains(tb.Name(), "/"+group+"/") }
 
-// now returns the time of the database.
+// now returns the database's current time.
 func now(tb testing.TB, s *sqlstore.Store) time.Time {
 	tb.Helper()
 	at, err := s.Now(context.Background())
@@ -347,7 +348,7 @@ func TestClockIsCorrected(t *testing.T) {
 	})
 }
 
-// keyWithTime returns a new key with the given time. For the zero time, the key has none.
+// keyWithTime returns a new key with the given timestamp, or with none if at is zero.
 func keyWithTime(at time.Time) string {
 	if at.IsZero() {
 		return uuid.NewString()

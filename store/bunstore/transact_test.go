@@ -49,7 +49,7 @@ func TestDBWithoutTransaction(t *testing.T) {
 	}
 }
 
-// The functions run in reverse order if the transaction is rolled back, and only then.
+// Registered functions run in reverse order, and only if the transaction rolls back.
 func TestOnRollback(t *testing.T) {
 	conflict := successOutcome()
 	conflict.Status = http.StatusConflict

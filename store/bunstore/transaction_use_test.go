@@ -27,7 +27,8 @@ func transactionalGuard(t *testing.T, s *sqlstore.Store, config runtime.Config) 
 	return guard
 }
 
-// callOperation sends a request for one of Iceberg's operations, whose handler runs change. The key may be empty.
+// callOperation sends a request for an Iceberg operation whose handler runs change. key may be
+// empty.
 func callOperation(ctx context.Context, guard *runtime.Guard, id, key, body string, change func(context.Context) error) *httptest.ResponseRecorder {
 	all := runtime.IcebergOperations()
 	op := all[slices.IndexFunc(all, func(op *runtime.Operation) bool { return op.ID == id })]
@@ -110,7 +111,7 @@ func (n notebook) statementRunners() map[string]func(ctx context.Context, query 
 	return runners
 }
 
-// endlessStatement returns a statement that does not end before release is called, unless its context ends.
+// endlessStatement returns a statement that blocks until release is called or its context is done.
 func (n notebook) endlessStatement(t *testing.T) (statement string, release func()) {
 	if n.kind == "sqlite" {
 		return "WITH RECURSIVE r(n) AS (SELECT 1 UNION ALL SELECT n FROM r) SELECT count(*) FROM r", func() {}

@@ -11,7 +11,8 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// newShuffledStore returns a store in which one record expires in each of the next seconds. It adds them in random order.
+// newShuffledStore returns a store whose records expire one second apart. It adds them in random
+// order.
 func newShuffledStore(tb testing.TB, records int, now *time.Time) *memory.Store {
 	tb.Helper()
 	s, err := memory.New(memory.Options{MaxEntries: 2 * records, Clock: func() time.Time { return *now }})

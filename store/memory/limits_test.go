@@ -13,9 +13,9 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// TestLimits fills a store up to each of its limits. The store then refuses a new key
-// with a text that names the limit, and keeps all live records. After records have expired,
-// it accepts new keys, with PurgeExpired and without.
+// TestLimits fills a store to each of its limits. The store must then reject a new key with a
+// message that names the limit, and keep all live records. Once records expire it must accept new
+// keys again, whether or not PurgeExpired is called.
 func TestLimits(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

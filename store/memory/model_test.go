@@ -45,7 +45,7 @@ type modelRecord struct {
 	expires time.Time
 }
 
-// machine calls a store and compares it with its model, which are the fields capacity and records.
+// machine drives a store and compares it with a model, which consists of capacity and records.
 type machine struct {
 	store    *memory.Store
 	clock    *clock
@@ -69,8 +69,8 @@ func newMachine(t *rapid.T) *machine {
 	return m
 }
 
-// step moves the clock a little, so that no two records expire at the same time and the
-// order of deletion is known.
+// step advances the clock slightly, so that no two records expire at the same time and the deletion
+// order is deterministic.
 func (m *machine) step() time.Time {
 	m.clock.Advance(time.Microsecond)
 	return m.clock.Now()
@@ -126,8 +126,8 @@ func (m *machine) reserve(t *rapid.T) {
 	}
 }
 
-// makeSpace deletes the expired record of the claim's key from the model. If a limit is reached, it
-// deletes all expired records. It reports whether the store can then accept the claim.
+// makeSpace deletes the expired record for claim's key from the model, and all expired records if a
+// limit is reached. It reports whether the store can then accept the claim.
 func (m *machine) makeSpace(claim store.Claim, now time.Time) bool {
 	delete(m.records, claim.Key)
 	if m.isFull(claim.Binding.Principal) {
@@ -265,7 +265,7 @@ func (m *machine) wantHeld(t *rapid.T, call string, err error, holds bool) {
 	}
 }
 
-// wantRecord checks that a record of the store equals the record of the model.
+// wantRecord checks that the store's record matches the model's.
 func (m *machine) wantRecord(t *rapid.T, key string, record *store.Record) {
 	got := modelRecord{
 		token: record.Token, binding: record.Binding,

@@ -82,7 +82,7 @@ func open(tb testing.TB, options memory.Options) *memory.Store {
 	return s
 }
 
-// clock is a clock that stands still until it is moved.
+// clock is a fake clock that moves only when advanced.
 type clock struct {
 	mu  sync.Mutex
 	now time.Time

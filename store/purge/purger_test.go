@@ -17,7 +17,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// expiringStore is a store with a number of expired records.
+// expiringStore is a fake store with a given number of expired records.
 type expiringStore struct {
 	store.Store
 	records int

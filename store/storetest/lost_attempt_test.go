@@ -52,7 +52,7 @@ var storesThatHideLostAttempts = map[string]brokenStore{
 	},
 }
 
-// lenientStore ignores NoTakeover, and has a column of 64 bytes for Audit. Such a store is safe, so it must pass.
+// lenientStore ignores NoTakeover and truncates Audit to 64 bytes. That is safe, so it must pass.
 type lenientStore struct{ *reference }
 
 func lenient(claim store.Claim) store.Claim {

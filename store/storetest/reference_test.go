@@ -10,8 +10,8 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// reference is a simple store.Transactional on the in-memory store. It runs one transaction at a time
-// and adds its rows at the commit.
+// reference is a simple store.Transactional built on the in-memory store. It runs one transaction
+// at a time and adds its rows on commit.
 type reference struct {
 	*memory.Store
 
@@ -22,7 +22,7 @@ type reference struct {
 
 var _ store.Transactional = (*reference)(nil)
 
-// txRows is the context key of the rows that a mutation has written.
+// txRows is the context key for the rows that a mutation has written.
 type txRows struct{}
 
 func (r *reference) Transact(ctx context.Context, claim store.Claim, mutation store.Mutation) (*store.Record, error) {

@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/store/storetest"
 )
 
-// brokenVariable is the environment variable with the name of a broken store. TestReference then
-// tests that store instead of the reference.
+// brokenVariable is the environment variable that names a broken store for TestReference to test
+// instead of the reference.
 const brokenVariable = "STORETEST_BROKEN"
 
 func TestReference(t *testing.T) {

@@ -33,7 +33,7 @@ func newMigrations() *migration.Set {
 	return &migration.Set{Component: "part", Prefix: "once", Files: files, ErrNotMigrated: errNotMigrated}
 }
 
-// dsns has a function for each kind of database that creates an empty one and returns its DSN.
+// dsns maps each kind of database to a function that creates an empty one and returns its DSN.
 var dsns = map[string]func(*testing.T) string{
 	"sqlite":   func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "once.db") },
 	"postgres": func(t *testing.T) string { return testdb.Postgres(t).Database(t) },

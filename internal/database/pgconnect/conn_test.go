@@ -30,7 +30,7 @@ func TestErrorTypes(t *testing.T) {
 	})
 }
 
-// fillPool opens n connections that have each had a session of their own.
+// fillPool leaves n idle connections in the pool, each of which has held its own session.
 func fillPool(db *sql.DB, n int) {
 	db.SetMaxIdleConns(n)
 	for range n {

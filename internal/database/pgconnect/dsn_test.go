@@ -54,7 +54,8 @@ func evaluate(db *sql.DB, expression string, args ...any) (value string) {
 	return value
 }
 
-// dsnCase is a DSN with an environment variable. The value of the expression, or the error, contains want.
+// dsnCase is a DSN plus an environment variable. The expression's value, or the error, must contain
+// want.
 type dsnCase struct{ dsn, variable, expression, want string }
 
 func checkDSNs(t *testing.T, names *strings.Replacer, cases []dsnCase) {
@@ -117,8 +118,8 @@ func TestDSNs(t *testing.T) {
 	})
 }
 
-// enableTLS gives the server a self-signed certificate for 127.0.0.1, and writes a copy to folder.
-// The server also accepts it from clients.
+// enableTLS installs a self-signed certificate for 127.0.0.1 on the server, and writes a copy to
+// dir. The server also accepts it as a client certificate.
 func enableTLS(t *testing.T, admin *sql.DB, dir string) {
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{

@@ -14,17 +14,17 @@ import (
 	"github.com/onceberg/onceberg/internal/database/pgconnect"
 )
 
-// These hosts of a DSN both lead to the real server. Only the first can become silent.
+// Both hosts lead to the real server, but only the first can be made unresponsive.
 const firstHost, secondHost = "first.test:5432", "second.test:5432"
 
-// network has sockets whose deadlines follow the clock of synctest.Test. That clock stands still while a socket
-// waits for the real server. So a time limit can only end a wait for a silent host.
+// network provides sockets whose deadlines follow synctest's fake clock. That clock stands still
+// while a socket waits for the real server, so only a wait for an unresponsive host can time out.
 type network struct {
 	isSilent atomic.Bool
 	dials    atomic.Int64
 }
 
-// open opens a pool on the server of a DSN, under the names in hosts.
+// open opens a pool on dsn's server, reached through the names in hosts.
 func (n *network) open(t *testing.T, dsn, hosts string, options pgconnect.Options) *sql.DB {
 	server := must(url.Parse(dsn)).Host
 	connector := must(pgconnect.NewConnector(strings.Replace(dsn, server, hosts, 1), options))
@@ -68,7 +68,7 @@ func (s *socket) SetReadDeadline(deadline time.Time) error {
 
 func (s *socket) SetDeadline(deadline time.Time) error { return s.SetReadDeadline(deadline) }
 
-// SetWriteDeadline does nothing, because the small messages of the tests never block.
+// SetWriteDeadline does nothing, because the tests' small messages never block.
 func (s *socket) SetWriteDeadline(time.Time) error { return nil }
 
 func (s *socket) Close() error { return errors.Join(s.silence.Close(), s.TCPConn.Close()) }

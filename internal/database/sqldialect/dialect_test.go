@@ -26,7 +26,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
 
-// properties lists the methods of the dialect that return true for a wrapped error.
+// properties lists the dialect's predicates that match err once it has been wrapped.
 func properties(d *sqldialect.Dialect, err error) string {
 	if err != nil {
 		err = fmt.Errorf("commit: %w", err)
@@ -113,7 +113,7 @@ func TestMySQL(t *testing.T) {
 	}
 }
 
-// coded is an error like those of modernc.org/sqlite.
+// coded mimics an error from modernc.org/sqlite.
 type coded int
 
 func (coded) Error() string { return "database error" }
@@ -147,7 +147,7 @@ func TestSQLite(t *testing.T) {
 	}
 }
 
-// Errors of drivers and the network have the same meaning for all databases.
+// Driver and network errors are classified the same way for every database.
 func TestDriverErrors(t *testing.T) {
 	t.Parallel()
 	for _, test := range []struct {

@@ -22,7 +22,7 @@ import (
 
 type server struct{ pool pgxtx.Pool }
 
-// openRecords returns a store on the pool of the server.
+// openRecords returns a store on the server's pool.
 func openRecords(ctx context.Context, pool *pgxpool.Pool) (*bunstore.Store, error) {
 	db := bun.NewDB(stdlib.OpenDBFromPool(pool), pgdialect.New())
 	if err := bunstore.Migrate(ctx, db); err != nil {
@@ -31,7 +31,7 @@ func openRecords(ctx context.Context, pool *pgxpool.Pool) (*bunstore.Store, erro
 	return bunstore.New(db, bunstore.Options{})
 }
 
-// createNamespace uses pgx. With sqlc, pass s.pool to the generated function New.
+// createNamespace uses pgx directly. With sqlc, pass s.pool to the generated New function.
 func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
 	err := pgx.BeginFunc(ctx, s.pool, func(tx pgx.Tx) error {
 		_, err := tx.Exec(ctx, "INSERT INTO namespaces (name) VALUES ($1)", strings.Join(in.Body.Namespace, "\x1f"))

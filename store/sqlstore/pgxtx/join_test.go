@@ -20,7 +20,8 @@ func wantError(t *testing.T, err, want error) {
 	}
 }
 
-// habits has the ways in which code for pgx uses transactions. Each of them keeps the rows of one call of useAll.
+// habits lists the ways in which pgx code uses transactions. Each keeps the rows of one useAll
+// call.
 var habits = map[string]func(ctx context.Context, t *testing.T, db pgxtx.Pool) error{
 	"rollback after commit": func(ctx context.Context, t *testing.T, db pgxtx.Pool) error {
 		tx := must(db.Begin(ctx))

@@ -55,7 +55,7 @@ func TestExample(t *testing.T) {
 	wantRows(t.Context(), t, pool, 1)
 }
 
-// useAll calls each method, and thereby inserts 5 rows. It returns the number of errors.
+// useAll calls every Querier method, inserting 5 rows in total. It returns the number of errors.
 func useAll(ctx context.Context, db pgxtx.Querier) (failed int) {
 	const insert = "INSERT INTO namespaces VALUES ($1) RETURNING name"
 	_, errExec := db.Exec(ctx, insert, "a")

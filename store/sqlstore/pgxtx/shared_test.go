@@ -15,7 +15,7 @@ import (
 
 const manyTypes = `SELECT NULL, '' AS b, ''::bytea AS c, ARRAY[1, NULL] AS d, '{"a": 1}'::jsonb AS e, md5('')::uuid AS f, '0/1'::pg_lsn AS g`
 
-// poolReads has ways to use a pool. Each of them describes its results.
+// poolReads lists ways to use a pool. Each returns a description of its results.
 var poolReads = map[string]func(ctx context.Context, db pgxtx.Pool) string{
 	"goroutines": func(ctx context.Context, db pgxtx.Pool) string {
 		results := make([]string, 8)
