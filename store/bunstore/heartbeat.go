@@ -148,9 +148,9 @@ func (h *heartbeats) send(ctx context.Context, background *sync.WaitGroup) error
 		return err
 	}
 	if h.s.dialect != sqldialect.SQLite {
-		// A firewall may have dropped the connection, or a pooler may have no free session, so also
-		// send a slow heartbeat through the pool until ctx is done. That bypasses a dropped
-		// connection, and holds a place in the pooler's queue.
+		// A firewall may have dropped the connection, or a pooler may have no free session. If the
+		// heartbeat is overdue, also send it through the pool until ctx is done. That bypasses a
+		// dropped connection, and holds a place in the pooler's queue.
 		background.Go(func() {
 			if wait.For(ctx, heartbeatPeriod) == nil {
 				repeat(ctx, func() { _ = write(ctx, h.s.writer) })

@@ -98,7 +98,7 @@ func (r *reservation) run(ctx context.Context, mutation store.Mutation) (*store.
 }
 
 // RunInTransaction implements store.Exclusive. The guard calls it for requests without a key. Call
-// it yourself for changes outside of requests, such as background jobs.
+// it yourself for changes made outside a request, such as in background jobs.
 func (s *Store) RunInTransaction(ctx context.Context, mutation func(ctx context.Context) error) error {
 	if s.closed.Load() {
 		return store.ErrClosed

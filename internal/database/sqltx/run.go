@@ -184,8 +184,8 @@ func (t *Tx) isOutage(failure, errWork error) bool {
 	if isCancelledByHandler && errWork != nil {
 		return false
 	}
-	// A handler expects NOWAIT to fail, so its response stands even if pgdriver has since closed the
-	// connection. If it returns the database's error, workError still reports an outage.
+	// A handler expects NOWAIT to fail, so its response stands even if pgdriver has since closed
+	// the connection. If it returns the database's error, workError still reports an outage.
 	if t.pool.Dialect.IsLockNotAvailable(failure) && errWork != nil {
 		return false
 	}

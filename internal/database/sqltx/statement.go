@@ -105,7 +105,7 @@ func (t *Tx) admit(s *statement) error {
 	return nil
 }
 
-// checkOpen returns an error if the transaction has failed, or if owner has ended. owner may be nil.
+// checkOpen returns an error if the transaction has failed or owner, which may be nil, has ended.
 func (t *Tx) checkOpen(owner *Savepoint) error {
 	t.savepoints.undoCancelled()
 	if failure := t.failed(); failure != nil {

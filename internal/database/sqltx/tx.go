@@ -235,9 +235,9 @@ func (t *Tx) DB() bun.IDB {
 }
 
 // Native begins the transaction and returns the driver's connection, which is valid until Work.Do
-// returns. isBusy must report whether open results are blocking that connection. Until then, the
-// transaction stays open even if its context is done, because database/sql would otherwise roll it
-// back while the caller is using the connection.
+// returns. isBusy must report whether open results are blocking that connection. While Work.Do
+// runs, the transaction then stays open even if its context is done, because database/sql would
+// otherwise roll it back while the caller is using the connection.
 func (t *Tx) Native(isBusy func(driverConn any) bool) (driverConn any, err error) {
 	if _, err := t.Begin(); err != nil {
 		return nil, err
