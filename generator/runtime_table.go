@@ -10,25 +10,25 @@ import (
 // Package runtime has the operations of Iceberg's spec for servers without a generated package. It cannot import the
 // package generated, which imports it. So the generator writes the table into both.
 
-// runtimeFolder returns the folder of package runtime if the output is onceberg's own package generated, and otherwise "".
-func (c Config) runtimeFolder() string {
+// runtimeDir returns the folder of package runtime if the output is onceberg's own package generated, and otherwise "".
+func (c Config) runtimeDir() string {
 	out, err := filepath.Abs(c.Out)
 	if err != nil || filepath.Base(out) != "generated" {
 		return ""
 	}
-	folder := filepath.Join(filepath.Dir(out), "runtime")
-	if _, err := os.Stat(filepath.Join(folder, emit.RuntimeTableFile)); err != nil {
+	dir := filepath.Join(filepath.Dir(out), "runtime")
+	if _, err := os.Stat(filepath.Join(dir, emit.RuntimeTableFile)); err != nil {
 		return ""
 	}
-	return folder
+	return dir
 }
 
 // Write writes the files from Render to Config.Out. For onceberg's own generated package, it
 // also writes package runtime's operations table, and adds a warning to a if the files lack
 // names that cmd/server needs.
 func (a *Analysis) Write(files []emit.File) error {
-	folder := a.config.runtimeFolder()
-	if folder == "" {
+	dir := a.config.runtimeDir()
+	if dir == "" {
 		return emit.Write(a.config.Out, files)
 	}
 	table, err := emit.RenderRuntimeTable(a.Plan)
@@ -38,22 +38,22 @@ func (a *Analysis) Write(files []emit.File) error {
 	if err := emit.Write(a.config.Out, files); err != nil {
 		return err
 	}
-	a.warnAboutCatalogServer(filepath.Dir(folder), files)
-	return emit.Write(folder, []emit.File{table})
+	a.warnAboutCatalogServer(filepath.Dir(dir), files)
+	return emit.Write(dir, []emit.File{table})
 }
 
 // FindStale returns the files that Write would change. Their names are relative to Config.Out.
 func (a *Analysis) FindStale(files []emit.File) ([]emit.StaleFile, error) {
 	stale, err := emit.FindStale(a.config.Out, files)
-	folder := a.config.runtimeFolder()
-	if err != nil || folder == "" {
+	dir := a.config.runtimeDir()
+	if err != nil || dir == "" {
 		return stale, err
 	}
 	table, err := emit.RenderRuntimeTable(a.Plan)
 	if err != nil {
 		return nil, err
 	}
-	inRuntime, err := emit.FindStale(folder, []emit.File{table})
+	inRuntime, err := emit.FindStale(dir, []emit.File{table})
 	for _, file := range inRuntime {
 		stale = append(stale, emit.StaleFile{Name: filepath.Join("..", "runtime", file.Name), Why: file.Why})
 	}

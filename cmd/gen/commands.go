@@ -94,8 +94,8 @@ func newCheckCommand(c *config) *cobra.Command {
 // regenerateCommand describes the command that writes the code for which check has looked.
 func regenerateCommand(cmd *cobra.Command, source generator.Source) string {
 	// With the same flags, gen would write a second package next to the project's.
-	if adviseProjectAbove(source) != "" && !cmd.Flags().Changed("out") {
-		return fmt.Sprintf(`"gen generate" in %q, and then add --config to this command`, findProjectAbove("."))
+	if parentProjectAdvice(source) != "" && !cmd.Flags().Changed("out") {
+		return fmt.Sprintf(`"gen generate" in %q, and then add --config to this command`, findParentProject("."))
 	}
 	if len(source.Flags) > 0 {
 		return `"gen generate" with the same flags`
@@ -157,8 +157,8 @@ func newDiffCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if slices.ContainsFunc(files, isSpecOfProjectAbove) { // unrelated specs need no settings
-				noteProjectAbove(cmd, settings.Source)
+			if slices.ContainsFunc(files, isParentProjectSpec) { // unrelated specs need no settings
+				noteParentProject(cmd, settings.Source)
 			}
 			specs, err := analyzeVersions(cmd, files, settings)
 			if err != nil {

@@ -53,14 +53,14 @@ func newInitCommand() *cobra.Command {
 }
 
 func runInit(cmd *cobra.Command, options starter.Options) error {
-	if err := refuseSharedFlags(cmd); err != nil {
+	if err := rejectSharedFlags(cmd); err != nil {
 		return fmt.Errorf("%w; change %s afterwards", err, generator.ConfigFile)
 	}
 	project, err := starter.Plan(cmd.Context(), options)
 	if err != nil {
 		return err
 	}
-	above := findProjectAbove(options.Folder)
+	above := findParentProject(options.Folder)
 	ctx, stop := signal.NotifyContext(cmd.Context(), stopSignals...)
 	defer stop()
 	// The generator's output waits for the end, because a later step can still remove the files that it names.

@@ -157,7 +157,7 @@ func (c *config) readConfigAndSpec(cmd *cobra.Command) (generator.Settings, []by
 	if err != nil {
 		return merged, nil, err
 	}
-	if advice := adviseProjectAbove(merged.Source); advice != "" && !cmd.Flags().Changed("spec") {
+	if advice := parentProjectAdvice(merged.Source); advice != "" && !cmd.Flags().Changed("spec") {
 		return merged, nil, fmt.Errorf("spec: missing, because %s", advice)
 	}
 	if err := merged.Validate(); err != nil {
@@ -165,7 +165,7 @@ func (c *config) readConfigAndSpec(cmd *cobra.Command) (generator.Settings, []by
 	}
 	// Without --out, the command would work on a second package next to the project's.
 	if cmd.Name() != "report" && !cmd.Flags().Changed("out") {
-		noteProjectAbove(cmd, merged.Source)
+		noteParentProject(cmd, merged.Source)
 	}
 	spec, err := generator.ReadSpec(merged.Spec, cmd.InOrStdin())
 	return merged, spec, merged.Source.NameInError(err)

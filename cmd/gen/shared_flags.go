@@ -18,8 +18,8 @@ func showOnlySharedFlags(cmd *cobra.Command, names ...string) {
 	})
 }
 
-// refuseSharedFlags returns an error if the command line has an inherited flag.
-func refuseSharedFlags(cmd *cobra.Command) (err error) {
+// rejectSharedFlags returns an error if the command line has an inherited flag.
+func rejectSharedFlags(cmd *cobra.Command) (err error) {
 	cmd.InheritedFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Changed {
 			err = fmt.Errorf("%s has no flag --%s", cmd.Name(), f.Name)

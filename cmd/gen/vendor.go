@@ -23,7 +23,7 @@ func newVendorCommand() *cobra.Command {
 			"  go tool gen vendor ../onceberg && go generate ./...     upgrade the copy",
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if err := refuseSharedFlags(cmd); err != nil {
+			if err := rejectSharedFlags(cmd); err != nil {
 				return err
 			}
 			clone := ""

@@ -49,7 +49,7 @@ func displayPath(file string) string {
 func warnAboutKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	warnAboutMissingKeys(w, p, c)
 	warnAboutKeyedReads(w, p)
-	warnAboutNeedlessAlso(w, p, c)
+	warnAboutRedundantAlso(w, p, c)
 	warnAboutHiddenKeys(w, p, c)
 }
 
@@ -134,10 +134,10 @@ func warnAboutModels(w io.Writer, c generator.Settings) {
 
 // warnAboutErrors warns if the guard's errors would not have the form that the spec declares.
 func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Settings) {
-	hasOwnForm := func(op plan.Operation) bool {
+	hasCustomFormat := func(op plan.Operation) bool {
 		return op.ErrorMediaType != "" && !strings.HasPrefix(op.ErrorMediaType, plan.ProblemType)
 	}
-	if !slices.ContainsFunc(p.Operations, hasOwnForm) {
+	if !slices.ContainsFunc(p.Operations, hasCustomFormat) {
 		return
 	}
 	hint := ""
@@ -147,8 +147,8 @@ func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Settings) {
 	fmt.Fprintf(w, "gen: note: the spec has its own error bodies; set runtime.Config.ErrorBody to give all errors this form%s\n", hint)
 }
 
-// warnAboutNeedlessAlso warns about the operations in c.Also for which the spec declares the key.
-func warnAboutNeedlessAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
+// warnAboutRedundantAlso warns about the operations in c.Also for which the spec declares the key.
+func warnAboutRedundantAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
 	for _, op := range p.Operations {
 		if op.DeclaresKey() && slices.Contains(c.Also, op.ID) {
 			warnf(w, "the spec already declares %s for %s; remove %[2]s from %[3]s", p.KeyHeader, op.ID, c.Source.Where("also"))
@@ -167,6 +167,6 @@ func warnAboutNewMutations(w io.Writer, old, new *plan.Plan, c generator.Setting
 			warnf(w, "the new spec has no %s for %s, so a retry runs it again; %s", new.KeyHeader, op.ID, missingKeyFix("it", c.Source))
 		}
 	}
-	warnAboutNeedlessAlso(w, new, c)
+	warnAboutRedundantAlso(w, new, c)
 	warnAboutHiddenKeys(w, new, c)
 }

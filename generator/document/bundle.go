@@ -138,7 +138,7 @@ func (b *bundler) rewrite(valueType string, n *Node, depth int) {
 	if depth > maxDepth { // a callback contains its own path item
 		n.Fields = nil
 		n.Items = nil
-		n.setFault("the spec is nested deeper than %d levels", maxDepth)
+		n.setLoadError("the spec is nested deeper than %d levels", maxDepth)
 	}
 	if sections[valueType] == "" || hidesUpdate(valueType, n) {
 		b.inline(n)
@@ -168,12 +168,12 @@ func (b *bundler) inline(n *Node) {
 		target, _ := b.resolve(ref, 0)
 		b.inlined++
 		if hops == maxRefs || b.inlined > maxInlined {
-			ref.setFault("circular $ref %q", ref.Text)
+			ref.setLoadError("circular $ref %q", ref.Text)
 		}
 		switch {
-		case ref.fault != nil:
-			n.fault = ref.fault
-		case len(n.Fields) == 0 && n.fault == nil:
+		case ref.loadErr != nil:
+			n.loadErr = ref.loadErr
+		case len(n.Fields) == 0 && n.loadErr == nil:
 			*n = *target.Clone()
 		default:
 			n.addMissingFields(target.Clone())
@@ -191,9 +191,9 @@ func (b *bundler) rewriteRef(valueType string, ref *Node) {
 	for hops := 0; valueType != "schema" && hasRef(target) && !hidesUpdate(valueType, target); hops++ {
 		next := target.Get("$ref")
 		if target, at = b.resolve(next, 0); target == nil {
-			ref.fault = next.fault
+			ref.loadErr = next.loadErr
 		} else if hops == maxRefs {
-			ref.setFault("circular $ref %q", ref.Text)
+			ref.setLoadError("circular $ref %q", ref.Text)
 			return
 		}
 	}
@@ -210,7 +210,7 @@ func (b *bundler) rewriteRef(valueType string, ref *Node) {
 	case valueType == "schema" && slices.ContainsFunc([]string{"type", "properties", "allOf", "oneOf", "anyOf"}, target.Has):
 		// Gravitino's spec has schemas in the section for responses.
 	case isWholeSpec || hasOtherType:
-		ref.setFault("$ref %q does not lead to a %s", ref.Text, valueType)
+		ref.setLoadError("$ref %q does not lead to a %s", ref.Text, valueType)
 		return
 	}
 	ref.Text = b.componentFor(valueType, target, at).Ref()

@@ -102,10 +102,10 @@ func (c *checker) fail(p Pointer, format string, args ...any) {
 	c.problems = append(c.problems, c.locator.Errorf(p, format, args...))
 }
 
-func (c *checker) addFaults(faults ...*Error) {
-	for _, fault := range faults {
-		fault.Operation = c.locator.operationUsing(fault.Pointer)
-		c.problems = append(c.problems, fault)
+func (c *checker) addLoadErrors(loadErrs ...*Error) {
+	for _, loadErr := range loadErrs {
+		loadErr.Operation = c.locator.operationUsing(loadErr.Pointer)
+		c.problems = append(c.problems, loadErr)
 	}
 }
 
@@ -119,8 +119,8 @@ func (c *checker) checkSubtree(valueType string, n *Node, p Pointer) {
 	_, isCollection := elementType(valueType)
 	want := kindOf(valueType)
 	switch {
-	case n.fault != nil && n.Kind != Object:
-		c.addFaults(n.fault.at(p))
+	case n.loadErr != nil && n.Kind != Object:
+		c.addLoadErrors(n.loadErr.at(p))
 	case want == String && n.isNumberOrBool():
 		c.fail(p, "expected a string, got %s; put it in quotes", n.Kind.WithArticle())
 	case want != 0 && n.Kind != want:
@@ -128,8 +128,8 @@ func (c *checker) checkSubtree(valueType string, n *Node, p Pointer) {
 	case !isCollection && objects[valueType] == nil:
 		c.checkValue(valueType, n, p)
 	default:
-		if n.fault != nil {
-			c.addFaults(n.fault.at(p))
+		if n.loadErr != nil {
+			c.addLoadErrors(n.loadErr.at(p))
 		}
 		if !isCollection {
 			c.checkObject(valueType, n, p)
@@ -145,7 +145,7 @@ func (c *checker) checkSubtree(valueType string, n *Node, p Pointer) {
 
 // checkValue checks a value that contains no objects of OpenAPI.
 func (c *checker) checkValue(valueType string, n *Node, p Pointer) {
-	c.addFaults(findFaults(n, p)...)
+	c.addLoadErrors(findLoadErrors(n, p)...)
 	switch valueType {
 	case "count":
 		if _, err := strconv.ParseUint(n.Text, 10, 64); err != nil {
@@ -174,7 +174,7 @@ func (c *checker) checkObject(object string, n *Node, p Pointer) {
 			c.fail(p.To(name), "%s is new in OpenAPI 3.2, and not supported", name)
 		}
 	}
-	if hasRef(n) && n.Get("$ref").fault == nil {
+	if hasRef(n) && n.Get("$ref").loadErr == nil {
 		c.checkRef(object, n, p.To("$ref"))
 	}
 	switch object {
@@ -190,7 +190,7 @@ func (c *checker) checkObject(object string, n *Node, p Pointer) {
 		}
 	case "discriminator":
 		for value, target := range n.Get("mapping").Members() {
-			if target.Kind == String && target.fault == nil && c.Lookup(SchemaPointer(SchemaName(target.Text))) == nil {
+			if target.Kind == String && target.loadErr == nil && c.Lookup(SchemaPointer(SchemaName(target.Text))) == nil {
 				c.fail(p.To("mapping", value), "the discriminator value %q maps to %q, which is not a schema", value, target.Text)
 			}
 		}
@@ -209,15 +209,15 @@ func (c *checker) checkRef(object string, n *Node, at Pointer) {
 		c.fail(at, "$ref %q does not lead to a %s in #/components", ref, object)
 	case c.Lookup(target) == nil:
 		c.fail(at, "$ref %q refers to a missing component", ref)
-	case c.leadsToItself(n):
+	case c.isCircularRef(n):
 		c.fail(at, "circular $ref %q", ref)
 	case object == "header" && tokens[1] == "parameters" && c.Resolve(n).Get("in").Str() != "header":
 		c.fail(at, "%s is not a header", ref)
 	}
 }
 
-// leadsToItself reports whether a chain of $ref leads back to its first node, or is too long to follow.
-func (c *checker) leadsToItself(start *Node) bool {
+// isCircularRef reports whether a chain of $ref leads back to its first node, or is too long to follow.
+func (c *checker) isCircularRef(start *Node) bool {
 	chain := []*Node{start}
 	for len(chain) < maxRefs {
 		target, ok := chain[len(chain)-1].Ref()

@@ -40,7 +40,7 @@ func (c *converter) convert(y *yaml.Node, depth int) *Node {
 	hasTextTag := tag == "!!str" || tag == "!!timestamp" || tag == "!!merge"
 	switch {
 	case depth > maxDepth:
-		n.setFault("the spec is nested deeper than %d levels", maxDepth)
+		n.setLoadError("the spec is nested deeper than %d levels", maxDepth)
 	case y.Kind == yaml.AliasNode:
 		c.expandAlias(n, y, depth)
 	case y.Kind == yaml.MappingNode && tag == "!!map":
@@ -62,11 +62,11 @@ func (c *converter) convert(y *yaml.Node, depth int) *Node {
 		n.Kind = String
 		n.Text = strings.ReplaceAll(y.Value, string(unreadable), "\ufffd")
 		if n.Text != y.Value {
-			n.setFault("the text is not UTF-8, or has a control character")
+			n.setLoadError("the text is not UTF-8, or has a control character")
 		}
 		n.Text = strings.ReplaceAll(n.Text, spacedColon, ":")
 	default:
-		n.setFault("the YAML tag %s is not supported", tag)
+		n.setLoadError("the YAML tag %s is not supported", tag)
 	}
 	return n
 }
@@ -82,7 +82,7 @@ func isJSONNumber(text string) bool {
 // expandAlias makes n a copy of the value of an alias. n keeps the position of the alias.
 func (c *converter) expandAlias(n *Node, alias *yaml.Node, depth int) {
 	if c.open[alias.Alias] {
-		n.setFault("the YAML alias *%s contains itself; use a $ref", alias.Value)
+		n.setLoadError("the YAML alias *%s contains itself; use a $ref", alias.Value)
 		return
 	}
 	var value *Node
@@ -92,7 +92,7 @@ func (c *converter) expandAlias(n *Node, alias *yaml.Node, depth int) {
 		c.aliases--
 	}
 	if c.copies > maxCopies {
-		n.setFault("the YAML aliases of the file stand for more than %d values; use a $ref", maxCopies)
+		n.setLoadError("the YAML aliases of the file stand for more than %d values; use a $ref", maxCopies)
 		return
 	}
 	*n = *value
@@ -117,22 +117,22 @@ func (c *converter) addFields(n *Node, y *yaml.Node, depth int) {
 		case isMerge:
 			merged = append(merged, value)
 		case key.Kind == Null || key.Kind == Object || key.Kind == Array:
-			key.setFault("a key must be a string")
+			key.setLoadError("a key must be a string")
 		case lines[key.Text] > 0:
-			key.setFault("duplicate key %q, first on line %d", key.Text, lines[key.Text])
+			key.setLoadError("duplicate key %q, first on line %d", key.Text, lines[key.Text])
 			if isProse(key.Text) && value.Kind == String {
-				key.fault = nil
+				key.loadErr = nil
 			}
 		default:
 			lines[key.Text] = key.Line
 			n.appendField(key.Text, value)
 		}
-		n.fault = cmp.Or(n.fault, key.fault)
+		n.loadErr = cmp.Or(n.loadErr, key.loadErr)
 	}
 
 	for _, other := range merged {
 		if other.Kind != Object {
-			other.setFault("the merge key << requires an object, got %s", other.Kind.WithArticle())
+			other.setLoadError("the merge key << requires an object, got %s", other.Kind.WithArticle())
 		}
 		n.addMissingFields(other)
 	}
@@ -140,7 +140,7 @@ func (c *converter) addFields(n *Node, y *yaml.Node, depth int) {
 
 // addMissingFields adds the fields of another object that n does not have, and its fault.
 func (n *Node) addMissingFields(other *Node) {
-	n.fault = cmp.Or(n.fault, other.fault)
+	n.loadErr = cmp.Or(n.loadErr, other.loadErr)
 	for _, f := range other.Fields {
 		if !n.Has(f.Name) {
 			n.appendField(f.Name, f.Value)
@@ -148,17 +148,17 @@ func (n *Node) addMissingFields(other *Node) {
 	}
 }
 
-// findFaults returns the faults of a node and of all nodes in it.
-func findFaults(n *Node, p Pointer) []*Error {
-	var faults []*Error
-	if n.fault != nil {
-		faults = append(faults, n.fault.at(p))
+// findLoadErrors returns the faults of a node and of all nodes in it.
+func findLoadErrors(n *Node, p Pointer) []*Error {
+	var loadErrs []*Error
+	if n.loadErr != nil {
+		loadErrs = append(loadErrs, n.loadErr.at(p))
 	}
 	for name, value := range n.Members() {
-		faults = append(faults, findFaults(value, p.To(name))...)
+		loadErrs = append(loadErrs, findLoadErrors(value, p.To(name))...)
 	}
 	for i, item := range n.Items {
-		faults = append(faults, findFaults(item, p.Index(i))...)
+		loadErrs = append(loadErrs, findLoadErrors(item, p.Index(i))...)
 	}
-	return faults
+	return loadErrs
 }

@@ -63,9 +63,9 @@ func readFile(path string, kind fileKind) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	root, fault := parseFile(path, data, kind)
-	if fault != nil {
-		return nil, fault
+	root, loadErr := parseFile(path, data, kind)
+	if loadErr != nil {
+		return nil, loadErr
 	}
 	return root, nil
 }
@@ -75,14 +75,14 @@ var urlStart = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]+:|[/\\]{2})`)
 // resolve returns the target of a reference, and the pointer to the target in its file. If there is no target, it records
 // the reason in ref and returns nil. hops counts the references that led to ref.
 func (f *files) resolve(ref *Node, hops int) (*Node, Pointer) {
-	if ref.fault != nil {
+	if ref.loadErr != nil {
 		return nil, ""
 	}
 	path, fragment, _ := strings.Cut(ref.Text, "#")
 	path = decodePercent(path)
 	switch {
 	case urlStart.MatchString(path):
-		ref.setFault("$ref to a URL is not supported; download the file, and refer to it by its path")
+		ref.setLoadError("$ref to a URL is not supported; download the file, and refer to it by its path")
 		return nil, ""
 	case path == "":
 		path = ref.File
@@ -96,12 +96,12 @@ func (f *files) resolve(ref *Node, hops int) (*Node, Pointer) {
 		at = cmp.Or(findAnchor(root, "", string(at)), "/"+at)
 	}
 	target, err := f.find(path, at, hops)
-	if fault, ok := errors.AsType[*Error](err); ok {
-		ref.fault = fault
+	if loadErr, ok := errors.AsType[*Error](err); ok {
+		ref.loadErr = loadErr
 	} else if err != nil {
-		ref.setFault("$ref %q: %v", ref.Text, err)
+		ref.setLoadError("$ref %q: %v", ref.Text, err)
 	} else if target == nil {
-		ref.setFault("$ref %q refers to a missing component", ref.Text)
+		ref.setLoadError("$ref %q refers to a missing component", ref.Text)
 	}
 	return target, at
 }
@@ -122,8 +122,8 @@ func (f *files) find(path string, p Pointer, hops int) (*Node, error) {
 			n, _ = f.resolve(n.Get("$ref"), hops+1)
 		}
 		// A duplicate key makes the pointer ambiguous. Check finds those of the main file.
-		if n != nil && n.fault != nil && n.File != f.main {
-			return nil, n.fault
+		if n != nil && n.loadErr != nil && n.File != f.main {
+			return nil, n.loadErr
 		}
 		n = n.child(token)
 	}

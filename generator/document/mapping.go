@@ -38,9 +38,9 @@ func (d *Document) completeMappings() {
 		if n.isBase() && !n.hasMapping() {
 			n.Delete("discriminator")
 		}
-		d.addStatedValues(n)
+		d.addDeclaredValues(n)
 	})
-	d.WalkSchemas(func(_ Pointer, n *Node) { d.joinNestedMappings(n) })
+	d.WalkSchemas(func(_ Pointer, n *Node) { d.mergeNestedMappings(n) })
 }
 
 func (n *Node) hasMapping() bool {
@@ -58,7 +58,7 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 	family := []string{base}
 	for i := 0; i < len(family); i++ {
 		name := family[i]
-		value := cmp.Or(statedValue(d.Lookup(SchemaPointer(name)), discriminator.Get("propertyName").Str()), name)
+		value := cmp.Or(declaredValue(d.Lookup(SchemaPointer(name)), discriminator.Get("propertyName").Str()), name)
 		discriminator.object("mapping").Set(value, NewString(SchemaPointer(name).Ref()))
 		for _, subtype := range subtypes[name] {
 			if !slices.Contains(family, subtype) {
@@ -68,8 +68,8 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 	}
 }
 
-// statedValue returns the value of the discriminator that a schema states by a constant or a common extension, or "".
-func statedValue(schema *Node, property string) string {
+// declaredValue returns the value of the discriminator that a schema states by a constant or a common extension, or "".
+func declaredValue(schema *Node, property string) string {
 	value := cmp.Or(schema.Get("x-discriminator-value").Str(), schema.Get("x-ms-discriminator-value").Str())
 	for _, part := range slices.Concat([]*Node{schema}, schema.Get("allOf").Elements()) {
 		value = cmp.Or(value, part.At("properties", property, "const").Str())
@@ -80,9 +80,9 @@ func statedValue(schema *Node, property string) string {
 	return value
 }
 
-// addStatedValues adds the missing variants of a union to its mapping, if their const or enum has the values of the
+// addDeclaredValues adds the missing variants of a union to its mapping, if their const or enum has the values of the
 // discriminator. OpenAPI's default, the name of the variant, would be invalid for such a variant.
-func (d *Document) addStatedValues(union *Node) {
+func (d *Document) addDeclaredValues(union *Node) {
 	discriminator := union.Get("discriminator")
 	if !discriminator.Has("propertyName") {
 		return
@@ -133,9 +133,9 @@ func (d *Document) allowedStrings(schema *Node, name string) []string {
 	return nil
 }
 
-// joinNestedMappings completes the mappings where a variant of a schema is a base schema with the same discriminator. A value
+// mergeNestedMappings completes the mappings where a variant of a schema is a base schema with the same discriminator. A value
 // must then be in both mappings.
-func (d *Document) joinNestedMappings(outer *Node) {
+func (d *Document) mergeNestedMappings(outer *Node) {
 	mapping := outer.At("discriminator", "mapping")
 	property := outer.At("discriminator", "propertyName").Str()
 	for i := 0; mapping != nil && i < len(mapping.Fields); i++ { // the loop appends fields

@@ -54,7 +54,7 @@ type Node struct {
 
 	overlay string // the overlay file that has added the node; File is then the main file of the spec
 	isCopy  bool   // an overlay has copied the node from another place of the spec
-	fault   *Error // why the node could not be read; Check reports it, unless the node is in an example
+	loadErr *Error // why the node could not be read; Check reports it, unless the node is in an example
 
 	positions map[string]int // a hint for the index of each field in a large object
 }
@@ -164,10 +164,10 @@ func (n *Node) Strings() []string {
 	return texts
 }
 
-// setFault records why a node could not be read. It keeps an earlier fault.
-func (n *Node) setFault(format string, args ...any) {
-	if n.fault == nil {
-		n.fault = n.errorf(format, args...)
+// setLoadError records why a node could not be read. It keeps an earlier fault.
+func (n *Node) setLoadError(format string, args ...any) {
+	if n.loadErr == nil {
+		n.loadErr = n.errorf(format, args...)
 	}
 }
 

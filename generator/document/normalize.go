@@ -31,9 +31,9 @@ func (d *Document) normalize() {
 			normalizeValue(valueType, f.Value)
 
 			// A key without a value, such as "properties:", is the same as a missing key.
-			lacksValue := f.Value.Kind == Null && f.Value.fault == nil
-			refusesNull := kindOf(valueType) != 0
-			return lacksValue && refusesNull && f.Name != "$ref"
+			lacksValue := f.Value.Kind == Null && f.Value.loadErr == nil
+			rejectsNull := kindOf(valueType) != 0
+			return lacksValue && rejectsNull && f.Name != "$ref"
 		})
 		switch object {
 		case "schema":

@@ -17,7 +17,7 @@ import (
 func (d *Document) nameOperations() []*Error {
 	var plain, renamed []Pointer
 	for p, op := range d.Operations() {
-		if d.hasOtherGoName(p, op) {
+		if d.hasCustomGoName(p, op) {
 			renamed = append(renamed, p)
 		} else {
 			plain = append(plain, p)
@@ -30,8 +30,8 @@ func (d *Document) nameOperations() []*Error {
 	return warnings
 }
 
-// hasOtherGoName reports whether an x-go-name applies to an operation, and differs from its usual Go name.
-func (d *Document) hasOtherGoName(p Pointer, op *Node) bool {
+// hasCustomGoName reports whether an x-go-name applies to an operation, and differs from its usual Go name.
+func (d *Document) hasCustomGoName(p Pointer, op *Node) bool {
 	stated := op.Get("x-go-name").Str()
 	if stated == "" || !d.Root.Get(extension.MoreGoNames).True() {
 		return false
@@ -98,7 +98,7 @@ func describeCollision(subject, id string, owner Pointer) string {
 	return fmt.Sprintf("%s %q has the same Go name as that of %s, which has got the name", subject, id, route)
 }
 
-func isReadableString(n *Node) bool { return n.Kind == String && n.fault == nil }
+func isReadableString(n *Node) bool { return n.Kind == String && n.loadErr == nil }
 
 var pathWord = regexp.MustCompile(`[A-Za-z0-9]+`)
 

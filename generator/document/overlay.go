@@ -27,9 +27,9 @@ type overlayState struct {
 // applyOverlay applies the actions of an overlay file in their order.
 func (d *Document) applyOverlay(path string) error {
 	root, err := readFile(path, overlayFile)
-	if fault, ok := errors.AsType[*Error](err); ok { // it names the file, but calls it a spec
-		fault.Problem = strings.Replace(fault.Problem, "the spec", "the overlay", 1)
-		return fault
+	if loadErr, ok := errors.AsType[*Error](err); ok { // it names the file, but calls it a spec
+		loadErr.Problem = strings.Replace(loadErr.Problem, "the spec", "the overlay", 1)
+		return loadErr
 	} else if err != nil {
 		return fmt.Errorf("overlay: %w", err)
 	}
@@ -72,8 +72,8 @@ func (n *Node) adopt(main string) {
 // leave the spec unchanged.
 func (n *Node) checkKeys(what string, known ...string) *Error {
 	switch {
-	case n.fault != nil:
-		return n.fault
+	case n.loadErr != nil:
+		return n.loadErr
 	case n.Kind != Object:
 		return n.errorf("%s must be an object, got %s", what, n.Kind.WithArticle())
 	}
@@ -101,7 +101,7 @@ func checkAction(action *Node) *Error {
 	case len(changes) != 1:
 		return action.errorf(`the action must have exactly one of update, copy and "remove: true"`)
 	case update != nil:
-		return update.fault
+		return update.loadErr
 	}
 	return nil
 }
@@ -156,8 +156,8 @@ func (d *Document) applyAction(action *Node) *Error {
 
 // selectNodes returns the nodes that a JSONPath query matches. If there are none, it records an error for d.UnmatchedTargets.
 func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
-	if query.fault != nil {
-		return nil, query.fault
+	if query.loadErr != nil {
+		return nil, query.loadErr
 	}
 	path, err := jsonpath.Parse(bracketHyphenatedNames(strings.TrimSpace(query.Str())))
 	if err != nil {
@@ -198,8 +198,8 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 // explainNoMatch returns the error for a query that matches nothing. If the $ref of a path item is broken, the query may be correct.
 func (d *Document) explainNoMatch(query *Node) *Error {
 	for path, item := range d.PathItems() {
-		if item.fault != nil {
-			return item.fault.at(Pointer("/paths").To(path))
+		if item.loadErr != nil {
+			return item.loadErr.at(Pointer("/paths").To(path))
 		}
 	}
 	hint := ""
@@ -271,11 +271,11 @@ func (n *Node) plainAlong(names []string) any {
 func (n *Node) plain() any {
 	switch n.Kind {
 	case Object:
-		members := make(map[string]any, len(n.Fields))
+		fields := make(map[string]any, len(n.Fields))
 		for name, value := range n.Members() {
-			members[name] = value.plain()
+			fields[name] = value.plain()
 		}
-		return members
+		return fields
 	case Array:
 		elements := make([]any, len(n.Items))
 		for i, item := range n.Items {
@@ -299,7 +299,7 @@ func (n *Node) merge(update *Node) {
 		*n = *update
 		return
 	}
-	n.fault = cmp.Or(n.fault, update.fault)
+	n.loadErr = cmp.Or(n.loadErr, update.loadErr)
 	n.Items = append(n.Items, update.Items...)
 	for name, value := range update.Members() {
 		if existing := n.Get(name); existing != nil {

@@ -39,8 +39,8 @@ func Parse(file string, data []byte) (*Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	if faults := findFaults(d.Root, ""); len(faults) > 0 {
-		return nil, faults[0]
+	if loadErrs := findLoadErrors(d.Root, ""); len(loadErrs) > 0 {
+		return nil, loadErrs[0]
 	}
 	return d, nil
 }
@@ -119,11 +119,11 @@ func (d *Document) Clone() *Document {
 var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 
 // parseYAML parses YAML or JSON. It replaces the escapes of JSON that YAML does not have.
-func parseYAML(decoded string) (root *yaml.Node, fault *Error) {
+func parseYAML(decoded string) (root *yaml.Node, loadErr *Error) {
 	defer func() { // the library panics on some malformed inputs
 		if p := recover(); p != nil {
 			root = nil
-			fault = &Error{Problem: fmt.Sprintf("invalid YAML: %v", p)}
+			loadErr = &Error{Problem: fmt.Sprintf("invalid YAML: %v", p)}
 		}
 	}()
 
@@ -152,9 +152,9 @@ func parseYAML(decoded string) (root *yaml.Node, fault *Error) {
 	}
 
 	known, _ := errors.AsType[*Error](err)
-	if fault = cmp.Or(jsonError(data), known); fault != nil {
-		fault.Problem += yamlhint.For(decoded)
-		return nil, fault
+	if loadErr = cmp.Or(jsonError(data), known); loadErr != nil {
+		loadErr.Problem += yamlhint.For(decoded)
+		return nil, loadErr
 	}
 	line, problem := yamlhint.Locate(string(spaced), err)
 	return nil, &Error{Line: line, Problem: "invalid YAML: " + problem}

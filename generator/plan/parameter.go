@@ -96,7 +96,7 @@ func (b *builder) newParameter(node *document.Node) Parameter {
 	types := b.possibleTypes(schema, 0)
 	isObject := slices.Contains(types, "object")
 	isArray := slices.Contains(types, "array")
-	hasParts := isObject || isArray
+	isStructured := isObject || isArray
 	isNestedList := isArray && b.hasCompositeItems(schema, 0)
 	isNested := isObject || isNestedList
 
@@ -107,7 +107,7 @@ func (b *builder) newParameter(node *document.Node) Parameter {
 	separator := cmp.Or(separators[style], ",")
 	hasPrefix := style == "label" || style == "matrix"
 	needsOwnParser := isNested || hasPrefix
-	isDeepObject := in == "query" && hasParts && style == "deepObject"
+	isDeepObject := in == "query" && isStructured && style == "deepObject"
 	isExplodedObject := isObject && explode
 
 	switch {
@@ -120,7 +120,7 @@ func (b *builder) newParameter(node *document.Node) Parameter {
 	case isObject && len(types) == 1:
 		p.Type = AsValues
 		p.Separator = separator
-	case hasParts:
+	case isStructured:
 		p.Exploded = in == "cookie" && explode
 		if in == "query" && !explode {
 			p.Separator = separator
@@ -256,8 +256,8 @@ func (b *builder) possibleTypes(schema *document.Node, depth int) []string {
 		}
 	}
 
-	describesMembers := schema.Has("properties") || schema.Has("additionalProperties")
-	if !schema.Has("type") && describesMembers {
+	describesProperties := schema.Has("properties") || schema.Has("additionalProperties")
+	if !schema.Has("type") && describesProperties {
 		types = append(types, "object")
 	}
 	if !schema.Has("type") && schema.Has("items") {

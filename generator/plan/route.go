@@ -70,12 +70,12 @@ func (b *builder) planRoutes(p *Plan) {
 	if !b.opts.TableOnly {
 		b.warnAboutHiddenOperations(p)
 	}
-	b.warnAboutMistakenOperations(p)
+	b.warnAboutAmbiguousOperations(p)
 }
 
-// warnAboutMistakenOperations warns about the operations that the guard can't always identify
+// warnAboutAmbiguousOperations warns about the operations that the guard can't always identify
 // without the router's help.
-func (b *builder) warnAboutMistakenOperations(p *Plan) {
+func (b *builder) warnAboutAmbiguousOperations(p *Plan) {
 	suffixes := make([]pathtemplate.Suffix, len(p.Operations))
 	var unanchored []string
 	for i, op := range p.Operations {

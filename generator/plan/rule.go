@@ -86,7 +86,7 @@ func (b *builder) setRules(p *Plan) error {
 	for i, op := range p.Operations {
 		rule, reason := finder.find(op)
 		if stated, ok := b.opts.Rules[op.ID]; ok {
-			if own, err := finder.state(op, stated); err == nil {
+			if own, err := finder.statedRule(op, stated); err == nil {
 				rule = own
 			} else if !b.opts.SkipInvalidRules {
 				problems = append(problems, fmt.Errorf("%s: %s: %w", source.Name("rules"), op.ID, err))
@@ -121,8 +121,8 @@ func operationPointer(op Operation) document.Pointer {
 	return document.Pointer("/paths").To(op.Path, strings.ToLower(op.Method))
 }
 
-// state returns the rule for an entry of Options.Rules. The error begins with the key that is wrong.
-func (f ruleFinder) state(op Operation, stated StatedRule) (Rule, error) {
+// statedRule returns the rule for an entry of Options.Rules. The error begins with the key that is wrong.
+func (f ruleFinder) statedRule(op Operation, stated StatedRule) (Rule, error) {
 	effect, err := iceberg.ParseEffect(stated.Effect)
 	if err != nil {
 		return Rule{}, err
@@ -140,10 +140,10 @@ func (f ruleFinder) state(op Operation, stated StatedRule) (Rule, error) {
 	case effect == iceberg.NoChange:
 		return Rule{}, errors.New("effect: none allows no load, name or uuid")
 	}
-	return f.stateWithLoad(op, effect, stated)
+	return f.statedRuleWithLoad(op, effect, stated)
 }
 
-func (f ruleFinder) stateWithLoad(op Operation, effect iceberg.Effect, stated StatedRule) (Rule, error) {
+func (f ruleFinder) statedRuleWithLoad(op Operation, effect iceberg.Effect, stated StatedRule) (Rule, error) {
 	load, exists := f.plan.Find(stated.Load)
 	switch {
 	case !f.isIceberg:
@@ -157,14 +157,14 @@ func (f ruleFinder) stateWithLoad(op Operation, effect iceberg.Effect, stated St
 	case load.Method != http.MethodGet:
 		return Rule{}, fmt.Errorf("load: %s is a %s, not a GET", load.ID, load.Method)
 	}
-	rule := f.newRule(op, effect, f.usualNaming(op, effect), load)
+	rule := f.newRule(op, effect, f.defaultNaming(op, effect), load)
 	rule.Source = sourceStated
 	if stated.Name != "" {
 		rule.Name = stated.Name
 	}
 	if stated.UUID != "" {
 		rule.UUID = stated.UUID
-		if !slices.Contains(f.metadataMembers(load), stated.UUID) {
+		if !slices.Contains(f.metadataProperties(load), stated.UUID) {
 			return Rule{}, fmt.Errorf("uuid: the response of %s has no member %q in \"metadata\"", load.ID, stated.UUID)
 		}
 	}
@@ -175,14 +175,14 @@ func (f ruleFinder) stateWithLoad(op Operation, effect iceberg.Effect, stated St
 	return rule, f.checkShapes(op, resolved.Rule, load)
 }
 
-// usualNaming returns the place where Iceberg's operations with an effect have the name of their object.
-func (f ruleFinder) usualNaming(op Operation, effect iceberg.Effect) iceberg.Naming {
+// defaultNaming returns the place where Iceberg's operations with an effect have the name of their object.
+func (f ruleFinder) defaultNaming(op Operation, effect iceberg.Effect) iceberg.Naming {
 	switch {
 	case effect == iceberg.Create, effect == iceberg.Register:
 		return iceberg.InBody
 	case effect == iceberg.Rename:
 		return iceberg.InSourceAndDestination
-	case effect == iceberg.Commit && slices.Contains(f.requestMembers(op), "table-changes"):
+	case effect == iceberg.Commit && slices.Contains(f.requestProperties(op), "table-changes"):
 		return iceberg.InChanges
 	}
 	return iceberg.InPath

@@ -80,11 +80,11 @@ func (f ruleFinder) recognized(op Operation, standard iceberg.Operation, base st
 // derive returns the rule for the three plain shapes of an operation. It guesses an effect only if that can change a
 // response: a drop needs a UUID for its second run, and a creation never runs again.
 func (f ruleFinder) derive(op Operation) (Rule, error) {
-	body := f.requestMembers(op)
+	body := f.requestProperties(op)
 	switch {
 	case op.Method == http.MethodDelete:
 		load, err := f.loadAt(op.Path)
-		if err == nil && f.uuidMember(load) == "" {
+		if err == nil && f.uuidProperty(load) == "" {
 			err = fmt.Errorf("the metadata that %s returns has no UUID of the object", load.ID)
 		}
 		return f.newRule(op, iceberg.Drop, iceberg.InPath, load), err
@@ -128,11 +128,11 @@ func (f ruleFinder) newRule(op Operation, effect iceberg.Effect, name iceberg.Na
 	kind := iceberg.KindOf(read)
 	isPartial := iceberg.Rule{Effect: effect, Kind: kind, Read: read}.IsPartial()
 	if kind == iceberg.Other {
-		rule.UUID = f.uuidMember(load)
+		rule.UUID = f.uuidProperty(load)
 	}
 	returned := f.success(op).propertyNames()
 	loaded := f.success(load).propertyNames()
-	shared := slices.DeleteFunc(slices.Clone(returned), func(member string) bool { return !slices.Contains(loaded, member) })
+	shared := slices.DeleteFunc(slices.Clone(returned), func(property string) bool { return !slices.Contains(loaded, property) })
 	switch {
 	case effect == iceberg.Drop, effect == iceberg.Plan, !slices.Contains(shared, "metadata"):
 	case slices.Equal(returned, loaded):
@@ -143,19 +143,19 @@ func (f ruleFinder) newRule(op Operation, effect iceberg.Effect, name iceberg.Na
 	return rule
 }
 
-// uuidMember returns the member of a load's metadata that is "uuid", or is named after the object, as "function-uuid" for
+// uuidProperty returns the member of a load's metadata that is "uuid", or is named after the object, as "function-uuid" for
 // /functions/{function}. Other UUIDs may belong to a parent, and stay the same if the object is created again.
-func (f ruleFinder) uuidMember(load Operation) string {
+func (f ruleFinder) uuidProperty(load Operation) string {
 	if !strings.HasSuffix(load.Path, "}") {
 		return ""
 	}
 
 	collection := path.Base(path.Dir(load.Path))
-	for _, member := range f.metadataMembers(load) {
-		kind, hasKind := strings.CutSuffix(member, "-uuid")
+	for _, property := range f.metadataProperties(load) {
+		kind, hasKind := strings.CutSuffix(property, "-uuid")
 		namesObject := hasKind && isNamedAfter(collection, kind)
-		if member == "uuid" || namesObject {
-			return member
+		if property == "uuid" || namesObject {
+			return property
 		}
 	}
 	return ""
@@ -176,19 +176,19 @@ func (f ruleFinder) checkShapes(op Operation, rule iceberg.Rule, load Operation)
 	case rule.Effect == iceberg.Commit, rule.Effect == iceberg.Replace, rule.Effect == iceberg.SetProperties:
 		needed = []string{"updates"}
 	}
-	for _, member := range needed {
-		if !slices.Contains(f.requestMembers(op), member) {
-			return fmt.Errorf("the body of %s has no member %q", op.ID, member)
+	for _, property := range needed {
+		if !slices.Contains(f.requestProperties(op), property) {
+			return fmt.Errorf("the body of %s has no member %q", op.ID, property)
 		}
 	}
-	member := map[iceberg.Kind]string{iceberg.Namespace: "namespace", iceberg.Table: "metadata", iceberg.View: "metadata"}[rule.Kind]
-	if member != "" && !slices.Contains(f.success(load).propertyNames(), member) {
-		return fmt.Errorf("the response of %s has no member %q", load.ID, member)
+	property := map[iceberg.Kind]string{iceberg.Namespace: "namespace", iceberg.Table: "metadata", iceberg.View: "metadata"}[rule.Kind]
+	if property != "" && !slices.Contains(f.success(load).propertyNames(), property) {
+		return fmt.Errorf("the response of %s has no member %q", load.ID, property)
 	}
 	return nil
 }
 
-func (f ruleFinder) requestMembers(op Operation) []string {
+func (f ruleFinder) requestProperties(op Operation) []string {
 	return f.jsonBody(operationPointer(op).To("requestBody")).propertyNames()
 }
 
@@ -196,7 +196,7 @@ func (f ruleFinder) success(op Operation) flatSchema {
 	return f.jsonBody(operationPointer(op).To("responses", strconv.Itoa(op.Status)))
 }
 
-func (f ruleFinder) metadataMembers(load Operation) []string {
+func (f ruleFinder) metadataProperties(load Operation) []string {
 	return f.schemas.child(f.success(load), "properties", "metadata").propertyNames()
 }
 

@@ -275,8 +275,8 @@ func (b *shapeBuilder) setMembers(s *Shape, schema flatSchema) {
 		}
 	}
 	s.Closed = b.opts.Validate && schema.isClosed()
-	declaresOtherMembers := schema.has("additionalProperties", "patternProperties") && !schema.isClosed()
-	s.Open = s.Members == nil || declaresOtherMembers
+	allowsExtraProperties := schema.has("additionalProperties", "patternProperties") && !schema.isClosed()
+	s.Open = s.Members == nil || allowsExtraProperties
 	if s.Open && !schema.has("patternProperties") {
 		s.Values = b.addShape(b.child(schema, "additionalProperties"))
 	}
@@ -303,7 +303,7 @@ func (b *shapeBuilder) setUnion(s *Shape, schema flatSchema) {
 	}
 	s.Tagged = map[string][]string{}
 	for _, tagged := range all {
-		for _, value := range tagged.memberStrings[s.Tag] {
+		for _, value := range tagged.propertyStrings[s.Tag] {
 			s.Tagged[value] = nil
 		}
 	}

@@ -77,7 +77,7 @@ func (b *shapeBuilder) repairedDiscriminator(s schemaAt) (union, bool) {
 type outline struct {
 	types, strings       []string
 	properties, required []string
-	memberStrings        map[string][]string // the allowed strings of members
+	propertyStrings      map[string][]string // the allowed strings of members
 	closed               bool
 }
 
@@ -93,7 +93,7 @@ func (f *flattener) outlines(s flatSchema) []outline {
 	u := s.unions[0]
 	if u.discriminator != "" {
 		values := map[string][]string{u.discriminator: u.values}
-		return []outline{{types: []string{"object"}, required: []string{u.discriminator}, memberStrings: values}}
+		return []outline{{types: []string{"object"}, required: []string{u.discriminator}, propertyStrings: values}}
 	}
 	var outlines []outline
 	for _, variant := range u.variants {
@@ -105,11 +105,11 @@ func (f *flattener) outlines(s flatSchema) []outline {
 func (f *flattener) outline(s flatSchema) outline {
 	o := outline{f.types(s), s.allowedStrings(), s.propertyNames(), f.required(s), map[string][]string{}, s.isClosed()}
 	for _, name := range o.properties {
-		member := f.child(s, "properties", name)
-		if values := member.allowedStrings(); values != nil {
-			o.memberStrings[name] = values
+		property := f.child(s, "properties", name)
+		if values := property.allowedStrings(); values != nil {
+			o.propertyStrings[name] = values
 		}
-		if member.isTrue("writeOnly") { // a response lacks it
+		if property.isTrue("writeOnly") { // a response lacks it
 			o.required = slices.DeleteFunc(o.required, func(required string) bool { return required == name })
 		}
 	}
@@ -121,7 +121,7 @@ func (o outline) admits(tag, value string) bool {
 	if !allows(o.types, "object") {
 		return false
 	}
-	return o.memberStrings[tag] == nil || slices.Contains(o.memberStrings[tag], value)
+	return o.propertyStrings[tag] == nil || slices.Contains(o.propertyStrings[tag], value)
 }
 
 // findTag returns the member that acts as a discriminator, such as "type" in Iceberg's column types, or "".
@@ -130,7 +130,7 @@ func findTag(outlines []outline) string {
 	lists := map[string]map[string]bool{}
 	tag := ""
 	for _, o := range outlines {
-		for name, values := range o.memberStrings {
+		for name, values := range o.propertyStrings {
 			if lists[name] == nil {
 				lists[name] = map[string]bool{}
 			}
@@ -138,7 +138,7 @@ func findTag(outlines []outline) string {
 		}
 	}
 	for _, o := range outlines {
-		for name, values := range o.memberStrings {
+		for name, values := range o.propertyStrings {
 			count := len(lists[name])
 			canBeTag := count > 1 || len(values) == 1
 			if !canBeTag {
@@ -210,7 +210,7 @@ func (b *shapeBuilder) variantOutlines(s schemaAt) [][]outline {
 // a union has no discriminator if it has inline variants, or subtypes that the mapping of their base lacks.
 func (o outline) addMappedValues(d *document.Document, component string, discriminator *document.Node) {
 	tag := discriminator.Get("propertyName").Str()
-	if tag == "" || !slices.Contains(o.properties, tag) || o.memberStrings[tag] != nil {
+	if tag == "" || !slices.Contains(o.properties, tag) || o.propertyStrings[tag] != nil {
 		return
 	}
 	isLiteral := tags.Of(d, d.Lookup(schemasPointer.To(component)), tag).IsLiteral()
@@ -220,11 +220,11 @@ func (o outline) addMappedValues(d *document.Document, component string, discrim
 			value, isValid = tags.Literal(value)
 		}
 		if isValid && document.SchemaName(target.Str()) == component {
-			o.memberStrings[tag] = append(o.memberStrings[tag], value)
+			o.propertyStrings[tag] = append(o.propertyStrings[tag], value)
 		}
 	}
-	if o.memberStrings[tag] == nil && !isLiteral {
-		o.memberStrings[tag] = []string{component} // OpenAPI's default
+	if o.propertyStrings[tag] == nil && !isLiteral {
+		o.propertyStrings[tag] = []string{component} // OpenAPI's default
 	}
 }
 
@@ -247,7 +247,7 @@ func typedVariants(s schemaAt) []document.Pointer {
 // other required members are left out.
 func (o outline) distinguish(others []outline, tag string) Variant {
 	v := Variant{Types: o.types, Required: o.required}
-	if values := o.memberStrings[tag]; tag != "" && values != nil {
+	if values := o.propertyStrings[tag]; tag != "" && values != nil {
 		v.Tag = tag
 		v.Values = values
 		shared := slices.ContainsFunc(others, func(other outline) bool {

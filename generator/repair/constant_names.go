@@ -45,6 +45,6 @@ func (r *repairer) warnAboutConstants() {
 			claims = append(claims, collision.Claim{At: at, Label: "the schema " + name, Wanted: goName, IsGranted: true})
 		}
 	}
-	const cure = `give the newer value another name with "x-go-name: {VALUE: Name}" beside its enum, and ` + extension.MoreGoNamesAdvice
-	r.warn(collision.WarningsWithCure(claims, cure)...)
+	const advice = `give the newer value another name with "x-go-name: {VALUE: Name}" beside its enum, and ` + extension.MoreGoNamesAdvice
+	r.warn(collision.WarningsWithCure(claims, advice)...)
 }

@@ -80,9 +80,9 @@ func (r *repairer) nameRecursiveSchema(p document.Pointer, n *document.Node) doc
 	return component
 }
 
-// breakEndlessValues makes a required property raw JSON if each of its values must contain the property again. A Go struct cannot
+// breakRequiredCycles makes a required property raw JSON if each of its values must contain the property again. A Go struct cannot
 // contain itself.
-func (r *repairer) breakEndlessValues() {
+func (r *repairer) breakRequiredCycles() {
 	embedded := func(n *document.Node) []*document.Node {
 		if n.Has("$ref") {
 			return []*document.Node{r.Resolve(n)}

@@ -65,15 +65,15 @@ func (t *componentNamer) nameEnumValues(enum document.Field) {
 	values = slices.CompactFunc(values, func(a, b *document.Node) bool { return a.Text == b.Text })
 	count := map[string]int{}
 	constants := document.NewObject()
-	usualEnd := func(value *document.Node) string { return cmp.Or(t.goNameOf(value), valueName(value.Text, false)) }
+	defaultSuffix := func(value *document.Node) string { return cmp.Or(t.goNameOf(value), valueName(value.Text, false)) }
 	for _, value := range values {
-		count[usualEnd(value)]++
+		count[defaultSuffix(value)]++
 	}
 
 	owner := field{oapi.TypeName(enum.Name), enum.Value, document.SchemaPointer(enum.Name)}
 	for _, value := range values {
-		wanted := owner.name + usualEnd(value)
-		end := cmp.Or(t.goNameOf(value), valueName(value.Text, count[usualEnd(value)] > 1))
+		wanted := owner.name + defaultSuffix(value)
+		end := cmp.Or(t.goNameOf(value), valueName(value.Text, count[defaultSuffix(value)] > 1))
 		name := t.claim(owner.name+end, "Value")
 		constants.Set(name, value)
 		t.claimConstant(owner, value.Text, wanted, name == wanted)

@@ -40,7 +40,7 @@ func (r *repairer) nameFields() {
 // reservedFieldNames returns the names of the methods and fields that the generator adds to the struct of a schema.
 func reservedFieldNames(n *document.Node) []string {
 	var names []string
-	if allowsMoreProperties(n) {
+	if allowsAdditionalProperties(n) {
 		names = append(names, "AdditionalProperties", "MarshalJSON", "UnmarshalJSON")
 	}
 	if n.Has("discriminator") {
@@ -79,8 +79,8 @@ func (r *repairer) assignGoNames(fields []field, reserved []string) (claims []co
 		count[wanted[i]]++
 	}
 	for i, f := range fields {
-		needsOtherName := count[wanted[i]] > 1 || !token.IsExported(wanted[i])
-		usesGoName := r.useGoNames || needsOtherName
+		needsRename := count[wanted[i]] > 1 || !token.IsExported(wanted[i])
+		usesGoName := r.useGoNames || needsRename
 		if name := r.goNameOf(f.node); name != "" && usesGoName {
 			wanted[i] = name
 			r.markHandled(r.goNames[origin.Of(f.node)])

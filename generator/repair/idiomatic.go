@@ -43,7 +43,7 @@ func (r *repairer) addInitialisms(renames map[string]string) {
 // It uses extensions, because oapi-codegen's option for these pointers ignores a $ref and omits an empty list.
 func (r *repairer) completeStructs() {
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
-		if hasProperties(n) && !allowsMoreProperties(n) && !isUnion(n) { // a union stores its text
+		if hasProperties(n) && !allowsAdditionalProperties(n) && !isUnion(n) { // a union stores its text
 			n.Set("additionalProperties", document.NewObject())
 			makeRawJSON(n.Get("additionalProperties"))
 		}

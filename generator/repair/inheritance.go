@@ -27,14 +27,14 @@ func isWrappedRef(n *document.Node) bool {
 		return false
 	}
 	describesParts := n.Has("properties") || n.Has("required") || n.Has("items")
-	if describesParts || isUnion(n) || allowsMoreProperties(n) {
+	if describesParts || isUnion(n) || allowsAdditionalProperties(n) {
 		return false
 	}
 	return !slices.Contains(n.Get("type").Strings(), "null")
 }
 
-// allowsMoreProperties reports whether a schema has additionalProperties other than false.
-func allowsMoreProperties(n *document.Node) bool {
+// allowsAdditionalProperties reports whether a schema has additionalProperties other than false.
+func allowsAdditionalProperties(n *document.Node) bool {
 	extra := n.Get("additionalProperties")
 	return extra.True() || isObject(extra)
 }

@@ -96,7 +96,7 @@ func (t *typeNamer) searchParts(p document.Pointer, n *document.Node, path []str
 // search claims the names of an inline schema and its parts. Elements share path with their array, but have a longer ownPath.
 func (t *typeNamer) search(p document.Pointer, n *document.Node, path, ownPath []string, inVariant bool) {
 	hasUnionMethods := isUnion(n) && !isNullableVariant(n)
-	hasJSONMethods := hasProperties(n) && allowsMoreProperties(n)
+	hasJSONMethods := hasProperties(n) && allowsAdditionalProperties(n)
 	hasMethods := hasUnionMethods || hasJSONMethods
 	switch {
 	case n == nil:

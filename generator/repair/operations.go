@@ -117,8 +117,8 @@ var pathParameter = regexp.MustCompile(`\{([^{}]+)\}`)
 func (r *repairer) matchParameters() {
 	for p, op := range r.Operations() {
 		path := p.Tokens()[1]
-		shared := r.removeNeedlessParameters(document.Pointer("/paths").To(path), path)
-		own := r.removeNeedlessParameters(p, path)
+		shared := r.pruneParameters(document.Pointer("/paths").To(path), path)
+		own := r.pruneParameters(p, path)
 		declared := slices.Concat(shared, own)
 
 		for _, match := range pathParameter.FindAllStringSubmatch(path, -1) {
@@ -133,9 +133,9 @@ func (r *repairer) matchParameters() {
 	}
 }
 
-// removeNeedlessParameters is the part of matchParameters for the list of an operation or a path item. It returns the remaining
+// pruneParameters is the part of matchParameters for the list of an operation or a path item. It returns the remaining
 // parameters in the form "query limit".
-func (r *repairer) removeNeedlessParameters(holder document.Pointer, path string) (kept []string) {
+func (r *repairer) pruneParameters(holder document.Pointer, path string) (kept []string) {
 	list := r.Lookup(holder.To("parameters"))
 	if list == nil {
 		return nil

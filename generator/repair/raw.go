@@ -24,15 +24,15 @@ func makeRawJSON(n *document.Node) {
 // replaceByRawJSON is makeRawJSON for a schema of the spec. It records whether that schema has refused null.
 func (r *repairer) replaceByRawJSON(n *document.Node) {
 	const maxDepth = 4 // a schema may contain itself
-	refusesNull := r.refusesNull(n, maxDepth)
+	rejectsNull := r.rejectsNull(n, maxDepth)
 	makeRawJSON(n)
-	if refusesNull {
+	if rejectsNull {
 		n.Set(extension.NotNull, document.NewBool(true))
 	}
 }
 
-// refusesNull reports whether null is certainly invalid. Unlike allowsNull, it also handles parts that are raw JSON already.
-func (r *repairer) refusesNull(n *document.Node, depth int) bool {
+// rejectsNull reports whether null is certainly invalid. Unlike allowsNull, it also handles parts that are raw JSON already.
+func (r *repairer) rejectsNull(n *document.Node, depth int) bool {
 	n = r.Resolve(n)
 	switch {
 	case depth == 0, spelling.DeclaresNull(n):
@@ -44,7 +44,7 @@ func (r *repairer) refusesNull(n *document.Node, depth int) bool {
 	if len(parts) == 0 {
 		return n.Has("type")
 	}
-	return !slices.ContainsFunc(parts, func(part *document.Node) bool { return !r.refusesNull(part, depth-1) })
+	return !slices.ContainsFunc(parts, func(part *document.Node) bool { return !r.rejectsNull(part, depth-1) })
 }
 
 // noType is the reason for a schema that allows any value. Raw JSON is its exact Go type, so it needs no warning.

@@ -96,7 +96,7 @@ func Run(d *document.Document, opts Options) (Result, error) {
 		r.keepUntypedAsRaw,
 		r.removeDiscriminatorFields,
 		func() { r.mapLiteralTags(original) },
-		r.breakEndlessValues,
+		r.breakRequiredCycles,
 		r.addTextTypes,
 		r.applySchemaGoNames,
 		func() { r.applyRenames(opts.Renames) },

@@ -136,7 +136,7 @@ func compareSymbols(before, after map[string]symbol) []GoChange {
 	for name, new := range after {
 		if _, existed := before[name]; !existed {
 			c := GoChange{Symbol: name, Kind: new.kind, New: new.String(), Breaks: []string{}}
-			if needsCode(name, new, before) {
+			if requiresImplementation(name, new, before) {
 				c.Breaks = []string{Servers}
 			}
 			changes = append(changes, c)
@@ -149,9 +149,9 @@ func compareSymbols(before, after map[string]symbol) []GoChange {
 	return changes
 }
 
-// needsCode reports whether existing code lacks a new symbol. An implementation of an interface no longer compiles. A
+// requiresImplementation reports whether existing code lacks a new symbol. An implementation of an interface no longer compiles. A
 // visitor without the function of a variant compiles, but refuses that variant.
-func needsCode(name string, added symbol, before map[string]symbol) bool {
+func requiresImplementation(name string, added symbol, before map[string]symbol) bool {
 	ownerName, _, _ := strings.Cut(name, ".")
 	owner, existed := before[ownerName]
 	if !existed || ownerName == "API" {

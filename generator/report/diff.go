@@ -152,7 +152,7 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 	switch {
 	case oldText == newText:
 	case haveSameKind && old.Kind <= document.Array: // two objects or two arrays
-		old, new = withEnumLike(old, new), withEnumLike(new, old)
+		old, new = constAsEnum(old, new), constAsEnum(new, old)
 		before := children(place, keyword, old)
 		after := children(place, keyword, new)
 		oldValues := valuesByKey(before)
@@ -171,8 +171,8 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 	}
 }
 
-// withEnumLike returns a schema with an enum in place of its const if the other schema has an enum, so that their values are compared.
-func withEnumLike(n, other *document.Node) *document.Node {
+// constAsEnum returns a schema with an enum in place of its const if the other schema has an enum, so that their values are compared.
+func constAsEnum(n, other *document.Node) *document.Node {
 	if !n.Has("const") || n.Has("enum") || len(other.Get("enum").Elements()) == 0 {
 		return n
 	}

@@ -90,8 +90,8 @@ func (r Report) routes() *plan.Index {
 	return plan.NewIndex(operations)
 }
 
-// describeRights names the read with which the guard checks the caller before a replay.
-func (op Operation) describeRights(routes *plan.Index) string {
+// describeAuthorization names the read with which the guard checks the caller before a replay.
+func (op Operation) describeAuthorization(routes *plan.Index) string {
 	const checked = "checked before a replay with "
 	const unchecked = ", so only your middlewares and Config.Authorize check them before a replay"
 	if rule := op.resolve(); rule.Read != "" {

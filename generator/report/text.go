@@ -58,9 +58,9 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 	if op.DeclaredAt == plan.DeclaredByConfig {
 		key = "added by " + op.source.Name("also")
 	}
-	refusal := ""
+	rejection := ""
 	if op.StateUnknown {
-		refusal = `gets "state unknown" instead of a 4xx if the request was applied`
+		rejection = `gets "state unknown" instead of a 4xx if the request was applied`
 	}
 	text.WriteString("\n")
 	writeWrapped(text, "", op.ID+": "+op.Method+" "+op.Path)
@@ -69,8 +69,8 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 		{"rule", describeRule(op.Rule)},
 		{"two-phase", op.describeRetry()},
 		{"transactional", "runs again if the attempt was rolled back, and otherwise gets the replay"},
-		{"refused retry", refusal},
-		{"rights", op.describeRights(routes)},
+		{"refused retry", rejection},
+		{"rights", op.describeAuthorization(routes)},
 		{"stored", strings.Join(op.FinalStatuses, ", ")},
 		{"released", strings.Join(op.ReleasedStatuses, ", ")},
 		{"secrets", strings.Join(op.SecretFields, ", ")},

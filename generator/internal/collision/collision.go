@@ -20,36 +20,36 @@ type Claim struct {
 	IsGranted bool
 }
 
-const usualCure = "give the newer one another name with x-go-name"
+const defaultAdvice = "give the newer one another name with x-go-name"
 
 // Warnings returns a warning for each Go name that has several claims.
 func Warnings(claims []Claim) []document.Warning {
-	return WarningsWithCure(claims, usualCure)
+	return WarningsWithCure(claims, defaultAdvice)
 }
 
 // WarningsWithCure is like Warnings, with other advice at the end of the message.
-func WarningsWithCure(claims []Claim, cure string) (warnings []document.Warning) {
-	rivals := map[string][]Claim{}
+func WarningsWithCure(claims []Claim, advice string) (warnings []document.Warning) {
+	contenders := map[string][]Claim{}
 	for _, claim := range claims {
-		rivals[claim.Wanted] = append(rivals[claim.Wanted], claim)
+		contenders[claim.Wanted] = append(contenders[claim.Wanted], claim)
 	}
 	for _, claim := range claims {
-		if group := rivals[claim.Wanted]; len(group) > 1 {
-			warnings = append(warnings, document.Warning{Pointer: claim.At, Problem: describe(group) + "; " + cure})
-			delete(rivals, claim.Wanted)
+		if group := contenders[claim.Wanted]; len(group) > 1 {
+			warnings = append(warnings, document.Warning{Pointer: claim.At, Problem: describe(group) + "; " + advice})
+			delete(contenders, claim.Wanted)
 		}
 	}
 	return warnings
 }
 
-func describe(rivals []Claim) string {
-	labels := make([]string, len(rivals))
-	for i, claim := range rivals {
+func describe(contenders []Claim) string {
+	labels := make([]string, len(contenders))
+	for i, claim := range contenders {
 		labels[i] = claim.Label
 	}
 	holder := "none of them"
-	if i := slices.IndexFunc(rivals, func(c Claim) bool { return c.IsGranted }); i >= 0 {
+	if i := slices.IndexFunc(contenders, func(c Claim) bool { return c.IsGranted }); i >= 0 {
 		holder = labels[i]
 	}
-	return fmt.Sprintf("%s want the Go name %s, and %s has got it", strings.Join(labels, " and "), rivals[0].Wanted, holder)
+	return fmt.Sprintf("%s want the Go name %s, and %s has got it", strings.Join(labels, " and "), contenders[0].Wanted, holder)
 }

@@ -45,7 +45,7 @@ func OperationNames(d *document.Document, idiomatic bool) map[string]string {
 // getUserId and getUserID, whose names collide only with Go's initialisms. Package document warns
 // about the other collisions.
 func ResolveOperations(d, original *document.Document, idiomatic bool) (handled []*document.Node, warnings []document.Warning) {
-	usualName := func(op *document.Node) string {
+	defaultName := func(op *document.Node) string {
 		if idiomatic {
 			return oapi.IdiomaticName(op.Get("operationId").Str())
 		}
@@ -53,7 +53,7 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) (handled 
 	}
 	count := map[string]int{}
 	for _, op := range d.Operations() {
-		count[strings.ToLower(usualName(op))]++
+		count[strings.ToLower(defaultName(op))]++
 	}
 
 	for at, op := range d.Operations() {
@@ -63,11 +63,11 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) (handled 
 			continue
 		}
 		handled = append(handled, value)
-		rivals := count[strings.ToLower(stated)]
-		if strings.EqualFold(stated, usualName(op)) {
-			rivals--
+		contenders := count[strings.ToLower(stated)]
+		if strings.EqualFold(stated, defaultName(op)) {
+			contenders--
 		}
-		if rivals > 0 {
+		if contenders > 0 {
 			problem := fmt.Sprintf("another operation has the Go name %s; choose another x-go-name", stated)
 			warnings = append(warnings, document.Warning{Pointer: at, Problem: problem})
 			continue
@@ -80,9 +80,9 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) (handled 
 	names := OperationNames(d, idiomatic)
 	for at, op := range d.Operations() {
 		id := op.Get("operationId").Str()
-		wanted := cmp.Or(op.Get(extension.GoName).Str(), usualName(op))
+		wanted := cmp.Or(op.Get(extension.GoName).Str(), defaultName(op))
 		claims = append(claims, Claim{at, fmt.Sprintf("the operation %q", id), wanted, names[id] == wanted})
 	}
-	warnings = append(warnings, WarningsWithCure(claims, usualCure+", and "+extension.MoreGoNamesAdvice)...)
+	warnings = append(warnings, WarningsWithCure(claims, defaultAdvice+", and "+extension.MoreGoNamesAdvice)...)
 	return handled, warnings
 }

@@ -25,7 +25,7 @@ func (p parameter) goName() string { return oapi.TypeName(cmp.Or(p.Get("x-go-nam
 // ParameterWarnings reports the parameters that collide within an operation. The header with the idempotency key has no field.
 // Their x-go-name needs the setting go-names, because it would otherwise give a field of an existing project to another parameter.
 func ParameterWarnings(d *document.Document, keyHeader string, idiomatic bool, source setting.Source) (warnings []document.Warning) {
-	cure := usualCure + ", and set " + source.WithValue("go-names", "true") + source.InFile("go-names")
+	advice := defaultAdvice + ", and set " + source.WithValue("go-names", "true") + source.InFile("go-names")
 	for at := range d.Operations() {
 		parameters := slices.DeleteFunc(listParameters(d, at), func(p parameter) bool { return d.IsHeader(p.Node, keyHeader) })
 		sortLikeFields(parameters, at.Tokens()[1], idiomatic)
@@ -37,7 +37,7 @@ func ParameterWarnings(d *document.Document, keyHeader string, idiomatic bool, s
 			claims = append(claims, Claim{p.at, fmt.Sprintf("the %s parameter %q", p.in, p.name), wanted, !taken[wanted]})
 			taken[wanted] = true
 		}
-		warnings = append(warnings, WarningsWithCure(claims, cure)...)
+		warnings = append(warnings, WarningsWithCure(claims, advice)...)
 	}
 	return warnings
 }
@@ -59,11 +59,11 @@ func listParameters(d *document.Document, operation document.Pointer) (parameter
 
 // sortLikeFields gives parameters the order of their fields in the input. The first field gets a contested name.
 func sortLikeFields(parameters []parameter, path string, idiomatic bool) {
-	places := []string{"path", "query", "header", "cookie"}
+	locations := []string{"path", "query", "header", "cookie"}
 	slices.SortStableFunc(parameters, func(a, b parameter) int {
 		switch {
 		case a.in != b.in:
-			return slices.Index(places, a.in) - slices.Index(places, b.in)
+			return slices.Index(locations, a.in) - slices.Index(locations, b.in)
 		case a.in == "path":
 			return strings.Index(path, "{"+a.name+"}") - strings.Index(path, "{"+b.name+"}")
 		case idiomatic:

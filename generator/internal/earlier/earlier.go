@@ -17,7 +17,7 @@ import (
 
 // Aliases returns formatted Go code with a deprecated declaration for each name that only the old files have.
 // It omits the names of the application. Both packages must have passed the type checker.
-func Aliases(oldFiles, newFiles [][]byte, team TeamNames) (string, error) {
+func Aliases(oldFiles, newFiles [][]byte, user TeamNames) (string, error) {
 	old, err := readDeclarations(oldFiles)
 	if err != nil {
 		return "", err
@@ -26,7 +26,7 @@ func Aliases(oldFiles, newFiles [][]byte, team TeamNames) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	m := &matcher{old: old, new: new, team: team, matched: map[[2]ast.Expr]bool{}, aliases: map[string]string{}}
+	m := &matcher{old: old, new: new, user: user, matched: map[[2]ast.Expr]bool{}, aliases: map[string]string{}}
 
 	// The operations come first, because their types certainly mean the same in both packages. A type with the same name may not.
 	m.match(old.types["API"].Name, new.types["API"].Name)
@@ -53,7 +53,7 @@ func Aliases(oldFiles, newFiles [][]byte, team TeamNames) (string, error) {
 // matcher walks through the types of two packages side by side.
 type matcher struct {
 	old, new *declarations
-	team     TeamNames
+	user     TeamNames
 	matched  map[[2]ast.Expr]bool // ends the walk in types that contain themselves
 	aliases  map[string]string    // the declaration of each earlier name
 }
@@ -159,7 +159,7 @@ func (m *matcher) matchUnions(oldType, newType string) {
 
 // declare adds the alias of a type or a constant, unless its name is taken.
 func (m *matcher) declare(keyword, name, target string) {
-	isTaken := m.new.names[name] || m.team.names[name]
+	isTaken := m.new.names[name] || m.user.names[name]
 	if !isTaken && m.aliases[name] == "" {
 		m.aliases[name] = AliasDeclaration(keyword, name, target)
 	}
@@ -179,7 +179,7 @@ func (m *matcher) declareVariant(union string, old, new *ast.FuncDecl) {
 // declareMethod adds the code of a method, unless its name is taken.
 func (m *matcher) declareMethod(receiver, name, target, code string) {
 	isGenerated := m.new.method(receiver, name) != nil || fieldType(m.new.types[receiver].Type, name) != nil
-	isTaken := isGenerated || m.team.hasMethod(m.new, receiver, name)
+	isTaken := isGenerated || m.user.hasMethod(m.new, receiver, name)
 	key := receiver + "." + name
 	if !isTaken && m.aliases[key] == "" {
 		m.aliases[key] = aliasComment(name, receiver+"."+target) + code

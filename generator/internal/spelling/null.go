@@ -56,8 +56,8 @@ func meansNull(n *document.Node) bool {
 // isOnlyNullable reports whether a variant is only "nullable: true". Specs write that for null, because OpenAPI 3.0 has no
 // such type. A component of this form is different: it is the usual way to allow any value.
 func isOnlyNullable(n *document.Node) bool {
-	saysMore := func(f document.Field) bool { return f.Name != "nullable" && !isAnnotation(f.Name) }
-	return n.Get("nullable").True() && !slices.ContainsFunc(n.Fields, saysMore)
+	isConstraint := func(f document.Field) bool { return f.Name != "nullable" && !isAnnotation(f.Name) }
+	return n.Get("nullable").True() && !slices.ContainsFunc(n.Fields, isConstraint)
 }
 
 // simplifyNullableRef handles a schema that only wraps a $ref, if either of them allows null.

@@ -88,7 +88,7 @@ func (s schema) simplifyAllOf() {
 	switch {
 	case len(list.Items) == 0:
 		s.Delete("allOf")
-	case len(list.Items) > 1 || hasStructureBeside(s.Node, "allOf"):
+	case len(list.Items) > 1 || hasOtherStructure(s.Node, "allOf"):
 	case !list.Items[0].Has("$ref"), DeclaresNull(list.Items[0]): // a plain $ref keeps the allOf, because a description beside it is lost
 		absorb(s.Node, list.Items[0], "allOf")
 	}
@@ -137,21 +137,21 @@ func plainUnion(n *document.Node) (keyword string, variants []*document.Node) {
 	if !n.Has(keyword) {
 		keyword = "anyOf"
 	}
-	if !n.Has(keyword) || hasStructureBeside(n, keyword) {
+	if !n.Has(keyword) || hasOtherStructure(n, keyword) {
 		return "", nil
 	}
 	return keyword, slices.DeleteFunc(slices.Clone(n.Get(keyword).Elements()), isNull)
 }
 
-func hasStructureBeside(n *document.Node, keyword string) bool {
+func hasOtherStructure(n *document.Node, keyword string) bool {
 	rest := document.Node{Kind: document.Object, Fields: slices.Clone(n.Fields)}
 	rest.Delete(keyword)
 	return !isModifier(&rest)
 }
 
-// onlyPart returns the only member of an allOf or the only variant of a union, and its keyword. It returns nil for other schemas.
-func onlyPart(n *document.Node) (keyword string, part *document.Node) {
-	if members := n.Get("allOf").Elements(); len(members) == 1 && !hasStructureBeside(n, "allOf") {
+// soleSubschema returns the only member of an allOf or the only variant of a union, and its keyword. It returns nil for other schemas.
+func soleSubschema(n *document.Node) (keyword string, part *document.Node) {
+	if members := n.Get("allOf").Elements(); len(members) == 1 && !hasOtherStructure(n, "allOf") {
 		return "allOf", members[0]
 	}
 	keyword, variants := plainUnion(n)
@@ -164,14 +164,14 @@ func onlyPart(n *document.Node) (keyword string, part *document.Node) {
 // wrappedRef returns the $ref that a schema consists of, or nil.
 func wrappedRef(n *document.Node) *document.Node {
 	for n != nil && !n.Has("$ref") {
-		_, n = onlyPart(n)
+		_, n = soleSubschema(n)
 	}
 	return n
 }
 
 // unwrap replaces a schema by its only part, as often as possible. A variant null is lost.
 func unwrap(n *document.Node) {
-	keyword, part := onlyPart(n)
+	keyword, part := soleSubschema(n)
 	if part != nil && absorb(n, part, keyword) {
 		unwrap(n)
 	}

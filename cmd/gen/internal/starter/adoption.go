@@ -113,8 +113,8 @@ func (a *adoption) joinImports() []string {
 	return nil
 }
 
-// ownDrivers has the packages that sqlguard links. A program may import them too.
-var ownDrivers = []string{
+// sqlguardDrivers has the packages that sqlguard links. A program may import them too.
+var sqlguardDrivers = []string{
 	"modernc.org/sqlite",
 	"github.com/jackc/pgx/v5/stdlib",
 	bunModule + "/driver/pgdriver",
@@ -133,7 +133,7 @@ func (m *module) conflictingDriver(ctx context.Context) (string, error) {
 	}
 	for line := range strings.Lines(listed) {
 		importPath, file, found := strings.Cut(strings.TrimSpace(line), " ")
-		if !found || slices.Contains(ownDrivers, importPath) {
+		if !found || slices.Contains(sqlguardDrivers, importPath) {
 			continue
 		}
 		source, err := os.ReadFile(file)

@@ -18,7 +18,7 @@ func (p *Project) DescribeModule() string {
 	m := p.module
 	text := m.describeChanges()
 	clone := replacement(m.File)
-	if clone != "" && !isCopy(absolutePath(m.folder(), clone)) {
+	if clone != "" && !isCopy(absolutePath(m.dir(), clone)) {
 		text += fmt.Sprintf("\ngo.mod takes onceberg from %s, so the module builds only where that folder exists.\n"+
 			"Before you push it, copy onceberg into the module with: gen vendor\n", clone)
 	}
@@ -52,7 +52,7 @@ func (m *module) describeSharedCopy() string {
 	var lines strings.Builder
 	for _, sibling := range m.workspace.siblings() {
 		if sibling.requiredVersion(onceberg) != "" {
-			fmt.Fprintf(&lines, "  %s\n", sibling.folder())
+			fmt.Fprintf(&lines, "  %s\n", sibling.dir())
 		}
 	}
 	if lines.Len() == 0 {

@@ -42,10 +42,10 @@ func newConfig(v values) ([]byte, error) {
 // comment, the key, and any list of names.
 var icebergSetting = regexp.MustCompile(`\n(?:#.*\n)+(raw|also|optional|rules):(?: \[(.*)\])?\n`)
 
-// fitConfig removes the names that a spec lacks from newConfig's result, and any setting left
+// pruneConfig removes the names that a spec lacks from newConfig's result, and any setting left
 // without a name. Another API gets none of these settings, because its createView or TableMetadata
 // would have nothing to do with Iceberg's.
-func fitConfig(text []byte, d *document.Document) []byte {
+func pruneConfig(text []byte, d *document.Document) []byte {
 	isIceberg := derivesFromIceberg(d)
 	return icebergSetting.ReplaceAllFunc(text, func(paragraph []byte) []byte {
 		match := icebergSetting.FindSubmatch(paragraph)
@@ -101,7 +101,7 @@ func (p *Project) completeConfig(config generator.Config) error {
 	}
 	slices.Sort(lines)
 	settings := strings.Join(lines, "\n")
-	if out, _ := filepath.Rel(p.folder, config.Out); !filepath.IsLocal(out) && exists(config.Out) {
+	if out, _ := filepath.Rel(p.dir, config.Out); !filepath.IsLocal(out) && exists(config.Out) {
 		return fmt.Errorf("other code may use %s; choose another folder for out, or set:\n%s", config.Out, settings)
 	}
 	text, err := textfile.Read(p.ConfigFile)

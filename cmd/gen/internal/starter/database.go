@@ -45,7 +45,7 @@ var databases = []database{
 
 // findDatabase returns the database of a server's code. If that code has none, it returns the database of the whole module.
 func (m *module) findDatabase(server existingCode) database {
-	whole, _ := scanCode(m.folder()) // an invalid file outside of the server's folder only hides some imports
+	whole, _ := scanCode(m.dir()) // an invalid file outside of the server's folder only hides some imports
 	for _, code := range []existingCode{server, whole} {
 		imports := m.followImports(code.serverImports)
 		for _, known := range databases {
@@ -77,11 +77,11 @@ func (m *module) followImports(start map[string]bool) map[string]bool {
 				continue
 			}
 			visited[path] = true
-			folder := m.localFolder(path)
-			entries, _ := os.ReadDir(folder) // a package from outside has no folder
+			dir := m.localDir(path)
+			entries, _ := os.ReadDir(dir) // a package from outside has no folder
 			for _, entry := range entries {
 				if filepath.Ext(entry.Name()) == ".go" {
-					_ = code.addFile(filepath.Join(folder, entry.Name())) // the go command reports an invalid file
+					_ = code.addFile(filepath.Join(dir, entry.Name())) // the go command reports an invalid file
 				}
 			}
 		}
@@ -89,22 +89,22 @@ func (m *module) followImports(start map[string]bool) map[string]bool {
 	return code.serverImports
 }
 
-// localFolder returns the folder of a package in the module, in its workspace, or behind a replace line. Otherwise it returns "".
-func (m *module) localFolder(importPath string) (folder string) {
+// localDir returns the folder of a package in the module, in its workspace, or behind a replace line. Otherwise it returns "".
+func (m *module) localDir(importPath string) (dir string) {
 	if isBelow(importPath, onceberg) {
 		return ""
 	}
-	lines := append(replaceLines(m.folder(), m.Replace), replaceByFolder(m.path(), "", m.folder()))
+	lines := append(replaceDirectives(m.dir(), m.Replace), replaceWithDir(m.path(), "", m.dir()))
 	if m.workspace != nil {
-		lines = m.workspace.connections()
+		lines = m.workspace.equivalentReplaces()
 	}
 	longest := ""
 	for _, r := range lines {
 		hasPackage := r.target.Version == "" && isBelow(importPath, r.old.Path)
 		if hasPackage && len(r.old.Path) > len(longest) {
 			longest = r.old.Path
-			folder = filepath.Join(r.target.Path, strings.TrimPrefix(importPath, longest))
+			dir = filepath.Join(r.target.Path, strings.TrimPrefix(importPath, longest))
 		}
 	}
-	return folder
+	return dir
 }

@@ -21,18 +21,18 @@ func exists(file string) bool {
 }
 
 // relativePath returns the path of target from a folder, with slashes.
-func relativePath(folder, target string) (string, error) {
+func relativePath(dir, target string) (string, error) {
 	target, err := filepath.Abs(target)
 	if err != nil {
 		return "", err
 	}
-	relative, err := filepath.Rel(folder, target)
+	relative, err := filepath.Rel(dir, target)
 	return filepath.ToSlash(relative), err
 }
 
-// folderPath returns the path with which a go.mod or go.work in a folder names the absolute path target.
-func folderPath(folder, target string) string {
-	relative, err := relativePath(folder, target)
+// modfilePath returns the path with which a go.mod or go.work in a folder names the absolute path target.
+func modfilePath(dir, target string) string {
+	relative, err := relativePath(dir, target)
 	switch {
 	case err != nil: // Windows has no relative path to another drive
 		return target
@@ -43,11 +43,11 @@ func folderPath(folder, target string) string {
 }
 
 // absolutePath is the inverse of folderPath.
-func absolutePath(folder, path string) string {
+func absolutePath(dir, path string) string {
 	if filepath.IsAbs(path) {
 		return filepath.Clean(path)
 	}
-	return filepath.Join(folder, path)
+	return filepath.Join(dir, path)
 }
 
 // isSamePath reports whether two paths name one file or folder, perhaps through a symbolic link.

@@ -27,8 +27,8 @@ func changeFiles(ctx context.Context, change func(*journal) error) error {
 		err = context.Cause(ctx) // the error of a killed go command does not name the reason
 	}
 	if err == nil {
-		for _, folder := range j.backups {
-			os.RemoveAll(folder)
+		for _, dir := range j.backups {
+			os.RemoveAll(dir)
 		}
 		return nil
 	}
@@ -51,7 +51,7 @@ func (j *journal) track(files ...string) error {
 		case err == nil:
 			j.undo = append(j.undo, func() error { return writeFile(file, before) })
 		case errors.Is(err, fs.ErrNotExist):
-			j.trackMissingFolders(filepath.Dir(file))
+			j.trackMissingDirs(filepath.Dir(file))
 			j.trackMissingFile(file)
 		default:
 			return err
@@ -72,28 +72,28 @@ func (j *journal) trackMissingFile(file string) {
 	})
 }
 
-// trackMissingFolders records which of a folder and its parents do not exist yet. The undo keeps a folder that is not empty,
+// trackMissingDirs records which of a folder and its parents do not exist yet. The undo keeps a folder that is not empty,
 // because somebody else may write into it while the command runs.
-func (j *journal) trackMissingFolders(folder string) {
-	if exists(folder) || folder == filepath.Dir(folder) {
+func (j *journal) trackMissingDirs(dir string) {
+	if exists(dir) || dir == filepath.Dir(dir) {
 		return
 	}
-	j.trackMissingFolders(filepath.Dir(folder))
+	j.trackMissingDirs(filepath.Dir(dir))
 	j.undo = append(j.undo, func() error {
-		entries, _ := os.ReadDir(folder) // Remove reports a folder that cannot be read
-		if len(entries) > 0 || !exists(folder) {
+		entries, _ := os.ReadDir(dir) // Remove reports a folder that cannot be read
+		if len(entries) > 0 || !exists(dir) {
 			return nil
 		}
-		return os.Remove(folder)
+		return os.Remove(dir)
 	})
 }
 
 // trackGenerated records the generator's files in a folder, which may also have files of the application.
-func (j *journal) trackGenerated(folder string) error {
-	j.trackMissingFolders(folder)
-	before := generatedFiles(folder)
+func (j *journal) trackGenerated(dir string) error {
+	j.trackMissingDirs(dir)
+	before := generatedFiles(dir)
 	j.undo = append(j.undo, func() (err error) {
-		for _, file := range generatedFiles(folder) {
+		for _, file := range generatedFiles(dir) {
 			if !slices.Contains(before, file) {
 				err = errors.Join(err, os.Remove(file))
 			}
@@ -103,11 +103,11 @@ func (j *journal) trackGenerated(folder string) error {
 	return j.track(before...)
 }
 
-func generatedFiles(folder string) (files []string) {
-	entries, _ := os.ReadDir(folder) // a missing folder has no files
+func generatedFiles(dir string) (files []string) {
+	entries, _ := os.ReadDir(dir) // a missing folder has no files
 	for _, entry := range entries {
 		if strings.HasSuffix(entry.Name(), ".gen.go") {
-			files = append(files, filepath.Join(folder, entry.Name()))
+			files = append(files, filepath.Join(dir, entry.Name()))
 		}
 	}
 	return files
@@ -126,15 +126,15 @@ func (j *journal) write(files map[string][]byte) error {
 	return nil
 }
 
-// replaceFolder replaces a folder by the one that fill creates at the path next. The earlier folder stays in its place
+// replaceDir replaces a folder by the one that fill creates at the path next. The earlier folder stays in its place
 // until the new one is complete. A command may replace each folder once.
-func (j *journal) replaceFolder(folder string, fill func(next string) error) error {
+func (j *journal) replaceDir(dir string, fill func(next string) error) error {
 	// The go command ignores a folder whose name begins with a dot.
-	backup := filepath.Join(filepath.Dir(folder), "."+filepath.Base(folder)+".gen-backup")
+	backup := filepath.Join(filepath.Dir(dir), "."+filepath.Base(dir)+".gen-backup")
 	if err := os.RemoveAll(backup); err != nil { // a killed run may have left it
 		return err
 	}
-	j.trackMissingFolders(backup)
+	j.trackMissingDirs(backup)
 	j.backups = append(j.backups, backup)
 
 	next := filepath.Join(backup, "next")
@@ -142,12 +142,12 @@ func (j *journal) replaceFolder(folder string, fill func(next string) error) err
 	if err := fill(next); err != nil {
 		return err
 	}
-	if exists(folder) {
-		if err := j.rename(folder, filepath.Join(backup, "earlier")); err != nil {
+	if exists(dir) {
+		if err := j.rename(dir, filepath.Join(backup, "earlier")); err != nil {
 			return err
 		}
 	}
-	return j.rename(next, folder)
+	return j.rename(next, dir)
 }
 
 func (j *journal) rename(from, to string) error {

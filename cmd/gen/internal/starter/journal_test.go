@@ -37,7 +37,7 @@ func TestFailedRestoreKeepsBackup(t *testing.T) {
 	t.Parallel()
 	root := newFolder(t, map[string]string{"vendor/patched.go": "ours"})
 	err := changeFiles(t.Context(), func(j *journal) error {
-		err := j.replaceFolder(root+"/vendor", func(next string) error { return writeFile(next+"/new.go", nil) })
+		err := j.replaceDir(root+"/vendor", func(next string) error { return writeFile(next+"/new.go", nil) })
 		// This file prevents the renaming, as an open file does on Windows.
 		return errors.Join(err, writeFile(root+"/.vendor.gen-backup/next/obstacle", nil), errors.New("a later step has failed"))
 	})

@@ -21,9 +21,9 @@ type listedPackage struct {
 	GoFiles, IgnoredGoFiles, EmbedFiles []string
 }
 
-// isForTeams reports whether an application may import or run the package with a path below the module's root. The copy has all
+// isPublicPackage reports whether an application may import or run the package with a path below the module's root. The copy has all
 // of these, so that a new import needs no new copy.
-func isForTeams(path string) bool {
+func isPublicPackage(path string) bool {
 	segments := strings.Split(path, "/")
 	return !slices.Contains(segments, "internal") && !slices.Contains([]string{"tests", "examples"}, segments[0]) && path != "cmd/demo"
 }
@@ -37,7 +37,7 @@ func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) 
 	}
 	var needed []string
 	for path := range packages {
-		if isForTeams(path) {
+		if isPublicPackage(path) {
 			needed = append(needed, path)
 		}
 	}
@@ -49,7 +49,7 @@ func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) 
 		for _, name := range slices.Concat(sources, p.EmbedFiles) {
 			names = append(names, filepath.Join(needed[i], name))
 		}
-		imports, err := ownImports(p.Dir, sources)
+		imports, err := oncebergImports(p.Dir, sources)
 		if err != nil {
 			return nil, err
 		}
@@ -82,10 +82,10 @@ func listPackages(ctx context.Context, clone string) (map[string]listedPackage, 
 	return packages, nil
 }
 
-// ownImports returns the packages of onceberg that some files of a folder import, as paths below the module's root.
-func ownImports(folder string, files []string) (paths []string, err error) {
+// oncebergImports returns the packages of onceberg that some files of a folder import, as paths below the module's root.
+func oncebergImports(dir string, files []string) (paths []string, err error) {
 	for _, name := range files {
-		parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(folder, name), nil, parser.ImportsOnly)
+		parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, name), nil, parser.ImportsOnly)
 		if err != nil {
 			return nil, err
 		}

@@ -26,8 +26,8 @@ type module struct {
 	workspace *workspace
 	// needsWorkspace is true if "go mod tidy" cannot find all that the module imports or requires.
 	needsWorkspace bool
-	// loadedAlone is true if the module's packages, without their tests, did not need the workspace before the command.
-	loadedAlone bool
+	// loadedStandalone is true if the module's packages, without their tests, did not need the workspace before the command.
+	loadedStandalone bool
 	// sharedOnceberg names the folder or version of the workspace's onceberg, if that is not the source of this program.
 	sharedOnceberg string
 }
@@ -37,9 +37,9 @@ const newModulePath = "example.com/catalog-server"
 
 // findModule reads the go.mod of a folder or of its nearest parent, and its workspace.
 // If there is no go.mod, it returns a new one for the folder. It does not write the file.
-func findModule(ctx context.Context, folder string) (*module, error) {
-	file := filepath.Join(folder, "go.mod")
-	for parent := folder; !exists(file) && parent != filepath.Dir(parent); {
+func findModule(ctx context.Context, dir string) (*module, error) {
+	file := filepath.Join(dir, "go.mod")
+	for parent := dir; !exists(file) && parent != filepath.Dir(parent); {
 		parent = filepath.Dir(parent)
 		if found := filepath.Join(parent, "go.mod"); exists(found) {
 			file = found
@@ -54,7 +54,7 @@ func findModule(ctx context.Context, folder string) (*module, error) {
 		return nil, err
 	}
 	if m.path() == onceberg {
-		return nil, fmt.Errorf("%s is in a checkout of onceberg; choose a folder outside with --dir", folder)
+		return nil, fmt.Errorf("%s is in a checkout of onceberg; choose a folder outside with --dir", dir)
 	}
 
 	if m.workspace, err = findWorkspace(ctx, m); err != nil {
@@ -147,7 +147,7 @@ func (m *module) requiredVersion(path string) string {
 // A new requirement gets the onceberg that the workspace already has. Otherwise it points to a checkout, if
 // the version of this program is not published.
 func (m *module) requireOnceberg(ctx context.Context) error {
-	checkout, noCheckout := findCheckout(ctx)
+	checkout, checkoutErr := findCheckout(ctx)
 	source := m.workspace.oncebergSource()
 	newest := newerVersion(version.Module(), m.workspace.oncebergVersion())
 	if source.Path != "" && source.Path != checkout {
@@ -160,15 +160,15 @@ func (m *module) requireOnceberg(ctx context.Context) error {
 		return m.AddRequire(onceberg, newerVersion(required, version.Module()))
 	}
 	if m.sharedOnceberg == "" {
-		if noCheckout != nil {
-			return noCheckout
+		if checkoutErr != nil {
+			return checkoutErr
 		}
 		source.Path = checkout
 	}
 	if source.Path == "" {
 		return m.AddRequire(onceberg, newest)
 	}
-	line := replaceLine{old: gomodule.Version{Path: onceberg}, target: source}
+	line := replaceDirective{old: gomodule.Version{Path: onceberg}, target: source}
 	return errors.Join(m.AddRequire(onceberg, "v0.0.0"), m.addReplace(line))
 }
 
@@ -177,11 +177,11 @@ func (m *module) requireOnceberg(ctx context.Context) error {
 func findCheckout(ctx context.Context) (string, error) {
 	// Without an argument, the command lists only the main modules, so it downloads nothing and does not write go.work.sum.
 	listed, err := runGo(ctx, "", nil, "list", "-m", "-f", `{{if eq .Path "`+onceberg+`"}}{{.Dir}}{{end}}`)
-	around := strings.TrimSpace(listed)
+	enclosing := strings.TrimSpace(listed)
 	source := version.Checkout()
 	switch {
-	case err == nil && around != "":
-		return around, nil
+	case err == nil && enclosing != "":
+		return enclosing, nil
 	case version.Module() != "":
 		return "", nil
 	case source == "":
@@ -194,19 +194,19 @@ func findCheckout(ctx context.Context) (string, error) {
 	return source, nil
 }
 
-func (m *module) folder() string { return filepath.Dir(m.Syntax.Name) }
+func (m *module) dir() string { return filepath.Dir(m.Syntax.Name) }
 
-func (m *module) sumFile() string { return filepath.Join(m.folder(), "go.sum") }
+func (m *module) sumFile() string { return filepath.Join(m.dir(), "go.sum") }
 
 func (m *module) path() string { return m.Module.Mod.Path }
 
 func (m *module) text() []byte { return modfile.Format(m.Syntax) }
 
 // importPath returns the import path of a folder in the module.
-func (m *module) importPath(folder string) (string, error) {
-	below, err := relativePath(m.folder(), folder)
+func (m *module) importPath(dir string) (string, error) {
+	below, err := relativePath(m.dir(), dir)
 	if err != nil || !filepath.IsLocal(below) {
-		return "", fmt.Errorf("%s is outside of the module in %s", folder, m.folder())
+		return "", fmt.Errorf("%s is outside of the module in %s", dir, m.dir())
 	}
 	importPath := path.Join(m.path(), below)
 	return importPath, gomodule.CheckImportPath(importPath)

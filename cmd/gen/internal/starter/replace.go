@@ -12,19 +12,19 @@ import (
 // A workspace builds all its modules with one onceberg, and the go command refuses replace lines that disagree.
 // This file reads these lines, and keeps them in agreement.
 
-// replaceLine is a replace line of a go.mod or go.work. A target without a version is a folder.
-type replaceLine struct{ old, target gomodule.Version }
+// replaceDirective is a replace line of a go.mod or go.work. A target without a version is a folder.
+type replaceDirective struct{ old, target gomodule.Version }
 
-func replaceByFolder(path, version, folder string) replaceLine {
-	return replaceLine{old: gomodule.Version{Path: path, Version: version}, target: gomodule.Version{Path: folder}}
+func replaceWithDir(path, version, dir string) replaceDirective {
+	return replaceDirective{old: gomodule.Version{Path: path, Version: version}, target: gomodule.Version{Path: dir}}
 }
 
-// replaceLines returns the lines of a file in a folder with absolute paths, so that they can be compared with those of other files.
-func replaceLines(folder string, parsed []*modfile.Replace) (lines []replaceLine) {
+// replaceDirectives returns the lines of a file in a folder with absolute paths, so that they can be compared with those of other files.
+func replaceDirectives(dir string, parsed []*modfile.Replace) (lines []replaceDirective) {
 	for _, r := range parsed {
-		line := replaceLine{old: r.Old, target: r.New}
+		line := replaceDirective{old: r.Old, target: r.New}
 		if r.New.Version == "" {
-			line.target.Path = absolutePath(folder, r.New.Path)
+			line.target.Path = absolutePath(dir, r.New.Path)
 		}
 		lines = append(lines, line)
 	}
@@ -32,49 +32,49 @@ func replaceLines(folder string, parsed []*modfile.Replace) (lines []replaceLine
 }
 
 // relativeTo returns the line for a file in a folder.
-func (r replaceLine) relativeTo(folder string) replaceLine {
+func (r replaceDirective) relativeTo(dir string) replaceDirective {
 	if r.target.Version == "" {
-		r.target.Path = folderPath(folder, r.target.Path)
+		r.target.Path = modfilePath(dir, r.target.Path)
 	}
 	return r
 }
 
 // String returns the line as it is in a file.
-func (r replaceLine) String() string {
+func (r replaceDirective) String() string {
 	words := []string{"replace", r.old.Path, r.old.Version, "=>", r.target.Path, r.target.Version}
 	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
 }
 
-func (m *module) addReplace(r replaceLine) error {
-	r = r.relativeTo(m.folder())
+func (m *module) addReplace(r replaceDirective) error {
+	r = r.relativeTo(m.dir())
 	return m.AddReplace(r.old.Path, r.old.Version, r.target.Path, r.target.Version)
 }
 
-// replaceLines returns all replace lines of the workspace. Those of go.work come first, because they override the others.
+// replaceDirectives returns all replace lines of the workspace. Those of go.work come first, because they override the others.
 // w may be nil.
-func (w *workspace) replaceLines() []replaceLine {
+func (w *workspace) replaceDirectives() []replaceDirective {
 	if w == nil {
 		return nil
 	}
-	lines := replaceLines(w.folder(), w.Replace)
+	lines := replaceDirectives(w.dir(), w.Replace)
 	for _, m := range w.modules {
-		lines = append(lines, replaceLines(m.folder(), m.Replace)...)
+		lines = append(lines, replaceDirectives(m.dir(), m.Replace)...)
 	}
 	return lines
 }
 
-func onlyOnceberg(lines []replaceLine) []replaceLine {
-	return slices.DeleteFunc(lines, func(r replaceLine) bool { return r.old.Path != onceberg })
+func onlyOnceberg(lines []replaceDirective) []replaceDirective {
+	return slices.DeleteFunc(lines, func(r replaceDirective) bool { return r.old.Path != onceberg })
 }
 
 // oncebergSource returns the folder or the fork from which the workspace takes onceberg, or else the zero value. w may be nil.
 func (w *workspace) oncebergSource() gomodule.Version {
 	for _, sibling := range w.siblings() {
 		if sibling.path() == onceberg {
-			return gomodule.Version{Path: sibling.folder()}
+			return gomodule.Version{Path: sibling.dir()}
 		}
 	}
-	if lines := onlyOnceberg(w.replaceLines()); len(lines) > 0 {
+	if lines := onlyOnceberg(w.replaceDirectives()); len(lines) > 0 {
 		return lines[0].target
 	}
 	return gomodule.Version{}
@@ -98,12 +98,12 @@ func newerVersion(a, b string) string {
 // useOnceberg makes the workspace take onceberg from source. If some replace lines disagree, it overrides them in go.work.
 // The modules keep their own lines, which they need to build without the workspace.
 func (w *workspace) useOnceberg(source gomodule.Version) error {
-	lines := onlyOnceberg(replaceLines(w.folder(), w.Replace))
+	lines := onlyOnceberg(replaceDirectives(w.dir(), w.Replace))
 	if len(lines) > 0 && lines[0].target == source {
 		return nil
 	}
-	wanted := replaceLine{old: gomodule.Version{Path: onceberg}, target: source}
-	if len(slices.Compact(onlyOnceberg(w.replaceLines()))) < 2 {
+	wanted := replaceDirective{old: gomodule.Version{Path: onceberg}, target: source}
+	if len(slices.Compact(onlyOnceberg(w.replaceDirectives()))) < 2 {
 		return nil
 	}
 	if w.hasSibling(onceberg) { // go.work may replace one of its own modules only in a single version

@@ -23,31 +23,31 @@ func (m *module) inspect(ctx context.Context) {
 		return
 	}
 	if m.original != nil {
-		m.loadedAlone = m.loadsAlone(ctx)
-		m.needsWorkspace = !m.loadedAlone
+		m.loadedStandalone = m.loadsStandalone(ctx)
+		m.needsWorkspace = !m.loadedStandalone
 	}
 
 	// "go mod tidy" also reads tests, tools and the files of all build tags.
-	code, _ := scanCode(m.folder()) // the go command reports an invalid file if it matters
+	code, _ := scanCode(m.dir()) // the go command reports an invalid file if it matters
 	for _, tool := range m.Tool {
 		code.imports[tool.Path] = true
 	}
-	for _, r := range m.workspace.connections() {
+	for _, r := range m.workspace.equivalentReplaces() {
 		isUsed := code.importsBelow(r.old.Path) || m.requiredVersion(r.old.Path) != ""
-		if isUsed && !m.findsAlone(r.old.Path) {
+		if isUsed && !m.resolvesStandalone(r.old.Path) {
 			m.needsWorkspace = true
 		}
 	}
 }
 
-// loadsAlone reports whether the go command finds all imports of the module without the workspace.
-func (m *module) loadsAlone(ctx context.Context) bool {
-	_, err := m.runGoAlone(ctx, "list", "-mod=readonly", "-deps", "./...")
+// loadsStandalone reports whether the go command finds all imports of the module without the workspace.
+func (m *module) loadsStandalone(ctx context.Context) bool {
+	_, err := m.runGoStandalone(ctx, "list", "-mod=readonly", "-deps", "./...")
 	return err == nil
 }
 
-// findsAlone reports whether the module's own files say where another module is.
-func (m *module) findsAlone(path string) bool {
+// resolvesStandalone reports whether the module's own files say where another module is.
+func (m *module) resolvesStandalone(path string) bool {
 	isReplaced := slices.ContainsFunc(m.Replace, func(r *modfile.Replace) bool { return r.Old.Path == path })
 	if isReplaced || path == m.path() {
 		return true
@@ -56,22 +56,22 @@ func (m *module) findsAlone(path string) bool {
 	return strings.Contains(string(sums), path+" "+m.requiredVersion(path)+"/go.mod ")
 }
 
-// connections returns the replace lines that have the same effect as the workspace. Earlier lines override later ones.
-func (w *workspace) connections() (lines []replaceLine) {
+// equivalentReplaces returns the replace lines that have the same effect as the workspace. Earlier lines override later ones.
+func (w *workspace) equivalentReplaces() (lines []replaceDirective) {
 	for _, m := range w.modules {
-		lines = append(lines, replaceByFolder(m.path(), "", m.folder()))
+		lines = append(lines, replaceWithDir(m.path(), "", m.dir()))
 	}
-	return append(lines, w.replaceLines()...)
+	return append(lines, w.replaceDirectives()...)
 }
 
 // runGoWithSiblings runs the go command on a temporary go.mod, and then takes over the new requirements and checksums.
 func (m *module) runGoWithSiblings(ctx context.Context, args ...string) (string, error) {
-	folder, err := os.MkdirTemp("", "onceberg-")
+	dir, err := os.MkdirTemp("", "onceberg-")
 	if err != nil {
 		return "", err
 	}
-	defer os.RemoveAll(folder)
-	file := filepath.Join(folder, "go.mod")
+	defer os.RemoveAll(dir)
+	file := filepath.Join(dir, "go.mod")
 	if err := m.writeWithSiblings(file); err != nil {
 		return "", err
 	}
@@ -80,7 +80,7 @@ func (m *module) runGoWithSiblings(ctx context.Context, args ...string) (string,
 	if args[0] == "mod" {
 		commandWords = 2
 	}
-	out, err := m.runGoAlone(ctx, slices.Concat(args[:commandWords], []string{"-modfile=" + file}, args[commandWords:])...)
+	out, err := m.runGoStandalone(ctx, slices.Concat(args[:commandWords], []string{"-modfile=" + file}, args[commandWords:])...)
 	if err != nil {
 		return out, err
 	}
@@ -97,7 +97,7 @@ func (m *module) writeWithSiblings(file string) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range slices.Backward(m.workspace.connections()) {
+	for _, r := range slices.Backward(m.workspace.equivalentReplaces()) {
 		if err := temporary.addReplace(r); err != nil {
 			return err
 		}

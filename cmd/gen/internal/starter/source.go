@@ -32,18 +32,18 @@ func (p *Project) placeOtherSpec(source string, text []byte) (string, error) {
 		return "", err
 	}
 	if inside := p.module.locate(source); inside != "" {
-		return relativePath(p.folder, inside)
+		return relativePath(p.dir, inside)
 	}
 	if referenceToFile.Match(text) { // a copy would not find the other files
-		return relativePath(p.folder, source)
+		return relativePath(p.dir, source)
 	}
 
 	name := filepath.Base(source)
 	if filepath.Ext(name) == "" || name == generator.ConfigFile {
 		name = "openapi.yaml"
 	}
-	for ; exists(filepath.Join(p.folder, name)); name = "onceberg-" + name {
-		if existing, err := textfile.ReadBytes(filepath.Join(p.folder, name)); err == nil && bytes.Equal(existing, text) {
+	for ; exists(filepath.Join(p.dir, name)); name = "onceberg-" + name {
+		if existing, err := textfile.ReadBytes(filepath.Join(p.dir, name)); err == nil && bytes.Equal(existing, text) {
 			break
 		}
 	}
@@ -57,8 +57,8 @@ func (m *module) locate(file string) string {
 	below := ""
 	for ; file != filepath.Dir(file); file = filepath.Dir(file) {
 		below = filepath.Join(filepath.Base(file), below)
-		if isSamePath(filepath.Dir(file), m.folder()) {
-			return filepath.Join(m.folder(), below)
+		if isSamePath(filepath.Dir(file), m.dir()) {
+			return filepath.Join(m.dir(), below)
 		}
 	}
 	return ""

@@ -25,7 +25,7 @@ var referenceToFile = regexp.MustCompile(`\$ref["']?\s*:\s*["']?[\w./]`)
 // addSpecAndConfig adds a spec and a new configuration. source is the flag --spec. Without it, the
 // project keeps its own spec if that has keys, and otherwise gets the embedded spec.
 func (p *Project) addSpecAndConfig(source string, v values) error {
-	own, err := textfile.ReadBytes(filepath.Join(p.folder, specFile)) // it is optional
+	own, err := textfile.ReadBytes(filepath.Join(p.dir, specFile)) // it is optional
 	if source == "" && errors.Is(err, textfile.ErrTooLarge) {
 		return err
 	}
@@ -36,7 +36,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 	if source == "" && declaresKeys(own) {
 		text = own
 	}
-	file := cmp.Or(source, filepath.Join(p.folder, specFile))
+	file := cmp.Or(source, filepath.Join(p.dir, specFile))
 	d, _, loadErr := document.Load(file, text)
 	isOther := d != nil && !derivesFromIceberg(d)
 	switch v.Spec = specFile; {
@@ -47,7 +47,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 			return err
 		}
 	case source != "" && referenceToFile.Match(text): // a copy would not find the other files
-		if v.Spec, err = relativePath(p.folder, source); err != nil {
+		if v.Spec, err = relativePath(p.dir, source); err != nil {
 			return err
 		}
 	case loadErr != nil: // the generator would report it for a copy, which init then removes
@@ -55,7 +55,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 	case !declaresKeys(text): // the server would invite retries, and apply them twice
 		return noKeysError(source, text)
 	case !bytes.Equal(text, own):
-		for exists(filepath.Join(p.folder, v.Spec)) {
+		for exists(filepath.Join(p.dir, v.Spec)) {
 			v.Spec = "onceberg-" + v.Spec
 		}
 		p.addIfMissing(v.Spec, text)
@@ -69,7 +69,7 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 	}
 	settings, err := newConfig(v)
 	if d != nil && !p.writesServer {
-		settings = fitConfig(settings, d)
+		settings = pruneConfig(settings, d)
 	}
 	p.files[p.ConfigFile] = settings
 	return err
@@ -90,7 +90,7 @@ func (p *Project) addConfiguredSpec(source, target string) error {
 	}
 	hasTarget := err == nil
 	asksForOtherSpec := source != "" && !bytes.Equal(text, current)
-	isCopy := filepath.Dir(target) == p.folder && strings.ReplaceAll(filepath.Base(target), "onceberg-", "") == specFile
+	isCopy := filepath.Dir(target) == p.dir && strings.ReplaceAll(filepath.Base(target), "onceberg-", "") == specFile
 	// Another API may get its keys from the settings also and header. The generator warns if it doesn't.
 	servesOtherAPI := !p.writesServer && isOtherAPI(source, text) && (!hasTarget || isOtherAPI(target, current))
 	switch {

@@ -32,7 +32,7 @@ type Project struct {
 	// NextSteps is the text for the user after the files are written.
 	NextSteps string
 
-	folder string
+	dir    string
 	module *module
 	files  map[string][]byte // by absolute path
 	// adoption is nil unless the project is an existing server that does not use onceberg yet.
@@ -41,8 +41,8 @@ type Project struct {
 	// writesServer is true if the project gets the starter server, which needs Iceberg's spec.
 	writesServer bool
 	// imports are the packages that the printed lines need.
-	imports         []string
-	generatedFolder string
+	imports      []string
+	generatedDir string
 }
 
 // Plan reads a folder and decides which files it needs. It writes nothing.
@@ -50,18 +50,18 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	if !slices.Contains([]string{"", "echo", "echo5", "http"}, o.Router) {
 		return nil, fmt.Errorf("--router: %q is not one of echo, echo5, http", o.Router)
 	}
-	folder, err := filepath.Abs(o.Folder)
+	dir, err := filepath.Abs(o.Folder)
 	if err != nil {
 		return nil, err
 	}
-	p := &Project{folder: folder, ConfigFile: filepath.Join(folder, generator.ConfigFile), files: map[string][]byte{}}
-	if p.module, err = findModule(ctx, folder); err != nil {
+	p := &Project{dir: dir, ConfigFile: filepath.Join(dir, generator.ConfigFile), files: map[string][]byte{}}
+	if p.module, err = findModule(ctx, dir); err != nil {
 		return nil, err
 	}
 	if err := p.module.requireOnceberg(ctx); err != nil {
 		return nil, err
 	}
-	code, err := scanCode(folder)
+	code, err := scanCode(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.generatedFolder = config.Out
+	p.generatedDir = config.Out
 	v := values{Package: config.Package, Router: config.Router}
 	if v.GeneratedPath, err = p.module.importPath(config.Out); err != nil {
 		return nil, fmt.Errorf("folder for the generated code: %w", err)
@@ -89,7 +89,7 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 // addToExistingCode plans the instructions for a folder that has Go code, and the generated package if the user wants it.
 func (p *Project) addToExistingCode(o Options, config generator.Config, v values, code existingCode) error {
 	if code.imports[v.GeneratedPath] || code.imports[onceberg+"/runtime"] {
-		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg, and is unchanged.\n", p.folder)
+		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg, and is unchanged.\n", p.dir)
 	} else {
 		p.adoption = newAdoption(cmp.Or(o.Router, code.framework()), p.module.findDatabase(code), o.Generate)
 	}
@@ -121,10 +121,10 @@ func (p *Project) addGenerator(source string, config generator.Config, v values)
 func (p *Project) chooseConfig(router string, code existingCode) (generator.Config, error) {
 	if !exists(p.ConfigFile) {
 		name := "catalog"
-		for exists(filepath.Join(p.folder, name)) && !isGenerated(filepath.Join(p.folder, name)) { // the application's own package
+		for exists(filepath.Join(p.dir, name)) && !isGenerated(filepath.Join(p.dir, name)) { // the application's own package
 			name += "api"
 		}
-		return generator.Config{Out: filepath.Join(p.folder, name), Package: name, Router: cmp.Or(router, code.router())}, nil
+		return generator.Config{Out: filepath.Join(p.dir, name), Package: name, Router: cmp.Or(router, code.router())}, nil
 	}
 	config, err := generator.ReadConfig(p.ConfigFile)
 	if err != nil {
@@ -137,8 +137,8 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 		err = errors.New("router is none, so init has nothing to add; run gen instead")
 	case router != "" && router != config.Router:
 		err = fmt.Errorf("router is %s; change it, or omit --router %s", config.Router, router)
-	case config.Out == p.folder && !code.found:
-		err = fmt.Errorf("out must be another folder than the server's folder %s", p.folder)
+	case config.Out == p.dir && !code.found:
+		err = fmt.Errorf("out must be another folder than the server's folder %s", p.dir)
 	default:
 		err = config.Validate()
 	}
@@ -151,7 +151,7 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 // addServer adds the files of a new server.
 func (p *Project) addServer(source string, config generator.Config, v values) error {
 	p.writesServer = true
-	if _, err := p.module.importPath(p.folder); err != nil {
+	if _, err := p.module.importPath(p.dir); err != nil {
 		return err
 	}
 	if err := p.addGenerator(source, config, v); err != nil {
@@ -166,12 +166,12 @@ func (p *Project) addServer(source string, config generator.Config, v values) er
 	for name, text := range files {
 		p.addIfMissing(name, text)
 	}
-	p.NextSteps += fmt.Sprintf("Start the server in %s with: go run .\n", p.folder)
+	p.NextSteps += fmt.Sprintf("Start the server in %s with: go run .\n", p.dir)
 	return err
 }
 
 func (p *Project) addIfMissing(name string, text []byte) {
-	if file := filepath.Join(p.folder, name); !exists(file) {
+	if file := filepath.Join(p.dir, name); !exists(file) {
 		p.files[file] = text
 	}
 }

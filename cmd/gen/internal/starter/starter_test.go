@@ -152,7 +152,7 @@ func TestPlan(t *testing.T) {
 					t.Errorf("%s: want %q in %.2000q; files: %v", file, want, got, slices.Sorted(maps.Keys(p.files)))
 				}
 			}
-			if checkout := p.module.Replace[0].New.Path; filepath.IsAbs(checkout) || !exists(filepath.Join(p.module.folder(), checkout, "go.work")) {
+			if checkout := p.module.Replace[0].New.Path; filepath.IsAbs(checkout) || !exists(filepath.Join(p.module.dir(), checkout, "go.work")) {
 				t.Errorf("go.mod must have the relative path of the checkout: %s", checkout)
 			}
 		})

@@ -21,8 +21,8 @@ const generateFile = "generate.go"
 // generateFileStart begins that file, so that a later run does not take it for the application's code.
 const generateFileStart = "// The command \"gen init\" has added this file.\n"
 
-// generateLine matches a go:generate line that runs gen.
-var generateLine = regexp.MustCompile(`(?m)^//go:generate (gen|go tool gen|.*/cmd/gen)([@\s]|$)`)
+// generateDirective matches a go:generate line that runs gen.
+var generateDirective = regexp.MustCompile(`(?m)^//go:generate (gen|go tool gen|.*/cmd/gen)([@\s]|$)`)
 
 // stubs describes the lines with which an application serves the generated package.
 type stubs struct {
@@ -50,7 +50,7 @@ func (p *Project) addStubs(o Options, config generator.Config, v values, code ex
 		return err
 	}
 	if !code.runsGenerator {
-		if err := p.addGenerateLine(config); err != nil {
+		if err := p.addGenerateDirective(config); err != nil {
 			return err
 		}
 	}
@@ -71,8 +71,8 @@ func (p *Project) addStubs(o Options, config generator.Config, v values, code ex
 	return err
 }
 
-// addGenerateLine adds a file with the go:generate line to the generated package, unless an earlier run has added it.
-func (p *Project) addGenerateLine(config generator.Config) error {
+// addGenerateDirective adds a file with the go:generate line to the generated package, unless an earlier run has added it.
+func (p *Project) addGenerateDirective(config generator.Config) error {
 	settings, err := relativePath(config.Out, p.ConfigFile)
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (p *Project) addGenerateLine(config generator.Config) error {
 				generateFileStart, config.Package, settings)
 			return nil
 		}
-		if text, err := os.ReadFile(file); err != nil || generateLine.Match(text) {
+		if text, err := os.ReadFile(file); err != nil || generateDirective.Match(text) {
 			return err
 		}
 	}

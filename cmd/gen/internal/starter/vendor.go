@@ -13,8 +13,8 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// copyFolder is the place of the copy of onceberg in a module.
-const copyFolder = "third_party/onceberg"
+// copyDir is the place of the copy of onceberg in a module.
+const copyDir = "third_party/onceberg"
 
 // copyNotice begins the README of the copy. Vendor replaces only a folder that has it.
 const copyNotice = "# A copy of onceberg\n\n" +
@@ -23,16 +23,16 @@ const copyNotice = "# A copy of onceberg\n\n" +
 // Vendor copies onceberg from a clone into the module of the working folder, and points go.mod to the copy. clone may
 // be empty. The result is the text for the user. If a step fails, or if ctx ends, Vendor restores all files.
 func Vendor(ctx context.Context, clone string) (string, error) {
-	folder, err := os.Getwd()
+	dir, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
-	m, err := findModule(ctx, folder)
+	m, err := findModule(ctx, dir)
 	if err != nil {
 		return "", err
 	}
 	if m.original == nil {
-		return "", fmt.Errorf(`%s is in no Go module; run "gen init" or "go mod init" first`, folder)
+		return "", fmt.Errorf(`%s is in no Go module; run "gen init" or "go mod init" first`, dir)
 	}
 	if clone, err = m.chooseClone(ctx, clone); err != nil {
 		return "", err
@@ -41,7 +41,7 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	earlier := commitOfCopy(filepath.Join(m.folder(), copyFolder))
+	previous := commitOfCopy(filepath.Join(m.dir(), copyDir))
 	commit := commitOf(ctx, clone)
 	files["README.md"] = []byte(copyNotice)
 	if commit != "" {
@@ -56,9 +56,9 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 		size += len(text)
 	}
 	text := fmt.Sprintf("Copied %d files (%.1f MB) from %s to %s. Commit that folder with go.mod and go.sum.\n",
-		len(files), float64(size)/1e6, clone, copyFolder)
-	if earlier != "" && earlier != commit {
-		text += fmt.Sprintf("The commit of the copy has changed: %s -> %s\n", earlier, cmp.Or(commit, "unknown"))
+		len(files), float64(size)/1e6, clone, copyDir)
+	if previous != "" && previous != commit {
+		text += fmt.Sprintf("The commit of the copy has changed: %s -> %s\n", previous, cmp.Or(commit, "unknown"))
 	}
 	return text + m.describeChanges() + m.describeSharedCopy(), nil
 }
@@ -67,13 +67,13 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 func (m *module) chooseClone(ctx context.Context, named string) (clone string, err error) {
 	replaced := m.workspace.oncebergSource().Path
 	if own := replacement(m.File); own != "" {
-		replaced = absolutePath(m.folder(), own)
+		replaced = absolutePath(m.dir(), own)
 	}
-	isOtherFolder := replaced != "" && replaced != filepath.Join(m.folder(), copyFolder)
+	isOtherDir := replaced != "" && replaced != filepath.Join(m.dir(), copyDir)
 	switch {
 	case named != "":
 		clone = named
-	case isOtherFolder && isOnceberg(replaced) && !isCopy(replaced):
+	case isOtherDir && isOnceberg(replaced) && !isCopy(replaced):
 		clone = replaced
 	default:
 		if clone, err = findCheckout(ctx); err != nil {
@@ -94,13 +94,13 @@ func (m *module) chooseClone(ctx context.Context, named string) (clone string, e
 	return filepath.Abs(clone)
 }
 
-func isOnceberg(folder string) bool {
-	text, _ := os.ReadFile(filepath.Join(folder, "go.mod")) // a missing file has no module path
+func isOnceberg(dir string) bool {
+	text, _ := os.ReadFile(filepath.Join(dir, "go.mod")) // a missing file has no module path
 	return modfile.ModulePath(text) == onceberg
 }
 
-func isCopy(folder string) bool {
-	text, _ := os.ReadFile(filepath.Join(folder, "README.md")) // a missing file has no notice
+func isCopy(dir string) bool {
+	text, _ := os.ReadFile(filepath.Join(dir, "README.md")) // a missing file has no notice
 	title, _, _ := strings.Cut(copyNotice, "\n")
 	return strings.HasPrefix(string(text), title)
 }
@@ -109,8 +109,8 @@ func isCopy(folder string) bool {
 const commitLabel = "\nIts source is the commit `"
 
 // commitOfCopy returns the commit that the README of a copy names, or "".
-func commitOfCopy(folder string) string {
-	text, _ := os.ReadFile(filepath.Join(folder, "README.md")) // a missing file names no commit
+func commitOfCopy(dir string) string {
+	text, _ := os.ReadFile(filepath.Join(dir, "README.md")) // a missing file names no commit
 	_, rest, _ := strings.Cut(string(text), strings.TrimSpace(commitLabel))
 	commit, _, _ := strings.Cut(rest, "`")
 	return commit
@@ -126,11 +126,11 @@ func commitOf(ctx context.Context, clone string) string {
 }
 
 // replaceCopy replaces a folder by files with relative paths.
-func replaceCopy(j *journal, folder string, files map[string][]byte) error {
-	if exists(folder) && !isCopy(folder) {
-		return fmt.Errorf("%s exists, and gen vendor has not written it; remove it first", folder)
+func replaceCopy(j *journal, dir string, files map[string][]byte) error {
+	if exists(dir) && !isCopy(dir) {
+		return fmt.Errorf("%s exists, and gen vendor has not written it; remove it first", dir)
 	}
-	return j.replaceFolder(folder, func(next string) error {
+	return j.replaceDir(dir, func(next string) error {
 		for name, text := range files {
 			if err := writeFile(filepath.Join(next, name), text); err != nil {
 				return err
@@ -142,8 +142,8 @@ func replaceCopy(j *journal, folder string, files map[string][]byte) error {
 
 // useCopy writes the files of the copy, and points the module and its workspace to it.
 func (m *module) useCopy(ctx context.Context, j *journal, files map[string][]byte) error {
-	folder := filepath.Join(m.folder(), copyFolder)
-	line := replaceByFolder(onceberg, "", folder)
+	dir := filepath.Join(m.dir(), copyDir)
+	line := replaceWithDir(onceberg, "", dir)
 	if m.requiredVersion(onceberg) == "" {
 		m.AddNewRequire(onceberg, "v0.0.0", false)
 	}
@@ -162,7 +162,7 @@ func (m *module) useCopy(ctx context.Context, j *journal, files map[string][]byt
 		}
 	}
 
-	if err := replaceCopy(j, folder, files); err != nil {
+	if err := replaceCopy(j, dir, files); err != nil {
 		return err
 	}
 	if err := m.saveWithWorkspace(line.target); err != nil {
@@ -178,12 +178,12 @@ func (m *module) useCopy(ctx context.Context, j *journal, files map[string][]byt
 			return err
 		}
 	}
-	return m.updateVendorFolders(ctx, j)
+	return m.updateVendorDirs(ctx, j)
 }
 
 // usesCopyOf reports whether go.mod takes onceberg from the copy in another module.
 func (m *module) usesCopyOf(other *module) bool {
-	return absolutePath(m.folder(), replacement(m.File)) == filepath.Join(other.folder(), copyFolder)
+	return absolutePath(m.dir(), replacement(m.File)) == filepath.Join(other.dir(), copyDir)
 }
 
 // tidyForCopy runs "go mod tidy" if the project lacks a module, or if that would change only go.sum. Otherwise the command could

@@ -21,50 +21,50 @@ func (m *module) runGo(ctx context.Context, args ...string) (string, error) {
 	if m.needsWorkspace {
 		return m.runGoWithSiblings(ctx, args...)
 	}
-	out, err := m.runGoAlone(ctx, args...)
+	out, err := m.runGoStandalone(ctx, args...)
 	return out, errors.Join(err, m.reload())
 }
 
-// runGoAlone runs the go command in the module, without its workspace, and returns the output.
-func (m *module) runGoAlone(ctx context.Context, args ...string) (string, error) {
-	return runGo(ctx, m.folder(), []string{"GOWORK=off"}, args...)
+// runGoStandalone runs the go command in the module, without its workspace, and returns the output.
+func (m *module) runGoStandalone(ctx context.Context, args ...string) (string, error) {
+	return runGo(ctx, m.dir(), []string{"GOWORK=off"}, args...)
 }
 
-func runGo(ctx context.Context, folder string, env []string, args ...string) (string, error) {
-	var problems strings.Builder
+func runGo(ctx context.Context, dir string, env []string, args ...string) (string, error) {
+	var stderr strings.Builder
 	cmd := exec.CommandContext(ctx, "go", args...)
-	cmd.Dir = folder
-	cmd.Stderr = &problems
+	cmd.Dir = dir
+	cmd.Stderr = &stderr
 	cmd.Env = append(cmd.Environ(), env...)
 	out, err := cmd.Output()
 	if errors.Is(err, exec.ErrNotFound) {
 		return "", fmt.Errorf("gen needs Go: %w", err)
 	}
 	if err != nil {
-		return string(out), fmt.Errorf("\"go %s\" failed in %s: %w\n%s", strings.Join(args, " "), folder, err, &problems)
+		return string(out), fmt.Errorf("\"go %s\" failed in %s: %w\n%s", strings.Join(args, " "), dir, err, &stderr)
 	}
 	return string(out), nil
 }
 
-// buildsAlone reports whether the module compiles without a workspace.
-func (m *module) buildsAlone(ctx context.Context) bool {
-	_, err := m.runGoAlone(ctx, "list", "-export", "./...")
+// buildsStandalone reports whether the module compiles without a workspace.
+func (m *module) buildsStandalone(ctx context.Context) bool {
+	_, err := m.runGoStandalone(ctx, "list", "-export", "./...")
 	return err == nil
 }
 
 // withImports calls run while the module has a temporary package with imports, so that "go mod tidy"
 // keeps their modules. The pattern ./... omits the package because of its build tag.
 func (m *module) withImports(imports []string, run func() error) error {
-	folder, err := os.MkdirTemp(m.folder(), "onceberg-init-")
+	dir, err := os.MkdirTemp(m.dir(), "onceberg-init-")
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(folder)
+	defer os.RemoveAll(dir)
 	source := "//go:build oncebergimports\n\npackage imports\n"
 	for _, path := range imports {
 		source += fmt.Sprintf("import _ %q\n", path)
 	}
-	if err := os.WriteFile(filepath.Join(folder, "imports.go"), []byte(source), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, "imports.go"), []byte(source), 0o600); err != nil {
 		return err
 	}
 	return run()
@@ -84,10 +84,10 @@ func (m *module) tidy(ctx context.Context) error {
 			return err
 		}
 	}
-	if m.needsWorkspace && m.loadedAlone {
+	if m.needsWorkspace && m.loadedStandalone {
 		// A build without the workspace also needs the checksums of the modules that the workspace replaces.
 		// The command fails if go.mod requires an unpublished sibling for its tests, but the workspace still builds then.
-		_, _ = m.runGoAlone(ctx, "list", "-mod=mod", "-deps", "./...")
+		_, _ = m.runGoStandalone(ctx, "list", "-mod=mod", "-deps", "./...")
 	}
 	return m.reload()
 }
@@ -141,16 +141,16 @@ func (m *module) repairBuild(ctx context.Context) error {
 		if failure == nil {
 			return nil
 		}
-		upgrades := upgradesAfter(failure, tried, list)
+		upgrades := upgradesForFailure(failure, tried, list)
 		if len(upgrades) == 0 || m.get(ctx, upgrades) != nil {
 			return fmt.Errorf("the module does not build with the libraries that onceberg needs: %w", failure)
 		}
 	}
 }
 
-// upgradesAfter returns the queries for "go get" that upgrade the dependencies on which a build has failed. It skips
+// upgradesForFailure returns the queries for "go get" that upgrade the dependencies on which a build has failed. It skips
 // the modules in tried, and adds the others to it. list runs "go list".
-func upgradesAfter(failure error, tried map[string]bool, list func(args ...string) (string, error)) (upgrades []string) {
+func upgradesForFailure(failure error, tried map[string]bool, list func(args ...string) (string, error)) (upgrades []string) {
 	var packages []string
 	for _, match := range failedPackage.FindAllStringSubmatch(failure.Error(), -1) {
 		packages = append(packages, match[1]+match[2])

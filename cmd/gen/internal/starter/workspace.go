@@ -25,8 +25,8 @@ type workspace struct {
 
 // findWorkspace reads the workspace of a module. It returns nil if there is none, or if GOWORK is off.
 func findWorkspace(ctx context.Context, project *module) (*workspace, error) {
-	existingFolder := filepath.Dir(firstMissing(project.Syntax.Name))
-	file, err := runGo(ctx, existingFolder, nil, "env", "GOWORK")
+	existingDir := filepath.Dir(firstMissing(project.Syntax.Name))
+	file, err := runGo(ctx, existingDir, nil, "env", "GOWORK")
 	file = strings.TrimSpace(file)
 	if err != nil || !filepath.IsAbs(file) {
 		return nil, err
@@ -37,12 +37,12 @@ func findWorkspace(ctx context.Context, project *module) (*workspace, error) {
 	}
 
 	for _, use := range w.Use {
-		folder := absolutePath(w.folder(), use.Path)
-		if isSamePath(folder, project.folder()) {
+		dir := absolutePath(w.dir(), use.Path)
+		if isSamePath(dir, project.dir()) {
 			w.listsProject = true
 			continue
 		}
-		sibling, err := readModule(filepath.Join(folder, "go.mod"))
+		sibling, err := readModule(filepath.Join(dir, "go.mod"))
 		if err != nil {
 			return nil, fmt.Errorf("%s:%d: %w", file, use.Syntax.Start.Line, err)
 		}
@@ -61,7 +61,7 @@ func (w *workspace) read(file string) error {
 	return err
 }
 
-func (w *workspace) folder() string { return filepath.Dir(w.Syntax.Name) }
+func (w *workspace) dir() string { return filepath.Dir(w.Syntax.Name) }
 
 func (w *workspace) project() *module { return w.modules[0] }
 
@@ -79,13 +79,13 @@ func (w *workspace) hasSibling(path string) bool {
 }
 
 // runGo runs the go command in a folder of the workspace, and returns the output.
-func (w *workspace) runGo(ctx context.Context, folder string, args ...string) (string, error) {
-	return runGo(ctx, folder, []string{"GOWORK=" + w.Syntax.Name}, args...)
+func (w *workspace) runGo(ctx context.Context, dir string, args ...string) (string, error) {
+	return runGo(ctx, dir, []string{"GOWORK=" + w.Syntax.Name}, args...)
 }
 
 // list runs "go list" in a module of the workspace. It ignores the folder vendor, which is out of date until the command ends.
 func (w *workspace) list(ctx context.Context, m *module, args ...string) (string, error) {
-	return w.runGo(ctx, m.folder(), append([]string{"list", "-mod=readonly"}, args...)...)
+	return w.runGo(ctx, m.dir(), append([]string{"list", "-mod=readonly"}, args...)...)
 }
 
 // save writes go.work after the change of a line.
@@ -100,14 +100,14 @@ func (w *workspace) addProject() error {
 	if w.listsProject {
 		return nil
 	}
-	folder := folderPath(w.folder(), w.project().folder())
-	w.AddNewUse(folder, "")
-	return w.save("use " + folder)
+	dir := modfilePath(w.dir(), w.project().dir())
+	w.AddNewUse(dir, "")
+	return w.save("use " + dir)
 }
 
 // addReplace writes a replace line into go.work.
-func (w *workspace) addReplace(r replaceLine) error {
-	r = r.relativeTo(w.folder())
+func (w *workspace) addReplace(r replaceDirective) error {
+	r = r.relativeTo(w.dir())
 	if err := w.AddReplace(r.old.Path, r.old.Version, r.target.Path, r.target.Version); err != nil {
 		return err
 	}
@@ -127,7 +127,7 @@ func (w *workspace) update(ctx context.Context) error {
 		if failure == nil {
 			return nil
 		}
-		i := slices.IndexFunc(candidates, func(r replaceLine) bool { return strings.Contains(failure.Error(), r.old.String()+":") })
+		i := slices.IndexFunc(candidates, func(r replaceDirective) bool { return strings.Contains(failure.Error(), r.old.String()+":") })
 		if i < 0 {
 			return fmt.Errorf("the workspace %s does not load; to leave it out, set GOWORK=off: %w", w.Syntax.Name, failure)
 		}
@@ -139,11 +139,11 @@ func (w *workspace) update(ctx context.Context) error {
 }
 
 // requiredSiblings returns a replace line for each version in which one module of the workspace requires another.
-func (w *workspace) requiredSiblings() (lines []replaceLine) {
+func (w *workspace) requiredSiblings() (lines []replaceDirective) {
 	for _, m := range w.modules {
 		for _, other := range w.modules {
 			if required := m.requiredVersion(other.path()); required != "" {
-				lines = append(lines, replaceByFolder(other.path(), required, other.folder()))
+				lines = append(lines, replaceWithDir(other.path(), required, other.dir()))
 			}
 		}
 	}
@@ -156,7 +156,7 @@ func (w *workspace) raiseGoVersion(ctx context.Context) error {
 	if !slices.ContainsFunc(w.modules, isNewer) {
 		return nil
 	}
-	if _, err := w.runGo(ctx, w.folder(), "work", "use"); err != nil { // it also removes an older toolchain line
+	if _, err := w.runGo(ctx, w.dir(), "work", "use"); err != nil { // it also removes an older toolchain line
 		return err
 	}
 	if err := w.read(w.Syntax.Name); err != nil {

@@ -32,7 +32,7 @@ func (w *workspace) repairBuild(ctx context.Context, m *module) error {
 		if failure == nil {
 			return nil
 		}
-		upgrades := upgradesAfter(failure, tried, list)
+		upgrades := upgradesForFailure(failure, tried, list)
 		if len(upgrades) == 0 || w.get(ctx, upgrades) != nil {
 			return fmt.Errorf("the module %s does not build in a workspace with onceberg and its libraries: %w", m.path(), failure)
 		}
@@ -75,11 +75,11 @@ func (w *workspace) get(ctx context.Context, queries []string) error {
 			continue
 		}
 		m.inspect(ctx)
-		builtAlone := m.buildsAlone(ctx)
+		builtStandalone := m.buildsStandalone(ctx)
 		if err := m.get(ctx, own); err != nil {
 			return err
 		}
-		if builtAlone {
+		if builtStandalone {
 			if err := m.repairBuild(ctx); err != nil {
 				return err
 			}

@@ -25,7 +25,7 @@ func (p *Project) write(ctx context.Context, j *journal, generate func() error) 
 	if err := m.saveWithWorkspace(m.workspace.oncebergSource()); err != nil {
 		return err
 	}
-	if err := p.chooseLines(ctx); err != nil {
+	if err := p.renderInstructions(ctx); err != nil {
 		return err
 	}
 
@@ -42,7 +42,7 @@ func (p *Project) write(ctx context.Context, j *journal, generate func() error) 
 		if err := p.addModules(ctx, inWorkspace); err != nil {
 			return m.explainSharedOnceberg(err)
 		}
-		return m.updateVendorFolders(ctx, j)
+		return m.updateVendorDirs(ctx, j)
 	})
 }
 
@@ -50,7 +50,7 @@ func (p *Project) write(ctx context.Context, j *journal, generate func() error) 
 // The results are for the project's own go.mod, and for the workspace.
 func (p *Project) modulesThatMustBuild(ctx context.Context) (project bool, inWorkspace []*module) {
 	m := p.module
-	project = p.hasCode && m.buildsAlone(ctx)
+	project = p.hasCode && m.buildsStandalone(ctx)
 	if p.hasCode && p.adoption == nil {
 		return project, nil // the workspace already has onceberg's libraries
 	}
@@ -73,14 +73,14 @@ func (p *Project) generate(j *journal, generate func() error) error {
 	if p.ConfigFile == "" {
 		return nil
 	}
-	if err := j.trackGenerated(p.generatedFolder); err != nil {
+	if err := j.trackGenerated(p.generatedDir); err != nil {
 		return err
 	}
 	return generate()
 }
 
-// chooseLines chooses the lines that the user adds to an existing server.
-func (p *Project) chooseLines(ctx context.Context) error {
+// renderInstructions chooses the lines that the user adds to an existing server.
+func (p *Project) renderInstructions(ctx context.Context) error {
 	if p.adoption == nil {
 		return nil
 	}
@@ -115,7 +115,7 @@ func (p *Project) addModules(ctx context.Context, mustBuild []*module) error {
 	}
 	// "go tool gen check" will run the workspace's generator, whose code may differ from that of this program.
 	if m.sharedOnceberg != "" && p.ConfigFile != "" {
-		if _, err := w.runGo(ctx, m.folder(), "run", "-mod=readonly", onceberg+"/cmd/gen", "--config", p.ConfigFile); err != nil {
+		if _, err := w.runGo(ctx, m.dir(), "run", "-mod=readonly", onceberg+"/cmd/gen", "--config", p.ConfigFile); err != nil {
 			return err
 		}
 	}

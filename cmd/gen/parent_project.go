@@ -10,9 +10,9 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// findProjectAbove returns the nearest directory above dir, within its module, that contains a
+// findParentProject returns the nearest directory above dir, within its module, that contains a
 // settings file. It returns "" if there is none, or if dir contains one itself.
-func findProjectAbove(dir string) string {
+func findParentProject(dir string) string {
 	current, err := filepath.Abs(dir)
 	if err != nil || hasFile(dir, generator.ConfigFile) {
 		return ""
@@ -39,9 +39,9 @@ func hasFile(dir, name string) bool {
 	return err == nil
 }
 
-// isSpecOfProjectAbove reports whether the settings above the working directory name file as their spec.
-func isSpecOfProjectAbove(file string) bool {
-	project := findProjectAbove(".")
+// isParentProjectSpec reports whether the settings above the working directory name file as their spec.
+func isParentProjectSpec(file string) bool {
+	project := findParentProject(".")
 	if project == "" {
 		return false
 	}
@@ -54,13 +54,13 @@ func isSpecOfProjectAbove(file string) bool {
 	return os.SameFile(configured, given)
 }
 
-// adviseProjectAbove explains how to use the settings above the working directory. It returns "" if
+// parentProjectAdvice explains how to use the settings above the working directory. It returns "" if
 // gen has read a settings file, or if there is none above.
-func adviseProjectAbove(source generator.Source) string {
+func parentProjectAdvice(source generator.Source) string {
 	if source.File != "" {
 		return ""
 	}
-	project := findProjectAbove(".")
+	project := findParentProject(".")
 	if project == "" {
 		return ""
 	}
@@ -68,10 +68,10 @@ func adviseProjectAbove(source generator.Source) string {
 	return fmt.Sprintf("this directory has no settings; to use %s, add --config %[1]s or run gen in %q", file, project)
 }
 
-// noteProjectAbove prints the advice of adviseProjectAbove for a command that continues with the
+// noteParentProject prints the advice of adviseProjectAbove for a command that continues with the
 // default settings.
-func noteProjectAbove(cmd *cobra.Command, source generator.Source) {
-	if advice := adviseProjectAbove(source); advice != "" {
+func noteParentProject(cmd *cobra.Command, source generator.Source) {
+	if advice := parentProjectAdvice(source); advice != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), "gen: note:", advice)
 	}
 }

@@ -24,17 +24,17 @@ type TeamNames struct {
 
 // ReadTeamNames reads the files of a package that onceberg has not generated, including its tests. It ignores build
 // constraints, so that each system generates the same code. The folder need not exist.
-func ReadTeamNames(folder, packageName string) (TeamNames, error) {
-	entries, err := os.ReadDir(folder)
+func ReadTeamNames(dir, packageName string) (TeamNames, error) {
+	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return TeamNames{}, fmt.Errorf("output folder: %w", err)
 	}
-	team := TeamNames{names: map[string]bool{}, methods: map[string][]string{}, aliases: map[string]string{}}
+	user := TeamNames{names: map[string]bool{}, methods: map[string][]string{}, aliases: map[string]string{}}
 	for _, entry := range entries {
 		if !isGoFile(entry) {
 			continue
 		}
-		text, err := os.ReadFile(filepath.Join(folder, entry.Name()))
+		text, err := os.ReadFile(filepath.Join(dir, entry.Name()))
 		if err != nil {
 			return TeamNames{}, fmt.Errorf("output folder: %w", err)
 		}
@@ -44,10 +44,10 @@ func ReadTeamNames(folder, packageName string) (TeamNames, error) {
 		// A file that is being edited must not stop the generator. After an error, the parser returns the valid parts.
 		file, _ := parser.ParseFile(token.NewFileSet(), entry.Name(), text, parser.SkipObjectResolution)
 		if file.Name.Name == packageName {
-			team.addFile(file)
+			user.addFile(file)
 		}
 	}
-	return team, nil
+	return user, nil
 }
 
 // isGoFile reports whether the go command reads a file.

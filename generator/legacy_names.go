@@ -12,9 +12,9 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
-// addEarlierNames appends the names of release 0.6 that the files lack to the models, as deprecated aliases.
+// addLegacyNames appends the names of release 0.6 that the files lack to the models, as deprecated aliases.
 // It omits the names that the application declares in the output folder.
-func (a *Analysis) addEarlierNames(files []emit.File) error {
+func (a *Analysis) addLegacyNames(files []emit.File) error {
 	models := slices.IndexFunc(files, func(f emit.File) bool { return f.Name == "models.gen.go" })
 	if models < 0 {
 		return nil
@@ -23,11 +23,11 @@ func (a *Analysis) addEarlierNames(files []emit.File) error {
 	if oldFiles == nil {
 		return nil
 	}
-	team, err := earlier.ReadTeamNames(a.config.Out, a.config.Package)
+	userNames, err := earlier.ReadTeamNames(a.config.Out, a.config.Package)
 	if err != nil {
 		return err
 	}
-	aliases, err := earlier.Aliases(fileTexts(oldFiles), fileTexts(files), team)
+	aliases, err := earlier.Aliases(fileTexts(oldFiles), fileTexts(files), userNames)
 	files[models].Text = append(files[models].Text, aliases...)
 	return err
 }
@@ -63,7 +63,7 @@ func (a *Analysis) renderUnsimplified() []emit.File {
 	if old.plan(true) != nil {
 		return nil
 	}
-	files, err := old.renderWithoutEarlierNames()
+	files, err := old.renderWithoutLegacyNames()
 	if err != nil {
 		return nil
 	}
