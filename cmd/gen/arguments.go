@@ -33,7 +33,7 @@ func setSpecFromArgument(cmd *cobra.Command, args []string) error {
 	return cmd.Flags().Set("spec", args[0])
 }
 
-// looksLikeFile tells a spec, even a missing one, from a mistyped command.
+// looksLikeFile distinguishes a spec path, even one that doesn't exist, from a mistyped command.
 func looksLikeFile(arg string) bool {
 	if arg == "-" || strings.ContainsAny(arg, `./\`) {
 		return true

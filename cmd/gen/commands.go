@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
-// stopSignals are the signals that must not end gen while only a part of the files is written.
+// stopSignals are the signals that gen catches so that it never leaves its output half written.
 var stopSignals = []os.Signal{os.Interrupt, syscall.SIGTERM, syscall.SIGHUP}
 
 func newGenerateCommand(c *config) *cobra.Command {
@@ -40,7 +40,7 @@ func newGenerateCommand(c *config) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			// No signal ends the process from here on. Unlike signal.Ignore, this still lets init see the signal.
+			// Catch signals from here on. Unlike signal.Ignore, this still lets init see them.
 			signal.Notify(make(chan os.Signal, 1), stopSignals...)
 			if err := a.Write(files); err != nil {
 				return err
@@ -91,7 +91,7 @@ func newCheckCommand(c *config) *cobra.Command {
 	}
 }
 
-// regenerateCommand describes the command that writes the code for which check has looked.
+// regenerateCommand tells the user how to regenerate the code that cmd found to be stale.
 func regenerateCommand(cmd *cobra.Command, source generator.Source) string {
 	// With the same flags, gen would write a second package next to the project's.
 	if parentProjectAdvice(source) != "" && !cmd.Flags().Changed("out") {
@@ -133,7 +133,8 @@ func newReportCommand(c *config) *cobra.Command {
 	return cmd
 }
 
-// diffResult adds the changes of requests to the JSON of a report.Diff, which has them only in its text.
+// diffResult adds the request changes to the JSON of a report.Diff, which includes them only in its
+// text output.
 type diffResult struct {
 	report.Diff
 	Requests []requestdiff.Change `json:"requests"`
@@ -187,7 +188,7 @@ func newDiffCommand(c *config) *cobra.Command {
 	return cmd
 }
 
-// analyzeVersions analyses the old and the new spec of the command diff.
+// analyzeVersions analyzes the old and new specs for "gen diff".
 func analyzeVersions(cmd *cobra.Command, files []string, settings generator.Settings) (specs [2]*generator.Analysis, err error) {
 	var problems [2]error
 	for i, file := range files {
@@ -200,7 +201,7 @@ func analyzeVersions(cmd *cobra.Command, files []string, settings generator.Sett
 	if err := errors.Join(problems[:]...); err != nil {
 		return specs, err
 	}
-	// The overlays must fit the new spec. They may have been changed for it, and then need not fit the old spec.
+	// Overlays only have to match the new spec, since they may already have been updated for it.
 	if err := specs[1].Read.UnmatchedTargets; err != nil {
 		return specs, err
 	}
@@ -213,14 +214,13 @@ func analyzeVersions(cmd *cobra.Command, files []string, settings generator.Sett
 	return specs, nil
 }
 
-// writeResult writes the result of a command as text or JSON.
 func writeResult(cmd *cobra.Command, format string, result interface{ WriteText(io.Writer) error }) error {
 	switch format {
 	case "text":
 		return result.WriteText(cmd.OutOrStdout())
 	case "json":
 		return report.WriteJSON(cmd.OutOrStdout(), result)
-	case "html": // deprecated, and therefore not in the help
+	case "html": // deprecated, so omitted from the help
 		var text strings.Builder
 		if err := result.WriteText(&text); err != nil {
 			return err

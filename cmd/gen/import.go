@@ -38,7 +38,7 @@ func newCopyWithoutDescriptionsCommand() *cobra.Command {
 	return cmd
 }
 
-// importSpec copies the spec in the file from, without its descriptions, to the file out.
+// importSpec copies the spec at from to out, without its descriptions.
 func importSpec(cmd *cobra.Command, from, out, source string) error {
 	text, err := generator.ReadSpec(from, cmd.InOrStdin())
 	if err != nil {
@@ -67,7 +67,7 @@ func newSpecCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			fmt.Fprintln(cmd.ErrOrStderr(), `gen: warning: "gen spec import" is deprecated; use "gen import"`)
-			replaced, _ := textfile.ReadBytes(out) // without this file, the flags have no defaults
+			replaced, _ := textfile.ReadBytes(out) // if the file is missing, the flags have no defaults
 			recorded := func(name string) string {
 				if match := regexp.MustCompile(`(?m)^# [Ss]ource.* ` + name + `: ([^,\r\n]+)`).FindSubmatch(replaced); match != nil {
 					return string(match[1])

@@ -63,7 +63,8 @@ func runInit(cmd *cobra.Command, options starter.Options) error {
 	above := findParentProject(options.Folder)
 	ctx, stop := signal.NotifyContext(cmd.Context(), stopSignals...)
 	defer stop()
-	// The generator's output waits for the end, because a later step can still remove the files that it names.
+	// Buffer the generator's output, because a later step may still roll back the files it
+	// mentions.
 	var summary, warnings strings.Builder
 	err = project.Write(ctx, func() error { return generateHandlers(ctx, project.ConfigFile, &summary, &warnings) })
 	if err != nil {
@@ -79,7 +80,7 @@ func runInit(cmd *cobra.Command, options starter.Options) error {
 	return nil
 }
 
-// generateHandlers runs the command generate with a configuration file.
+// generateHandlers runs "gen generate" with the given configuration file.
 func generateHandlers(ctx context.Context, configFile string, stdout, stderr io.Writer) error {
 	generate := newGenerateCommand(&config{file: configFile})
 	generate.SetArgs([]string{})

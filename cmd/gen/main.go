@@ -17,19 +17,20 @@ import (
 	"github.com/onceberg/onceberg/internal/version"
 )
 
-// Exit codes. A command that exits with exitError has changed no file.
+// Exit codes. A command that exits with exitError leaves all files unchanged.
 const (
 	exitOK       = 0
 	exitFindings = 1 // the generated code is stale, or two specs differ
 	exitError    = 2
 )
 
-// errFindings is the error of a command that has printed its findings. The exit code is then exitFindings.
+// errFindings is returned by a command that has already printed its findings. It maps to
+// exitFindings.
 var errFindings = errors.New("findings")
 
 func main() { os.Exit(run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }
 
-// run runs the command line and returns the exit code.
+// run executes the command line and returns the exit code.
 func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	c := &config{}
 	generate := newGenerateCommand(c)
@@ -72,7 +73,7 @@ func run(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return exitError
 }
 
-// config reads the configuration file and applies the flags.
+// config holds the path of the configuration file and the flags that override it.
 type config struct {
 	file  string
 	flags generator.Config
@@ -112,8 +113,8 @@ func (c *config) addFlags(cmd *cobra.Command) {
 	f.Lookup("renames").Hidden = true
 }
 
-// readConfig returns the settings of the configuration file, after the flags have replaced some. It does not check
-// them. Each flag has the name of its setting in the file.
+// readConfig returns the configuration file's settings, overridden by any flags, without validating
+// them. It relies on each flag being named after its YAML key.
 func (c *config) readConfig(cmd *cobra.Command) (generator.Settings, error) {
 	file := c.findFile()
 	merged := generator.Settings{Config: generator.DefaultConfig(), Source: generator.Source{File: file}}
@@ -139,8 +140,8 @@ func (c *config) readConfig(cmd *cobra.Command) (generator.Settings, error) {
 	return merged, nil
 }
 
-// findFile returns the path of the configuration file. Without the flag --config, that file is optional, and the
-// path is empty if it is missing.
+// findFile returns the path of the configuration file. Without --config the file is optional, and
+// findFile returns "" if it doesn't exist.
 func (c *config) findFile() string {
 	if c.file != "" {
 		return c.file
@@ -151,7 +152,7 @@ func (c *config) findFile() string {
 	return generator.ConfigFile
 }
 
-// readConfigAndSpec returns the checked configuration, and the text of the spec that it names.
+// readConfigAndSpec returns the validated settings and the contents of the spec they name.
 func (c *config) readConfigAndSpec(cmd *cobra.Command) (generator.Settings, []byte, error) {
 	merged, err := c.readConfig(cmd)
 	if err != nil {

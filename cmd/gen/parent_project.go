@@ -39,7 +39,8 @@ func hasFile(dir, name string) bool {
 	return err == nil
 }
 
-// isParentProjectSpec reports whether the settings above the working directory name file as their spec.
+// isParentProjectSpec reports whether file is the spec configured by the parent project of the
+// working directory.
 func isParentProjectSpec(file string) bool {
 	project := findParentProject(".")
 	if project == "" {
@@ -54,8 +55,8 @@ func isParentProjectSpec(file string) bool {
 	return os.SameFile(configured, given)
 }
 
-// parentProjectAdvice explains how to use the settings above the working directory. It returns "" if
-// gen has read a settings file, or if there is none above.
+// parentProjectAdvice explains how to use the parent project's settings. It returns "" if gen has
+// read a settings file, or if there is no parent project.
 func parentProjectAdvice(source generator.Source) string {
 	if source.File != "" {
 		return ""
@@ -68,8 +69,8 @@ func parentProjectAdvice(source generator.Source) string {
 	return fmt.Sprintf("this directory has no settings; to use %s, add --config %[1]s or run gen in %q", file, project)
 }
 
-// noteParentProject prints the advice of adviseProjectAbove for a command that continues with the
-// default settings.
+// noteParentProject prints parentProjectAdvice for a command that carries on with the default
+// settings.
 func noteParentProject(cmd *cobra.Command, source generator.Source) {
 	if advice := parentProjectAdvice(source); advice != "" {
 		fmt.Fprintln(cmd.ErrOrStderr(), "gen: note:", advice)

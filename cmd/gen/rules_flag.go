@@ -5,7 +5,7 @@ import (
 	"github.com/onceberg/onceberg/internal/codegen/yamlsettings"
 )
 
-// rulesFlag is the value of --rules: the YAML of the setting with that name.
+// rulesFlag implements --rules, which takes the same YAML as the rules setting.
 type rulesFlag map[string]plan.StatedRule
 
 func (*rulesFlag) String() string { return "" }

@@ -8,9 +8,10 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// The flags of the settings belong to the root command, so each command inherits them, also if it has no use for them.
+// The flags for settings are defined on the root command, so every subcommand inherits them whether
+// or not it uses them.
 
-// showOnlySharedFlags removes the inherited flags from the help of a command, except those with the given names.
+// showOnlySharedFlags hides all inherited flags from a command's help, except the named ones.
 func showOnlySharedFlags(cmd *cobra.Command, names ...string) {
 	cmd.SetHelpFunc(func(cmd *cobra.Command, args []string) {
 		cmd.InheritedFlags().VisitAll(func(f *pflag.Flag) { f.Hidden = f.Hidden || !slices.Contains(names, f.Name) })
@@ -18,7 +19,7 @@ func showOnlySharedFlags(cmd *cobra.Command, names ...string) {
 	})
 }
 
-// rejectSharedFlags returns an error if the command line has an inherited flag.
+// rejectSharedFlags returns an error if any inherited flag was set.
 func rejectSharedFlags(cmd *cobra.Command) (err error) {
 	cmd.InheritedFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Changed {

@@ -20,7 +20,6 @@ func warnf(w io.Writer, format string, args ...any) {
 	fmt.Fprintln(w, "gen: warning:", fmt.Sprintf(format, args...))
 }
 
-// printWarnings prints the warnings of an analysis to standard error.
 func printWarnings(cmd *cobra.Command, a *generator.Analysis) {
 	for _, warning := range a.Warnings {
 		warnf(cmd.ErrOrStderr(), "%s", warning)
@@ -28,7 +27,8 @@ func printWarnings(cmd *cobra.Command, a *generator.Analysis) {
 }
 
 // displayPath returns the name of the settings file for use in messages. "go generate ./..." runs
-// gen in each package's directory without saying which, so there the name is relative to the module.
+// gen in each package's directory without saying which, so there the name is relative to the
+// module.
 func displayPath(file string) string {
 	if file == "" || os.Getenv("GOFILE") == "" {
 		return file
@@ -105,8 +105,9 @@ func warnAboutKeyedReads(w io.Writer, p *plan.Plan) {
 	}
 }
 
-// warnAboutHiddenKeys warns about the operations in c.Except for which the spec declares the key. A project lists
-// operations there while its spec has no keys, and may forget them after an update.
+// warnAboutHiddenKeys warns about operations in c.Except for which the spec declares the key.
+// Projects list operations there while the spec has no keys, and may forget to remove them after a
+// spec update.
 func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	var hidden []string
 	for _, op := range p.Operations {
@@ -120,7 +121,7 @@ func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	}
 }
 
-// hasModels reports whether the generated code has more than the table of operations.
+// hasModels reports whether the generated code includes more than the operations table.
 func hasModels(c generator.Settings) bool { return c.Router != "none" }
 
 // warnAboutModels warns if the project has not chosen a version of the Go types.
@@ -132,7 +133,8 @@ func warnAboutModels(w io.Writer, c generator.Settings) {
 	}
 }
 
-// warnAboutErrors warns if the guard's errors would not have the form that the spec declares.
+// warnAboutErrors warns if the guard's error bodies would not match the format that the spec
+// declares.
 func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Settings) {
 	hasCustomFormat := func(op plan.Operation) bool {
 		return op.ErrorMediaType != "" && !strings.HasPrefix(op.ErrorMediaType, plan.ProblemType)
@@ -147,7 +149,7 @@ func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Settings) {
 	fmt.Fprintf(w, "gen: note: the spec has its own error bodies; set runtime.Config.ErrorBody to give all errors this form%s\n", hint)
 }
 
-// warnAboutRedundantAlso warns about the operations in c.Also for which the spec declares the key.
+// warnAboutRedundantAlso warns about operations in c.Also for which the spec declares the key.
 func warnAboutRedundantAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
 	for _, op := range p.Operations {
 		if op.DeclaresKey() && slices.Contains(c.Also, op.ID) {
@@ -156,8 +158,8 @@ func warnAboutRedundantAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
 	}
 }
 
-// warnAboutNewMutations warns about mutations that accept no key in the new spec, if the old spec does not have
-// them or declares the key for them.
+// warnAboutNewMutations warns about mutations that lack a key in the new spec and that are either
+// new or accepted a key in the old one.
 func warnAboutNewMutations(w io.Writer, old, new *plan.Plan, c generator.Settings) {
 	oldIndex := plan.NewIndex(old.Operations)
 	for _, op := range new.Operations {

@@ -9,34 +9,37 @@ import (
 	"strings"
 )
 
-// adoption describes the lines that the user adds to an existing server.
+// adoption is the template data for the instructions that show how to add onceberg to an existing
+// server.
 type adoption struct {
 	// Router is echo, echo5, http, gin, fiber2 or fiber3.
 	Router string
-	// HasOtherSQLite is true if the application has its own driver with the name "sqlite".
-	// sqlguard would register that name again, which panics.
+	// HasOtherSQLite is true if the application already registers a driver named "sqlite".
+	// Importing sqlguard would register that name again, which panics.
 	HasOtherSQLite bool
 	// Generated is nil if the server needs no generated package.
 	Generated *values
-	// Database is the application's database if the keys are stored there. Otherwise they get a SQLite file of their own.
+	// Database is the application's database if keys are stored there. If it is zero, keys go into
+	// a separate SQLite file.
 	Database database
-	// ServesGenerated is true if the user has asked for generated handlers. Unlike the existing handlers, these
-	// can use the guard's transaction.
+	// ServesGenerated is true if the user asked for generated handlers, which, unlike the existing
+	// ones, can use the guard's transaction.
 	ServesGenerated bool
 	// IsOtherAPI is true if the generated package implements an API other than Iceberg's.
 	IsOtherAPI bool
 }
 
-// newAdoption returns the lines for a server with a database.
 func newAdoption(router string, db database, servesGenerated bool) *adoption {
 	if db.Dialect == sqliteDialect && !servesGenerated {
-		// SQLite has one writer. Without a shared transaction, the guard's writes would only block those of the application.
+		// SQLite allows only one writer, so without a shared transaction the guard's writes would
+		// just block the application's.
 		db = database{}
 	}
 	return &adoption{Router: router, Database: db, ServesGenerated: servesGenerated}
 }
 
-// useDriver changes the lines so that they use the application's driver with a name from conflictingDriver.
+// useDriver adapts the instructions to the application's own driver. name is a result of
+// conflictingDriver.
 func (a *adoption) useDriver(name string) {
 	switch name {
 	case "sqlite":
@@ -48,18 +51,19 @@ func (a *adoption) useDriver(name string) {
 	}
 }
 
-// Mounts reports whether the lines serve the generated package on Echo. Mount then does the work of Protect.
+// Mounts reports whether the instructions serve the generated package on Echo, where Mount takes
+// the place of Protect.
 func (a *adoption) Mounts() bool { return a.ServesGenerated && a.Echo() != "" }
 
-// Echo returns the package of the adapter for Echo. It is empty for other routers.
+// Echo returns the name of the Echo adapter package, or "" for other routers.
 func (a *adoption) Echo() string {
 	return map[string]string{"echo": "echov4", "echo5": "echov5"}[a.Router]
 }
 
-// Fiber returns the major version of Fiber. It is empty for other routers.
+// Fiber returns Fiber's major version, or "" for other routers.
 func (a *adoption) Fiber() string { return map[string]string{"fiber2": "v2", "fiber3": "v3"}[a.Router] }
 
-// Imports returns the packages that the lines need.
+// Imports returns the packages that the printed code imports.
 func (a *adoption) Imports() []string {
 	if a.Generated != nil {
 		return append(a.libraryImports(), a.Generated.GeneratedPath)
@@ -82,7 +86,7 @@ func (a *adoption) libraryImports() []string {
 	return slices.Sorted(slices.Values(append(imports, onceberg+"/runtime")))
 }
 
-// guardImports returns the packages of the lines that create the guard.
+// guardImports returns the packages needed to create the guard.
 func (a *adoption) guardImports() []string {
 	const bunguard = onceberg + "/runtime/bunguard"
 	const dialects = bunModule + "/dialect/"
@@ -100,7 +104,7 @@ func (a *adoption) guardImports() []string {
 	return []string{onceberg + "/runtime/sqlguard"}
 }
 
-// joinImports returns the packages of the lines with which the application's code joins the guard's transaction.
+// joinImports returns the packages that the application needs to join the guard's transaction.
 func (a *adoption) joinImports() []string {
 	switch a.Database.Library {
 	case "pgx":
@@ -113,7 +117,7 @@ func (a *adoption) joinImports() []string {
 	return nil
 }
 
-// sqlguardDrivers has the packages that sqlguard links. A program may import them too.
+// sqlguardDrivers lists the drivers that sqlguard links. Applications can safely import them too.
 var sqlguardDrivers = []string{
 	"modernc.org/sqlite",
 	"github.com/jackc/pgx/v5/stdlib",
@@ -121,8 +125,9 @@ var sqlguardDrivers = []string{
 	"github.com/go-sql-driver/mysql",
 }
 
-// conflictingDriver returns a name that one of ownDrivers registers with database/sql, if the module
-// links another package that registers it too. It looks at the source, because drivers have many forks.
+// conflictingDriver returns a database/sql driver name that is registered both by one of
+// sqlguardDrivers and by another package that the module links, or "". It searches the source
+// rather than matching import paths, because drivers have many forks.
 func (m *module) conflictingDriver(ctx context.Context) (string, error) {
 	const format = `{{range .Imports}}{{if eq . "database/sql"}}` +
 		`{{range $.GoFiles}}{{$.ImportPath}} {{$.Dir}}/{{.}}{{"\n"}}{{end}}` +

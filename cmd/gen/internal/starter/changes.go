@@ -10,10 +10,10 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// This file tells the user what a command has done to the project's go.mod and go.work.
+// This file reports a command's changes to go.mod and go.work.
 
-// DescribeModule returns the paragraphs about go.mod after Write: the changed requirements, and the command that makes
-// the module independent of a clone. It is empty if there is nothing to say.
+// DescribeModule summarizes the state of go.mod after Write: which requirements changed, and how to
+// stop depending on a local clone of onceberg. It returns "" if there is nothing to report.
 func (p *Project) DescribeModule() string {
 	m := p.module
 	text := m.describeChanges()
@@ -25,7 +25,7 @@ func (p *Project) DescribeModule() string {
 	return text
 }
 
-// describeChanges returns the paragraphs about the changes of the module and of its workspace.
+// describeChanges summarizes the changes to the module and its workspace.
 func (m *module) describeChanges() string {
 	text := describeRequirements("go.mod", m.original, m.File)
 	w := m.workspace
@@ -44,7 +44,7 @@ func (m *module) describeChanges() string {
 	return text
 }
 
-// describeSharedCopy returns a paragraph about the effect of the module's new copy on its workspace, or "".
+// describeSharedCopy explains how the newly vendored copy affects the workspace, or returns "".
 func (m *module) describeSharedCopy() string {
 	if m.workspace.hasSibling(onceberg) {
 		return "\ngo.work has a use line for onceberg. The workspace takes the copy only after you remove that line.\n"
@@ -61,7 +61,7 @@ func (m *module) describeSharedCopy() string {
 	return "\nIn the workspace, these modules use the new copy too. Run \"go generate ./...\" in each:\n" + lines.String()
 }
 
-// replacement returns the folder from which a module takes onceberg, or an empty string.
+// replacement returns the directory that a go.mod replaces onceberg with, or "".
 func replacement(file *modfile.File) string {
 	for _, r := range file.Replace {
 		if r.Old.Path == onceberg && r.New.Version == "" {
@@ -71,7 +71,7 @@ func replacement(file *modfile.File) string {
 	return ""
 }
 
-// describeRequirements returns a paragraph with each direct requirement that differs between two versions of a go.mod.
+// describeRequirements lists the direct requirements that differ between two versions of a go.mod.
 // before is nil for a new module.
 func describeRequirements(file string, before, after *modfile.File) string {
 	if before == nil {

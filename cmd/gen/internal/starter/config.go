@@ -17,7 +17,8 @@ import (
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
-// newConfig returns the configuration of examples/catalog with the paths and the router of a project.
+// newConfig returns the configuration of examples/catalog with the project's paths and router
+// substituted.
 func newConfig(v values) ([]byte, error) {
 	text, err := examples.Catalog.ReadFile("catalog/" + generator.ConfigFile)
 	if err != nil {
@@ -58,7 +59,7 @@ func pruneConfig(text []byte, d *document.Document) []byte {
 	})
 }
 
-// hasName reports whether a spec has what an entry of the setting raw, optional or also refers to.
+// hasName reports whether the spec defines name, an entry of the raw, optional or also setting.
 func hasName(d *document.Document, key, name string) bool {
 	switch key {
 	case "raw":
@@ -74,7 +75,7 @@ func hasName(d *document.Document, key, name string) bool {
 	return false
 }
 
-// completeConfig gives the project's configuration the settings without which a new server does not work.
+// completeConfig adds the settings that the starter server requires to an existing configuration.
 func (p *Project) completeConfig(config generator.Config) error {
 	changes := map[string]string{}
 	if config.Models < 2 {
@@ -113,12 +114,12 @@ func (p *Project) completeConfig(config generator.Config) error {
 	return err
 }
 
-// union returns a list with the names that it lacks.
+// union returns list followed by the names that it doesn't already contain.
 func union(list []string, names ...string) []string {
 	return slices.Concat(list, slices.DeleteFunc(names, func(name string) bool { return slices.Contains(list, name) }))
 }
 
-// mergeSettings adds the keys of one YAML mapping to another, or replaces their values. It keeps comments.
+// mergeSettings adds or overwrites keys in the YAML mapping text, preserving its comments.
 func mergeSettings(text, settings string) ([]byte, error) {
 	var document, changes yaml.Node
 	if err := yaml.Unmarshal([]byte(text), &document); err != nil {

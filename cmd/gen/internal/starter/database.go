@@ -8,13 +8,15 @@ import (
 	"strings"
 )
 
-// database describes how the application's code uses a database that can also store the keys. It is the zero value if there is none.
+// database describes how the application connects to a database that could also store the keys. The
+// zero value means that there is none.
 type database struct {
 	// Library is bun, gorm, pgx, or sql for database/sql.
 	Library string
-	// Dialect is the name of bun's package for the database. It is empty for the library bun, whose pool has its dialect.
+	// Dialect names bun's dialect package. It is empty if Library is bun, because a bun.DB already
+	// knows its dialect.
 	Dialect string
-	// evidence is the import path from which gen concludes this. For GORM it is the package of the driver.
+	// evidence is the import path that identifies this setup. For GORM, it is the driver package.
 	evidence string
 }
 
@@ -24,8 +26,9 @@ const (
 	sqliteDialect = "sqlitedialect"
 )
 
-// databases has the known set-ups, and the first match wins. A library comes before those that it builds on, because code
-// with GORM often imports pgx too. SQLite comes last, because beside another database it usually serves development.
+// databases lists the known setups; the first match wins. Libraries precede those they build on,
+// because code that uses GORM often imports pgx too. SQLite comes last, because alongside another
+// database it is usually just for development.
 var databases = []database{
 	{"bun", "", bunModule},
 	{"gorm", pgDialect, "gorm.io/driver/postgres"},
@@ -43,9 +46,11 @@ var databases = []database{
 	{"sql", sqliteDialect, "github.com/glebarez/go-sqlite"},
 }
 
-// findDatabase returns the database of a server's code. If that code has none, it returns the database of the whole module.
+// findDatabase detects the database that the server's code uses, falling back to the rest of the
+// module.
 func (m *module) findDatabase(server existingCode) database {
-	whole, _ := scanCode(m.dir()) // an invalid file outside of the server's folder only hides some imports
+	// An invalid file outside the server's directory only hides some imports.
+	whole, _ := scanCode(m.dir())
 	for _, code := range []existingCode{server, whole} {
 		imports := m.followImports(code.serverImports)
 		for _, known := range databases {
@@ -54,7 +59,8 @@ func (m *module) findDatabase(server existingCode) database {
 			}
 		}
 	}
-	// A new module may require its library before it has code. An indirect requirement belongs to another library.
+	// A new module may require a library before any code imports it. Indirect requirements belong
+	// to other libraries.
 	for _, known := range databases {
 		for _, r := range m.Require {
 			isUnused := !r.Indirect && !whole.importsBelow(r.Mod.Path)
@@ -66,7 +72,8 @@ func (m *module) findDatabase(server existingCode) database {
 	return database{}
 }
 
-// followImports returns some imports together with the imports of all the application's packages that they lead to.
+// followImports returns start plus everything it imports transitively through the application's own
+// packages.
 func (m *module) followImports(start map[string]bool) map[string]bool {
 	code := newExistingCode()
 	maps.Copy(code.serverImports, start)
@@ -78,10 +85,11 @@ func (m *module) followImports(start map[string]bool) map[string]bool {
 			}
 			visited[path] = true
 			dir := m.localDir(path)
-			entries, _ := os.ReadDir(dir) // a package from outside has no folder
+			entries, _ := os.ReadDir(dir) // external packages have no local directory
 			for _, entry := range entries {
 				if filepath.Ext(entry.Name()) == ".go" {
-					_ = code.addFile(filepath.Join(dir, entry.Name())) // the go command reports an invalid file
+					// The go command will report an invalid file.
+					_ = code.addFile(filepath.Join(dir, entry.Name()))
 				}
 			}
 		}
@@ -89,7 +97,8 @@ func (m *module) followImports(start map[string]bool) map[string]bool {
 	return code.serverImports
 }
 
-// localDir returns the folder of a package in the module, in its workspace, or behind a replace line. Otherwise it returns "".
+// localDir returns the directory of a package that is in the module, in its workspace, or the
+// target of a replace directive. It returns "" for any other package.
 func (m *module) localDir(importPath string) (dir string) {
 	if isBelow(importPath, onceberg) {
 		return ""

@@ -7,7 +7,8 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// firstMissing returns the highest folder of a missing file that does not exist, or else the file.
+// firstMissing returns the topmost missing ancestor of a missing file, or the file itself if its
+// directory exists.
 func firstMissing(file string) string {
 	for !exists(filepath.Dir(file)) && file != filepath.Dir(file) {
 		file = filepath.Dir(file)
@@ -20,7 +21,7 @@ func exists(file string) bool {
 	return err == nil
 }
 
-// relativePath returns the path of target from a folder, with slashes.
+// relativePath returns the slash-separated path of target relative to dir.
 func relativePath(dir, target string) (string, error) {
 	target, err := filepath.Abs(target)
 	if err != nil {
@@ -30,7 +31,7 @@ func relativePath(dir, target string) (string, error) {
 	return filepath.ToSlash(relative), err
 }
 
-// modfilePath returns the path with which a go.mod or go.work in a folder names the absolute path target.
+// modfilePath formats the absolute path target for use in a go.mod or go.work file in dir.
 func modfilePath(dir, target string) string {
 	relative, err := relativePath(dir, target)
 	switch {
@@ -42,7 +43,7 @@ func modfilePath(dir, target string) string {
 	return "./" + relative
 }
 
-// absolutePath is the inverse of folderPath.
+// absolutePath is the inverse of modfilePath.
 func absolutePath(dir, path string) string {
 	if filepath.IsAbs(path) {
 		return filepath.Clean(path)
@@ -50,7 +51,7 @@ func absolutePath(dir, path string) string {
 	return filepath.Join(dir, path)
 }
 
-// isSamePath reports whether two paths name one file or folder, perhaps through a symbolic link.
+// isSamePath reports whether two paths refer to the same file, possibly through symbolic links.
 func isSamePath(a, b string) bool {
 	first, _ := os.Stat(a) // SameFile is false for a missing file
 	second, _ := os.Stat(b)

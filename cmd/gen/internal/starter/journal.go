@@ -15,16 +15,17 @@ import (
 // journal records how to undo the changes that a command makes to the project's files.
 type journal struct {
 	undo []func() error
-	// backups are the folders that are no longer needed when the command has succeeded.
+	// backups lists the directories to delete once the command succeeds.
 	backups []string
 }
 
-// changeFiles calls change. If it fails, or if ctx ends first, changeFiles restores all files in the journal.
+// changeFiles calls change, and rolls back everything in the journal if change fails or ctx is
+// canceled.
 func changeFiles(ctx context.Context, change func(*journal) error) error {
 	j := &journal{}
 	err := change(j)
 	if ctx.Err() != nil {
-		err = context.Cause(ctx) // the error of a killed go command does not name the reason
+		err = context.Cause(ctx) // a killed go command's error doesn't say why
 	}
 	if err == nil {
 		for _, dir := range j.backups {
@@ -43,7 +44,7 @@ func changeFiles(ctx context.Context, change func(*journal) error) error {
 	return fmt.Errorf("no file has changed: %w", err)
 }
 
-// track records the text of files that are about to change. A file may be missing.
+// track saves the contents of files that are about to change. They need not exist.
 func (j *journal) track(files ...string) error {
 	for _, file := range files {
 		before, err := os.ReadFile(file)
@@ -61,7 +62,7 @@ func (j *journal) track(files ...string) error {
 }
 
 func (j *journal) trackMissingFile(file string) {
-	if exists(file) { // a symbolic link without a target
+	if exists(file) { // a dangling symbolic link
 		return
 	}
 	j.undo = append(j.undo, func() error {
@@ -72,15 +73,16 @@ func (j *journal) trackMissingFile(file string) {
 	})
 }
 
-// trackMissingDirs records which of a folder and its parents do not exist yet. The undo keeps a folder that is not empty,
-// because somebody else may write into it while the command runs.
+// trackMissingDirs arranges for dir and its parents to be removed on rollback if they don't exist
+// yet. Non-empty directories are kept, because something else may have written to them while the
+// command ran.
 func (j *journal) trackMissingDirs(dir string) {
 	if exists(dir) || dir == filepath.Dir(dir) {
 		return
 	}
 	j.trackMissingDirs(filepath.Dir(dir))
 	j.undo = append(j.undo, func() error {
-		entries, _ := os.ReadDir(dir) // Remove reports a folder that cannot be read
+		entries, _ := os.ReadDir(dir) // Remove will report an unreadable directory
 		if len(entries) > 0 || !exists(dir) {
 			return nil
 		}
@@ -88,7 +90,7 @@ func (j *journal) trackMissingDirs(dir string) {
 	})
 }
 
-// trackGenerated records the generator's files in a folder, which may also have files of the application.
+// trackGenerated tracks the generated files in dir, which may also contain application files.
 func (j *journal) trackGenerated(dir string) error {
 	j.trackMissingDirs(dir)
 	before := generatedFiles(dir)
@@ -104,7 +106,7 @@ func (j *journal) trackGenerated(dir string) error {
 }
 
 func generatedFiles(dir string) (files []string) {
-	entries, _ := os.ReadDir(dir) // a missing folder has no files
+	entries, _ := os.ReadDir(dir) // a missing directory has no files
 	for _, entry := range entries {
 		if strings.HasSuffix(entry.Name(), ".gen.go") {
 			files = append(files, filepath.Join(dir, entry.Name()))
@@ -113,7 +115,7 @@ func generatedFiles(dir string) (files []string) {
 	return files
 }
 
-// write tracks and writes files by their paths.
+// write tracks and writes files, which is keyed by path.
 func (j *journal) write(files map[string][]byte) error {
 	for file, text := range files {
 		if err := j.track(file); err != nil {
@@ -126,12 +128,12 @@ func (j *journal) write(files map[string][]byte) error {
 	return nil
 }
 
-// replaceDir replaces a folder by the one that fill creates at the path next. The earlier folder stays in its place
-// until the new one is complete. A command may replace each folder once.
+// replaceDir replaces dir with the directory that fill creates at next. The old directory stays in
+// place until the new one is complete. A command may replace each directory only once.
 func (j *journal) replaceDir(dir string, fill func(next string) error) error {
-	// The go command ignores a folder whose name begins with a dot.
+	// The go command ignores directories whose names start with a dot.
 	backup := filepath.Join(filepath.Dir(dir), "."+filepath.Base(dir)+".gen-backup")
-	if err := os.RemoveAll(backup); err != nil { // a killed run may have left it
+	if err := os.RemoveAll(backup); err != nil { // may be left over from a killed run
 		return err
 	}
 	j.trackMissingDirs(backup)
@@ -158,7 +160,8 @@ func (j *journal) rename(from, to string) error {
 	return nil
 }
 
-// writeFile writes a file and creates its folder. It does not touch a file that already has the text, which may be read-only.
+// writeFile writes a file, creating its directory if needed. It leaves an up-to-date file
+// untouched, since that file may be read-only.
 func writeFile(file string, text []byte) error {
 	current, err := os.ReadFile(file)
 	if err == nil && bytes.Equal(current, text) {

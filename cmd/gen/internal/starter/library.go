@@ -13,23 +13,23 @@ import (
 	"strings"
 )
 
-// This file selects the files of a clone that an application's module can need.
+// This file selects the files that "gen vendor" copies from a clone.
 
-// listedPackage has the fields of "go list" that name the files of a package.
+// listedPackage holds the fields of the "go list" output that name a package's files.
 type listedPackage struct {
 	ImportPath, Dir                     string
 	GoFiles, IgnoredGoFiles, EmbedFiles []string
 }
 
-// isPublicPackage reports whether an application may import or run the package with a path below the module's root. The copy has all
-// of these, so that a new import needs no new copy.
+// isPublicPackage reports whether applications may import or run the package at a module-relative
+// path. All such packages are copied, so that adding an import doesn't require vendoring again.
 func isPublicPackage(path string) bool {
 	segments := strings.Split(path, "/")
 	return !slices.Contains(segments, "internal") && !slices.Contains([]string{"tests", "examples"}, segments[0]) && path != "cmd/demo"
 }
 
-// libraryFiles returns the files of the packages for applications and of their imports, by their paths in the clone. It leaves
-// out tests, and includes the files for all operating systems.
+// libraryFiles returns the files of the public packages and their dependencies, keyed by path
+// within the clone. It omits tests, and includes the files for every operating system.
 func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) {
 	packages, err := listPackages(ctx, clone)
 	if err != nil {
@@ -64,7 +64,7 @@ func libraryFiles(ctx context.Context, clone string) (map[string][]byte, error) 
 	return files, nil
 }
 
-// listPackages returns the packages of a clone by their paths below its root.
+// listPackages returns a clone's packages, keyed by module-relative path.
 func listPackages(ctx context.Context, clone string) (map[string]listedPackage, error) {
 	listed, err := runGo(ctx, clone, []string{"GOWORK=off"},
 		"list", "-mod=readonly", "-e", "-find", "-json=ImportPath,Dir,GoFiles,IgnoredGoFiles,EmbedFiles", "./...")
@@ -82,7 +82,8 @@ func listPackages(ctx context.Context, clone string) (map[string]listedPackage, 
 	return packages, nil
 }
 
-// oncebergImports returns the packages of onceberg that some files of a folder import, as paths below the module's root.
+// oncebergImports returns the module-relative paths of the onceberg packages that the given files
+// import.
 func oncebergImports(dir string, files []string) (paths []string, err error) {
 	for _, name := range files {
 		parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, name), nil, parser.ImportsOnly)
@@ -90,7 +91,7 @@ func oncebergImports(dir string, files []string) (paths []string, err error) {
 			return nil, err
 		}
 		for _, imported := range parsed.Imports {
-			full, _ := strconv.Unquote(imported.Path.Value) // the parser has checked it
+			full, _ := strconv.Unquote(imported.Path.Value) // already validated by the parser
 			if path, isOwn := strings.CutPrefix(full, onceberg+"/"); isOwn {
 				paths = union(paths, path)
 			}

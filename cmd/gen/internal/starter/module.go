@@ -16,27 +16,30 @@ import (
 	"github.com/onceberg/onceberg/internal/version"
 )
 
-// module is the go.mod of a project.
+// module is a project's go.mod.
 type module struct {
 	*modfile.File
-	// original is the file before the command has changed it. It is nil for a new module.
+	// original is the file as it was before the command ran, or nil for a new module.
 	original *modfile.File
 
-	// workspace is nil if the go command uses no go.work in the module's folder.
+	// workspace is nil if no go.work applies to the module's directory.
 	workspace *workspace
-	// needsWorkspace is true if "go mod tidy" cannot find all that the module imports or requires.
+	// needsWorkspace is true if "go mod tidy" can't resolve all of the module's imports and
+	// requirements without the workspace.
 	needsWorkspace bool
-	// loadedStandalone is true if the module's packages, without their tests, did not need the workspace before the command.
+	// loadedStandalone is true if the module's non-test packages loaded without the workspace
+	// before the command ran.
 	loadedStandalone bool
-	// sharedOnceberg names the folder or version of the workspace's onceberg, if that is not the source of this program.
+	// sharedOnceberg is the directory or version of onceberg that the workspace uses, if it differs
+	// from the source of this binary.
 	sharedOnceberg string
 }
 
 // newModulePath is the path of a module that "gen init" creates.
 const newModulePath = "example.com/catalog-server"
 
-// findModule reads the go.mod of a folder or of its nearest parent, and its workspace.
-// If there is no go.mod, it returns a new one for the folder. It does not write the file.
+// findModule reads the nearest go.mod at or above dir, along with its workspace. If there is none,
+// it returns a new module for dir without writing anything.
 func findModule(ctx context.Context, dir string) (*module, error) {
 	file := filepath.Join(dir, "go.mod")
 	for parent := dir; !exists(file) && parent != filepath.Dir(parent); {
@@ -71,7 +74,6 @@ func findModule(ctx context.Context, dir string) (*module, error) {
 	return m, nil
 }
 
-// readModule reads a go.mod.
 func readModule(file string) (*module, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -88,7 +90,7 @@ func readModule(file string) (*module, error) {
 	return m, err
 }
 
-// reload reads go.mod again, after the go command has changed it.
+// reload rereads go.mod after the go command has changed it.
 func (m *module) reload() error {
 	now, err := readModule(m.Syntax.Name)
 	if err == nil {
@@ -97,7 +99,7 @@ func (m *module) reload() error {
 	return err
 }
 
-// beginChange tracks all files that the go command may change for the module, and inspects the module.
+// beginChange tracks every file that the go command may modify, and inspects the module.
 func (m *module) beginChange(ctx context.Context, j *journal) error {
 	files := []string{m.Syntax.Name, m.sumFile()}
 	if w := m.workspace; w != nil {
@@ -119,7 +121,8 @@ func (m *module) save() error {
 	return writeFile(m.Syntax.Name, m.text())
 }
 
-// saveWithWorkspace writes go.mod. If there is a workspace, it then contains the module, and takes onceberg from source.
+// saveWithWorkspace writes go.mod. If there is a workspace, it also adds the module to it and makes
+// it resolve onceberg to source.
 func (m *module) saveWithWorkspace(source gomodule.Version) error {
 	if err := m.save(); err != nil {
 		return err
@@ -133,7 +136,7 @@ func (m *module) saveWithWorkspace(source gomodule.Version) error {
 	return m.workspace.useOnceberg(source)
 }
 
-// requiredVersion returns the version in which go.mod requires a module, or "".
+// requiredVersion returns the version of a module that go.mod requires, or "".
 func (m *module) requiredVersion(path string) string {
 	for _, r := range m.Require {
 		if r.Mod.Path == path {
@@ -143,9 +146,9 @@ func (m *module) requiredVersion(path string) string {
 	return ""
 }
 
-// requireOnceberg requires onceberg in at least the version of this program, which the generated code needs.
-// A new requirement gets the onceberg that the workspace already has. Otherwise it points to a checkout, if
-// the version of this program is not published.
+// requireOnceberg makes go.mod require at least this binary's version of onceberg, which the
+// generated code needs. A new requirement reuses the workspace's onceberg if there is one.
+// Otherwise, if this binary's version is unpublished, it points to a checkout.
 func (m *module) requireOnceberg(ctx context.Context) error {
 	checkout, checkoutErr := findCheckout(ctx)
 	source := m.workspace.oncebergSource()
@@ -172,10 +175,12 @@ func (m *module) requireOnceberg(ctx context.Context) error {
 	return errors.Join(m.AddRequire(onceberg, "v0.0.0"), m.addReplace(line))
 }
 
-// findCheckout returns the checkout of onceberg that contains the working folder, or else the checkout from
-// which this program was built. It returns "" if the go command can download the program's version instead.
+// findCheckout returns the onceberg checkout that contains the working directory, or else the one
+// this binary was built from. It returns "" if the go command can download this binary's version
+// instead.
 func findCheckout(ctx context.Context) (string, error) {
-	// Without an argument, the command lists only the main modules, so it downloads nothing and does not write go.work.sum.
+	// Without arguments, "go list -m" lists only the main modules, so it downloads nothing and
+	// doesn't write go.work.sum.
 	listed, err := runGo(ctx, "", nil, "list", "-m", "-f", `{{if eq .Path "`+onceberg+`"}}{{.Dir}}{{end}}`)
 	enclosing := strings.TrimSpace(listed)
 	source := version.Checkout()
@@ -202,7 +207,7 @@ func (m *module) path() string { return m.Module.Mod.Path }
 
 func (m *module) text() []byte { return modfile.Format(m.Syntax) }
 
-// importPath returns the import path of a folder in the module.
+// importPath returns the import path of a directory in the module.
 func (m *module) importPath(dir string) (string, error) {
 	below, err := relativePath(m.dir(), dir)
 	if err != nil || !filepath.IsLocal(below) {

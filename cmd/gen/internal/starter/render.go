@@ -19,12 +19,12 @@ var templateFiles embed.FS
 
 var templates = template.Must(template.ParseFS(templateFiles, "templates/*"))
 
-// values are the differences between a new server and examples/catalog.
+// values holds what differs between a new server and examples/catalog.
 type values struct {
 	GeneratedPath string // import path of the generated package
 	Package       string // name of the generated package
 	Router        string
-	Spec          string // relative to the project's folder
+	Spec          string // relative to the project's directory
 	Summaries     string // empty if the spec has descriptions
 }
 
@@ -42,7 +42,7 @@ func render(name string, data any) ([]byte, error) {
 	return text.Bytes(), err
 }
 
-// serverFiles returns the files of a new server by their names, without the configuration.
+// serverFiles returns the starter server's files by name, excluding the configuration.
 func serverFiles(v values) (map[string][]byte, error) {
 	entries, err := examples.Catalog.ReadDir("catalog")
 	if err != nil {
@@ -58,7 +58,7 @@ func serverFiles(v values) (map[string][]byte, error) {
 	return files, nil
 }
 
-// serverFile returns a file of examples/catalog with the imports of the new server.
+// serverFile returns a file from examples/catalog, with its imports adapted to the new server.
 func serverFile(name string, v values) ([]byte, error) {
 	if name == "router.go" && v.Router == "http" {
 		return render("router_http.go", v)

@@ -9,17 +9,19 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// A workspace builds all its modules with one onceberg, and the go command refuses replace lines that disagree.
-// This file reads these lines, and keeps them in agreement.
+// All modules in a workspace build with the same onceberg, and the go command rejects conflicting
+// replace directives. This file reads those directives and keeps them consistent.
 
-// replaceDirective is a replace line of a go.mod or go.work. A target without a version is a folder.
+// replaceDirective is a replace directive in go.mod or go.work. A target without a version is a
+// directory.
 type replaceDirective struct{ old, target gomodule.Version }
 
 func replaceWithDir(path, version, dir string) replaceDirective {
 	return replaceDirective{old: gomodule.Version{Path: path, Version: version}, target: gomodule.Version{Path: dir}}
 }
 
-// replaceDirectives returns the lines of a file in a folder with absolute paths, so that they can be compared with those of other files.
+// replaceDirectives converts the directives of a file in dir to absolute paths, so that they can be
+// compared across files.
 func replaceDirectives(dir string, parsed []*modfile.Replace) (lines []replaceDirective) {
 	for _, r := range parsed {
 		line := replaceDirective{old: r.Old, target: r.New}
@@ -31,7 +33,7 @@ func replaceDirectives(dir string, parsed []*modfile.Replace) (lines []replaceDi
 	return lines
 }
 
-// relativeTo returns the line for a file in a folder.
+// relativeTo returns the directive as it would be written in a file in dir.
 func (r replaceDirective) relativeTo(dir string) replaceDirective {
 	if r.target.Version == "" {
 		r.target.Path = modfilePath(dir, r.target.Path)
@@ -39,7 +41,7 @@ func (r replaceDirective) relativeTo(dir string) replaceDirective {
 	return r
 }
 
-// String returns the line as it is in a file.
+// String returns the directive in go.mod syntax.
 func (r replaceDirective) String() string {
 	words := []string{"replace", r.old.Path, r.old.Version, "=>", r.target.Path, r.target.Version}
 	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
@@ -50,8 +52,8 @@ func (m *module) addReplace(r replaceDirective) error {
 	return m.AddReplace(r.old.Path, r.old.Version, r.target.Path, r.target.Version)
 }
 
-// replaceDirectives returns all replace lines of the workspace. Those of go.work come first, because they override the others.
-// w may be nil.
+// replaceDirectives returns all of the workspace's replace directives. Those in go.work come first,
+// because they override the others. w may be nil.
 func (w *workspace) replaceDirectives() []replaceDirective {
 	if w == nil {
 		return nil
@@ -67,7 +69,8 @@ func onlyOnceberg(lines []replaceDirective) []replaceDirective {
 	return slices.DeleteFunc(lines, func(r replaceDirective) bool { return r.old.Path != onceberg })
 }
 
-// oncebergSource returns the folder or the fork from which the workspace takes onceberg, or else the zero value. w may be nil.
+// oncebergSource returns the directory or fork that the workspace resolves onceberg to, or the zero
+// value if there is none. w may be nil.
 func (w *workspace) oncebergSource() gomodule.Version {
 	for _, sibling := range w.siblings() {
 		if sibling.path() == onceberg {
@@ -80,7 +83,8 @@ func (w *workspace) oncebergSource() gomodule.Version {
 	return gomodule.Version{}
 }
 
-// oncebergVersion returns the newest version of onceberg that a sibling requires, or "". w may be nil.
+// oncebergVersion returns the highest onceberg version that any sibling requires, or "". w may be
+// nil.
 func (w *workspace) oncebergVersion() (newest string) {
 	for _, sibling := range w.siblings() {
 		newest = newerVersion(newest, sibling.requiredVersion(onceberg))
@@ -95,8 +99,9 @@ func newerVersion(a, b string) string {
 	return a
 }
 
-// useOnceberg makes the workspace take onceberg from source. If some replace lines disagree, it overrides them in go.work.
-// The modules keep their own lines, which they need to build without the workspace.
+// useOnceberg makes the workspace resolve onceberg to source, overriding any conflicting replace
+// directives in go.work. The modules keep their own directives, which they need to build outside
+// the workspace.
 func (w *workspace) useOnceberg(source gomodule.Version) error {
 	lines := onlyOnceberg(replaceDirectives(w.dir(), w.Replace))
 	if len(lines) > 0 && lines[0].target == source {
@@ -106,7 +111,7 @@ func (w *workspace) useOnceberg(source gomodule.Version) error {
 	if len(slices.Compact(onlyOnceberg(w.replaceDirectives()))) < 2 {
 		return nil
 	}
-	if w.hasSibling(onceberg) { // go.work may replace one of its own modules only in a single version
+	if w.hasSibling(onceberg) { // go.work can replace a workspace module only at a specific version
 		wanted.old.Version = w.project().requiredVersion(onceberg)
 	}
 	return w.addReplace(wanted)

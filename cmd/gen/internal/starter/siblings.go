@@ -14,10 +14,12 @@ import (
 	gomodule "golang.org/x/mod/module"
 )
 
-// "go mod tidy" and "go get" ignore go.work, so they fail in a module that finds a sibling only through the workspace.
-// This file runs them on a temporary go.mod that has the workspace's modules and replace lines.
+// "go mod tidy" and "go get" ignore go.work, so they fail in a module that reaches a sibling only
+// through the workspace. This file runs them against a temporary go.mod that includes the
+// workspace's modules and replace directives.
 
-// inspect finds out whether the module needs its workspace. Call it before go.mod changes.
+// inspect determines whether the module needs its workspace. It must be called before go.mod
+// changes.
 func (m *module) inspect(ctx context.Context) {
 	if m.workspace == nil {
 		return
@@ -40,13 +42,14 @@ func (m *module) inspect(ctx context.Context) {
 	}
 }
 
-// loadsStandalone reports whether the go command finds all imports of the module without the workspace.
+// loadsStandalone reports whether all of the module's imports resolve without the workspace.
 func (m *module) loadsStandalone(ctx context.Context) bool {
 	_, err := m.runGoStandalone(ctx, "list", "-mod=readonly", "-deps", "./...")
 	return err == nil
 }
 
-// resolvesStandalone reports whether the module's own files say where another module is.
+// resolvesStandalone reports whether the module's own go.mod and go.sum are enough to locate the
+// module at path.
 func (m *module) resolvesStandalone(path string) bool {
 	isReplaced := slices.ContainsFunc(m.Replace, func(r *modfile.Replace) bool { return r.Old.Path == path })
 	if isReplaced || path == m.path() {
@@ -56,7 +59,8 @@ func (m *module) resolvesStandalone(path string) bool {
 	return strings.Contains(string(sums), path+" "+m.requiredVersion(path)+"/go.mod ")
 }
 
-// equivalentReplaces returns the replace lines that have the same effect as the workspace. Earlier lines override later ones.
+// equivalentReplaces returns replace directives that have the same effect as the workspace. Earlier
+// ones take precedence.
 func (w *workspace) equivalentReplaces() (lines []replaceDirective) {
 	for _, m := range w.modules {
 		lines = append(lines, replaceWithDir(m.path(), "", m.dir()))
@@ -64,7 +68,8 @@ func (w *workspace) equivalentReplaces() (lines []replaceDirective) {
 	return append(lines, w.replaceDirectives()...)
 }
 
-// runGoWithSiblings runs the go command on a temporary go.mod, and then takes over the new requirements and checksums.
+// runGoWithSiblings runs the go command against a temporary go.mod, then copies the new
+// requirements and checksums back.
 func (m *module) runGoWithSiblings(ctx context.Context, args ...string) (string, error) {
 	dir, err := os.MkdirTemp("", "onceberg-")
 	if err != nil {
@@ -102,7 +107,8 @@ func (m *module) writeWithSiblings(file string) error {
 			return err
 		}
 	}
-	// The module may import a library that only a sibling requires. It must get the sibling's version, and not the latest one.
+	// The module may import a library that only a sibling requires. It must get the sibling's
+	// version rather than the latest.
 	for _, other := range m.workspace.modules {
 		if other != m && m.requiredVersion(other.path()) == "" {
 			_, major, _ := gomodule.SplitPathVersion(other.path())
@@ -113,8 +119,9 @@ func (m *module) writeWithSiblings(file string) error {
 	return errors.Join(temporary.save(), addChecksums(temporary.sumFile(), m.sumFile()))
 }
 
-// addRequirements adds the requirements of the temporary go.mod to the real one, except for the modules of the workspace.
-// It removes no requirement, because a published version of a sibling may need other modules than its folder does.
+// addRequirements copies the temporary go.mod's requirements to the real one, except for workspace
+// modules. It never removes any, because a sibling's published version may have different
+// dependencies from its working copy.
 func (m *module) addRequirements(temporary *module) error {
 	required := map[string]*modfile.Require{}
 	for _, r := range m.Require {
@@ -143,7 +150,7 @@ func (m *module) addRequirements(temporary *module) error {
 	return m.save()
 }
 
-// addChecksums adds the lines of the go.sum source to the go.sum target, in the order of the go command.
+// addChecksums merges the go.sum file source into target, sorted as the go command would.
 func addChecksums(target, source string) error {
 	hashes := map[gomodule.Version][]string{}
 	for _, file := range []string{target, source} {

@@ -12,7 +12,8 @@ import (
 )
 
 // derivesFromIceberg reports whether a spec is Iceberg's or a variation of it. A copy that renames
-// both the prefix and the error schema still needs Iceberg's settings, and suits the starter server.
+// both the prefix and the error schema still needs Iceberg's settings, and suits the starter
+// server.
 func derivesFromIceberg(d *document.Document) bool {
 	return icebergspec.Matches(d) ||
 		hasName(d, "also", "createView") && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata")
@@ -24,7 +25,7 @@ func isOtherAPI(file string, text []byte) bool {
 	return err == nil && !derivesFromIceberg(d)
 }
 
-// placeOtherSpec returns the spec setting for an API other than Iceberg's. The team maintains that
+// placeOtherSpec returns the spec setting for an API other than Iceberg's. The user maintains that
 // file, so it is copied only if the module wouldn't otherwise contain it.
 func (p *Project) placeOtherSpec(source string, text []byte) (string, error) {
 	source, err := filepath.Abs(source)
@@ -51,8 +52,8 @@ func (p *Project) placeOtherSpec(source string, text []byte) (string, error) {
 	return name, nil
 }
 
-// locate returns the path of an absolute file name below m.folder(), or "" if the file is outside
-// the module. The two paths may reach the module through different symbolic links.
+// locate returns the absolute path file re-rooted at m.dir(), or "" if the file is outside the
+// module. The two paths may reach the module through different symbolic links.
 func (m *module) locate(file string) string {
 	below := ""
 	for ; file != filepath.Dir(file); file = filepath.Dir(file) {
@@ -65,7 +66,7 @@ func (m *module) locate(file string) string {
 }
 
 // noKeysError explains why a project can't use a spec that doesn't mention the key. Advice about
-// Iceberg's version would mislead a team whose own spec merely fails to load.
+// Iceberg's version would mislead a user whose own spec merely fails to load.
 func noKeysError(source string, text []byte) error {
 	if _, _, err := document.Load(source, text); err != nil {
 		return err

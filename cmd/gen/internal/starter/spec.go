@@ -22,10 +22,10 @@ const (
 
 var referenceToFile = regexp.MustCompile(`\$ref["']?\s*:\s*["']?[\w./]`)
 
-// addSpecAndConfig adds a spec and a new configuration. source is the flag --spec. Without it, the
-// project keeps its own spec if that has keys, and otherwise gets the embedded spec.
+// addSpecAndConfig adds a spec and a new configuration. source is the value of --spec. If it is
+// empty, the project keeps its own spec if that declares keys, and otherwise gets the embedded one.
 func (p *Project) addSpecAndConfig(source string, v values) error {
-	own, err := textfile.ReadBytes(filepath.Join(p.dir, specFile)) // it is optional
+	own, err := textfile.ReadBytes(filepath.Join(p.dir, specFile)) // may not exist
 	if source == "" && errors.Is(err, textfile.ErrTooLarge) {
 		return err
 	}
@@ -50,9 +50,9 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 		if v.Spec, err = relativePath(p.dir, source); err != nil {
 			return err
 		}
-	case loadErr != nil: // the generator would report it for a copy, which init then removes
+	case loadErr != nil: // the generator would blame a copy that init then removes
 		return loadErr
-	case !declaresKeys(text): // the server would invite retries, and apply them twice
+	case !declaresKeys(text): // the server would invite retries and then apply them twice
 		return noKeysError(source, text)
 	case !bytes.Equal(text, own):
 		for exists(filepath.Join(p.dir, v.Spec)) {
@@ -75,9 +75,9 @@ func (p *Project) addSpecAndConfig(source string, v values) error {
 	return err
 }
 
-// addConfiguredSpec adds the spec that an existing configuration names, if that file is missing.
-// source is the flag --spec. It replaces only a file with the name of init's copy. The user may have
-// added operations to that file, so its text is kept in a backup.
+// addConfiguredSpec adds the spec that an existing configuration names, if it is missing. source is
+// the value of --spec, and replaces an existing file only if that is named like init's own copy.
+// The user may have added operations to the copy, so it is backed up.
 func (p *Project) addConfiguredSpec(source, target string) error {
 	text, err := readSpec(source)
 	if err != nil {
@@ -91,7 +91,7 @@ func (p *Project) addConfiguredSpec(source, target string) error {
 	hasTarget := err == nil
 	asksForOtherSpec := source != "" && !bytes.Equal(text, current)
 	isCopy := filepath.Dir(target) == p.dir && strings.ReplaceAll(filepath.Base(target), "onceberg-", "") == specFile
-	// Another API may get its keys from the settings also and header. The generator warns if it doesn't.
+	// Another API may get its keys from the also and header settings. The generator warns if not.
 	servesOtherAPI := !p.writesServer && isOtherAPI(source, text) && (!hasTarget || isOtherAPI(target, current))
 	switch {
 	case hasTarget && !asksForOtherSpec && p.writesServer && isOtherAPI(target, current):
@@ -115,8 +115,8 @@ func (p *Project) addConfiguredSpec(source, target string) error {
 	return nil
 }
 
-// DescribeSpecCopy returns a line for the user if the written project uses a copy of source, which is the flag --spec.
-// A later change of the original would otherwise go unnoticed.
+// DescribeSpecCopy returns a notice if the project reads a copy of source, the value of --spec.
+// Later edits to the original would otherwise be ignored silently.
 func (p *Project) DescribeSpecCopy(source string) string {
 	if source == "" {
 		return ""
@@ -128,7 +128,7 @@ func (p *Project) DescribeSpecCopy(source string) string {
 	return fmt.Sprintf("From now on, gen reads %s, which is a copy of %s. Make later changes in that copy.\n", config.Spec, source)
 }
 
-// readSpec reads a file. An empty name means the embedded spec.
+// readSpec reads a spec file, or returns the embedded spec if file is empty.
 func readSpec(file string) ([]byte, error) {
 	if file == "" {
 		return spec.Document(), nil

@@ -1,6 +1,8 @@
-// Package starter prepares the files of "gen init": a new catalog server, which is a copy of
-// examples/catalog, or the requirements and instructions for an existing server. It also
-// writes the copy of onceberg for "gen vendor".
+// Package starter implements "gen init" and "gen vendor".
+//
+// "gen init" either creates a catalog server from examples/catalog, or prepares an existing
+// server's go.mod and prints instructions. [Plan] decides what to do, and [Project.Write] applies
+// it, rolling back on failure. [Vendor] copies onceberg into a module.
 package starter
 
 import (
@@ -16,20 +18,22 @@ import (
 
 const onceberg = "github.com/onceberg/onceberg"
 
-// Options has the flags of "gen init".
+// Options holds the flags of "gen init".
 type Options struct {
 	Folder string
 	Router string // optional
 	Spec   string // path of a spec; empty for the embedded spec
-	// Generate requests the generated package for an existing server. In a folder without code, it requests no server.
+	// Generate requests the generated package for an existing server. In a directory without code,
+	// it also suppresses the starter server.
 	Generate bool
 }
 
-// Project is a folder with the files that "gen init" adds to it.
+// Project is a directory and the files that "gen init" will add to it.
 type Project struct {
-	// ConfigFile is the path of the generator's configuration. It is empty if the project needs no generated package.
+	// ConfigFile is the path of the generator's configuration, or "" if the project needs no
+	// generated package.
 	ConfigFile string
-	// NextSteps is the text for the user after the files are written.
+	// NextSteps holds the instructions to print after Write.
 	NextSteps string
 
 	dir    string
@@ -40,12 +44,12 @@ type Project struct {
 	hasCode  bool
 	// writesServer is true if the project gets the starter server, which needs Iceberg's spec.
 	writesServer bool
-	// imports are the packages that the printed lines need.
+	// imports lists the packages that the printed instructions use.
 	imports      []string
 	generatedDir string
 }
 
-// Plan reads a folder and decides which files it needs. It writes nothing.
+// Plan inspects a directory and decides which files it needs, without writing anything.
 func Plan(ctx context.Context, o Options) (*Project, error) {
 	if !slices.Contains([]string{"", "echo", "echo5", "http"}, o.Router) {
 		return nil, fmt.Errorf("--router: %q is not one of echo, echo5, http", o.Router)
@@ -86,7 +90,8 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	}
 }
 
-// addToExistingCode plans the instructions for a folder that has Go code, and the generated package if the user wants it.
+// addToExistingCode plans the instructions for a directory that already contains Go code, plus the
+// generated package if the user wants one.
 func (p *Project) addToExistingCode(o Options, config generator.Config, v values, code existingCode) error {
 	if code.imports[v.GeneratedPath] || code.imports[onceberg+"/runtime"] {
 		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg, and is unchanged.\n", p.dir)
@@ -106,7 +111,8 @@ func (p *Project) addToExistingCode(o Options, config generator.Config, v values
 	return p.addStubs(o, config, v, code)
 }
 
-// addGenerator adds the generator to go.mod, and the files that it needs. source is the flag --spec.
+// addGenerator adds gen to go.mod as a tool, along with the spec and configuration that it needs.
+// source is the value of --spec.
 func (p *Project) addGenerator(source string, config generator.Config, v values) error {
 	if err := p.module.AddTool(onceberg + "/cmd/gen"); err != nil {
 		return err
@@ -117,7 +123,7 @@ func (p *Project) addGenerator(source string, config generator.Config, v values)
 	return p.addSpecAndConfig(source, v)
 }
 
-// chooseConfig returns the configuration of the folder, or the main settings of a new configuration.
+// chooseConfig returns the project's existing configuration, or the basic settings for a new one.
 func (p *Project) chooseConfig(router string, code existingCode) (generator.Config, error) {
 	if !exists(p.ConfigFile) {
 		name := "catalog"
@@ -148,7 +154,6 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 	return config, nil
 }
 
-// addServer adds the files of a new server.
 func (p *Project) addServer(source string, config generator.Config, v values) error {
 	p.writesServer = true
 	if _, err := p.module.importPath(p.dir); err != nil {

@@ -12,28 +12,28 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// This file has the parts of a project that has its own server, and wants only the generated package.
+// This file handles projects that have their own server and only want the generated package.
 
-// generateFile is the name of the file with the go:generate line, in the generated package. There it needs no
-// package of the application, which an empty folder does not have.
+// generateFile holds the go:generate directive. It lives in the generated package, because an empty
+// directory has no application package to put it in.
 const generateFile = "generate.go"
 
-// generateFileStart begins that file, so that a later run does not take it for the application's code.
+// generateFileStart marks that file, so that a later run doesn't mistake it for application code.
 const generateFileStart = "// The command \"gen init\" has added this file.\n"
 
-// generateDirective matches a go:generate line that runs gen.
+// generateDirective matches a go:generate directive that runs gen.
 var generateDirective = regexp.MustCompile(`(?m)^//go:generate (gen|go tool gen|.*/cmd/gen)([@\s]|$)`)
 
-// stubs describes the lines with which an application serves the generated package.
+// stubs is the template data for the instructions on serving the generated package.
 type stubs struct {
 	*adoption
-	// NeedsGuard is true if the folder has no server yet, so that no other instructions create the guard.
+	// NeedsGuard is true if there is no server yet, so no other instructions create the guard.
 	NeedsGuard bool
 	// IsMounted is true if other instructions serve the generated package.
 	IsMounted bool
 }
 
-// GuardImports returns the packages of the lines that create the guard and join its transaction.
+// GuardImports returns the packages needed to create the guard and join its transaction.
 func (s stubs) GuardImports() []string {
 	imports := slices.Concat(s.guardImports(), s.joinImports(), []string{onceberg + "/runtime"})
 	slices.Sort(imports)
@@ -44,7 +44,8 @@ func (s stubs) GuardImports() []string {
 // edits no file, so init prepares go.mod and the vendor directory for it.
 var stubTestImports = []string{"github.com/google/uuid", onceberg + "/store/memory"}
 
-// addStubs adds the generator and its go:generate line, and the instructions for the generated package.
+// addStubs adds the generator, its go:generate directive, and the instructions for the generated
+// package.
 func (p *Project) addStubs(o Options, config generator.Config, v values, code existingCode) error {
 	if err := p.addGenerator(o.Spec, config, v); err != nil {
 		return err
@@ -71,7 +72,8 @@ func (p *Project) addStubs(o Options, config generator.Config, v values, code ex
 	return err
 }
 
-// addGenerateDirective adds a file with the go:generate line to the generated package, unless an earlier run has added it.
+// addGenerateDirective adds a file with the go:generate directive to the generated package, unless
+// a previous run already did.
 func (p *Project) addGenerateDirective(config generator.Config) error {
 	settings, err := relativePath(config.Out, p.ConfigFile)
 	if err != nil {

@@ -13,15 +13,16 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// copyDir is the place of the copy of onceberg in a module.
+// copyDir is where onceberg is vendored, relative to the module root.
 const copyDir = "third_party/onceberg"
 
-// copyNotice begins the README of the copy. Vendor replaces only a folder that has it.
+// copyNotice starts the copy's README. Vendor never replaces a directory without it.
 const copyNotice = "# A copy of onceberg\n\n" +
 	"`gen vendor` has written this folder, and replaces it when it runs again. Do not change its files.\n"
 
-// Vendor copies onceberg from a clone into the module of the working folder, and points go.mod to the copy. clone may
-// be empty. The result is the text for the user. If a step fails, or if ctx ends, Vendor restores all files.
+// Vendor copies onceberg from a clone into the current module, points go.mod at the copy, and
+// returns a summary for the user. If clone is empty, Vendor looks for one. It restores all files if
+// a step fails or ctx is canceled.
 func Vendor(ctx context.Context, clone string) (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -63,7 +64,8 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 	return text + m.describeChanges() + m.describeSharedCopy(), nil
 }
 
-// chooseClone returns the absolute path of the clone to copy. named is the argument of the command.
+// chooseClone returns the absolute path of the clone to copy. named is the command's optional
+// argument.
 func (m *module) chooseClone(ctx context.Context, named string) (clone string, err error) {
 	replaced := m.workspace.oncebergSource().Path
 	if own := replacement(m.File); own != "" {
@@ -105,10 +107,10 @@ func isCopy(dir string) bool {
 	return strings.HasPrefix(string(text), title)
 }
 
-// commitLabel precedes the commit in the README of the copy.
+// commitLabel precedes the commit in the copy's README.
 const commitLabel = "\nIts source is the commit `"
 
-// commitOfCopy returns the commit that the README of a copy names, or "".
+// commitOfCopy returns the commit recorded in a copy's README, or "".
 func commitOfCopy(dir string) string {
 	text, _ := os.ReadFile(filepath.Join(dir, "README.md")) // a missing file names no commit
 	_, rest, _ := strings.Cut(string(text), strings.TrimSpace(commitLabel))
@@ -116,7 +118,7 @@ func commitOfCopy(dir string) string {
 	return commit
 }
 
-// commitOf returns the commit of a clone, or "" if git does not know it.
+// commitOf returns the commit that a clone has checked out, or "" if git can't tell.
 func commitOf(ctx context.Context, clone string) string {
 	commit, err := exec.CommandContext(ctx, "git", "-C", clone, "describe", "--always", "--dirty", "--abbrev=12").Output()
 	if err != nil || !exists(filepath.Join(clone, ".git")) {
@@ -125,7 +127,7 @@ func commitOf(ctx context.Context, clone string) string {
 	return strings.TrimSpace(string(commit))
 }
 
-// replaceCopy replaces a folder by files with relative paths.
+// replaceCopy replaces the contents of dir with files, which is keyed by relative path.
 func replaceCopy(j *journal, dir string, files map[string][]byte) error {
 	if exists(dir) && !isCopy(dir) {
 		return fmt.Errorf("%s exists, and gen vendor has not written it; remove it first", dir)
@@ -140,7 +142,7 @@ func replaceCopy(j *journal, dir string, files map[string][]byte) error {
 	})
 }
 
-// useCopy writes the files of the copy, and points the module and its workspace to it.
+// useCopy writes the copy and points the module and its workspace at it.
 func (m *module) useCopy(ctx context.Context, j *journal, files map[string][]byte) error {
 	dir := filepath.Join(m.dir(), copyDir)
 	line := replaceWithDir(onceberg, "", dir)
@@ -181,23 +183,25 @@ func (m *module) useCopy(ctx context.Context, j *journal, files map[string][]byt
 	return m.updateVendorDirs(ctx, j)
 }
 
-// usesCopyOf reports whether go.mod takes onceberg from the copy in another module.
+// usesCopyOf reports whether m replaces onceberg with the copy in other.
 func (m *module) usesCopyOf(other *module) bool {
 	return absolutePath(m.dir(), replacement(m.File)) == filepath.Join(other.dir(), copyDir)
 }
 
-// tidyForCopy runs "go mod tidy" if the project lacks a module, or if that would change only go.sum. Otherwise the command could
-// remove a requirement that the application needs as soon as it has the lines that "gen init" has printed.
+// tidyForCopy runs "go mod tidy" only if a module is missing or if only go.sum would change.
+// Otherwise tidy could drop a requirement that the application will need once the user adds the
+// code that "gen init" printed.
 func (m *module) tidyForCopy(ctx context.Context) error {
 	if m.needsWorkspace {
-		// The temporary go.mod is never tidy, so only let the go command add the modules that are missing.
+		// The temporary go.mod is never tidy, so just have the go command add missing modules.
 		_, err := m.runGo(ctx, "list", "-mod=mod", "-e", "-deps", "./...", "tool")
 		return err
 	}
 	if _, err := m.runGo(ctx, "list", "-mod=readonly", "-deps", "./...", "tool"); err != nil {
 		return m.tidy(ctx)
 	}
-	// With -diff, the command fails if a file would change. It prints no differences if it cannot download a module.
+	// With -diff, tidy fails if a file would change. It prints no diff if it can't download a
+	// module.
 	if diff, _ := m.runGo(ctx, "mod", "tidy", "-diff"); strings.Contains(diff, "tidy/go.sum") && !strings.Contains(diff, "tidy/go.mod") {
 		return m.tidy(ctx)
 	}

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// updateVendorDirs updates the folders of "go mod vendor" and "go work vendor". The go command refuses a folder that
-// does not match go.mod.
+// updateVendorDirs refreshes the directories written by "go mod vendor" and "go work vendor",
+// because the go command rejects one that is inconsistent with go.mod.
 func (m *module) updateVendorDirs(ctx context.Context, j *journal) error {
 	if err := m.updateOwnVendorDir(ctx, j); err != nil {
 		return err
@@ -46,7 +46,7 @@ func (m *module) updateOwnVendorDir(ctx context.Context, j *journal) error {
 	args := []string{"mod", "vendor"}
 	if m.needsWorkspace {
 		if !m.loadsStandalone(ctx) {
-			return nil // no build uses the folder, because the workspace ignores it
+			return nil // no build uses the directory, because the workspace ignores it
 		}
 		args = append(args, "-e") // only tests or files with a build tag import the siblings
 	}
@@ -56,7 +56,8 @@ func (m *module) updateOwnVendorDir(ctx context.Context, j *journal) error {
 	})
 }
 
-// vendorCommand returns "mod" or "work" for the go command that has written a vendor folder, or else "".
+// vendorCommand returns "mod" or "work", depending on which go command wrote a vendor directory, or
+// "" if neither did.
 func vendorCommand(dir string) string {
 	text, err := os.ReadFile(filepath.Join(dir, "modules.txt"))
 	switch {

@@ -16,7 +16,7 @@ import (
 
 const bunModule = "github.com/uptrace/bun"
 
-// runGo runs a go command that may change go.mod, and returns the output.
+// runGo runs a go command that may change go.mod, and returns its output.
 func (m *module) runGo(ctx context.Context, args ...string) (string, error) {
 	if m.needsWorkspace {
 		return m.runGoWithSiblings(ctx, args...)
@@ -25,7 +25,7 @@ func (m *module) runGo(ctx context.Context, args ...string) (string, error) {
 	return out, errors.Join(err, m.reload())
 }
 
-// runGoStandalone runs the go command in the module, without its workspace, and returns the output.
+// runGoStandalone runs the go command in the module with GOWORK=off.
 func (m *module) runGoStandalone(ctx context.Context, args ...string) (string, error) {
 	return runGo(ctx, m.dir(), []string{"GOWORK=off"}, args...)
 }
@@ -46,14 +46,14 @@ func runGo(ctx context.Context, dir string, env []string, args ...string) (strin
 	return string(out), nil
 }
 
-// buildsStandalone reports whether the module compiles without a workspace.
+// buildsStandalone reports whether the module compiles outside a workspace.
 func (m *module) buildsStandalone(ctx context.Context) bool {
 	_, err := m.runGoStandalone(ctx, "list", "-export", "./...")
 	return err == nil
 }
 
-// withImports calls run while the module has a temporary package with imports, so that "go mod tidy"
-// keeps their modules. The pattern ./... omits the package because of its build tag.
+// withImports calls run while a temporary package imports the given paths, so that "go mod tidy"
+// keeps their modules. A build tag hides the package from ./... patterns.
 func (m *module) withImports(imports []string, run func() error) error {
 	dir, err := os.MkdirTemp(m.dir(), "onceberg-init-")
 	if err != nil {
@@ -70,8 +70,8 @@ func (m *module) withImports(imports []string, run func() error) error {
 	return run()
 }
 
-// tidy runs "go mod tidy". It also gives bun and its dialects one version, because a dialect of
-// another version panics when the program starts.
+// tidy runs "go mod tidy". It also aligns the versions of bun and its dialects, because a mismatch
+// panics at startup.
 func (m *module) tidy(ctx context.Context) error {
 	if _, err := m.runGo(ctx, "mod", "tidy"); err != nil {
 		return err
@@ -85,14 +85,15 @@ func (m *module) tidy(ctx context.Context) error {
 		}
 	}
 	if m.needsWorkspace && m.loadedStandalone {
-		// A build without the workspace also needs the checksums of the modules that the workspace replaces.
-		// The command fails if go.mod requires an unpublished sibling for its tests, but the workspace still builds then.
+		// Building without the workspace also needs checksums for the modules that the workspace
+		// replaces. This fails if go.mod requires an unpublished sibling for its tests, but the
+		// workspace still builds in that case.
 		_, _ = m.runGoStandalone(ctx, "list", "-mod=mod", "-deps", "./...")
 	}
 	return m.reload()
 }
 
-// bunVersions returns the versions in which go.mod requires bun and its dialects.
+// bunVersions returns the required versions of bun and its dialects, by module path.
 func (m *module) bunVersions() map[string]string {
 	versions := map[string]string{}
 	for _, r := range m.Require {
@@ -103,7 +104,8 @@ func (m *module) bunVersions() map[string]string {
 	return versions
 }
 
-// upgradesToNewest returns the queries for "go get" that give some modules the newest of their versions.
+// upgradesToNewest returns the "go get" queries that raise all the modules to the highest version
+// among them.
 func upgradesToNewest(versions map[string]string) (upgrades []string) {
 	newest := ""
 	for _, version := range versions {
@@ -123,11 +125,11 @@ func (m *module) get(ctx context.Context, queries []string) error {
 	return err
 }
 
-// failedPackage finds a package that does not compile, or that imports a package that no longer exists.
+// failedPackage matches a package that doesn't compile, or that imports one that no longer exists.
 var failedPackage = regexp.MustCompile(`(?m)^# (\S+)$|(\S+?)(?:\.test)? imports\n\s+\S+: module `)
 
-// repairBuild upgrades the dependencies that do not compile with the versions that onceberg needs.
-// For example, the exporters of OpenTelemetry must be as new as its SDK.
+// repairBuild upgrades dependencies that don't compile against the versions that onceberg requires.
+// For example, OpenTelemetry's exporters must be as recent as its SDK.
 func (m *module) repairBuild(ctx context.Context) error {
 	list := func(args ...string) (string, error) {
 		return m.runGo(ctx, append([]string{"list", "-mod=mod"}, args...)...)
@@ -148,14 +150,14 @@ func (m *module) repairBuild(ctx context.Context) error {
 	}
 }
 
-// upgradesForFailure returns the queries for "go get" that upgrade the dependencies on which a build has failed. It skips
-// the modules in tried, and adds the others to it. list runs "go list".
+// upgradesForFailure returns "go get" queries that upgrade the dependencies on which a build
+// failed. It skips the modules in tried and adds the rest to it. list runs "go list".
 func upgradesForFailure(failure error, tried map[string]bool, list func(args ...string) (string, error)) (upgrades []string) {
 	var packages []string
 	for _, match := range failedPackage.FindAllStringSubmatch(failure.Error(), -1) {
 		packages = append(packages, match[1]+match[2])
 	}
-	// A build names only the file that imports a missing package, and not the package of that file.
+	// For a missing import, the build error names only the importing file, not its package.
 	const importers = `{{range .DepsErrors}}{{$last := ""}}{{range .ImportStack}}{{$last = .Pkg}}{{end}}{{$last}} {{end}}`
 	if len(packages) == 0 {
 		listed, _ := list("-e", "-f", importers, "./...")
@@ -164,7 +166,7 @@ func upgradesForFailure(failure error, tried map[string]bool, list func(args ...
 
 	const publishedModule = "{{with .Module}}{{if not (or .Main .Replace)}}{{.Path}}{{end}}{{end}}"
 	for _, failed := range packages {
-		path, _ := list("-e", "-f", publishedModule, failed) // the caller reports the failure of the build
+		path, _ := list("-e", "-f", publishedModule, failed) // the caller reports the build failure
 		path = strings.TrimSpace(path)
 		if path != "" && !tried[path] {
 			tried[path] = true

@@ -12,18 +12,19 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// workspace is the go.work that the go command uses in the folder of a project.
+// workspace is the go.work file that applies to a project's directory.
 type workspace struct {
 	*modfile.WorkFile
-	// modules has all modules of the workspace. The first is that of the project, even if go.work does not list it yet.
+	// modules lists the workspace's modules. The project's comes first, even if go.work doesn't
+	// list it yet.
 	modules []*module
-	// listsProject is true if go.work had a use line for the project before the command.
+	// listsProject is true if go.work already had a use directive for the project.
 	listsProject bool
-	// newLines are the lines that the command has added to go.work, or has changed there.
+	// newLines lists the lines of go.work that the command added or changed.
 	newLines []string
 }
 
-// findWorkspace reads the workspace of a module. It returns nil if there is none, or if GOWORK is off.
+// findWorkspace reads a module's workspace. It returns nil if there is none or GOWORK is off.
 func findWorkspace(ctx context.Context, project *module) (*workspace, error) {
 	existingDir := filepath.Dir(firstMissing(project.Syntax.Name))
 	file, err := runGo(ctx, existingDir, nil, "env", "GOWORK")
@@ -65,7 +66,7 @@ func (w *workspace) dir() string { return filepath.Dir(w.Syntax.Name) }
 
 func (w *workspace) project() *module { return w.modules[0] }
 
-// siblings returns the modules other than that of the project. w may be nil.
+// siblings returns all modules except the project's. w may be nil.
 func (w *workspace) siblings() []*module {
 	if w == nil {
 		return nil
@@ -73,29 +74,31 @@ func (w *workspace) siblings() []*module {
 	return w.modules[1:]
 }
 
-// hasSibling reports whether one of the siblings has a module path. w may be nil.
+// hasSibling reports whether a sibling has the given module path. w may be nil.
 func (w *workspace) hasSibling(path string) bool {
 	return slices.ContainsFunc(w.siblings(), func(m *module) bool { return m.path() == path })
 }
 
-// runGo runs the go command in a folder of the workspace, and returns the output.
+// runGo runs the go command in dir with this workspace enabled.
 func (w *workspace) runGo(ctx context.Context, dir string, args ...string) (string, error) {
 	return runGo(ctx, dir, []string{"GOWORK=" + w.Syntax.Name}, args...)
 }
 
-// list runs "go list" in a module of the workspace. It ignores the folder vendor, which is out of date until the command ends.
+// list runs "go list" in one of the workspace's modules. It ignores the vendor directory, which is
+// stale until the command finishes.
 func (w *workspace) list(ctx context.Context, m *module, args ...string) (string, error) {
 	return w.runGo(ctx, m.dir(), append([]string{"list", "-mod=readonly"}, args...)...)
 }
 
-// save writes go.work after the change of a line.
+// save writes go.work and records newLine for the summary.
 func (w *workspace) save(newLine string) error {
 	w.newLines = append(w.newLines, newLine)
 	w.Cleanup()
 	return writeFile(w.Syntax.Name, modfile.Format(w.Syntax))
 }
 
-// addProject adds the use line of the project. Without that line, the go command refuses to build in the project's folder.
+// addProject adds the project's use directive, without which the go command won't build in its
+// directory.
 func (w *workspace) addProject() error {
 	if w.listsProject {
 		return nil
@@ -105,7 +108,7 @@ func (w *workspace) addProject() error {
 	return w.save("use " + dir)
 }
 
-// addReplace writes a replace line into go.work.
+// addReplace adds a replace directive to go.work and saves it.
 func (w *workspace) addReplace(r replaceDirective) error {
 	r = r.relativeTo(w.dir())
 	if err := w.AddReplace(r.old.Path, r.old.Version, r.target.Path, r.target.Version); err != nil {
@@ -114,13 +117,14 @@ func (w *workspace) addReplace(r replaceDirective) error {
 	return w.save(r.String())
 }
 
-// update changes go.work so that the go command accepts it after a change of the modules' requirements.
+// update keeps go.work valid after the modules' requirements have changed.
 func (w *workspace) update(ctx context.Context) error {
 	if err := w.raiseGoVersion(ctx); err != nil {
 		return err
 	}
-	// A module may require a version of its sibling that was never published, such as v0.0.0. The go command looks
-	// for that version as soon as the workspace imports a package from outside, and then needs a replace line.
+	// A module may require an unpublished version of a sibling, such as v0.0.0. The go command
+	// tries to fetch that version as soon as the workspace imports an external package, so it needs
+	// a replace directive.
 	candidates := w.requiredSiblings()
 	for {
 		_, failure := w.list(ctx, w.project(), "-deps", onceberg+"/runtime")
@@ -138,7 +142,8 @@ func (w *workspace) update(ctx context.Context) error {
 	}
 }
 
-// requiredSiblings returns a replace line for each version in which one module of the workspace requires another.
+// requiredSiblings returns a replace directive for each version at which one workspace module
+// requires another.
 func (w *workspace) requiredSiblings() (lines []replaceDirective) {
 	for _, m := range w.modules {
 		for _, other := range w.modules {
@@ -150,7 +155,7 @@ func (w *workspace) requiredSiblings() (lines []replaceDirective) {
 	return lines
 }
 
-// raiseGoVersion makes the go line of go.work at least as new as those of the modules.
+// raiseGoVersion raises the go directive in go.work to at least that of every module.
 func (w *workspace) raiseGoVersion(ctx context.Context) error {
 	isNewer := func(m *module) bool { return goversion.Compare(goVersion(m.Go), goVersion(w.Go)) > 0 }
 	if !slices.ContainsFunc(w.modules, isNewer) {
@@ -166,7 +171,8 @@ func (w *workspace) raiseGoVersion(ctx context.Context) error {
 	return nil
 }
 
-// goVersion returns the version of a go line in the form of package go/version. A missing line is older than all others.
+// goVersion converts a go directive to the format of package go/version. A missing directive sorts
+// before all others.
 func goVersion(line *modfile.Go) string {
 	if line == nil {
 		return ""

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// A workspace has one version of each library. So the versions that onceberg needs also reach the modules that do not
-// use onceberg. This file keeps these modules working.
+// A workspace selects a single version of each dependency, so onceberg's requirements also affect
+// modules that don't use it. This file keeps those modules building.
 
 // workingModules returns the modules that compile in the workspace. w may be nil.
 func (w *workspace) workingModules(ctx context.Context) []*module {
@@ -23,7 +23,7 @@ func (w *workspace) build(ctx context.Context, m *module) error {
 	return err
 }
 
-// repairBuild upgrades the dependencies of a module that no longer compile in the workspace.
+// repairBuild upgrades those of m's dependencies that no longer compile in the workspace.
 func (w *workspace) repairBuild(ctx context.Context, m *module) error {
 	list := func(args ...string) (string, error) { return w.list(ctx, m, args...) }
 	tried := map[string]bool{}
@@ -39,7 +39,7 @@ func (w *workspace) repairBuild(ctx context.Context, m *module) error {
 	}
 }
 
-// alignBun gives bun and its dialects one version in the workspace.
+// alignBun brings bun and its dialects to the same version across the workspace.
 func (w *workspace) alignBun(ctx context.Context) error {
 	var paths []string
 	for _, m := range w.modules {
@@ -63,8 +63,8 @@ func (w *workspace) alignBun(ctx context.Context) error {
 	return w.get(ctx, upgradesToNewest(selected))
 }
 
-// get runs "go get" for queries such as path@version, in the modules that require these paths. In any other module,
-// the user's next "go mod tidy" would remove the upgrade.
+// get runs "go get" for each path@version query in the modules that require that path. Anywhere
+// else, the user's next "go mod tidy" would undo the upgrade.
 func (w *workspace) get(ctx context.Context, queries []string) error {
 	for _, m := range w.modules {
 		own := slices.DeleteFunc(slices.Clone(queries), func(query string) bool {

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Write writes the files, calls generate if the project has a generated package, and adds the modules that the code
-// needs to go.mod. If a step fails, or if ctx ends, it restores all files.
+// Write writes the files, calls generate if the project has a generated package, and adds the
+// required modules to go.mod. It restores all files if a step fails or ctx is canceled.
 func (p *Project) Write(ctx context.Context, generate func() error) error {
 	return changeFiles(ctx, func(j *journal) error { return p.write(ctx, j, generate) })
 }
@@ -30,7 +30,8 @@ func (p *Project) write(ctx context.Context, j *journal, generate func() error) 
 	}
 
 	return m.withImports(p.imports, func() error {
-		// This check comes before the generator runs, because a new spec may demand changes of the application's code.
+		// Check the build before generating, because a new spec may require changes to the
+		// application's code.
 		if mustBuild {
 			if err := m.repairBuild(ctx); err != nil {
 				return err
@@ -46,8 +47,9 @@ func (p *Project) write(ctx context.Context, j *journal, generate func() error) 
 	})
 }
 
-// modulesThatMustBuild finds the code that compiles now, and so must compile with the versions that onceberg needs.
-// The results are for the project's own go.mod, and for the workspace.
+// modulesThatMustBuild finds the code that compiles now and must therefore still compile with
+// onceberg's dependencies. project refers to building with the project's own go.mod, and
+// inWorkspace to building in the workspace.
 func (p *Project) modulesThatMustBuild(ctx context.Context) (project bool, inWorkspace []*module) {
 	m := p.module
 	project = p.hasCode && m.buildsStandalone(ctx)
@@ -79,7 +81,7 @@ func (p *Project) generate(j *journal, generate func() error) error {
 	return generate()
 }
 
-// renderInstructions chooses the lines that the user adds to an existing server.
+// renderInstructions prepends the instructions for an existing server to p.NextSteps.
 func (p *Project) renderInstructions(ctx context.Context) error {
 	if p.adoption == nil {
 		return nil
@@ -97,7 +99,8 @@ func (p *Project) renderInstructions(ctx context.Context) error {
 	return err
 }
 
-// addModules adds the modules of the code to go.mod. In a workspace, it checks that the modules in mustBuild compile.
+// addModules adds the modules that the code needs to go.mod. In a workspace, it also makes sure
+// that those in mustBuild still compile.
 func (p *Project) addModules(ctx context.Context, mustBuild []*module) error {
 	m := p.module
 	if err := m.tidy(ctx); err != nil {
@@ -113,7 +116,8 @@ func (p *Project) addModules(ctx context.Context, mustBuild []*module) error {
 	if err := w.alignBun(ctx); err != nil {
 		return err
 	}
-	// "go tool gen check" will run the workspace's generator, whose code may differ from that of this program.
+	// "go tool gen check" will run the workspace's generator, whose output may differ from this
+	// binary's.
 	if m.sharedOnceberg != "" && p.ConfigFile != "" {
 		if _, err := w.runGo(ctx, m.dir(), "run", "-mod=readonly", onceberg+"/cmd/gen", "--config", p.ConfigFile); err != nil {
 			return err

@@ -35,7 +35,7 @@ type operation struct {
 	Result string
 	// HasBuiltIn is true if the generated code serves the operation even without a function.
 	HasBuiltIn bool
-	// IsLoad is true if the rule of a keyed operation makes the guard call this one.
+	// IsLoad is true if the guard calls this operation as the load in a keyed operation's rule.
 	IsLoad bool
 	// Guidance is nil unless the spec is Iceberg's or extends it.
 	Guidance *guidance

@@ -31,7 +31,7 @@ type declaredMethod struct {
 // wire is the place where the package sets a field of the API.
 type wire struct {
 	position string
-	// If the value is a method of the enclosing method's receiver, these name its type and itself.
+	// typeName and method are set if the value is a method on the enclosing method's receiver.
 	typeName, method string
 }
 

@@ -17,7 +17,7 @@ import (
 // scope is a set of names that are in use.
 type scope map[string]bool
 
-// claim takes the first free candidate. If there is none, it numbers the last one.
+// claim reserves the first free candidate. If all are taken, it appends a number to the last one.
 func (s scope) claim(candidates ...string) string {
 	last := candidates[len(candidates)-1]
 	for i := 0; ; i++ {
@@ -32,7 +32,7 @@ func (s scope) claim(candidates ...string) string {
 	}
 }
 
-// claimFile takes a free file name that starts with stem and ends with suffix.
+// claimFile reserves a free file name that starts with stem and ends with suffix.
 func (s scope) claimFile(stem, suffix string) string {
 	name := stem + suffix
 	for n := 2; s[name]; n++ {

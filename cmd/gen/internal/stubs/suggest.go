@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// maxSimilarNames is the most IDs that a suggestion offers. A name that fits more is too vague.
+// maxSimilarNames limits the IDs in a suggestion. A name that matches more is too vague.
 const maxSimilarNames = 5
 
 // checkOperations reports every unknown operation ID, with the operations that it may stand for.
@@ -129,7 +129,7 @@ func comparePaths(path, template string) (differences int, ok bool) {
 		case suffix != "":
 			differences++
 		default:
-			differences += 2 // a bare parameter fits anything, so it says less
+			differences += 2 // a bare parameter matches anything, so it is weaker evidence
 		}
 	}
 	return differences, true

@@ -31,7 +31,7 @@ func (c *Change) Summary() string {
 	return out.String() + c.linesToAdd()
 }
 
-// missingLoads returns the IDs of the loads that the requested operations need but that have no method.
+// missingLoads returns the IDs of the unimplemented loads that the requested operations need.
 func (c *Change) missingLoads() []string {
 	var ids []string
 	for _, op := range c.api.operations {
