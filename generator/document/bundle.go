@@ -8,33 +8,34 @@ import (
 	"strings"
 )
 
-// sections has the section of #/components for each type of object that can be a component.
+// sections maps each object type that can be a component to its section of #/components.
 var sections = map[string]string{
 	"schema": "schemas", "parameter": "parameters", "header": "headers", "request body": "requestBodies", "response": "responses",
 	"link": "links", "callback": "callbacks", "security scheme": "securitySchemes",
 }
 
-// maxRefs limits the length of a chain of $ref.
+// maxRefs limits the length of a $ref chain.
 const maxRefs = 100
 
-// bundler copies the targets of references into the spec. It records an error in the node with the reference, and continues.
+// bundler copies reference targets into the spec. On error, it sets loadErr on the referring node
+// and continues.
 type bundler struct {
 	*files
 	spec       *Document
 	components map[componentKey]Pointer // the component for each target
 	added      []addedComponent
 	copies     []componentCopy
-	taken      map[Pointer]bool // the names of the components
-	inlined    int              // number of references that were replaced by their targets
+	taken      map[Pointer]bool // component names in use
+	inlined    int              // number of references inlined so far
 }
 
-// componentKey identifies a target of references, by its node in files.
+// componentKey identifies a reference target by its node in files.
 type componentKey struct {
 	valueType string
 	target    *Node
 }
 
-// addedComponent is a copy of a target that is no component of the main file.
+// addedComponent is a copy of a target that is not a component of the main file.
 type addedComponent struct {
 	valueType, name string
 	node            *Node
@@ -62,8 +63,9 @@ func newBundler(d *Document) *bundler {
 	return &bundler{files: newFiles(d), spec: d, components: map[componentKey]Pointer{}, taken: map[Pointer]bool{}}
 }
 
-// bundle changes the spec so that each $ref leads to one of its components. Other targets, in the same file or in other
-// files, become components. Targets that cannot be components, such as path items, replace their $ref.
+// bundle rewrites the spec so that every $ref points to one of its components. Other targets, in
+// this file or another, become components. Targets that can't be components, such as path items,
+// are inlined.
 func (d *Document) bundle() {
 	b := newBundler(d)
 	b.registerComponents()
@@ -76,8 +78,8 @@ func (d *Document) bundle() {
 	d.copies = new(b.copies)
 }
 
-// registerComponents records the components of the main file. If a component is only a $ref to another file, the target
-// takes its place and so gets its name.
+// registerComponents records the main file's components. A component that is just a $ref to another
+// file is replaced by its target, which thereby gets the component's name.
 func (b *bundler) registerComponents() {
 	b.inline(b.spec.Root.Get("components"))
 	for valueType, section := range sections {
@@ -110,8 +112,9 @@ func (b *bundler) registerComponents() {
 	}
 }
 
-// sharesUpdate reports whether the update of a component that is a $ref applies to all references to its target. That is so
-// if the component stands for the target: it has the target's name, and no other component refers to the target.
+// sharesUpdate reports whether an overlay's update to a component that is a $ref should apply to
+// all references to its target. It should if the component stands in for the target: the two have
+// the same name, and no other component refers to the target.
 func (b *bundler) sharesUpdate(valueType, name string, target *Node, at Pointer) bool {
 	originals, _ := b.find(b.spec.File, Pointer("/components").To(sections[valueType]), 0)
 	for other, n := range originals.Members() {
@@ -130,7 +133,7 @@ func (b *bundler) sharesUpdate(valueType, name string, target *Node, at Pointer)
 
 func hasRef(n *Node) bool { return n.Has("$ref") && n.Get("$ref").Kind == String }
 
-// rewrite changes the references in a node and below it.
+// rewrite rewrites the references in n and its descendants.
 func (b *bundler) rewrite(valueType string, n *Node, depth int) {
 	if _, isCollection := elementType(valueType); !isCollection && objects[valueType] == nil {
 		return
@@ -157,8 +160,8 @@ func (b *bundler) rewrite(valueType string, n *Node, depth int) {
 	}
 }
 
-// inline replaces the $ref of a node by the content of its target. The spec's own fields beside the $ref remain, and
-// those of an overlay are merged into the content.
+// inline replaces n's $ref with the contents of its target. Siblings from the spec itself are kept,
+// and those from an overlay are merged into the result.
 func (b *bundler) inline(n *Node) {
 	const maxInlined = 20_000
 	for hops := 0; hasRef(n); hops++ {
@@ -184,10 +187,10 @@ func (b *bundler) inline(n *Node) {
 	}
 }
 
-// rewriteRef makes a reference lead to a component.
+// rewriteRef points ref at a component.
 func (b *bundler) rewriteRef(valueType string, ref *Node) {
 	target, at := b.resolve(ref, 0)
-	// Only schemas keep their chains of $ref, because each has a Go name.
+	// Only schemas keep their $ref chains, because each link has its own Go name.
 	for hops := 0; valueType != "schema" && hasRef(target) && !hidesUpdate(valueType, target); hops++ {
 		next := target.Get("$ref")
 		if target, at = b.resolve(next, 0); target == nil {
@@ -205,10 +208,10 @@ func (b *bundler) rewriteRef(valueType string, ref *Node) {
 	hasOtherType := at != "" && found != "" && found != valueType
 	isWholeSpec := target.Has("openapi")
 	switch {
-	case valueType == "header" && found == "parameter": // Iceberg's spec has this; package repair corrects it
+	case valueType == "header" && found == "parameter": // occurs in Iceberg's spec; package repair fixes it
 		valueType = found
 	case valueType == "schema" && slices.ContainsFunc([]string{"type", "properties", "allOf", "oneOf", "anyOf"}, target.Has):
-		// Gravitino's spec has schemas in the section for responses.
+		// Gravitino's spec defines schemas in the responses section.
 	case isWholeSpec || hasOtherType:
 		ref.setLoadError("$ref %q does not lead to a %s", ref.Text, valueType)
 		return
@@ -216,7 +219,7 @@ func (b *bundler) rewriteRef(valueType string, ref *Node) {
 	ref.Text = b.componentFor(valueType, target, at).Ref()
 }
 
-// typeAt returns the type that OpenAPI requires at a pointer into a spec, or "".
+// typeAt returns the type that OpenAPI requires at p, or "".
 func typeAt(p Pointer) string {
 	valueType := "spec"
 	for _, token := range p.Tokens() {
@@ -225,7 +228,8 @@ func typeAt(p Pointer) string {
 	return valueType
 }
 
-// componentFor returns the component for a target, and adds it if necessary. at is the pointer to the target in its file.
+// componentFor returns the component for target, adding it if necessary. at locates target within
+// its own file.
 func (b *bundler) componentFor(valueType string, target *Node, at Pointer) Pointer {
 	key := componentKey{valueType, target}
 	if p := b.components[key]; p != "" {
@@ -253,7 +257,8 @@ func (b *bundler) componentFor(valueType string, target *Node, at Pointer) Point
 	return p
 }
 
-// addSubtypes adds the schemas that extend a base schema in its file. Without a mapping, no reference leads to them.
+// addSubtypes adds the schemas in base's file that extend it. Without a discriminator mapping,
+// nothing else would refer to them.
 func (b *bundler) addSubtypes(base *Node) {
 	schemas, _ := b.find(base.File, "/components/schemas", 0)
 	for name, schema := range schemas.Members() {
@@ -268,8 +273,8 @@ func (b *bundler) addSubtypes(base *Node) {
 	}
 }
 
-// nameFor returns a name for the component of a target: the name of its file if it is the whole file, its own name if it is
-// a definition, and otherwise the names on its path.
+// nameFor returns a component name for target: the file name if target is a whole file, its own
+// name if it is a definition, and otherwise the names along its path.
 func nameFor(target *Node, at Pointer) string {
 	tokens := at.Tokens()
 	if at.Component() != "" {
@@ -291,8 +296,8 @@ func nameFor(target *Node, at Pointer) string {
 	return strings.Join(words, "_")
 }
 
-// rewriteMapping makes the values of a discriminator's mapping lead to components. If a variant without a mapping gets
-// another name, the mapping keeps its original name, because clients send it.
+// rewriteMapping points a discriminator's mapping at components. If an unmapped variant gets
+// renamed, it is added to the mapping under its original name, which is what clients send.
 func (b *bundler) rewriteMapping(schema *Node) {
 	discriminator := schema.Get("discriminator")
 	mapped := map[string]bool{}

@@ -17,10 +17,11 @@ var (
 // OpenAPIVersion returns the version of OpenAPI that the spec uses.
 func (d *Document) OpenAPIVersion() string { return d.Root.Get("openapi").Str() }
 
-// Is31 reports whether the spec uses the schemas of OpenAPI 3.1. OpenAPI 3.2 has the same schemas.
+// Is31 reports whether the spec uses OpenAPI 3.1 schemas, which is also true of OpenAPI 3.2.
 func (d *Document) Is31() bool { return d.OpenAPIVersion() >= "3.1" }
 
-// Check returns the result of Problems as one error, or nil. It also refuses a spec without operations.
+// Check returns the result of Problems as one error, or nil. It also rejects a spec without
+// operations.
 func (d *Document) Check() error {
 	if problems := d.Problems(); len(problems) > 0 {
 		return Join(problems)
@@ -36,7 +37,8 @@ func (d *Document) RequireOperations() error {
 	return d.Errorf("/paths", "the spec has no operations")
 }
 
-// Problems returns all errors in the spec, such as an unsupported version of OpenAPI, a value of the wrong type, or a broken $ref.
+// Problems returns all errors in the spec, such as an unsupported OpenAPI version, a value of the
+// wrong type, or a broken $ref.
 func (d *Document) Problems() []*Error {
 	if err := d.checkVersion(); err != nil {
 		return []*Error{err}
@@ -47,7 +49,8 @@ func (d *Document) Problems() []*Error {
 	return c.problems
 }
 
-// Distinct removes repeated errors. An error is found several times if several references or aliases lead to its line.
+// Distinct removes duplicate errors, which occur when several references or aliases lead to the
+// same line.
 func Distinct(problems []*Error) []*Error {
 	seen := map[Error]bool{}
 	return slices.DeleteFunc(slices.Clone(problems), func(e *Error) bool {
@@ -109,8 +112,8 @@ func (c *checker) addLoadErrors(loadErrs ...*Error) {
 	}
 }
 
-// checkSubtree checks that a node, and each node below it, has the type that OpenAPI requires. valueType is the
-// required type of the first node, as in the table objects. It ignores extensions, examples and descriptions.
+// checkSubtree checks that n and its descendants have the types that OpenAPI requires. valueType is
+// the type of n, in the notation of objects. Extensions, examples and descriptions are ignored.
 func (c *checker) checkSubtree(valueType string, n *Node, p Pointer) {
 	isBooleanSchema := valueType == "schema" && n.Kind == Bool
 	if valueType == "" || isBooleanSchema {
@@ -143,7 +146,7 @@ func (c *checker) checkSubtree(valueType string, n *Node, p Pointer) {
 	}
 }
 
-// checkValue checks a value that contains no objects of OpenAPI.
+// checkValue checks a value that contains no OpenAPI objects.
 func (c *checker) checkValue(valueType string, n *Node, p Pointer) {
 	c.addLoadErrors(findLoadErrors(n, p)...)
 	switch valueType {
@@ -162,7 +165,7 @@ func (c *checker) checkValue(valueType string, n *Node, p Pointer) {
 	}
 }
 
-// checkObject checks which fields an object has, and its references.
+// checkObject checks an object's required and unsupported fields, and its references.
 func (c *checker) checkObject(object string, n *Node, p Pointer) {
 	for _, name := range strings.Fields(requiredFields[object]) {
 		if !n.Has(name) && !n.Has("$ref") {
@@ -197,7 +200,7 @@ func (c *checker) checkObject(object string, n *Node, p Pointer) {
 	}
 }
 
-// checkRef checks that the $ref of an object leads to a component of the right section.
+// checkRef checks that an object's $ref points to a component in the right section.
 func (c *checker) checkRef(object string, n *Node, at Pointer) {
 	ref := n.Get("$ref").Str()
 	target, local := n.Ref()
@@ -216,7 +219,7 @@ func (c *checker) checkRef(object string, n *Node, at Pointer) {
 	}
 }
 
-// isCircularRef reports whether a chain of $ref leads back to its first node, or is too long to follow.
+// isCircularRef reports whether a $ref chain returns to start or is too long to follow.
 func (c *checker) isCircularRef(start *Node) bool {
 	chain := []*Node{start}
 	for len(chain) < maxRefs {
@@ -230,7 +233,8 @@ func (c *checker) isCircularRef(start *Node) bool {
 	return true
 }
 
-// checkOperationIDs checks that each operation has a unique operationId. Load adds them, but Parse does not.
+// checkOperationIDs checks that every operation has a unique operationId. Load fills them in, but
+// Parse doesn't.
 func (c *checker) checkOperationIDs() {
 	seen := map[string]Pointer{}
 	for at, op := range c.Operations() {
@@ -245,8 +249,7 @@ func (c *checker) checkOperationIDs() {
 	}
 }
 
-// kindOf returns the JSON type of the values of a type in the table objects, or 0 if they can have several JSON
-// types.
+// kindOf returns the JSON kind of a type from objects, or 0 if it allows several.
 func kindOf(valueType string) Kind {
 	switch {
 	case valueType == "" || valueType == "any" || valueType == "type":
@@ -263,8 +266,9 @@ func kindOf(valueType string) Kind {
 	return Object
 }
 
-// canRefer reports whether a $ref in an object, such as a response, may refer to a section of #/components. A
-// header may refer to a parameter because Iceberg's spec does so; package repair corrects it.
+// canRefer reports whether a $ref in an object, such as a response, may point into a section of
+// #/components. Headers may refer to parameters because Iceberg's spec does so; package repair
+// fixes that.
 func canRefer(object, section string) bool {
 	if object == "header" && section == "parameters" {
 		return true

@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	// maxDepth limits how deeply the values of a spec are nested.
+	// maxDepth limits the nesting depth of a spec.
 	maxDepth = 250
-	// maxCopies limits the number of values that the YAML aliases of a file stand for. Without a limit, a few
-	// lines of nested aliases would fill the memory. A long string counts as several values.
+	// maxCopies limits how many values a file's YAML aliases expand to, since a few lines of nested
+	// aliases could otherwise exhaust memory. A long string counts as several values.
 	maxCopies     = 200_000
 	bytesPerValue = 100
 )
 
-// converter converts the nodes of a YAML file. It records an error in the node, and continues.
+// converter converts YAML nodes to Nodes. On error, it sets loadErr on the node and continues.
 type converter struct {
 	file    string
 	open    map[*yaml.Node]bool // the anchors that contain the current node
@@ -58,7 +58,8 @@ func (c *converter) convert(y *yaml.Node, depth int) *Node {
 		n.Kind = Number
 		n.Text = y.Value
 	case hasTextTag || hasNumberTag:
-		// JSON has no dates, and no numbers such as 089. normalize converts them where OpenAPI requires a number.
+		// JSON has no dates, and no numbers like 089. normalize converts such strings where OpenAPI
+		// requires a number.
 		n.Kind = String
 		n.Text = strings.ReplaceAll(y.Value, string(unreadable), "\ufffd")
 		if n.Text != y.Value {
@@ -79,7 +80,7 @@ func isJSONNumber(text string) bool {
 	return strings.IndexAny(text, "-0123456789") == 0 && json.Valid([]byte(text))
 }
 
-// expandAlias makes n a copy of the value of an alias. n keeps the position of the alias.
+// expandAlias sets n to a copy of the aliased value, keeping the alias's position.
 func (c *converter) expandAlias(n *Node, alias *yaml.Node, depth int) {
 	if c.open[alias.Alias] {
 		n.setLoadError("the YAML alias *%s contains itself; use a $ref", alias.Value)
@@ -99,7 +100,8 @@ func (c *converter) expandAlias(n *Node, alias *yaml.Node, depth int) {
 	n.Line, n.Column = alias.Line, alias.Column
 }
 
-// addFields makes n an object with the fields of a YAML mapping, and of the mappings under its merge key "<<".
+// addFields turns n into an object with the fields of a YAML mapping, including those merged in
+// with "<<".
 func (c *converter) addFields(n *Node, y *yaml.Node, depth int) {
 	n.Kind = Object
 	lines := map[string]int{}
@@ -138,7 +140,7 @@ func (c *converter) addFields(n *Node, y *yaml.Node, depth int) {
 	}
 }
 
-// addMissingFields adds the fields of another object that n does not have, and its fault.
+// addMissingFields copies the fields that n lacks from other, along with any load error.
 func (n *Node) addMissingFields(other *Node) {
 	n.loadErr = cmp.Or(n.loadErr, other.loadErr)
 	for _, f := range other.Fields {
@@ -148,7 +150,7 @@ func (n *Node) addMissingFields(other *Node) {
 	}
 }
 
-// findLoadErrors returns the faults of a node and of all nodes in it.
+// findLoadErrors returns the load errors of n and its descendants.
 func findLoadErrors(n *Node, p Pointer) []*Error {
 	var loadErrs []*Error
 	if n.loadErr != nil {

@@ -1,6 +1,7 @@
-// Package document reads an OpenAPI spec into a tree of nodes that remember their line and column.
+// Package document parses an OpenAPI spec into a tree of nodes that remember their line and column.
 //
-// Load reads YAML or JSON, and joins the files of a spec. Check reports errors with the file, the line and the JSON pointer.
-// Package repair then changes the tree in place, and Node.JSON writes it for kin-openapi. The generator does not use
-// kin-openapi for all of this, because it drops fields that the repairs need, such as keywords next to a $ref.
+// [Load] reads YAML or JSON and bundles a multi-file spec, and [Document.Check] reports errors with
+// their file, line and JSON pointer. Package repair then edits the tree in place, and [Node.JSON]
+// serializes it for kin-openapi. The generator can't use kin-openapi throughout, because it drops
+// fields that the repairs need, such as the siblings of a $ref.
 package document

@@ -13,11 +13,11 @@ import (
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
-// files reads the files of a spec, each only once, and finds the targets of references. Their nodes are never changed, except
-// for their faults.
+// files reads and caches a spec's files and resolves references into them. The cached nodes are
+// never modified, except to set loadErr.
 type files struct {
 	main   string                // path of the main file
-	byName map[string]parsedFile // by the paths in references, and by real paths
+	byName map[string]parsedFile // keyed by both referenced and real paths
 }
 
 type parsedFile struct {
@@ -30,7 +30,7 @@ func newFiles(main *Document) *files {
 	return &files{main: main.File, byName: map[string]parsedFile{main.File: file, realPath(main.File): file}}
 }
 
-// realPath returns the same path for all names of a file.
+// realPath returns a file's canonical path.
 func realPath(path string) string {
 	if absolute, err := filepath.Abs(path); err == nil {
 		path = absolute
@@ -41,7 +41,6 @@ func realPath(path string) string {
 	return path
 }
 
-// read returns the content of a file.
 func (f *files) read(path string) (*Node, error) {
 	file, known := f.byName[path]
 	if !known {
@@ -72,8 +71,8 @@ func readFile(path string, kind fileKind) (*Node, error) {
 
 var urlStart = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9+.-]+:|[/\\]{2})`)
 
-// resolve returns the target of a reference, and the pointer to the target in its file. If there is no target, it records
-// the reason in ref and returns nil. hops counts the references that led to ref.
+// resolve returns a reference's target and the pointer to it within its file. If there is no
+// target, it sets ref.loadErr and returns nil. hops counts the references that led to ref.
 func (f *files) resolve(ref *Node, hops int) (*Node, Pointer) {
 	if ref.loadErr != nil {
 		return nil, ""
@@ -106,7 +105,7 @@ func (f *files) resolve(ref *Node, hops int) (*Node, Pointer) {
 	return target, at
 }
 
-// decodePercent decodes the escapes of a URL. It returns text with an invalid escape unchanged.
+// decodePercent decodes percent-encoding. It returns text unchanged if an escape is invalid.
 func decodePercent(text string) string {
 	if decoded, err := url.PathUnescape(text); err == nil {
 		return decoded
@@ -114,14 +113,14 @@ func decodePercent(text string) string {
 	return text
 }
 
-// find returns the node at a pointer in a file, or nil. The pointer may lead through a $ref.
+// find returns the node at p in a file, or nil. The pointer may pass through a $ref.
 func (f *files) find(path string, p Pointer, hops int) (*Node, error) {
 	n, err := f.read(path)
 	for _, token := range p.Tokens() {
 		if n.child(token) == nil && hasRef(n) && hops < maxRefs {
 			n, _ = f.resolve(n.Get("$ref"), hops+1)
 		}
-		// A duplicate key makes the pointer ambiguous. Check finds those of the main file.
+		// A duplicate key makes the pointer ambiguous. Check reports those in the main file.
 		if n != nil && n.loadErr != nil && n.File != f.main {
 			return nil, n.loadErr
 		}
@@ -130,7 +129,7 @@ func (f *files) find(path string, p Pointer, hops int) (*Node, error) {
 	return n, err
 }
 
-// findAnchor returns the pointer to the schema with a $anchor, or "".
+// findAnchor returns the pointer to the schema with the given $anchor, or "".
 func findAnchor(n *Node, p Pointer, anchor string) Pointer {
 	if n.Get("$anchor").Str() == anchor {
 		return p

@@ -9,14 +9,17 @@ import (
 // Methods are the HTTP methods that a path item can have, in lower case.
 var Methods = []string{"get", "put", "post", "delete", "options", "head", "patch", "trace"}
 
-// objects lists the fields of each object of OpenAPI 3.0 and 3.1, grouped by the type of their values. Types are:
+// objects lists the fields of each OpenAPI 3.0 and 3.1 object, grouped by value type. The types
+// are:
 //
-//	string, boolean, number, array, count (an integer of at least 0), type (a type name or a list of them), any
-//	the name of an object in this table
-//	[x]  an array of x
-//	{x}  a map with values of type x
+//	string, boolean, number, array, any
+//	count  a non-negative integer
+//	type   a JSON type name or a list of them
+//	x      the object x in this table
+//	[x]    an array of x
+//	{x}    a map with values of type x
 //
-// The name "*" stands for all names that are not listed and do not begin with "x-".
+// The field name "*" matches any unlisted name that doesn't start with "x-".
 var objects = map[string]map[string]string{
 	"spec": {
 		"string": "openapi jsonSchemaDialect", "info": "info", "[server]": "servers", "array": "security", "[tag]": "tags",
@@ -72,10 +75,10 @@ var objects = map[string]map[string]string{
 // requiredFields are the fields that an object must have, unless it is a $ref.
 var requiredFields = map[string]string{"parameter": "name in", "discriminator": "propertyName"}
 
-// unsupportedFields are the fields of OpenAPI 3.2 that would change the generated code.
+// unsupportedFields are the OpenAPI 3.2 fields that would affect the generated code.
 var unsupportedFields = map[string]string{"path item": "query additionalOperations", "discriminator": "defaultMapping"}
 
-// fieldTypes has the data of objects in another form: the type of each field, by object and field name.
+// fieldTypes is objects inverted: it maps an object and a field name to the field's type.
 var fieldTypes = func() map[string]map[string]string {
 	index := map[string]map[string]string{}
 	for object, fields := range objects {
@@ -97,7 +100,7 @@ func fieldType(object, field string) string {
 	return fieldTypes[object]["*"]
 }
 
-// elementType returns the type of the elements of an array type or a map type.
+// elementType returns the element type of an array or map type.
 func elementType(valueType string) (element string, ok bool) {
 	if !strings.HasPrefix(valueType, "[") && !strings.HasPrefix(valueType, "{") {
 		return "", false
@@ -105,7 +108,7 @@ func elementType(valueType string) (element string, ok bool) {
 	return valueType[1 : len(valueType)-1], true
 }
 
-// childType returns the type of a field or an element in a value of a type.
+// childType returns the type of the field or element token within a value of valueType.
 func childType(valueType, token string) string {
 	if element, isCollection := elementType(valueType); isCollection {
 		return element
@@ -113,7 +116,7 @@ func childType(valueType, token string) string {
 	return fieldType(valueType, token)
 }
 
-// isProse reports whether a field of an object has text for people.
+// isProse reports whether a field holds documentation.
 func isProse(field string) bool {
 	return field == "description" || field == "summary" || field == "title" || field == "example"
 }
@@ -131,8 +134,8 @@ func (d *Document) Operations() iter.Seq2[Pointer, *Node] {
 	}
 }
 
-// WalkSchemas calls visit for a schema and for each schema in it, parents first. p is the pointer to the schema. It does not
-// follow a $ref.
+// WalkSchemas calls visit for the schema n, located at p, and for its subschemas, parents first. It
+// does not follow references.
 func (n *Node) WalkSchemas(p Pointer, visit func(Pointer, *Node)) {
 	walkObjects("schema", p, n, func(object string, p Pointer, n *Node) {
 		if object == "schema" && n.Kind == Object {
@@ -152,9 +155,9 @@ func (d *Document) PathItems() iter.Seq2[string, *Node] {
 	}
 }
 
-// WalkStructure calls visit for each object that OpenAPI defines, such as a response or a schema, parents
-// first. It skips examples, default values and extensions. visit may change the node, and may add fields to
-// other nodes.
+// WalkStructure calls visit for each OpenAPI object, such as a response or a schema, parents first.
+// It skips examples, defaults and extensions. visit may modify the node it is given, and may add
+// fields to other nodes.
 func (d *Document) WalkStructure(visit func(Pointer, *Node)) {
 	walkObjects("spec", "", d.Root, func(_ string, p Pointer, n *Node) { visit(p, n) })
 }
@@ -168,8 +171,8 @@ func (d *Document) WalkSchemas(visit func(Pointer, *Node)) {
 	})
 }
 
-// walkObjects calls visit for each object of OpenAPI in the node n, including n. valueType is the type of n, as
-// in the table objects.
+// walkObjects calls visit for each OpenAPI object in n, including n itself. valueType is the type
+// of n, in the notation of objects.
 func walkObjects(valueType string, p Pointer, n *Node, visit func(object string, p Pointer, n *Node)) {
 	element, isCollection := elementType(valueType)
 	isObject := objects[valueType] != nil
@@ -183,7 +186,8 @@ func walkObjects(valueType string, p Pointer, n *Node, visit func(object string,
 		if isObject {
 			element = fieldType(valueType, name)
 		}
-		if _, isNested := elementType(element); isNested || objects[element] != nil { // most fields are plain, and need no pointer
+		// Most fields are scalars, so avoid building a pointer for them.
+		if _, isNested := elementType(element); isNested || objects[element] != nil {
 			walkObjects(element, p.To(name), n.Fields[i].Value, visit)
 		}
 	}
@@ -192,7 +196,8 @@ func walkObjects(valueType string, p Pointer, n *Node, visit func(object string,
 	}
 }
 
-// RemoveProse removes descriptions, summaries, examples, and extensions except those for Go names. What remains defines the interface.
+// RemoveProse removes descriptions, summaries, examples, and all extensions except those for Go
+// names, leaving only what defines the interface.
 func (d *Document) RemoveProse() {
 	walkObjects("spec", "", d.Root, func(object string, _ Pointer, n *Node) {
 		n.deleteFields(func(f Field) bool { return fieldType(object, f.Name) == "" && !affectsGoNames(f.Name) })

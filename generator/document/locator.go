@@ -15,7 +15,7 @@ type Locator struct {
 // Locator returns a Locator for the spec in its current state.
 func (d *Document) Locator() *Locator { return &Locator{doc: d} }
 
-// Errorf returns an error for the node at a pointer.
+// Errorf returns an error located at p.
 func (l *Locator) Errorf(p Pointer, format string, args ...any) *Error {
 	d := l.doc
 	e := &Error{
@@ -39,8 +39,8 @@ func (l *Locator) Errorf(p Pointer, format string, args ...any) *Error {
 	return e
 }
 
-// operationUsing returns the operationId of the first operation that contains the node at a
-// pointer, or that refers to the component with the node. It returns "" if there is none.
+// operationUsing returns the operationId of the first operation that contains the node at p or
+// refers to its component, or "" if there is none.
 func (l *Locator) operationUsing(p Pointer) string {
 	tokens := p.Tokens()
 	if len(tokens) < 3 {
@@ -59,7 +59,7 @@ func (l *Locator) operationUsing(p Pointer) string {
 	return l.users[component]
 }
 
-// addUser records an operation for the components that n leads to, unless they already have one.
+// addUser records id as the user of each component reachable from n that doesn't have one yet.
 func (l *Locator) addUser(n *Node, id string) {
 	if target, ok := n.Ref(); ok {
 		if _, seen := l.users[target]; !seen {

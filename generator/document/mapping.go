@@ -10,12 +10,14 @@ func (n *Node) variants() []*Node {
 	return slices.Concat(n.Get("oneOf").Elements(), n.Get("anyOf").Elements())
 }
 
-// isBase reports whether a schema has a discriminator for the schemas that extend it, and not for a oneOf or an anyOf.
+// isBase reports whether n's discriminator selects among the schemas that extend it, rather than
+// among a oneOf or anyOf.
 func (n *Node) isBase() bool {
 	return n.Get("discriminator").Has("propertyName") && !n.Has("oneOf") && !n.Has("anyOf")
 }
 
-// completeMappings gives each base schema a mapping with all its subtypes. A base schema without subtypes loses its discriminator.
+// completeMappings fills in the discriminator mappings that the spec leaves implicit. A base schema
+// without subtypes loses its discriminator.
 func (d *Document) completeMappings() {
 	schemas := d.Root.At("components", "schemas")
 	subtypes := map[string][]string{} // by the name of the schema that they extend
@@ -51,8 +53,8 @@ func (n *Node) hasMapping() bool {
 	return len(mapping.Fields) > 0 || mapping.Kind != Object // Check reports the wrong type
 }
 
-// addImplicitMapping adds a base schema, and all schemas that extend it, to its mapping. The value for a schema is its name,
-// unless the schema states another value.
+// addImplicitMapping maps a base schema and all of its subtypes. Each schema's discriminator value
+// is its name, unless it declares another.
 func (d *Document) addImplicitMapping(base string, subtypes map[string][]string) {
 	discriminator := d.Lookup(SchemaPointer(base)).Get("discriminator")
 	family := []string{base}
@@ -68,7 +70,8 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 	}
 }
 
-// declaredValue returns the value of the discriminator that a schema states by a constant or a common extension, or "".
+// declaredValue returns the discriminator value that a schema declares through a constant or a
+// common extension, or "".
 func declaredValue(schema *Node, property string) string {
 	value := cmp.Or(schema.Get("x-discriminator-value").Str(), schema.Get("x-ms-discriminator-value").Str())
 	for _, part := range slices.Concat([]*Node{schema}, schema.Get("allOf").Elements()) {
@@ -80,8 +83,9 @@ func declaredValue(schema *Node, property string) string {
 	return value
 }
 
-// addDeclaredValues adds the missing variants of a union to its mapping, if their const or enum has the values of the
-// discriminator. OpenAPI's default, the name of the variant, would be invalid for such a variant.
+// addDeclaredValues adds a union's unmapped variants to its mapping if they declare their
+// discriminator values with const or enum. OpenAPI's default, the variant's name, would be invalid
+// for them.
 func (d *Document) addDeclaredValues(union *Node) {
 	discriminator := union.Get("discriminator")
 	if !discriminator.Has("propertyName") {
@@ -133,8 +137,8 @@ func (d *Document) allowedStrings(schema *Node, name string) []string {
 	return nil
 }
 
-// mergeNestedMappings completes the mappings where a variant of a schema is a base schema with the same discriminator. A value
-// must then be in both mappings.
+// mergeNestedMappings handles variants that are themselves base schemas with the same
+// discriminator, whose values must appear in both the outer and the inner mapping.
 func (d *Document) mergeNestedMappings(outer *Node) {
 	mapping := outer.At("discriminator", "mapping")
 	property := outer.At("discriminator", "propertyName").Str()
@@ -148,7 +152,7 @@ func (d *Document) mergeNestedMappings(outer *Node) {
 		nested.addMissingFields(NewObject(entry.Name, entry.Value.Clone()))
 		for value, target := range nested.Members() {
 			if !outer.isBase() {
-				target = entry.Value // the mapping of a union leads only to its variants
+				target = entry.Value // a union's mapping may only point to its own variants
 			}
 			mapping.addMissingFields(NewObject(value, target.Clone()))
 		}

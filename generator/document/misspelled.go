@@ -6,11 +6,13 @@ import (
 	"strings"
 )
 
-// unreadFields are valid in some version of OpenAPI or JSON Schema, but the grammar lacks them, because the generator ignores them.
+// unreadFields are valid in some version of OpenAPI or JSON Schema, but are missing from the
+// grammar because the generator ignores them.
 var unreadFields = strings.Fields("externalDocs examples id $comment additionalItems dependencies")
 
-// findMisspelledFields returns a warning for each unknown key of a path item or an operation. Other objects often have keys of
-// their authors' own, so there it warns only about a key that differs from a known one in a single place.
+// findMisspelledFields returns a warning for each unknown key in a path item or operation. Other
+// objects often have custom keys, so there it warns only about keys that are one typo away from a
+// known one.
 func (d *Document) findMisspelledFields() (warnings []*Error) {
 	locator := d.Locator()
 	walkObjects("spec", "", d.Root, func(object string, p Pointer, n *Node) {
@@ -29,7 +31,8 @@ func (d *Document) findMisspelledFields() (warnings []*Error) {
 	return warnings
 }
 
-// isKnownField reports whether a key of an object is an extension or belongs to OpenAPI, even if the generator does not read it.
+// isKnownField reports whether a key is an extension or part of OpenAPI, even if the generator
+// ignores it.
 func isKnownField(object, name string) bool {
 	if fieldType(object, name) != "" || strings.HasPrefix(name, "x-") {
 		return true
@@ -38,13 +41,14 @@ func isKnownField(object, name string) bool {
 	return isIgnored || slices.Contains(strings.Fields(unsupportedFields[object]), name)
 }
 
-// isTypoOf reports whether two names differ only in their case, and in one character or in the order of two neighbours.
+// isTypoOf reports whether a and b differ, ignoring case, by at most one character or one swap of
+// adjacent characters.
 func isTypoOf(a, b string) bool {
 	if len(b) < 3 { // too many words are that close to "in" or "if"
 		return strings.EqualFold(a, b)
 	}
 
-	// Without their common start and their common end, only the difference of the names remains.
+	// Strip the common prefix and suffix, leaving only the difference.
 	a, b = strings.ToLower(a), strings.ToLower(b)
 	for a != "" && b != "" && a[0] == b[0] {
 		a, b = a[1:], b[1:]

@@ -39,8 +39,8 @@ func (k Kind) WithArticle() string {
 	return "a " + k.String()
 }
 
-// Node is a value in a spec. Its methods that read a node return zero values for a nil node, so that callers can follow a
-// path without checking each step.
+// Node is a value in a spec. Its accessors return zero values for a nil node, so callers can follow
+// a path without checking each step.
 type Node struct {
 	Kind   Kind
 	Fields []Field // of an object, in the order of the spec
@@ -49,12 +49,12 @@ type Node struct {
 	Line   int     // starts at 1; 0 if a repair added the node
 	Column int
 	File   string // the file that contains the node; empty if a repair added the node
-	// RawReason is set on a schema that a repair made raw JSON although the spec describes its values.
+	// RawReason says why a repair made this schema raw JSON even though the spec gives it a type.
 	RawReason string
 
-	overlay string // the overlay file that has added the node; File is then the main file of the spec
-	isCopy  bool   // an overlay has copied the node from another place of the spec
-	loadErr *Error // why the node could not be read; Check reports it, unless the node is in an example
+	overlay string // the overlay that added the node; File is then the spec's main file
+	isCopy  bool   // an overlay copied the node from elsewhere in the spec
+	loadErr *Error // why the node is invalid; reported by Check unless it is in an example
 
 	positions map[string]int // a hint for the index of each field in a large object
 }
@@ -147,7 +147,7 @@ func (n *Node) True() bool { return n != nil && n.Kind == Bool && n.Text == "tru
 
 func (n *Node) isNumberOrBool() bool { return n.Kind == Number || n.Kind == Bool }
 
-// IsRawJSON reports whether the Go type of a schema is json.RawMessage. Its values can then be any JSON.
+// IsRawJSON reports whether a schema's Go type is json.RawMessage, which accepts any JSON.
 func (n *Node) IsRawJSON() bool { return n.Get("x-go-type").Str() == "json.RawMessage" }
 
 // Strings returns the strings in an array. A string counts as an array with one element.
@@ -164,22 +164,23 @@ func (n *Node) Strings() []string {
 	return texts
 }
 
-// setLoadError records why a node could not be read. It keeps an earlier fault.
+// setLoadError records why a node could not be loaded. The first error wins.
 func (n *Node) setLoadError(format string, args ...any) {
 	if n.loadErr == nil {
 		n.loadErr = n.errorf(format, args...)
 	}
 }
 
-// errorf returns an error with the position of the node.
+// errorf returns an error located at n.
 func (n *Node) errorf(format string, args ...any) *Error {
 	return &Error{File: n.Source(), Line: n.Line, Column: n.Column, Problem: fmt.Sprintf(format, args...)}
 }
 
-// Source returns the file to which Line and Column refer. It differs from File if an overlay has added the node.
+// Source returns the file that Line and Column refer to. It differs from File if an overlay added
+// the node.
 func (n *Node) Source() string { return cmp.Or(n.overlay, n.File) }
 
-// SetPosition gives the node the file, the line and the column of another node.
+// SetPosition copies the file, line and column from other.
 func (n *Node) SetPosition(other *Node) {
 	n.File = other.File
 	n.overlay = other.overlay
@@ -187,7 +188,7 @@ func (n *Node) SetPosition(other *Node) {
 	n.Column = other.Column
 }
 
-// object returns the object in a field. It adds an empty object if the field is missing or null.
+// object returns the object in the named field, creating it if the field is missing or null.
 func (n *Node) object(name string) *Node {
 	if value := n.Get(name); value == nil || value.Kind == Null {
 		n.Set(name, NewObject())
@@ -219,7 +220,8 @@ func NewString(text string) *Node { return &Node{Kind: String, Text: text} }
 // NewBool returns a boolean node.
 func NewBool(value bool) *Node { return &Node{Kind: Bool, Text: strconv.FormatBool(value)} }
 
-// NewObject returns an object. The arguments are field names, each followed by its value: a *Node or a string.
+// NewObject returns an object from alternating field names and values. Each value is a *Node or a
+// string.
 func NewObject(pairs ...any) *Node {
 	n := &Node{Kind: Object}
 	for i := 0; i < len(pairs); i += 2 {
@@ -244,7 +246,7 @@ func toNode(v any) *Node {
 	return v.(*Node)
 }
 
-// JSON writes the node as JSON and keeps the order of fields.
+// JSON returns the node as JSON, preserving field order.
 func (n *Node) JSON() []byte { return n.appendJSON(nil) }
 
 func (n *Node) appendJSON(out []byte) []byte {
@@ -287,8 +289,9 @@ func appendJSONString(out []byte, text string) []byte {
 // errorMark is the extension that marks a default response as an error.
 const errorMark = "x-onceberg-error"
 
-// MarkErrorResponse records that a default response describes errors, and not the result of its operation.
+// MarkErrorResponse records that a default response describes errors rather than the operation's
+// result.
 func (n *Node) MarkErrorResponse() { n.Set(errorMark, NewBool(true)) }
 
-// IsErrorResponse reports whether MarkErrorResponse has marked the response.
+// IsErrorResponse reports whether MarkErrorResponse was called on n.
 func (n *Node) IsErrorResponse() bool { return n.Get(errorMark).True() }

@@ -9,16 +9,17 @@ import (
 	"unicode"
 )
 
-// structureKeywords are the keywords that describe the parts of a value.
+// structureKeywords are the keywords that describe how a value is composed.
 var structureKeywords = []string{
 	"properties", "required", "additionalProperties", "patternProperties", "items", "prefixItems", "allOf", "anyOf", "oneOf",
 	"if", "then", "else", "dependentSchemas", "unevaluatedItems",
 }
 
-// HasStructure reports whether a schema has keywords that describe the parts of a value, such as properties or oneOf.
+// HasStructure reports whether a schema describes how its values are composed, with keywords such
+// as properties or oneOf.
 func (n *Node) HasStructure() bool { return slices.ContainsFunc(structureKeywords, n.Has) }
 
-// normalize corrects spellings that have only one possible meaning, such as a version without quotes.
+// normalize fixes sloppy but unambiguous notation, such as an unquoted version number.
 func (d *Document) normalize() {
 	walkObjects("spec", "", d.Root, func(object string, _ Pointer, n *Node) {
 		n.deleteFields(func(f Field) bool {
@@ -52,7 +53,7 @@ func (d *Document) normalize() {
 	})
 }
 
-// printable removes a character that Go does not allow in a comment.
+// printable is a strings.Map function that drops characters that aren't allowed in Go comments.
 func printable(r rune) rune {
 	const byteOrderMark = '\ufeff'
 	isUnprintable := unicode.IsControl(r) && !unicode.IsSpace(r)
@@ -62,7 +63,7 @@ func printable(r rune) rune {
 	return r
 }
 
-// normalizeValue converts a value to the JSON type that OpenAPI requires, if YAML gave it another type.
+// normalizeValue converts a value to the JSON type that OpenAPI requires if YAML inferred another.
 func normalizeValue(valueType string, n *Node) {
 	switch {
 	case valueType == "string" && n.isNumberOrBool():
@@ -92,10 +93,11 @@ func normalizeValue(valueType string, n *Node) {
 	}
 }
 
-// decimal matches the sign, the whole part, the fraction and the exponent of a number in YAML.
+// decimal captures the sign, integer part, fraction and exponent of a YAML number.
 var decimal = regexp.MustCompile(`^(?:\+|(-))?0*([0-9]*)(?:(\.[0-9]+)|\.)?([eE][+-]?[0-9]{1,2})?$`)
 
-// convertToNumber converts a string such as 089, .5 or 0x1F to a number of JSON. As in YAML 1.2, a leading zero does not mean octal.
+// convertToNumber converts a string such as 089, .5 or 0x1F to a JSON number. As in YAML 1.2, a
+// leading zero does not mean octal.
 func convertToNumber(n *Node) {
 	text := strings.ReplaceAll(n.Str(), "_", "")
 	if parts := decimal.FindStringSubmatch(text); parts != nil && strings.ContainsAny(strings.TrimSuffix(text, parts[4]), "0123456789") {
@@ -122,11 +124,12 @@ func normalizeSchema(n *Node) {
 	if strings.EqualFold(n.Get("minimum").Str(), "-.inf") {
 		n.Delete("minimum")
 	}
-	if items := n.Get("items"); items != nil && items.Kind == Array && !n.Has("prefixItems") { // a tuple in older JSON Schema
+	// Older JSON Schema drafts declare a tuple as an array of items.
+	if items := n.Get("items"); items != nil && items.Kind == Array && !n.Has("prefixItems") {
 		n.Rename("items", "prefixItems")
 	}
 
-	// Resolve skips the keywords beside a $ref, so further properties need an allOf.
+	// Resolve ignores the siblings of a $ref, so extra properties need an allOf.
 	if ref := n.Get("$ref"); ref != nil && n.HasStructure() {
 		n.Delete("$ref")
 		if !n.Has("allOf") {

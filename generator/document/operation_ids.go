@@ -12,8 +12,9 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// nameOperations gives each operation an operationId with a Go name of its own. It returns a warning for each operationId that
-// it replaces. Operations that x-go-name renames come last, so that they cannot take the ID of another operation.
+// nameOperations ensures that every operation has an operationId with a unique Go name, and returns
+// a warning for each ID that it replaces. Operations renamed by x-go-name go last, so that they
+// can't take another operation's ID.
 func (d *Document) nameOperations() []*Error {
 	var plain, renamed []Pointer
 	for p, op := range d.Operations() {
@@ -26,11 +27,12 @@ func (d *Document) nameOperations() []*Error {
 
 	owners := map[string]Pointer{}
 	warnings := d.assignIDs(plain, owners)
-	d.assignIDs(renamed, owners) // the application has chosen their Go names, so it needs no warning
+	d.assignIDs(renamed, owners) // no warnings, since the user chose their Go names
 	return warnings
 }
 
-// hasCustomGoName reports whether an x-go-name applies to an operation, and differs from its usual Go name.
+// hasCustomGoName reports whether an operation has an effective x-go-name that differs from its
+// default Go name.
 func (d *Document) hasCustomGoName(p Pointer, op *Node) bool {
 	stated := op.Get("x-go-name").Str()
 	if stated == "" || !d.Root.Get(extension.MoreGoNames).True() {
@@ -41,7 +43,8 @@ func (d *Document) hasCustomGoName(p Pointer, op *Node) bool {
 	return token.IsExported(name) && name != oapi.TypeName(id)
 }
 
-// assignIDs is nameOperations for some operations. It adds them to owners, which has the operation of each Go name.
+// assignIDs implements nameOperations for a group of operations, and adds them to owners, which
+// maps Go names to operations.
 func (d *Document) assignIDs(operations []Pointer, owners map[string]Pointer) []*Error {
 	for _, p := range operations {
 		id := d.Lookup(p).Get("operationId").Str()
@@ -92,7 +95,7 @@ func (d *Document) assignIDs(operations []Pointer, owners map[string]Pointer) []
 const renamedOperation = "%s; the code and the configuration call this operation %s; " +
 	"to choose the names, give the newer operation another name with x-go-name, and " + extension.MoreGoNamesAdvice
 
-// describeCollision says that the operation at owner has the Go name of an operationId.
+// describeCollision explains that the operation at owner already has the Go name for id.
 func describeCollision(subject, id string, owner Pointer) string {
 	route := strings.ToUpper(owner.Last()) + " " + owner.Tokens()[1]
 	return fmt.Sprintf("%s %q has the same Go name as that of %s, which has got the name", subject, id, route)

@@ -13,18 +13,19 @@ import (
 	"github.com/theory/jsonpath/spec"
 )
 
-// This file applies OpenAPI Overlay files. oapi-codegen's loader cannot do that for us: it needs a spec that is
-// already repaired, and it loses the order of fields and their lines. We use the same library for the targets.
+// This file applies OpenAPI Overlay files. oapi-codegen's loader can't do it for us, because it
+// needs an already repaired spec and loses field order and line numbers. We do use the same library
+// to evaluate targets.
 
 var overlayVersion = regexp.MustCompile(`^1\.[01](\.\d+)?$`)
 
-// overlayState is what the actions of all overlays accumulate.
+// overlayState accumulates across the actions of all overlays.
 type overlayState struct {
 	copies    []pathItemCopy
 	unmatched []*Error
 }
 
-// applyOverlay applies the actions of an overlay file in their order.
+// applyOverlay applies an overlay file's actions in order.
 func (d *Document) applyOverlay(path string) error {
 	root, err := readFile(path, overlayFile)
 	if loadErr, ok := errors.AsType[*Error](err); ok { // it names the file, but calls it a spec
@@ -55,8 +56,8 @@ func (d *Document) applyOverlay(path string) error {
 	return nil
 }
 
-// adopt makes the nodes of an overlay a part of the spec's main file, so that their references start there.
-// Errors still name the overlay.
+// adopt attributes an overlay's nodes to the spec's main file, so that their references resolve
+// relative to it. Errors still name the overlay.
 func (n *Node) adopt(main string) {
 	n.overlay = n.File
 	n.File = main
@@ -68,8 +69,8 @@ func (n *Node) adopt(main string) {
 	}
 }
 
-// checkKeys returns an error unless n is an object that has only known keys and extensions. A misspelled key would
-// leave the spec unchanged.
+// checkKeys returns an error unless n is an object with only known keys and extensions. A
+// misspelled key would otherwise silently leave the spec unchanged.
 func (n *Node) checkKeys(what string, known ...string) *Error {
 	switch {
 	case n.loadErr != nil:
@@ -85,7 +86,7 @@ func (n *Node) checkKeys(what string, known ...string) *Error {
 	return nil
 }
 
-// checkAction returns an error unless an action has a target and one change.
+// checkAction returns an error unless an action has a target and exactly one change.
 func checkAction(action *Node) *Error {
 	if err := action.checkKeys("an action", "target", "description", "update", "copy", "remove"); err != nil {
 		return err
@@ -149,12 +150,14 @@ func (d *Document) applyAction(action *Node) *Error {
 			c.target.merge(c.update.Clone())
 		}
 	}
-	// A later action must see the whole path item. The bundler applies the updates beside other references.
+	// Later actions must see the whole path item. The bundler handles updates next to any other
+	// $ref.
 	d.inlinePathItems(func(item *Node) bool { return slices.ContainsFunc(item.Fields, Field.isUpdate) })
 	return nil
 }
 
-// selectNodes returns the nodes that a JSONPath query matches. If there are none, it records an error for d.UnmatchedTargets.
+// selectNodes returns the nodes that match a JSONPath query. If there are none, it records an error
+// for d.UnmatchedTargets.
 func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 	if query.loadErr != nil {
 		return nil, query.loadErr
@@ -168,7 +171,8 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as %s: %v", query.Text, example, err)
 	}
 
-	// JSONPath does not follow a $ref. But a spec in several files may have all its operations behind one.
+	// JSONPath doesn't follow references, but a multi-file spec may have all its operations behind
+	// them.
 	whole := d.withPathItems()
 	matches := whole.match(path)
 	hidden := map[*Node]bool{}
@@ -195,7 +199,8 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 	return nil, nil
 }
 
-// explainNoMatch returns the error for a query that matches nothing. If the $ref of a path item is broken, the query may be correct.
+// explainNoMatch returns the error for a query that matches nothing. It blames a broken path item
+// $ref first, since the query may then be correct.
 func (d *Document) explainNoMatch(query *Node) *Error {
 	for path, item := range d.PathItems() {
 		if item.loadErr != nil {
@@ -209,7 +214,7 @@ func (d *Document) explainNoMatch(query *Node) *Error {
 	return query.errorf("%q matches nothing in %s%s", query.Text, d.File, hint)
 }
 
-// match returns the pointers to the nodes that a query matches, in a fixed order.
+// match returns pointers to the nodes that a query matches, in a deterministic order.
 func (d *Document) match(path *jsonpath.Path) (pointers []Pointer) {
 	matches := path.SelectLocated(d.Root.plainAlong(leadingNames(path))).Deduplicate()
 	matches.Sort()
@@ -240,7 +245,8 @@ func leadingNames(path *jsonpath.Path) (names []string) {
 // hyphenatedName matches a string, or a name with a hyphen after one or two dots.
 var hyphenatedName = regexp.MustCompile(`'(?:[^'\\]|\\.)*'|"(?:[^"\\]|\\.)*"|\.\.?[\pL_][\pL\d_]*(?:-+[\pL\d_]+)+`)
 
-// bracketHyphenatedNames changes @.x-internal to @['x-internal']. RFC 9535 needs the brackets, but many overlays omit them.
+// bracketHyphenatedNames rewrites @.x-internal as @['x-internal']. RFC 9535 requires the brackets,
+// but many overlays omit them.
 func bracketHyphenatedNames(query string) string {
 	return hyphenatedName.ReplaceAllStringFunc(query, func(match string) string {
 		name := strings.TrimLeft(match, ".")
@@ -267,7 +273,7 @@ func (n *Node) plainAlong(names []string) any {
 	return fields
 }
 
-// plain returns the node as a value of encoding/json, which package jsonpath needs.
+// plain converts n to the generic encoding/json representation that package jsonpath works on.
 func (n *Node) plain() any {
 	switch n.Kind {
 	case Object:
@@ -292,7 +298,7 @@ func (n *Node) plain() any {
 	return nil
 }
 
-// merge merges an object into an object, and appends a list to a list. Any other update replaces n.
+// merge merges objects recursively and concatenates arrays. Any other update replaces n.
 func (n *Node) merge(update *Node) {
 	isContainer := n.Kind == Object || n.Kind == Array
 	if !isContainer || n.Kind != update.Kind {

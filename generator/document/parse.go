@@ -25,15 +25,15 @@ type Document struct {
 	File   string // name of the file, for messages
 	SHA256 string // digest of the file, in hexadecimal
 	Root   *Node
-	// UnmatchedTargets joins an error for each target of an overlay that matches nothing. It is nil if all match.
+	// UnmatchedTargets joins an error for each overlay target that matched nothing, or is nil.
 	UnmatchedTargets error
 
 	overlays *overlayState    // only while overlays are applied; a pointer keeps Document comparable
 	copies   *[]componentCopy // never changed after bundling, so clones can share it
 }
 
-// Parse reads a single file in YAML or JSON. It refuses duplicate keys, and values that JSON cannot express.
-// Every error is an *Error.
+// Parse parses a single YAML or JSON file. It rejects duplicate keys and values that JSON can't
+// represent. Every error is an *Error.
 func Parse(file string, data []byte) (*Document, error) {
 	d, err := parseDocument(file, data, anyFile)
 	if err != nil {
@@ -45,17 +45,18 @@ func Parse(file string, data []byte) (*Document, error) {
 	return d, nil
 }
 
-// Load reads a spec, with the local files that it refers to, and gives it the form that the generator expects:
-// each $ref leads to a component, and each operation has a unique operationId.
+// Load parses a spec and the local files it references, and normalizes it for the generator: every
+// $ref points to a component, and every operation has a unique operationId.
 //
-// It returns an error only if data is no OpenAPI 3 spec at all. Check reports all other errors, so that a caller can first
-// remove the parts that it does not need.
+// It returns an error only if data is not an OpenAPI 3 spec at all. All other errors are left to
+// Check, so that callers can first remove the parts they don't need.
 func Load(file string, data []byte) (d *Document, warnings []*Error, err error) {
 	return LoadWithOverlays(file, data, nil)
 }
 
-// LoadWithOverlays is like Load, but first applies OpenAPI Overlay files to the main file, in their order. It returns an
-// error for an invalid overlay. A target that matches nothing is only listed in Document.UnmatchedTargets.
+// LoadWithOverlays is like Load, but first applies OpenAPI Overlay files to the main file, in
+// order. An invalid overlay is an error, whereas a target that matches nothing is only recorded in
+// Document.UnmatchedTargets.
 func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document, warnings []*Error, err error) {
 	if d, err = parseDocument(file, data, specFile); err != nil {
 		return nil, nil, err
@@ -77,7 +78,7 @@ func LoadWithOverlays(file string, data []byte, overlays []string) (d *Document,
 	return d, slices.Concat(d.nameOperations(), d.findIgnoredFields(), d.findMisspelledFields()), nil
 }
 
-// parseDocument parses the main file of a spec. Its nodes may have faults.
+// parseDocument parses a spec's main file. Its nodes may carry load errors.
 func parseDocument(file string, data []byte, kind fileKind) (*Document, error) {
 	root, err := parseFile(file, data, kind)
 	if err != nil {
@@ -91,7 +92,7 @@ func parseDocument(file string, data []byte, kind fileKind) (*Document, error) {
 	return d, nil
 }
 
-// parseFile parses a file of a spec. Its nodes may have faults.
+// parseFile parses one of a spec's files. Its nodes may carry load errors.
 func parseFile(file string, data []byte, kind fileKind) (*Node, *Error) {
 	text, err := decodeText(file, data)
 	if err != nil {
@@ -118,7 +119,7 @@ func (d *Document) Clone() *Document {
 
 var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
 
-// parseYAML parses YAML or JSON. It replaces the escapes of JSON that YAML does not have.
+// parseYAML parses YAML or JSON.
 func parseYAML(decoded string) (root *yaml.Node, loadErr *Error) {
 	defer func() { // the library panics on some malformed inputs
 		if p := recover(); p != nil {
@@ -129,7 +130,7 @@ func parseYAML(decoded string) (root *yaml.Node, loadErr *Error) {
 
 	data := []byte(strings.ToValidUTF8(decoded, string(unreadable)))
 	if json.Valid(data) {
-		// YAML lacks two escapes of JSON: \/ and pairs of \u. Writing the strings again replaces them.
+		// YAML doesn't support JSON's \/ escape or surrogate pairs, so requote the strings.
 		data = jsonString.ReplaceAllFunc(data, func(quoted []byte) []byte {
 			var text string
 			if json.Unmarshal(quoted, &text) != nil {
@@ -172,10 +173,12 @@ func jsonError(data []byte) *Error {
 	return &Error{Line: 1 + bytes.Count(data[:syntax.Offset-1], []byte("\n")), Problem: "invalid JSON: " + syntax.Error()}
 }
 
-// tightKey matches a key as in {a:[1]}. YAML 1.2 allows it, but the library requires a space after the colon.
+// tightKey matches a key like the one in {a:[1]}. YAML 1.2 allows it, but the library requires a
+// space after the colon.
 var tightKey = regexp.MustCompile(`(?m)((?:^|[{,]) *[\w$-]+):([\[{])`)
 
-// spacedColon replaces the colon of a tightKey. Its white space is unusual, so that it can be removed from strings again.
+// spacedColon replaces the colon of a tightKey. Its whitespace is distinctive enough to be removed
+// again if the match turns out to be inside a string.
 const spacedColon = ": \t \t "
 
 // decodeYAML returns the only document in a YAML text. A syntax error is the parser's own; any
@@ -200,11 +203,12 @@ func decodeYAML(data []byte) (*yaml.Node, error) {
 	}
 }
 
-// unreadable replaces the characters at which the YAML library would stop. They are errors only outside of comments,
-// descriptions and examples. Unicode reserves this code point for the internal use of programs.
+// unreadable stands in for characters that the YAML library would reject, so that they are
+// tolerated in comments, descriptions and examples. It is a Unicode noncharacter, reserved for
+// internal use.
 const unreadable = '\ufdd0'
 
-// replaceControl replaces a control character that YAML does not allow.
+// replaceControl maps the control characters that YAML forbids to unreadable.
 func replaceControl(r rune) rune {
 	if r == '\n' || r == '\t' || r == '\u0085' { // YAML allows these control characters
 		return r

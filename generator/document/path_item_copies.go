@@ -2,20 +2,20 @@ package document
 
 import "slices"
 
-// This file lets the actions of an overlay reach the path items behind a $ref. Such an item is replaced by a copy of its
-// target, and later actions on the target apply to the copy too.
+// This file lets overlay actions reach path items behind a $ref. Such an item is replaced with a
+// copy of its target, and later actions on the target apply to the copy as well.
 
-// pathItemCopy is a path item that has got the content of source, a node of the main file.
+// pathItemCopy records that item was inlined from source, a node in the main file.
 type pathItemCopy struct{ source, item *Node }
 
-// inlinePathItems replaces the $ref of each selected path item by its target.
+// inlinePathItems replaces the $ref of each selected path item with its target.
 func (d *Document) inlinePathItems(isSelected func(item *Node) bool) {
 	var b *bundler
 	for _, item := range d.PathItems() {
 		if !hasRef(item) || !isSelected(item) {
 			continue
 		}
-		if b == nil { // it copies the spec
+		if b == nil { // created lazily, because it clones the spec
 			b = newBundler(d)
 		}
 
@@ -32,7 +32,8 @@ func (d *Document) inlinePathItems(isSelected func(item *Node) bool) {
 	}
 }
 
-// withPathItems returns the spec as a query sees it: each path item has the content of its $ref beside that $ref.
+// withPathItems returns the spec as queries see it, where each path item has both its $ref and the
+// contents of the target.
 func (d *Document) withPathItems() *Document {
 	if !d.hasPathItemRefs() {
 		return d
@@ -56,10 +57,11 @@ func (d *Document) hasPathItemRefs() bool {
 	return false
 }
 
-// change is the effect of an action on one node. update is nil for a removal.
+// change is an action's effect on one node. update is nil for a removal.
 type change struct{ target, update *Node }
 
-// withCopies returns the changes of an action: those of its targets, and the same changes in the copies of path items.
+// withCopies returns an action's changes to its targets, plus the corresponding changes to any
+// inlined copies of them.
 func (d *Document) withCopies(targets []*Node, update *Node) (changes []change) {
 	for _, target := range targets {
 		changes = append(changes, change{target, update})
@@ -67,7 +69,7 @@ func (d *Document) withCopies(targets []*Node, update *Node) (changes []change) 
 	for i := 0; i < len(changes); i++ { // a copy can be the source of another one
 		for _, copied := range d.overlays.copies {
 			c := changes[i]
-			if update == nil && c.target == copied.source { // the path remains, and no longer needs its source
+			if update == nil && c.target == copied.source { // the copy outlives its source
 				continue
 			}
 			same := change{counterpart(copied.source, copied.item, c.target), c.update}
@@ -85,8 +87,9 @@ func (d *Document) withCopies(targets []*Node, update *Node) (changes []change) 
 	return changes
 }
 
-// counterpart returns the node that has the same place in other as wanted has in n, or nil. It recognises the element of a
-// list by its place in the file, because an action may have changed only one of the lists.
+// counterpart returns the node whose location in other corresponds to that of wanted in n, or nil.
+// It matches array elements by source position rather than index, because an action may have
+// modified only one of the arrays.
 func counterpart(n, other, wanted *Node) *Node {
 	if n == wanted || other == nil {
 		return other

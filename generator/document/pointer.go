@@ -39,7 +39,7 @@ func (p Pointer) Last() string {
 	return jsonread.UnescapePointerToken(string(p[strings.LastIndex(string(p), "/")+1:]))
 }
 
-// Ref returns the pointer as the value of a $ref, such as "#/components/schemas/A".
+// Ref returns the pointer as a $ref value, such as "#/components/schemas/A".
 func (p Pointer) Ref() string { return "#" + string(p) }
 
 // Lookup returns the node at a pointer, or nil.
@@ -63,8 +63,8 @@ func (n *Node) child(token string) *Node {
 	return n.Items[i]
 }
 
-// Ref returns the pointer to which the node's $ref refers. ok is false if the node has no $ref, or if the $ref
-// refers to another file.
+// Ref returns the target of the node's $ref. ok is false if there is no $ref or it points to
+// another file.
 func (n *Node) Ref() (p Pointer, ok bool) {
 	target, ok := strings.CutPrefix(n.Get("$ref").Str(), "#/")
 	if !ok {
@@ -73,14 +73,14 @@ func (n *Node) Ref() (p Pointer, ok bool) {
 	return Pointer("/" + target), true
 }
 
-// Resolve follows the $ref of a node, if it has one, to the node that it refers to. It returns nil when the $ref is
-// broken or circular.
+// Resolve follows n's chain of references, if any, and returns the final target. It returns nil if
+// the chain is broken or circular.
 func (d *Document) Resolve(n *Node) *Node {
 	_, n = d.followRefs("", n)
 	return n
 }
 
-// ResolveAt is like Resolve, for the node at a pointer. It also returns the pointer to the result.
+// ResolveAt is like Resolve for the node at p, and also returns the pointer to the result.
 func (d *Document) ResolveAt(p Pointer) (Pointer, *Node) { return d.followRefs(p, d.Lookup(p)) }
 
 func (d *Document) followRefs(p Pointer, n *Node) (Pointer, *Node) {
@@ -101,7 +101,8 @@ func (d *Document) IsHeader(parameter *Node, name string) bool {
 	return p.Get("in").Str() == "header" && strings.EqualFold(p.Get("name").Str(), name)
 }
 
-// SchemaName returns the name of the component schema in a $ref, or in a value of a discriminator's mapping.
+// SchemaName returns the name of the component schema that a $ref or a discriminator mapping value
+// refers to.
 func SchemaName(ref string) string {
 	if name, ok := strings.CutPrefix(ref, "#/components/schemas/"); ok {
 		return jsonread.UnescapePointerToken(name)
@@ -126,7 +127,7 @@ type Error struct {
 	Line    int    // starts at 1; 0 if unknown
 	Column  int    // starts at 1; 0 if unknown
 	Pointer Pointer
-	// Operation is the operationId of an operation that contains the pointer or refers to it, or "".
+	// Operation is the operationId of an operation that contains or refers to Pointer, or "".
 	Operation string
 	Problem   string
 }
@@ -151,16 +152,16 @@ func (e *Error) Error() string {
 	return text
 }
 
-// at returns a copy of the error with another pointer.
+// at returns a copy of e with its pointer set to p.
 func (e *Error) at(p Pointer) *Error {
 	c := *e
 	c.Pointer = p
 	return &c
 }
 
-// Errorf returns an error for the node at a pointer, with its line and column. A node that a repair added has
-// no line. The error then has the line of the nearest parent with a line.
-// It may walk the whole spec, so use a [Locator] in loops.
+// Errorf returns an error located at p. Nodes added by a repair have no position, so the error then
+// uses that of the nearest ancestor with one. Errorf may walk the whole spec, so use a [Locator] in
+// loops.
 func (d *Document) Errorf(p Pointer, format string, args ...any) *Error {
 	return d.Locator().Errorf(p, format, args...)
 }

@@ -2,9 +2,10 @@ package document
 
 import "slices"
 
-// This file handles the fields beside a $ref. OpenAPI ignores most of them, but the update of an overlay must take effect.
+// This file handles the siblings of a $ref. OpenAPI ignores most of them, but those written by an
+// overlay must take effect.
 
-// isUpdate reports whether an overlay has written a field that is no $ref.
+// isUpdate reports whether f was written by an overlay and is not a $ref.
 func (f Field) isUpdate() bool {
 	if f.Name == "$ref" {
 		return false
@@ -12,14 +13,14 @@ func (f Field) isUpdate() bool {
 	return f.Value.overlay != "" || f.Value.isCopy
 }
 
-// takeUpdate removes the fields that an overlay has written, and returns them as an object.
+// takeUpdate removes the fields that overlays wrote and returns them as an object.
 func (n *Node) takeUpdate() *Node {
 	update := &Node{Kind: Object, Fields: slices.DeleteFunc(slices.Clone(n.Fields), func(f Field) bool { return !f.isUpdate() })}
 	n.Fields = slices.DeleteFunc(n.Fields, Field.isUpdate)
 	return update
 }
 
-// markAsCopy makes a node and all nodes in it count as updates.
+// markAsCopy marks n and its nested fields as overlay updates.
 func (n *Node) markAsCopy() {
 	n.isCopy = true
 	for _, value := range n.Members() {
@@ -27,7 +28,7 @@ func (n *Node) markAsCopy() {
 	}
 }
 
-// hasEffectiveUpdate reports whether an overlay has written a field of an object that the generator reads.
+// hasEffectiveUpdate reports whether an overlay wrote a field of n that the generator reads.
 func hasEffectiveUpdate(object string, n *Node) bool {
 	return slices.ContainsFunc(n.Fields, func(f Field) bool {
 		if !f.isUpdate() {
@@ -38,22 +39,23 @@ func hasEffectiveUpdate(object string, n *Node) bool {
 	})
 }
 
-// definesInterface reports whether OpenAPI defines a field of an object, and the field is more than text for people.
+// definesInterface reports whether field is defined by OpenAPI and is not just documentation.
 func definesInterface(object, field string) bool {
 	return fieldType(object, field) != "" && !isProse(field)
 }
 
-// hidesUpdate reports whether a node has a $ref that would make the update of an overlay ineffective. A schema combines both.
-// Other updates leave the $ref in place, because the names of Go types come from it.
+// hidesUpdate reports whether n's $ref would mask an overlay's update, so that it must be inlined.
+// Schemas are exempt because they combine a $ref with its siblings. Updates that have no effect
+// leave the $ref in place, because Go type names are derived from it.
 func hidesUpdate(object string, n *Node) bool {
 	return object != "schema" && hasRef(n) && hasEffectiveUpdate(object, n)
 }
 
-// findIgnoredFields returns a warning for each field that the spec itself has beside a $ref, and that has no effect there.
+// findIgnoredFields returns a warning for each $ref sibling in the spec itself that has no effect.
 func (d *Document) findIgnoredFields() (warnings []*Error) {
 	locator := d.Locator()
 	walkObjects("spec", "", d.Root, func(object string, p Pointer, n *Node) {
-		if object == "schema" || !hasRef(n) { // a schema combines its $ref with its other fields
+		if object == "schema" || !hasRef(n) { // schemas combine a $ref with its siblings
 			return
 		}
 		for name := range n.Members() {

@@ -6,7 +6,7 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/extension"
 )
 
-// unusedFields are the fields for which the generator writes no code, by the type of their object.
+// unusedFields lists, by object type, the fields that no code is generated from.
 var unusedFields = map[string][]string{
 	"spec":       {"jsonSchemaDialect", "servers", "security", "tags", "webhooks"},
 	"info":       {"license"},
@@ -14,11 +14,12 @@ var unusedFields = map[string][]string{
 	"operation":  {"tags", "callbacks", "security", "servers"},
 	"response":   {"links"},
 	"components": {"links", "callbacks", "pathItems", "securitySchemes"},
-	"schema":     {"$defs", "definitions", "default", "xml"}, // Load copies the definitions that a $ref leads to
+	// Load copies the definitions that are referenced.
+	"schema": {"$defs", "definitions", "default", "xml"},
 }
 
-// UnusedField returns the pointer to the field that contains the node at p, if the generator writes no code for this field.
-// Examples are webhooks and servers. Otherwise it returns "".
+// UnusedField returns the pointer to the field that contains p if no code is generated from that
+// field, as with webhooks and servers. Otherwise it returns "".
 func (p Pointer) UnusedField() Pointer {
 	valueType := "spec"
 	field := Pointer("")
@@ -32,8 +33,8 @@ func (p Pointer) UnusedField() Pointer {
 	return ""
 }
 
-// RemoveUnusedFields removes the fields for which the generator writes no code. It also removes examples and unknown fields,
-// except in schemas.
+// RemoveUnusedFields removes the fields that no code is generated from. Outside schemas, it also
+// removes examples and unknown fields.
 func (d *Document) RemoveUnusedFields() {
 	walkObjects("spec", "", d.Root, func(object string, _ Pointer, n *Node) {
 		n.Delete(unusedFields[object]...)
@@ -49,8 +50,8 @@ func (d *Document) RemoveUnusedFields() {
 
 func affectsGoNames(field string) bool { return field == "x-go-name" || field == extension.MoreGoNames }
 
-// UsedComponents returns the components that the paths refer to, directly or through other components. It ignores the
-// references in the objects for which skip returns true. skip is optional.
+// UsedComponents returns the components that are reachable from the paths. If skip is not nil,
+// references in the objects for which it returns true are ignored.
 func (d *Document) UsedComponents(skip func(Pointer) bool) map[Pointer]bool {
 	used := map[Pointer]bool{}
 	queue := []Pointer{"/paths"}
@@ -83,7 +84,8 @@ func (d *Document) UsedComponents(skip func(Pointer) bool) map[Pointer]bool {
 	return used
 }
 
-// RemoveUnusedComponents removes the components that the paths do not refer to. It keeps security schemes, which need no $ref.
+// RemoveUnusedComponents removes the components that are unreachable from the paths. It keeps
+// security schemes, which are used without a $ref.
 func (d *Document) RemoveUnusedComponents() {
 	used := d.UsedComponents(nil)
 	for name, section := range d.Root.Get("components").Members() {
