@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// ProblemType is the media type of errors in the form of RFC 9457.
+// ProblemType is the media type of RFC 9457 problem details.
 const ProblemType = "application/problem+json"
 
 // ErrorResponse is an error response with a JSON body.
@@ -17,7 +17,8 @@ type ErrorResponse struct {
 	Status, MediaType string
 }
 
-// setErrorResponses sets op.ErrorResponses. Iceberg's operations need none, because runtime.Error has their form.
+// setErrorResponses sets op.ErrorResponses. Iceberg's operations need none, because runtime.Error
+// already has their format.
 func (b *builder) setErrorResponses(op *Operation, node *document.Node) {
 	if b.isIceberg {
 		return
@@ -37,7 +38,8 @@ func (b *builder) setErrorResponses(op *Operation, node *document.Node) {
 	slices.SortFunc(op.ErrorResponses, func(a, b ErrorResponse) int { return strings.Compare(a.Status, b.Status) })
 }
 
-// setErrorMediaTypes gives each operation the media type of its first error response, or else that of another operation.
+// setErrorMediaTypes gives each operation the media type of its first error response, falling back
+// to another operation's.
 func setErrorMediaTypes(p *Plan) {
 	common := ""
 	for i, op := range p.Operations {

@@ -11,11 +11,11 @@ import (
 	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
 )
 
-// Overlap describes the variants of a union that only a check of the whole value can distinguish.
+// Overlap describes the union variants that can only be told apart by validating the whole value.
 type Overlap struct {
-	// Variants has their indexes in Plan.Unions.
+	// Variants lists their indexes in Plan.Unions.
 	Variants []int
-	// Shape is a name in Plan.ExactShapes. The AnyOf of that shape has these variants, in the same order.
+	// Shape names a shape in Plan.ExactShapes whose AnyOf lists these variants in the same order.
 	Shape string
 	// Mapping, if not nil, takes precedence over that check. It may be set without Variants.
 	Mapping *Mapping
@@ -35,7 +35,7 @@ func (b *shapeBuilder) newExactBuilder() *exactBuilder {
 	e.names = map[string]string{}
 	e.warned = map[document.Pointer]bool{}
 	e.warn = func(at document.Pointer, format string, args ...any) {
-		if at == schemasPointer { // the other warnings are about the setting validate
+		if at == schemasPointer { // the other warnings only concern the validate setting
 			b.warn(at, format, args...)
 		}
 	}
@@ -45,7 +45,7 @@ func (b *shapeBuilder) newExactBuilder() *exactBuilder {
 	return e
 }
 
-// addAnyOf adds a shape that lists other shapes, and returns its name.
+// addAnyOf adds a shape that is the union of shapes, and returns its name.
 func (e *exactBuilder) addAnyOf(at document.Pointer, shapes []string) string {
 	name := "variants of " + cmp.Or(componentName(at), string(at))
 	e.byName[name] = Shape{Name: name, AnyOf: shapes}
@@ -87,7 +87,8 @@ func (e *exactBuilder) overlaps(unions map[document.Pointer][][]Variant) map[doc
 	return overlaps
 }
 
-// originalVariant is like originalOf, but prefers a $ref to its target, because there may be limits next to it.
+// originalVariant is like originalOf, but prefers a $ref to its target, because it may have sibling
+// constraints.
 func (e *exactBuilder) originalVariant(at document.Pointer) (document.Pointer, bool) {
 	if found := e.originals[origin.Of(e.repaired.doc.Lookup(at))]; len(found) > 0 {
 		return found[0].at, true
@@ -95,7 +96,7 @@ func (e *exactBuilder) originalVariant(at document.Pointer) (document.Pointer, b
 	return e.originalOf(at)
 }
 
-// overlaps reports whether a value may fit both descriptions.
+// overlaps reports whether a value could match both variants.
 func (v Variant) overlaps(other Variant) bool {
 	return unionvariant.Overlap(unionvariant.Description(v), unionvariant.Description(other))
 }

@@ -73,7 +73,8 @@ func (f *flattener) leaves(s flatSchema) []leaf {
 	return leaves
 }
 
-// exclusions returns the properties that at least one of a variant's leaves forbids, sorted by name.
+// exclusions returns the properties that at least one of a variant's leaves forbids, sorted by
+// name.
 func (f *flattener) exclusions(leaves, others []leaf) (exclusions []Exclusion) {
 	forbidden := make([][]string, len(leaves))
 	for i, own := range leaves {

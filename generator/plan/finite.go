@@ -21,7 +21,8 @@ func (b *builder) addNumberShape(schema document.Pointer) string {
 	return name
 }
 
-// isPassedAsText reports whether the function gets a parameter unparsed. That includes a parameter with several types.
+// isPassedAsText reports whether a parameter reaches the application unparsed, which includes
+// parameters with several types.
 func (b *builder) isPassedAsText(parameter schemaAt, goType ParameterType) bool {
 	hasSeveralTypes := func(s flatSchema) bool { return s.has("oneOf", "anyOf") || len(s.declaredTypes()) > 1 }
 	schema := b.shapes.flatten(parameter.at.To("schema"))

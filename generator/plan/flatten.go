@@ -7,14 +7,14 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// flatSchema has all schemas that apply to one value, with each $ref and allOf resolved.
+// flatSchema collects all the schemas that apply to one value, with every $ref and allOf resolved.
 type flatSchema struct {
-	parts  []schemaAt // the value must fit each part
-	unions []union    // the value must fit a variant of each union
+	parts  []schemaAt // the value must match every part
+	unions []union    // the value must match a variant of each union
 	// at is the schema that names the shape.
 	at document.Pointer
-	// null is true if a part allows null. JSON Schema needs all parts to allow it, but specs commonly
-	// add nullable next to a $ref.
+	// null is true if a part allows null. JSON Schema needs all parts to allow it, but specs
+	// commonly add nullable next to a $ref.
 	null bool
 	// unchecked is true if any value is allowed, because a part is raw JSON.
 	unchecked bool
@@ -31,15 +31,15 @@ type union struct {
 	owner    schemaAt
 	keyword  string
 	variants []document.Pointer // without the type null
-	// values has the value of the discriminator for each variant.
+	// values holds each variant's discriminator value.
 	discriminator string
 	values        []string
 }
 
-// maxFlattened limits the work for unions that multiply each other.
+// maxFlattened bounds the work on unions whose combinations multiply.
 const maxFlattened = 1_000_000
 
-// flattener flattens the schemas of a spec.
+// flattener builds the flatSchemas of a spec.
 type flattener struct {
 	doc  *document.Document
 	opts Options
@@ -48,7 +48,7 @@ type flattener struct {
 	count         int
 }
 
-// flatten returns the combination of the schemas.
+// flatten combines the given schemas into one.
 func (f *flattener) flatten(schemas ...document.Pointer) flatSchema {
 	var flat flatSchema
 	for _, at := range schemas {
@@ -68,8 +68,8 @@ func (f *flattener) choose(flat flatSchema, variant document.Pointer) flatSchema
 	return f.simplify(chosen)
 }
 
-// simplify removes the unions whose variant is known: a subtype that extends its union, and the only
-// variant of a union.
+// simplify resolves the unions whose variant is already known, because the schema is a subtype that
+// extends the union or because there is only one variant.
 func (f *flattener) simplify(flat flatSchema) flatSchema {
 	flat.unions = slices.DeleteFunc(flat.unions, func(u union) bool {
 		return slices.ContainsFunc(u.variants, func(variant document.Pointer) bool {
@@ -99,7 +99,8 @@ func (s flatSchema) includes(n *document.Node) bool {
 	return slices.ContainsFunc(s.parts, func(part schemaAt) bool { return part.Node == n })
 }
 
-// add adds a schema. asBase is true if a subtype extends the schema, so that its other subtypes do not apply.
+// add adds the schema at the given pointer to flat. asBase is true if it is reached as the base of
+// a subtype, in which case its other subtypes don't apply.
 func (f *flattener) add(flat *flatSchema, at document.Pointer, asBase bool) {
 	s := schemaAt{f.doc.Lookup(at), at}
 	if s.Node == nil || flat.includes(s.Node) {
@@ -129,7 +130,7 @@ func (f *flattener) add(flat *flatSchema, at document.Pointer, asBase bool) {
 	f.addUnions(flat, s, asBase)
 }
 
-// hasStructure reports whether a member of an allOf does more than describe or limit the other members.
+// hasStructure reports whether an allOf member does more than annotate or constrain the others.
 func hasStructure(n *document.Node) bool {
 	return slices.ContainsFunc([]string{"$ref", "type", "properties", "required", "allOf", "oneOf", "anyOf"}, n.Has)
 }
@@ -173,7 +174,7 @@ func countFunc[T any](list []T, matches func(T) bool) int {
 
 const schemasPointer document.Pointer = "/components/schemas"
 
-// componentName returns the name of the component schema at a pointer, or "" for other pointers.
+// componentName returns the name of the component schema at a pointer, or "" if it isn't one.
 func componentName(at document.Pointer) string {
 	if name, ok := strings.CutPrefix(string(at), string(schemasPointer)+"/"); !ok || strings.Contains(name, "/") {
 		return ""
@@ -181,17 +182,17 @@ func componentName(at document.Pointer) string {
 	return at.Last()
 }
 
-// has reports whether a part has one of the keywords.
+// has reports whether any part has one of the keywords.
 func (s flatSchema) has(keywords ...string) bool {
 	return slices.ContainsFunc(s.parts, func(part schemaAt) bool { return slices.ContainsFunc(keywords, part.Has) })
 }
 
-// isTrue reports whether a part has a keyword with the value true.
+// isTrue reports whether any part sets keyword to true.
 func (s flatSchema) isTrue(keyword string) bool {
 	return slices.ContainsFunc(s.parts, func(part schemaAt) bool { return part.Get(keyword).True() })
 }
 
-// child returns the combination of the schemas at a path within the parts, such as "properties", "name".
+// child combines the subschemas at a path, such as "properties", "name", in all parts of s.
 func (f *flattener) child(s flatSchema, path ...string) flatSchema {
 	var children []document.Pointer
 	for _, part := range s.parts {
@@ -214,7 +215,8 @@ func (s flatSchema) propertyNames() []string {
 	return slices.Compact(names)
 }
 
-// required returns the properties that a request must have. A property that is readOnly occurs only in responses.
+// required returns the properties that a request must include. readOnly properties are left out,
+// since they appear only in responses.
 func (f *flattener) required(s flatSchema) []string {
 	var names []string
 	for _, part := range s.parts {

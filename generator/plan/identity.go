@@ -11,14 +11,15 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// This file finds the parts of a request that identify it and its sender.
+// This file determines which parts of a request identify it and its caller.
 
-// RequestField is a header, a cookie or an entry of the query. It has the fields of runtime.RequestField.
+// RequestField is a header, cookie or query parameter. It mirrors runtime.RequestField.
 type RequestField struct{ In, Name string }
 
-// setKeyRules sets KeyShape. An operation in Options.Also gets the schema that the spec has for other operations.
+// setKeyRules sets each keyed operation's KeyShape. Operations in Options.Also borrow the schema
+// that the spec declares for other operations.
 func (b *builder) setKeyRules(p *Plan) {
-	if b.isIceberg { // that spec states its rules for keys only in prose
+	if b.isIceberg { // Iceberg's spec constrains keys only in prose
 		return
 	}
 	common := ""
@@ -76,8 +77,9 @@ func newRequestField(in, name string) RequestField {
 	return RequestField{in, name}
 }
 
-// perAttemptName matches the names of headers that may differ in a retry, in lower case and without separators. The patterns
-// are narrow, because a wrong match would replay the response to another request.
+// perAttemptName matches the names of headers that may differ between attempts, lowercased and
+// without separators. The patterns are deliberately narrow, because a false match would replay a
+// response to a different request.
 var perAttemptName = regexp.MustCompile(strings.Join([]string{
 	// credentials
 	`(authorization|authentication|auth|apikey|accesskey|subscriptionkey|secret|password|credentials?|jwt|signature|signatureinput|nonce)$`,
@@ -86,12 +88,12 @@ var perAttemptName = regexp.MustCompile(strings.Join([]string{
 	`^x?(b3|datadog|sentry|forwarded|stainless)`, `(trace(id|parent|state|context)?|spanid|correlationid|interactionid|baggage)$`,
 	`^x?(ms|amzn?)?(client)?requestid$`, `^x?(amz|ms|request|signature)?(date|timestamp|timeout)$`,
 	`^x?(retry|attempt)(count|number|attempt)?$`,
-	// transport, and the form of the response
+	// transport and content negotiation
 	`^(accept(charset|encoding|language)?|content(type|length|encoding|md5|digest))$`,
 	`^(digest|useragent|referer|via|xrealip|xicebergaccessdelegation)$`,
 }, "|"))
 
-// setSelectors sets op.Selectors to the declared headers and cookies, without those that may differ in a retry.
+// setSelectors sets op.Selectors to the declared headers and cookies that a retry must repeat.
 func (b *builder) setSelectors(op *Operation) {
 	for _, key := range slices.Sorted(maps.Keys(op.Parameters)) {
 		in, name, _ := strings.Cut(key, " ")
@@ -110,7 +112,8 @@ func (b *builder) setSelectors(op *Operation) {
 	}
 }
 
-// checkHeaderOptions returns an error for a name in the options ComparedHeaders and IgnoredHeaders that no operation declares.
+// checkHeaderOptions returns an error if Options.ComparedHeaders or Options.IgnoredHeaders lists a
+// name that no operation declares.
 func (b *builder) checkHeaderOptions() error {
 	for i, names := range [][]string{b.opts.ComparedHeaders, b.opts.IgnoredHeaders} {
 		for _, name := range names {

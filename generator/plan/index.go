@@ -22,7 +22,7 @@ func NewIndex(operations []Operation) *Index {
 	return x
 }
 
-// Find returns the operation with an operationId.
+// Find returns the operation with the given operationId.
 func (x *Index) Find(id string) (Operation, bool) {
 	if op := x.byID[id]; op != nil {
 		return *op, true
@@ -30,7 +30,7 @@ func (x *Index) Find(id string) (Operation, bool) {
 	return Operation{}, false
 }
 
-// FindGet returns the GET operation with a path template, whatever the names of its parameters.
+// FindGet returns the GET operation with the given path template, ignoring parameter names.
 func (x *Index) FindGet(template string) (Operation, bool) {
 	if op := x.gets[pathParameter.ReplaceAllString(template, "{}")]; op != nil {
 		return *op, true

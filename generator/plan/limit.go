@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// Limit is a keyword that restricts the values of a schema, such as maxLength. It has the fields of codec.Limit.
+// Limit is a validation keyword, such as maxLength, and its value. It mirrors codec.Limit.
 type Limit struct{ Keyword, Value string }
 
 // numericKeywords are the limits whose value is a number.
@@ -17,7 +17,7 @@ var numericKeywords = []string{
 	"minLength", "maxLength", "minItems", "maxItems", "minProperties", "maxProperties",
 }
 
-// exclusiveKeywords has the boolean keywords with which OpenAPI 3.0 makes a limit exclusive.
+// exclusiveKeywords maps each bound to the boolean keyword that makes it exclusive in OpenAPI 3.0.
 var exclusiveKeywords = map[string]string{"minimum": "exclusiveMinimum", "maximum": "exclusiveMaximum"}
 
 // unenforcedKeywords restrict values, but have no Limit.
@@ -26,7 +26,7 @@ var unenforcedKeywords = []string{
 	"unevaluatedProperties", "unevaluatedItems",
 }
 
-// limits returns the limits of all parts of a schema. Without Options.Validate, there are none.
+// limits returns the limits from all parts of s, or nil unless Options.Validate is set.
 func (b *shapeBuilder) limits(s flatSchema) []Limit {
 	if !b.opts.Validate {
 		return nil
@@ -42,7 +42,7 @@ func (b *shapeBuilder) limits(s flatSchema) []Limit {
 	return limits
 }
 
-// limit returns the limit for a keyword in a part of s. It returns false if the keyword is not a limit.
+// limit returns the limit for a keyword in one part of s, or false if the keyword imposes none.
 func (b *shapeBuilder) limit(s flatSchema, part schemaAt, keyword string) (Limit, bool) {
 	value := part.Get(keyword)
 	switch {
@@ -93,7 +93,7 @@ func (b *shapeBuilder) warnOnce(at document.Pointer, text string) {
 
 var patternEscape = regexp.MustCompile(`\\(u[[:xdigit:]]{4}|.)`)
 
-// goPattern converts the escapes \uXXXX in a regular expression of ECMAScript to Go's syntax.
+// goPattern converts the \uXXXX escapes in an ECMAScript regular expression to Go syntax.
 func goPattern(pattern string) string {
 	return patternEscape.ReplaceAllStringFunc(pattern, func(escape string) string {
 		if len(escape) == len(`\u0000`) {
@@ -103,7 +103,7 @@ func goPattern(pattern string) string {
 	})
 }
 
-// warnUnenforced warns that the handlers do not check a limit, although the option Validate is set.
+// warnUnenforced warns that the handlers won't enforce a limit even though Options.Validate is set.
 func (b *shapeBuilder) warnUnenforced(at document.Pointer, limit string) {
 	b.warnOnce(at, b.opts.Source.Where("validate")+" does not enforce "+limit+
 		"; check the value in your function, and remove the keyword with an overlay")

@@ -15,7 +15,8 @@ func (b *builder) opaqueRanges(operationAt document.Pointer) []string {
 	at, body := b.read.ResolveAt(operationAt.To("requestBody"))
 	var ranges []string
 	for mediaType, content := range body.Get("content").Members() {
-		if media.IsUnofficialJSON(mediaType) { // it shares a field with the ranges, which may match first
+		// It shares a field with the ranges, which may match first.
+		if media.IsUnofficialJSON(mediaType) {
 			return nil
 		}
 		if !strings.HasSuffix(media.Base(mediaType), "/*") {

@@ -11,8 +11,8 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/media"
 )
 
-// DeclaredByConfig is the value of Operation.DeclaredAt if the configuration (Options.Also) says that the operation accepts
-// an idempotency key, not the spec.
+// DeclaredByConfig is the value of Operation.DeclaredAt for an operation that gets its idempotency
+// key from Options.Also rather than from the spec.
 const DeclaredByConfig = "also"
 
 // Operation is an operation of the spec.
@@ -28,52 +28,57 @@ type Operation struct {
 	// DeclaredAt is the JSON pointer of the parameter that declares the key. It is DeclaredByConfig
 	// if Options.Also lists the operation, and empty if there is no key.
 	DeclaredAt string
-	// Statuses are all declared statuses, sorted; a range reads "5XX".
+	// Statuses lists all declared statuses, sorted. Ranges are written as "5XX".
 	Statuses []string
-	// FinalStatuses are the declared statuses of responses that are stored and replayed. After
-	// ReleasedStatuses, a retry runs the operation again. A 5xx or a 408 leaves the outcome unknown, and is
-	// in neither list. Both are empty if the operation is not idempotent.
+	// FinalStatuses lists the declared statuses that are stored and replayed, and ReleasedStatuses
+	// those after which a retry runs the operation again. A 5xx or 408 leaves the outcome unknown
+	// and is in neither list. Both are empty if the operation is not idempotent.
 	FinalStatuses, ReleasedStatuses []string
-	// StateUnknown is true if the spec declares the status 500, 502 or 504. Iceberg's spec
-	// does so for commits, and they mean "the state of the commit is unknown". It is also true for a
-	// keyed commit that only its rule shows.
+	// StateUnknown is true if the spec declares a 500, 502 or 504, which Iceberg's spec does for
+	// commits to mean "commit state unknown". It is also true for a keyed operation whose rule
+	// identifies it as a commit.
 	StateUnknown bool
-	// OAuthErrors is true if error responses have the form of RFC 6749.
+	// OAuthErrors is true if error responses follow RFC 6749.
 	OAuthErrors bool
 	// KeyRequired is true if the spec requires the key.
 	KeyRequired bool
-	// Headers are the response headers that the spec declares, in canonical form. Headers with
-	// secrets, and Content-Length, are left out, because they must not be replayed.
+	// Headers lists the declared response headers in canonical form, except for secrets and
+	// Content-Length, which must not be replayed.
 	Headers []string
 	// Secrets are the fields of success responses that must not be stored.
 	Secrets []Secret
-	// StoredFields is Options.StoredFields for an operation with a key. It is empty for Iceberg's operations, so that a
-	// name such as "config" for an application's own operation cannot put the credentials of tables into records.
+	// StoredFields is Options.StoredFields for a keyed operation. It is empty for Iceberg's own
+	// operations, so that listing a name such as "config" for a custom operation can't put table
+	// credentials into records.
 	StoredFields []string
 	// Rule tells the guard what the operation does.
 	Rule Rule
-	// Status is the default status of success responses: the lowest declared one.
+	// Status is the default success status, which is the lowest one declared.
 	Status int
-	// Shapes has the name of the request body's shape for each media type that is
-	// JSON, a form, or text with limits.
+	// Shapes maps each media type of the request body to its shape's name. It covers JSON, forms,
+	// and text with limits.
 	Shapes map[string]string
 	// MultipartNumberShape names the shape in Plan.ExactShapes that the handler uses to reject NaN
 	// and infinity in a multipart form. It is empty if there is no number to check.
 	MultipartNumberShape string
-	// Parameters has the parameters except the idempotency key, by keys such as "query pageSize".
+	// Parameters holds all parameters except the idempotency key, with keys such as "query
+	// pageSize".
 	Parameters map[string]Parameter
-	// FormAsValues is true if the function gets a form as url.Values, because no struct can hold its values.
+	// FormAsValues is true if a form is passed as url.Values because no struct can represent it.
 	FormAsValues bool
-	// OpaqueRanges lists the request body's media ranges, such as */*, that the spec uses for files.
+	// OpaqueRanges lists the request body's media ranges, such as */*, that the spec uses for
+	// files.
 	OpaqueRanges []string
 	// BodyRequired is false if the request body may be left out.
 	BodyRequired bool
 	// NullResult is true if the JSON body of the response with Status may be null.
 	NullResult bool
-	// ResponseShapes has a name in Plan.ExactShapes for each status, if a response has a writeOnly property.
+	// ResponseShapes maps each status to a name in Plan.ExactShapes. It is nil unless a response
+	// has a writeOnly property.
 	ResponseShapes map[string]string
 
-	// The following fields are empty for Iceberg's own spec. Most have the same meaning as in runtime.Operation.
+	// The following fields are empty for Iceberg's own spec. Most mirror those of
+	// runtime.Operation.
 
 	// KeyShape is the name of the key's shape in Plan.ExactShapes.
 	KeyShape               string
@@ -86,10 +91,10 @@ type Operation struct {
 
 // Secret is a response field that must not be stored.
 type Secret struct {
-	// Pointer is the JSON pointer of the field. The segment "*" matches every element of an
-	// array and every member of an object.
+	// Pointer is the field's JSON pointer. A "*" segment matches every array element and object
+	// property.
 	Pointer string
-	// Entries is true if the field is a map of settings, and only some of them are secret.
+	// Entries is true if the field is a map of settings, only some of which are secret.
 	Entries bool
 }
 
@@ -102,7 +107,7 @@ func (o Operation) Mutates() bool {
 	return true
 }
 
-// DeclaresKey reports whether the operation is a mutation for which the spec declares the idempotency key.
+// DeclaresKey reports whether o is a mutation for which the spec declares the idempotency key.
 func (o Operation) DeclaresKey() bool {
 	return o.DeclaredAt != "" && o.DeclaredAt != DeclaredByConfig && o.Mutates()
 }
@@ -162,8 +167,8 @@ func (b *builder) newOperation(path, method string, item *document.Node) (Operat
 	return op, nil
 }
 
-// findKeyParameter returns the JSON pointer of the parameter that declares the idempotency key, in the
-// operation or in its path item. It is empty if no parameter declares the key.
+// findKeyParameter returns the pointer to the idempotency key parameter of an operation or its path
+// item, or "" if there is none.
 func findKeyParameter(d *document.Document, header string, at document.Pointer, method string) document.Pointer {
 	for _, p := range []document.Pointer{at.To(method, "parameters"), at.To("parameters")} {
 		for i, parameter := range d.Lookup(p).Elements() {
@@ -177,7 +182,7 @@ func findKeyParameter(d *document.Document, header string, at document.Pointer, 
 
 func canonicalHeader(header string) string { return textproto.CanonicalMIMEHeaderKey(header) }
 
-// setStatuses sets the fields of op about the statuses that the spec declares.
+// setStatuses sets the fields of op that derive from its declared statuses.
 func (b *builder) setStatuses(op *Operation, node *document.Node) {
 	for status := range node.Get("responses").Members() {
 		op.Statuses = append(op.Statuses, strings.ToUpper(status))
@@ -203,8 +208,8 @@ func (b *builder) setStatuses(op *Operation, node *document.Node) {
 	}
 }
 
-// successStatus returns the lowest declared status from 200 to 399. It returns 200 if the spec declares only
-// ranges, such as 2XX, or a default.
+// successStatus returns the lowest declared status between 200 and 399, or 200 if the spec declares
+// only ranges such as 2XX, or a default.
 func successStatus(sorted []string) int {
 	for _, status := range sorted {
 		if status == "2XX" {
@@ -224,12 +229,12 @@ func successStatus(sorted []string) int {
 type treatment int
 
 const (
-	undecided treatment = iota // the request may have been applied, or the status stands for several, as "default" and 4XX do
+	undecided treatment = iota // outcome unknown, or a catch-all such as "default" or 4XX
 	stored                     // the response is replayed
 	released                   // a retry runs again
 )
 
-// treatmentOf returns the treatment of a declared status. A test checks that runtime.IsFinal has the same rule.
+// treatmentOf classifies a declared status. A test checks that it agrees with runtime.IsFinal.
 func (b *builder) treatmentOf(status string) treatment {
 	switch {
 	case status[0] == '2', status[0] == '3' && !b.isIceberg:
@@ -242,7 +247,7 @@ func (b *builder) treatmentOf(status string) treatment {
 	return undecided
 }
 
-// storedHeaders returns the names of the declared response headers that are stored with the response.
+// storedHeaders returns the declared response headers that are stored with the response.
 func (b *builder) storedHeaders(node *document.Node) []string {
 	var names []string
 	for _, response := range node.Get("responses").Members() {
@@ -257,19 +262,19 @@ func (b *builder) storedHeaders(node *document.Node) []string {
 	return slices.Compact(names)
 }
 
-// unstoredHeaders are the headers that storedHeaders leaves out. The first three have secrets, or belong to a
-// single response. The runtime stores the last three for every operation.
+// unstoredHeaders are the headers that storedHeaders omits. The first three hold secrets or are
+// specific to one response, and the runtime stores the last three for every operation anyway.
 var unstoredHeaders = []string{"Authorization", "Content-Length", "Set-Cookie", "Content-Type", "Etag", "Location"}
 
-// hasOAuthErrors reports whether the response with status 400 has the form of RFC 6749: its field "error" is a
-// string.
+// hasOAuthErrors reports whether the 400 response follows RFC 6749, with a string "error" and an
+// "error_description".
 func (b *builder) hasOAuthErrors(node *document.Node) bool {
 	schema := b.jsonBodySchema(node.At("responses", "400"))
 	properties := schema.Get("properties")
 	return properties.Has("error_description") && b.doc.Resolve(properties.Get("error")).Get("type").Str() == "string"
 }
 
-// allowsNullBody reports whether the schema of a JSON response names null as a value.
+// allowsNullBody reports whether a JSON response's schema explicitly allows null.
 func (b *builder) allowsNullBody(at document.Pointer) bool {
 	at, response := b.read.ResolveAt(at)
 	for mediaType := range response.Get("content").Members() {
@@ -290,8 +295,8 @@ func (b *builder) jsonBodySchema(holder *document.Node) *document.Node {
 	return nil
 }
 
-// Media types of request and response bodies that are not JSON and have a Go type of
-// their own. Bodies with any other media type are bytes.
+// The non-JSON media types that have their own Go type. Bodies of any other type are passed as
+// bytes.
 const (
 	FormType = "application/x-www-form-urlencoded"
 	TextType = "text/plain"

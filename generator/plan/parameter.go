@@ -26,10 +26,10 @@ type Parameter struct {
 	Type ParameterType
 	// Shape is empty if the Go type is enough to check the value.
 	Shape string
-	// Separator is between the elements in a single entry of the query.
+	// Separator delimits the elements within a single query parameter.
 	Separator string
-	// Exploded is true if each element or member is a cookie, or if each member is an entry of the query.
-	// Others are then the names of the entries that belong to other parameters.
+	// Exploded is true if each element or property is a separate cookie, or each property is a
+	// separate query parameter. Others then lists the query names that belong to other parameters.
 	Exploded bool
 	Others   []string
 	// AllowReserved is true if "+" in the query is not a space.
@@ -41,7 +41,7 @@ type Parameter struct {
 	NumberShape string
 }
 
-// setParameters sets op.Parameters. It looks at the spec before its repairs, because some repairs remove types.
+// setParameters sets op.Parameters. It reads the original spec, because some repairs remove types.
 func (b *builder) setParameters(op *Operation, itemAt document.Pointer, method string) error {
 	declared := map[string]schemaAt{}
 	var inQuery []string
@@ -132,7 +132,7 @@ func (b *builder) newParameter(node *document.Node) Parameter {
 	return p
 }
 
-// parameterShape adds the shape of a parameter and returns its name. It returns "" if the handler needs no shape.
+// parameterShape adds a parameter's shape and returns its name, or "" if the handler needs none.
 func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
 	if !b.opts.Validate || goType == AsString {
 		return ""
@@ -144,16 +144,17 @@ func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
 	isRestricted := func(s flatSchema) bool { return b.shapes.limits(s) != nil || s.has("oneOf", "anyOf") }
 	hasOneType := len(schema.unions) == 0 && len(schema.declaredTypes()) == 1
 	switch {
-	case goType == AsStrings && !hasOneType: // a list with one element and a single value look the same
-	case p.Get("name").Str() == "X-Iceberg-Access-Delegation": // an offer, in which a newer client may list unknown mechanisms
+	case goType == AsStrings && !hasOneType: // a one-element list is indistinguishable from a single value
+	// This header is only an offer, in which newer clients may list unknown mechanisms.
+	case p.Get("name").Str() == "X-Iceberg-Access-Delegation":
 	case goType != AsSchema || isRestricted(schema) || isRestricted(b.shapes.child(schema, "items")):
 		return b.shapes.addShape(schema)
 	}
 	return ""
 }
 
-// isFlatForm reports whether a struct can hold all values of a form: its fields are strings, numbers, booleans,
-// and lists of them, in the default encoding.
+// isFlatForm reports whether a struct can represent a form, which requires that all fields be
+// scalars or lists of scalars in the default encoding.
 func (b *builder) isFlatForm(media *document.Node) bool {
 	for _, encoding := range media.Get("encoding").Members() {
 		for keyword, value := range encoding.Members() {
@@ -165,7 +166,7 @@ func (b *builder) isFlatForm(media *document.Node) bool {
 	return b.hasFlatFields(media.Get("schema"), false, 0)
 }
 
-// isDefaultEncoding reports whether a keyword in the encoding of a form's field has OpenAPI's default value.
+// isDefaultEncoding reports whether a form field's encoding keyword has OpenAPI's default value.
 func isDefaultEncoding(keyword string, value *document.Node) bool {
 	switch keyword {
 	case "explode":
@@ -178,8 +179,8 @@ func isDefaultEncoding(keyword string, value *document.Node) bool {
 	return false
 }
 
-// hasFlatFields is isFlatForm for a schema of the form. In a union, all fields must be strings, because the
-// handler does not know which variant describes a field.
+// hasFlatFields implements isFlatForm for one schema. Inside a union, all fields must be strings,
+// because the handler doesn't know which variant a field belongs to.
 func (b *builder) hasFlatFields(schema *document.Node, inUnion bool, depth int) bool {
 	schema = b.read.Resolve(schema)
 	if schema == nil || depth > maxDepth {
@@ -210,7 +211,7 @@ func (b *builder) hasFlatFields(schema *document.Node, inUnion bool, depth int) 
 	return true
 }
 
-// isFlatField is hasFlatFields for one field.
+// isFlatField implements hasFlatFields for one field.
 func (b *builder) isFlatField(field *document.Node, inUnion bool) bool {
 	types := b.possibleTypes(field, 0)
 	if inUnion {
@@ -222,7 +223,7 @@ func (b *builder) isFlatField(field *document.Node, inUnion bool) bool {
 	return true
 }
 
-// hasCompositeItems reports whether a value of a schema can be a list of lists or objects.
+// hasCompositeItems reports whether a schema allows a list of lists or objects.
 func (b *builder) hasCompositeItems(schema *document.Node, depth int) bool {
 	schema = b.read.Resolve(schema)
 	if slices.ContainsFunc(b.possibleTypes(schema.Get("items"), 0), isComposite) {
@@ -238,15 +239,15 @@ func (b *builder) hasCompositeItems(schema *document.Node, depth int) bool {
 
 func isComposite(name string) bool { return name == "array" || name == "object" }
 
-// isList reports whether a schema is an array, and not a union or an allOf.
+// isList reports whether a schema is a plain array, rather than a union or an allOf.
 func (b *builder) isList(schema *document.Node) bool {
 	schema = b.read.Resolve(schema)
 	combinesSchemas := schema.Has("allOf") || schema.Has("oneOf") || schema.Has("anyOf")
 	return !combinesSchemas && slices.Equal(b.possibleTypes(schema, 0), []string{"array"})
 }
 
-// possibleTypes returns the JSON types that a schema allows, except null. It derives missing types from the values of
-// enum and const, and from keywords such as properties.
+// possibleTypes returns the non-null JSON types that a schema allows. It infers missing types from
+// enum and const values, and from keywords such as properties.
 func (b *builder) possibleTypes(schema *document.Node, depth int) []string {
 	schema = b.read.Resolve(schema)
 	types := schema.Get("type").Strings()

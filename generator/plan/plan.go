@@ -1,5 +1,6 @@
-// Package plan describes the operations of a repaired spec, and the shapes of their request
-// bodies. The code templates and the report use it instead of the spec.
+// Package plan describes the operations of a repaired spec and the shapes of their request bodies.
+// The code templates and the report work from the [Plan] that [Build] returns, rather than from the
+// spec.
 package plan
 
 import (
@@ -16,58 +17,59 @@ import (
 
 // Plan describes the operations of a spec.
 type Plan struct {
-	// Title and Version are the title and the version of the spec.
+	// Title and Version come from the spec's info object.
 	Title, Version string
 	// OpenAPI is the version of OpenAPI that the spec uses.
 	OpenAPI string
-	// KeyHeader is the name of the header with the idempotency key, in canonical form.
+	// KeyHeader is the canonical name of the idempotency key header.
 	KeyHeader string
 	// IsIceberg is true if the spec is Iceberg's or extends it.
 	IsIceberg bool
-	// Operations has the paths in the order of the spec, and the methods of each path in the
-	// order of document.Methods.
+	// Operations is ordered by path, as in the spec, and then by method, as in document.Methods.
 	Operations []Operation
 	// Shapes are the shapes of request bodies, sorted by name.
 	Shapes []Shape
-	// Unions describes the variants of each union without a discriminator, by its pointer in the repaired
-	// spec. A variant has several descriptions if it is a union itself.
+	// Unions describes the variants of each union without a discriminator, keyed by its pointer in
+	// the repaired spec. A variant that is itself a union has several descriptions.
 	Unions map[document.Pointer][][]Variant
-	// Overlaps has the unions whose descriptions in Unions cannot distinguish all variants.
+	// Overlaps holds the unions whose variants can't all be told apart by their entries in Unions.
 	Overlaps map[document.Pointer]Overlap
-	// Excluded lists, for each variant of a union, the properties of other variants that it forbids.
-	// Unions without such properties are omitted.
+	// Excluded lists, for each variant of a union, the properties of other variants that it
+	// forbids. Unions without such properties are omitted.
 	Excluded map[document.Pointer][][]Exclusion
-	// ExactShapes have all limits, also without Options.Validate. They are sorted by name, and describe the variants in
-	// Overlaps, idempotency keys, numbers in unparsed inputs, and responses with writeOnly properties.
+	// ExactShapes, sorted by name, include all limits regardless of Options.Validate. They describe
+	// the variants in Overlaps, idempotency keys, numbers in unparsed inputs, and responses with
+	// writeOnly properties.
 	ExactShapes []Shape
-	// Values has the constants and defaults of properties, by their pointer in the repaired spec.
+	// Values holds property constants and defaults, keyed by pointer in the repaired spec.
 	Values map[document.Pointer]Values
-	// Warnings are the problems that do not stop the generator.
+	// Warnings lists the non-fatal problems.
 	Warnings []*document.Error
 }
 
 // Options correct and extend the spec.
 type Options struct {
-	// Header is the name of the header with the key, in any letter case. The default is
+	// Header is the case-insensitive name of the idempotency key header. It defaults to
 	// DefaultHeader.
 	Header string
 	// Also lists operations that accept a key although the spec does not declare it. Except
 	// lists operations that ignore keys.
 	Also, Except []string
-	// SecretFields lists more names of response properties and headers that must not be stored.
-	// StoredFields lists names that are stored although they look like those of secrets.
+	// SecretFields lists additional response properties and headers that must not be stored.
+	// StoredFields lists names to store even though they look like secrets.
 	SecretFields, StoredFields []string
-	// ComparedHeaders and IgnoredHeaders add names to Operation.Selectors, and remove names from it.
+	// ComparedHeaders adds names to Operation.Selectors, and IgnoredHeaders removes them.
 	ComparedHeaders, IgnoredHeaders []string
-	// Rules has a project's rules by operationId. With SkipInvalidRules, a rule that does not fit the spec has no effect.
+	// Rules holds the project's rules by operationId. With SkipInvalidRules, rules that don't fit
+	// the spec are ignored.
 	Rules            map[string]StatedRule
 	SkipInvalidRules bool
-	// Validate adds the limits of values to the shapes, such as enum and maximum.
+	// Validate adds constraints such as enum and maximum to the shapes.
 	Validate bool
 	// Raw lists the schemas that get no shape. Optional lists the properties, as Schema.property,
 	// that shapes do not require.
 	Raw, Optional []string
-	// TableOnly is true if only the table of operations is generated, without handlers.
+	// TableOnly is true if only the operations table is generated, without handlers.
 	TableOnly bool
 	// Source decides whether warnings and errors name an option by its key or by its flag.
 	Source setting.Source
@@ -144,7 +146,7 @@ func (b *builder) warn(at document.Pointer, format string, args ...any) {
 	b.warnings = append(b.warnings, b.locator.Errorf(at, format, args...))
 }
 
-// Find returns the operation with an operationId.
+// Find returns the operation with the given operationId.
 func (p *Plan) Find(id string) (Operation, bool) {
 	i := slices.IndexFunc(p.Operations, func(op Operation) bool { return op.ID == id })
 	if i < 0 {
@@ -153,7 +155,7 @@ func (p *Plan) Find(id string) (Operation, bool) {
 	return p.Operations[i], true
 }
 
-// CountMutationsWithKey returns the number of mutations for which the spec declares the idempotency key.
+// CountMutationsWithKey returns how many mutations declare the idempotency key in the spec.
 func (p *Plan) CountMutationsWithKey() int {
 	n := 0
 	for _, op := range p.Operations {
@@ -169,8 +171,8 @@ func (p *Plan) AcceptsKeys() bool {
 	return slices.ContainsFunc(p.Operations, func(op Operation) bool { return op.Idempotent })
 }
 
-// checkAlsoAndExcept returns an error if the options Also and Except list an operation that the spec does not have, or
-// if Also lists a read or an operation that Except lists too.
+// checkAlsoAndExcept returns an error if Options.Also or Options.Except lists an unknown operation,
+// or if Also lists a read or an operation that is in Except too.
 func (b *builder) checkAlsoAndExcept(p *Plan) error {
 	name := b.opts.Source.Name
 	for _, list := range []struct {

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// warnAboutReplays warns if removing secrets costs a replay data that its client may need.
+// warnAboutReplays warns if stripping secrets from a replay removes data that clients may need.
 func (b *builder) warnAboutReplays(p *Plan) {
 	configs := omittedProperties{}
 	scalars := omittedProperties{}

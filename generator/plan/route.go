@@ -61,7 +61,7 @@ func (b *builder) planRoutes(p *Plan) {
 	acceptsKeys := p.AcceptsKeys()
 	for i, op := range p.Operations {
 		p.Operations[i].Verbatim = !acceptsKeys || pathtemplate.LooksMistaken(op.Path)
-		// The application's own router probably takes the segment for a parameter, but the guard doesn't.
+		// The application's router probably treats the segment as a parameter; the guard doesn't.
 		if b.opts.TableOnly && op.Idempotent && strings.Contains(op.Path, "/:") {
 			b.warn(operationPointer(op), "a segment that starts with a colon is literal text, so keys are ignored if your router "+
 				"treats it as a parameter; write a parameter as {name}")
@@ -105,7 +105,8 @@ func (b *builder) warnAboutAmbiguousOperations(p *Plan) {
 			break
 		}
 	}
-	// These share one warning, because a spec with /v1/{prefix} and /v2/{prefix} has a pair for every operation.
+	// These share one warning, because a spec with /v1/{prefix} and /v2/{prefix} has a pair for
+	// every operation.
 	if len(pairs) > 0 {
 		b.warn("/paths", "with some prefixes, Middleware and Protect may mistake %s, because they match the end of a path "+
 			"and let {prefix} span any number of segments; change one path of each pair",
@@ -116,7 +117,7 @@ func (b *builder) warnAboutAmbiguousOperations(p *Plan) {
 // encodedPattern matches the escapes that Echo decodes to characters that a route can't contain.
 var encodedPattern = regexp.MustCompile(`%(2A|7B|7D)`)
 
-// warnAboutHiddenOperations warns about the overlaps between paths that the route tables can't resolve.
+// warnAboutHiddenOperations warns about overlapping paths that the route tables can't resolve.
 func (b *builder) warnAboutHiddenOperations(p *Plan) {
 	warn := func(op Operation, format string, args ...any) {
 		b.warn(operationPointer(op), "a request may not reach %s, because %s", op.ID, fmt.Sprintf(format, args...))

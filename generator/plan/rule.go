@@ -13,23 +13,27 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// This file decides which rule an operation gets, and checks the rules that a project states.
+// This file assigns a rule to each operation, and validates the rules in the project's
+// configuration.
 
-// Rule tells the guard what an operation does. The zero value is no rule, which gets the strictest treatment.
+// Rule tells the guard what an operation does. The zero value means no rule, which gets the
+// strictest treatment.
 type Rule struct {
-	// These fields are those of runtime.Rule.
+	// These fields mirror runtime.Rule.
 	Effect  string   `json:"effect"`
 	Name    string   `json:"name,omitempty"`
 	Load    string   `json:"load,omitempty"`
 	UUID    string   `json:"uuid,omitempty"`
 	Returns []string `json:"returns,omitempty"`
-	// LoadID is the operationId of the load. It is empty if the spec lacks the load of one of Iceberg's operations.
+	// LoadID is the operationId of the load. It is empty for an Iceberg operation whose load is
+	// missing from the spec.
 	LoadID string `json:"load_id,omitempty"`
-	// Source is "iceberg" for an operation that is recognised by its method and path, "derived" for a rule that follows
-	// from the shape of the spec, and "stated" for an entry of Options.Rules.
+	// Source is "iceberg" for an operation recognized by its method and path, "derived" for a rule
+	// inferred from the spec's structure, and "stated" for an entry in Options.Rules.
 	Source string `json:"source,omitempty"`
-	// IsByID is true if only its operationId shows that the operation is Iceberg's, because its path has further segments
-	// after the prefix. The generated code then has no rule, and the guard recognises the ID itself.
+	// IsByID is true for an Iceberg operation that is recognizable only by its operationId, because
+	// its path has extra segments after the prefix. The generated code then contains no rule, and
+	// the guard recognizes the ID itself.
 	IsByID bool `json:"by_id,omitempty"`
 }
 
@@ -39,14 +43,15 @@ const (
 	sourceStated  = "stated"
 )
 
-// StatedRule is a project's rule for an operation. It is an entry of the setting "rules".
+// StatedRule is an entry of the "rules" setting, in which a project declares what an operation
+// does.
 type StatedRule struct {
-	// Effect and Name are as in runtime.Rule. The default of Name follows from the effect.
+	// Effect and Name are as in runtime.Rule. Name's default depends on the effect.
 	Effect string `yaml:"effect"`
 	Name   string `yaml:"name"`
 	// Load is the operationId of the GET operation that returns the object.
 	Load string `yaml:"load"`
-	// UUID is as in runtime.Rule. The default is the member of the metadata that is named after the object.
+	// UUID is as in runtime.Rule. It defaults to the metadata property named after the object.
 	UUID string `yaml:"uuid"`
 }
 
@@ -54,7 +59,7 @@ func (r Rule) declared() iceberg.Declared {
 	return iceberg.Declared{Effect: r.Effect, Name: r.Name, Load: r.Load, UUID: r.UUID, Returns: r.Returns}
 }
 
-// resolve returns the rule as the guard will understand it, or the reason why the guard would ignore it.
+// resolve returns the rule as the guard will interpret it, or the reason the guard would ignore it.
 func (r Rule) resolve(op Operation) (iceberg.Operation, error) {
 	return r.declared().Resolve(op.Method, op.Path, op.Status)
 }
@@ -73,7 +78,8 @@ func (b *builder) newRuleFinder(p *Plan) ruleFinder {
 	return ruleFinder{b, p, NewIndex(p.Operations), &flattener{doc: b.read, discriminated: declaredDiscriminator}}
 }
 
-// setRules sets the rule of each mutation, and warns about the keyed operations of Iceberg's spec that get none.
+// setRules assigns each mutation its rule. For Iceberg's spec, it warns about keyed operations that
+// get none.
 func (b *builder) setRules(p *Plan) error {
 	finder := b.newRuleFinder(p)
 	source := b.opts.Source
@@ -102,13 +108,13 @@ func (b *builder) setRules(p *Plan) error {
 	return errorlist.Join(problems...)
 }
 
-// setRule sets the rule of an operation, and the fields that follow from it.
+// setRule sets an operation's rule and the fields that depend on it.
 func (b *builder) setRule(op *Operation, rule Rule) {
 	op.Rule = rule
 	if !op.Idempotent {
 		return
 	}
-	// The guard sends no 4xx for an applied commit only if the operation has StateUnknown.
+	// Without StateUnknown, the guard could return a 4xx for a commit that was applied.
 	if slices.Contains([]string{iceberg.Commit.String(), iceberg.Replace.String(), iceberg.Update.String()}, rule.Effect) {
 		op.StateUnknown = true
 	}
@@ -121,7 +127,7 @@ func operationPointer(op Operation) document.Pointer {
 	return document.Pointer("/paths").To(op.Path, strings.ToLower(op.Method))
 }
 
-// statedRule returns the rule for an entry of Options.Rules. The error begins with the key that is wrong.
+// statedRule converts an entry of Options.Rules. Errors about a key start with that key.
 func (f ruleFinder) statedRule(op Operation, stated StatedRule) (Rule, error) {
 	effect, err := iceberg.ParseEffect(stated.Effect)
 	if err != nil {
@@ -175,7 +181,7 @@ func (f ruleFinder) statedRuleWithLoad(op Operation, effect iceberg.Effect, stat
 	return rule, f.checkShapes(op, resolved.Rule, load)
 }
 
-// defaultNaming returns the place where Iceberg's operations with an effect have the name of their object.
+// defaultNaming returns where Iceberg's own operations with this effect carry the object's name.
 func (f ruleFinder) defaultNaming(op Operation, effect iceberg.Effect) iceberg.Naming {
 	switch {
 	case effect == iceberg.Create, effect == iceberg.Register:

@@ -13,21 +13,22 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// ruleFinder finds the rule of an operation in the paths and schemas of the spec.
+// ruleFinder infers an operation's rule from the spec's paths and schemas.
 type ruleFinder struct {
 	*builder
 	plan       *Plan
 	operations *Index
-	// schemas also reads the schemas that are raw JSON in Go.
+	// schemas ignores the raw setting, so it also sees schemas that are raw JSON in Go.
 	schemas *flattener
 }
 
-// find returns the rule of an operation, or the reason why it has none.
+// find returns an operation's rule, or an error that explains why it has none.
 func (f ruleFinder) find(op Operation) (Rule, error) {
 	if standard, base, ok := iceberg.Recognize(op.Method, op.Path); ok {
 		return f.recognized(op, standard, base)
 	}
-	if !f.isIceberg || !op.Mutates() { // the guard could not even tell a missing object of another API from a missing route
+	// In another API, the guard couldn't even tell a missing object from a missing route.
+	if !f.isIceberg || !op.Mutates() {
 		return Rule{}, errors.New("it is no mutation of a catalog")
 	}
 	if standard := iceberg.Identify(op.ID, op.Method, op.Path); standard.IsKnown() {
@@ -44,9 +45,10 @@ func (f ruleFinder) find(op Operation) (Rule, error) {
 	return rule, nil
 }
 
-// recognized returns the rule for an operation with the method and the path of one of Iceberg's operations.
+// recognized returns the rule for an operation whose method and path match one of Iceberg's.
 func (f ruleFinder) recognized(op Operation, standard iceberg.Operation, base string) (Rule, error) {
-	// Iceberg's prose describes the operations below /v1. They keep their rule also if the server has its load elsewhere.
+	// Iceberg's spec documents the operations under /v1, so they keep their rule even if the server
+	// implements the load elsewhere.
 	isOriginal := iceberg.Identify(op.ID, op.Method, op.Path).IsKnown()
 	switch {
 	case !f.isIceberg && !isOriginal:
@@ -57,7 +59,7 @@ func (f ruleFinder) recognized(op Operation, standard iceberg.Operation, base st
 		return Rule{Effect: standard.Effect.String(), Source: sourceIceberg}, nil
 	}
 
-	// The load of another version may not see the same objects.
+	// A load from another API version may not see the same objects.
 	load, err := f.loadAt(base + standard.Read)
 	if err == nil {
 		err = f.checkShapes(op, standard.Rule, load)
@@ -77,8 +79,9 @@ func (f ruleFinder) recognized(op Operation, standard iceberg.Operation, base st
 	return rule, nil
 }
 
-// derive returns the rule for the three plain shapes of an operation. It guesses an effect only if that can change a
-// response: a drop needs a UUID for its second run, and a creation never runs again.
+// derive infers a rule from three simple patterns: a DELETE, a commit-style body, and a POST with a
+// name. It guesses an effect only where that can change a response: a drop needs a UUID to be run
+// again, and a create is never run again.
 func (f ruleFinder) derive(op Operation) (Rule, error) {
 	body := f.requestProperties(op)
 	switch {
@@ -95,7 +98,8 @@ func (f ruleFinder) derive(op Operation) (Rule, error) {
 		return Rule{}, errors.New("its effect cannot be inferred from its method and body")
 	}
 	load, err := f.loadAt(op.Path + "/{name}")
-	// The server may choose the value of a parameter such as {id}. The guard would then read another object.
+	// The server may generate a parameter such as {id}, in which case the guard would read the
+	// wrong object.
 	parameter := strings.TrimRight(strings.TrimSuffix(strings.ToLower(strings.Trim(path.Base(load.Path), "{}")), "name"), "-_")
 	if err == nil && parameter != "" && !isNamedAfter(path.Base(op.Path), parameter) {
 		err = fmt.Errorf("the last parameter of %s may not be the name in the body", load.ID)
@@ -103,8 +107,8 @@ func (f ruleFinder) derive(op Operation) (Rule, error) {
 	return f.newRule(op, iceberg.Opaque, iceberg.InBody, load), err
 }
 
-// isNamedAfter reports whether a collection such as "policies" has objects of a kind such as "policy". The kind may be
-// the last word, as "table" in "generic-tables".
+// isNamedAfter reports whether collection is the plural of kind, as "policies" is of "policy". It
+// may have a prefix, as in "generic-tables" for "table".
 func isNamedAfter(collection, kind string) bool {
 	plain := strings.NewReplacer("-", "", "_", "")
 	collection = plain.Replace(strings.ToLower(collection))
@@ -114,7 +118,7 @@ func isNamedAfter(collection, kind string) bool {
 	})
 }
 
-// loadAt returns the GET operation with a path. After an error, the result has only this path.
+// loadAt returns the GET operation with the given path. On error, only the result's Path is set.
 func (f ruleFinder) loadAt(template string) (Operation, error) {
 	if op, ok := f.operations.FindGet(template); ok {
 		return op, nil
@@ -137,14 +141,16 @@ func (f ruleFinder) newRule(op Operation, effect iceberg.Effect, name iceberg.Na
 	case effect == iceberg.Drop, effect == iceberg.Plan, !slices.Contains(shared, "metadata"):
 	case slices.Equal(returned, loaded):
 		rule.Returns = []string{iceberg.AllMembers}
-	case slices.Equal(returned, shared), !isPartial: // else the right to the load does not cover the response
+	// In any other case, permission to load the object doesn't cover the whole response.
+	case slices.Equal(returned, shared), !isPartial:
 		rule.Returns = shared
 	}
 	return rule
 }
 
-// uuidProperty returns the member of a load's metadata that is "uuid", or is named after the object, as "function-uuid" for
-// /functions/{function}. Other UUIDs may belong to a parent, and stay the same if the object is created again.
+// uuidProperty returns the property of a load's metadata that holds the object's UUID: either
+// "uuid" or one named after the object, such as "function-uuid" for /functions/{function}. Other
+// UUIDs may belong to a parent and stay the same when the object is recreated.
 func (f ruleFinder) uuidProperty(load Operation) string {
 	if !strings.HasSuffix(load.Path, "}") {
 		return ""
@@ -161,7 +167,8 @@ func (f ruleFinder) uuidProperty(load Operation) string {
 	return ""
 }
 
-// checkShapes returns an error if the bodies lack a member that the guard reads for a rule.
+// checkShapes returns an error if the request or the load's response lacks a property that the
+// guard reads for rule.
 func (f ruleFinder) checkShapes(op Operation, rule iceberg.Rule, load Operation) error {
 	var needed []string
 	switch {
@@ -200,7 +207,8 @@ func (f ruleFinder) metadataProperties(load Operation) []string {
 	return f.schemas.child(f.success(load), "properties", "metadata").propertyNames()
 }
 
-// jsonBody returns the schema of a request body or a response. It is empty if there is no JSON body.
+// jsonBody returns the JSON schema of a request body or response, or an empty schema if it has
+// none.
 func (f ruleFinder) jsonBody(at document.Pointer) flatSchema {
 	at, holder := f.read.ResolveAt(at)
 	for mediaType := range holder.Get("content").Members() {

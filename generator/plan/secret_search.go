@@ -10,16 +10,19 @@ import (
 )
 
 const (
-	// maxDepth is the depth to which a schema that contains itself gets exact pointers. Below it, secrets are found by their names.
+	// maxDepth is how deep a recursive schema gets exact pointers. Deeper secrets are matched by
+	// name.
 	maxDepth = 8
-	// maxVisits limits the search in an operation, because schemas can contain each other in very many ways.
+	// maxVisits bounds the search per operation, because mutually recursive schemas can have a huge
+	// number of paths.
 	maxVisits = 20_000
-	// maxCoarseVisits is the limit of a search that takes whole objects as secret. It keeps the generated list short.
+	// maxCoarseVisits bounds a search that treats whole objects as secret, which keeps the
+	// generated list short.
 	maxCoarseVisits = 200
 )
 
-// findSecrets returns the secret fields in the success responses of an operation. If there are too many, it returns the objects
-// that contain them, as deep in the response as possible.
+// findSecrets returns the secret fields in an operation's success responses. If there are too many,
+// it returns their enclosing objects instead, at the deepest level that stays within the limit.
 func (b *builder) findSecrets(op document.Pointer) []Secret {
 	schemas := slices.Concat(b.successSchemas(op), b.otherStoredSchemas(op))
 	found, ok := b.index.search(schemas, 0, maxVisits)
@@ -39,7 +42,7 @@ func (b *builder) findSecrets(op document.Pointer) []Secret {
 	return found
 }
 
-// unnamedSecrets returns the secret of a response that is a secret string, or a list or map of such strings.
+// unnamedSecrets handles a response that is itself a secret string, or a list or map of them.
 func (x *secretIndex) unnamedSecrets(schema *document.Node) []Secret {
 	leaf := schema
 	pointer := ""
@@ -56,8 +59,9 @@ func (x *secretIndex) unnamedSecrets(schema *document.Node) []Secret {
 	return []Secret{{Pointer: pointer}}
 }
 
-// otherStoredSchemas returns the schemas of an operation's successes and redirects that aren't JSON. The guard
-// cannot remove a secret from a form or from XML, so it stores no such body if its schema has a secret.
+// otherStoredSchemas returns the schemas of an operation's non-JSON successes and redirects. The
+// guard can't strip secrets from a form or XML, so it doesn't store such a body if its schema
+// contains one.
 func (b *builder) otherStoredSchemas(op document.Pointer) []*document.Node {
 	var schemas []*document.Node
 	for status, response := range b.read.Lookup(op.To("responses")).Members() {
@@ -74,19 +78,20 @@ func (b *builder) otherStoredSchemas(op document.Pointer) []*document.Node {
 // secretSearch searches the responses of an operation for secret fields.
 type secretSearch struct {
 	*secretIndex
-	level  int                // if positive, a value at this depth of the response is secret if it may contain a secret
-	budget int                // the remaining visits
-	depths map[secretPart]int // the least depth at which each schema was visited for a pointer
+	level  int                // if positive, values at this depth that may contain a secret are secret
+	budget int                // remaining visits
+	depths map[secretPart]int // the shallowest visit to each schema and pointer
 	found  []Secret
 }
 
-// secretPart is a schema that contains a secret, with the pointer to its values.
+// secretPart is a schema that contains a secret, and the pointer to its values.
 type secretPart struct {
 	at     document.Pointer
 	schema *document.Node
 }
 
-// search returns the secret fields of schemas. level and budget are as in secretSearch. ok is false if the budget is too small.
+// search returns the secret fields of schemas. level and budget are as in secretSearch, and ok is
+// false if the budget runs out.
 func (x *secretIndex) search(schemas []*document.Node, level, budget int) (found []Secret, ok bool) {
 	s := secretSearch{secretIndex: x, level: level, budget: budget, depths: map[secretPart]int{}}
 	for _, schema := range schemas {
@@ -103,15 +108,16 @@ func (x *secretIndex) search(schemas []*document.Node, level, budget int) (found
 	return slices.Compact(s.found), true
 }
 
-// visit adds the secret fields of a schema to s.found. at is the JSON pointer to the values of the schema in
-// the response body. outer has the schemas that lead to it.
+// visit adds a schema's secret fields to s.found. at points to the schema's values in the response
+// body, and outer lists the schemas that enclose it.
 func (s *secretSearch) visit(at document.Pointer, schema *document.Node, outer []*document.Node) {
 	depth, visited := s.depths[secretPart{at, schema}]
 	if visited && depth <= len(outer) {
 		return
 	}
 	if s.level == 0 && len(outer) > maxDepth && slices.Contains(outer, schema) {
-		// One pointer covers all values at this depth, because there can be very many ways to them.
+		// Cover everything from this depth down with one wildcard, because there may be a huge
+		// number of paths.
 		s.addAtAnyDepth(document.Pointer(strings.Repeat("/*", strings.Count(string(at), "/"))+"/**"), schema)
 		return
 	}
@@ -135,7 +141,7 @@ func (s *secretSearch) addProperties(at document.Pointer, schema *document.Node)
 	for name, property := range schema.Get("properties").Members() {
 		switch {
 		case !s.isSecretProperty(name, property):
-		case s.credentials[schema]: // each setting of a credential is secret, whatever its name is
+		case s.credentials[schema]: // every setting in a credential is secret, whatever its name
 			s.found = append(s.found, Secret{Pointer: string(at.To(name))})
 		default:
 			s.found = append(s.found, s.secretsOf(at.To(name), property)...)
@@ -143,7 +149,7 @@ func (s *secretSearch) addProperties(at document.Pointer, schema *document.Node)
 	}
 }
 
-// addAtAnyDepth adds the secret properties of a schema, and of all schemas within it. at ends with "**".
+// addAtAnyDepth adds the secret properties of a schema and all its subschemas. at must end in "**".
 func (s *secretSearch) addAtAnyDepth(at document.Pointer, schema *document.Node) {
 	if _, visited := s.depths[secretPart{at, schema}]; visited {
 		return
@@ -169,9 +175,9 @@ func (x *secretIndex) partsWithSecrets(schema *document.Node) []secretPart {
 	return parts
 }
 
-// secretsOf returns the secret parts of a field with a secret name. Usually this is the whole field. In a map
-// of settings, such as config, only some entries are secret, and clients need the others. If all properties of
-// the field are maps of settings, it returns these maps.
+// secretsOf returns the secret parts of a field with a secret name, which is usually the whole
+// field. In a map of settings such as config, however, only some entries are secret and clients
+// need the rest. If all of the field's properties are such maps, it returns each of them.
 func (s *secretSearch) secretsOf(at document.Pointer, schema *document.Node) []Secret {
 	schema = s.spec.Resolve(schema)
 	if !strings.Contains(strings.ToLower(at.Last()), "config") {
@@ -183,7 +189,8 @@ func (s *secretSearch) secretsOf(at document.Pointer, schema *document.Node) []S
 	var settings []Secret
 	for name, property := range schema.Get("properties").Members() {
 		property = s.spec.Resolve(property)
-		if members := property.Get("allOf").Elements(); len(members) == 1 { // a $ref with other keywords
+		// Unwrap a $ref that has sibling keywords.
+		if members := property.Get("allOf").Elements(); len(members) == 1 {
 			property = s.spec.Resolve(members[0])
 		}
 		if !isMap(property) {
@@ -197,8 +204,7 @@ func (s *secretSearch) secretsOf(at document.Pointer, schema *document.Node) []S
 	return settings
 }
 
-// isMap reports whether a schema is an object with any names of fields, and the same schema for all their
-// values.
+// isMap reports whether a schema is an object with arbitrary keys and one schema for all values.
 func isMap(schema *document.Node) bool {
 	values := schema.Get("additionalProperties")
 	return values != nil && values.Kind == document.Object && !schema.Has("properties")

@@ -12,8 +12,9 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// A response property is secret if the letters of its name match secretName or credentialName, but not harmlessName.
-// Other characters are ignored. In Iceberg's spec, "config" has settings with credentials, and "encryption-keys" has no secrets.
+// A response property is secret if its name, reduced to lowercase letters, matches secretName or
+// credentialName but not harmlessName. In Iceberg's spec, "config" holds settings that include
+// credentials, whereas "encryption-keys" holds no secrets.
 var (
 	secretName = regexp.MustCompile(`(^(remotesigning)?config|token|secret|password|passwd|passphrase|passcode|jwt|cvc|cvv|` +
 		`(access|account|api|private|secret|session|shared|signing)key|auth(orization)?code)s?$|encryptionkey$`)
@@ -36,7 +37,7 @@ func (x *secretIndex) isSecretName(name string) bool {
 	return isSecret
 }
 
-// looksSecret reports whether a name is usual for a secret.
+// looksSecret reports whether name is commonly used for secrets.
 func looksSecret(name string) bool {
 	letters := lettersOf(name)
 	if secretName.MatchString(letters) && !harmlessName.MatchString(letters) {
@@ -45,7 +46,7 @@ func looksSecret(name string) bool {
 	return isCredentialName(name)
 }
 
-// isSecretProperty reports whether a response property must not be stored, because of its name or its schema.
+// isSecretProperty reports whether a response property's name or schema marks it as a secret.
 func (x *secretIndex) isSecretProperty(name string, schema *document.Node) bool {
 	if x.isSecretName(name) {
 		return true
@@ -53,8 +54,8 @@ func (x *secretIndex) isSecretProperty(name string, schema *document.Node) bool 
 	return x.describesCredentials(schema, maxDepth) && !containsFold(x.opts.StoredFields, name)
 }
 
-// describesCredentials reports whether the values of a schema are credentials, or lists or maps of them. depth
-// limits the search, because a list may contain itself.
+// describesCredentials reports whether a schema's values are credentials, or lists or maps of them.
+// depth bounds the search, because a list may be recursive.
 func (x *secretIndex) describesCredentials(schema *document.Node, depth int) bool {
 	target := x.spec.Resolve(schema)
 	if target == nil || depth == 0 {
@@ -98,8 +99,8 @@ func containsFold(names []string, name string) bool {
 	return slices.ContainsFunc(names, func(listed string) bool { return strings.EqualFold(listed, name) })
 }
 
-// checkSecretFields returns an error if a name in the options SecretFields and StoredFields occurs in no
-// response. A misspelled name would cause the secret to be stored.
+// checkSecretFields returns an error if Options.SecretFields or Options.StoredFields lists a name
+// that appears in no response, since a typo could cause a secret to be stored.
 func (b *builder) checkSecretFields() error {
 	for i, name := range slices.Concat(b.opts.SecretFields, b.opts.StoredFields) {
 		if b.index.properties[name] {
@@ -107,7 +108,7 @@ func (b *builder) checkSecretFields() error {
 		}
 		isStoredField := i >= len(b.opts.SecretFields)
 		if isStoredField && name == "Location" {
-			continue // the guard stores it also if it is undeclared
+			continue // the guard stores it even if it is undeclared
 		}
 
 		key := "secret-fields"
@@ -125,17 +126,17 @@ func (b *builder) checkSecretFields() error {
 	return nil
 }
 
-// secretIndex records which schemas contain a property with a secret name. The search for secrets skips the other schemas.
+// secretIndex records which schemas contain a secret property, so that searches can skip the rest.
 type secretIndex struct {
 	spec         *document.Document
 	opts         Options
-	secretNames  map[string]bool                     // the results of isSecretName
-	credentials  map[*document.Node]bool             // the component schemas that have the name of a credential
-	properties   map[string]bool                     // the names of all properties
-	parents      map[*document.Node][]*document.Node // the schemas that contain a schema
+	secretNames  map[string]bool                     // caches isSecretName
+	credentials  map[*document.Node]bool             // component schemas named like credentials
+	properties   map[string]bool                     // all property names
+	parents      map[*document.Node][]*document.Node // the schemas that contain each schema
 	hasSecret    map[*document.Node]bool
-	parts        map[*document.Node][]secretPart // the results of partsWithSecrets
-	coarseLevels map[document.Pointer]int        // secretSearch.level, for the operations with too many secrets
+	parts        map[*document.Node][]secretPart // caches partsWithSecrets
+	coarseLevels map[document.Pointer]int        // secretSearch.level, if a search was coarse
 }
 
 func newSecretIndex(spec *document.Document, opts Options) *secretIndex {
@@ -153,7 +154,7 @@ func newSecretIndex(spec *document.Document, opts Options) *secretIndex {
 	}
 }
 
-// addSchema adds a schema, and all schemas that it contains, to the index.
+// addSchema indexes a schema and its subschemas.
 func (x *secretIndex) addSchema(schema *document.Node) {
 	if _, known := x.parents[schema]; known || schema == nil {
 		return
@@ -176,7 +177,7 @@ func (x *secretIndex) addSchema(schema *document.Node) {
 	}
 }
 
-// markSecret records that a schema has a secret. Then all schemas that contain it have a secret, too.
+// markSecret records that a schema, and therefore every schema that contains it, has a secret.
 func (x *secretIndex) markSecret(schema *document.Node) {
 	if x.hasSecret[schema] {
 		return
@@ -187,8 +188,8 @@ func (x *secretIndex) markSecret(schema *document.Node) {
 	}
 }
 
-// containedSchemas returns the schemas that a schema contains, except the schemas of secret properties. Each
-// has the JSON pointer from a value of the outer schema to the value of the contained schema.
+// containedSchemas iterates over a schema's direct subschemas, except those of secret properties.
+// Each comes with the relative JSON pointer from the outer value to the inner one.
 func (x *secretIndex) containedSchemas(schema *document.Node) iter.Seq2[document.Pointer, *document.Node] {
 	return func(yield func(document.Pointer, *document.Node) bool) {
 		var same []*document.Node
@@ -224,8 +225,8 @@ func (x *secretIndex) containedSchemas(schema *document.Node) iter.Seq2[document
 	}
 }
 
-// subtypes returns the subtypes of a schema with a discriminator: the schemas in the mapping, and the schemas
-// that extend it by an allOf.
+// subtypes returns the schemas in base's discriminator mapping, and those that extend base through
+// allOf.
 func (x *secretIndex) subtypes(base *document.Node) []*document.Node {
 	var subtypes []*document.Node
 	schemas := x.spec.Root.At("components", "schemas")

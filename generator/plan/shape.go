@@ -11,52 +11,52 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/media"
 )
 
-// Shape describes the JSON values that a schema allows. Generated servers check request bodies against shapes,
-// because a Go type cannot distinguish a missing field from a zero value. A shape refers to other shapes by
-// name, since a schema can contain itself. An empty name allows any value.
+// Shape describes the JSON values that a schema allows. Generated servers validate request bodies
+// against shapes, because a Go type can't distinguish a missing field from a zero value. Shapes
+// refer to each other by name, since schemas can be recursive; the empty name allows any value.
 type Shape struct {
 	Name string
-	// Types are the allowed JSON types, in the order of jsonTypes. If it is empty, all types
-	// are allowed.
+	// Types lists the allowed JSON types in the order of jsonTypes. An empty list allows all.
 	Types []string
-	// Required lists the members that must be present. They may be null if their shape allows
+	// Required lists the properties that must be present. They may be null if their shape allows
 	// it.
 	Required []string
-	// Members has the shapes of the declared members, Items the shape of array elements,
-	// and Values the shape of undeclared members.
+	// Members holds the shapes of the declared properties, Items that of array elements, and Values
+	// that of undeclared properties.
 	Members []Member
 	Items   string
 	Values  string
-	// Open is true if the schema allows undeclared members.
+	// Open is true if the schema allows undeclared properties.
 	Open bool
 	// NullOr is the shape of values other than null. If it is set, null is allowed, and all
 	// other fields are empty.
 	NullOr string
-	// Discriminator is the name of the member that selects a shape from Variants.
+	// Discriminator names the property that selects a shape from Variants.
 	Discriminator string
 	Variants      []Member
-	// AnyOf has the variants of a union without a discriminator. If the member Tag has a value that is in
-	// Tagged, only the variants for that value are possible.
+	// AnyOf lists the variants of a union without a discriminator. If the value of the Tag property
+	// is a key of Tagged, only the variants listed there can match.
 	AnyOf  []string
 	Tag    string
 	Tagged map[string][]string
-	// Closed is true if undeclared members are refused. Closed and Limits need Options.Validate.
+	// Closed is true if undeclared properties are rejected. Closed and Limits are only set with
+	// Options.Validate.
 	Closed bool
 	Limits []Limit
-	// WriteOnly lists the members that a response must not have.
+	// WriteOnly lists the properties that a response must not contain.
 	WriteOnly []string
 }
 
-// Member is the name and the shape of a member of an object. In Variants, the name is a value of the
-// discriminator.
+// Member is the name and shape of an object's property. In Shape.Variants, Name is a discriminator
+// value.
 type Member struct{ Name, Shape string }
 
-// maxShapes limits the size of the generated code. Each combination of variants needs a shape if several
-// unions apply to one value.
+// maxShapes limits the size of the generated code. When several unions apply to one value, every
+// combination of their variants needs a shape.
 const maxShapes = 30_000
 
-// shapeBuilder builds shapes from the original spec. The repairs remove keywords that have no effect on a
-// Go type, but shapes need these keywords.
+// shapeBuilder builds shapes from the original spec, because the repairs remove validation keywords
+// that don't affect Go types.
 type shapeBuilder struct {
 	*flattener         // of the original spec
 	repaired           *flattener
@@ -96,14 +96,16 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 		if named, ok := repaired.At("content", source, "schema").Ref(); ok && componentName(schema.at) == "" {
 			schema.at = named
 		}
-		// In RFC 6749, a client may send its credentials in a header instead, and an unknown grant has an
-		// error code of its own. So the function checks the variants of a token request.
+		// RFC 6749 lets a client send its credentials in a header instead, and has a dedicated
+		// error code for unknown grant types, so the variants of a token request are left to the
+		// application.
 		if op.OAuthErrors && mediaType == FormType {
 			schema.unions = slices.DeleteFunc(schema.unions, func(u union) bool { return u.discriminator == "" })
 		}
 
 		isLimitedText := mediaType == TextType && b.shapes.limits(schema) != nil
-		// Specs also use text/json with a string, or without a schema, for a file that the function gets unchecked.
+		// Specs also use text/json with a string schema, or none, for a file that is passed on
+		// unchecked.
 		isDescribedJSON := media.IsUnofficialJSON(mediaType) && !allows(b.shapes.types(schema), "string")
 		if IsJSON(source) || isDescribedJSON || mediaType == FormType || isLimitedText {
 			op.Shapes[mediaType] = b.shapes.addShape(schema)
@@ -111,8 +113,8 @@ func (b *builder) setBody(op *Operation, operationAt document.Pointer) {
 	}
 }
 
-// schemaSource returns the media type whose schema gives a body its shape. The spellings of plain JSON share one
-// shape if their schemas are equal, even if these are inline.
+// schemaSource returns the media type whose schema defines the shape for mediaType. Plain JSON
+// media types share a shape if their schemas are equal, even if they are inline.
 func schemaSource(content *document.Node, mediaType string) string {
 	if !media.IsPlainJSON(mediaType) {
 		return mediaType
@@ -133,7 +135,8 @@ var shapeKeywords = slices.Concat(numericKeywords, unenforcedKeywords, []string{
 	"type", "properties", "required", "items", "additionalProperties", "enum", "const", "pattern", "format", "uniqueItems",
 })
 
-// key returns a text that is equal for schemas with the same shape. It is empty if any value is allowed.
+// key returns a string that is equal for schemas with the same shape, or "" if any value is
+// allowed.
 func (s flatSchema) key() string {
 	var key []string
 	for _, part := range s.parts {
@@ -151,8 +154,8 @@ func (s flatSchema) key() string {
 	return fmt.Sprintf("%t %q", s.null, key)
 }
 
-// addShape adds the shape of a schema, with the shapes of the schemas in it. It returns the name of the shape,
-// or "" if the schema allows any value.
+// addShape adds the shapes of a schema and its subschemas, and returns the name of the former. It
+// returns "" if the schema allows any value.
 func (b *shapeBuilder) addShape(schema flatSchema) string {
 	key := schema.key()
 	if name, known := b.names[key]; known || key == "" || b.isIncompleteInIceberg(schema) {
@@ -171,7 +174,7 @@ func (b *shapeBuilder) addShape(schema flatSchema) string {
 		s.Name = b.ownName(schema)
 	}
 
-	// The shape gets its entries first, because the schema may contain itself.
+	// Register the shape before filling it in, because the schema may be recursive.
 	b.names[key] = s.Name
 	b.byName[s.Name] = s
 
@@ -192,9 +195,9 @@ func (b *shapeBuilder) addShape(schema flatSchema) string {
 	return s.Name
 }
 
-// isIncompleteInIceberg reports whether a schema is one of two unions in Iceberg's spec that lack variants
-// of Iceberg's Java library. Up to release 1.11, Expression lacks the filter true. Term lacks a reference
-// in the form of an object.
+// isIncompleteInIceberg reports whether schema is one of two unions in Iceberg's spec that omit
+// variants used by its Java library. Up to Iceberg 1.11, Expression lacks the filter true. Term
+// lacks references written as objects.
 func (b *shapeBuilder) isIncompleteInIceberg(schema flatSchema) bool {
 	name := componentName(schema.at)
 	if name != "Expression" && name != "Term" {
@@ -207,8 +210,9 @@ func isNullableObject(s Shape, schema flatSchema) bool {
 	return schema.null && slices.Equal(s.Types, []string{"null", "object"})
 }
 
-// sharedName returns the name of a simple shape, which many schemas share, or "". "=string" is a string,
-// "?[]=string" is null or an array of strings, and "{}Thing" is a map of Things.
+// sharedName returns the structural name of a simple shape that many schemas can share, or "". For
+// example, "=string" is a string, "?[]=string" is a nullable array of strings, and "{}Thing" is a
+// map of Things.
 func (b *shapeBuilder) sharedName(s Shape, schema flatSchema) string {
 	if isNullableObject(s, schema) {
 		schema.null = false
@@ -233,7 +237,7 @@ func (b *shapeBuilder) sharedName(s Shape, schema flatSchema) string {
 		if !schema.has("enum", "const", "pattern") || s.Limits == nil {
 			return name
 		}
-	case componentName(schema.at) != "" || schema.has("$ref"): // may contain itself
+	case componentName(schema.at) != "" || schema.has("$ref"): // may be recursive
 	case s.Limits != nil || schema.isClosed() || schema.has("prefixItems", "patternProperties", "properties", "required"):
 	case types[0] == "array":
 		return null + "[]" + b.addShape(b.child(schema, "items"))
@@ -243,8 +247,8 @@ func (b *shapeBuilder) sharedName(s Shape, schema flatSchema) string {
 	return ""
 }
 
-// ownName returns the name of a schema's component, or its JSON pointer. If further keywords apply to a
-// component, the name includes their place, such as "Circle in Figure".
+// ownName returns a schema's component name or JSON pointer. If additional keywords apply to a
+// component, the name says where they come from, as in "Circle in Figure".
 func (b *shapeBuilder) ownName(schema flatSchema) string {
 	nameAt := func(at document.Pointer) string { return cmp.Or(componentName(at), string(at)) }
 	first := schema.parts[0].at
@@ -261,7 +265,7 @@ func (b *shapeBuilder) ownName(schema flatSchema) string {
 	return name
 }
 
-// setMembers sets the fields of a shape that describe the members of an object.
+// setMembers sets the fields of s that describe an object's properties.
 func (b *shapeBuilder) setMembers(s *Shape, schema flatSchema) {
 	if !allows(s.Types, "object") {
 		return
@@ -282,7 +286,7 @@ func (b *shapeBuilder) setMembers(s *Shape, schema flatSchema) {
 	}
 }
 
-// setUnion sets the variants of a shape. Each variant includes the keywords next to the union.
+// setUnion sets the variants of s. Each variant includes the union's sibling keywords.
 func (b *shapeBuilder) setUnion(s *Shape, schema flatSchema) {
 	u := schema.unions[0]
 	s.Discriminator = u.discriminator

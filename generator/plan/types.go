@@ -12,8 +12,8 @@ import (
 // jsonTypes are the types of JSON Schema.
 var jsonTypes = []string{"null", "boolean", "integer", "number", "string", "array", "object"}
 
-// types returns the JSON types that a schema allows, in the order of jsonTypes. It returns nil if the schema
-// allows all types.
+// types returns the JSON types that a schema allows, in the order of jsonTypes, or nil if it allows
+// all.
 func (f *flattener) types(s flatSchema) []string {
 	if s.unchecked {
 		return nil
@@ -43,8 +43,8 @@ func (f *flattener) types(s flatSchema) []string {
 	})
 }
 
-// declaredTypes returns the types that all parts allow. If the parts contradict each other, it returns the
-// types of each.
+// declaredTypes returns the types that all parts allow. If the parts contradict each other, it
+// returns the types that any of them allows.
 func (s flatSchema) declaredTypes() []string {
 	var all []string
 	for _, part := range s.parts {
@@ -69,7 +69,7 @@ func (s flatSchema) declaredTypes() []string {
 // allows reports whether a list of types allows a type. An empty list allows all.
 func allows(types []string, name string) bool { return unionvariant.Allows(types, name) }
 
-// variantTypes returns the types of all variants of the first union, or nil if a variant allows all.
+// variantTypes returns the types of the first union's variants, or nil if one allows all types.
 func (f *flattener) variantTypes(s flatSchema) []string {
 	if s.unions = s.unions[:1]; s.unions[0].discriminator != "" {
 		return []string{"object"}
@@ -85,7 +85,8 @@ func (f *flattener) variantTypes(s flatSchema) []string {
 	return types
 }
 
-// impliedTypes returns the types of a schema without the keyword type, as the Go type has them.
+// impliedTypes infers the types of a schema that has no type keyword, consistently with its Go
+// type.
 func (s flatSchema) impliedTypes() []string {
 	var types []string
 	for _, part := range s.parts {
@@ -104,7 +105,8 @@ func (s flatSchema) impliedTypes() []string {
 	return nil
 }
 
-// exceedsInt64 reports whether a schema allows integers outside the range that handlers check for integers.
+// exceedsInt64 reports whether a schema may allow integers outside the int64 range, which handlers
+// enforce for the integer type.
 func (s flatSchema) exceedsInt64() bool {
 	return slices.ContainsFunc(s.parts, func(part schemaAt) bool {
 		return strings.HasPrefix(part.Get("format").Str(), "uint") ||
@@ -115,7 +117,7 @@ func (s flatSchema) exceedsInt64() bool {
 	})
 }
 
-// allowedValues returns the const or the enum of a schema.
+// allowedValues returns the values in a schema's const or enum.
 func allowedValues(n *document.Node) []*document.Node {
 	if value := n.Get("const"); value != nil {
 		return []*document.Node{value}
@@ -123,8 +125,8 @@ func allowedValues(n *document.Node) []*document.Node {
 	return n.Get("enum").Elements()
 }
 
-// allowedStrings returns the sorted strings in the shortest const or enum of the parts. It returns nil if
-// there is no such list, or if it has values other than strings and null.
+// allowedStrings returns the sorted strings in the shortest const or enum among the parts. It
+// returns nil if there is no such list, or if it has values other than strings and null.
 func (s flatSchema) allowedStrings() []string {
 	var shortest []*document.Node
 	for _, part := range s.parts {
@@ -146,8 +148,8 @@ func (s flatSchema) allowedStrings() []string {
 	return slices.Compact(texts)
 }
 
-// asDeclared converts a number or a boolean in the enum of a string to a string. The author has forgotten
-// the quotes in YAML.
+// asDeclared converts a number or boolean in a string enum to a string, on the assumption that the
+// author forgot to quote it in YAML.
 func (s flatSchema) asDeclared(value *document.Node) *document.Node {
 	isUnquoted := value.Kind == document.Number || value.Kind == document.Bool
 	if isUnquoted && slices.Equal(s.declaredTypes(), []string{"string"}) {

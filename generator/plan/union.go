@@ -10,14 +10,14 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/tags"
 )
 
-// Variant distinguishes a variant of a union from the other variants. It has the fields of codec.Variant.
+// Variant describes what distinguishes a union variant from the others. It mirrors codec.Variant.
 type Variant struct {
 	Types                       []string
 	Tag                         string
 	Values, Required, Forbidden []string
 }
 
-// schemaIndex finds the schemas of a spec by their position.
+// schemaIndex looks up a spec's schemas by source position.
 type schemaIndex map[origin.Position][]schemaAt
 
 func newSchemaIndex(d *document.Document) schemaIndex {
@@ -30,18 +30,18 @@ func newSchemaIndex(d *document.Document) schemaIndex {
 	return index
 }
 
-// originalOf returns the pointer in the original spec for a pointer in the repaired spec.
+// originalOf maps a pointer in the repaired spec to the corresponding one in the original.
 func (b *shapeBuilder) originalOf(at document.Pointer) (document.Pointer, bool) {
 	at, n := b.repaired.doc.ResolveAt(at)
 	if n == nil || len(b.originals[origin.Of(n)]) == 0 {
 		return "", false
 	}
-	found := b.originals[origin.Of(n)] // several if YAML aliases have copied the schema
+	found := b.originals[origin.Of(n)] // several if YAML aliases copied the schema
 	return found[max(0, slices.IndexFunc(found, func(s schemaAt) bool { return s.at == at }))].at, true
 }
 
-// declaredDiscriminator returns the union of a repaired schema with a discriminator. If the mapping does not
-// contain a variant, the value for the variant is its name.
+// declaredDiscriminator returns the union that a repaired schema's discriminator describes. An
+// unmapped variant's discriminator value is its name.
 func declaredDiscriminator(s schemaAt) (union, bool) {
 	u := union{owner: s, discriminator: s.At("discriminator", "propertyName").Str()}
 	for value, target := range s.At("discriminator", "mapping").Members() {
@@ -57,8 +57,8 @@ func declaredDiscriminator(s schemaAt) (union, bool) {
 	return u, u.discriminator != "" && len(u.variants) > 0
 }
 
-// repairedDiscriminator returns the union of an original schema that has a discriminator after the repairs.
-// So the shape has the same variants as the Go type.
+// repairedDiscriminator returns the union for an original schema that has a discriminator after the
+// repairs, so that its shape has the same variants as its Go type.
 func (b *shapeBuilder) repairedDiscriminator(s schemaAt) (union, bool) {
 	for _, repaired := range b.repairs[origin.Of(s.Node)] {
 		u, ok := declaredDiscriminator(repaired)
@@ -73,11 +73,11 @@ func (b *shapeBuilder) repairedDiscriminator(s schemaAt) (union, bool) {
 	return union{}, false
 }
 
-// outline has the facts that distinguish the variants of a union without a discriminator.
+// outline summarizes what can distinguish a variant of a union without a discriminator.
 type outline struct {
 	types, strings       []string
 	properties, required []string
-	propertyStrings      map[string][]string // the allowed strings of members
+	propertyStrings      map[string][]string // allowed strings by property
 	closed               bool
 }
 
@@ -109,14 +109,14 @@ func (f *flattener) outline(s flatSchema) outline {
 		if values := property.allowedStrings(); values != nil {
 			o.propertyStrings[name] = values
 		}
-		if property.isTrue("writeOnly") { // a response lacks it
+		if property.isTrue("writeOnly") { // absent from responses
 			o.required = slices.DeleteFunc(o.required, func(required string) bool { return required == name })
 		}
 	}
 	return o
 }
 
-// admits reports whether the variant may be an object in which the member tag has a value.
+// admits reports whether the variant could be an object whose tag property has the given value.
 func (o outline) admits(tag, value string) bool {
 	if !allows(o.types, "object") {
 		return false
@@ -124,8 +124,9 @@ func (o outline) admits(tag, value string) bool {
 	return o.propertyStrings[tag] == nil || slices.Contains(o.propertyStrings[tag], value)
 }
 
-// findTag returns the member that acts as a discriminator, such as "type" in Iceberg's column types, or "".
-// It is the member with the most different lists of allowed strings, or else a member with a constant.
+// findTag returns the property that acts as an implicit discriminator, such as "type" in Iceberg's
+// column types, or "". It picks the one with the most distinct lists of allowed strings, or else
+// one with a constant value.
 func findTag(outlines []outline) string {
 	lists := map[string]map[string]bool{}
 	tag := ""
@@ -146,7 +147,7 @@ func findTag(outlines []outline) string {
 			}
 
 			best := len(lists[tag])
-			winsTie := count == best && name < tag // the result must not depend on the order of the map
+			winsTie := count == best && name < tag // independent of map iteration order
 			if count > best || winsTie {
 				tag = name
 			}
@@ -179,8 +180,8 @@ func (b *shapeBuilder) plainUnions() map[document.Pointer][][]Variant {
 	return unions
 }
 
-// variantOutlines returns the outlines of each Go type in a repaired union. It prefers the original schemas,
-// because the repairs remove some constants.
+// variantOutlines returns the outlines of each Go type in a repaired union. It prefers the original
+// schemas, because the repairs remove some constants.
 func (b *shapeBuilder) variantOutlines(s schemaAt) [][]outline {
 	var variants [][]outline
 	var own *document.Node // the union before its repairs
@@ -206,8 +207,9 @@ func (b *shapeBuilder) variantOutlines(s schemaAt) [][]outline {
 	return variants
 }
 
-// addMappedValues adds the values that a discriminator has for a component, unless the component lists its own. The Go type of
-// a union has no discriminator if it has inline variants, or subtypes that the mapping of their base lacks.
+// addMappedValues adds the values that a discriminator maps to a component, unless the component
+// lists its own. It is needed because a union's Go type loses its discriminator if it has inline
+// variants, or subtypes that are missing from their base's mapping.
 func (o outline) addMappedValues(d *document.Document, component string, discriminator *document.Node) {
 	tag := discriminator.Get("propertyName").Str()
 	if tag == "" || !slices.Contains(o.properties, tag) || o.propertyStrings[tag] != nil {
@@ -243,8 +245,8 @@ func typedVariants(s schemaAt) []document.Pointer {
 	return variants
 }
 
-// distinguish returns the facts that distinguish a variant from the others. If the tag is enough, the
-// other required members are left out.
+// distinguish returns what sets a variant apart from the others. If the tag is enough, the other
+// required properties are omitted.
 func (o outline) distinguish(others []outline, tag string) Variant {
 	v := Variant{Types: o.types, Required: o.required}
 	if values := o.propertyStrings[tag]; tag != "" && values != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// Values has the JSON of the values that the spec states for a property. Each may be empty.
+// Values holds a property's constant and default as JSON. Either may be empty.
 type Values struct {
 	// Const is the only valid value of a required property.
 	Const string
@@ -17,8 +17,8 @@ type Values struct {
 	Default string
 }
 
-// propertyValues returns the value of Plan.Values. It also reads the original schemas, because the repairs remove the
-// keywords next to a $ref, and constants that are no strings.
+// propertyValues returns the value of Plan.Values. It also consults the original schemas, because
+// the repairs remove $ref siblings and non-string constants.
 func (b *shapeBuilder) propertyValues() map[document.Pointer]Values {
 	all := map[document.Pointer]Values{}
 	b.repaired.doc.WalkSchemas(func(at document.Pointer, n *document.Node) {
@@ -50,7 +50,7 @@ func (f *flattener) values(s flatSchema) Values {
 		if allowed := allowedValues(part.Node); len(allowed) == 1 && !s.null {
 			v.Const = cmp.Or(v.Const, f.valueJSON(s, allowed[0]))
 		}
-		// A subtype's part of an allOf follows the schema that it extends, and replaces its default.
+		// In an allOf, the subtype's member comes after its base and overrides the base's default.
 		overrides := strings.Contains(string(part.at), "/allOf/") && strings.Contains(string(part.at), "/properties/")
 		maySetDefault := defaultAt == "" || overrides
 		if part.Has("default") && maySetDefault {
@@ -61,8 +61,8 @@ func (f *flattener) values(s flatSchema) Values {
 	return v
 }
 
-// valueJSON returns the JSON of a value of a schema. It corrects missing and needless quotes. It returns "" for null, and for
-// a value of the wrong type.
+// valueJSON returns the JSON for a value of s, adding or removing quotes to match its type. It
+// returns "" for null or a value of the wrong type.
 func (f *flattener) valueJSON(s flatSchema, value *document.Node) string {
 	types := f.types(s)
 	text := s.asDeclared(value).JSON()

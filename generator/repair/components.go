@@ -12,14 +12,15 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// componentNamer moves inline schemas to the components. oapi-codegen would name them with underscores and with their
-// positions in a union, or not at all.
+// componentNamer moves inline schemas into named components. oapi-codegen would name them with
+// underscores and union indexes, or leave them anonymous.
 type componentNamer struct {
 	*repairer
 	taken map[string]bool // Go names
 }
 
-// nameAllTypes makes each inline struct, union, variant and enum a component, and names the constants of all enums.
+// nameAllTypes turns every inline struct, union, variant and enum into a component, and names all
+// enum constants.
 func (r *repairer) nameAllTypes() {
 	t := &componentNamer{r, r.operationGoNames()}
 	for _, name := range declaredNames {
@@ -40,7 +41,7 @@ func (r *repairer) nameAllTypes() {
 	}
 }
 
-// claim returns a Go name that was not taken. It adds the suffix if necessary.
+// claim reserves and returns a free Go name, adding suffix if name is taken.
 func (t *componentNamer) claim(name, suffix string) string {
 	if t.taken[name] {
 		name = uniqueName(name+suffix, func(name string) bool { return t.taken[name] })
@@ -71,7 +72,7 @@ func (t *componentNamer) move(n *document.Node, name string) {
 	t.nameParts(component.Value, component.Name)
 }
 
-// nameParts names the inline schemas within a schema. Their names begin with prefix.
+// nameParts names the inline subschemas of n, starting each name with prefix.
 func (t *componentNamer) nameParts(n *document.Node, prefix string) {
 	n.Get("properties").SortFields()
 	for name, property := range n.Get("properties").Members() {
@@ -101,7 +102,8 @@ func (t *componentNamer) nameParts(n *document.Node, prefix string) {
 	}
 }
 
-// sortKey returns a text for a schema that does not depend on the order of its keywords and lists.
+// sortKey returns a sort key for a schema that is independent of the order of its keywords and
+// lists.
 func sortKey(n *document.Node) []byte {
 	var parts [][]byte
 	for name, value := range n.Members() {
@@ -114,7 +116,7 @@ func sortKey(n *document.Node) []byte {
 	return append(bytes.Join(parts, []byte(",")), n.Text...)
 }
 
-// variantNames returns the words that describe an inline variant of a union, the best first.
+// variantNames returns candidate names for an inline union variant, best first.
 func (t *componentNamer) variantNames(n *document.Node, union string) []string {
 	var names []string
 	if title := n.Get("title").Str(); title != "" {
@@ -146,7 +148,7 @@ func (t *componentNamer) variantNames(n *document.Node, union string) []string {
 	return names
 }
 
-// typeWord returns a word for the type of a schema, such as String, List or the name of a component.
+// typeWord returns a word for a schema's type, such as String, List or a component's name.
 func (t *componentNamer) typeWord(n *document.Node) string {
 	n, _ = unwrap(n)
 	if ref, ok := n.Ref(); ok {
@@ -158,9 +160,10 @@ func (t *componentNamer) typeWord(n *document.Node) string {
 	return t.goName(cmp.Or(typeOf(n), "variant"))
 }
 
-// nameParameterEnums names the inline enums of parameters after their component, or after the operation and the parameter.
+// nameParameterEnums names each parameter's inline enum after the parameter's component, or else
+// after the operation and the parameter.
 func (t *componentNamer) nameParameterEnums() {
-	schemas := map[[2]string]*document.Node{} // by name and place
+	schemas := map[[2]string]*document.Node{} // by name and location
 	for at, op := range t.Operations() {
 		item := t.Root.At("paths", at.Tokens()[1])
 		for _, parameter := range slices.Concat(item.Get("parameters").Elements(), op.Get("parameters").Elements()) {

@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// recordConstantNames reads an x-go-name that maps values of an enum to the ends of their constants' names. The
-// extension x-enum-varnames cannot serve for this, because it would rename the constants of existing projects.
+// recordConstantNames reads an x-go-name that maps enum values to the suffixes of their constants.
+// Honoring x-enum-varnames instead would rename constants in existing projects.
 func (r *repairer) recordConstantNames(enum *document.Node) {
 	names := enum.Get("x-go-name")
 	for _, value := range spelling.ListedValues(enum) {
@@ -24,13 +24,14 @@ func (r *repairer) recordConstantNames(enum *document.Node) {
 	}
 }
 
-// claimConstant records the Go name that a value of an enum would have alone, and whether it has got that name.
+// claimConstant records the Go name that an enum value would get without collisions, and whether it
+// got it.
 func (r *repairer) claimConstant(enum field, value, wanted string, isGranted bool) {
 	label := fmt.Sprintf("the value %q of %s", value, enum.name)
 	r.constants = append(r.constants, collision.Claim{At: enum.at, Label: label, Wanted: wanted, IsGranted: isGranted})
 }
 
-// warnAboutConstants warns about each constant that collides with another constant or with a schema.
+// warnAboutConstants warns about constants that collide with each other or with a schema.
 func (r *repairer) warnAboutConstants() {
 	isInCode := r.findSchemasInCode()
 	isWanted := map[string]bool{}

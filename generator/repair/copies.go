@@ -7,8 +7,8 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// recordCopies records each allOf with several members. In release 0.6 it had a Go type of its own, even if it only
-// described a $ref.
+// recordCopies records every allOf with several members. Release 0.6 gave each its own Go type,
+// even if it only added a description to a $ref.
 func (r *repairer) recordCopies() {
 	r.copies = map[origin.Position]bool{}
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
@@ -18,7 +18,8 @@ func (r *repairer) recordCopies() {
 	})
 }
 
-// nameCopy keeps the name of a recorded allOf as an alias, if that allOf now has the Go type of its $ref.
+// nameCopy preserves the name of a recorded allOf as an alias, if the allOf now shares the Go type
+// of its $ref.
 func (t *componentNamer) nameCopy(n *document.Node, name string) {
 	if !t.copies[origin.Of(n)] || !isWrappedRef(n) {
 		return

@@ -7,7 +7,8 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// reachable returns the schemas that one or more steps lead to. It contains start only if start is in a cycle.
+// reachable returns the schemas reachable from start in one or more steps, so it includes start
+// only if that is part of a cycle.
 func reachable(start *document.Node, step func(*document.Node) []*document.Node) map[*document.Node]bool {
 	seen := map[*document.Node]bool{}
 	for queue := slices.Clone(step(start)); len(queue) > 0; queue = queue[1:] {
@@ -19,7 +20,7 @@ func reachable(start *document.Node, step func(*document.Node) []*document.Node)
 	return seen
 }
 
-// allOfMembers returns the schemas in an allOf, and follows their $ref.
+// allOfMembers returns the resolved members of n's allOf.
 func (r *repairer) allOfMembers(n *document.Node) []*document.Node {
 	var members []*document.Node
 	for _, member := range n.Get("allOf").Elements() {
@@ -28,7 +29,7 @@ func (r *repairer) allOfMembers(n *document.Node) []*document.Node {
 	return members
 }
 
-// parts returns the schemas of the properties, elements and variants of a schema. Some may be nil.
+// parts returns the schemas of n's properties, elements and variants. Some may be nil.
 func parts(n *document.Node) []*document.Node {
 	list := append(variants(n), n.Get("items"), n.Get("additionalProperties"))
 	for _, property := range n.Get("properties").Members() {
@@ -37,7 +38,7 @@ func parts(n *document.Node) []*document.Node {
 	return list
 }
 
-// isRecursive reports whether a schema, or a schema in it, contains itself.
+// isRecursive reports whether a schema or any of its subschemas contains itself.
 func (r *repairer) isRecursive(schema *document.Node) bool {
 	open := map[*document.Node]bool{} // false after the search has left the schema
 	var search func(*document.Node) bool
@@ -53,8 +54,8 @@ func (r *repairer) isRecursive(schema *document.Node) bool {
 	return search(schema)
 }
 
-// breakAllOfCycles changes the schemas that mergeAllOf would copy without an end. A schema that extends itself becomes raw
-// JSON. An inline schema that extends the schema around it becomes a component.
+// breakAllOfCycles rewrites the schemas that mergeAllOf would expand forever. A schema that extends
+// itself becomes raw JSON, and an inline schema that extends an enclosing one becomes a component.
 func (r *repairer) breakAllOfCycles() {
 	copied := func(n *document.Node) []*document.Node {
 		list := slices.DeleteFunc(parts(n), isWrappedRef)
@@ -72,7 +73,8 @@ func (r *repairer) breakAllOfCycles() {
 	})
 }
 
-// nameRecursiveSchema moves an inline schema that contains itself to the components, because its Go type needs a name.
+// nameRecursiveSchema turns a recursive inline schema into a component, because its Go type needs a
+// name.
 func (r *repairer) nameRecursiveSchema(p document.Pointer, n *document.Node) document.Field {
 	words := slices.DeleteFunc(p.Tokens()[2:], func(token string) bool { return token == "properties" })
 	component := r.moveToComponent(n, strings.Join(words, "_"))
@@ -80,8 +82,8 @@ func (r *repairer) nameRecursiveSchema(p document.Pointer, n *document.Node) doc
 	return component
 }
 
-// breakRequiredCycles makes a required property raw JSON if each of its values must contain the property again. A Go struct cannot
-// contain itself.
+// breakRequiredCycles makes a required property raw JSON if every value of it must contain the
+// property again, since a Go struct can't contain itself.
 func (r *repairer) breakRequiredCycles() {
 	embedded := func(n *document.Node) []*document.Node {
 		if n.Has("$ref") {
@@ -109,7 +111,8 @@ func (r *repairer) breakRequiredCycles() {
 	})
 }
 
-// isReadOrWriteOnly reports whether only responses or only requests have a property. Its field is optional even if it is required.
+// isReadOrWriteOnly reports whether a property appears only in responses or only in requests. Its
+// field is optional even if the property is required.
 func isReadOrWriteOnly(schema *document.Node) bool {
 	return schema.Get("readOnly").True() || schema.Get("writeOnly").True()
 }

@@ -17,7 +17,7 @@ func isScalar(n *document.Node) bool {
 	return slices.Contains([]string{"string", "integer", "number"}, typeOf(n))
 }
 
-// convertToEnums replaces a schema that has values next to the $ref of a plain type by an enum.
+// convertToEnums turns a $ref to a scalar type with a sibling enum or const into a standalone enum.
 func (r *repairer) convertToEnums() {
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
 		ref, _ := unwrap(n)
@@ -38,7 +38,7 @@ func (r *repairer) convertToEnums() {
 	})
 }
 
-// markEnums records the values of each enum that can be Go constants of its type.
+// markEnums records the values of each enum that can become typed Go constants.
 func (r *repairer) markEnums() {
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
 		values := document.NewArray()
@@ -58,7 +58,8 @@ func (r *repairer) markEnums() {
 	})
 }
 
-// nameEnumValues names the constants of an enum. If values differ only in their symbols, the names spell these.
+// nameEnumValues names an enum's constants. Punctuation is spelled out if values differ only in
+// that.
 func (t *componentNamer) nameEnumValues(enum document.Field) {
 	values := slices.Clone(enum.Value.Get(extension.Enum).Elements())
 	slices.SortFunc(values, func(a, b *document.Node) int { return strings.Compare(a.Text, b.Text) })
@@ -88,8 +89,8 @@ var symbolNames = map[rune]string{
 	'@': "At", '?': "Question", '~': "Tilde", '^': "Caret", ' ': "Space", '\t': "Tab", '\n': "Newline",
 }
 
-// valueName returns the end of a constant's name: InProgress for IN_PROGRESS, and APlus for A+. If exact is true, it keeps
-// upper case and also spells the symbols between words.
+// valueName returns the suffix of a constant's name, such as InProgress for IN_PROGRESS or APlus
+// for A+. If exact is true, it preserves upper case and also spells out the symbols between words.
 func valueName(value string, exact bool) string {
 	if !exact && value == strings.ToUpper(value) {
 		value = strings.ToLower(value)

@@ -19,7 +19,7 @@ type field struct {
 	at   document.Pointer
 }
 
-// nameFields gives each property a Go name that no other field or method of its struct has.
+// nameFields gives each property a Go name that is unique among its struct's fields and methods.
 func (r *repairer) nameFields() {
 	isInCode := r.findSchemasInCode()
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
@@ -37,7 +37,7 @@ func (r *repairer) nameFields() {
 	})
 }
 
-// reservedFieldNames returns the names of the methods and fields that the generator adds to the struct of a schema.
+// reservedFieldNames returns the methods and fields that the generator adds to a schema's struct.
 func reservedFieldNames(n *document.Node) []string {
 	var names []string
 	if allowsAdditionalProperties(n) {
@@ -53,7 +53,8 @@ func reservedFieldNames(n *document.Node) []string {
 	return names
 }
 
-// nameParameters gives a Go name to each parameter that has none, and applies x-go-name. Package emit resolves collisions.
+// nameParameters applies x-go-name to parameters, and names those without a valid Go name. Package
+// emit resolves collisions.
 func (r *repairer) nameParameters() {
 	r.WalkStructure(func(p document.Pointer, n *document.Node) {
 		hasType := n.Has("schema") || n.Has("content")
@@ -63,8 +64,9 @@ func (r *repairer) nameParameters() {
 	})
 }
 
-// assignGoNames sets x-go-name on the fields of a struct that cannot have their usual Go names. If fields collide, they get the
-// x-go-name of the spec. Without it, the first field keeps its name and the others get a number. It returns the claims of properties.
+// assignGoNames sets x-go-name on the fields that can't use their default Go names. Colliding
+// fields use the x-go-name from the spec if there is one; otherwise the first keeps its name and
+// the rest are numbered. It returns each field's claim, for collision warnings.
 func (r *repairer) assignGoNames(fields []field, reserved []string) (claims []collision.Claim) {
 	count := map[string]int{}
 	taken := map[string]bool{}

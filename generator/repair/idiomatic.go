@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// goName returns the usual Go name of a schema, a property or an operation.
+// goName returns the default Go name of a schema, property or operation.
 func (r *repairer) goName(name string) string {
 	if r.idiomatic {
 		return oapi.IdiomaticName(name)
@@ -16,7 +16,7 @@ func (r *repairer) goName(name string) string {
 	return oapi.TypeName(name)
 }
 
-// sortNames sorts the maps whose entries get Go names. If names collide, the first entry keeps its name.
+// sortNames sorts the maps whose entries get Go names, because the first entry wins a collision.
 func (r *repairer) sortNames() {
 	r.WalkStructure(func(_ document.Pointer, n *document.Node) {
 		for _, keyword := range []string{"properties", "responses", "content"} {
@@ -26,7 +26,8 @@ func (r *repairer) sortNames() {
 	r.schemas().SortFields()
 }
 
-// addInitialisms renames component schemas such as AssertRefSnapshotId. It keeps the names that the user has chosen.
+// addInitialisms applies Go initialisms to schema names such as AssertRefSnapshotId, except those
+// that the user chose.
 func (r *repairer) addInitialisms(renames map[string]string) {
 	renamer := schemaRenamer{repairer: r}
 	chosen := slices.Collect(maps.Values(renames))
@@ -39,11 +40,13 @@ func (r *repairer) addInitialisms(renames map[string]string) {
 	}
 }
 
-// completeStructs gives each struct a field for unknown members, and removes the pointers from its optional lists and maps.
-// It uses extensions, because oapi-codegen's option for these pointers ignores a $ref and omits an empty list.
+// completeStructs gives each struct a field for unknown properties, and removes the pointers from
+// its optional slices and maps. It uses extensions because oapi-codegen's option for those pointers
+// ignores references and omits empty lists.
 func (r *repairer) completeStructs() {
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
-		if hasProperties(n) && !allowsAdditionalProperties(n) && !isUnion(n) { // a union stores its text
+		// A union already keeps its raw JSON.
+		if hasProperties(n) && !allowsAdditionalProperties(n) && !isUnion(n) {
 			n.Set("additionalProperties", document.NewObject())
 			makeRawJSON(n.Get("additionalProperties"))
 		}

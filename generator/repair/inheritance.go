@@ -12,15 +12,15 @@ import (
 // isUnion reports whether a schema has a oneOf or an anyOf.
 func isUnion(n *document.Node) bool { return n.Has("oneOf") || n.Has("anyOf") }
 
-// variants returns the schemas in oneOf and anyOf, without the type null.
+// variants returns the non-null schemas in oneOf and anyOf.
 func variants(n *document.Node) []*document.Node {
 	return slices.DeleteFunc(slices.Concat(n.Get("oneOf").Elements(), n.Get("anyOf").Elements()), isNull)
 }
 
 func isNull(n *document.Node) bool { return n.Get("type").Str() == "null" }
 
-// isWrappedRef reports whether a schema is only an allOf with a single $ref. Specs use this form to add a
-// description to a $ref.
+// isWrappedRef reports whether a schema is just an allOf with a single $ref, which specs use to add
+// a description to a reference.
 func isWrappedRef(n *document.Node) bool {
 	all := n.Get("allOf").Elements()
 	if len(all) != 1 || !all[0].Has("$ref") {
@@ -39,13 +39,13 @@ func allowsAdditionalProperties(n *document.Node) bool {
 	return extra.True() || isObject(extra)
 }
 
-// isObject reports whether a node exists and is a JSON object. The schemas true and false are not objects.
+// isObject reports whether n exists and is a JSON object, which the boolean schemas are not.
 func isObject(n *document.Node) bool { return n != nil && n.Kind == document.Object }
 
-// replaceBaseSchemas replaces each base schema by the union of its subtypes. A base schema has a discriminator
-// with a mapping, but no oneOf. Where the spec refers to the base schema, the value is one of the subtypes, and
-// a Go type for the base schema would lose their fields. The fields of the base schema move to a new schema,
-// which the subtypes extend.
+// replaceBaseSchemas replaces each base schema, meaning one with a discriminator mapping but no
+// oneOf, with the union of its subtypes. A value of the base schema is really one of the subtypes,
+// whose fields a plain struct would lose. The base's own fields move to a new schema, which the
+// subtypes extend.
 func (r *repairer) replaceBaseSchemas() {
 	fields := map[string]string{} // $ref of each base to the $ref of its fields
 	bases := map[*document.Node]bool{}
@@ -83,7 +83,8 @@ func (r *repairer) replaceBaseSchemas() {
 	})
 
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
-		// An inline allOf that adds no properties is no subtype. Its values are still those of all subtypes.
+		// An inline allOf that adds no properties is not a subtype, and still stands for any of
+		// them.
 		isInline := strings.Contains(string(p), "/properties/") || p.Last() == "items" || p.Last() == "schema"
 		onlyDescribes := isInline && !addsProperties(n)
 		standsForBase := isWrappedRef(n) || onlyDescribes
@@ -98,7 +99,8 @@ func (r *repairer) replaceBaseSchemas() {
 	})
 }
 
-// addsProperties reports whether a schema with an allOf may have more properties than its first $ref.
+// addsProperties reports whether a schema with an allOf may have more properties than its first
+// $ref.
 func addsProperties(n *document.Node) bool {
 	sources := 0
 	for _, part := range slices.Concat(n.Get("allOf").Elements(), []*document.Node{n}) {
@@ -113,7 +115,8 @@ func addsProperties(n *document.Node) bool {
 
 func isBase(n *document.Node) bool { return n.Get("discriminator").Has("mapping") && !isUnion(n) }
 
-// addUnionOfSubtypes adds a oneOf with the targets of its mapping to a base schema. fields is as in replaceBaseSchemas.
+// addUnionOfSubtypes gives a base schema a oneOf of its mapping's targets. fields is as in
+// replaceBaseSchemas.
 func (r *repairer) addUnionOfSubtypes(base *document.Node, fields map[string]string) {
 	discriminator := base.Get("discriminator")
 	union := document.NewArray()
@@ -121,7 +124,8 @@ func (r *repairer) addUnionOfSubtypes(base *document.Node, fields map[string]str
 	for _, target := range discriminator.Get("mapping").Members() {
 		p := document.SchemaPointer(document.SchemaName(target.Text))
 		target.Text = p.Ref()
-		// If the target is a base schema with the same discriminator, the value selects none of its subtypes.
+		// If the target is a base schema with the same discriminator, the value selects the base
+		// itself rather than one of its subtypes.
 		if own := fields[p.Ref()]; own != "" && r.Lookup(p).At("discriminator", "propertyName").Str() == property {
 			target.Text = own
 		}
@@ -134,8 +138,8 @@ func (r *repairer) addUnionOfSubtypes(base *document.Node, fields map[string]str
 	base.Set("discriminator", discriminator)
 }
 
-// removeUnsupportedDiscriminators removes the discriminators that oapi-codegen refuses. The Go type of the union still keeps all
-// data, but lacks the methods that use the discriminator.
+// removeUnsupportedDiscriminators removes the discriminators that oapi-codegen rejects. The union's
+// Go type still preserves all data, but lacks the discriminator methods.
 func (r *repairer) removeUnsupportedDiscriminators() {
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		if !n.Has("discriminator") {
@@ -146,7 +150,7 @@ func (r *repairer) removeUnsupportedDiscriminators() {
 			r.report("discriminator", p, "%s; the Go type has no discriminator", reason)
 			return
 		}
-		// oapi-codegen also refuses a variant that is listed twice.
+		// oapi-codegen also rejects duplicate variants.
 		list := cmp.Or(n.Get("oneOf"), n.Get("anyOf"))
 		seen := map[string]int{}
 		list.Items = slices.DeleteFunc(list.Items, func(variant *document.Node) bool {
@@ -156,8 +160,9 @@ func (r *repairer) removeUnsupportedDiscriminators() {
 	})
 }
 
-// removeDiscriminatorFields removes the discriminator from the own properties of a union, unless it is a plain string. The
-// methods From... could not assign a value to its field. The union keeps the value.
+// removeDiscriminatorFields removes the discriminator from a union's own properties unless it is a
+// plain string, because the FromX methods couldn't assign to its field. The value is still kept in
+// the union's JSON.
 func (r *repairer) removeDiscriminatorFields() {
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		name := n.At("discriminator", "propertyName").Str()
@@ -177,8 +182,8 @@ func (r *repairer) removeDiscriminatorFields() {
 	})
 }
 
-// hasOneValuePerVariant reports whether no two values of a discriminator select the same variant. Only then do the methods From...
-// set the value.
+// hasOneValuePerVariant reports whether no two discriminator values select the same variant. Only
+// then do the FromX methods set the value.
 func hasOneValuePerVariant(union *document.Node) bool {
 	seen := map[string]bool{}
 	for _, target := range union.At("discriminator", "mapping").Members() {
@@ -190,7 +195,7 @@ func hasOneValuePerVariant(union *document.Node) bool {
 	return true
 }
 
-// discriminatorProblem returns the reason why oapi-codegen refuses the discriminator of a schema, or "".
+// discriminatorProblem returns why oapi-codegen would reject a schema's discriminator, or "".
 func discriminatorProblem(n *document.Node) string {
 	if len(variants(n)) == 0 || slices.ContainsFunc(variants(n), func(variant *document.Node) bool { return !variant.Has("$ref") }) {
 		return "its variants are not all component schemas"
@@ -205,8 +210,9 @@ func discriminatorProblem(n *document.Node) string {
 	return ""
 }
 
-// addDiscriminators adds a discriminator to each union of subtypes of the same base schema. It also adds
-// subtypes that no union contains, such as set-partition-statistics in Iceberg's spec before 2026.
+// addDiscriminators adds a discriminator to each union whose variants are subtypes of one base
+// schema. It also adds subtypes that are in no union, such as set-partition-statistics in Iceberg
+// specs from before 2026.
 func (r *repairer) addDiscriminators() {
 	inUnion := map[string]bool{} // by $ref
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
@@ -278,8 +284,8 @@ func (x baseIndex) withTarget(ref string) []*document.Node {
 	return bases
 }
 
-// addMissingSubtypes adds the subtypes of a base schema that no union contains to a union. It changes only a union
-// that already has more than half of the subtypes.
+// addMissingSubtypes extends a union with the subtypes of base that are in no union, provided that
+// it already contains more than half of the subtypes.
 func (r *repairer) addMissingSubtypes(p document.Pointer, union, base, mapping *document.Node, inUnion map[string]bool) {
 	all := base.At("discriminator", "mapping")
 	if 2*len(mapping.Fields) <= len(all.Fields) {

@@ -11,17 +11,18 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// typeNamer follows the rules by which oapi-codegen names the types of inline schemas, to find collisions before it does. For
-// example, the enum in the property status of Order has the same name as the component OrderStatus.
+// typeNamer mimics how oapi-codegen names inline schemas, in order to catch collisions before it
+// does. For example, an enum in Order's status property gets the same name as an OrderStatus
+// component.
 type typeNamer struct {
 	*repairer
 	owners  map[string]*document.Node // the schema of each Go type and constant
-	pending []document.Field          // components that are not yet searched
+	pending []document.Field          // components still to be searched
 	enums   []field                   // each with the name of its Go type
 }
 
-// nameConflictingTypes resolves collisions between the Go names of components, inline schemas and constants. They keep their
-// names in this order.
+// nameConflictingTypes resolves Go name collisions. Components take precedence over inline schemas,
+// and those over constants.
 func (r *repairer) nameConflictingTypes() {
 	t := &typeNamer{repairer: r, owners: map[string]*document.Node{}}
 	for _, name := range declaredNames {
@@ -33,7 +34,7 @@ func (r *repairer) nameConflictingTypes() {
 		t.owners[id+"Input"] = op
 	}
 
-	// The types of parameters are copies without a name, unless they are JSON.
+	// Parameter schemas are inlined and get no named type, unless they are JSON.
 	used := r.UsedComponents(func(p document.Pointer) bool { return hasNoGoType(p) || spelling.IsInTextParameter(p) })
 	for _, schema := range r.listSchemas() {
 		if used[document.SchemaPointer(schema.Name)] {
@@ -64,13 +65,14 @@ func enumValues(n *document.Node) []string {
 	return n.Get("const").Strings()
 }
 
-// isNullableVariant reports whether a schema is a union of null and one variant. It has the Go type of the variant.
+// isNullableVariant reports whether a schema is a union of null and one variant, in which case it
+// has that variant's Go type.
 func isNullableVariant(n *document.Node) bool {
 	return len(variants(n)) == 1 && len(n.Get("oneOf").Elements())+len(n.Get("anyOf").Elements()) > 1 && !n.Has("discriminator")
 }
 
-// searchParts claims the names of the inline schemas in a schema. path has the words of the schema's name. inVariant is true
-// if a variant of a union has this name.
+// searchParts claims the names of n's inline subschemas. path holds the words of n's name, and
+// inVariant is true if that name belongs to a union variant.
 func (t *typeNamer) searchParts(p document.Pointer, n *document.Node, path []string, inVariant bool) {
 	with := func(word string) []string { return slices.Concat(path, []string{word}) }
 	for name, property := range n.Get("properties").Members() {
@@ -93,7 +95,8 @@ func (t *typeNamer) searchParts(p document.Pointer, n *document.Node, path []str
 	}
 }
 
-// search claims the names of an inline schema and its parts. Elements share path with their array, but have a longer ownPath.
+// search claims the names of an inline schema and its subschemas. Elements share path with their
+// array, but have a longer ownPath.
 func (t *typeNamer) search(p document.Pointer, n *document.Node, path, ownPath []string, inVariant bool) {
 	hasUnionMethods := isUnion(n) && !isNullableVariant(n)
 	hasJSONMethods := hasProperties(n) && allowsAdditionalProperties(n)
@@ -109,7 +112,8 @@ func (t *typeNamer) search(p document.Pointer, n *document.Node, path, ownPath [
 	}
 }
 
-// claim reports whether an inline schema can have a Go name. If not, it moves the schema to a component with another name.
+// claim reserves a Go name for an inline schema. If the name is taken, it moves the schema to a
+// component with another name and returns false.
 func (t *typeNamer) claim(p document.Pointer, n *document.Node, name string) bool {
 	owner := t.owners[name]
 	if owner == nil {
@@ -131,7 +135,8 @@ func (t *typeNamer) claim(p document.Pointer, n *document.Node, name string) boo
 
 func (t *typeNamer) isTaken(name string) bool { return t.owners[name] != nil }
 
-// nameConstants applies x-go-name, and adds the suffix Value to the constants of an enum whose names are taken.
+// nameConstants applies x-go-name to an enum's constants, and adds a Value suffix to those whose
+// names are taken.
 func (t *typeNamer) nameConstants(enum field) {
 	names := document.NewArray()
 	changed := false
@@ -148,7 +153,8 @@ func (t *typeNamer) nameConstants(enum field) {
 		if !slices.Contains(values[:i], value) {
 			t.claimConstant(enum, value, name, !t.isTaken(name))
 		}
-		if t.isTaken(name) && t.owners[name] != enum.node { // oapi-codegen numbers the constants of one enum
+		// oapi-codegen itself numbers duplicates within one enum.
+		if t.isTaken(name) && t.owners[name] != enum.node {
 			unique := uniqueName(name+"Value", t.isTaken)
 			t.report("name", enum.at, "the Go name %s is taken; the constant for %q is %s", name, value, unique)
 			name = unique

@@ -10,8 +10,8 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
-// removeExtensions removes all extensions, after it has recorded the values of x-go-name. It also replaces the schemas true and
-// false by empty schemas.
+// removeExtensions records the x-go-name values and then removes all extensions. It also replaces
+// boolean schemas with empty ones.
 func (r *repairer) removeExtensions() {
 	namesConstants := r.Root.Get(extension.MoreGoNames).True()
 	r.goNames = map[origin.Position]*document.Node{}
@@ -29,12 +29,13 @@ func (r *repairer) removeExtensions() {
 	})
 }
 
-// unusedKeywords are the schema keywords that have no effect on the Go type. They only reduce the valid values. The checks of
-// requests come from the spec before its repairs.
+// unusedKeywords are schema keywords that only constrain values and don't affect the Go type.
+// Request validation is derived from the original spec, so it doesn't need them here.
 var unusedKeywords = []string{"not", "contains", "propertyNames", "dependentRequired", "unevaluatedProperties"}
 
-// removeUnusedKeywords removes the keywords that have no effect on the Go type. Beside a $ref, these are all keywords except
-// those that allow null: document.Load has put each $ref with further properties into an allOf.
+// removeUnusedKeywords removes the keywords that don't affect the Go type. That includes all
+// siblings of a $ref except those that allow null, since document.Load has already wrapped any $ref
+// with extra properties in an allOf.
 func (r *repairer) removeUnusedKeywords() {
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
 		n.Delete(unusedKeywords...)
@@ -49,8 +50,8 @@ func (r *repairer) removeUnusedKeywords() {
 	})
 }
 
-// removeRequiredUnions removes each oneOf and anyOf whose variants only list required properties. The object has one Go type, in
-// which these properties are optional.
+// removeRequiredUnions removes each oneOf and anyOf whose variants only list required properties.
+// The object gets a single Go type in which those properties are optional.
 func (r *repairer) removeRequiredUnions() {
 	type union struct {
 		at       document.Pointer
@@ -58,11 +59,11 @@ func (r *repairer) removeRequiredUnions() {
 		required []string
 	}
 
-	var unions []union // found before the first change, because a union can be a variant of another one
+	var unions []union // collected up front, because a union can be a variant of another
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		for _, keyword := range []string{"oneOf", "anyOf"} {
 			list := n.Get(keyword).Elements()
-			// If all variants have a type, each has a Go type that programs may use.
+			// If all variants are typed, each has a Go type that existing code may use.
 			untyped := slices.ContainsFunc(list, func(variant *document.Node) bool { return !r.Resolve(variant).Has("type") })
 			if required, ok := r.onlyRequired(list, map[*document.Node]bool{}); ok && untyped && len(required) > 0 {
 				unions = append(unions, union{p.To(keyword), n, required})
@@ -90,7 +91,8 @@ func (r *repairer) removeRequiredUnions() {
 	}
 }
 
-// onlyRequired returns the properties that schemas require. ok is false if a schema also describes values.
+// onlyRequired returns the properties that schemas require. ok is false if a schema also describes
+// their values.
 func (r *repairer) onlyRequired(schemas []*document.Node, seen map[*document.Node]bool) (required []string, ok bool) {
 	for _, schema := range schemas {
 		schema = r.Resolve(schema)
@@ -118,8 +120,8 @@ func (r *repairer) onlyRequired(schemas []*document.Node, seen map[*document.Nod
 	return required, true
 }
 
-// addImpliedTypes adds the missing type of a schema if other keywords imply it: properties imply an object, for
-// example.
+// addImpliedTypes adds a schema's missing type if other keywords imply it, as properties implies an
+// object.
 func (r *repairer) addImpliedTypes() {
 	r.WalkSchemas(func(_ document.Pointer, n *document.Node) {
 		switch types := spelling.ValueTypes(n); {
@@ -135,7 +137,7 @@ func (r *repairer) addImpliedTypes() {
 	})
 }
 
-// newTypeNode returns a value for the keyword type: a string for a single type, and otherwise an array.
+// newTypeNode returns a value for the type keyword: a string for one type, or else an array.
 func newTypeNode(types []string) *document.Node {
 	if len(types) == 1 {
 		return document.NewString(types[0])
@@ -147,7 +149,7 @@ func newTypeNode(types []string) *document.Node {
 	return n
 }
 
-// convertNullable replaces nullable, a keyword of OpenAPI 3.0, by the type null of OpenAPI 3.1.
+// convertNullable replaces OpenAPI 3.0's nullable keyword with OpenAPI 3.1's null type.
 func (r *repairer) convertNullable() {
 	is31 := r.Is31()
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
@@ -160,7 +162,8 @@ func (r *repairer) convertNullable() {
 			}
 		}
 
-		// A union of null and one inline schema is that schema with the type null. oapi-codegen supports only a $ref there.
+		// Collapse a union of null and one inline schema into a nullable schema, because
+		// oapi-codegen supports only a $ref there.
 		list := variants(n)
 		hasOneInlineVariant := len(list) == 1 && !list[0].Has("$ref") && !list[0].Has("allOf")
 		if hasOneInlineVariant && len(n.Fields) == 1 && r.allowsNull(n) {

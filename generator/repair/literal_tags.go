@@ -11,8 +11,8 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/tags"
 )
 
-// tagMapper completes the mappings of the discriminators that are numbers or booleans. OpenAPI's default value, the name of
-// the variant, is invalid for them.
+// tagMapper completes the mappings of numeric and boolean discriminators, for which OpenAPI's
+// default value, the variant's name, is invalid.
 type tagMapper struct {
 	*repairer
 	original  *document.Document // has the constants that the repairs remove
@@ -20,7 +20,8 @@ type tagMapper struct {
 	done      map[*document.Node]bool
 }
 
-// mapLiteralTags runs a tagMapper. It must follow the repairs that read mappings, because it would change their Go types.
+// mapLiteralTags runs a tagMapper. It must run after the repairs that read mappings, or it would
+// change the Go types they produce.
 func (r *repairer) mapLiteralTags(original *document.Document) {
 	m := tagMapper{r, original, map[origin.Position]*document.Node{}, map[*document.Node]bool{}}
 	original.WalkSchemas(func(_ document.Pointer, n *document.Node) {
@@ -39,7 +40,7 @@ func (m tagMapper) tagOf(n *document.Node, property string) tags.Tag {
 	return tags.Of(m.Document, n, property)
 }
 
-// complete completes the mapping of one union, and sets extension.Literals.
+// complete fills in one union's mapping and sets extension.Literals.
 func (m tagMapper) complete(union *document.Node) {
 	if !union.Has("discriminator") || m.done[union] {
 		return
@@ -76,7 +77,7 @@ type literalVariant struct {
 	values []string // those that its schema lists
 }
 
-// literalVariants returns such variants of a union.
+// literalVariants returns the variants of a union that have a literal discriminator.
 func (m tagMapper) literalVariants(union *document.Node) (found []literalVariant) {
 	property := union.At("discriminator", "propertyName").Str()
 	shared := m.tagOf(union, property)
@@ -90,7 +91,8 @@ func (m tagMapper) literalVariants(union *document.Node) (found []literalVariant
 		if !tag.IsLiteral() {
 			continue
 		}
-		if schema.At("discriminator", "propertyName").Str() == property { // a nested union has the values of its own mapping
+		// A nested union takes its values from its own mapping.
+		if schema.At("discriminator", "propertyName").Str() == property {
 			m.complete(schema)
 			tag.Values = nil
 			for value := range schema.Get(extension.Literals).Members() {
@@ -106,7 +108,7 @@ func (v literalVariant) isTargetOf(entry document.Field) bool {
 	return document.SchemaName(entry.Value.Str()) == v.at.Last()
 }
 
-// mappedLiterals returns the literals that a mapping has for the variant.
+// mappedLiterals returns the literals that mapping assigns to v.
 func (v literalVariant) mappedLiterals(mapping *document.Node) (values []string) {
 	for _, entry := range mapping.Fields {
 		if value, ok := tags.Literal(entry.Name); ok && v.isTargetOf(entry) {
@@ -116,8 +118,8 @@ func (v literalVariant) mappedLiterals(mapping *document.Node) (values []string)
 	return values
 }
 
-// freeLiterals returns the values of the variant that belong to no other variant. A base schema lists the values of its
-// subtypes too, so a shared value belongs to the variant with the shortest list.
+// freeLiterals returns v's values that belong to no other variant. A base schema also lists its
+// subtypes' values, so a shared value goes to the variant with the shortest list.
 func (v literalVariant) freeLiterals(mapping *document.Node, all []literalVariant) []string {
 	values := slices.Clone(v.values)
 	for _, other := range all {

@@ -11,20 +11,21 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
-// Limits of mergeAllOf. Nested allOf can double the size of a schema at each level.
+// Limits for mergeAllOf, since each level of nested allOf can double a schema's size.
 const maxMerges, maxPointerLength = 100_000, 600
 
 // merger merges the schemas of each allOf.
 type merger struct {
 	*repairer
-	extends map[*document.Node][]*document.Node // the schemas in each allOf, before the first change
+	extends map[*document.Node][]*document.Node // the original members of each allOf
 	merges  int
 	lastAt  map[string]document.Pointer // where each allOf was last merged, by its JSON
-	named   map[string]string           // the component for each allOf that recurs in its own result, by its JSON
+	named   map[string]string           // components for self-reproducing allOfs, by JSON
 }
 
-// mergeAllOf replaces each allOf by one schema with the fields of all its members. oapi-codegen also merges
-// them, but it drops a property that two members describe. Where members contradict each other, the schema becomes raw JSON.
+// mergeAllOf replaces each allOf with a single schema that combines its members. oapi-codegen can
+// merge them too, but drops a property that two members describe. A schema whose members contradict
+// each other becomes raw JSON.
 func (r *repairer) mergeAllOf() {
 	r.breakAllOfCycles()
 	m := &merger{
@@ -37,7 +38,7 @@ func (r *repairer) mergeAllOf() {
 	r.WalkSchemas(m.replaceAllOf)
 }
 
-// replaceAllOf merges the allOf of a schema, if it has one. The result may have further allOf in its properties.
+// replaceAllOf merges n's allOf, if it has one. The resulting properties may contain more.
 func (m *merger) replaceAllOf(p document.Pointer, n *document.Node) {
 	if !n.Has("allOf") {
 		return
@@ -47,7 +48,8 @@ func (m *merger) replaceAllOf(p document.Pointer, n *document.Node) {
 		n.Delete("type")
 	case m.named[text] != "" && p != p.Component():
 		n.Fields = document.NewObject("$ref", document.SchemaPointer(m.named[text]).Ref()).Fields
-	case m.lastAt[text] != "" && strings.HasPrefix(string(p), string(m.lastAt[text])+"/"): // a subtype narrows a property to itself
+	// The allOf recurs inside its own result, because a subtype narrows a property to itself.
+	case m.lastAt[text] != "" && strings.HasPrefix(string(p), string(m.lastAt[text])+"/"):
 		component := m.nameRecursiveSchema(p, n)
 		m.named[text] = component.Name
 		component.Value.WalkSchemas(document.SchemaPointer(component.Name), m.replaceAllOf)
@@ -62,8 +64,8 @@ func (m *merger) replaceAllOf(p document.Pointer, n *document.Node) {
 	}
 }
 
-// merge adds the fields of the schema n, and of all schemas in its allOf, to the schema into. The error is the reason
-// why no Go type fits both.
+// merge adds the keywords of n and its allOf members to into. The error explains why no Go type can
+// represent both.
 func (m *merger) merge(into, n *document.Node, p document.Pointer) error {
 	m.merges++
 	if m.isUnsimplified && m.merges > maxMerges {
@@ -98,8 +100,8 @@ func (m *merger) merge(into, n *document.Node, p document.Pointer) error {
 	return nil
 }
 
-// mergeKeyword combines a keyword of the schema into with another value. It ignores keywords without an effect on the Go
-// type, such as maxLength.
+// mergeKeyword merges value into an existing keyword of into. It ignores keywords that don't affect
+// the Go type, such as maxLength.
 func (m *merger) mergeKeyword(into *document.Node, keyword string, value *document.Node, p document.Pointer) error {
 	old := into.Get(keyword)
 	switch keyword {
@@ -140,14 +142,14 @@ func (m *merger) mergeKeyword(into *document.Node, keyword string, value *docume
 	return nil
 }
 
-// typeConflict returns the error for two values of the keyword type that have no type in common.
+// typeConflict returns the error for two type keywords that have nothing in common.
 func typeConflict(first, second *document.Node) error {
 	return fmt.Errorf("the schemas of an allOf require the types %s and %s at once",
 		strings.Join(first.Strings(), " or "), strings.Join(second.Strings(), " or "))
 }
 
-// commonTypes returns the types that a base schema and its subtype both allow. The subtype alone decides about null, because
-// specs use subtypes to make a property nullable.
+// commonTypes returns the types that both a base schema and its subtype allow. The subtype alone
+// determines nullability, because specs use subtypes to make a property nullable.
 func commonTypes(base, subtype []string) []string {
 	var types []string
 	for _, name := range subtype {
@@ -166,7 +168,7 @@ func commonTypes(base, subtype []string) []string {
 	return types
 }
 
-// narrow combines the schema of a property or an element with the schema that a subtype has for the same value.
+// narrow merges other, a subtype's schema for a property or element, into the base's schema for it.
 func (m *merger) narrow(into, other *document.Node, p document.Pointer) {
 	if into.IsRawJSON() || bytes.Equal(into.JSON(), other.JSON()) {
 		return
@@ -197,10 +199,11 @@ func (m *merger) narrow(into, other *document.Node, p document.Pointer) {
 	}
 }
 
-// describesValues reports whether a schema has a type, or keywords for the parts of a value.
+// describesValues reports whether a schema has a type or structural keywords.
 func describesValues(n *document.Node) bool { return n.Has("type") || n.HasStructure() }
 
-// unwrap returns the only schema in an allOf or in a union with null. It returns other schemas as they are.
+// unwrap returns the schema inside a single-$ref allOf or a union with null. Other schemas are
+// returned unchanged.
 func unwrap(n *document.Node) (schema *document.Node, nullable bool) {
 	if list := variants(n); len(list) == 1 && spelling.DeclaresNull(n) && !n.Has("properties") {
 		n = list[0]
@@ -212,8 +215,8 @@ func unwrap(n *document.Node) (schema *document.Node, nullable bool) {
 	return n, nullable
 }
 
-// narrowRef returns a schema for the values that match two schemas, of which at least one is a $ref. If possible it returns the
-// $ref, because its Go type has a name.
+// narrowRef returns the intersection of two schemas, at least one of which is a $ref. It returns
+// the $ref where possible, because that has a named Go type.
 func (m *merger) narrowRef(first, second *document.Node) (*document.Node, error) {
 	a := m.Resolve(first)
 	b := m.Resolve(second)
@@ -232,13 +235,13 @@ func (m *merger) narrowRef(first, second *document.Node) (*document.Node, error)
 		return first, nil
 	case isUnion(b):
 		return second, nil
-	case m.isRecursive(a) && m.isRecursive(b): // the merged schema would never end
+	case m.isRecursive(a) && m.isRecursive(b): // merging would never terminate
 		return nil, errors.New("an allOf combines two schemas that contain themselves")
 	}
 	return document.NewObject("allOf", document.NewArray(first, second)), nil
 }
 
-// isSubtype reports whether a schema extends another one, or is a variant of it.
+// isSubtype reports whether schema extends base or is one of its variants.
 func (m *merger) isSubtype(schema, base *document.Node) bool {
 	return slices.ContainsFunc(variants(base), func(variant *document.Node) bool { return m.Resolve(variant) == schema }) ||
 		reachable(schema, func(n *document.Node) []*document.Node { return m.extends[n] })[base]

@@ -18,8 +18,9 @@ import (
 // declaredNames are the names that the generated code always declares.
 var declaredNames = []string{"API", "FindOperation", "Handler", "KeyHeader", "Operations", "Register", "Routes"}
 
-// nameInlineSchemas moves the inline schemas of request bodies, success responses and JSON parameters
-// to the components, because generated functions need a name for their types. Strings, numbers and booleans stay inline.
+// nameInlineSchemas turns the inline schemas of request bodies, success responses and JSON
+// parameters into components, because the generated functions need named types. Scalars stay
+// inline.
 func (r *repairer) nameInlineSchemas() {
 	for _, item := range r.PathItems() {
 		for _, method := range document.Methods {
@@ -46,8 +47,8 @@ func (r *repairer) nameInlineSchemas() {
 	}
 }
 
-// moveToComponents moves the inline schemas of a request body, response or parameter to the components, under
-// the given name. If holder is a $ref, the schemas get the name of the component to which it refers.
+// moveToComponents turns the inline schemas of a request body, response or parameter into
+// components with the given name. If holder is a $ref, they are named after its target instead.
 func (r *repairer) moveToComponents(holder *document.Node, name string) {
 	if ref, isRef := holder.Ref(); isRef {
 		name = ref.Last()
@@ -62,8 +63,8 @@ func (r *repairer) moveToComponents(holder *document.Node, name string) {
 	}
 }
 
-// renameConflictingSchemas renames a component schema if it has no Go name, or if another schema, an operation or the generated code
-// already uses its Go name.
+// renameConflictingSchemas renames each component schema that has no valid Go name, or whose Go
+// name is already used by another schema, an operation or the generated code.
 func (r *repairer) renameConflictingSchemas() {
 	renamer := schemaRenamer{repairer: r}
 	taken := r.operationGoNames()
@@ -73,7 +74,8 @@ func (r *repairer) renameConflictingSchemas() {
 	for _, schema := range r.listSchemas() {
 		name := schema.Name
 		goName := oapi.TypeName(schema.Name)
-		if strings.ContainsAny(name, "/~%#?\"`\\") || strings.ContainsFunc(name, unicode.IsControl) { // oapi-codegen cannot follow the $ref
+		// oapi-codegen can't follow a $ref that contains these characters.
+		if strings.ContainsAny(name, "/~%#?\"`\\") || strings.ContainsFunc(name, unicode.IsControl) {
 			name = goName
 		}
 		if !token.IsExported(goName) {
@@ -96,10 +98,10 @@ func (r *repairer) renameConflictingSchemas() {
 	}
 }
 
-// applySchemaGoNames gives component schemas the names in their x-go-name, if the configuration asks for it.
+// applySchemaGoNames renames component schemas to their x-go-name if Options.GoNames is set.
 func (r *repairer) applySchemaGoNames() {
 	renamer := schemaRenamer{repairer: r}
-	done := map[origin.Position]bool{} // the fields of a base schema have the position of the base schema
+	done := map[origin.Position]bool{} // a base schema shares its position with the schema split off from it
 	for _, schema := range r.listSchemas() {
 		name := r.goNameOf(schema.Value)
 		hasOtherName := name != "" && name != schema.Name
@@ -117,7 +119,7 @@ func (r *repairer) goNameOf(n *document.Node) string {
 	return collision.StatedName(r.goNames[origin.Of(n)])
 }
 
-// operationGoNames returns the names of the Go types that oapi-codegen and the templates declare for operations.
+// operationGoNames returns the Go names that oapi-codegen and the templates declare for operations.
 func (r *repairer) operationGoNames() map[string]bool {
 	taken := map[string]bool{}
 	for _, item := range r.PathItems() {
@@ -146,7 +148,8 @@ func (r *repairer) operationGoNames() map[string]bool {
 	return taken
 }
 
-// goNameSuffix returns the suffix that oapi-codegen adds to Go names for a media type, such as JSON.
+// goNameSuffix returns the suffix that oapi-codegen adds to Go names for a media type, such as
+// JSON.
 func goNameSuffix(mediaType string) string {
 	switch {
 	case mediaType == "application/json":
@@ -216,8 +219,8 @@ func (r *repairer) findReferrers() map[string][]*document.Node {
 	return referrers
 }
 
-// keepDiscriminatorValue adds a variant to the mapping of a union, if it is missing there. Otherwise a new name of the variant
-// would change its value of the discriminator.
+// keepDiscriminatorValue adds a variant to a union's mapping if it is missing, so that renaming the
+// variant doesn't change its implicit discriminator value.
 func keepDiscriminatorValue(union *document.Node, variant string) {
 	discriminator := union.Get("discriminator")
 	ref := document.SchemaPointer(variant).Ref()

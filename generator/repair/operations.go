@@ -8,8 +8,8 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// convertHeaderParameters replaces each response header that is a $ref to a parameter by a header with the name and the
-// schema of the parameter.
+// convertHeaderParameters replaces each response header that is a $ref to a parameter with a real
+// header that has the parameter's name and schema.
 func (r *repairer) convertHeaderParameters() {
 	r.WalkStructure(func(p document.Pointer, n *document.Node) {
 		headers := n.Get("headers")
@@ -28,8 +28,8 @@ func (r *repairer) convertHeaderParameters() {
 	})
 }
 
-// addTextTypes adds "type: string" to the schemas of plain-text bodies, and to those of parameters and headers that
-// have several types or none.
+// addTextTypes sets "type: string" on plain-text bodies, and on parameters and headers that have
+// several types or none.
 func (r *repairer) addTextTypes() {
 	r.WalkStructure(func(p document.Pointer, n *document.Node) {
 		schema := r.Resolve(n.Get("schema"))
@@ -56,10 +56,11 @@ func (r *repairer) addTextTypes() {
 
 func lacksSingleType(schema *document.Node) bool { return schema.IsRawJSON() || isUnion(schema) }
 
-// removeDefaultErrors marks each default response that describes errors, so that it does not become the result of the operation's
-// function. This is the case if the operation has a success response, or if other error responses of the spec have the same schema.
-// Without Options.Idiomatic, it removes inline schemas from such a response. A component schema keeps its Go type,
-// because programs may use it.
+// removeDefaultErrors marks the default responses that describe errors, so that they don't become
+// the result of the operation's function. A default response counts as an error if the operation
+// has a success response, or if other error responses use the same schema. Without
+// Options.Idiomatic, its inline schemas are removed; component schemas keep their Go types, which
+// existing code may use.
 func (r *repairer) removeDefaultErrors() {
 	schemaRef := func(response *document.Node) string {
 		for _, media := range r.Resolve(response).Get("content").Members() {
@@ -98,7 +99,8 @@ func (r *repairer) removeDefaultErrors() {
 	}
 }
 
-// isSuccess reports whether a status is a success or a redirect. 304 only accompanies another success response.
+// isSuccess reports whether status is a success or a redirect. 304 doesn't count, because it only
+// accompanies another success.
 func isSuccess(status string) bool { return status >= "2" && status < "4" && status != "304" }
 
 func declaresSuccess(op *document.Node) bool {
@@ -112,8 +114,8 @@ func declaresSuccess(op *document.Node) bool {
 
 var pathParameter = regexp.MustCompile(`\{([^{}]+)\}`)
 
-// matchParameters makes the parameters of each operation agree with its path. It adds undeclared path parameters as strings. It
-// removes repeated parameters, and path parameters that the path does not have.
+// matchParameters reconciles each operation's parameters with its path. It declares missing path
+// parameters as strings, and removes duplicates and path parameters that aren't in the path.
 func (r *repairer) matchParameters() {
 	for p, op := range r.Operations() {
 		path := p.Tokens()[1]
@@ -133,8 +135,8 @@ func (r *repairer) matchParameters() {
 	}
 }
 
-// pruneParameters is the part of matchParameters for the list of an operation or a path item. It returns the remaining
-// parameters in the form "query limit".
+// pruneParameters does the removals for matchParameters in one operation or path item. It returns
+// the remaining parameters in the form "query limit".
 func (r *repairer) pruneParameters(holder document.Pointer, path string) (kept []string) {
 	list := r.Lookup(holder.To("parameters"))
 	if list == nil {

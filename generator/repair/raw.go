@@ -14,14 +14,14 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// makeRawJSON makes json.RawMessage the Go type of a schema.
+// makeRawJSON sets a schema's Go type to json.RawMessage.
 func makeRawJSON(n *document.Node) {
 	n.Fields = slices.DeleteFunc(n.Fields, func(f document.Field) bool { return f.Name != "description" && f.Name != "deprecated" })
 	n.Set("x-go-type", document.NewString("json.RawMessage"))
 	n.Set("x-go-type-skip-optional-pointer", document.NewBool(true))
 }
 
-// replaceByRawJSON is makeRawJSON for a schema of the spec. It records whether that schema has refused null.
+// replaceByRawJSON is like makeRawJSON, but also records whether the original schema rejected null.
 func (r *repairer) replaceByRawJSON(n *document.Node) {
 	const maxDepth = 4 // a schema may contain itself
 	rejectsNull := r.rejectsNull(n, maxDepth)
@@ -31,7 +31,8 @@ func (r *repairer) replaceByRawJSON(n *document.Node) {
 	}
 }
 
-// rejectsNull reports whether null is certainly invalid. Unlike allowsNull, it also handles parts that are raw JSON already.
+// rejectsNull reports whether null is definitely invalid. Unlike allowsNull, it handles subschemas
+// that are already raw JSON.
 func (r *repairer) rejectsNull(n *document.Node, depth int) bool {
 	n = r.Resolve(n)
 	switch {
@@ -47,10 +48,11 @@ func (r *repairer) rejectsNull(n *document.Node, depth int) bool {
 	return !slices.ContainsFunc(parts, func(part *document.Node) bool { return !r.rejectsNull(part, depth-1) })
 }
 
-// noType is the reason for a schema that allows any value. Raw JSON is its exact Go type, so it needs no warning.
+// noType is the reason given for a schema that allows any value. Raw JSON represents that exactly,
+// so it needs no warning.
 const noType = "it has no type"
 
-// keepRaw makes a schema raw JSON because it has no good Go type.
+// keepRaw falls back to raw JSON for a schema that has no suitable Go type.
 func (r *repairer) keepRaw(p document.Pointer, n *document.Node, reason string) {
 	r.replaceByRawJSON(n)
 	if reason != noType {
@@ -59,15 +61,15 @@ func (r *repairer) keepRaw(p document.Pointer, n *document.Node, reason string) 
 	r.report("raw", p, "%s; it is raw JSON now", reason)
 }
 
-// KeepRaw makes the schema at a pointer of a repaired spec raw JSON.
+// KeepRaw makes the schema at p in a repaired spec raw JSON, and returns the repair.
 func KeepRaw(d *document.Document, p document.Pointer, reason string) Repair {
 	r := &repairer{Document: d}
 	r.keepRaw(p, d.Lookup(p), reason)
 	return r.repairs[0]
 }
 
-// WalkTyped calls visit for each schema of a repaired spec that has a Go type in the generated code. These are the schemas
-// of parameters, and those of JSON and forms in requests and in success responses.
+// WalkTyped calls visit for each schema in a repaired spec that gets a Go type: those of
+// parameters, and of JSON and form bodies in requests and success responses.
 func WalkTyped(d *document.Document, visit func(document.Pointer, *document.Node)) {
 	isTyped := findUsedSchemas(d, hasNoGoType)
 	d.WalkSchemas(func(p document.Pointer, n *document.Node) {
@@ -77,7 +79,8 @@ func WalkTyped(d *document.Document, visit func(document.Pointer, *document.Node
 	})
 }
 
-// findUsedSchemas returns a test for the schemas that the paths lead to, except through the pointers that skip selects.
+// findUsedSchemas returns a predicate for the schemas that are reachable from the paths without
+// passing through a pointer that skip selects.
 func findUsedSchemas(d *document.Document, skip func(document.Pointer) bool) func(document.Pointer) bool {
 	used := d.UsedComponents(skip)
 	return func(p document.Pointer) bool {
@@ -87,7 +90,8 @@ func findUsedSchemas(d *document.Document, skip func(document.Pointer) bool) fun
 	}
 }
 
-// findSchemasInCode returns a test for the schemas whose Go names the application can use.
+// findSchemasInCode returns a predicate for the schemas whose Go names are visible to the
+// application.
 func (r *repairer) findSchemasInCode() func(document.Pointer) bool {
 	return findUsedSchemas(r.Document, func(p document.Pointer) bool {
 		isTextObject := spelling.IsInTextParameter(p) && hasProperties(r.Resolve(r.Lookup(p)))
@@ -95,10 +99,12 @@ func (r *repairer) findSchemasInCode() func(document.Pointer) bool {
 	})
 }
 
-// hasNoGoType reports whether a pointer leads into an error response, a response header, or a body that is text or bytes.
+// hasNoGoType reports whether p points into an error response, a response header, or a body that is
+// text or bytes.
 func hasNoGoType(p document.Pointer) bool { return isOutsideModels(p, false) }
 
-// isOutsideModels is like hasNoGoType, but with hasTypedErrors it returns false for an error response.
+// isOutsideModels is like hasNoGoType, but returns false for error responses if hasTypedErrors is
+// set.
 func isOutsideModels(p document.Pointer, hasTypedErrors bool) bool {
 	tokens := p.Tokens()
 	if len(tokens) < 3 || tokens[1] == "schemas" {
@@ -115,14 +121,14 @@ func isOutsideModels(p document.Pointer, hasTypedErrors bool) bool {
 	return false
 }
 
-// hasSchemaType reports whether the schema of a body with this media type determines its Go type.
+// hasSchemaType reports whether a body of this media type gets its Go type from its schema.
 func hasSchemaType(mediaType string) bool {
 	// A form type padded with whitespace doesn't count. Accepting it could rename generated types.
 	isForm := media.UntrimmedBase(mediaType) == "application/x-www-form-urlencoded"
 	return isForm || strings.HasSuffix(media.Base(mediaType), "json")
 }
 
-// applyRawOption makes the schemas with the given names raw JSON, and the schemas that extend them by an allOf.
+// applyRawOption makes the named schemas raw JSON, along with any that extend them through allOf.
 func (r *repairer) applyRawOption(names []string) {
 	reasons := map[string]string{} // by $ref
 	for _, name := range names {
@@ -153,7 +159,7 @@ func (r *repairer) applyRawOption(names []string) {
 
 // keepUntypedAsRaw makes a schema raw JSON if no generated Go type can hold all its values.
 func (r *repairer) keepUntypedAsRaw() {
-	reasons := map[*document.Node]string{} // found before the first change, since a raw schema has no type
+	reasons := map[*document.Node]string{} // collected up front, since raw schemas have no type
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) { reasons[n] = r.reasonForRawJSON(p, n) })
 	r.WalkSchemas(func(p document.Pointer, n *document.Node) {
 		if n.Has("$ref") || n.Has("x-go-type") {
@@ -199,8 +205,8 @@ func (r *repairer) keepUntypedAsRaw() {
 // rawKeywords are the schema keywords that no generated Go type can express.
 var rawKeywords = []string{"patternProperties", "prefixItems", "if", "then", "else", "dependentSchemas", "$dynamicRef", "unevaluatedItems"}
 
-// reasonForRawJSON returns the reason why a schema must be raw JSON: no generated Go type can hold all its
-// values. It returns "" if a type can.
+// reasonForRawJSON returns why no generated Go type can hold all values of a schema, or "" if one
+// can.
 func (r *repairer) reasonForRawJSON(p document.Pointer, n *document.Node) string {
 	for _, keyword := range rawKeywords {
 		if n.Has(keyword) {
@@ -256,7 +262,8 @@ func (r *repairer) isUntyped(n *document.Node) bool {
 	return !slices.ContainsFunc([]string{"type", "allOf", "anyOf", "oneOf", "x-go-type"}, r.Resolve(n).Has)
 }
 
-// fitsIntegerFormat reports whether the Go type of an integer format, such as uint8, can hold a value. The default is int64.
+// fitsIntegerFormat reports whether value fits the Go type for an integer format such as uint8. The
+// default is int64.
 func fitsIntegerFormat(value, format string) bool {
 	bits, err := strconv.Atoi(strings.TrimLeft(format, "uint"))
 	if err != nil {
@@ -280,14 +287,12 @@ func hasProperties(n *document.Node) bool {
 	return properties != nil && len(properties.Fields) > 0
 }
 
-// isInvalidInTagName reports whether a character is invalid in the name of a struct tag. encoding/json ignores
-// a name with such a character.
+// isInvalidInTagName reports whether c would make encoding/json ignore the name in a struct tag.
 func isInvalidInTagName(c rune) bool {
 	return !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", c) && !unicode.IsLetter(c) && !unicode.IsDigit(c)
 }
 
-// typeOf returns the type of a schema, without the type null. It returns "" if the schema has several types or
-// none.
+// typeOf returns a schema's only non-null type, or "" if it has several or none.
 func typeOf(n *document.Node) string {
 	types := slices.DeleteFunc(n.Get("type").Strings(), func(name string) bool { return name == "null" })
 	if len(types) != 1 {
@@ -296,8 +301,8 @@ func typeOf(n *document.Node) string {
 	return types[0]
 }
 
-// removeUnsupportedEnum removes null from an enum. It removes the whole enum if a value cannot be a Go constant. The Go
-// type of the schema remains the same.
+// removeUnsupportedEnum removes null from an enum, or the whole enum if a value can't be a Go
+// constant. The schema's Go type is unaffected.
 func removeUnsupportedEnum(n *document.Node) {
 	enum := n.Get("enum")
 	if enum != nil {
@@ -310,7 +315,7 @@ func removeUnsupportedEnum(n *document.Node) {
 	}
 }
 
-// canBeConstant reports whether oapi-codegen can declare a Go constant for a value of an enum.
+// canBeConstant reports whether oapi-codegen can declare a Go constant for an enum value.
 func canBeConstant(value *document.Node) bool {
 	return value.Kind == document.String && oapi.TypeName(value.Text) != "" && !strings.ContainsFunc(value.Text, unicode.IsControl)
 }

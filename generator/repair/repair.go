@@ -1,8 +1,9 @@
-// Package repair changes a spec in memory so that the generated Go code compiles and keeps all data.
+// Package repair rewrites a spec in memory so that the generated Go code compiles and loses no
+// data.
 //
-// Iceberg's and Polaris' specs use some constructs that oapi-codegen does not support, or for which it generates code
-// that loses data. A repair replaces such a construct by an equivalent that is supported. If there is none, the smallest
-// schema that contains the construct becomes raw JSON.
+// The Iceberg and Polaris specs use constructs that oapi-codegen either doesn't support or turns
+// into lossy code. A repair replaces such a construct with a supported equivalent or, failing that,
+// makes the smallest enclosing schema raw JSON. [Run] lists the repairs in order.
 package repair
 
 import (
@@ -17,21 +18,21 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
-// Repair is a change of a spec.
+// Repair describes one change to a spec.
 type Repair struct {
 	Name    string `json:"name"`    // kind of repair, such as "nullable"
 	Pointer string `json:"pointer"` // JSON pointer to the changed value
 	Reason  string `json:"reason"`
 }
 
-// Options are the parts of the configuration that change a spec.
+// Options holds the settings that affect the repairs.
 type Options struct {
 	Raw      []string          // component schemas that become raw JSON in Go
 	Optional []string          // properties, as Schema.property, that become optional
 	Renames  map[string]string // Go names of component schemas
-	GoNames  bool              // use each x-go-name, and not only those that resolve a collision
-	// Idiomatic gives each struct a name and a field for unknown members, and each enum constants. Names have Go's
-	// initialisms, and do not depend on the order in the spec.
+	GoNames  bool              // honor every x-go-name, not just those that resolve a collision
+	// Idiomatic gives every struct a name and a field for unknown properties, and every enum
+	// constants. Names use Go initialisms and don't depend on the order of the spec.
 	Idiomatic bool
 }
 
@@ -48,8 +49,9 @@ type Result struct {
 // applied or reported as taken. The value node may come from any copy of the unrepaired spec.
 func (r Result) HandledGoName(value *document.Node) bool { return r.handledGoNames[origin.Of(value)] }
 
-// Apply repairs a spec in place and returns the changes. The spec must have passed its Check. Apply fails only if
-// the options name a schema or a property that does not exist.
+// Apply repairs a spec in place and returns the changes. The spec must have passed
+// [document.Document.Check]. Apply fails only if the options name a schema or property that doesn't
+// exist.
 func Apply(d *document.Document, opts Options) ([]Repair, error) {
 	result, err := Run(d, opts)
 	return result.Repairs, err
@@ -129,7 +131,7 @@ type repairer struct {
 	idiomatic      bool
 	isUnsimplified bool // see extension.Unsimplified
 	useGoNames     bool
-	goNames        map[origin.Position]*document.Node // the x-go-name of schemas, parameters, and the values of enums
+	goNames        map[origin.Position]*document.Node // x-go-name of schemas, parameters and enum values
 	handledGoNames map[origin.Position]bool           // see Result.HandledGoName
 	constants      []collision.Claim
 }
@@ -146,7 +148,8 @@ func (r *repairer) markHandled(goName *document.Node) { r.handledGoNames[origin.
 
 func (r *repairer) schemas() *document.Node { return r.Root.At("components", "schemas") }
 
-// listSchemas returns a copy of the list of component schemas. So the caller can add schemas while it iterates.
+// listSchemas returns a snapshot of the component schemas, so that callers can add more while
+// iterating.
 func (r *repairer) listSchemas() []document.Field {
 	if schemas := r.schemas(); schemas != nil {
 		return slices.Clone(schemas.Fields)
@@ -154,7 +157,7 @@ func (r *repairer) listSchemas() []document.Field {
 	return nil
 }
 
-// applyOptionalOption makes required properties optional. Each has the form Schema.property.
+// applyOptionalOption makes required properties, given as Schema.property, optional.
 func (r *repairer) applyOptionalOption(properties []string) {
 	for _, entry := range properties {
 		if r.err = CheckOptional(r.Document, entry); r.err != nil {
@@ -167,7 +170,7 @@ func (r *repairer) applyOptionalOption(properties []string) {
 	}
 }
 
-// CheckOptional returns an error if an entry of Options.Optional names no required property of the spec.
+// CheckOptional returns an error unless an entry of Options.Optional names a required property.
 func CheckOptional(d *document.Document, entry string) error {
 	schema, property, _ := strings.Cut(entry, ".")
 	if !slices.Contains(d.Lookup(document.SchemaPointer(schema)).Get("required").Strings(), property) {
@@ -176,7 +179,7 @@ func CheckOptional(d *document.Document, entry string) error {
 	return nil
 }
 
-// uniqueName returns name, or name with the first number from 2 for which isTaken returns false.
+// uniqueName returns name, appending the lowest free number from 2 up if it is taken.
 func uniqueName(name string, isTaken func(string) bool) string {
 	unique := name
 	for n := 2; isTaken(unique); n++ {
@@ -185,8 +188,8 @@ func uniqueName(name string, isTaken func(string) bool) string {
 	return unique
 }
 
-// moveToComponent replaces an inline schema by a $ref to a new component, and returns the component. If the name is taken, it
-// gets a number.
+// moveToComponent replaces an inline schema with a $ref to a new component, which it returns. A
+// number is appended to name if it is taken.
 func (r *repairer) moveToComponent(schema *document.Node, name string) document.Field {
 	if !r.Root.Has("components") {
 		r.Root.Set("components", document.NewObject())
