@@ -13,15 +13,16 @@ import (
 // declaredName matches the declaration of a type or a function.
 var declaredName = regexp.MustCompile(`(?m)^\s*(?:type|func) ([\pL\pN_]+)`)
 
-// aliasWriter declares the earlier names of types and constants, so that older programs still compile.
+// aliasWriter declares legacy names for types and constants, so that existing code still compiles.
 type aliasWriter struct {
 	doc             *document.Document
 	declared, taken map[string]bool
 	code            strings.Builder
 }
 
-// renderAliases returns the declarations for each extension.Alias. It skips the types that the generated code lacks.
-// Release 0.7 has declared these names, also some that 0.6 never had, so they must stay. Package earlier adds the others of 0.6.
+// renderAliases returns the declarations for each extension.Alias, skipping types that aren't in
+// code. Release 0.7 declared these names, including some that 0.6 never had, so they must stay.
+// Package earlier adds the remaining 0.6 names.
 func renderAliases(d *document.Document, code string) string {
 	w := &aliasWriter{doc: d, declared: map[string]bool{}, taken: takenNames(d, nil)}
 	for _, match := range declaredName.FindAllStringSubmatch(code, -1) {
@@ -38,8 +39,8 @@ func renderAliases(d *document.Document, code string) string {
 	return w.code.String()
 }
 
-// addType declares an alias of a component. The constants, the visitors and the inline types of that component have its
-// name as their prefix, so they get aliases too.
+// addType declares an alias for a component, and for the constants, visitors and inline types that
+// are prefixed with the component's name.
 func (w *aliasWriter) addType(alias string, ref document.Pointer) {
 	target := oapi.TypeName(ref.Last())
 	if !w.declared[target] || w.taken[alias] {

@@ -11,7 +11,8 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// DocComment returns the doc comment of the operation's field in API: summary, route, key and errors.
+// DocComment returns the doc comment for the operation's field in API, covering its summary, route,
+// key and errors.
 func (o operation) DocComment() string {
 	var lines []string
 	if o.Summary != "" {
@@ -42,7 +43,7 @@ func (o operation) keyUsage() string {
 	return "Takes no idempotency key."
 }
 
-// expectedErrors returns the lines of a comment that name the errors of the operation.
+// expectedErrors returns the comment lines that list the operation's errors.
 func (o operation) expectedErrors() (lines []string) {
 	contract, isIceberg := iceberg.ContractOf(o.Method, o.Path)
 	for _, e := range contract.Errors {
@@ -57,7 +58,8 @@ func (o operation) expectedErrors() (lines []string) {
 	return nil
 }
 
-// HasContracts reports whether the spec has operations of Iceberg, whose comments name types of errors.
+// HasContracts reports whether the spec includes Iceberg operations, whose doc comments list error
+// types.
 func (d templateData) HasContracts() bool {
 	return slices.ContainsFunc(d.Operations, func(o operation) bool {
 		_, isIceberg := iceberg.ContractOf(o.Method, o.Path)
@@ -65,9 +67,9 @@ func (d templateData) HasContracts() bool {
 	})
 }
 
-// DocComment returns the doc comment of a field of an input struct. It is empty if the spec has no description.
+// DocComment returns the doc comment for an input field, or "" if the spec has no description.
 func (f field) DocComment() string {
-	// Go source must not contain a byte order mark or the character NUL.
+	// Go source must not contain a byte order mark or NUL.
 	text := strings.Map(func(r rune) rune {
 		if r != '\n' && !unicode.IsPrint(r) {
 			return ' '
@@ -80,7 +82,7 @@ func (f field) DocComment() string {
 	return comment(strings.Split(text, "\n"))
 }
 
-// buildConstraint matches the start of a line that gofmt would turn into a build constraint of the file.
+// buildConstraint matches a comment line that gofmt would turn into a build constraint.
 var buildConstraint = regexp.MustCompile(`(?m)^// +\+build`)
 
 func comment(lines []string) string {

@@ -14,15 +14,15 @@ import (
 	"github.com/onceberg/onceberg/templates"
 )
 
-// Options are the parts of the configuration that change the generated code.
+// Options holds the settings that affect the generated code.
 type Options struct {
 	// Package is the name of the generated package.
 	Package string
 	// RuntimeImport is the import path of onceberg's runtime.
 	RuntimeImport string
-	// Router is the router that the generated code uses: echo, echo5 or http. With none, the code has only the table of operations.
+	// Router is echo, echo5 or http, or none to generate only the operations table.
 	Router string
-	// Idiomatic is true if the spec was repaired with the option of this name.
+	// Idiomatic is true if the spec was repaired with repair.Options.Idiomatic.
 	Idiomatic bool
 	// IsIceberg enables Iceberg's name checks even if Plan.IsIceberg is false, which happens when
 	// the operations that identify the spec were removed before planning.
@@ -31,7 +31,7 @@ type Options struct {
 
 // File is a generated file.
 type File struct {
-	Name string // without a folder
+	Name string // without a directory
 	Text []byte
 }
 
@@ -50,8 +50,8 @@ func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 		operations[i].inIcebergSpec = p.IsIceberg || opts.IsIceberg
 	}
 	data := templateData{Plan: p, Operations: operations, Options: opts}
-	// The models must be in the first file that declares types. Otherwise the compiler of Go 1.26 panics on some
-	// schemas that contain themselves.
+	// The models must be in the first file that declares types, or the Go 1.26 compiler panics on
+	// some recursive schemas.
 	texts := map[string]string{}
 	for _, name := range []string{"server", "handlers", "operations", "shapes"} {
 		if texts[name+".gen.go"], err = executeTemplate(name+".tmpl", data); err != nil {
@@ -59,7 +59,8 @@ func Render(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 		}
 	}
 	api := texts["server.gen.go"]
-	for _, op := range operations { // API names neither errors nor the results of a function that returns any
+	// API doesn't mention error types, or the results of a function that returns any.
+	for _, op := range operations {
 		api += "\nvar _ func(" + strings.Join(slices.Concat(op.Results, op.Errors), ", ") + ")"
 	}
 	if texts["models.gen.go"], err = removeUnusedTypes(models, api); err != nil {
@@ -87,7 +88,6 @@ func executeTemplate(name string, data templateData) (string, error) {
 	return text.String(), err
 }
 
-// functions are the functions that the templates can call.
 var functions = template.FuncMap{
 	"quote":     strconv.Quote,
 	"types":     typesExpression,
@@ -107,7 +107,7 @@ func typesExpression(types []string) string {
 
 func capitalize(word string) string { return strings.ToUpper(word[:1]) + word[1:] }
 
-// quoteList returns Go strings with commas between them.
+// quoteList returns texts as comma-separated Go string literals.
 func quoteList(texts []string) string {
 	quoted := make([]string, len(texts))
 	for i, text := range texts {

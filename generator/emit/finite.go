@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// addFiniteChecks adds the checks for NaN and infinity in the inputs that the function parses itself.
+// addFiniteChecks adds checks for NaN and infinity in the inputs that are passed on unparsed.
 func (o *operation) addFiniteChecks(parameters []codegen.ParameterDefinition) {
 	add := func(method, source, shape string) {
 		if shape != "" {

@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/header"
 )
 
-// possibleImports returns the import path of each package that generated code may use, by package name.
+// possibleImports maps the package names that generated code may use to their import paths.
 func possibleImports(opts Options) map[string]string {
 	paths := map[string]string{
 		"context": "context", "json": "encoding/json", "errors": "errors", "http": "net/http", "url": "net/url", "strings": "strings",
@@ -37,7 +37,7 @@ func possibleImports(opts Options) map[string]string {
 	return paths
 }
 
-// buildFiles returns a Go file for each body. The keys of bodies are file names.
+// buildFiles returns a Go file for each entry of bodies, which is keyed by file name.
 func buildFiles(bodies map[string]string, data templateData) ([]File, error) {
 	var files []File
 	for _, name := range slices.Sorted(maps.Keys(bodies)) {
@@ -50,7 +50,7 @@ func buildFiles(bodies map[string]string, data templateData) ([]File, error) {
 	return files, nil
 }
 
-// buildFile returns the formatted text of a Go file: the header, the package clause, the imports and the body.
+// buildFile prepends the header, package clause and imports to body, and formats the result.
 func buildFile(name, body string, data templateData) ([]byte, error) {
 	used, err := usedImports(name, body, possibleImports(data.Options))
 	if err != nil {
@@ -68,8 +68,8 @@ func buildFile(name, body string, data templateData) ([]byte, error) {
 	return text, nil
 }
 
-// usedImports returns the candidates that the code uses. The keys are package names, the values are import
-// paths.
+// usedImports returns the entries of candidates, a map from package name to import path, that body
+// refers to.
 func usedImports(name, body string, candidates map[string]string) (map[string]string, error) {
 	parsed, err := parser.ParseFile(token.NewFileSet(), name, "package p\n"+body, parser.SkipObjectResolution)
 	if err != nil {

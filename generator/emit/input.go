@@ -20,9 +20,9 @@ type field struct {
 	Tag, Comment string
 	// Description is the parameter's description in the spec. It may be empty.
 	Description string
-	// Read is the Go expression with which the handler reads the value.
+	// Read is the Go expression that the handler uses to read the value.
 	Read string
-	// Default is the JSON of the value that the field's getter returns for nil, or "".
+	// Default is the JSON value that the field's getter returns when the field is nil, or "".
 	Default string
 	// IsString is true if the value has a string type.
 	IsString bool
@@ -30,8 +30,8 @@ type field struct {
 	mediaTypes []string // of a body
 }
 
-// removeUntypedInputs replaces the schemas of the parameters and forms whose Go type does not depend on
-// their schema, so that oapi-codegen declares no types for them.
+// removeUntypedInputs strips the schemas of parameters and forms whose Go type doesn't depend on
+// them, so that oapi-codegen declares no types for them.
 func removeUntypedInputs(d *document.Document, p *plan.Plan) {
 	for _, op := range p.Operations {
 		item := d.Root.At("paths", op.Path)
@@ -48,7 +48,7 @@ func removeUntypedInputs(d *document.Document, p *plan.Plan) {
 	}
 }
 
-// parameterFields returns a field with a name of its own for each parameter.
+// parameterFields returns a uniquely named field for each parameter.
 func parameterFields(op plan.Operation, parameters []codegen.ParameterDefinition, bodies []field) []field {
 	var fields []field
 	for _, p := range parameters {
@@ -61,8 +61,8 @@ func parameterFields(op plan.Operation, parameters []codegen.ParameterDefinition
 	return fields
 }
 
-// parameterField returns the field of the input struct for a parameter. Its tag names the parameter, and has an
-// option for each difference from OpenAPI's defaults.
+// parameterField returns the input field for a parameter. Its struct tag names the parameter, with
+// an option for each deviation from OpenAPI's defaults.
 func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 	f := field{Name: p.GoName(), Type: p.TypeDef(), Description: p.Spec.Description}
 	tag := p.ParamName
@@ -105,7 +105,8 @@ func parameterField(p codegen.ParameterDefinition, style plan.Parameter) field {
 	}
 	if style.Default != "" && !p.Required {
 		f.Comment = strings.TrimPrefix(f.Comment+"; "+withDefault("", style.Default), "; ")
-		if style.Type == plan.AsSchema || style.Type == plan.AsStrings { // the other types have the text as it was sent
+		// The other types hold the text as it was sent.
+		if style.Type == plan.AsSchema || style.Type == plan.AsStrings {
 			f.Default = style.Default
 			f.IsString = isString(p.Schema)
 		}
@@ -146,15 +147,15 @@ func parameterSource(p codegen.ParameterDefinition, style plan.Parameter) string
 	return source
 }
 
-// bodyGroup has the media types of a request body that share a field of the input struct.
+// bodyGroup holds the request body media types that share an input field.
 type bodyGroup struct {
 	name, goType, shape string
 	isText              bool
 	mediaTypes          []string
 }
 
-// groupBodies returns a group for each Go type that the request body can have. Plain text and a JSON string
-// are different groups.
+// groupBodies groups a request body's media types by Go type. Plain text and a JSON string are kept
+// apart.
 func groupBodies(p plan.Operation, op codegen.OperationDefinition) []*bodyGroup {
 	var groups []*bodyGroup
 	for _, body := range op.Bodies {
@@ -183,11 +184,11 @@ func groupBodies(p plan.Operation, op codegen.OperationDefinition) []*bodyGroup 
 	return groups
 }
 
-// bodyFields returns the fields of the input struct for the request body. The handler sets the field for the
-// media type of the request.
+// bodyFields returns the input fields for the request body. The handler sets the one that matches
+// the request's media type.
 func bodyFields(groups []*bodyGroup, required bool) []field {
 	var fields []field
-	needsType := false // the function cannot know the media type from the field, or needs its parameters
+	needsType := false // the field alone doesn't reveal the media type or its parameters
 	for _, g := range groups {
 		mediaTypes := strings.Join(g.mediaTypes, " ")
 		arguments := []string{g.shape}

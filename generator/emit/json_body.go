@@ -14,15 +14,18 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// A spec may spell JSON in several ways for one body. For example, ASP.NET lists application/json, text/json and
-// application/*+json. These media types have different fields in the input. The field JSONBody has the body for all of them.
+// A spec may list several JSON media types for one body; ASP.NET, for example, lists
+// application/json, text/json and application/*+json. They get separate input fields, so JSONBody
+// holds the decoded body whichever one was used.
 
 const jsonBodyField = "JSONBody"
 
-// standInType is a media type that exists only to get a Go type from oapi-codegen, which declares none for text/json.
+// standInType is a fake media type that makes oapi-codegen declare a Go type, which it doesn't do
+// for text/json.
 const standInType = "application/decoded+json"
 
-// jsonTypes returns the media types whose bodies an operation checks as JSON. The first one gives JSONBody its schema.
+// jsonTypes returns the media types that an operation validates as JSON. The first determines the
+// schema of JSONBody.
 func jsonTypes(op plan.Operation) []string {
 	var usual, plain, others []string
 	for _, mediaType := range slices.Sorted(maps.Keys(op.Shapes)) {
@@ -48,7 +51,8 @@ func addStandInBodies(d *document.Document, p *plan.Plan) {
 	}
 }
 
-// addJSONBody adds the field JSONBody to the input, or lets the existing field have all spellings of plain JSON.
+// addJSONBody adds the JSONBody field to the input, or extends an existing one to cover all plain
+// JSON media types.
 func (o *operation) addJSONBody(bodies []codegen.RequestBodyDefinition) {
 	types := jsonTypes(o.Operation)
 	hasOtherSpelling := slices.ContainsFunc(types, func(t string) bool { return t != media.JSON && media.IsPlainJSON(t) })
@@ -73,7 +77,7 @@ func (o *operation) addJSONBody(bodies []codegen.RequestBodyDefinition) {
 		hasSameMeaning := media.IsPlainJSON(mediaType) || goTypes[mediaType] == goType
 		if hasSameMeaning && o.Shapes[mediaType] == shape {
 			covered = append(covered, mediaType)
-		} else if media.IsUnofficialJSON(mediaType) { // it has another schema, so it is only checked
+		} else if media.IsUnofficialJSON(mediaType) { // different schema, so only validate it
 			o.Checks = append(o.Checks, readBodyAs("json.RawMessage", content, o.Shapes[mediaType], mediaType))
 		}
 	}
@@ -84,7 +88,8 @@ func (o *operation) addJSONBody(bodies []codegen.RequestBodyDefinition) {
 	})
 }
 
-// setJSONBody adds a field to the input. If a field for a body has that name, it gets the further media types instead.
+// setJSONBody adds f to the input. If there already is a body field with the same name and type,
+// that field takes on f's media types instead.
 func (o *operation) setJSONBody(f field) {
 	for i := range o.Input {
 		old := &o.Input[i]
@@ -92,7 +97,7 @@ func (o *operation) setJSONBody(f field) {
 			continue
 		}
 		if slices.ContainsFunc(old.mediaTypes, func(t string) bool { return !slices.Contains(f.mediaTypes, t) }) {
-			f.Read = fmt.Sprintf("cmp.Or(%s, %s)", f.Read, old.Read) // the field also has a form, for example
+			f.Read = fmt.Sprintf("cmp.Or(%s, %s)", f.Read, old.Read) // it also accepts a form, for example
 		}
 		old.Read = f.Read
 		old.Comment = f.Comment
@@ -104,7 +109,7 @@ func (o *operation) setJSONBody(f field) {
 	o.Input = append(o.Input, f)
 }
 
-// readBodyAs returns the Go expression that decodes a body with one of the media types.
+// readBodyAs returns the Go expression that decodes a body if it has one of mediaTypes.
 func readBodyAs(goType, content, shape string, mediaTypes ...string) string {
 	return fmt.Sprintf("codec.BodyAs[%s](%s, %q, %s)", goType, content, shape, quoteList(mediaTypes))
 }

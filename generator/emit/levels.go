@@ -16,7 +16,7 @@ type levelsMethod struct {
 // Iceberg's spec, because its path doesn't show it.
 func (o operation) DeclaresIceberg() bool { return o.inIcebergSpec && !iceberg.HasPrefix(o.Path) }
 
-// Levels returns a method for each parameter that is a namespace of Iceberg.
+// Levels returns a method for each parameter that holds an Iceberg namespace.
 func (o operation) Levels() (methods []levelsMethod) {
 	contract, _ := iceberg.ContractOf(o.Method, o.Path)
 	for _, f := range o.Input {
@@ -34,8 +34,8 @@ func (o operation) Levels() (methods []levelsMethod) {
 	return methods
 }
 
-// SplitterField returns the name of the input's field for codec.Levels. A parameter with that name keeps it.
-// The field is exported, because cmp.Diff panics for a struct with an unexported field.
+// SplitterField returns the name of the input's codec.Levels field, avoiding any name that a
+// parameter uses. The field is exported because cmp.Diff panics on unexported fields.
 func (o operation) SplitterField() string {
 	name := "Splitter"
 	for o.hasField(name) {

@@ -13,15 +13,17 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// ConvertForCodegen converts a repaired spec to the form that oapi-codegen reads. It removes the parts that need no Go
-// types: the parameter with the idempotency key, error responses, response headers, webhooks and callbacks.
+// ConvertForCodegen converts a repaired spec to the form that oapi-codegen reads. It removes the
+// parts that need no Go types: the idempotency key parameter, error responses, response headers,
+// webhooks and callbacks.
 //
 // Deprecated: Use [Render], which converts the spec and keeps its typed errors.
 func ConvertForCodegen(d *document.Document, keyHeader string) (*openapi3.T, error) {
 	return convert(d, keyHeader, nil)
 }
 
-// convert is ConvertForCodegen, but keeps some error responses. typedErrors has them by operationId.
+// convert is like ConvertForCodegen, but keeps the error responses in typedErrors, which is keyed
+// by operationId.
 func convert(d *document.Document, keyHeader string, typedErrors map[string][]plan.ErrorResponse) (*openapi3.T, error) {
 	spec := d.Clone()
 	spec.RemoveUnusedFields()
@@ -45,15 +47,15 @@ func convert(d *document.Document, keyHeader string, typedErrors map[string][]pl
 	return loaded, nil
 }
 
-// typeKeywords are the keywords of a schema that have an effect on its Go type or on its doc comment.
+// typeKeywords are the schema keywords that affect the Go type or its doc comment.
 var typeKeywords = strings.Fields(`$ref type format enum const properties required additionalProperties items allOf anyOf oneOf
 	discriminator readOnly writeOnly deprecated title description example examples`)
 
-// unprintable matches the characters that Go does not allow in a comment, as JSON writes them.
+// unprintable matches the JSON encoding of characters that aren't allowed in Go comments.
 var unprintable = regexp.MustCompile(`\\u00[01]|\x{feff}`)
 
-// keepTypeKeywords removes the other keywords of a schema, because kin-openapi refuses some of their values. It also removes
-// examples that cannot become doc comments.
+// keepTypeKeywords removes all other keywords from a schema, because kin-openapi rejects some of
+// their values. It also removes examples that can't go into a doc comment.
 func keepTypeKeywords(schema *document.Node) {
 	schema.Fields = slices.DeleteFunc(schema.Fields, func(f document.Field) bool {
 		switch f.Name {
@@ -66,13 +68,14 @@ func keepTypeKeywords(schema *document.Node) {
 		case "format":
 			return strings.ContainsAny(f.Value.Text, "\"`\n\t")
 		}
-		return !slices.Contains(typeKeywords, f.Name) && !strings.HasPrefix(f.Name, "x-") // the repairs add extensions
+		// Keep the extensions, which the repairs added.
+		return !slices.Contains(typeKeywords, f.Name) && !strings.HasPrefix(f.Name, "x-")
 	})
 }
 
-// simplifyParameters changes the parameters of an operation or a path item, so that each has a simple Go type,
-// such as string or []string. It removes the parameter with the idempotency key, and replaces each $ref by a
-// copy of the parameter or schema. An enum with extension.Constants keeps its type.
+// simplifyParameters rewrites the parameters of an operation or path item so that each has a simple
+// Go type, such as string or []string. It drops the idempotency key and inlines references to
+// parameters and schemas. Enums with extension.Constants keep their type.
 func simplifyParameters(spec *document.Document, holder *document.Node, keyHeader string) {
 	list := holder.Get("parameters")
 	if list == nil {
@@ -90,14 +93,14 @@ func simplifyParameters(spec *document.Document, holder *document.Node, keyHeade
 			n = n.Get(name)
 			n.Delete("enum", "const")
 			if types := slices.DeleteFunc(n.Get("type").Strings(), func(name string) bool { return name == "null" }); len(types) == 1 {
-				n.Set("type", document.NewString(types[0])) // null has no text
+				n.Set("type", document.NewString(types[0])) // null has no text representation
 			}
 		}
 	}
 }
 
-// pruneBodiesAndResponses replaces the $ref of a request body or a response by a copy. It removes the error responses
-// except typedErrors, and the schemas of bodies that are neither JSON nor forms.
+// pruneBodiesAndResponses inlines references to request bodies and responses. It removes error
+// responses other than typedErrors, and the schemas of bodies that are neither JSON nor forms.
 func pruneBodiesAndResponses(spec *document.Document, op *document.Node, typedErrors []plan.ErrorResponse) {
 	if body := op.Get("requestBody"); body != nil {
 		body = spec.Resolve(body).Clone()
@@ -117,7 +120,7 @@ func pruneBodiesAndResponses(spec *document.Document, op *document.Node, typedEr
 	op.Set("responses", responses)
 }
 
-// pruneContent removes the schemas of a request body or a response that are neither JSON nor forms.
+// pruneContent removes the schemas of media types that are neither JSON nor forms.
 func pruneContent(holder *document.Node) {
 	for mediaType, media := range holder.Get("content").Members() {
 		if !plan.IsJSON(mediaType) && mediaType != plan.FormType {
@@ -126,8 +129,8 @@ func pruneContent(holder *document.Node) {
 	}
 }
 
-// addDeprecationReasons adds a reason to each deprecated part of the spec. Without a reason, the doc comment that
-// oapi-codegen writes says that the reason is missing.
+// addDeprecationReasons gives every deprecated object a reason. Otherwise oapi-codegen's doc
+// comment would say that the reason is missing.
 func addDeprecationReasons(d *document.Document) {
 	const reason = "x-deprecated-reason"
 	d.WalkStructure(func(_ document.Pointer, n *document.Node) {

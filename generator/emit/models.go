@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/templates"
 )
 
-// renderModels returns the code of the Go types of all schemas, and the operations in the order of the plan.
+// renderModels returns the Go source for all schemas, and the operations in plan order.
 func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code string, operations []operation, err error) {
 	d = d.Clone()
 	goNames := operationNames(d, p, idiomatic)
@@ -60,7 +60,7 @@ func renderModels(d *document.Document, p *plan.Plan, idiomatic bool) (code stri
 	return code, operations, err
 }
 
-// operationNames returns the Go names of the operations, in the order of the plan.
+// operationNames returns the Go names of the operations, in plan order.
 func operationNames(d *document.Document, p *plan.Plan, idiomatic bool) []string {
 	byID := collision.OperationNames(d, idiomatic)
 	names := make([]string, len(p.Operations))
@@ -86,9 +86,9 @@ func takenNames(d *document.Document, operations []string) map[string]bool {
 	return taken
 }
 
-// codegenConfiguration returns the configuration of oapi-codegen. It chooses Go types that can represent every
-// value of a schema. For example, dates and UUIDs are strings, because other types would refuse some valid
-// values and change the spelling of others.
+// codegenConfiguration configures oapi-codegen to use Go types that can represent every valid
+// value. For example, dates and UUIDs are strings, because richer types would reject some valid
+// values and reformat others.
 func codegenConfiguration() codegen.Configuration {
 	text := codegen.SimpleTypeSpec{Type: "string"}
 	formats := map[string]codegen.SimpleTypeSpec{}
@@ -99,8 +99,8 @@ func codegenConfiguration() codegen.Configuration {
 	return codegen.Configuration{
 		PackageName: "models",
 		Generate:    codegen.GenerateOptions{Models: true},
-		// A constant has its type's name as prefix, so that it keeps its name when
-		// the spec gets a new enumeration.
+		// Always prefix constants with their type, so that adding an enum to the spec doesn't
+		// rename existing ones.
 		Compatibility: codegen.CompatibilityOptions{AlwaysPrefixEnumValues: true},
 		OutputOptions: codegen.OutputOptions{
 			SkipFmt:          true, // buildFile formats the code

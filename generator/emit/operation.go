@@ -13,23 +13,23 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// operation is an operation with the names and types of its Go code.
+// operation extends plan.Operation with Go names and types.
 type operation struct {
 	plan.Operation
-	// GoName is the name of the operation's function in the struct API.
+	// GoName is the name of the operation's field in the API struct.
 	GoName string
-	// Summary describes the operation in one line. Deprecation is the reason why it is
-	// deprecated. Both can be empty.
+	// Summary is a one-line description, and Deprecation is the deprecation notice. Either may be
+	// empty.
 	Summary, Deprecation string
-	// Input has the fields of the input struct: parameters and request bodies.
+	// Input lists the input struct's fields: parameters and request bodies.
 	Input []field
-	// Checks are Go statements that check the parts of a request that the function gets as text or bytes.
+	// Checks are Go statements that validate the inputs that are passed on as text or bytes.
 	Checks []string
-	// ContentTypes are the media types of the request body, if they have several Go types.
+	// ContentTypes lists the request body's media types if they map to more than one Go type.
 	ContentTypes []string
-	// Results are the Go types of the bodies of success responses.
+	// Results are the Go types of the success response bodies.
 	Results []string
-	// Errors are the Go types of error responses. ErrorFuncs return such responses.
+	// Errors are the Go types of the error responses, and ErrorFuncs their constructors.
 	Errors     []string
 	ErrorFuncs []errorFunc
 	// MediaTypes are the media types of the success responses.
@@ -42,8 +42,7 @@ type operation struct {
 	inIcebergSpec bool
 }
 
-// newOperation adds the names and types of the Go code to an operation of the plan. op is the same operation,
-// as oapi-codegen describes it.
+// newOperation combines an operation from the plan with oapi-codegen's description of it.
 func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsError bool) operation {
 	description, _, _ := strings.Cut(strings.TrimSpace(op.Spec.Description), "\n")
 	o := operation{
@@ -78,7 +77,7 @@ func newOperation(p plan.Operation, op codegen.OperationDefinition, defaultIsErr
 	return o
 }
 
-// errorFunc is a function that returns an error response with a typed body.
+// errorFunc is a generated constructor for an error response with a typed body.
 type errorFunc struct {
 	plan.ErrorResponse
 	Name, Type string
@@ -125,8 +124,8 @@ func bodyType(mediaType string, schema codegen.Schema) string {
 	return "[]byte"
 }
 
-// ResultType returns the Go type of the first result of the operation's function. It returns "" if no success
-// response has a body, because the function then returns only an error.
+// ResultType returns the first result type of the operation's function, or "" if no success
+// response has a body and the function returns only an error.
 func (o operation) ResultType() string {
 	switch {
 	case len(o.Results) == 0:
@@ -139,7 +138,8 @@ func (o operation) ResultType() string {
 	return "*" + o.Results[0]
 }
 
-// IsConfig reports whether the operation may be Iceberg's GET /v1/config, under any ID or base path.
+// IsConfig reports whether the operation may be Iceberg's GET /v1/config, under any ID or base
+// path.
 func (o operation) IsConfig() bool {
 	hasConfigRoute := o.Method == http.MethodGet && o.Path == "/v1/config"
 	if o.ID != "getConfig" && !hasConfigRoute {
@@ -148,8 +148,8 @@ func (o operation) IsConfig() bool {
 	return strings.HasPrefix(o.ResultType(), "*")
 }
 
-// StructTag returns the struct tag of the operation's field in API. The tag lists the media types of the success
-// responses. It is empty if all are JSON.
+// StructTag returns the tag for the operation's field in API, which lists the media types of the
+// success responses. It is empty if they are all JSON.
 func (o operation) StructTag() string {
 	if len(o.MediaTypes) == 0 || slices.Equal(o.MediaTypes, []string{"application/json"}) {
 		return ""
@@ -157,10 +157,10 @@ func (o operation) StructTag() string {
 	return fmt.Sprintf("response:%q", strings.Join(o.MediaTypes, " "))
 }
 
-// Getters returns the methods of the input struct for parameters with a default.
+// Getters returns the input struct's getters for parameters that have a default.
 func (o operation) Getters() []getter { return getters(o.GoName+"Input", o.Input) }
 
-// AllowsReserved reports whether a parameter in the query may have reserved characters without encoding.
+// AllowsReserved reports whether any query parameter may contain unencoded reserved characters.
 func (o operation) AllowsReserved() bool {
 	for _, p := range o.Parameters {
 		if p.AllowReserved {

@@ -11,7 +11,8 @@ import (
 // RuntimeTableFile is the name of the file that RenderRuntimeTable returns.
 const RuntimeTableFile = "iceberg_operations.gen.go"
 
-// RenderRuntimeTable returns the file of onceberg's package runtime that has the result of runtime.IcebergOperations.
+// RenderRuntimeTable returns the file in package runtime that holds the table behind
+// runtime.IcebergOperations.
 func RenderRuntimeTable(p *plan.Plan) (File, error) {
 	data := templateData{Plan: p, Options: Options{Package: "runtime"}}
 	for _, op := range p.Operations {
@@ -25,7 +26,7 @@ func RenderRuntimeTable(p *plan.Plan) (File, error) {
 	if err != nil {
 		return File{}, fmt.Errorf("rendering %s: %w", RuntimeTableFile, err)
 	}
-	// The template of an operation is written for a generated package.
+	// The operation template is written for generated packages, so remove its qualifiers.
 	body = strings.NewReplacer(
 		"&runtime.Operation{", "{",
 		"&runtime.", "&",

@@ -13,14 +13,15 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// success has the values of a codec.Success. Type is the Go type of the body.
+// success mirrors codec.Success. Type is the Go type of the body.
 type success struct {
 	Status          int
 	MediaType, Type string
 	Nullable        bool
 }
 
-// successesOf returns the success responses of an operation, sorted by status. It returns nil if all have the default status.
+// successesOf returns an operation's success responses sorted by status, or nil if they all use the
+// default status.
 func successesOf(d *document.Document, p plan.Operation, op codegen.OperationDefinition) []success {
 	responses := d.Root.At("paths", p.Path, strings.ToLower(p.Method), "responses")
 	var list []success
@@ -29,7 +30,7 @@ func successesOf(d *document.Document, p plan.Operation, op codegen.OperationDef
 			continue
 		}
 		status, err := strconv.Atoi(response.StatusCode)
-		if err != nil { // 2XX stands for the statuses without a response of their own
+		if err != nil { // 2XX covers the statuses that aren't declared individually
 			status = http.StatusOK
 			for responses.Has(strconv.Itoa(status)) {
 				status++

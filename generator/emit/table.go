@@ -8,7 +8,8 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// renderTable returns only the table of operations, for a server whose handlers and models come from elsewhere.
+// renderTable renders only the operations table, for servers that get their handlers and models
+// elsewhere.
 func renderTable(d *document.Document, p *plan.Plan, opts Options) ([]File, error) {
 	data := templateData{Plan: p, Options: opts}
 	for i, name := range operationNames(d, p, opts.Idiomatic) {
@@ -22,7 +23,6 @@ func renderTable(d *document.Document, p *plan.Plan, opts Options) ([]File, erro
 	return buildFiles(map[string]string{"operations.gen.go": body}, data)
 }
 
-// setInvalidReads sets the field InvalidReads of each operation.
 func setInvalidReads(d *document.Document, p *plan.Plan, operations []operation) {
 	index := plan.NewIndex(p.Operations)
 	for i, op := range operations {

@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// markUint8Lists gives each array of uint8 the Go type codec.Uint8List. A []uint8 is a []byte, which would be sent as
-// base64 or as raw bytes. Parameters are never sent, so they keep the plain slice.
+// markUint8Lists maps arrays of uint8 to codec.Uint8List, because a []uint8 is a []byte and would
+// be encoded as base64 or raw bytes. Parameters are never encoded, so they keep the plain slice.
 func markUint8Lists(d *document.Document) {
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
 		if n.Has("x-go-type") || spelling.IsInTextParameter(at) {
@@ -22,7 +22,7 @@ func markUint8Lists(d *document.Document) {
 	})
 }
 
-// uint8Type returns the Go type of a repaired schema if its underlying type is uint8, and otherwise "".
+// uint8Type returns a repaired schema's Go type if its underlying type is uint8, and "" otherwise.
 func uint8Type(d *document.Document, n *document.Node) string {
 	if ref, ok := n.Ref(); ok {
 		if uint8Type(d, d.Resolve(n)) == "" {

@@ -14,17 +14,18 @@ import (
 	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
 )
 
-// unions describes unions for their template.
+// unions provides the data for the union template.
 type unions struct {
 	plan  *plan.Plan
 	taken map[string]bool // Go names
 }
 
-// union has the names and the variants of a union's Go type.
+// union holds the names and variants of a union's Go type.
 type union struct {
 	codegen.TypeDefinition
-	// Visitor and Funcs name the interface and the struct of functions. Visit names the method that takes a visitor,
-	// and Other the function for the remaining variants.
+	// Visitor and Funcs name the visitor interface and its struct-of-functions implementation.
+	// Visit names the method that takes a visitor, and Other the fallback function for unhandled
+	// variants.
 	Visitor, Funcs, Visit, Other string
 	Variants                     []variant
 	// Shape and Mapping are as in plan.Overlap.
@@ -67,9 +68,10 @@ type variant struct {
 	// Decode names the method that Visit tries. In a union with fields it is an unexported AsX that
 	// skips looking for changes, because Visit does that once for all variants.
 	Decode string
-	// Descriptions and Tag are the last arguments of codec.As and of codec.From, each after a comma.
+	// Descriptions and Tag are the trailing arguments of codec.As and codec.From respectively,
+	// including the leading comma.
 	Descriptions, Tag string
-	// Values are the values of the discriminator.
+	// Values are the discriminator values that select the variant.
 	Values []string
 	// IsLiteral is true if these values are numbers or booleans.
 	IsLiteral bool
@@ -77,13 +79,13 @@ type variant struct {
 	Overlap int
 	// Mapped is its index in plan.Mapping.Variants, or -1.
 	Mapped int
-	// Excluded has the arguments of codec.ClearField for each of the union's fields that FromX clears.
+	// Excluded holds the codec.ClearField arguments for each union field that FromX clears.
 	Excluded []string
 
 	isScalar bool
 }
 
-// markUnions adds the extensions that describe needs to the unions.
+// markUnions annotates unions with the extensions that describe reads.
 func markUnions(d *document.Document, p *plan.Plan, taken map[string]bool) unions {
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) {
 		if p.Unions[at] != nil || p.Excluded[at] != nil {
@@ -101,7 +103,8 @@ func markUnions(d *document.Document, p *plan.Plan, taken map[string]bool) union
 	return unions{p, taken}
 }
 
-// markLiterals sets extension.Literals for a union whose Go type has no discriminator, but whose variants have a tag.
+// markLiterals sets extension.Literals on a union whose Go type has no discriminator but whose
+// variants have a tag.
 func markLiterals(d *document.Document, union *document.Node, descriptions []plan.Variant) {
 	literals := document.NewObject()
 	for _, v := range descriptions {
@@ -114,7 +117,7 @@ func markLiterals(d *document.Document, union *document.Node, descriptions []pla
 	}
 }
 
-// describe returns the description of a union.
+// describe returns the template data for a union type.
 func (all unions) describe(t codegen.TypeDefinition) union {
 	u := union{TypeDefinition: t}
 	var extensions map[string]any
@@ -162,7 +165,8 @@ func allowsComposite(v plan.Variant) bool {
 	return unionvariant.Allows(v.Types, "object") || unionvariant.Allows(v.Types, "array")
 }
 
-// setDiscriminator describes a variant of a union with a discriminator. order has the values of the mapping.
+// setDiscriminator fills in a variant of a discriminated union. order lists the mapping's values in
+// spec order.
 func (v *variant) setDiscriminator(union codegen.Schema, order []any) {
 	var values []string
 	for _, c := range union.DiscriminatorCases() {
@@ -184,7 +188,8 @@ func (v *variant) setTag(tag string, values []string) {
 	v.Label = strings.Join(values, " or ")
 }
 
-// setNames sets names such as TableUpdateVisitor and Visit. If the spec needs such a name, it chooses a longer one.
+// setNames chooses names such as TableUpdateVisitor and Visit, adding a suffix if the spec already
+// uses one of them.
 func (u *union) setNames(taken map[string]bool) {
 	lengthen := func(name, suffix string, isTaken func(string) bool) string {
 		for isTaken(name) {
@@ -195,7 +200,8 @@ func (u *union) setNames(taken map[string]bool) {
 	hasField := func(name string) bool {
 		return slices.ContainsFunc(u.Schema.Properties, func(p codegen.Property) bool { return p.GoFieldName() == name })
 	}
-	hasType := func(suffix string) bool { return taken[u.TypeName+suffix] || hasField(suffix) } // the type of a field may have the name
+	// A field's inline type may also have the name.
+	hasType := func(suffix string) bool { return taken[u.TypeName+suffix] || hasField(suffix) }
 	inFuncs := func(name string) bool {
 		return slices.ContainsFunc(u.Variants, func(v variant) bool { return v.Func == name || "Visit"+v.Method() == name })
 	}
@@ -208,7 +214,8 @@ func (u *union) setNames(taken map[string]bool) {
 	u.Other = lengthen("Other", "Variant", inFuncs)
 }
 
-// formatDescriptions returns a codec.Variant for each description, each after a comma.
+// formatDescriptions returns a codec.Variant literal for each description, each preceded by a
+// comma.
 func formatDescriptions(descriptions ...plan.Variant) string {
 	var arguments strings.Builder
 	for _, v := range descriptions {

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// removeUnusedTypes returns the source code models without the types that the source code api does not need. A
-// type is needed if api or another needed type refers to it. Its methods and constants remain, too.
+// removeUnusedTypes returns the source models without the types that are unreachable from the
+// source api. Reachable types keep their methods and constants.
 func removeUnusedTypes(models, api string) (string, error) {
 	user, err := parser.ParseFile(token.NewFileSet(), "api", "package api\n"+api, parser.SkipObjectResolution)
 	if err != nil {
@@ -52,8 +52,8 @@ func usedNames(user ast.Node, declarations []ast.Decl) map[string]bool {
 	return used
 }
 
-// declaredType returns the name of the type that a declaration declares. For a method or a constant, it returns
-// the name of its type.
+// declaredType returns the name of the type that decl declares or, for a method or constant,
+// belongs to.
 func declaredType(decl ast.Decl) string {
 	switch decl := decl.(type) {
 	case *ast.FuncDecl:
@@ -71,7 +71,7 @@ func declaredType(decl ast.Decl) string {
 	return ""
 }
 
-// visitReferences calls visit for the names in the code n, except names of fields.
+// visitReferences calls visit for each identifier in n, except field names.
 func visitReferences(n ast.Node, visit func(name string)) {
 	ast.Inspect(n, func(n ast.Node) bool {
 		switch n := n.(type) {
@@ -88,7 +88,7 @@ func visitReferences(n ast.Node, visit func(name string)) {
 	})
 }
 
-// startWithComment returns the position of a declaration, including its doc comment.
+// startWithComment returns where a declaration starts, including its doc comment.
 func startWithComment(decl ast.Decl) token.Pos {
 	switch decl := decl.(type) {
 	case *ast.FuncDecl:
@@ -103,7 +103,6 @@ func startWithComment(decl ast.Decl) token.Pos {
 	return decl.Pos()
 }
 
-// receiverType returns the name of a method's type.
 func receiverType(f *ast.FuncDecl) string {
 	t := f.Recv.List[0].Type
 	if star, ok := t.(*ast.StarExpr); ok {

@@ -16,11 +16,11 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// constant is a Go constant for a value of an enum.
+// constant is the Go constant for an enum value.
 type constant struct{ Name, Literal string }
 
-// extractEnums returns the constants that the repairs have named, by Go type. It hides their values from oapi-codegen, which
-// rounds large numbers.
+// extractEnums returns the constants that the repairs named, by Go type. It removes their values
+// from d, because oapi-codegen rounds large numbers.
 func extractEnums(d *document.Document) map[string][]constant {
 	enums := map[string][]constant{}
 	for name, schema := range d.Root.At("components", "schemas").Members() {
@@ -36,10 +36,11 @@ func extractEnums(d *document.Document) map[string][]constant {
 	return enums
 }
 
-// structs has the functions that the template for types calls.
+// structs provides the helper functions for the type template.
 type structs struct{ idiomatic bool }
 
-// markValues passes the constants and defaults of properties through oapi-codegen to the template.
+// markValues stores property constants and defaults in extensions, so that they pass through
+// oapi-codegen to the template.
 func markValues(d *document.Document, p *plan.Plan, idiomatic bool) structs {
 	for at, values := range p.Values {
 		property := d.Lookup(at)
@@ -48,7 +49,7 @@ func markValues(d *document.Document, p *plan.Plan, idiomatic bool) structs {
 		}
 		if property != nil && values.Default != "" {
 			property.Set(extension.Default, document.NewString(values.Default))
-			if !property.Has("$ref") { // for structs without a name, which declaration does not change
+			if !property.Has("$ref") { // for anonymous structs, which declaration leaves alone
 				property.Set("description", document.NewString(withDefault(property.Get("description").Str(), values.Default)))
 			}
 		}
@@ -73,7 +74,8 @@ func markRequiredRaw(d *document.Document) {
 	})
 }
 
-// withDefault adds the default to the description of a property. The doc comment begins with the name of the field.
+// withDefault appends the default to a property's description. The result follows the field name in
+// the doc comment.
 func withDefault(description, value string) string {
 	switch sentence := "defaults to " + inComment(value) + "."; {
 	case description == "":
@@ -85,14 +87,14 @@ func withDefault(description, value string) string {
 	}
 }
 
-// inComment returns JSON without the characters that end a Go comment or are invalid in it.
+// inComment replaces the characters in JSON that would end a Go comment or be invalid in one.
 var inComment = strings.NewReplacer("\ufeff", `\ufeff`, "\n", " ", "\r", " ").Replace
 
 func isStruct(t codegen.TypeDefinition) bool {
 	return !t.IsAlias() && strings.HasPrefix(t.Schema.TypeDecl(), "struct {")
 }
 
-// isString reports whether the Go type of a schema is string, or is defined as string.
+// isString reports whether a schema's Go type is string or has it as its underlying type.
 func isString(s codegen.Schema) bool {
 	if s.TypeDecl() == "string" {
 		return true
@@ -105,8 +107,9 @@ func isString(s codegen.Schema) bool {
 	return schema != nil && schema.Type.Is("string")
 }
 
-// declaration returns the Go type in a type declaration. It adds the tags that package gotype of the runtime reads. Nested
-// structs get none, because programs spell these types, and tags are a part of them.
+// declaration returns the right-hand side of a type declaration, adding the struct tags that the
+// runtime's gotype package reads. Nested anonymous structs get none, because tags are part of a
+// type's identity and user code spells those types out.
 func (s structs) declaration(t codegen.TypeDefinition) string {
 	if !isStruct(t) {
 		return t.Schema.TypeDecl()
@@ -140,8 +143,9 @@ func (s structs) declaration(t codegen.TypeDefinition) string {
 	return text
 }
 
-// onlyValue returns the Go literal of the only value of a string type, if the type must fill it in. Otherwise it returns "".
-// Without Options.Idiomatic, structs have no method MarshalJSON, because it would change the structs that embed them.
+// onlyValue returns the Go literal for a single-valued string type that must fill in its own value,
+// or "". That is needed without Options.Idiomatic, where structs have no MarshalJSON method because
+// it would be promoted to any struct that embeds them.
 func (s structs) onlyValue(t codegen.TypeDefinition) string {
 	if s.idiomatic || t.IsAlias() {
 		return ""
@@ -169,7 +173,8 @@ type getter struct {
 	JSON, Default string
 }
 
-// newGetter returns the getter for a field with a default. fields has the names of all fields of the receiver.
+// newGetter returns the getter for a field with a default. fields lists the names already used on
+// the receiver.
 func newGetter(receiver string, f field, fields []string) getter {
 	g := getter{Receiver: receiver, Name: "Get" + f.Name, Field: f.Name, JSON: inComment(f.Default), Default: f.Default}
 	for slices.Contains(fields, g.Name) {
@@ -181,7 +186,8 @@ func newGetter(receiver string, f field, fields []string) getter {
 		g.Default = strconv.Quote(unquote(f.Default))
 	case isGoLiteral(f.Default, g.Type): // the default needs no conversion
 	case g.Type == "[]string":
-		elements := []json.RawMessage{[]byte(f.Default)} // a parameter may be a list or a single value of any type
+		// A parameter may be a list or a single value of any type.
+		elements := []json.RawMessage{[]byte(f.Default)}
 		_ = json.Unmarshal([]byte(f.Default), &elements)
 		texts := make([]string, len(elements))
 		for i, element := range elements {

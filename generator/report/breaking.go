@@ -13,7 +13,7 @@ const (
 	Servers = "servers"
 )
 
-// usage describes which operations use a part of the spec, and whether clients or servers send it.
+// usage records which operations use a part of the spec, and which side sends it.
 type usage struct {
 	operations []string // operationIds
 	request    bool     // clients send the value
@@ -22,7 +22,8 @@ type usage struct {
 	listed map[string]bool // the set of operations
 }
 
-// add records that an operation uses the value in a response or in its request. It reports whether the usage has changed.
+// add records that an operation uses the value in its response or request, and reports whether that
+// was new.
 func (u *usage) add(id string, response bool) (added bool) {
 	if !u.listed[id] {
 		u.listed[id] = true
@@ -40,7 +41,7 @@ func (u *usage) add(id string, response bool) (added bool) {
 	return added
 }
 
-// addUsages sets d.usages for each operation, and for each component that an operation needs.
+// addUsages fills d.usages for each operation and each component reachable from one.
 func (d *Diff) addUsages(spec *document.Node) {
 	graph := componentGraph{d, spec, map[document.Pointer]*component{}}
 	for id, operation := range spec.Get("operations").Members() {
@@ -52,7 +53,7 @@ func (d *Diff) addUsages(spec *document.Node) {
 	}
 }
 
-// usageAt returns the entry of d.usages for a place, and creates it if necessary.
+// usageAt returns the entry of d.usages for place, creating it if necessary.
 func (d *Diff) usageAt(place string) *usage {
 	if d.usages[place] == nil {
 		d.usages[place] = &usage{operations: []string{}, listed: map[string]bool{}}
@@ -73,7 +74,7 @@ type component struct {
 	targets []*component
 }
 
-// markUsed adds an operation to the usage of components, and of those that they refer to.
+// markUsed records that an operation uses components and everything they refer to.
 func (g componentGraph) markUsed(components []*component, id string, response bool) {
 	for _, c := range components {
 		if !c.usage.add(id, response) {
@@ -116,7 +117,8 @@ func (g componentGraph) targets(n *document.Node) (found []*component) {
 	return found
 }
 
-// usageOf returns the usage of the operation or component that contains a place, as in Change.Place.
+// usageOf returns the usage of the operation or component that contains place, which is in the
+// format of Change.Place.
 func (d *Diff) usageOf(place string) usage {
 	for end := len(place); end > 0; end = strings.LastIndexAny(place[:end], ".[") {
 		if u := d.usages[place[:end]]; u != nil {
@@ -126,7 +128,7 @@ func (d *Diff) usageOf(place string) usage {
 	return usage{operations: []string{}}
 }
 
-// effect is the effect of a change on the values that the spec allows.
+// effect classifies how a change affects the values that the spec allows.
 type effect int
 
 const (
@@ -134,12 +136,12 @@ const (
 	wider            // more values are valid
 	narrower         // fewer values are valid
 	missing          // an operation, a parameter or a field was removed
-	unnamed          // a component was removed, which has a Go type in servers
+	unnamed          // a component was removed, and with it a Go type in servers
 	different        // any other change
 )
 
-// effectOf returns the effect of a change. keyword is as in the type child. old is nil if the value was
-// added, new if it was removed.
+// effectOf classifies a change. keyword is as in child.keyword. old is nil if the value was added,
+// and new if it was removed.
 func effectOf(keyword string, old, new *document.Node) effect {
 	ifAdded := func(added, removed effect) effect {
 		switch {
@@ -187,7 +189,7 @@ func effectOf(keyword string, old, new *document.Node) effect {
 	return different
 }
 
-// affectedSides returns the sides that may fail after a change with an effect: Clients, Servers, both or none.
+// affectedSides returns which of Clients and Servers may break after a change with effect e.
 func (u usage) affectedSides(e effect) []string {
 	var clients, servers bool
 	switch e {

@@ -12,25 +12,27 @@ import (
 	"github.com/onceberg/onceberg/internal/codegen/requestdiff"
 )
 
-// KeyChange is an operation for which the spec declares the idempotency key differently, or a new mutation.
+// KeyChange describes an operation whose idempotency key declaration changed, or a new mutation.
 type KeyChange struct {
 	Operation string `json:"operation"`
-	// Old and New are "none", "optional" or "required". They are empty if a spec lacks the operation.
+	// Old and New are "none", "optional" or "required", or "" if the operation isn't in that spec.
 	Old string `json:"old"`
 	New string `json:"new"`
 }
 
-// GoChange is an exported symbol of the generated package that is added, removed, or changes its type or value.
+// GoChange describes an exported symbol in the generated package that was added or removed, or
+// whose type or value changed.
 type GoChange struct {
 	Symbol string   `json:"symbol"` // such as "Snapshot" or "Snapshot.SchemaID"
 	Kind   string   `json:"kind"`   // type, field, method, func, const or var
 	Old    string   `json:"old"`    // empty if the symbol was added
 	New    string   `json:"new"`    // empty if the symbol was removed
-	Breaks []string `json:"breaks"` // Servers if existing code may stop compiling or change its meaning
+	Breaks []string `json:"breaks"` // Servers if existing code may stop compiling or change meaning
 }
 
-// CompareWithCode is like Compare. It also generates the code for both specs, and sets Diff.Go. The text of the result
-// also lists the changes after which the handlers refuse a request, or pass it to another function.
+// CompareWithCode is like Compare, but also generates the code for both specs and sets Diff.Go. The
+// text output then also lists the changes that make handlers reject a request or route it to a
+// different function.
 func CompareWithCode(old, new *generator.Analysis) (Diff, error) {
 	before, err := readSymbols(old)
 	if err != nil {
@@ -47,8 +49,8 @@ func CompareWithCode(old, new *generator.Analysis) (Diff, error) {
 	return d, nil
 }
 
-// restoredNames returns the symbols that only keep a name of release 0.6. For a symbol of both packages, the old package
-// decides, because existing code uses that one.
+// restoredNames reports which symbols exist only to preserve a release 0.6 name. If a symbol is in
+// both packages, the old one decides, since that is what existing code uses.
 func restoredNames(before, after map[string]symbol) map[string]bool {
 	restored := map[string]bool{}
 	for name, s := range after {
@@ -67,7 +69,7 @@ func compareKeys(old, new *plan.Plan) []KeyChange {
 			return ""
 		case op.KeyRequired:
 			return "required"
-		case op.Idempotent, op.DeclaresKey(): // the setting except must not hide a new key
+		case op.Idempotent, op.DeclaresKey(): // the except setting must not hide a new key
 			return "optional"
 		}
 		return "none"
@@ -107,7 +109,7 @@ func (c KeyChange) describe(source generator.Source) string {
 	return c.Operation + ": the key becomes " + c.New
 }
 
-// compareSymbols returns the changes between two packages, the breaking changes first.
+// compareSymbols returns the changes between two packages, breaking ones first.
 func compareSymbols(before, after map[string]symbol) []GoChange {
 	changes := []GoChange{}
 	for name, old := range before {
@@ -149,8 +151,9 @@ func compareSymbols(before, after map[string]symbol) []GoChange {
 	return changes
 }
 
-// requiresImplementation reports whether existing code lacks a new symbol. An implementation of an interface no longer compiles. A
-// visitor without the function of a variant compiles, but refuses that variant.
+// requiresImplementation reports whether existing code must be extended for an added symbol. A new
+// interface method breaks the build, and a visitor with no function for a new variant compiles but
+// rejects that variant.
 func requiresImplementation(name string, added symbol, before map[string]symbol) bool {
 	ownerName, _, _ := strings.Cut(name, ".")
 	owner, existed := before[ownerName]
@@ -169,7 +172,7 @@ func (s symbol) String() string {
 	return s.declared
 }
 
-// writeCode writes the sections about keys, rules, requests and Go code, if they have changes.
+// writeCode writes the non-empty sections about keys, rules, requests and Go code.
 func (d Diff) writeCode(w io.Writer) {
 	var keys, rules, requests []string
 	for _, c := range d.requests {
@@ -209,8 +212,8 @@ func (d Diff) breakingGoChanges() int {
 	return len(d.Go)
 }
 
-// goSection returns the lines for sorted changes. It only counts the restored names, because one change of a schema
-// can affect hundreds of them.
+// goSection formats sorted changes. Restored names are only counted, because one schema change can
+// affect hundreds of them.
 func (d Diff) goSection(changes []GoChange) []string {
 	listed := slices.DeleteFunc(slices.Clone(changes), func(c GoChange) bool { return d.restored[c.Symbol] })
 	lines := goLines(listed)
@@ -221,7 +224,8 @@ func (d Diff) goSection(changes []GoChange) []string {
 	return lines
 }
 
-// goLines returns the lines for sorted changes. The fields and methods of an added or removed type share lines below it.
+// goLines formats sorted changes. The fields and methods of an added or removed type are grouped
+// below it.
 func goLines(changes []GoChange) []string {
 	const width, indent = 120, "         "
 	var lines []string

@@ -19,26 +19,33 @@ type Diff struct {
 	New     Spec         `json:"new"`
 	Keys    []KeyChange  `json:"keys"`
 	Rules   []RuleChange `json:"rules"`
-	Go      []GoChange   `json:"go"` // nil unless CompareWithCode has set it
+	Go      []GoChange   `json:"go"` // set only by CompareWithCode
 	Changes []Change     `json:"changes"`
 
 	usages   map[string]*usage // by place
 	requests []requestdiff.Change
-	restored map[string]bool // the Go symbols that the text only counts
+	restored map[string]bool // Go symbols that the text output only counts
 	source   generator.Source
 }
 
-// Change is a difference between two specs. Old is empty if the value was added, New if it was removed.
+// Change is a difference between two specs. Old is empty if the value was added, and New if it was
+// removed.
 type Change struct {
-	Place      string   `json:"place"`      // such as "operations.loadTable.parameters" or "schemas.Namespace.items.type"
-	Old        string   `json:"old"`        // JSON
-	New        string   `json:"new"`        // JSON
-	Breaks     []string `json:"breaks"`     // Clients or Servers that may fail if the other side uses the other spec
-	Operations []string `json:"operations"` // the operations that use the changed value
+	// Place is a dotted path, such as "operations.loadTable.parameters" or
+	// "schemas.Namespace.items.type".
+	Place string `json:"place"`
+	// Old and New are JSON.
+	Old string `json:"old"`
+	New string `json:"new"`
+	// Breaks lists which of Clients and Servers may fail if the other side uses the other spec.
+	Breaks []string `json:"breaks"`
+	// Operations lists the operations that use the changed value.
+	Operations []string `json:"operations"`
 }
 
-// Compare lists the differences between the interfaces that two specs define. It ignores descriptions,
-// examples, extensions, and the order of fields, parameters and values. It also lists the schemas that become raw JSON in Go.
+// Compare lists the differences between the interfaces that two specs define. It ignores
+// descriptions, examples, extensions, and the order of fields, parameters and values. It also lists
+// schemas whose Go type changes to or from raw JSON.
 func Compare(old, new *generator.Analysis) Diff {
 	d := Diff{
 		Old:     Describe(old),
@@ -59,7 +66,8 @@ func Compare(old, new *generator.Analysis) Diff {
 	return d
 }
 
-// operationsAndComponents returns the operations of a spec by operationId, and the components.
+// operationsAndComponents returns a normalized tree of a spec's operations, keyed by operationId,
+// and its components.
 func operationsAndComponents(a *generator.Analysis) *document.Node {
 	spec := a.Read.Clone()
 	spec.RemoveProse()
@@ -87,8 +95,9 @@ func operationsAndComponents(a *generator.Analysis) *document.Node {
 	return all
 }
 
-// unwrapReference replaces an allOf that only wraps a $ref by that $ref. OpenAPI 3.0 needs such a wrapper for keywords
-// like nullable. A component keeps its allOf, because there it declares a subtype.
+// unwrapReference replaces an allOf that only wraps a $ref, which OpenAPI 3.0 needs for keywords
+// like nullable, with the $ref itself. Components keep their allOf, because there it declares a
+// subtype.
 func unwrapReference(p document.Pointer, n *document.Node) {
 	parts := n.Get("allOf").Elements()
 	if len(parts) != 1 || p == document.Pointer("/components/schemas").To(p.Last()) {
@@ -106,15 +115,15 @@ func unwrapReference(p document.Pointer, n *document.Node) {
 	n.Set("$ref", parts[0].Get("$ref"))
 }
 
-// wrapperKeywords are the keywords that a wrapper of a $ref may have.
+// wrapperKeywords are the keywords allowed on such a wrapper.
 var wrapperKeywords = []string{"allOf", "nullable", "deprecated", "default", "readOnly", "writeOnly", "title"}
 
-// normalizeKeywords gives keywords with the same meaning the same form, so that Compare finds no difference between
-// them. It removes false booleans, replaces an enum with one value by a const, and adds the required properties
-// of the schemas in an allOf.
+// normalizeKeywords canonicalizes equivalent keywords so that Compare doesn't report them as
+// changes. It removes false booleans, turns a single-value enum into a const, and hoists the
+// required properties of allOf members.
 func normalizeKeywords(spec *document.Document, n *document.Node) {
 	n.Delete("x-go-name")
-	if n.Get("in").Str() == "header" && n.Has("name") { // its case has no meaning
+	if n.Get("in").Str() == "header" && n.Has("name") { // header names are case-insensitive
 		n.Set("name", document.NewString(textproto.CanonicalMIMEHeaderKey(n.Get("name").Str())))
 	}
 	for _, name := range []string{"required", "nullable", "deprecated"} {
@@ -143,8 +152,8 @@ func normalizeKeywords(spec *document.Document, n *document.Node) {
 	}
 }
 
-// addChanges adds the differences between old and new to d.Changes. They are the values of the same field or array
-// element in the two specs, and nil if a spec does not have it. place and keyword describe it as in the fields of child.
+// addChanges appends the differences between old and new to d.Changes. They are the same field or
+// array element in the two specs, or nil where it is absent. place and keyword are as in child.
 func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 	oldText := jsonOf(old)
 	newText := jsonOf(new)
@@ -171,7 +180,8 @@ func (d *Diff) addChanges(place, keyword string, old, new *document.Node) {
 	}
 }
 
-// constAsEnum returns a schema with an enum in place of its const if the other schema has an enum, so that their values are compared.
+// constAsEnum returns n with its const turned into an enum if other has an enum, so that their
+// values can be compared.
 func constAsEnum(n, other *document.Node) *document.Node {
 	if !n.Has("const") || n.Has("enum") || len(other.Get("enum").Elements()) == 0 {
 		return n
@@ -202,11 +212,12 @@ type child struct {
 	value   *document.Node
 }
 
-// maps are the fields that contain a map with any names. "components" means each section of the components.
+// maps lists the fields whose values are maps with arbitrary keys. "components" stands for each
+// section of the components.
 var maps = []string{"operations", "components", "responses", "headers", "content", "properties", "patternProperties", "mapping"}
 
-// children returns the fields or elements of a value. The key of an element depends on its position only if the
-// element is an inline schema.
+// children returns the fields or elements of n. An element's key depends on its position only if it
+// is an inline schema.
 func children(place, keyword string, n *document.Node) []child {
 	var list []child
 	for name, value := range n.Members() {
@@ -246,7 +257,7 @@ func valuesByKey(list []child) map[string]*document.Node {
 	return values
 }
 
-// WriteText writes the comparison for a terminal, a line for each change.
+// WriteText writes the comparison for a terminal, one line per change.
 func (d Diff) WriteText(w io.Writer) error {
 	fmt.Fprintf(w, "old  %s\nnew  %s\n\n", d.Old, d.New)
 	d.writeCode(w)
@@ -274,7 +285,7 @@ func (d Diff) WriteText(w io.Writer) error {
 	return err
 }
 
-// shorten cuts a long text.
+// shorten truncates long text.
 func shorten(text string) string {
 	const limit = 120
 	if runes := []rune(text); len(runes) > limit {

@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/generator/repair"
 )
 
-// addRawChanges adds a change for each schema that has a Go type with one spec, and is raw JSON with the other. The JSON may
-// be the same, but the code of a server no longer compiles.
+// addRawChanges adds a change for each schema that is typed under one spec and raw JSON under the
+// other. The wire format may be the same, but server code no longer compiles.
 func (d *Diff) addRawChanges(old, new *generator.Analysis) {
 	describe := map[bool]string{false: `"a Go type"`, true: `"raw JSON"`}
 	locator := new.Repaired.Locator()
@@ -36,7 +36,8 @@ func (d *Diff) addRawChanges(old, new *generator.Analysis) {
 		}
 		place := strings.ReplaceAll(strings.Join(tokens, "."), ".properties.", ".")
 		operations := d.usageOf(place).operations
-		if len(operations) == 0 && operation != "" { // a repair has moved the schema to the components
+		// A repair moved the schema to the components.
+		if len(operations) == 0 && operation != "" {
 			operations = []string{operation}
 		}
 		d.Changes = append(d.Changes, Change{place, describe[wasRaw], describe[isRaw], []string{Servers}, operations})

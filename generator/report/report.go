@@ -1,5 +1,5 @@
-// Package report describes a spec to its maintainer: New lists the operations with their idempotency keys, and the
-// repairs; Compare lists the differences between two specs.
+// Package report implements "gen report" and "gen diff". [New] describes a spec's operations, their
+// idempotency keys and the repairs, and [Compare] lists the differences between two specs.
 package report
 
 import (
@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/generator/repair"
 )
 
-// Report describes a spec. The command "gen report" writes it as text or JSON.
+// Report describes a spec. "gen report" writes it as text or JSON.
 type Report struct {
 	Spec       Spec            `json:"spec"`
 	Operations []Operation     `json:"operations"`
@@ -30,7 +30,7 @@ type Spec struct {
 	SHA256     string `json:"sha256"`
 	Operations int    `json:"operations"`
 	Declaring  int    `json:"declaring"`  // mutations that declare the key in the spec
-	Idempotent int    `json:"idempotent"` // operations that accept a key, after the configuration's changes
+	Idempotent int    `json:"idempotent"` // operations that accept a key, as configured
 	KeyHeader  string `json:"key_header"`
 	// Excluded counts the mutations that declare the key but are listed under except.
 	Excluded int `json:"excluded,omitempty"`
@@ -52,13 +52,13 @@ type Operation struct {
 	// ComparedHeaders are the headers and cookies that a retry must repeat.
 	ComparedHeaders []string `json:"compared_headers,omitempty"`
 
-	isOtherAPI   bool // the operation has a key, and belongs to no catalog
-	status       int  // of a success
+	isOtherAPI   bool // the operation has a key and is not part of a catalog API
+	status       int  // the default success status
 	invalidReads []reads.Invalid
 	source       generator.Source
 }
 
-// New returns the report on an analysed spec.
+// New returns the report for an analyzed spec.
 func New(a *generator.Analysis) Report {
 	r := Report{Spec: Describe(a), Operations: []Operation{}, Repairs: a.Repairs, Warnings: append([]string{}, a.Warnings...)}
 	index := plan.NewIndex(a.Plan.Operations)
@@ -81,7 +81,7 @@ func New(a *generator.Analysis) Report {
 	return r
 }
 
-// Describe returns the facts about the spec as a whole, such as its version and the number of operations.
+// Describe summarizes a spec, including its version and number of operations.
 func Describe(a *generator.Analysis) Spec {
 	s := Spec{
 		File: a.Read.File, Title: a.Plan.Title, Version: a.Plan.Version, OpenAPI: a.Plan.OpenAPI, SHA256: a.Read.SHA256,
@@ -97,12 +97,12 @@ func Describe(a *generator.Analysis) Spec {
 	return s
 }
 
-// String returns the title, the version and the number of operations. It counts the operations that
-// also adds and those that except excludes separately, so that they cannot cancel out.
+// String returns the title, version and number of operations. The operations added by the also
+// setting and those excluded by except are counted separately, so that they can't cancel out.
 func (s Spec) String() string {
 	start := fmt.Sprintf("%s %s: %s", s.Title, s.Version, count(s.Operations, "operation", "operations"))
 	declaring := count(s.Declaring, "declares", "declare") + " " + s.KeyHeader
-	excluded := max(s.Excluded, s.Declaring-s.Idempotent) // a caller's own Spec may leave Excluded unset
+	excluded := max(s.Excluded, s.Declaring-s.Idempotent) // callers that build a Spec may leave Excluded unset
 	added := s.Idempotent - s.Declaring + excluded
 	switch {
 	case added > 0 && excluded > 0:
@@ -116,7 +116,7 @@ func (s Spec) String() string {
 	return fmt.Sprintf("%s, %s, %d idempotent", start, declaring, s.Idempotent)
 }
 
-// count returns a number and the words that agree with it.
+// count formats n with the singular or plural form.
 func count(n int, singular, plural string) string {
 	if n == 1 {
 		return "1 " + singular

@@ -11,9 +11,10 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// This file says in words what the guard does with the retry of an operation. docs/library/semantics.md has the rare cases.
+// This file describes in words how the guard handles a retry of each operation. See
+// docs/library/semantics.md for the rare cases.
 
-// resolve returns the rule as the guard understands it.
+// resolve returns the rule as the guard interprets it.
 func (op Operation) resolve() iceberg.Rule {
 	switch r := op.Rule; {
 	case r == nil:
@@ -32,7 +33,8 @@ func (op Operation) loadName() string {
 	return cmp.Or(op.Rule.LoadID, "GET "+cmp.Or(op.Rule.Load, op.resolve().Read))
 }
 
-// describeRetry says what the retry of a lost attempt gets in two-phase mode, without the application's hooks.
+// describeRetry describes what happens in two-phase mode when an attempt with an unknown outcome is
+// retried, assuming that the application sets no hooks.
 func (op Operation) describeRetry() string {
 	const otherwise = `; otherwise gets "state unknown"`
 	rule := op.resolve()
@@ -90,7 +92,7 @@ func (r Report) routes() *plan.Index {
 	return plan.NewIndex(operations)
 }
 
-// describeAuthorization names the read with which the guard checks the caller before a replay.
+// describeAuthorization says which read the guard uses to authorize the caller before a replay.
 func (op Operation) describeAuthorization(routes *plan.Index) string {
 	const checked = "checked before a replay with "
 	const unchecked = ", so only your middlewares and Config.Authorize check them before a replay"
@@ -98,7 +100,7 @@ func (op Operation) describeAuthorization(routes *plan.Index) string {
 		if !op.cannotRead(op.Rule.LoadID) {
 			return checked + op.loadName()
 		}
-		if !rule.IsPartial() { // Iceberg's own operations try no other GET
+		if !rule.IsPartial() { // Iceberg's own operations don't fall back to another GET
 			return op.describeInvalidRead() + unchecked
 		}
 	}

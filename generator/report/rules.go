@@ -7,10 +7,11 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// RuleChange is an operation that gains the key, or whose rule changes.
+// RuleChange describes an operation that gains the key, or whose rule changes.
 type RuleChange struct {
 	Operation string `json:"operation"`
-	// Old and New are as in the line "rule" of a report. Old is empty if the old spec lacks the operation or its key.
+	// Old and New are formatted like a report's "rule" line. Old is empty if the old spec lacks the
+	// operation or its key.
 	Old string `json:"old"`
 	New string `json:"new"`
 }
@@ -34,7 +35,8 @@ func compareRules(old, new *plan.Plan) []RuleChange {
 			c.Old = describeRule(ruleOf(before))
 		}
 
-		// The operations of other APIs have no rules. The setting "also" may give a key to a mutation with a load.
+		// Other APIs' operations have no rules. A mutation with a load matters even without a key,
+		// because the also setting may add one.
 		isNewlyKeyedInOtherAPI := op.KeyShape != "" && c.Old == ""
 		needsRule := op.Idempotent && !isNewlyKeyedInOtherAPI
 		isRelevant := needsRule || op.Rule.Load != ""

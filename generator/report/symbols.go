@@ -20,16 +20,17 @@ import (
 // symbol is an exported name of a generated package.
 type symbol struct {
 	kind string // as in GoChange
-	// declared is the type as the code spells it. resolved is the same type without aliases.
+	// declared is the type as written, and resolved is the same type with aliases expanded.
 	declared, resolved string
-	// value is the value of a constant, the JSON member of a field, the default of a getter, or the route of an operation.
+	// value is a constant's value, a field's JSON name, a getter's default, or an operation's
+	// route.
 	value      string
 	comparable bool
-	restored   bool // a deprecated alias that package earlier has added
+	restored   bool // a deprecated alias added by package earlier
 }
 
-// symbolTable has the symbols of a generated package. It reads only the syntax, so that gen needs neither the Go
-// compiler nor the imported packages.
+// symbolTable holds the symbols of a generated package. It works from syntax alone, so that gen
+// needs neither the Go toolchain nor the imported packages.
 type symbolTable struct {
 	symbols map[string]symbol // by names such as Table and Table.Name
 	types   map[string]*ast.TypeSpec
@@ -125,16 +126,17 @@ func (t symbolTable) addType(spec *ast.TypeSpec) {
 	t.symbols[name] = s
 }
 
-// describeTag returns the member or the parameter that a field holds, and its constant.
+// describeTag returns the property or parameter that a field holds, and its constant if it has one.
 func describeTag(literal *ast.BasicLit) string {
 	if literal == nil {
 		return ""
 	}
-	tag, _ := strconv.Unquote(literal.Value) // the parser has checked it
+	tag, _ := strconv.Unquote(literal.Value) // already validated by the parser
 	var parts []string
 	for _, key := range []string{"json", "path", "query", "header", "cookie", "const"} {
 		if value, ok := reflect.StructTag(tag).Lookup(key); ok {
-			parts = append(parts, fmt.Sprintf("%s %q", key, strings.TrimSuffix(value, ",omitempty"))) // the type shows this option
+			// The field's type already shows whether it is optional.
+			parts = append(parts, fmt.Sprintf("%s %q", key, strings.TrimSuffix(value, ",omitempty")))
 		}
 	}
 	return strings.Join(parts, ", ")
@@ -181,8 +183,8 @@ func (t symbolTable) addFunction(f *ast.FuncDecl) {
 	t.add("method", strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*"), f.Name, f.Type, value)
 }
 
-// format returns a type in one line. If resolve is true, it replaces aliases and includes the tags of nested structs, so that
-// only identical types have the same text.
+// format returns a type on one line. If resolve is true, it expands aliases and includes the tags
+// of nested structs, so that only identical types have the same text.
 func (t symbolTable) format(goType ast.Expr, resolve bool) string {
 	list := func(fields *ast.FieldList, isStruct bool) (texts []string) {
 		for _, field := range cmp.Or(fields, &ast.FieldList{}).List {
@@ -224,7 +226,7 @@ func (t symbolTable) format(goType ast.Expr, resolve bool) string {
 	return types.ExprString(goType)
 }
 
-// isComparable reports whether a type supports == and can be the key of a map.
+// isComparable reports whether a type supports == and can be a map key.
 func (t symbolTable) isComparable(goType ast.Expr) bool {
 	switch e := goType.(type) {
 	case *ast.Ident:

@@ -8,10 +8,10 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// reportWidth is the greatest length of a line in the text of a report.
+// reportWidth is the maximum line length of a text report.
 const reportWidth = 120
 
-// legend explains the lines of an operation with a key.
+// legend explains the lines printed for a keyed operation.
 const legend = `
 The lines "two-phase" and "transactional" say what a retry gets in that mode after a 5xx, a timeout or a crash.
 A server of "gen init" is transactional. "stored" lists the statuses that a retry gets again, and "released" those
@@ -19,7 +19,8 @@ after which it runs again. "rights" names the read that must accept the caller; 
 decides instead. If the read refuses the caller, the retry gets a 401, a 403 or "state unknown"; if it fails, a 503.
 `
 
-// WriteText writes the report for a terminal: a paragraph for each operation with a key, and a line for each other one.
+// WriteText writes the report for a terminal, with a paragraph for each keyed operation and a line
+// for each of the others.
 func (r Report) WriteText(w io.Writer) error {
 	var text strings.Builder
 	writeWrapped(&text, "", r.Spec.String())
@@ -52,7 +53,7 @@ func (r Report) WriteText(w io.Writer) error {
 	return err
 }
 
-// writeKeyed writes the paragraph of an operation with a key.
+// writeKeyed writes the paragraph for a keyed operation.
 func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 	key := "declared"
 	if op.DeclaredAt == plan.DeclaredByConfig {
@@ -82,7 +83,8 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 	}
 }
 
-// writeWrapped writes a text after a label, in lines of at most reportWidth characters. It cuts a word only if it needs more than a line.
+// writeWrapped writes label followed by words, wrapped at reportWidth. It splits a word only if the
+// word doesn't fit on a line.
 func writeWrapped(text *strings.Builder, label, words string) {
 	indent := strings.Repeat(" ", max(len(label), 4))
 	for rest := []rune(words); len(rest) > 0; label = indent {
