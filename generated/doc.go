@@ -1,13 +1,14 @@
-// Package generated lets you use Iceberg's REST API without running the generator. It has the list Operations,
-// for package client, and ready types and Echo handlers for tests and first experiments. To serve requests,
-// set the functions of API and pass it to Register, together with a guard of package runtime.
+// Package generated lets you use Iceberg's REST API without running the generator. It provides
+// Operations for package client, and ready-made types and Echo handlers for tests and experiments.
+// To serve requests, set the functions in API and pass it to Register along with a guard from
+// package runtime.
 //
-// For your own server, run "gen init --generate" instead. It writes the recommended models of version 2 into your
-// module; the folder examples/catalog/internal/catalog shows that output. This package keeps the models of
-// version 1, so that the programs that import it still compile. These models drop the members that the spec
-// does not declare.
+// For your own server, run "gen init --generate" instead, which writes the recommended version 2
+// models into your module; see examples/catalog/internal/catalog for sample output. This package
+// stays on version 1 models so that existing importers still compile. Those models drop properties
+// that the spec doesn't declare.
 //
-// The generator writes this package from the spec in spec/, with the configuration in onceberg.yaml.
+// The package is generated from the spec in spec/, as configured in onceberg.yaml.
 package generated
 
 //go:generate go run ../cmd/gen generate --config ../onceberg.yaml

@@ -35,8 +35,8 @@ type Config struct {
 	DocComments  DocComments `yaml:"doc-comments"`
 	Summaries    string      `yaml:"summaries"` // file with one-line summaries, for FromSummaries
 
-	// Overlays lists the paths of OpenAPI Overlay files to apply to the spec, in order. Changes kept
-	// in overlays survive spec updates.
+	// Overlays lists the paths of OpenAPI Overlay files to apply to the spec, in order. Changes
+	// kept in overlays survive spec updates.
 	Overlays []string `yaml:"overlays"`
 
 	// ComparedHeaders and IgnoredHeaders adjust the list of declared headers and cookies that a
@@ -51,7 +51,8 @@ type Config struct {
 	// uses idiomatic names and plain slices. Version 1 (or 0) keeps the original types, so existing
 	// code still compiles.
 	Models int `yaml:"models"`
-	// ValidateRequests makes the handlers enforce enum, const, pattern, lengths, ranges and formats.
+	// ValidateRequests makes the handlers enforce enum, const, pattern, lengths, ranges and
+	// formats.
 	ValidateRequests bool `yaml:"validate"`
 	// GoNames honors x-go-name on schemas, properties and parameters. Without it, x-go-name applies
 	// only to properties whose names would collide.

@@ -8,19 +8,19 @@ import (
 	"github.com/onceberg/onceberg/generator/repair"
 )
 
-// isGoExtension reports whether a field is an extension with which oapi-codegen changes its Go code.
+// isGoExtension reports whether name is one of the extensions that customize oapi-codegen's output.
 func isGoExtension(name string) bool {
 	return strings.HasPrefix(name, "x-go-") || strings.HasPrefix(name, "x-oapi-codegen-") ||
 		slices.Contains([]string{"x-omitempty", "x-omitzero", "x-enum-varnames", "x-enumNames", "x-order", "x-deprecated-reason"}, name)
 }
 
-// goExtension is an extension of oapi-codegen in a spec.
+// goExtension is an occurrence of such an extension in a spec.
 type goExtension struct {
 	document.Field
 	at document.Pointer
 }
 
-// findGoExtensions returns the extensions of oapi-codegen in the used parts of a spec.
+// findGoExtensions returns the oapi-codegen extensions in a spec, skipping unused components.
 func findGoExtensions(d *document.Document) (found []goExtension) {
 	used := d.UsedComponents(nil)
 	d.WalkStructure(func(p document.Pointer, n *document.Node) {
@@ -36,7 +36,7 @@ func findGoExtensions(d *document.Document) (found []goExtension) {
 	return found
 }
 
-// warnAboutExtensions adds one warning for all extensions that have no effect, at the place of the first.
+// warnAboutExtensions adds a single warning for all ignored extensions, located at the first one.
 func (a *Analysis) warnAboutExtensions(extensions []goExtension, repaired repair.Result) {
 	ignored := slices.DeleteFunc(extensions, func(e goExtension) bool {
 		isApplied := a.config.GoNames || repaired.HandledGoName(e.Value)

@@ -1,14 +1,14 @@
-// Package generator turns an OpenAPI spec that declares an idempotency key into Go models and
-// HTTP handlers wired to onceberg's runtime.
+// Package generator turns an OpenAPI spec that declares an idempotency key into Go models and HTTP
+// handlers wired to onceberg's runtime.
 //
 // It runs in four stages, each in its own package:
 //
 //	document  parses the spec into a tree and checks it
-//	repair    changes the tree so that the generated code compiles and keeps all data
-//	plan      lists the operations: which accept a key, which statuses are final, which fields are secret
+//	repair    rewrites the tree so that the generated code compiles and loses no data
+//	plan      works out each operation's key, final statuses and secret fields
 //	emit      writes the Go files
 //
-// The command-line interface is cmd/gen.
+// Start with [Generate]. The command-line interface is cmd/gen.
 package generator
 
 import (
@@ -86,7 +86,7 @@ func AnalyzeForComparison(spec []byte, c Config) (*Analysis, error) {
 // AnalyzeForComparison is like the function [AnalyzeForComparison].
 func (c Settings) AnalyzeForComparison(spec []byte) (*Analysis, error) {
 	used := Settings{Config: DefaultConfig(), Source: c.Source}
-	used.Out = "" // no folder has this name, so no file on disk affects the comparison
+	used.Out = "" // matches no directory, so files on disk can't affect the comparison
 	used.Spec = c.Spec
 	used.Header = c.Header
 	used.Only = c.Only
@@ -159,7 +159,8 @@ func analyze(spec []byte, c Settings, allowMissing bool) (*Analysis, error) {
 	return a, nil
 }
 
-// repair changes a.Repaired, and sets a.Repairs. The result includes parameter collisions.
+// repair repairs a.Repaired in place and sets a.Repairs. The result's warnings include parameter
+// name collisions.
 func (a *Analysis) repair() (repair.Result, error) {
 	c := a.config
 	result, err := repair.Run(a.Repaired, repair.Options{
@@ -259,8 +260,8 @@ func Check(spec []byte, c Config) ([]emit.StaleFile, error) {
 	return a.FindStale(files)
 }
 
-// replaceDescriptions replaces the descriptions in the spec by the texts that Config.DocComments selects. oapi-codegen
-// writes descriptions as doc comments.
+// replaceDescriptions replaces the spec's descriptions, which oapi-codegen turns into doc comments,
+// with the text that Config.DocComments selects.
 func (c Config) replaceDescriptions(d *document.Document) error {
 	if c.DocComments == FromSpec || c.DocComments == "" {
 		return nil
@@ -294,13 +295,13 @@ func (c Config) replaceDescriptions(d *document.Document) error {
 	return nil
 }
 
-// readYAML reads a YAML file into a struct. It returns an error if the struct has no field for a key.
+// readYAML decodes a YAML file into a struct, rejecting unknown keys.
 func readYAML(path string, into any) error {
 	text, err := textfile.Read(path)
 	if err != nil {
 		return err
 	}
-	valid := strings.ToValidUTF8(text, "\ufffd") // a comment may have another encoding
+	valid := strings.ToValidUTF8(text, "\ufffd") // comments may use another encoding
 	if err := yamlsettings.Decode(valid, into); err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

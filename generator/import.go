@@ -37,7 +37,6 @@ func CopyWithoutDescriptions(file string, text []byte, source string) ([]byte, e
 	return out.Bytes(), encoder.Close()
 }
 
-// yamlNode converts a node of a spec to a node of the YAML encoder.
 func yamlNode(n *document.Node) *yaml.Node {
 	out := &yaml.Node{Kind: yaml.ScalarNode, Value: n.Text}
 	switch n.Kind {

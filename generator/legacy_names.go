@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
-// addLegacyNames appends the names of release 0.6 that the files lack to the models, as deprecated aliases.
-// It omits the names that the application declares in the output folder.
+// addLegacyNames appends deprecated aliases to the models for any release 0.6 names that files no
+// longer declares. It skips names that the application declares in the output directory.
 func (a *Analysis) addLegacyNames(files []emit.File) error {
 	models := slices.IndexFunc(files, func(f emit.File) bool { return f.Name == "models.gen.go" })
 	if models < 0 {
@@ -40,9 +40,10 @@ func fileTexts(files []emit.File) [][]byte {
 	return texts
 }
 
-// renderUnsimplified returns the code for the spec with its spellings, which has the names of release 0.6. It returns nil if no
-// spelling matters, or if that release could not generate the spec either. It also returns nil if the spec has too many
-// copies. A program may use some of their names, so it then adds a warning to a.
+// renderUnsimplified generates code without simplifying the spec's schemas, which reproduces the
+// names of release 0.6. It returns nil if simplification makes no difference, or if that release
+// couldn't generate the spec either. It also returns nil if the spec expands to too many copies,
+// and then adds a warning to a, because existing code may use some of their names.
 func (a *Analysis) renderUnsimplified() []emit.File {
 	old := &Analysis{Read: a.Read.Clone(), config: a.config}
 	old.Read.Root.Set(extension.Unsimplified, document.NewBool(true))

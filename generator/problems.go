@@ -12,15 +12,14 @@ import (
 	"github.com/onceberg/onceberg/generator/repair"
 )
 
-// warn adds warnings about the spec.
 func (a *Analysis) warn(problems ...*document.Error) {
 	for _, problem := range document.Distinct(problems) {
 		a.Warnings = append(a.Warnings, formatWarning(*problem))
 	}
 }
 
-// removeStaleEntries removes the entries of the configuration that the spec does not have, each with a warning. A new version of
-// a spec may have removed them.
+// removeStaleEntries drops configuration entries that refer to something missing from the spec,
+// with a warning for each. They aren't errors, because a spec update may have removed the target.
 func (a *Analysis) removeStaleEntries() {
 	var operations, schemas []string
 	for _, op := range a.Read.Operations() {
@@ -36,7 +35,7 @@ func (a *Analysis) removeStaleEntries() {
 	c.Optional = a.keepEntries("optional", c.Optional, func(entry string) error { return repair.CheckOptional(a.Read, entry) })
 }
 
-// keepEntries returns the distinct entries that pass a check. The errors of the others become warnings.
+// keepEntries returns the distinct entries that pass check, and warns about the rest.
 func (a *Analysis) keepEntries(setting string, entries []string, check func(string) error) []string {
 	var kept []string
 	for _, entry := range entries {
@@ -50,7 +49,8 @@ func (a *Analysis) keepEntries(setting string, entries []string, check func(stri
 	return kept
 }
 
-// requireName returns a check that an entry of a setting is the name of an operation or a schema.
+// requireName returns a check that a setting's entry is one of names. kind is "operation" or
+// "schema".
 func requireName(setting, kind string, names []string) func(string) error {
 	return func(entry string) error {
 		if slices.Contains(names, entry) {
@@ -64,8 +64,9 @@ func requireName(setting, kind string, names []string) func(string) error {
 	}
 }
 
-// removeUnlistedOperations removes the operations that Config.Only does not list, from the spec and from the other settings. An
-// empty list keeps all. It returns an error if the spec lacks a listed operation.
+// removeUnlistedOperations removes the operations that aren't in Config.Only from the spec and from
+// the other settings. An empty list keeps them all. It returns an error if a listed operation
+// doesn't exist.
 func (a *Analysis) removeUnlistedOperations() error {
 	c := &a.config
 	if len(c.Only) == 0 {
@@ -85,21 +86,22 @@ func (a *Analysis) removeUnlistedOperations() error {
 	}
 	var unused []string
 	for path, item := range a.Read.PathItems() {
-		item.Delete("query", "additionalOperations") // operations of OpenAPI 3.2
+		item.Delete("query", "additionalOperations") // OpenAPI 3.2 operations
 		if !slices.ContainsFunc(document.Methods, item.Has) {
 			item.Fields = nil
 			unused = append(unused, path)
 		}
 	}
-	if len(missing) > 0 { // the empty path items remain, because a broken $ref of one may be the cause
+	if len(missing) > 0 { // keep the empty path items, since a broken $ref in one may be the cause
 		return fmt.Errorf("%s: the spec has no operation %s", c.Source.Name("only"), strings.Join(missing, ", "))
 	}
 	a.Read.Root.Get("paths").Delete(unused...)
 	return nil
 }
 
-// warnAboutUnlistedKeys warns about the mutations that declare the key, if neither Config.Only nor Config.Except lists
-// them. The guard does not know them, so it cannot protect them if the application serves them with its own code.
+// warnAboutUnlistedKeys warns about mutations that declare the key but are in neither Config.Only
+// nor Config.Except. The guard doesn't know about them, so it can't protect them if the application
+// serves them with handwritten code.
 func (a *Analysis) warnAboutUnlistedKeys() {
 	c := a.config
 	header := cmp.Or(c.Header, plan.DefaultHeader)
@@ -122,8 +124,8 @@ func (a *Analysis) warnAboutUnlistedKeys() {
 	}
 }
 
-// check returns the errors in the parts of the spec that the generated code needs. It sets a.Repaired to a copy of the spec
-// without the other invalid parts.
+// check returns the errors in the parts of the spec that code is generated from. It sets a.Repaired
+// to a copy of the spec with any other invalid parts removed.
 func (a *Analysis) check() error {
 	a.Repaired = a.Read.Clone()
 	isRaw := func(p document.Pointer) bool {
@@ -164,7 +166,8 @@ func (a *Analysis) check() error {
 	return a.Read.RequireOperations()
 }
 
-// warnAboutPaths warns about paths with a query or a fragment. Some specs use them for several operations with the same method and path.
+// warnAboutPaths warns about paths that contain a query or fragment, which some specs use to
+// declare several operations with the same method and path.
 func (a *Analysis) warnAboutPaths() {
 	for path := range a.Read.PathItems() {
 		if strings.ContainsAny(path, "?#") {
@@ -174,7 +177,8 @@ func (a *Analysis) warnAboutPaths() {
 	}
 }
 
-// warnAboutRepairs adds the warnings of the repairs. With the router none, only operations have Go names.
+// warnAboutRepairs adds the warnings from package repair. With the "none" router it keeps only
+// those about operations, since nothing else gets a Go name.
 func (a *Analysis) warnAboutRepairs(warnings []document.Warning) {
 	var located []*document.Error
 	locator := a.Repaired.Locator()
@@ -186,7 +190,7 @@ func (a *Analysis) warnAboutRepairs(warnings []document.Warning) {
 	a.warn(located...)
 }
 
-// warnAboutRawSchemas warns about each schema of the generated code that is raw JSON because it has no good Go type.
+// warnAboutRawSchemas warns about each schema in the generated code that fell back to raw JSON.
 func (a *Analysis) warnAboutRawSchemas() {
 	var warnings []*document.Error
 	locator := a.Repaired.Locator()

@@ -7,8 +7,9 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// selectedRules returns the entries of Config.Rules without those of the operations that Config.Only omits. It must run
-// before these operations are removed from the spec, so that the entry for a misspelled operation remains and is reported.
+// selectedRules returns Config.Rules without the entries for operations that Config.Only omits. It
+// must run before those operations are removed from the spec, so that it can tell them from
+// misspelled IDs, whose entries are kept and reported later.
 func (a *Analysis) selectedRules() map[string]plan.StatedRule {
 	rules := maps.Clone(a.config.Rules)
 	for _, op := range a.Read.Operations() {

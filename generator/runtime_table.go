@@ -7,10 +7,12 @@ import (
 	"github.com/onceberg/onceberg/generator/emit"
 )
 
-// Package runtime has the operations of Iceberg's spec for servers without a generated package. It cannot import the
-// package generated, which imports it. So the generator writes the table into both.
+// Package runtime includes Iceberg's operations for servers that have no generated package.
+// Importing them from package generated would be an import cycle, so the generator writes the table
+// to both.
 
-// runtimeDir returns the folder of package runtime if the output is onceberg's own package generated, and otherwise "".
+// runtimeDir returns the directory of package runtime if the output is onceberg's own generated
+// package, and "" otherwise.
 func (c Config) runtimeDir() string {
 	out, err := filepath.Abs(c.Out)
 	if err != nil || filepath.Base(out) != "generated" {

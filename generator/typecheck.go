@@ -16,8 +16,8 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// checkTypes returns an error if the types in the generated code would not compile, for example because two
-// lists contain each other.
+// checkTypes returns an error if the generated types would not compile, for example because two
+// list types contain each other.
 func checkTypes(files []emit.File) error {
 	positions := token.NewFileSet()
 	var parsed []*ast.File
@@ -26,7 +26,8 @@ func checkTypes(files []emit.File) error {
 		if err != nil {
 			return err
 		}
-		f.Decls = slices.DeleteFunc(f.Decls, func(decl ast.Decl) bool { // variables have values of imported types
+		// Drop the variables, whose values have imported types.
+		f.Decls = slices.DeleteFunc(f.Decls, func(decl ast.Decl) bool {
 			variables, ok := decl.(*ast.GenDecl)
 			return ok && variables.Tok == token.VAR
 		})
@@ -38,7 +39,7 @@ func checkTypes(files []emit.File) error {
 	var first *types.Error
 	checker := types.Config{
 		IgnoreFuncBodies: true,
-		Importer:         newNullableImporter(), // go/types accepts all names of a package that it cannot import
+		Importer:         newNullableImporter(), // go/types accepts any name from a failed import
 		Error: func(err error) {
 			if e, ok := errors.AsType[types.Error](err); ok && first == nil && !strings.HasPrefix(e.Msg, "could not import") {
 				first = &e
@@ -72,14 +73,14 @@ type typeError struct{ goName, problem string }
 
 func (e *typeError) Error() string { return "the generated code would not compile: " + e.problem }
 
-// These match the errors of oapi-codegen that name a type or a schema.
+// These match the oapi-codegen errors that name a type or schema.
 var (
 	duplicateType = regexp.MustCompile(`duplicate typename '(\w+)'`)
 	failedSchema  = regexp.MustCompile(`error converting Schema (.+?) to Go type: (.*)`)
 )
 
-// locateError returns the component schema that caused an error of package emit or of checkTypes, and the reason. It returns an empty
-// pointer if it finds no such schema.
+// locateError traces an error from package emit or checkTypes back to the component schema that
+// caused it. at is empty if there is no such schema.
 func locateError(d *document.Document, err error) (at document.Pointer, reason string) {
 	if e, ok := errors.AsType[*typeError](err); ok {
 		return schemaOf(d, e.goName), "its Go type would not compile: " + e.problem
@@ -96,8 +97,8 @@ func locateError(d *document.Document, err error) (at document.Pointer, reason s
 	return "", ""
 }
 
-// nullableImporter gives the package nullable to the type checker, and no other package. A type may contain itself
-// through nullable.Nullable, because that is a map.
+// nullableImporter provides only package nullable to the type checker, which needs to know that
+// nullable.Nullable is a map and that a type may therefore contain itself through one.
 type nullableImporter struct{ nullable *types.Package }
 
 func newNullableImporter() nullableImporter {
@@ -121,7 +122,7 @@ func (i nullableImporter) Import(path string) (*types.Package, error) {
 	return nil, errors.New("not imported")
 }
 
-// typeAt returns the name of the type whose declaration, method or constant is at a position of the generated code, or "".
+// typeAt returns the name of the type whose declaration, method or constant contains pos, or "".
 func typeAt(files []*ast.File, pos token.Pos) string {
 	containsPos := func(n ast.Node) bool { return n.Pos() <= pos && pos <= n.End() }
 	declared := ""
@@ -142,7 +143,8 @@ func typeAt(files []*ast.File, pos token.Pos) string {
 	return declared
 }
 
-// schemaOf returns the pointer to the component schema from which a Go type was generated, or "". It ignores raw JSON.
+// schemaOf returns the component schema that a Go type was generated from, or "". It ignores
+// schemas that are already raw JSON.
 func schemaOf(d *document.Document, goType string) document.Pointer {
 	var longest string
 	var p document.Pointer

@@ -39,8 +39,8 @@ func (a *Analysis) removeRepeatedWarnings() {
 	})
 }
 
-// describeRaw returns the text of the warning for a schema that has no good Go type. If
-// alternative isn't empty, it says how to keep the type.
+// describeRaw returns the warning for a schema that fell back to raw JSON. alternative, if not
+// empty, says how to keep the Go type.
 func (a *Analysis) describeRaw(p document.Pointer, alternative string) string {
 	fix := "move it to components/schemas and list it"
 	if p == document.SchemaPointer(p.Last()) && a.Read.Lookup(p) != nil {

@@ -1,5 +1,5 @@
-// Package spec embeds Apache Iceberg's REST catalog spec without its prose, and a summary of each operation in our own
-// words. README.md in this folder describes the two files.
+// Package spec embeds Apache Iceberg's REST catalog spec, stripped of its prose, and our own
+// summary of each operation. See README.md in this directory for details.
 package spec
 
 import _ "embed"

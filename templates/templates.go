@@ -5,7 +5,7 @@ import "embed"
 //go:embed *.tmpl oapi/*.tmpl
 var files embed.FS
 
-// Text returns the text of a template. It panics if the template does not exist.
+// Text returns the source of the named template. It panics if there is no such template.
 func Text(name string) string {
 	text, err := files.ReadFile(name)
 	if err != nil {
@@ -14,7 +14,7 @@ func Text(name string) string {
 	return string(text)
 }
 
-// Overrides returns the templates that replace those of oapi-codegen, by file name in oapi-codegen.
+// Overrides returns the templates that replace oapi-codegen's own, keyed by its file names.
 func Overrides() map[string]string {
 	return map[string]string{
 		"imports.tmpl":                         "package models\n", // package emit adds the imports

@@ -1,7 +1,7 @@
 // Package oapi calls oapi-codegen as a library.
 //
-// oapi-codegen keeps its options in package-level variables. This package locks them, so its functions are safe for
-// concurrent use.
+// oapi-codegen keeps its options in package-level variables. This package guards them with a lock,
+// so its functions are safe for concurrent use.
 package oapi
 
 import (
@@ -19,14 +19,16 @@ import (
 
 var lock sync.RWMutex
 
-// TypeName returns the Go name of a schema, an operation or a property: "CreateTable" for "create-table".
+// TypeName returns the Go name of a schema, operation or property, such as "CreateTable" for
+// "create-table".
 func TypeName(name string) string {
 	lock.RLock()
 	defer lock.RUnlock()
 	return codegen.SchemaNameToTypeName(name)
 }
 
-// loadInitialisms generates code for an empty spec, because only that fills oapi-codegen's table of initialisms.
+// loadInitialisms generates code for an empty spec, which is the only way to populate
+// oapi-codegen's table of initialisms.
 var loadInitialisms = sync.OnceFunc(func() {
 	lock.Lock()
 	defer lock.Unlock()
@@ -39,8 +41,9 @@ var loadInitialisms = sync.OnceFunc(func() {
 
 var capitalizedWord = regexp.MustCompile(`\p{Lu}\p{Ll}+`)
 
-// IdiomaticName is like TypeName, with Go's initialisms: "SnapshotIDs" for "snapshot-ids". It calls the function behind
-// oapi-codegen's option name-normalizer. The option itself would change the results of TypeName in the whole process.
+// IdiomaticName is like TypeName, but applies Go initialisms, as in "SnapshotIDs" for
+// "snapshot-ids". It calls the function behind oapi-codegen's name-normalizer option directly,
+// because setting the option would change TypeName for the whole process.
 func IdiomaticName(name string) string {
 	loadInitialisms()
 	name = TypeName(name)
@@ -61,9 +64,9 @@ func PathName(path []string) string {
 	return codegen.PathToTypeName(slices.Clone(path))
 }
 
-// Generate returns the Go types for the schemas of a spec, and calls visit for each operation. Templates may
-// call the given functions. The functions and visit must not call this package, because it is locked. Generate
-// removes unused components from the spec.
+// Generate returns the Go source for a spec's schemas, and calls visit for each operation.
+// functions is made available to the templates. Neither those functions nor visit may call this
+// package, because its lock is held. Generate removes unused components from spec.
 func Generate(
 	spec *openapi3.T, functions template.FuncMap, c codegen.Configuration, visit func(codegen.OperationDefinition),
 ) (string, error) {

@@ -26,14 +26,14 @@ var likelyCauses = []cause{
 	{regexp.MustCompile(`^\s*(//|/\*) `), "has a comment that does not begin with #"},
 }
 
-// possibleCauses also match valid lines, such as the text of a description or JSON that is indented with tabs.
+// possibleCauses also match valid lines, such as description text or tab-indented JSON.
 var possibleCauses = []cause{
 	{regexp.MustCompile(`^ *\t`), tab},
 	{regexp.MustCompile(`^[^#]*\x{a0}`), space},
 }
 
-// For returns a likely cause of a syntax error, such as "; line 3 has typographic quotes", or "". It does not quote
-// the text, which may contain secrets.
+// For returns a likely cause of a syntax error, such as "; line 3 has typographic quotes", or "".
+// It never quotes the text, which may contain secrets.
 func For(text string) string {
 	hint := find(likelyCauses, text)
 	if isJSON := strings.HasPrefix(strings.TrimSpace(text), "{"); hint != "" || isJSON {

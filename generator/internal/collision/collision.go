@@ -1,5 +1,6 @@
-// Package collision warns if several names of a spec want one Go name. A new name in a spec can take the Go name of
-// an old one. The application still compiles then, but its code means another property, parameter, value or operation.
+// Package collision warns when several names in a spec map to the same Go name. A newly added name
+// can take over an existing one's Go name, in which case the application still compiles but
+// silently refers to a different property, parameter, value or operation.
 package collision
 
 import (
@@ -10,13 +11,13 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// Claim is a name of the spec, with the Go name that it would have alone.
+// Claim pairs a name in the spec with the Go name that it would get if nothing collided.
 type Claim struct {
 	At document.Pointer
 	// Label describes the name in a message, such as: the property "user_id".
 	Label  string
 	Wanted string
-	// IsGranted is true if it has the wanted name.
+	// IsGranted is true if the claim got the wanted name.
 	IsGranted bool
 }
 
@@ -27,7 +28,7 @@ func Warnings(claims []Claim) []document.Warning {
 	return WarningsWithCure(claims, defaultAdvice)
 }
 
-// WarningsWithCure is like Warnings, with other advice at the end of the message.
+// WarningsWithCure is like Warnings, but ends each message with the given advice.
 func WarningsWithCure(claims []Claim, advice string) (warnings []document.Warning) {
 	contenders := map[string][]Claim{}
 	for _, claim := range claims {

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// StatedName returns the value of an x-go-name as an exported name, or "".
+// StatedName converts an x-go-name value to an exported Go name, or returns "" if it can't.
 func StatedName(value *document.Node) string {
 	if value.Str() == "" || !token.IsExported(oapi.TypeName(value.Text)) {
 		return ""
@@ -19,7 +19,8 @@ func StatedName(value *document.Node) string {
 	return oapi.TypeName(value.Text)
 }
 
-// OperationNames returns the Go name of each operation, by its operationId. Names that differ only in their initialisms stay as they are.
+// OperationNames maps each operationId to its Go name. Go initialisms are not applied to names that
+// differ only in case.
 func OperationNames(d *document.Document, idiomatic bool) map[string]string {
 	nameOf := func(op *document.Node) string {
 		return cmp.Or(op.Get(extension.GoName).Str(), oapi.TypeName(op.Get("operationId").Str()))

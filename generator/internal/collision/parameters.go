@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// parameter is a parameter of an operation, after its repairs.
+// parameter is an operation's parameter in the repaired spec.
 type parameter struct {
 	*document.Node
 	at       document.Pointer
@@ -22,8 +22,9 @@ func (p parameter) key() string { return p.in + " " + p.name }
 
 func (p parameter) goName() string { return oapi.TypeName(cmp.Or(p.Get("x-go-name").Str(), p.name)) }
 
-// ParameterWarnings reports the parameters that collide within an operation. The header with the idempotency key has no field.
-// Their x-go-name needs the setting go-names, because it would otherwise give a field of an existing project to another parameter.
+// ParameterWarnings reports parameters whose Go names collide within an operation. It skips the
+// idempotency key, which has no field. A parameter's x-go-name requires the go-names setting, since
+// honoring it by default could reassign a field in an existing project to another parameter.
 func ParameterWarnings(d *document.Document, keyHeader string, idiomatic bool, source setting.Source) (warnings []document.Warning) {
 	advice := defaultAdvice + ", and set " + source.WithValue("go-names", "true") + source.InFile("go-names")
 	for at := range d.Operations() {
@@ -42,7 +43,8 @@ func ParameterWarnings(d *document.Document, keyHeader string, idiomatic bool, s
 	return warnings
 }
 
-// listParameters returns the parameters of an operation, and then those of its path item that it does not replace.
+// listParameters returns an operation's parameters, followed by those of its path item that it
+// doesn't override.
 func listParameters(d *document.Document, operation document.Pointer) (parameters []parameter) {
 	item := document.Pointer("/paths").To(operation.Tokens()[1])
 	for _, list := range []document.Pointer{operation.To("parameters"), item.To("parameters")} {
@@ -57,7 +59,7 @@ func listParameters(d *document.Document, operation document.Pointer) (parameter
 	return parameters
 }
 
-// sortLikeFields gives parameters the order of their fields in the input. The first field gets a contested name.
+// sortLikeFields sorts parameters into input field order, in which the first one wins a collision.
 func sortLikeFields(parameters []parameter, path string, idiomatic bool) {
 	locations := []string{"path", "query", "header", "cookie"}
 	slices.SortStableFunc(parameters, func(a, b parameter) int {

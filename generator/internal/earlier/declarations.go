@@ -10,14 +10,14 @@ import (
 	"strings"
 )
 
-// declarations has the top-level declarations of a generated package.
+// declarations indexes the top-level declarations of a generated package.
 type declarations struct {
 	names     map[string]bool
 	types     map[string]*ast.TypeSpec
-	constants map[string][]constant      // by the name of their type
-	methods   map[string][]*ast.FuncDecl // by the name of their type, in the order of the code
+	constants map[string][]constant      // by type name
+	methods   map[string][]*ast.FuncDecl // by type name, in source order
 	funcs     map[string]*ast.Ident      // the struct of functions that implements each visitor
-	bodies    map[string]ast.Expr        // the types of responses that API does not name; see addFunction
+	bodies    map[string]ast.Expr        // response types that API doesn't mention; see addFunction
 }
 
 // constant is a value of an enum.
@@ -71,8 +71,9 @@ func (d *declarations) addValue(spec *ast.ValueSpec) {
 	}
 }
 
-// addFunction adds a function or a method. Only a function names the body of an error, and only a handler names the
-// results of an operation that returns any.
+// addFunction records a function or method. Some types appear nowhere else: error bodies are only
+// named by their constructors, and the results of an operation that returns any only by its
+// handler.
 func (d *declarations) addFunction(f *ast.FuncDecl) {
 	if f.Recv == nil {
 		d.names[f.Name.Name] = true
@@ -86,7 +87,8 @@ func (d *declarations) addFunction(f *ast.FuncDecl) {
 	}
 }
 
-// addSuccesses adds the type in each codec.Success of a handler, which has the form {Status: 200, MediaType: "…", Body: (*T)(nil)}.
+// addSuccesses records the body type of each codec.Success literal in a handler, such as {Status:
+// 200, MediaType: "…", Body: (*T)(nil)}.
 func (d *declarations) addSuccesses(handler *ast.FuncDecl) {
 	var status, mediaType string
 	ast.Inspect(handler.Body, func(n ast.Node) bool {
@@ -108,8 +110,8 @@ func (d *declarations) addSuccesses(handler *ast.FuncDecl) {
 	})
 }
 
-// resolve follows the aliases of a type. It returns the last name on that way, which has the methods and the
-// constants, and the type that this name declares.
+// resolve follows type aliases. It returns the last name in the chain, which owns the methods and
+// constants, and that name's definition.
 func (d *declarations) resolve(t ast.Expr) (name string, declared ast.Expr) {
 	for d.types[nameOf(t)] != nil {
 		name = nameOf(t)
@@ -121,7 +123,7 @@ func (d *declarations) resolve(t ast.Expr) (name string, declared ast.Expr) {
 	return name, t
 }
 
-// variants returns the method As of each variant of a union. It returns nil for other types.
+// variants returns the AsX method for each variant of a union, or nil for other types.
 func (d *declarations) variants(typeName string) []*ast.FuncDecl {
 	if d.types[typeName] == nil || fieldType(d.types[typeName].Type, "union") == nil {
 		return nil
@@ -139,7 +141,7 @@ func (d *declarations) method(typeName, name string) *ast.FuncDecl {
 	return nil
 }
 
-// nameOf returns the name that a type consists of, or "".
+// nameOf returns the name of t if it is a plain identifier, or "".
 func nameOf(t ast.Expr) string {
 	if name, ok := t.(*ast.Ident); ok {
 		return name.Name
@@ -149,7 +151,7 @@ func nameOf(t ast.Expr) string {
 
 func isRawJSON(t ast.Expr) bool { return types.ExprString(t) == "json.RawMessage" }
 
-// valueType returns a type without the pointer or the nullable.Nullable around it.
+// valueType strips any pointer or nullable.Nullable from t.
 func valueType(t ast.Expr) ast.Expr {
 	switch t := t.(type) {
 	case *ast.StarExpr:
@@ -162,7 +164,7 @@ func valueType(t ast.Expr) ast.Expr {
 	return t
 }
 
-// fieldType returns the type of a field of a struct. It returns nil if t is no struct with that field.
+// fieldType returns the type of the named field, or nil if t is not a struct with that field.
 func fieldType(t ast.Expr, name string) ast.Expr {
 	structure, ok := t.(*ast.StructType)
 	if !ok {
@@ -176,5 +178,4 @@ func fieldType(t ast.Expr, name string) ast.Expr {
 	return nil
 }
 
-// resultType returns the type of the first result of a method.
 func resultType(f *ast.FuncDecl) ast.Expr { return f.Type.Results.List[0].Type }

@@ -1,9 +1,10 @@
-// Package earlier keeps the Go names that release 0.6 has given to the parts of a spec.
+// Package earlier preserves the Go names that release 0.6 generated, as deprecated aliases.
 //
-// That release copied the target of a $ref for some spellings, such as an allOf with a description. Each type, constant and
-// variant within the copy had a name of its own, which could also depend on all other names in the spec. So this package
-// does not derive these names. It reads them from the code for the unsimplified spec, and finds the type that the
-// current code has at the same place.
+// That release copied the target of a $ref for some constructs, such as an allOf with a
+// description. Every type, constant and variant in the copy got its own name, which could depend on
+// all the other names in the spec. Rather than derive those names, [Aliases] reads them from code
+// generated for the unsimplified spec, and matches each with the type in the same position in the
+// current code.
 package earlier
 
 import (
@@ -15,8 +16,8 @@ import (
 	"strings"
 )
 
-// Aliases returns formatted Go code with a deprecated declaration for each name that only the old files have.
-// It omits the names of the application. Both packages must have passed the type checker.
+// Aliases returns formatted Go source with a deprecated declaration for each name that exists only
+// in oldFiles, except those that the application declares itself. Both packages must type-check.
 func Aliases(oldFiles, newFiles [][]byte, user TeamNames) (string, error) {
 	old, err := readDeclarations(oldFiles)
 	if err != nil {
@@ -28,7 +29,8 @@ func Aliases(oldFiles, newFiles [][]byte, user TeamNames) (string, error) {
 	}
 	m := &matcher{old: old, new: new, user: user, matched: map[[2]ast.Expr]bool{}, aliases: map[string]string{}}
 
-	// The operations come first, because their types certainly mean the same in both packages. A type with the same name may not.
+	// Start from the operations, whose types are certain to correspond. Types that merely share a
+	// name might not.
 	m.match(old.types["API"].Name, new.types["API"].Name)
 	for _, name := range slices.Sorted(maps.Keys(old.bodies)) {
 		m.match(old.bodies[name], new.bodies[name])
@@ -50,15 +52,16 @@ func Aliases(oldFiles, newFiles [][]byte, user TeamNames) (string, error) {
 	return code.String(), nil
 }
 
-// matcher walks through the types of two packages side by side.
+// matcher walks the types of two packages in parallel.
 type matcher struct {
 	old, new *declarations
 	user     TeamNames
-	matched  map[[2]ast.Expr]bool // ends the walk in types that contain themselves
-	aliases  map[string]string    // the declaration of each earlier name
+	matched  map[[2]ast.Expr]bool // stops the walk in recursive types
+	aliases  map[string]string    // declarations by legacy name
 }
 
-// match declares the earlier names for two types at the same place, and for their parts. new may be nil.
+// match declares the aliases for two corresponding types and the types they contain. new may be
+// nil.
 func (m *matcher) match(old, new ast.Expr) {
 	old = valueType(old)
 	new = valueType(new)
@@ -74,8 +77,8 @@ func (m *matcher) match(old, new ast.Expr) {
 	}
 	oldVariants := m.old.variants(oldName)
 	if len(oldVariants) > 0 && len(m.new.variants(newName)) == 0 {
-		// The union is gone, and a type without its methods cannot replace it. That type is its only variant, or
-		// an enum with the values of all variants.
+		// The union has become its only variant, or an enum of all variants' values. That type
+		// lacks the union's methods, so only the variants can be aliased to it.
 		for _, variant := range oldVariants {
 			m.match(resultType(variant), new)
 		}
@@ -157,7 +160,7 @@ func (m *matcher) matchUnions(oldType, newType string) {
 	}
 }
 
-// declare adds the alias of a type or a constant, unless its name is taken.
+// declare adds a type or constant alias, unless its name is taken.
 func (m *matcher) declare(keyword, name, target string) {
 	isTaken := m.new.names[name] || m.user.names[name]
 	if !isTaken && m.aliases[name] == "" {
@@ -165,7 +168,8 @@ func (m *matcher) declare(keyword, name, target string) {
 	}
 }
 
-// declareVariant gives a union the methods As and From with the earlier name of a variant. old and new are its methods As.
+// declareVariant adds AsX and FromX methods under a variant's legacy name. old and new are the
+// variant's AsX methods.
 func (m *matcher) declareVariant(union string, old, new *ast.FuncDecl) {
 	oldName := strings.TrimPrefix(old.Name.Name, "As")
 	newName := strings.TrimPrefix(new.Name.Name, "As")
@@ -176,7 +180,7 @@ func (m *matcher) declareVariant(union string, old, new *ast.FuncDecl) {
 		fmt.Sprintf("func (t *%s) From%s(value %s) error {\n\treturn t.From%s(value)\n}\n", union, oldName, variant, newName))
 }
 
-// declareMethod adds the code of a method, unless its name is taken.
+// declareMethod adds a method, unless its name is taken.
 func (m *matcher) declareMethod(receiver, name, target, code string) {
 	isGenerated := m.new.method(receiver, name) != nil || fieldType(m.new.types[receiver].Type, name) != nil
 	isTaken := isGenerated || m.user.hasMethod(m.new, receiver, name)

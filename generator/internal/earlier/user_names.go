@@ -14,16 +14,17 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/header"
 )
 
-// TeamNames has the names that the application's own files declare in the generated package. The user may have added a name that
-// release 0.7 lacked, and a second declaration would not compile. The zero value has no names.
+// TeamNames holds the names that the application's own files declare in the generated package.
+// Users may have declared a name that release 0.7 dropped, and declaring it again would not
+// compile. The zero value is empty.
 type TeamNames struct {
 	names   map[string]bool
-	methods map[string][]string // the receivers of each method, as the files spell them
-	aliases map[string]string   // the target of each alias of a type
+	methods map[string][]string // receiver types by method name, as written
+	aliases map[string]string   // targets by alias name
 }
 
-// ReadTeamNames reads the files of a package that onceberg has not generated, including its tests. It ignores build
-// constraints, so that each system generates the same code. The folder need not exist.
+// ReadTeamNames reads a package's handwritten files, including tests. It ignores build constraints,
+// so that the generated code is the same on every platform. dir need not exist.
 func ReadTeamNames(dir, packageName string) (TeamNames, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -41,7 +42,8 @@ func ReadTeamNames(dir, packageName string) (TeamNames, error) {
 		if header.IsGenerated(text) {
 			continue
 		}
-		// A file that is being edited must not stop the generator. After an error, the parser returns the valid parts.
+		// A half-edited file must not stop the generator. On error, the parser still returns what
+		// it could parse.
 		file, _ := parser.ParseFile(token.NewFileSet(), entry.Name(), text, parser.SkipObjectResolution)
 		if file.Name.Name == packageName {
 			user.addFile(file)
@@ -50,7 +52,7 @@ func ReadTeamNames(dir, packageName string) (TeamNames, error) {
 	return user, nil
 }
 
-// isGoFile reports whether the go command reads a file.
+// isGoFile reports whether the go command would consider entry a source file.
 func isGoFile(entry fs.DirEntry) bool {
 	name := entry.Name()
 	isHidden := strings.HasPrefix(name, ".") || strings.HasPrefix(name, "_")
@@ -87,10 +89,11 @@ func (t TeamNames) addFile(file *ast.File) {
 	})
 }
 
-// baseName returns the name of a type without a pointer or parentheses around it, or "".
+// baseName returns the name of t without any pointer or parentheses, or "".
 func baseName(t ast.Expr) string { return nameOf(ast.Unparen(valueType(ast.Unparen(t)))) }
 
-// hasMethod reports whether the application declares a method of a generated type. The receiver may be an alias of that type.
+// hasMethod reports whether the application declares a method on a generated type, directly or
+// through an alias.
 func (t TeamNames) hasMethod(generated *declarations, typeName, method string) bool {
 	for _, receiver := range t.methods[method] {
 		for range len(t.aliases) { // more steps would mean a cycle

@@ -1,13 +1,15 @@
-// Package extension names the extensions with which a stage of the generator passes facts about a schema to later stages.
+// Package extension names the OpenAPI extensions that generator stages use to pass information to
+// later stages.
 package extension
 
-// The extensions of schemas.
+// Schema extensions.
 const (
-	// Enum is the list of the values of an enum. Unlike the keyword, it may have values that oapi-codegen does not support.
+	// Enum lists an enum's values. Unlike the enum keyword, it may include values that oapi-codegen
+	// doesn't support.
 	Enum = "x-onceberg-enum"
-	// Constants is an object with the Go name and the value of each constant of an enum.
+	// Constants maps the Go name of each enum constant to its value.
 	Constants = "x-onceberg-constants"
-	// Const and Default are strings with the JSON of a property's only value, and of its default.
+	// Const and Default hold a property's only value and its default, as JSON text.
 	Const   = "x-onceberg-const"
 	Default = "x-onceberg-default"
 	// Alias is the Go name that release 0.6 gave to an allOf of a $ref and a description.
@@ -16,21 +18,23 @@ const (
 	NotNull = "x-onceberg-not-null"
 	// Union is the pointer under which the plan describes a union.
 	Union = "x-onceberg-union"
-	// Mapping lists the values of a discriminator in the order of the spec.
+	// Mapping lists a discriminator's values in spec order.
 	Mapping = "x-onceberg-mapping"
-	// Literals is an object whose keys are the values of a discriminator that are numbers or booleans.
+	// Literals is an object whose keys are the discriminator values that are numbers or booleans.
 	Literals = "x-onceberg-literals"
 )
 
-// GoName is the x-go-name of an operation, if it applies.
+// GoName holds an operation's x-go-name, if it takes effect.
 const GoName = "x-onceberg-go-name"
 
-// MoreGoNames is set by the application, at the root of its spec. If it is true, x-go-name applies to operations and constants.
-// The setting go-names cannot serve for this, because it would rename them in the projects that already have that setting.
+// MoreGoNames is set by the user at the root of the spec to make x-go-name apply to operations and
+// constants too. It is separate from the go-names setting, which would otherwise rename them in
+// projects that already enable it.
 const MoreGoNames = "x-onceberg-go-names"
 
-// MoreGoNamesAdvice is the part of a warning that asks for MoreGoNames.
+// MoreGoNamesAdvice is the warning text that tells the user to set MoreGoNames.
 const MoreGoNamesAdvice = `set "` + MoreGoNames + `: true" at the top level of the spec`
 
-// Unsimplified marks the root of a spec whose schemas get the Go types that their spellings had in release 0.6.
+// Unsimplified, at the root of a spec, disables simplification so that schemas get the Go types
+// they had in release 0.6.
 const Unsimplified = "x-onceberg-unsimplified"

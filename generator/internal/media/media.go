@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// JSON is the usual media type of JSON.
+// JSON is the standard JSON media type.
 const JSON = "application/json"
 
 // Base returns a media type in lower case and without its parameters.
@@ -18,13 +18,14 @@ func UntrimmedBase(mediaType string) string {
 	return base
 }
 
-// IsUnofficialJSON reports whether a media type is an older name for JSON. The field for such a body has bytes.
+// IsUnofficialJSON reports whether mediaType is a legacy name for JSON. The input field for such a
+// body holds raw bytes.
 func IsUnofficialJSON(mediaType string) bool {
 	return slices.Contains([]string{"text/json", "text/x-json", "application/x-json"}, Base(mediaType))
 }
 
-// IsPlainJSON reports whether a media type says no more than that the body is JSON. In contrast, a type such as
-// application/merge-patch+json gives the body another meaning.
+// IsPlainJSON reports whether mediaType means just JSON, as opposed to a type with additional
+// semantics, such as application/merge-patch+json.
 func IsPlainJSON(mediaType string) bool {
 	return Base(mediaType) == JSON || Base(mediaType) == "application/*+json" || IsUnofficialJSON(mediaType)
 }

@@ -1,9 +1,9 @@
-// Package origin identifies the nodes of a spec by their place in its files.
+// Package origin identifies spec nodes by their source position.
 package origin
 
 import "github.com/onceberg/onceberg/generator/document"
 
-// Position is the same for a node and its copies, even if a repair has moved them.
+// Position is a source position. A node shares it with its copies, even after a repair moves them.
 type Position struct {
 	file         string
 	line, column int

@@ -1,5 +1,6 @@
-// Package reads finds the GET operations that the guard cannot use to check the right to a replay. The guard builds
-// such a read from the request of the mutation, so the read has no parameter that this request lacks.
+// Package reads finds the GET operations that the guard can't use to authorize a replay. The guard
+// builds such a read from the mutation's request, so it can't supply any parameter that the request
+// lacks.
 package reads
 
 import (
@@ -13,16 +14,16 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// Invalid is a GET operation that requires a parameter which the guard's read may lack.
+// Invalid is a GET operation with a required parameter that the guard may be unable to supply.
 type Invalid struct {
-	// ID and Path are those of the GET operation.
+	// ID and Path identify the GET operation.
 	ID, Path string
 	// Missing is the first such parameter.
 	Missing plan.RequestField
 }
 
-// FindInvalid returns the invalid reads among those that the guard may send for a mutation, the nearest first.
-// index is the index of p.Operations.
+// FindInvalid returns the invalid reads among those that the guard may send for a mutation, nearest
+// first. index must be built from p.Operations.
 func FindInvalid(d *document.Document, p *plan.Plan, index *plan.Index, mutation plan.Operation) (invalid []Invalid) {
 	if !mutation.Idempotent {
 		return nil
@@ -58,9 +59,10 @@ func candidates(index *plan.Index, mutation plan.Operation) (reads []plan.Operat
 	return reads
 }
 
-// requiredFields returns the required parameters of an operation, apart from those in its path.
+// requiredFields returns an operation's required parameters, other than path parameters.
 func requiredFields(d *document.Document, p *plan.Plan, op plan.Operation) (required []plan.RequestField) {
-	// OpenAPI ignores the declarations of the first three headers, and generated handlers ignore the key of a read.
+	// OpenAPI ignores declarations of the first three, and generated handlers ignore the key on
+	// reads.
 	ignoredHeaders := []string{"Accept", "Content-Type", "Authorization", p.KeyHeader}
 	declared := Parameters(d, op)
 	for _, key := range slices.Sorted(maps.Keys(declared)) {
@@ -77,11 +79,11 @@ func requiredFields(d *document.Document, p *plan.Plan, op plan.Operation) (requ
 	return required
 }
 
-// Parameters returns the declarations of an operation's parameters, by keys such as "query pageSize".
+// Parameters returns an operation's parameter declarations, with keys such as "query pageSize".
 func Parameters(d *document.Document, op plan.Operation) map[string]*document.Node {
 	item := d.Root.At("paths", op.Path)
 	own := item.At(strings.ToLower(op.Method), "parameters")
-	parameters := map[string]*document.Node{} // those of the operation replace those of the path
+	parameters := map[string]*document.Node{} // the operation's override the path item's
 	for _, parameter := range slices.Concat(item.Get("parameters").Elements(), own.Elements()) {
 		parameter = d.Resolve(parameter)
 		parameters[parameter.Get("in").Str()+" "+parameter.Get("name").Str()] = parameter
@@ -89,7 +91,7 @@ func Parameters(d *document.Document, op plan.Operation) map[string]*document.No
 	return parameters
 }
 
-// isDropped reports whether the guard leaves a parameter of the mutation out of its reads.
+// isDropped reports whether the guard omits one of the mutation's parameters from its reads.
 func isDropped(field plan.RequestField) bool {
 	switch field.In {
 	case "header":

@@ -1,5 +1,5 @@
-// Package setting names the generator's settings in messages. A user who runs gen without a configuration file
-// needs the name of the flag, and a user with such a file needs the key and the file.
+// Package setting formats the names of generator settings for messages. A setting is shown the way
+// the user would write it: as a flag, or as a key in the configuration file.
 package setting
 
 import (
@@ -9,17 +9,19 @@ import (
 	"strings"
 )
 
-// DefaultFile is the usual name of the configuration file.
+// DefaultFile is the default name of the configuration file.
 const DefaultFile = "onceberg.yaml"
 
 // RouterNone is the router value that generates only the operations table.
 const RouterNone = "none"
 
-// Source says where the user writes each setting. With the zero value, all settings are in DefaultFile.
+// Source records where each setting comes from. The zero value means that they all come from
+// DefaultFile.
 type Source struct {
 	// File is the path of the configuration file.
 	File string
-	// Flags lists the keys of the settings that come from the command line. Without a file, these are all keys.
+	// Flags lists the keys of the settings that come from the command line. If there is no file, it
+	// lists all keys.
 	Flags []string
 }
 
@@ -34,7 +36,7 @@ func (s Source) Name(key string) string {
 	return key
 }
 
-// WithValue returns the line of the file, or the flag, that gives a setting a value. The value is YAML.
+// WithValue returns the YAML line or the flag that sets key to value, which is in YAML syntax.
 func (s Source) WithValue(key, value string) string {
 	switch {
 	case !s.IsFlag(key):
@@ -42,10 +44,10 @@ func (s Source) WithValue(key, value string) string {
 	case value == "true":
 		return s.Name(key)
 	}
-	return s.Name(key) + " " + strings.Trim(value, "[]") // the flag of a list takes no brackets
+	return s.Name(key) + " " + strings.Trim(value, "[]") // list flags take no brackets
 }
 
-// InFile returns the words " in FILE" for a setting of the file, and an empty string for a flag.
+// InFile returns " in FILE" for a setting from the file, and "" for a flag.
 func (s Source) InFile(key string) string {
 	if s.IsFlag(key) {
 		return ""
@@ -56,8 +58,8 @@ func (s Source) InFile(key string) string {
 // Where returns the place to edit a setting: "KEY in FILE", or its flag.
 func (s Source) Where(key string) string { return s.Name(key) + s.InFile(key) }
 
-// NameInError replaces the key at the start of an error with its flag, if that setting comes from the command line.
-// It returns all other errors, and nil, unchanged.
+// NameInError replaces the key at the start of err's message with its flag if that setting came
+// from the command line. Other errors, and nil, are returned unchanged.
 func (s Source) NameInError(err error) error {
 	if err == nil {
 		return nil

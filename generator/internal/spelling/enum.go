@@ -7,7 +7,7 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// ListedValues returns the const or the enum of a schema.
+// ListedValues returns the values in a schema's const or enum.
 func ListedValues(n *document.Node) []*document.Node {
 	if value := n.Get("const"); value != nil {
 		return []*document.Node{value}
@@ -15,7 +15,8 @@ func ListedValues(n *document.Node) []*document.Node {
 	return n.Get("enum").Elements()
 }
 
-// simplifyConstants replaces a union of constants by an enum. Specs use such a union to describe each value.
+// simplifyConstants replaces a union of constants, which specs use to document each value, with an
+// enum.
 func (s schema) simplifyConstants() {
 	keyword, variants := plainUnion(s.Node)
 	if len(variants) < 2 {
@@ -41,8 +42,8 @@ func (s schema) simplifyConstants() {
 	}
 }
 
-// simplifyPlainConstants is simplifyConstants for the unions whose values have one type, which is not null. Release 0.6 has
-// rewritten only this spelling.
+// simplifyPlainConstants is simplifyConstants restricted to unions whose values share one non-null
+// type, the only form that release 0.6 rewrote.
 func (s schema) simplifyPlainConstants() {
 	_, variants := plainUnion(s.Node)
 	values := document.NewArray()
@@ -55,7 +56,8 @@ func (s schema) simplifyPlainConstants() {
 	}
 }
 
-// addTypeOfValues adds the missing type of an enum that is no part of another schema.
+// addTypeOfValues infers the type of an untyped enum, unless it is nested in an allOf, anyOf or
+// oneOf.
 func (s schema) addTypeOfValues() {
 	if s.Has("type") || !isModifier(s.Node) || strings.Contains(string(s.at), "Of/") {
 		return
@@ -70,7 +72,7 @@ func (s schema) addTypeOfValues() {
 	}
 }
 
-// typeOfValues returns the type that all values of an enum except null have, or "".
+// typeOfValues returns the type shared by all of an enum's non-null values, or "".
 func typeOfValues(n *document.Node) string {
 	types := slices.DeleteFunc(ValueTypes(n), func(name string) bool { return name == "null" })
 	slices.Sort(types)
@@ -83,7 +85,7 @@ func typeOfValues(n *document.Node) string {
 	return types[0]
 }
 
-// ValueTypes returns the types of the values in const or enum. null is the last type.
+// ValueTypes returns the types of the values in const or enum, with null last.
 func ValueTypes(n *document.Node) []string {
 	var types []string
 	null := false

@@ -6,7 +6,7 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// DeclaresNull reports whether the keywords of a schema allow null, in the form of OpenAPI 3.0 or 3.1.
+// DeclaresNull reports whether a schema's own keywords allow null, in OpenAPI 3.0 or 3.1 style.
 func DeclaresNull(n *document.Node) bool {
 	return n.Get("nullable").True() || hasTypeNull(n) || slices.ContainsFunc(allVariants(n), isNull)
 }
@@ -36,7 +36,7 @@ func allowNull(n *document.Node) {
 	}
 }
 
-// simplifyNullVariants gives each variant that stands for null the form "type: null".
+// simplifyNullVariants rewrites each variant that stands for null as "type: null".
 func (s schema) simplifyNullVariants() {
 	for _, variant := range allVariants(s.Node) {
 		if meansNull(s.doc.Resolve(variant)) || isOnlyNullable(variant) {
@@ -53,14 +53,15 @@ func meansNull(n *document.Node) bool {
 	return hasTypeNull(n) && len(typesWithoutNull(n)) == 0
 }
 
-// isOnlyNullable reports whether a variant is only "nullable: true". Specs write that for null, because OpenAPI 3.0 has no
-// such type. A component of this form is different: it is the usual way to allow any value.
+// isOnlyNullable reports whether a variant is just "nullable: true", which specs write for null
+// because OpenAPI 3.0 has no null type. It doesn't apply to components, where that form is the
+// usual way to allow any value.
 func isOnlyNullable(n *document.Node) bool {
 	isConstraint := func(f document.Field) bool { return f.Name != "nullable" && !isAnnotation(f.Name) }
 	return n.Get("nullable").True() && !slices.ContainsFunc(n.Fields, isConstraint)
 }
 
-// simplifyNullableRef handles a schema that only wraps a $ref, if either of them allows null.
+// simplifyNullableRef simplifies a schema that only wraps a $ref, if it or the target allows null.
 func (s schema) simplifyNullableRef() {
 	ref := wrappedRef(s.Node)
 	if ref == nil || ref == s.Node {
@@ -71,7 +72,8 @@ func (s schema) simplifyNullableRef() {
 	case s.isComponent():
 	case DeclaresNull(target):
 		unwrap(s.Node)
-	case DeclaresNull(s.Node) && s.Has("type"): // OpenAPI 3.0 wants a type beside nullable, which repeats that of the target
+	// OpenAPI 3.0 requires a type next to nullable, which just repeats the target's.
+	case DeclaresNull(s.Node) && s.Has("type"):
 		if target.HasStructure() || slices.Equal(typesWithoutNull(s.Node), typesWithoutNull(target)) {
 			s.Delete("type")
 			allowNull(s.Node)

@@ -1,5 +1,6 @@
-// Package spelling rewrites the many ways to say "a nullable X", "an X with a description" and "an enum" to their plain
-// forms. The Go types and the checks of requests both come from the result, so that neither depends on the spelling.
+// Package spelling normalizes the many ways to write "a nullable X", "an X with a description" and
+// "an enum". Both the Go types and request validation are derived from the result of [Simplify], so
+// neither depends on which spelling a spec uses.
 package spelling
 
 import (
@@ -12,20 +13,21 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/extension"
 )
 
-// Annotations are the keywords that describe a schema to people. A schema does not inherit them by an allOf.
+// Annotations are the keywords that only document a schema. They are not inherited through allOf.
 var Annotations = []string{"description", "summary", "title", "example", "examples", "deprecated", "default", "$comment"}
 
-// ErrTooManyCopies ends the repair of an unsimplified spec, which has a copy for each path through its described references.
-// At the same limit, release 0.6 made the remaining schemas raw JSON. Generating that code can take minutes.
+// ErrTooManyCopies aborts the repair of an unsimplified spec, in which a schema is copied for every
+// path through references with descriptions. At the same limit, release 0.6 made the remaining
+// schemas raw JSON, but generating that code can take minutes.
 var ErrTooManyCopies = errors.New("the spec has too many nested allOf")
 
-// Simplify rewrites the schemas of a spec in place. Without idiomatic, it rewrites only the spellings of null, because
-// the models of version 1 keep their Go types. A further rewrite would change the Go types of existing projects, so it
-// needs a new setting; see CONTRIBUTING.md.
+// Simplify rewrites a spec's schemas in place. Unless idiomatic is set, it only normalizes
+// nullability, so that version 1 models keep their Go types. Any new rewrite would change the Go
+// types of existing projects and must be opt-in; see CONTRIBUTING.md.
 func Simplify(d *document.Document, idiomatic bool) {
 	var schemas []schema
 	d.WalkSchemas(func(at document.Pointer, n *document.Node) { schemas = append(schemas, schema{n, d, at}) })
-	slices.Reverse(schemas) // the parts of a schema come first
+	slices.Reverse(schemas) // children before parents
 
 	isUnsimplified := d.Root.Has(extension.Unsimplified)
 	if !isUnsimplified {
@@ -46,7 +48,7 @@ func Simplify(d *document.Document, idiomatic bool) {
 func simplifySchemas(schemas []schema, idiomatic bool) {
 	for _, s := range schemas {
 		s.simplifyNullVariants()
-		// A component that extends another one has a Go type of its own, and may be a subtype.
+		// A component that extends another has its own Go type, and may be a subtype.
 		mayLoseType := idiomatic && !s.isComponent()
 		if mayLoseType || slices.ContainsFunc(s.Get("allOf").Elements(), onlyAddsNull) {
 			s.simplifyAllOf()
@@ -57,12 +59,12 @@ func simplifySchemas(schemas []schema, idiomatic bool) {
 			s.addTypeOfValues()
 		}
 	}
-	for _, s := range schemas { // the targets of all references have their final form now
+	for _, s := range schemas { // all reference targets are final by now
 		s.simplifyNullableRef()
 	}
 }
 
-// schema is a schema with its place in a spec.
+// schema is a schema together with its location in a spec.
 type schema struct {
 	*document.Node
 	doc *document.Document
@@ -71,12 +73,12 @@ type schema struct {
 
 func (s schema) isComponent() bool { return s.at == s.at.Component() }
 
-// isModifier reports whether a member of an allOf only describes or limits the other members.
+// isModifier reports whether an allOf member only annotates or constrains the other members.
 func isModifier(n *document.Node) bool {
 	return n.Kind == document.Object && !n.HasStructure() && !slices.ContainsFunc([]string{"$ref", "discriminator"}, n.Has)
 }
 
-// simplifyAllOf moves the keywords of the modifiers in an allOf to the schema itself.
+// simplifyAllOf hoists the keywords of an allOf's modifiers into the schema itself.
 func (s schema) simplifyAllOf() {
 	list := s.Get("allOf")
 	if len(list.Elements()) == 0 {
@@ -89,12 +91,14 @@ func (s schema) simplifyAllOf() {
 	case len(list.Items) == 0:
 		s.Delete("allOf")
 	case len(list.Items) > 1 || hasOtherStructure(s.Node, "allOf"):
-	case !list.Items[0].Has("$ref"), DeclaresNull(list.Items[0]): // a plain $ref keeps the allOf, because a description beside it is lost
+	// A plain $ref stays in its allOf, because a sibling description would be lost.
+	case !list.Items[0].Has("$ref"), DeclaresNull(list.Items[0]):
 		absorb(s.Node, list.Items[0], "allOf")
 	}
 }
 
-// changesType reports whether a modifier has a type or a format that a $ref in the same allOf lacks, or narrows an enum.
+// changesType reports whether a modifier narrows an enum, or has a type or format that a $ref in
+// the same allOf lacks.
 func (s schema) changesType(modifier *document.Node) bool {
 	return slices.ContainsFunc(s.Get("allOf").Elements(), func(member *document.Node) bool {
 		if !member.Has("$ref") {
@@ -114,7 +118,7 @@ func (s schema) changesType(modifier *document.Node) bool {
 	})
 }
 
-// simplifyOnlyVariant replaces a union that has one variant besides null by that variant.
+// simplifyOnlyVariant replaces a union that has a single non-null variant with that variant.
 func (s schema) simplifyOnlyVariant() {
 	keyword, variants := plainUnion(s.Node)
 	if len(variants) != 1 {
@@ -122,16 +126,16 @@ func (s schema) simplifyOnlyVariant() {
 	}
 	nullable := DeclaresNull(s.Node)
 	switch {
-	case s.isComponent() && !nullable: // a named union, which may get more variants
-	case !nullable && ListedValues(variants[0]) == nil: // programs use the union's Go type
-	case nullable && wrappedRef(variants[0]) != nil: // the plain form of OpenAPI 3.1
+	case s.isComponent() && !nullable: // a named union may gain variants later
+	case !nullable && ListedValues(variants[0]) == nil: // existing code uses the union's Go type
+	case nullable && wrappedRef(variants[0]) != nil: // already the canonical OpenAPI 3.1 form
 	case absorb(s.Node, variants[0], keyword) && nullable:
 		allowNull(s.Node)
 	}
 }
 
-// plainUnion returns the keyword of a union and its variants except null. It returns no variants if the schema also
-// has a discriminator or other parts.
+// plainUnion returns a union's keyword and its non-null variants. It returns no variants if the
+// schema also has a discriminator or other structure.
 func plainUnion(n *document.Node) (keyword string, variants []*document.Node) {
 	keyword = "oneOf"
 	if !n.Has(keyword) {
@@ -149,7 +153,8 @@ func hasOtherStructure(n *document.Node, keyword string) bool {
 	return !isModifier(&rest)
 }
 
-// soleSubschema returns the only member of an allOf or the only variant of a union, and its keyword. It returns nil for other schemas.
+// soleSubschema returns the only allOf member or union variant of n, and its keyword. It returns
+// nil for other schemas.
 func soleSubschema(n *document.Node) (keyword string, part *document.Node) {
 	if members := n.Get("allOf").Elements(); len(members) == 1 && !hasOtherStructure(n, "allOf") {
 		return "allOf", members[0]
@@ -161,7 +166,7 @@ func soleSubschema(n *document.Node) (keyword string, part *document.Node) {
 	return keyword, variants[0]
 }
 
-// wrappedRef returns the $ref that a schema consists of, or nil.
+// wrappedRef returns the $ref that n is or merely wraps, or nil.
 func wrappedRef(n *document.Node) *document.Node {
 	for n != nil && !n.Has("$ref") {
 		_, n = soleSubschema(n)
@@ -169,7 +174,7 @@ func wrappedRef(n *document.Node) *document.Node {
 	return n
 }
 
-// unwrap replaces a schema by its only part, as often as possible. A variant null is lost.
+// unwrap repeatedly replaces a schema with its sole subschema, discarding any null variant.
 func unwrap(n *document.Node) {
 	keyword, part := soleSubschema(n)
 	if part != nil && absorb(n, part, keyword) {
@@ -177,8 +182,8 @@ func unwrap(n *document.Node) {
 	}
 }
 
-// absorb replaces a keyword of a schema by the keywords of a part. If both have a limit with different values, it
-// changes nothing and returns false.
+// absorb replaces keyword in n with the keywords of the subschema part. If the two have conflicting
+// constraints, it leaves n unchanged and returns false.
 func absorb(n, part *document.Node, keyword string) bool {
 	if part.Kind != document.Object {
 		return false
@@ -207,7 +212,8 @@ func isAnnotation(keyword string) bool {
 	return slices.Contains(Annotations, keyword) || strings.HasPrefix(keyword, "x-")
 }
 
-// simplifyParameter gives the schema of a parameter its plain form. In each style of OpenAPI, null is an empty text.
+// simplifyParameter normalizes a parameter's schema. Every OpenAPI style serializes null as an
+// empty string, so a nullable parameter allows empty values.
 func simplifyParameter(d *document.Document, parameter *document.Node, idiomatic bool) {
 	own := parameter.Get("schema")
 	if DeclaresNull(own) || DeclaresNull(d.Resolve(wrappedRef(own))) {
@@ -221,7 +227,8 @@ func simplifyParameter(d *document.Document, parameter *document.Node, idiomatic
 	}
 }
 
-// keepsWrapper reports whether programs may use a Go type that a parameter has only with the wrapper around its $ref.
+// keepsWrapper reports whether unwrapping a parameter's $ref would change a Go type that existing
+// code may use.
 func keepsWrapper(d *document.Document, n *document.Node) bool {
 	if n.Has("$ref") || DeclaresNull(n) {
 		return false
@@ -229,7 +236,7 @@ func keepsWrapper(d *document.Document, n *document.Node) bool {
 	return !n.Has("allOf") || !d.Resolve(wrappedRef(n)).HasStructure()
 }
 
-// IsInTextParameter reports whether a pointer leads into the schema of a parameter, and not into its content.
+// IsInTextParameter reports whether p points into a parameter's schema, as opposed to its content.
 func IsInTextParameter(p document.Pointer) bool {
 	tokens := p.Tokens()
 	i := slices.Index(tokens, "parameters")

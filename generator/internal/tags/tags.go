@@ -1,5 +1,6 @@
-// Package tags describes discriminators that are numbers or booleans. It calls their values literals. The keys of a mapping
-// are always strings, so only the schemas of the variants show that a value is a literal.
+// Package tags describes discriminators whose values are numbers or booleans, which it calls
+// literals. Mapping keys are always strings, so only the variants' schemas reveal that a value is a
+// literal.
 package tags
 
 import (
@@ -11,11 +12,11 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// Tag has the facts that a schema states about the property that a discriminator names.
+// Tag describes what a schema declares about a discriminator property.
 type Tag struct {
 	// Types are the declared JSON types.
 	Types []string
-	// Values has the JSON of the allowed literals. It is empty if the schema lists none.
+	// Values lists the allowed literals as JSON. It is empty if the schema lists none.
 	Values []string
 }
 
@@ -25,7 +26,8 @@ func (t Tag) IsLiteral() bool {
 	return !has("string") && slices.ContainsFunc([]string{"integer", "number", "boolean"}, has)
 }
 
-// Literal returns the JSON for a key of a mapping, and reports whether that is a literal. Python and C# spell a key as True.
+// Literal returns the JSON for a mapping key, and reports whether it is a literal. Booleans are
+// case-insensitive, because Python and C# write True.
 func Literal(key string) (string, bool) {
 	if lower := strings.ToLower(key); lower == "true" || lower == "false" {
 		return lower, true
@@ -33,7 +35,7 @@ func Literal(key string) (string, bool) {
 	return key, jsonread.IsNumber([]byte(key))
 }
 
-// Of describes a property of a schema. It includes the schemas that the schema extends, and the variants of a union.
+// Of describes a property of a schema, taking its base schemas and union variants into account.
 func Of(d *document.Document, schema *document.Node, property string) Tag {
 	ofValue := newSearch(d, describeValue)
 	ofObject := newSearch(d, func(n *document.Node) Tag { return ofValue.describe(n.At("properties", property)) })
@@ -88,7 +90,8 @@ func (s search) describe(n *document.Node) Tag {
 	return tag
 }
 
-// narrow adds the facts of a schema that applies to the same value. The shorter list of values wins, because it is that of the subtype.
+// narrow merges in another schema for the same value. The shorter list of values wins, because it
+// is the subtype's.
 func (t *Tag) narrow(other Tag) {
 	t.Types = join(t.Types, other.Types)
 	isShorter := len(t.Values) == 0 || len(other.Values) < len(t.Values)
@@ -97,7 +100,7 @@ func (t *Tag) narrow(other Tag) {
 	}
 }
 
-// join returns the distinct texts of two lists.
+// join returns the sorted union of a and b.
 func join(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
 }

@@ -1,5 +1,5 @@
-// Package icebergspec tells Iceberg's OpenAPI spec from those of other APIs, so that the generator
-// and "gen init" agree on which is which.
+// Package icebergspec recognizes Iceberg's OpenAPI spec, so that the generator and "gen init" agree
+// on which specs describe other APIs.
 package icebergspec
 
 import (

@@ -12,7 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/codegen/unionvariant"
 )
 
-// This file compares what the Go types decide, and not the shapes: the range of an integer, and the variant of a union.
+// This file compares what is decided by the Go types rather than the shapes: the range of an
+// integer, and which variant of a union a value selects.
 
 // variants returns the variants of a union in a repaired spec, in the order of plan.Plan.Unions.
 func variants(n *document.Node) []*document.Node {
@@ -20,7 +21,7 @@ func variants(n *document.Node) []*document.Node {
 	return slices.DeleteFunc(all, func(variant *document.Node) bool { return variant.Get("type").Str() == "null" })
 }
 
-// resolve follows a $ref, also within the schemas that only add a description or null to it.
+// resolve follows a $ref, including one in a wrapper that only adds a description or null.
 func (v version) resolve(n *document.Node) *document.Node {
 	n = v.Repaired.Resolve(n)
 	if parts := slices.Concat(n.Get("allOf").Elements(), variants(n)); len(parts) == 1 && !n.Has("properties") {
@@ -32,7 +33,8 @@ func (v version) resolve(n *document.Node) *document.Node {
 	return n
 }
 
-// integerRange returns the number of bits for positive values in the Go type of an integer.
+// integerRange returns the number of value bits in an integer schema's Go type, and whether it is
+// signed.
 func integerRange(n *document.Node) (bits int, isSigned bool) {
 	format := n.Get("format").Str()
 	bits, _ = strconv.Atoi(strings.TrimLeft(format, "uint"))
@@ -95,7 +97,7 @@ func (c *comparison) pairOf(old, new *document.Node) *schemaPair {
 		return pair
 	}
 	pair := &schemaPair{}
-	c.pairs[key] = pair // before its parts, because a schema may contain itself
+	c.pairs[key] = pair // before its parts, because a schema may be recursive
 
 	if typeOf(new) == "integer" {
 		oldBits, wasSigned := integerRange(old)
@@ -128,7 +130,7 @@ func variantsByName(union *document.Node) map[string]*document.Node {
 	return byName
 }
 
-// variantNames returns the component of each variant, or its position if it is inline.
+// variantNames returns each variant's component name, or its index if it is inline.
 func variantNames(union *document.Node) (names []string) {
 	for i, variant := range variants(union) {
 		name := strconv.Itoa(i)
@@ -140,8 +142,8 @@ func variantNames(union *document.Node) (names []string) {
 	return names
 }
 
-// compareModels compares each union that a request of an operation can contain. A union with another name is a change
-// that the compiler shows.
+// compareModels compares each union that an operation's request can contain. Renamed unions are
+// skipped, because the compiler catches those.
 func (c *comparison) compareModels(op plan.Operation) {
 	item := document.Pointer("/paths").To(op.Path)
 	method := strings.ToLower(op.Method)
@@ -193,7 +195,7 @@ func (c *comparison) fillModel(m *model, at document.Pointer, n *document.Node) 
 	}
 }
 
-// compareVisit reports the values of a union for which Visit may call another function, or none.
+// compareVisit reports the union values for which Visit may call a different function, or none.
 func (c *comparison) compareVisit(at document.Pointer, report func(place, effect string)) {
 	old := c.old.Repaired.Lookup(at)
 	new := c.new.Repaired.Resolve(c.new.Repaired.Lookup(at))
@@ -279,7 +281,7 @@ func (a candidate) overlaps(b candidate) bool {
 	})
 }
 
-// rank is the positions of a variant in the old and the new union. A union may repeat a variant.
+// rank holds a variant's positions in the old and new unions. A union may repeat a variant.
 type rank struct {
 	old, new []int
 	changed  bool

@@ -1,6 +1,7 @@
-// Package requestdiff finds the changes of a spec after which generated handlers refuse a request that they have
-// accepted, or pass it to another function. The compiler shows none of them. The package compares the checks that the
-// handlers run, so the spelling of a schema does not matter. In doubt, it lists a change.
+// Package requestdiff finds the spec changes that make generated handlers reject a request that
+// they used to accept, or route it to a different function. The compiler catches none of these.
+// [Compare] works on the checks that the handlers run, so equivalent ways of writing a schema don't
+// matter. When in doubt, it reports a change.
 package requestdiff
 
 import (
@@ -15,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// Change is a change that affects requests which the old handlers accept.
+// Change is a spec change that affects requests that the old handlers accepted.
 type Change struct {
 	Place      string   `json:"place"`      // such as "Snapshot.schema-id" or "query parameter pageSize"
 	Effect     string   `json:"effect"`     // such as "is required now"
@@ -46,7 +47,7 @@ type comparison struct {
 // finding is a Change without its operations.
 type finding struct{ place, effect string }
 
-// Compare returns the changes, sorted by their place.
+// Compare returns the changes from old to new, sorted by Place.
 func Compare(old, new *generator.Analysis) []Change {
 	oldShapes, newShapes := newShapeTables(old.Plan.Shapes, new.Plan.Shapes)
 	oldExact, newExact := newShapeTables(old.Plan.ExactShapes, new.Plan.ExactShapes)
@@ -137,7 +138,7 @@ type parameter struct {
 	node *document.Node
 }
 
-// parameters returns the parameters of an operation by their place.
+// parameters returns an operation's parameters, keyed by Change.Place.
 func (v version) parameters(op plan.Operation) map[string]parameter {
 	all := map[string]parameter{}
 	shared := v.Repaired.Root.At("paths", op.Path, "parameters")
@@ -156,7 +157,7 @@ func (v version) parameters(op plan.Operation) map[string]parameter {
 	return all
 }
 
-// textType returns the type as which a handler parses the text of a parameter, such as "array of integer".
+// textType returns the type that a handler parses a parameter as, such as "array of integer".
 func (v version) textType(schema *document.Node) string {
 	schema = v.resolve(schema)
 	if schema.Has("items") {

@@ -11,7 +11,7 @@ import (
 
 var pathParameter = regexp.MustCompile(`\{[^}]*\}`)
 
-// routeOf returns a method and a path template without the names of its parameters.
+// routeOf joins a method and a path template, dropping the parameter names.
 func routeOf(method, path string) string {
 	return method + " " + pathParameter.ReplaceAllString(path, "{}")
 }

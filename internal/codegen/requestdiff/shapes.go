@@ -18,7 +18,7 @@ const (
 	checkedNow  = "was not checked, and must fit its schema now"
 )
 
-// shapeTable has shapes by name. The zero shape allows any value.
+// shapeTable holds shapes by name. The zero shape allows any value.
 type shapeTable struct {
 	byName map[string]plan.Shape
 	// changed holds the shapes that differ between the two specs, or contain one that does. All
@@ -66,7 +66,7 @@ func partsOf(s plan.Shape) []string {
 	return parts
 }
 
-// get returns a shape in which null is one of the types, and not the field NullOr.
+// get returns the named shape, with NullOr expanded so that null is just one of its types.
 func (t shapeTable) get(name string) plan.Shape {
 	s := t.byName[name]
 	if s.NullOr != "" {
@@ -76,18 +76,19 @@ func (t shapeTable) get(name string) plan.Shape {
 	return s
 }
 
-// shapeComparison reports the values that an old shape accepts and a new shape refuses.
+// shapeComparison reports the values that an old shape accepts and a new one rejects.
 type shapeComparison struct {
 	old, new shapeTable
 	report   func(place, effect string)
-	seen     map[[2]string]bool // a shape may contain itself
+	seen     map[[2]string]bool // shapes may be recursive
 }
 
 func compareShapes(old, new shapeTable, report func(place, effect string)) shapeComparison {
 	return shapeComparison{old, new, report, map[[2]string]bool{}}
 }
 
-// componentName matches the schema in the name of a shape, such as "Circle in Figure". Shapes of inline schemas begin with a symbol.
+// componentName matches the component in a shape name such as "Circle in Figure". The names of
+// inline shapes start with punctuation.
 var componentName = regexp.MustCompile(`^\w\S*`)
 
 func (c shapeComparison) compare(place, oldName, newName string) {
@@ -141,7 +142,7 @@ func (c shapeComparison) compareTypes(place string, old, new plan.Shape) {
 	}
 }
 
-// shapesByName returns the shape of the first member with each name.
+// shapesByName maps property names to shapes. The first occurrence wins.
 func shapesByName(members []plan.Member) map[string]string {
 	shapes := make(map[string]string, len(members))
 	for _, m := range slices.Backward(members) {
@@ -215,7 +216,8 @@ func (c shapeComparison) compareUnions(place string, old, new plan.Shape) {
 	}
 }
 
-// compareWithVariants compares a shape with its counterpart in a new union. If the counterpart accepts a value, the union does.
+// compareWithVariants compares a shape with its counterpart among a new union's variants, since the
+// union accepts whatever that variant does.
 func (c shapeComparison) compareWithVariants(place string, old plan.Shape, variants []string) {
 	if slices.Contains(variants, old.Name) {
 		c.compare(place, old.Name, old.Name)
@@ -250,7 +252,7 @@ func (c shapeComparison) compareLimit(place string, olds []plan.Limit, new plan.
 	c.report(place, effect)
 }
 
-// isWider reports whether a lower or upper bound allows at least the values that it has allowed.
+// isWider reports whether a new lower or upper bound allows everything that the old one did.
 func isWider(old, new plan.Limit) bool {
 	from, fromOK := big.NewRat(0, 1).SetString(old.Value)
 	to, toOK := big.NewRat(0, 1).SetString(new.Value)
@@ -264,10 +266,10 @@ func isWider(old, new plan.Limit) bool {
 	return strings.Contains(keyword, "max") && to.Cmp(from) >= 0
 }
 
-// lostValues returns the elements of a JSON array that another array lacks.
+// lostValues returns the elements of the JSON array old that are missing from new.
 func lostValues(old, new string) (lost []string) {
 	var before, after []json.RawMessage
-	_ = json.Unmarshal([]byte(old), &before) // the plan has written both texts
+	_ = json.Unmarshal([]byte(old), &before) // both were produced by package plan
 	_ = json.Unmarshal([]byte(new), &after)
 	kept := map[string]bool{}
 	for _, value := range after {

@@ -1,16 +1,17 @@
-// Package unionvariant decides whether a value may fit two variants of a union, within a spec or in two of its versions.
+// Package unionvariant decides whether a value could match two union variants, either within a spec
+// or across two versions of it.
 package unionvariant
 
 import "slices"
 
-// Description has the fields of plan.Variant.
+// Description mirrors plan.Variant.
 type Description struct {
 	Types                       []string
 	Tag                         string
 	Values, Required, Forbidden []string
 }
 
-// Overlap reports whether a value may fit both descriptions.
+// Overlap reports whether a value could match both descriptions.
 func Overlap(a, b Description) bool {
 	share := func(name string) bool { return Allows(a.Types, name) && Allows(b.Types, name) }
 	if slices.ContainsFunc([]string{"null", "boolean", "integer", "number", "array"}, share) {

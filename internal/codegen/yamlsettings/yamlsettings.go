@@ -1,4 +1,5 @@
-// Package yamlsettings decodes the generator's settings. Its errors name the setting and the expected form, and no Go type.
+// Package yamlsettings decodes the generator's settings, with errors that name the setting and the
+// expected YAML rather than Go types.
 package yamlsettings
 
 import (
@@ -20,8 +21,9 @@ import (
 // maxEntries leaves room for a summary of every operation and schema in the largest specs.
 const maxEntries = 200_000
 
-// Decode stores a YAML text in the struct or map that into points to. It accepts numbers and booleans in quotes, because
-// templates write them so. The error has a line for each unknown key, and for each value of the wrong type.
+// Decode decodes YAML into the struct or map that into points to. It accepts quoted numbers and
+// booleans, which templating tools tend to produce. The error has one line per unknown key or
+// mistyped value.
 func Decode(text string, into any) error {
 	if err := textfile.CheckEntries(text, maxEntries); err != nil {
 		return err
@@ -42,8 +44,8 @@ func Decode(text string, into any) error {
 }
 
 func decodeNode(root *yaml.Node, into any) (err error) {
-	// Decoding rejects the alias cycles that check would follow. Otherwise check goes first, because
-	// the decoder needs quadratic time for the large mappings of a data file.
+	// Decoding rejects the alias cycles that check would follow. Otherwise check goes first,
+	// because the decoder needs quadratic time for the large mappings of a data file.
 	if hasAlias(root) {
 		err = root.Decode(new(any))
 	}
@@ -73,7 +75,7 @@ var forms = map[reflect.Kind]string{
 	reflect.Struct: `a mapping with entries such as "key: value"`,
 }
 
-// check checks the value of a setting against its Go type, and removes needless quotes.
+// check validates a setting's value against its Go type, and unquotes scalars that need it.
 func check(n *yaml.Node, t reflect.Type, setting string) error {
 	if n.Kind == yaml.AliasNode {
 		*n = *n.Alias
@@ -97,7 +99,8 @@ func check(n *yaml.Node, t reflect.Type, setting string) error {
 	return fmt.Errorf("line %d: %s must be %s, not %s", n.Line, cmp.Or(setting, "the text"), forms[t.Kind()], found[n.Kind])
 }
 
-// fits reports whether a Go type can hold a single value. The decoder alone would drop the fraction of a number.
+// fits reports whether t can hold the scalar n. The decoder alone would silently truncate a
+// fraction.
 func fits(n *yaml.Node, t reflect.Type) bool {
 	value := reflect.New(t)
 	if n.Decode(value.Interface()) != nil {
@@ -126,7 +129,7 @@ func checkMapping(n *yaml.Node, t reflect.Type, setting string) error {
 	return errorlist.Join(problems...)
 }
 
-// checkEntry checks an entry of the mapping for a struct or a map.
+// checkEntry validates one entry of a mapping that decodes into a struct or map.
 func checkEntry(key, value *yaml.Node, t reflect.Type, parent string) error {
 	key = cmp.Or(key.Alias, key)
 	setting := strings.TrimPrefix(parent+"."+key.Value, ".")
