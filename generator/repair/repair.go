@@ -50,8 +50,8 @@ type Result struct {
 func (r Result) HandledGoName(value *document.Node) bool { return r.handledGoNames[origin.Of(value)] }
 
 // Apply repairs a spec in place and returns the changes. The spec must have passed
-// [document.Document.Check]. Apply fails only if the options name a schema or property that doesn't
-// exist.
+// [document.Document.Check]. Apply fails only if the options are invalid, such as by naming a
+// schema or property that doesn't exist.
 func Apply(d *document.Document, opts Options) ([]Repair, error) {
 	result, err := Run(d, opts)
 	return result.Repairs, err
