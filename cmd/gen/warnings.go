@@ -20,7 +20,6 @@ func warnf(w io.Writer, format string, args ...any) {
 	fmt.Fprintln(w, "gen: warning:", fmt.Sprintf(format, args...))
 }
 
-// printWarnings prints the warnings of an analysis to standard error.
 func printWarnings(cmd *cobra.Command, a *generator.Analysis) {
 	for _, warning := range a.Warnings {
 		warnf(cmd.ErrOrStderr(), "%s", warning)
@@ -28,7 +27,8 @@ func printWarnings(cmd *cobra.Command, a *generator.Analysis) {
 }
 
 // displayPath returns the name of the settings file for use in messages. "go generate ./..." runs
-// gen in each package's directory without saying which, so there the name is relative to the module.
+// gen in each package's directory without saying which, so there the name is relative to the
+// module.
 func displayPath(file string) string {
 	if file == "" || os.Getenv("GOFILE") == "" {
 		return file
@@ -49,7 +49,7 @@ func displayPath(file string) string {
 func warnAboutKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	warnAboutMissingKeys(w, p, c)
 	warnAboutKeyedReads(w, p)
-	warnAboutNeedlessAlso(w, p, c)
+	warnAboutRedundantAlso(w, p, c)
 	warnAboutHiddenKeys(w, p, c)
 }
 
@@ -105,8 +105,9 @@ func warnAboutKeyedReads(w io.Writer, p *plan.Plan) {
 	}
 }
 
-// warnAboutHiddenKeys warns about the operations in c.Except for which the spec declares the key. A project lists
-// operations there while its spec has no keys, and may forget them after an update.
+// warnAboutHiddenKeys warns about operations in c.Except for which the spec declares the key.
+// Projects list operations there while the spec has no keys, and may forget to remove them after a
+// spec update.
 func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	var hidden []string
 	for _, op := range p.Operations {
@@ -120,7 +121,7 @@ func warnAboutHiddenKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 	}
 }
 
-// hasModels reports whether the generated code has more than the table of operations.
+// hasModels reports whether the generated code includes more than the operations table.
 func hasModels(c generator.Settings) bool { return c.Router != "none" }
 
 // warnAboutModels warns if the project has not chosen a version of the Go types.
@@ -132,12 +133,13 @@ func warnAboutModels(w io.Writer, c generator.Settings) {
 	}
 }
 
-// warnAboutErrors warns if the guard's errors would not have the form that the spec declares.
+// warnAboutErrors warns if the guard's error bodies would not match the format that the spec
+// declares.
 func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Settings) {
-	hasOwnForm := func(op plan.Operation) bool {
+	hasCustomFormat := func(op plan.Operation) bool {
 		return op.ErrorMediaType != "" && !strings.HasPrefix(op.ErrorMediaType, plan.ProblemType)
 	}
-	if !slices.ContainsFunc(p.Operations, hasOwnForm) {
+	if !slices.ContainsFunc(p.Operations, hasCustomFormat) {
 		return
 	}
 	hint := ""
@@ -147,8 +149,8 @@ func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Settings) {
 	fmt.Fprintf(w, "gen: note: the spec has its own error bodies; set runtime.Config.ErrorBody to give all errors this form%s\n", hint)
 }
 
-// warnAboutNeedlessAlso warns about the operations in c.Also for which the spec declares the key.
-func warnAboutNeedlessAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
+// warnAboutRedundantAlso warns about operations in c.Also for which the spec declares the key.
+func warnAboutRedundantAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
 	for _, op := range p.Operations {
 		if op.DeclaresKey() && slices.Contains(c.Also, op.ID) {
 			warnf(w, "the spec already declares %s for %s; remove %[2]s from %[3]s", p.KeyHeader, op.ID, c.Source.Where("also"))
@@ -156,8 +158,8 @@ func warnAboutNeedlessAlso(w io.Writer, p *plan.Plan, c generator.Settings) {
 	}
 }
 
-// warnAboutNewMutations warns about mutations that accept no key in the new spec, if the old spec does not have
-// them or declares the key for them.
+// warnAboutNewMutations warns about mutations that lack a key in the new spec and that are either
+// new or accepted a key in the old one.
 func warnAboutNewMutations(w io.Writer, old, new *plan.Plan, c generator.Settings) {
 	oldIndex := plan.NewIndex(old.Operations)
 	for _, op := range new.Operations {
@@ -167,6 +169,6 @@ func warnAboutNewMutations(w io.Writer, old, new *plan.Plan, c generator.Setting
 			warnf(w, "the new spec has no %s for %s, so a retry runs it again; %s", new.KeyHeader, op.ID, missingKeyFix("it", c.Source))
 		}
 	}
-	warnAboutNeedlessAlso(w, new, c)
+	warnAboutRedundantAlso(w, new, c)
 	warnAboutHiddenKeys(w, new, c)
 }

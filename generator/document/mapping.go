@@ -10,12 +10,14 @@ func (n *Node) variants() []*Node {
 	return slices.Concat(n.Get("oneOf").Elements(), n.Get("anyOf").Elements())
 }
 
-// isBase reports whether a schema has a discriminator for the schemas that extend it, and not for a oneOf or an anyOf.
+// isBase reports whether n's discriminator selects among the schemas that extend it, rather than
+// among a oneOf or anyOf.
 func (n *Node) isBase() bool {
 	return n.Get("discriminator").Has("propertyName") && !n.Has("oneOf") && !n.Has("anyOf")
 }
 
-// completeMappings gives each base schema a mapping with all its subtypes. A base schema without subtypes loses its discriminator.
+// completeMappings fills in the discriminator mappings that the spec leaves implicit. A base schema
+// without subtypes loses its discriminator.
 func (d *Document) completeMappings() {
 	schemas := d.Root.At("components", "schemas")
 	subtypes := map[string][]string{} // by the name of the schema that they extend
@@ -38,9 +40,9 @@ func (d *Document) completeMappings() {
 		if n.isBase() && !n.hasMapping() {
 			n.Delete("discriminator")
 		}
-		d.addStatedValues(n)
+		d.addDeclaredValues(n)
 	})
-	d.WalkSchemas(func(_ Pointer, n *Node) { d.joinNestedMappings(n) })
+	d.WalkSchemas(func(_ Pointer, n *Node) { d.mergeNestedMappings(n) })
 }
 
 func (n *Node) hasMapping() bool {
@@ -51,14 +53,14 @@ func (n *Node) hasMapping() bool {
 	return len(mapping.Fields) > 0 || mapping.Kind != Object // Check reports the wrong type
 }
 
-// addImplicitMapping adds a base schema, and all schemas that extend it, to its mapping. The value for a schema is its name,
-// unless the schema states another value.
+// addImplicitMapping maps a base schema and all of its subtypes. Each schema's discriminator value
+// is its name, unless it declares another.
 func (d *Document) addImplicitMapping(base string, subtypes map[string][]string) {
 	discriminator := d.Lookup(SchemaPointer(base)).Get("discriminator")
 	family := []string{base}
 	for i := 0; i < len(family); i++ {
 		name := family[i]
-		value := cmp.Or(statedValue(d.Lookup(SchemaPointer(name)), discriminator.Get("propertyName").Str()), name)
+		value := cmp.Or(declaredValue(d.Lookup(SchemaPointer(name)), discriminator.Get("propertyName").Str()), name)
 		discriminator.object("mapping").Set(value, NewString(SchemaPointer(name).Ref()))
 		for _, subtype := range subtypes[name] {
 			if !slices.Contains(family, subtype) {
@@ -68,8 +70,9 @@ func (d *Document) addImplicitMapping(base string, subtypes map[string][]string)
 	}
 }
 
-// statedValue returns the value of the discriminator that a schema states by a constant or a common extension, or "".
-func statedValue(schema *Node, property string) string {
+// declaredValue returns the discriminator value that a schema declares through a constant or a
+// common extension, or "".
+func declaredValue(schema *Node, property string) string {
 	value := cmp.Or(schema.Get("x-discriminator-value").Str(), schema.Get("x-ms-discriminator-value").Str())
 	for _, part := range slices.Concat([]*Node{schema}, schema.Get("allOf").Elements()) {
 		value = cmp.Or(value, part.At("properties", property, "const").Str())
@@ -80,9 +83,10 @@ func statedValue(schema *Node, property string) string {
 	return value
 }
 
-// addStatedValues adds the missing variants of a union to its mapping, if their const or enum has the values of the
-// discriminator. OpenAPI's default, the name of the variant, would be invalid for such a variant.
-func (d *Document) addStatedValues(union *Node) {
+// addDeclaredValues adds a union's unmapped variants to its mapping if they declare their
+// discriminator values with const or enum. OpenAPI's default, the variant's name, would be invalid
+// for them.
+func (d *Document) addDeclaredValues(union *Node) {
 	discriminator := union.Get("discriminator")
 	if !discriminator.Has("propertyName") {
 		return
@@ -133,9 +137,9 @@ func (d *Document) allowedStrings(schema *Node, name string) []string {
 	return nil
 }
 
-// joinNestedMappings completes the mappings where a variant of a schema is a base schema with the same discriminator. A value
-// must then be in both mappings.
-func (d *Document) joinNestedMappings(outer *Node) {
+// mergeNestedMappings handles variants that are themselves base schemas with the same
+// discriminator, whose values must appear in both the outer and the inner mapping.
+func (d *Document) mergeNestedMappings(outer *Node) {
 	mapping := outer.At("discriminator", "mapping")
 	property := outer.At("discriminator", "propertyName").Str()
 	for i := 0; mapping != nil && i < len(mapping.Fields); i++ { // the loop appends fields
@@ -148,7 +152,7 @@ func (d *Document) joinNestedMappings(outer *Node) {
 		nested.addMissingFields(NewObject(entry.Name, entry.Value.Clone()))
 		for value, target := range nested.Members() {
 			if !outer.isBase() {
-				target = entry.Value // the mapping of a union leads only to its variants
+				target = entry.Value // a union's mapping may only point to its own variants
 			}
 			mapping.addMissingFields(NewObject(value, target.Clone()))
 		}

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// StatedName returns the value of an x-go-name as an exported name, or "".
+// StatedName converts an x-go-name value to an exported Go name, or returns "" if it can't.
 func StatedName(value *document.Node) string {
 	if value.Str() == "" || !token.IsExported(oapi.TypeName(value.Text)) {
 		return ""
@@ -19,7 +19,8 @@ func StatedName(value *document.Node) string {
 	return oapi.TypeName(value.Text)
 }
 
-// OperationNames returns the Go name of each operation, by its operationId. Names that differ only in their initialisms stay as they are.
+// OperationNames maps each operationId to its Go name. Go initialisms are not applied to names that
+// differ only in case.
 func OperationNames(d *document.Document, idiomatic bool) map[string]string {
 	nameOf := func(op *document.Node) string {
 		return cmp.Or(op.Get(extension.GoName).Str(), oapi.TypeName(op.Get("operationId").Str()))
@@ -45,7 +46,7 @@ func OperationNames(d *document.Document, idiomatic bool) map[string]string {
 // getUserId and getUserID, whose names collide only with Go's initialisms. Package document warns
 // about the other collisions.
 func ResolveOperations(d, original *document.Document, idiomatic bool) (handled []*document.Node, warnings []document.Warning) {
-	usualName := func(op *document.Node) string {
+	defaultName := func(op *document.Node) string {
 		if idiomatic {
 			return oapi.IdiomaticName(op.Get("operationId").Str())
 		}
@@ -53,7 +54,7 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) (handled 
 	}
 	count := map[string]int{}
 	for _, op := range d.Operations() {
-		count[strings.ToLower(usualName(op))]++
+		count[strings.ToLower(defaultName(op))]++
 	}
 
 	for at, op := range d.Operations() {
@@ -63,11 +64,11 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) (handled 
 			continue
 		}
 		handled = append(handled, value)
-		rivals := count[strings.ToLower(stated)]
-		if strings.EqualFold(stated, usualName(op)) {
-			rivals--
+		contenders := count[strings.ToLower(stated)]
+		if strings.EqualFold(stated, defaultName(op)) {
+			contenders--
 		}
-		if rivals > 0 {
+		if contenders > 0 {
 			problem := fmt.Sprintf("another operation has the Go name %s; choose another x-go-name", stated)
 			warnings = append(warnings, document.Warning{Pointer: at, Problem: problem})
 			continue
@@ -80,9 +81,9 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) (handled 
 	names := OperationNames(d, idiomatic)
 	for at, op := range d.Operations() {
 		id := op.Get("operationId").Str()
-		wanted := cmp.Or(op.Get(extension.GoName).Str(), usualName(op))
+		wanted := cmp.Or(op.Get(extension.GoName).Str(), defaultName(op))
 		claims = append(claims, Claim{at, fmt.Sprintf("the operation %q", id), wanted, names[id] == wanted})
 	}
-	warnings = append(warnings, WarningsWithCure(claims, usualCure+", and "+extension.MoreGoNamesAdvice)...)
+	warnings = append(warnings, WarningsWithCure(claims, defaultAdvice+", and "+extension.MoreGoNamesAdvice)...)
 	return handled, warnings
 }

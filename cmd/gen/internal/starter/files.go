@@ -7,7 +7,8 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// firstMissing returns the highest folder of a missing file that does not exist, or else the file.
+// firstMissing returns the topmost missing ancestor of a missing file, or the file itself if its
+// directory exists.
 func firstMissing(file string) string {
 	for !exists(filepath.Dir(file)) && file != filepath.Dir(file) {
 		file = filepath.Dir(file)
@@ -20,19 +21,19 @@ func exists(file string) bool {
 	return err == nil
 }
 
-// relativePath returns the path of target from a folder, with slashes.
-func relativePath(folder, target string) (string, error) {
+// relativePath returns the slash-separated path of target relative to dir.
+func relativePath(dir, target string) (string, error) {
 	target, err := filepath.Abs(target)
 	if err != nil {
 		return "", err
 	}
-	relative, err := filepath.Rel(folder, target)
+	relative, err := filepath.Rel(dir, target)
 	return filepath.ToSlash(relative), err
 }
 
-// folderPath returns the path with which a go.mod or go.work in a folder names the absolute path target.
-func folderPath(folder, target string) string {
-	relative, err := relativePath(folder, target)
+// modfilePath formats the absolute path target for use in a go.mod or go.work file in dir.
+func modfilePath(dir, target string) string {
+	relative, err := relativePath(dir, target)
 	switch {
 	case err != nil: // Windows has no relative path to another drive
 		return target
@@ -42,15 +43,15 @@ func folderPath(folder, target string) string {
 	return "./" + relative
 }
 
-// absolutePath is the inverse of folderPath.
-func absolutePath(folder, path string) string {
+// absolutePath is the inverse of modfilePath.
+func absolutePath(dir, path string) string {
 	if filepath.IsAbs(path) {
 		return filepath.Clean(path)
 	}
-	return filepath.Join(folder, path)
+	return filepath.Join(dir, path)
 }
 
-// isSamePath reports whether two paths name one file or folder, perhaps through a symbolic link.
+// isSamePath reports whether two paths refer to the same file, possibly through symbolic links.
 func isSamePath(a, b string) bool {
 	first, _ := os.Stat(a) // SameFile is false for a missing file
 	second, _ := os.Stat(b)

@@ -12,7 +12,8 @@ import (
 )
 
 // derivesFromIceberg reports whether a spec is Iceberg's or a variation of it. A copy that renames
-// both the prefix and the error schema still needs Iceberg's settings, and suits the starter server.
+// both the prefix and the error schema still needs Iceberg's settings, and suits the starter
+// server.
 func derivesFromIceberg(d *document.Document) bool {
 	return icebergspec.Matches(d) ||
 		hasName(d, "also", "createView") && hasName(d, "raw", "TableMetadata") && hasName(d, "raw", "ViewMetadata")
@@ -24,7 +25,7 @@ func isOtherAPI(file string, text []byte) bool {
 	return err == nil && !derivesFromIceberg(d)
 }
 
-// placeOtherSpec returns the spec setting for an API other than Iceberg's. The team maintains that
+// placeOtherSpec returns the spec setting for an API other than Iceberg's. The user maintains that
 // file, so it is copied only if the module wouldn't otherwise contain it.
 func (p *Project) placeOtherSpec(source string, text []byte) (string, error) {
 	source, err := filepath.Abs(source)
@@ -32,18 +33,18 @@ func (p *Project) placeOtherSpec(source string, text []byte) (string, error) {
 		return "", err
 	}
 	if inside := p.module.locate(source); inside != "" {
-		return relativePath(p.folder, inside)
+		return relativePath(p.dir, inside)
 	}
 	if referenceToFile.Match(text) { // a copy would not find the other files
-		return relativePath(p.folder, source)
+		return relativePath(p.dir, source)
 	}
 
 	name := filepath.Base(source)
 	if filepath.Ext(name) == "" || name == generator.ConfigFile {
 		name = "openapi.yaml"
 	}
-	for ; exists(filepath.Join(p.folder, name)); name = "onceberg-" + name {
-		if existing, err := textfile.ReadBytes(filepath.Join(p.folder, name)); err == nil && bytes.Equal(existing, text) {
+	for ; exists(filepath.Join(p.dir, name)); name = "onceberg-" + name {
+		if existing, err := textfile.ReadBytes(filepath.Join(p.dir, name)); err == nil && bytes.Equal(existing, text) {
 			break
 		}
 	}
@@ -51,21 +52,21 @@ func (p *Project) placeOtherSpec(source string, text []byte) (string, error) {
 	return name, nil
 }
 
-// locate returns the path of an absolute file name below m.folder(), or "" if the file is outside
-// the module. The two paths may reach the module through different symbolic links.
+// locate returns the absolute path file re-rooted at m.dir(), or "" if the file is outside the
+// module. The two paths may reach the module through different symbolic links.
 func (m *module) locate(file string) string {
 	below := ""
 	for ; file != filepath.Dir(file); file = filepath.Dir(file) {
 		below = filepath.Join(filepath.Base(file), below)
-		if isSamePath(filepath.Dir(file), m.folder()) {
-			return filepath.Join(m.folder(), below)
+		if isSamePath(filepath.Dir(file), m.dir()) {
+			return filepath.Join(m.dir(), below)
 		}
 	}
 	return ""
 }
 
 // noKeysError explains why a project can't use a spec that doesn't mention the key. Advice about
-// Iceberg's version would mislead a team whose own spec merely fails to load.
+// Iceberg's version would mislead a user whose own spec merely fails to load.
 func noKeysError(source string, text []byte) error {
 	if _, _, err := document.Load(source, text); err != nil {
 		return err

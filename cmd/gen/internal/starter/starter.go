@@ -1,6 +1,8 @@
-// Package starter prepares the files of "gen init": a new catalog server, which is a copy of
-// examples/catalog, or the requirements and instructions for an existing server. It also
-// writes the copy of onceberg for "gen vendor".
+// Package starter implements "gen init" and "gen vendor".
+//
+// "gen init" either creates a catalog server from examples/catalog, or prepares an existing
+// server's go.mod and prints instructions. [Plan] decides what to do, and [Project.Write] applies
+// it, rolling back on failure. [Vendor] copies onceberg into a module.
 package starter
 
 import (
@@ -16,23 +18,25 @@ import (
 
 const onceberg = "github.com/onceberg/onceberg"
 
-// Options has the flags of "gen init".
+// Options holds the flags of "gen init".
 type Options struct {
 	Folder string
 	Router string // optional
 	Spec   string // path of a spec; empty for the embedded spec
-	// Generate requests the generated package for an existing server. In a folder without code, it requests no server.
+	// Generate requests the generated package for an existing server. In a directory without code,
+	// it also suppresses the starter server.
 	Generate bool
 }
 
-// Project is a folder with the files that "gen init" adds to it.
+// Project is a directory and the files that "gen init" will add to it.
 type Project struct {
-	// ConfigFile is the path of the generator's configuration. It is empty if the project needs no generated package.
+	// ConfigFile is the path of the generator's configuration, or "" if the project needs no
+	// generated package.
 	ConfigFile string
-	// NextSteps is the text for the user after the files are written.
+	// NextSteps holds the instructions to print after Write.
 	NextSteps string
 
-	folder string
+	dir    string
 	module *module
 	files  map[string][]byte // by absolute path
 	// adoption is nil unless the project is an existing server that does not use onceberg yet.
@@ -40,28 +44,28 @@ type Project struct {
 	hasCode  bool
 	// writesServer is true if the project gets the starter server, which needs Iceberg's spec.
 	writesServer bool
-	// imports are the packages that the printed lines need.
-	imports         []string
-	generatedFolder string
+	// imports lists the packages that the printed instructions use.
+	imports      []string
+	generatedDir string
 }
 
-// Plan reads a folder and decides which files it needs. It writes nothing.
+// Plan inspects a directory and decides which files it needs, without writing anything.
 func Plan(ctx context.Context, o Options) (*Project, error) {
 	if !slices.Contains([]string{"", "echo", "echo5", "http"}, o.Router) {
 		return nil, fmt.Errorf("--router: %q is not one of echo, echo5, http", o.Router)
 	}
-	folder, err := filepath.Abs(o.Folder)
+	dir, err := filepath.Abs(o.Folder)
 	if err != nil {
 		return nil, err
 	}
-	p := &Project{folder: folder, ConfigFile: filepath.Join(folder, generator.ConfigFile), files: map[string][]byte{}}
-	if p.module, err = findModule(ctx, folder); err != nil {
+	p := &Project{dir: dir, ConfigFile: filepath.Join(dir, generator.ConfigFile), files: map[string][]byte{}}
+	if p.module, err = findModule(ctx, dir); err != nil {
 		return nil, err
 	}
 	if err := p.module.requireOnceberg(ctx); err != nil {
 		return nil, err
 	}
-	code, err := scanCode(folder)
+	code, err := scanCode(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +73,7 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.generatedFolder = config.Out
+	p.generatedDir = config.Out
 	v := values{Package: config.Package, Router: config.Router}
 	if v.GeneratedPath, err = p.module.importPath(config.Out); err != nil {
 		return nil, fmt.Errorf("folder for the generated code: %w", err)
@@ -86,10 +90,11 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	}
 }
 
-// addToExistingCode plans the instructions for a folder that has Go code, and the generated package if the user wants it.
+// addToExistingCode plans the instructions for a directory that already contains Go code, plus the
+// generated package if the user wants one.
 func (p *Project) addToExistingCode(o Options, config generator.Config, v values, code existingCode) error {
 	if code.imports[v.GeneratedPath] || code.imports[onceberg+"/runtime"] {
-		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg, and is unchanged.\n", p.folder)
+		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg, and is unchanged.\n", p.dir)
 	} else {
 		p.adoption = newAdoption(cmp.Or(o.Router, code.framework()), p.module.findDatabase(code), o.Generate)
 	}
@@ -106,7 +111,8 @@ func (p *Project) addToExistingCode(o Options, config generator.Config, v values
 	return p.addStubs(o, config, v, code)
 }
 
-// addGenerator adds the generator to go.mod, and the files that it needs. source is the flag --spec.
+// addGenerator adds gen to go.mod as a tool, along with the spec and configuration that it needs.
+// source is the value of --spec.
 func (p *Project) addGenerator(source string, config generator.Config, v values) error {
 	if err := p.module.AddTool(onceberg + "/cmd/gen"); err != nil {
 		return err
@@ -117,14 +123,14 @@ func (p *Project) addGenerator(source string, config generator.Config, v values)
 	return p.addSpecAndConfig(source, v)
 }
 
-// chooseConfig returns the configuration of the folder, or the main settings of a new configuration.
+// chooseConfig returns the project's existing configuration, or the basic settings for a new one.
 func (p *Project) chooseConfig(router string, code existingCode) (generator.Config, error) {
 	if !exists(p.ConfigFile) {
 		name := "catalog"
-		for exists(filepath.Join(p.folder, name)) && !isGenerated(filepath.Join(p.folder, name)) { // the application's own package
+		for exists(filepath.Join(p.dir, name)) && !isGenerated(filepath.Join(p.dir, name)) { // the application's own package
 			name += "api"
 		}
-		return generator.Config{Out: filepath.Join(p.folder, name), Package: name, Router: cmp.Or(router, code.router())}, nil
+		return generator.Config{Out: filepath.Join(p.dir, name), Package: name, Router: cmp.Or(router, code.router())}, nil
 	}
 	config, err := generator.ReadConfig(p.ConfigFile)
 	if err != nil {
@@ -137,8 +143,8 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 		err = errors.New("router is none, so init has nothing to add; run gen instead")
 	case router != "" && router != config.Router:
 		err = fmt.Errorf("router is %s; change it, or omit --router %s", config.Router, router)
-	case config.Out == p.folder && !code.found:
-		err = fmt.Errorf("out must be another folder than the server's folder %s", p.folder)
+	case config.Out == p.dir && !code.found:
+		err = fmt.Errorf("out must be another folder than the server's folder %s", p.dir)
 	default:
 		err = config.Validate()
 	}
@@ -148,10 +154,9 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 	return config, nil
 }
 
-// addServer adds the files of a new server.
 func (p *Project) addServer(source string, config generator.Config, v values) error {
 	p.writesServer = true
-	if _, err := p.module.importPath(p.folder); err != nil {
+	if _, err := p.module.importPath(p.dir); err != nil {
 		return err
 	}
 	if err := p.addGenerator(source, config, v); err != nil {
@@ -166,12 +171,12 @@ func (p *Project) addServer(source string, config generator.Config, v values) er
 	for name, text := range files {
 		p.addIfMissing(name, text)
 	}
-	p.NextSteps += fmt.Sprintf("Start the server in %s with: go run .\n", p.folder)
+	p.NextSteps += fmt.Sprintf("Start the server in %s with: go run .\n", p.dir)
 	return err
 }
 
 func (p *Project) addIfMissing(name string, text []byte) {
-	if file := filepath.Join(p.folder, name); !exists(file) {
+	if file := filepath.Join(p.dir, name); !exists(file) {
 		p.files[file] = text
 	}
 }

@@ -13,26 +13,27 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// copyFolder is the place of the copy of onceberg in a module.
-const copyFolder = "third_party/onceberg"
+// copyDir is where onceberg is vendored, relative to the module root.
+const copyDir = "third_party/onceberg"
 
-// copyNotice begins the README of the copy. Vendor replaces only a folder that has it.
+// copyNotice starts the copy's README. Vendor never replaces a directory without it.
 const copyNotice = "# A copy of onceberg\n\n" +
 	"`gen vendor` has written this folder, and replaces it when it runs again. Do not change its files.\n"
 
-// Vendor copies onceberg from a clone into the module of the working folder, and points go.mod to the copy. clone may
-// be empty. The result is the text for the user. If a step fails, or if ctx ends, Vendor restores all files.
+// Vendor copies onceberg from a clone into the current module, points go.mod at the copy, and
+// returns a summary for the user. If clone is empty, Vendor looks for one. It restores all files if
+// a step fails or ctx is canceled.
 func Vendor(ctx context.Context, clone string) (string, error) {
-	folder, err := os.Getwd()
+	dir, err := os.Getwd()
 	if err != nil {
 		return "", err
 	}
-	m, err := findModule(ctx, folder)
+	m, err := findModule(ctx, dir)
 	if err != nil {
 		return "", err
 	}
 	if m.original == nil {
-		return "", fmt.Errorf(`%s is in no Go module; run "gen init" or "go mod init" first`, folder)
+		return "", fmt.Errorf(`%s is in no Go module; run "gen init" or "go mod init" first`, dir)
 	}
 	if clone, err = m.chooseClone(ctx, clone); err != nil {
 		return "", err
@@ -41,7 +42,7 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	earlier := commitOfCopy(filepath.Join(m.folder(), copyFolder))
+	previous := commitOfCopy(filepath.Join(m.dir(), copyDir))
 	commit := commitOf(ctx, clone)
 	files["README.md"] = []byte(copyNotice)
 	if commit != "" {
@@ -56,24 +57,25 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 		size += len(text)
 	}
 	text := fmt.Sprintf("Copied %d files (%.1f MB) from %s to %s. Commit that folder with go.mod and go.sum.\n",
-		len(files), float64(size)/1e6, clone, copyFolder)
-	if earlier != "" && earlier != commit {
-		text += fmt.Sprintf("The commit of the copy has changed: %s -> %s\n", earlier, cmp.Or(commit, "unknown"))
+		len(files), float64(size)/1e6, clone, copyDir)
+	if previous != "" && previous != commit {
+		text += fmt.Sprintf("The commit of the copy has changed: %s -> %s\n", previous, cmp.Or(commit, "unknown"))
 	}
 	return text + m.describeChanges() + m.describeSharedCopy(), nil
 }
 
-// chooseClone returns the absolute path of the clone to copy. named is the argument of the command.
+// chooseClone returns the absolute path of the clone to copy. named is the command's optional
+// argument.
 func (m *module) chooseClone(ctx context.Context, named string) (clone string, err error) {
 	replaced := m.workspace.oncebergSource().Path
 	if own := replacement(m.File); own != "" {
-		replaced = absolutePath(m.folder(), own)
+		replaced = absolutePath(m.dir(), own)
 	}
-	isOtherFolder := replaced != "" && replaced != filepath.Join(m.folder(), copyFolder)
+	isOtherDir := replaced != "" && replaced != filepath.Join(m.dir(), copyDir)
 	switch {
 	case named != "":
 		clone = named
-	case isOtherFolder && isOnceberg(replaced) && !isCopy(replaced):
+	case isOtherDir && isOnceberg(replaced) && !isCopy(replaced):
 		clone = replaced
 	default:
 		if clone, err = findCheckout(ctx); err != nil {
@@ -94,29 +96,29 @@ func (m *module) chooseClone(ctx context.Context, named string) (clone string, e
 	return filepath.Abs(clone)
 }
 
-func isOnceberg(folder string) bool {
-	text, _ := os.ReadFile(filepath.Join(folder, "go.mod")) // a missing file has no module path
+func isOnceberg(dir string) bool {
+	text, _ := os.ReadFile(filepath.Join(dir, "go.mod")) // a missing file has no module path
 	return modfile.ModulePath(text) == onceberg
 }
 
-func isCopy(folder string) bool {
-	text, _ := os.ReadFile(filepath.Join(folder, "README.md")) // a missing file has no notice
+func isCopy(dir string) bool {
+	text, _ := os.ReadFile(filepath.Join(dir, "README.md")) // a missing file has no notice
 	title, _, _ := strings.Cut(copyNotice, "\n")
 	return strings.HasPrefix(string(text), title)
 }
 
-// commitLabel precedes the commit in the README of the copy.
+// commitLabel precedes the commit in the copy's README.
 const commitLabel = "\nIts source is the commit `"
 
-// commitOfCopy returns the commit that the README of a copy names, or "".
-func commitOfCopy(folder string) string {
-	text, _ := os.ReadFile(filepath.Join(folder, "README.md")) // a missing file names no commit
+// commitOfCopy returns the commit recorded in a copy's README, or "".
+func commitOfCopy(dir string) string {
+	text, _ := os.ReadFile(filepath.Join(dir, "README.md")) // a missing file names no commit
 	_, rest, _ := strings.Cut(string(text), strings.TrimSpace(commitLabel))
 	commit, _, _ := strings.Cut(rest, "`")
 	return commit
 }
 
-// commitOf returns the commit of a clone, or "" if git does not know it.
+// commitOf returns the commit that a clone has checked out, or "" if git can't tell.
 func commitOf(ctx context.Context, clone string) string {
 	commit, err := exec.CommandContext(ctx, "git", "-C", clone, "describe", "--always", "--dirty", "--abbrev=12").Output()
 	if err != nil || !exists(filepath.Join(clone, ".git")) {
@@ -125,12 +127,12 @@ func commitOf(ctx context.Context, clone string) string {
 	return strings.TrimSpace(string(commit))
 }
 
-// replaceCopy replaces a folder by files with relative paths.
-func replaceCopy(j *journal, folder string, files map[string][]byte) error {
-	if exists(folder) && !isCopy(folder) {
-		return fmt.Errorf("%s exists, and gen vendor has not written it; remove it first", folder)
+// replaceCopy replaces the contents of dir with files, which is keyed by relative path.
+func replaceCopy(j *journal, dir string, files map[string][]byte) error {
+	if exists(dir) && !isCopy(dir) {
+		return fmt.Errorf("%s exists, and gen vendor has not written it; remove it first", dir)
 	}
-	return j.replaceFolder(folder, func(next string) error {
+	return j.replaceDir(dir, func(next string) error {
 		for name, text := range files {
 			if err := writeFile(filepath.Join(next, name), text); err != nil {
 				return err
@@ -140,10 +142,10 @@ func replaceCopy(j *journal, folder string, files map[string][]byte) error {
 	})
 }
 
-// useCopy writes the files of the copy, and points the module and its workspace to it.
+// useCopy writes the copy and points the module and its workspace at it.
 func (m *module) useCopy(ctx context.Context, j *journal, files map[string][]byte) error {
-	folder := filepath.Join(m.folder(), copyFolder)
-	line := replaceByFolder(onceberg, "", folder)
+	dir := filepath.Join(m.dir(), copyDir)
+	line := replaceWithDir(onceberg, "", dir)
 	if m.requiredVersion(onceberg) == "" {
 		m.AddNewRequire(onceberg, "v0.0.0", false)
 	}
@@ -162,7 +164,7 @@ func (m *module) useCopy(ctx context.Context, j *journal, files map[string][]byt
 		}
 	}
 
-	if err := replaceCopy(j, folder, files); err != nil {
+	if err := replaceCopy(j, dir, files); err != nil {
 		return err
 	}
 	if err := m.saveWithWorkspace(line.target); err != nil {
@@ -178,26 +180,28 @@ func (m *module) useCopy(ctx context.Context, j *journal, files map[string][]byt
 			return err
 		}
 	}
-	return m.updateVendorFolders(ctx, j)
+	return m.updateVendorDirs(ctx, j)
 }
 
-// usesCopyOf reports whether go.mod takes onceberg from the copy in another module.
+// usesCopyOf reports whether m replaces onceberg with the copy in other.
 func (m *module) usesCopyOf(other *module) bool {
-	return absolutePath(m.folder(), replacement(m.File)) == filepath.Join(other.folder(), copyFolder)
+	return absolutePath(m.dir(), replacement(m.File)) == filepath.Join(other.dir(), copyDir)
 }
 
-// tidyForCopy runs "go mod tidy" if the project lacks a module, or if that would change only go.sum. Otherwise the command could
-// remove a requirement that the application needs as soon as it has the lines that "gen init" has printed.
+// tidyForCopy runs "go mod tidy" only if a module is missing or if only go.sum would change.
+// Otherwise tidy could drop a requirement that the application will need once the user adds the
+// code that "gen init" printed.
 func (m *module) tidyForCopy(ctx context.Context) error {
 	if m.needsWorkspace {
-		// The temporary go.mod is never tidy, so only let the go command add the modules that are missing.
+		// The temporary go.mod is never tidy, so just have the go command add missing modules.
 		_, err := m.runGo(ctx, "list", "-mod=mod", "-e", "-deps", "./...", "tool")
 		return err
 	}
 	if _, err := m.runGo(ctx, "list", "-mod=readonly", "-deps", "./...", "tool"); err != nil {
 		return m.tidy(ctx)
 	}
-	// With -diff, the command fails if a file would change. It prints no differences if it cannot download a module.
+	// With -diff, tidy fails if a file would change. It prints no diff if it can't download a
+	// module.
 	if diff, _ := m.runGo(ctx, "mod", "tidy", "-diff"); strings.Contains(diff, "tidy/go.sum") && !strings.Contains(diff, "tidy/go.mod") {
 		return m.tidy(ctx)
 	}

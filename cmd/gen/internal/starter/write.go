@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Write writes the files, calls generate if the project has a generated package, and adds the modules that the code
-// needs to go.mod. If a step fails, or if ctx ends, it restores all files.
+// Write writes the files, calls generate if the project has a generated package, and adds the
+// required modules to go.mod. It restores all files if a step fails or ctx is canceled.
 func (p *Project) Write(ctx context.Context, generate func() error) error {
 	return changeFiles(ctx, func(j *journal) error { return p.write(ctx, j, generate) })
 }
@@ -25,12 +25,13 @@ func (p *Project) write(ctx context.Context, j *journal, generate func() error) 
 	if err := m.saveWithWorkspace(m.workspace.oncebergSource()); err != nil {
 		return err
 	}
-	if err := p.chooseLines(ctx); err != nil {
+	if err := p.renderInstructions(ctx); err != nil {
 		return err
 	}
 
 	return m.withImports(p.imports, func() error {
-		// This check comes before the generator runs, because a new spec may demand changes of the application's code.
+		// Check the build before generating, because a new spec may require changes to the
+		// application's code.
 		if mustBuild {
 			if err := m.repairBuild(ctx); err != nil {
 				return err
@@ -42,15 +43,16 @@ func (p *Project) write(ctx context.Context, j *journal, generate func() error) 
 		if err := p.addModules(ctx, inWorkspace); err != nil {
 			return m.explainSharedOnceberg(err)
 		}
-		return m.updateVendorFolders(ctx, j)
+		return m.updateVendorDirs(ctx, j)
 	})
 }
 
-// modulesThatMustBuild finds the code that compiles now, and so must compile with the versions that onceberg needs.
-// The results are for the project's own go.mod, and for the workspace.
+// modulesThatMustBuild finds the code that compiles now and must therefore still compile with
+// onceberg's dependencies. project refers to building with the project's own go.mod, and
+// inWorkspace to building in the workspace.
 func (p *Project) modulesThatMustBuild(ctx context.Context) (project bool, inWorkspace []*module) {
 	m := p.module
-	project = p.hasCode && m.buildsAlone(ctx)
+	project = p.hasCode && m.buildsStandalone(ctx)
 	if p.hasCode && p.adoption == nil {
 		return project, nil // the workspace already has onceberg's libraries
 	}
@@ -73,14 +75,14 @@ func (p *Project) generate(j *journal, generate func() error) error {
 	if p.ConfigFile == "" {
 		return nil
 	}
-	if err := j.trackGenerated(p.generatedFolder); err != nil {
+	if err := j.trackGenerated(p.generatedDir); err != nil {
 		return err
 	}
 	return generate()
 }
 
-// chooseLines chooses the lines that the user adds to an existing server.
-func (p *Project) chooseLines(ctx context.Context) error {
+// renderInstructions prepends the instructions for an existing server to p.NextSteps.
+func (p *Project) renderInstructions(ctx context.Context) error {
 	if p.adoption == nil {
 		return nil
 	}
@@ -97,7 +99,8 @@ func (p *Project) chooseLines(ctx context.Context) error {
 	return err
 }
 
-// addModules adds the modules of the code to go.mod. In a workspace, it checks that the modules in mustBuild compile.
+// addModules adds the modules that the code needs to go.mod. In a workspace, it also makes sure
+// that those in mustBuild still compile.
 func (p *Project) addModules(ctx context.Context, mustBuild []*module) error {
 	m := p.module
 	if err := m.tidy(ctx); err != nil {
@@ -113,9 +116,10 @@ func (p *Project) addModules(ctx context.Context, mustBuild []*module) error {
 	if err := w.alignBun(ctx); err != nil {
 		return err
 	}
-	// "go tool gen check" will run the workspace's generator, whose code may differ from that of this program.
+	// "go tool gen check" will run the workspace's generator, whose output may differ from this
+	// binary's.
 	if m.sharedOnceberg != "" && p.ConfigFile != "" {
-		if _, err := w.runGo(ctx, m.folder(), "run", "-mod=readonly", onceberg+"/cmd/gen", "--config", p.ConfigFile); err != nil {
+		if _, err := w.runGo(ctx, m.dir(), "run", "-mod=readonly", onceberg+"/cmd/gen", "--config", p.ConfigFile); err != nil {
 			return err
 		}
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/onceberg/onceberg/generator/internal/spelling"
 )
 
-// addEarlierNames appends the names of release 0.6 that the files lack to the models, as deprecated aliases.
-// It omits the names that the application declares in the output folder.
-func (a *Analysis) addEarlierNames(files []emit.File) error {
+// addLegacyNames appends deprecated aliases to the models for any release 0.6 names that files no
+// longer declares. It skips names that the application declares in the output directory.
+func (a *Analysis) addLegacyNames(files []emit.File) error {
 	models := slices.IndexFunc(files, func(f emit.File) bool { return f.Name == "models.gen.go" })
 	if models < 0 {
 		return nil
@@ -23,11 +23,11 @@ func (a *Analysis) addEarlierNames(files []emit.File) error {
 	if oldFiles == nil {
 		return nil
 	}
-	team, err := earlier.ReadTeamNames(a.config.Out, a.config.Package)
+	userNames, err := earlier.ReadTeamNames(a.config.Out, a.config.Package)
 	if err != nil {
 		return err
 	}
-	aliases, err := earlier.Aliases(fileTexts(oldFiles), fileTexts(files), team)
+	aliases, err := earlier.Aliases(fileTexts(oldFiles), fileTexts(files), userNames)
 	files[models].Text = append(files[models].Text, aliases...)
 	return err
 }
@@ -40,9 +40,10 @@ func fileTexts(files []emit.File) [][]byte {
 	return texts
 }
 
-// renderUnsimplified returns the code for the spec with its spellings, which has the names of release 0.6. It returns nil if no
-// spelling matters, or if that release could not generate the spec either. It also returns nil if the spec has too many
-// copies. A program may use some of their names, so it then adds a warning to a.
+// renderUnsimplified generates code without simplifying the spec's schemas, which reproduces the
+// names of release 0.6. It returns nil if simplification makes no difference, or if that release
+// couldn't generate the spec either. It also returns nil if the spec expands to too many copies,
+// and then adds a warning to a, because existing code may use some of their names.
 func (a *Analysis) renderUnsimplified() []emit.File {
 	old := &Analysis{Read: a.Read.Clone(), config: a.config}
 	old.Read.Root.Set(extension.Unsimplified, document.NewBool(true))
@@ -63,7 +64,7 @@ func (a *Analysis) renderUnsimplified() []emit.File {
 	if old.plan(true) != nil {
 		return nil
 	}
-	files, err := old.renderWithoutEarlierNames()
+	files, err := old.renderWithoutLegacyNames()
 	if err != nil {
 		return nil
 	}
