@@ -105,10 +105,10 @@ func (r *Request) Content(required bool, mediaTypes ...string) Content {
 	r.content = c
 
 	if c.declared == "" {
-		refusal := runtime.Errorf(http.StatusUnsupportedMediaType, "",
+		unsupported := runtime.Errorf(http.StatusUnsupportedMediaType, "",
 			"Request body must have the Content-Type %s, not %q", strings.Join(mediaTypes, " or "), c.mediaType)
-		refusal.Cause = entry.ErrMediaType
-		r.fail(refusal)
+		unsupported.Cause = entry.ErrMediaType
+		r.fail(unsupported)
 	}
 	return c
 }

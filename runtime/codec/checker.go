@@ -41,9 +41,9 @@ func (c *Checker) shape(name string) *linkedShape { return c.linked()[name] }
 // linkedShape is a Shape with pointers instead of names. A nil pointer allows any value.
 type linkedShape struct {
 	types                 JSONType
-	members               []linkedMember // the required members first
-	names                 gotype.Names   // of members
-	required              int            // the number of required members
+	properties            []linkedProperty // the required members first
+	names                 gotype.Names     // of members
+	required              int              // the number of required members
 	items, values, nullOr *linkedShape
 	plain                 plainValues
 	open, closed          bool
@@ -59,7 +59,7 @@ type linkedShape struct {
 	tagTypes JSONType
 }
 
-type linkedMember struct {
+type linkedProperty struct {
 	name      string
 	shape     *linkedShape
 	writeOnly bool
@@ -88,8 +88,8 @@ func (s *linkedShape) allVariants() []*linkedShape {
 
 func (s *linkedShape) allowsNull() bool { return s.nullOr != nil || s.types.allows(JSONNull) }
 
-// memberIndex returns the index of a member, or -1.
-func (s *linkedShape) memberIndex(name []byte) int { return s.names.Index(name) }
+// propertyIndex returns the index of a member, or -1.
+func (s *linkedShape) propertyIndex(name []byte) int { return s.names.Index(name) }
 
 func (s Shapes) link() map[string]*linkedShape {
 	linked := make(map[string]*linkedShape, len(s))
@@ -128,21 +128,21 @@ func (s Shape) link(linked map[string]*linkedShape) linkedShape {
 		anyOf: list(s.AnyOf...), tag: s.Tag, tagged: map[string][]*linkedShape{},
 	}
 	l.plain = s.plainValues()
-	addMembers := func(names []string) {
+	addProperties := func(names []string) {
 		for _, name := range names {
 			shape, declared := s.Members[name]
 			if !declared {
 				shape = s.Values
 			}
-			if l.memberIndex([]byte(name)) < 0 {
-				l.members = append(l.members, linkedMember{name, linked[shape], slices.Contains(s.WriteOnly, name)})
+			if l.propertyIndex([]byte(name)) < 0 {
+				l.properties = append(l.properties, linkedProperty{name, linked[shape], slices.Contains(s.WriteOnly, name)})
 				l.names.Add(name)
 			}
 		}
 	}
-	addMembers(s.Required)
-	l.required = len(l.members)
-	addMembers(slices.Sorted(maps.Keys(s.Members)))
+	addProperties(s.Required)
+	l.required = len(l.properties)
+	addProperties(slices.Sorted(maps.Keys(s.Members)))
 	for value, names := range s.Tagged {
 		l.tagged[value] = list(names...)
 	}

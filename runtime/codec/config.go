@@ -10,9 +10,9 @@ import (
 
 // The operation GET /v1/config, and the members of its response that WithConfigDefaults sets.
 const (
-	configID        = "getConfig"
-	endpointsMember = "endpoints"
-	lifetimeMember  = "idempotency-key-lifetime"
+	configID          = "getConfig"
+	endpointsProperty = "endpoints"
+	lifetimeProperty  = "idempotency-key-lifetime"
 )
 
 // WithConfigDefaults returns a function that serves GET /v1/config. It calls the given function of the
@@ -60,30 +60,30 @@ func isConfig(t reflect.Type) bool {
 		return false
 	}
 	config := reflect.New(t.Elem())
-	return fieldOfMember(config, endpointsMember).IsValid() && fieldOfMember(config, lifetimeMember).IsValid()
+	return optionalField(config, endpointsProperty).IsValid() && optionalField(config, lifetimeProperty).IsValid()
 }
 
 func setConfigDefaults(config reflect.Value, endpoints []string, guard *runtime.Guard) {
-	setIfMissing(fieldOfMember(config, endpointsMember), advertisedEndpoints(endpoints))
+	setIfMissing(optionalField(config, endpointsProperty), advertisedEndpoints(endpoints))
 	if lifetime := runtime.FormatDuration(guard.Lifetime()); lifetime != "" {
-		setIfMissing(fieldOfMember(config, lifetimeMember), lifetime)
+		setIfMissing(optionalField(config, lifetimeProperty), lifetime)
 	}
 }
 
-// fieldOfMember returns the struct field that holds an optional JSON member. If the struct has no
+// optionalField returns the struct field that holds an optional JSON member. If the struct has no
 // such field, it returns the zero Value.
-func fieldOfMember(structPointer reflect.Value, member string) reflect.Value {
-	if field, option := findMember(structPointer, member); field.Kind() == reflect.Pointer || option == "omitzero" {
+func optionalField(structPointer reflect.Value, property string) reflect.Value {
+	if field, option := findField(structPointer, property); field.Kind() == reflect.Pointer || option == "omitzero" {
 		return field
 	}
 	return reflect.Value{}
 }
 
-// findMember returns the struct field for a JSON member and the option in its tag, or the zero Value.
-func findMember(structPointer reflect.Value, member string) (_ reflect.Value, option string) {
+// findField returns the struct field for a JSON member and the option in its tag, or the zero Value.
+func findField(structPointer reflect.Value, property string) (_ reflect.Value, option string) {
 	t := structPointer.Type().Elem()
 	for i := range t.NumField() {
-		if name, option, _ := strings.Cut(t.Field(i).Tag.Get("json"), ","); name == member {
+		if name, option, _ := strings.Cut(t.Field(i).Tag.Get("json"), ","); name == property {
 			return structPointer.Elem().Field(i), option
 		}
 	}

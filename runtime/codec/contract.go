@@ -37,17 +37,17 @@ func checkContract(contract iceberg.Contract, body []byte) error {
 	if !contract.ChangesProperties && contract.NewName == "" {
 		return nil
 	}
-	members, _ := membersOf(body) // a body or a member of another type has no members
+	fields, _ := propertiesOf(body) // a body or a member of another type has no members
 	switch contract.NewName {
 	case "namespace":
-		return checkLevels("/namespace", members["namespace"])
+		return checkLevels("/namespace", fields["namespace"])
 	case "name":
-		return checkName("/name", members["name"])
+		return checkName("/name", fields["name"])
 	case "destination":
-		destination, _ := membersOf(members["destination"])
+		destination, _ := propertiesOf(fields["destination"])
 		return cmp.Or(checkLevels("/destination/namespace", destination["namespace"]), checkName("/destination/name", destination["name"]))
 	}
-	return checkProperties(members)
+	return checkProperties(fields)
 }
 
 // checkLevels returns a 400 for an empty level, which no path can contain. Clients could neither load nor drop its namespace.
@@ -68,10 +68,10 @@ func checkName(pointer string, text json.RawMessage) error {
 }
 
 // checkProperties returns a 422 if an updateProperties request both sets and removes a property.
-func checkProperties(members map[string]json.RawMessage) error {
-	updates, _ := membersOf(members["updates"])
+func checkProperties(fields map[string]json.RawMessage) error {
+	updates, _ := propertiesOf(fields["updates"])
 	var removals []string
-	_ = json.Unmarshal(members["removals"], &removals) // without the member, the list stays empty
+	_ = json.Unmarshal(fields["removals"], &removals) // without the member, the list stays empty
 	for _, name := range removals {
 		if updates[name] != nil {
 			return runtime.Errorf(http.StatusUnprocessableEntity, "", "Property is in both updates and removals: %s", shorten(name))
@@ -90,7 +90,7 @@ func withEmptyList(op *runtime.Operation, result any) any {
 	}
 	complete := reflect.New(original.Type().Elem())
 	complete.Elem().Set(original.Elem())
-	if field, _ := findMember(complete, contract.List); field.IsValid() && field.IsZero() {
+	if field, _ := findField(complete, contract.List); field.IsValid() && field.IsZero() {
 		// The field is a slice, a pointer to one, or a nullable. If an application's spec has given it another type, it stays absent.
 		if json.Unmarshal([]byte("[]"), field.Addr().Interface()) == nil {
 			return complete.Interface()

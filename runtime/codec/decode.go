@@ -54,8 +54,8 @@ type decoder struct {
 	rereadBudget int
 	unionDepth   int
 	unionResults map[unionAt]unionResult
-	// otherCase has the positions of unknown members such as "Name" in a shape that has "name".
-	otherCase []span
+	// caseMismatches has the positions of unknown members such as "Name" in a shape that has "name".
+	caseMismatches []span
 
 	block           strings.Builder // see newString
 	optionalStrings []string        // see newOptionalString
@@ -137,7 +137,7 @@ func (d *decoder) readUnion(s *linkedShape, t *gotype.Type, v reflect.Value, fou
 	}
 	d.score = d.score.plus(before)
 
-	hasOnlyVariants := s.members == nil && s.limits == nil && !s.open
+	hasOnlyVariants := s.properties == nil && s.limits == nil && !s.open
 	if t == nil && hasOnlyVariants {
 		return nil
 	}
@@ -254,7 +254,7 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 		s = nil // skips the value faster
 	}
 	start := d.Offset()
-	d.otherCase = d.otherCase[:0]
+	d.caseMismatches = d.caseMismatches[:0]
 	if err := d.readValue(s, nil, reflect.Value{}, false); err != nil || d.Failed() {
 		return err
 	}
@@ -263,10 +263,10 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 		return nil
 	}
 	if t.Lossless { // its variants distinguish the case of names, also with encoding/json
-		d.otherCase = nil
+		d.caseMismatches = nil
 	}
 	var err error
-	text := withoutMembers(d.Since(start), start, d.otherCase)
+	text := withoutProperties(d.Since(start), start, d.caseMismatches)
 	dest := v.Addr().Interface()
 	switch unmarshaler, ok := dest.(json.Unmarshaler); {
 	case ok:

@@ -22,8 +22,8 @@ func unmarshalAny(text []byte, dest *any) error {
 func withExactFloats(value any) any {
 	switch value := value.(type) {
 	case map[string]any:
-		for name, member := range value {
-			value[name] = withExactFloats(member)
+		for name, property := range value {
+			value[name] = withExactFloats(property)
 		}
 	case []any:
 		for i, element := range value {

@@ -22,16 +22,16 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 		mayBeNull := false
 		switch {
 		case i >= s.required:
-			shape = s.members[i].shape
+			shape = s.properties[i].shape
 			mayBeNull = !s.open
 		case i >= 0:
-			shape = s.members[i].shape
+			shape = s.properties[i].shape
 			present[i] = true
 		case s.closed && d.strictness == allLimits:
 			return size, &shapeError{[]string{string(name)}, "is not allowed"}
 		}
 		if d.isRanking {
-			own += d.scoreMember(s, i)
+			own += d.scoreProperty(s, i)
 		}
 		switch {
 		case j >= 0:
@@ -42,11 +42,11 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 				err = d.readValue(shape, field.Type, value, mayBeNull)
 			}
 		case t == nil:
-			err = d.checkMember(s, shape, name, start, i >= 0, mayBeNull)
+			err = d.checkProperty(s, shape, name, start, i >= 0, mayBeNull)
 		case entries != nil && d.isPlainString(shape):
 			entries[d.newString(name)] = d.newString(d.Text())
 		default:
-			err = d.readOtherMember(shape, t, v, name, mayBeNull)
+			err = d.readAdditionalProperty(shape, t, v, name, mayBeNull)
 		}
 		if err != nil {
 			return size, err.within(string(name))
@@ -58,25 +58,25 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 }
 
 // readName reads the name of a member. It also returns its indexes in s.members and in t.Fields, or -1.
-func (d *decoder) readName(s *linkedShape, t *gotype.Type) (name []byte, member, field int) {
+func (d *decoder) readName(s *linkedShape, t *gotype.Type) (name []byte, property, field int) {
 	d.Peek()
 	rest := d.Rest()
-	member, field = -1, -1
+	property, field = -1, -1
 	size := 0
-	if s.members != nil {
-		member, size = s.names.Match(rest)
+	if s.properties != nil {
+		property, size = s.names.Match(rest)
 	} else if t != nil {
 		field, size = t.MatchField(rest)
 	}
 	if size == 0 {
 		name = d.Name()
-		return name, s.memberIndex(name), t.FieldIndex(name)
+		return name, s.propertyIndex(name), t.FieldIndex(name)
 	}
-	if member >= 0 && t != nil {
-		field = t.FieldOf(s.names.At(member))
+	if property >= 0 && t != nil {
+		field = t.FieldOf(s.names.At(property))
 	}
 	d.Advance(size)
-	return rest[len(`"`) : size-len(`":`)], member, field
+	return rest[len(`"`) : size-len(`":`)], property, field
 }
 
 // prepareMap allocates v if it is a nil map. It returns v if it is a map of strings, and otherwise nil.
@@ -93,16 +93,16 @@ func prepareMap(t *gotype.Type, v reflect.Value) map[string]string {
 	return nil
 }
 
-// checkMember checks the value of a member against s, without storing it. The member begins at the offset start.
+// checkProperty checks the value of a member against s, without storing it. The member begins at the offset start.
 // isDeclared is true if the shape of the object has the member.
-func (d *decoder) checkMember(object, s *linkedShape, name []byte, start int, isDeclared, mayBeNull bool) *shapeError {
+func (d *decoder) checkProperty(object, s *linkedShape, name []byte, start int, isDeclared, mayBeNull bool) *shapeError {
 	if !d.readPlain(s.orAny(), nil, reflect.Value{}) {
 		if err := d.readValue(s, nil, reflect.Value{}, mayBeNull); err != nil {
 			return err
 		}
 	}
-	if !isDeclared && !object.open && object.hasMemberInOtherCase(name) {
-		d.otherCase = append(d.otherCase, span{start, d.Offset()})
+	if !isDeclared && !object.open && object.hasPropertyIgnoringCase(name) {
+		d.caseMismatches = append(d.caseMismatches, span{start, d.Offset()})
 	}
 	return nil
 }
@@ -111,8 +111,8 @@ func (d *decoder) checkMember(object, s *linkedShape, name []byte, start int, is
 // for each of these members. If only the Go type requires an absent member, checkRequired records that in v.
 func (d *decoder) checkRequired(s *linkedShape, present []bool, t *gotype.Type, v reflect.Value, decoded uint64) *shapeError {
 	for i, isPresent := range present {
-		if !isPresent && (!d.isResponse || !s.members[i].writeOnly) {
-			return &shapeError{[]string{s.members[i].name}, "is required"}
+		if !isPresent && (!d.isResponse || !s.properties[i].writeOnly) {
+			return &shapeError{[]string{s.properties[i].name}, "is required"}
 		}
 	}
 	if t == nil || t.Required == 0 {
@@ -128,21 +128,21 @@ func (d *decoder) checkRequired(s *linkedShape, present []bool, t *gotype.Type, 
 // recordAbsent records the required members that an object lacks, so that the encoder does not invent them. For example, a
 // snapshot of a table in format 1 may have no summary.
 func recordAbsent(t *gotype.Type, v reflect.Value, decoded uint64) {
-	members, _ := reflect.TypeAssert[*map[string]json.RawMessage](v.Field(t.Additional.Index).Addr())
-	if *members == nil {
-		*members = map[string]json.RawMessage{}
+	properties, _ := reflect.TypeAssert[*map[string]json.RawMessage](v.Field(t.Additional.Index).Addr())
+	if *properties == nil {
+		*properties = map[string]json.RawMessage{}
 	}
 	for i, field := range t.Fields {
 		if bit := uint64(1) << i; decoded&bit != 0 {
-			delete(*members, field.Name)
+			delete(*properties, field.Name)
 		} else if t.Required&bit != 0 && v.Field(field.Index).IsZero() {
-			(*members)[field.Name] = nil
+			(*properties)[field.Name] = nil
 		}
 	}
 }
 
-// readOtherMember reads the value of a member that has no field. s is the shape of that value, and v is the struct or map.
-func (d *decoder) readOtherMember(s *linkedShape, t *gotype.Type, v reflect.Value, name []byte, mayBeNull bool) *shapeError {
+// readAdditionalProperty reads the value of a member that has no field. s is the shape of that value, and v is the struct or map.
+func (d *decoder) readAdditionalProperty(s *linkedShape, t *gotype.Type, v reflect.Value, name []byte, mayBeNull bool) *shapeError {
 	switch {
 	case t.Kind == gotype.Map:
 		return d.readEntry(s, t, v, string(name))
@@ -167,30 +167,30 @@ func (d *decoder) readEntry(s *linkedShape, t *gotype.Type, v reflect.Value, nam
 	return err
 }
 
-func (s *linkedShape) hasMemberInOtherCase(name []byte) bool {
-	return slices.ContainsFunc(s.members, func(m linkedMember) bool { return bytes.EqualFold([]byte(m.name), name) })
+func (s *linkedShape) hasPropertyIgnoringCase(name []byte) bool {
+	return slices.ContainsFunc(s.properties, func(m linkedProperty) bool { return bytes.EqualFold([]byte(m.name), name) })
 }
 
 // span is the position of a member in a request body.
 type span struct{ start, end int }
 
-// withoutMembers returns a text in which spaces replace the members. offset is the position of the text
+// withoutProperties returns a text in which spaces replace the members. offset is the position of the text
 // in the body. The text of a union may reach encoding/json, which would decode the unchecked member
 // "Name" as "name".
-func withoutMembers(text []byte, offset int, members []span) []byte {
-	if len(members) == 0 {
+func withoutProperties(text []byte, offset int, properties []span) []byte {
+	if len(properties) == 0 {
 		return text
 	}
 	const space = " \t\r\n"
 	text = bytes.Clone(text)
-	slices.SortFunc(members, func(a, b span) int { return a.start - b.start })
+	slices.SortFunc(properties, func(a, b span) int { return a.start - b.start })
 	end := 0
-	for _, member := range members {
-		start := member.start - offset
+	for _, property := range properties {
+		start := property.start - offset
 		if start < end { // a union and its variant have both found the member
 			continue
 		}
-		end = member.end - offset
+		end = property.end - offset
 		if after := bytes.TrimLeft(text[end:], space); after[0] == ',' {
 			end = len(text) - len(after) + 1
 		} else if before := bytes.TrimRight(text[:start], space); before[len(before)-1] == ',' {

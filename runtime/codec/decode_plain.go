@@ -124,7 +124,7 @@ func (d *decoder) readPlainEnum(s *linkedShape, t *gotype.Type, v reflect.Value)
 		if value != string(text) {
 			continue
 		}
-		if ahead.Failed() || !d.passPlain(s, ahead.Offset()) {
+		if ahead.Failed() || !d.skipPlain(s, ahead.Offset()) {
 			return false
 		}
 		if t != nil {
@@ -141,18 +141,18 @@ func (d *decoder) readPlainInteger(s *linkedShape, t *gotype.Type, v reflect.Val
 		return false
 	}
 	if t == nil {
-		return d.passPlain(s, size)
+		return d.skipPlain(s, size)
 	}
-	if t.Kind != gotype.Int || number > t.MaxInt || !d.passPlain(s, size) {
+	if t.Kind != gotype.Int || number > t.MaxInt || !d.skipPlain(s, size) {
 		return false
 	}
 	v.SetInt(number)
 	return true
 }
 
-// passPlain moves the decoder past a value of size bytes. Like readContent, it takes a value with limits
+// skipPlain moves the decoder past a value of size bytes. Like readContent, it takes a value with limits
 // from rereadBudget. It returns false instead if that budget is too small.
-func (d *decoder) passPlain(s *linkedShape, size int) bool {
+func (d *decoder) skipPlain(s *linkedShape, size int) bool {
 	if s.limits != nil {
 		if d.rereadBudget < size {
 			return false

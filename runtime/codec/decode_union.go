@@ -79,15 +79,15 @@ func (d *decoder) checkUnion(s *linkedShape, found JSONType) *shapeError {
 	if variants == nil {
 		return tagErr
 	}
-	known := len(d.otherCase)
+	known := len(d.caseMismatches)
 	d.unionDepth++
 	err := d.checkVariants(variants, found)
 	d.unionDepth--
 	if s.anyOf != nil { // another variant that fits may declare these members
-		d.otherCase = d.otherCase[:known]
+		d.caseMismatches = d.caseMismatches[:known]
 	}
-	failsAtOwnMember := err != nil && len(err.path) == 1
-	if failsAtOwnMember && tagErr != nil && s.variantsRequireTag() {
+	failsAtOwnProperty := err != nil && len(err.path) == 1
+	if failsAtOwnProperty && tagErr != nil && s.variantsRequireTag() {
 		return tagErr
 	}
 	return err
@@ -96,7 +96,7 @@ func (d *decoder) checkUnion(s *linkedShape, found JSONType) *shapeError {
 // variantsRequireTag reports whether each variant that is an object requires the tag.
 func (s *linkedShape) variantsRequireTag() bool {
 	for _, variant := range s.anyOf {
-		if i := variant.memberIndex([]byte(s.tag)); variant.types.allows(JSONObject) && (i < 0 || i >= variant.required) {
+		if i := variant.propertyIndex([]byte(s.tag)); variant.types.allows(JSONObject) && (i < 0 || i >= variant.required) {
 			return false
 		}
 	}

@@ -49,7 +49,7 @@ func (p *Parameter) checkFiniteText(shape *linkedShape) {
 	text := strings.Join(p.appendTexts(nil, true), ",")
 	var values url.Values
 	if shape.notNull().types&JSONObject != 0 {
-		values = splitMembers(text, p.name)
+		values = splitProperties(text, p.name)
 	} else {
 		values = url.Values{"": strings.FieldsFunc(text, isOneOf(",;=."))} // neither half of 1.5 is NaN
 	}
@@ -76,8 +76,8 @@ func decodeParts(parts url.Values) url.Values {
 	return decoded
 }
 
-// splitMembers returns the members of an object in a path, a header or a cookie.
-func splitMembers(text, parameter string) url.Values {
+// splitProperties returns the members of an object in a path, a header or a cookie.
+func splitProperties(text, parameter string) url.Values {
 	separator := ","
 	switch hasCommas := strings.Contains(text, ","); {
 	case strings.HasPrefix(text, ";"+parameter+"=") && hasCommas: // the style matrix without explode
@@ -89,13 +89,13 @@ func splitMembers(text, parameter string) url.Values {
 		}
 	}
 
-	members := url.Values{}
+	properties := url.Values{}
 	if isExploded(text) {
 		for pair := range strings.FieldsFuncSeq(text, isOneOf(separator+";")) {
 			name, value, _ := strings.Cut(pair, "=")
-			members.Add(strings.TrimSpace(name), value)
+			properties.Add(strings.TrimSpace(name), value)
 		}
-		return members
+		return properties
 	}
 	step := 2
 	if separator == "." { // a value may contain dots too, so each word may be a name
@@ -103,9 +103,9 @@ func splitMembers(text, parameter string) url.Values {
 	}
 	words := strings.Split(text, separator)
 	for i := 1; i < len(words); i += step {
-		members.Add(strings.TrimSpace(words[i-1]), words[i])
+		properties.Add(strings.TrimSpace(words[i-1]), words[i])
 	}
-	return members
+	return properties
 }
 
 // isExploded reports whether the text of an object has the form a=1,b=2, and not a,1,b,2.
@@ -147,7 +147,7 @@ func checkFinite(values url.Values, parameter string, shape *linkedShape) *shape
 			key = strings.TrimPrefix(key, parameter)
 		}
 		path := []string{key}
-		if shape.notNull().memberIndex([]byte(key)) < 0 { // a declared name may contain these characters
+		if shape.notNull().propertyIndex([]byte(key)) < 0 { // a declared name may contain these characters
 			path = strings.FieldsFunc(key, isOneOf("[]."))
 		}
 		if shape.needsNumberAt(path) {
@@ -179,9 +179,9 @@ func alternativesAt(shapes []*linkedShape, name string) (inner []*linkedShape) {
 	_, err := strconv.Atoi(name)
 	isIndex := err == nil
 	for _, shape := range shapes {
-		switch i := shape.memberIndex([]byte(name)); {
+		switch i := shape.propertyIndex([]byte(name)); {
 		case i >= 0:
-			inner = shape.members[i].shape.appendAlternatives(inner)
+			inner = shape.properties[i].shape.appendAlternatives(inner)
 		case shape.items != nil && isIndex:
 			inner = shape.items.appendAlternatives(inner)
 		case shape.open:

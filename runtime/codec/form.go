@@ -29,20 +29,20 @@ func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
 		if err := checkFinite(form, "", shape); err != nil {
 			return invalidBody(err)
 		}
-		return invalidBody(checkValues(form, shape, func(member string) string { return member }))
+		return invalidBody(checkValues(form, shape, func(property string) string { return property }))
 	}
-	var members [][]byte
+	var properties [][]byte
 	for _, name := range slices.Sorted(maps.Keys(form)) {
-		members = append(members, slices.Concat(quote(name), []byte(":"), textsToJSON(form[name], shape.fieldShape(name, maxFormUnions))))
+		properties = append(properties, slices.Concat(quote(name), []byte(":"), textsToJSON(form[name], shape.fieldShape(name, maxFormUnions))))
 	}
-	return invalidBody(decode(joinJSON('{', members, '}'), shape, dest))
+	return invalidBody(decode(joinJSON('{', properties, '}'), shape, dest))
 }
 
 // fieldShape returns the shape of a member, or nil. It searches the variants of unions down to
 // a depth, because the fields next to a union are in its variants.
 func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
-	if i := s.memberIndex([]byte(name)); i >= 0 {
-		return s.members[i].shape
+	if i := s.propertyIndex([]byte(name)); i >= 0 {
+		return s.properties[i].shape
 	}
 	isUnion := s.anyOf != nil || s.tag != ""
 	if depth == 0 || !isUnion {
@@ -58,18 +58,18 @@ func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
 
 // checkValues checks an object that a function gets as url.Values. key returns the key of a member. Only
 // strings, numbers and booleans are checked, because clients spell nested values in many ways.
-func checkValues(values url.Values, shape *linkedShape, key func(member string) string) *shapeError {
-	for i, member := range shape.members {
-		types := member.shape.orAny().types
-		texts := values[key(member.name)]
+func checkValues(values url.Values, shape *linkedShape, key func(property string) string) *shapeError {
+	for i, property := range shape.properties {
+		types := property.shape.orAny().types
+		texts := values[key(property.name)]
 		switch {
 		case types.allows(JSONObject) || types.allows(JSONArray):
 		case texts != nil:
-			if err := checkTexts(texts, member.shape); err != nil {
-				return err.within(member.name)
+			if err := checkTexts(texts, property.shape); err != nil {
+				return err.within(property.name)
 			}
 		case i < shape.required:
-			return &shapeError{[]string{member.name}, "is required"}
+			return &shapeError{[]string{property.name}, "is required"}
 		}
 	}
 	return nil
@@ -124,7 +124,7 @@ func joinJSON(opening byte, values [][]byte, closing byte) []byte {
 // Split select other styles.
 func Values(p Parameter) url.Values {
 	values := url.Values{}
-	key := func(member string) string { return member }
+	key := func(property string) string { return property }
 	if p.separator != "" {
 		for pair := range slices.Chunk(p.appendTexts(nil, true), 2) {
 			if len(pair) == 2 {
@@ -136,20 +136,20 @@ func Values(p Parameter) url.Values {
 	} else {
 		for name, texts := range p.query() {
 			owns := func(parameter string) bool { return name == parameter || strings.HasPrefix(name, parameter+"[") }
-			isExplodedMember := p.exploded && !slices.ContainsFunc(p.others, owns)
-			if owns(p.name) || isExplodedMember {
+			isExplodedProperty := p.exploded && !slices.ContainsFunc(p.others, owns)
+			if owns(p.name) || isExplodedProperty {
 				values[name] = texts
 			}
 		}
 		if !p.exploded {
-			key = func(member string) string { return p.name + "[" + member + "]" }
+			key = func(property string) string { return p.name + "[" + property + "]" }
 		}
 	}
 	if len(values) == 0 {
 		return nil
 	}
 	shape := p.shape.notNull()
-	if p.exploded && !slices.ContainsFunc(shape.members, func(m linkedMember) bool { return values.Has(m.name) }) {
+	if p.exploded && !slices.ContainsFunc(shape.properties, func(m linkedProperty) bool { return values.Has(m.name) }) {
 		return values // the entries may be unknown parameters
 	}
 	if err := checkValues(values, shape, key); err != nil {

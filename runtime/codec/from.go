@@ -98,11 +98,11 @@ func withTag(text []byte, tag string, values []string) ([]byte, error) {
 		own = string(r.Text())
 	}
 	chosen, err := chooseTag(tag, own, values)
-	hasRightTag := chosen == own && own != ""
-	if err != nil || hasRightTag {
+	hasCorrectTag := chosen == own && own != ""
+	if err != nil || hasCorrectTag {
 		return text, err
 	}
-	return withMember(text, tag, quote(chosen))
+	return withProperty(text, tag, quote(chosen))
 }
 
 // withLiteralTag is withTag for a number or a boolean.
@@ -118,25 +118,25 @@ func withLiteralTag(text []byte, tag string, values []string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return withMember(text, tag, []byte(chosen))
+	return withProperty(text, tag, []byte(chosen))
 }
 
-// withMember sets a member in the text of an object.
-func withMember(text []byte, name string, value []byte) ([]byte, error) {
-	members, err := membersOf(text)
+// withProperty sets a member in the text of an object.
+func withProperty(text []byte, name string, value []byte) ([]byte, error) {
+	properties, err := propertiesOf(text)
 	if err != nil {
 		return nil, err
 	}
-	members[name] = value
-	return jsoncodec.Marshal(members)
+	properties[name] = value
+	return jsoncodec.Marshal(properties)
 }
 
-// membersOf returns the members of an object. An empty text and null have no members.
-func membersOf(text []byte) (map[string]json.RawMessage, error) {
-	members := map[string]json.RawMessage{}
+// propertiesOf returns the members of an object. An empty text and null have no members.
+func propertiesOf(text []byte) (map[string]json.RawMessage, error) {
+	properties := map[string]json.RawMessage{}
 	if len(text) == 0 || string(text) == "null" {
-		return members, nil
+		return properties, nil
 	}
-	err := Unmarshal(text, &members)
-	return members, err
+	err := Unmarshal(text, &properties)
+	return properties, err
 }

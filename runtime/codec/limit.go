@@ -92,10 +92,10 @@ func (l Limit) number() *big.Rat {
 func (l Limit) sizeCheck(jsonType JSONType, unit string) limitCheck {
 	bound, _ := l.number().Float64()
 	relation := "at most"
-	refused := 1
+	violation := 1
 	if strings.HasPrefix(l.Keyword, "min") {
 		relation = "at least"
-		refused = -1
+		violation = -1
 	}
 	if bound != 1 {
 		unit += "s"
@@ -104,7 +104,7 @@ func (l Limit) sizeCheck(jsonType JSONType, unit string) limitCheck {
 		if jsonType == JSONString {
 			v.size = utf8.RuneCount(v.text)
 		}
-		return cmp.Compare(float64(v.size), bound) != refused
+		return cmp.Compare(float64(v.size), bound) != violation
 	})
 }
 

@@ -74,7 +74,7 @@ func findRepeatedName(r *jsonread.Reader, fields []iceberg.NameField) *shapeErro
 		return findInElements(r, func(r *jsonread.Reader) *shapeError { return findRepeatedName(r, fields) })
 	}
 	seenTypes := make([]JSONType, len(fields))
-	return findInMembers(r, func(name []byte) *shapeError {
+	return findInProperties(r, func(name []byte) *shapeError {
 		i := slices.IndexFunc(fields, func(field iceberg.NameField) bool { return jsonread.IsField(name, field.Name) })
 		if i < 0 {
 			r.Value()
@@ -90,14 +90,14 @@ func findRepeatedName(r *jsonread.Reader, fields []iceberg.NameField) *shapeErro
 	})
 }
 
-// levelMembers are the members of Iceberg's schemas that can be an array of levels. Raw JSON has no
+// levelFields are the members of Iceberg's schemas that can be an array of levels. Raw JSON has no
 // shape, so only these names show its levels.
-var levelMembers = []string{"namespace", "namespaces", "default-namespace", "identifier", "identifiers", "function"}
+var levelFields = []string{"namespace", "namespaces", "default-namespace", "identifier", "identifiers", "function"}
 
-// isLevelMember reports whether a name is one of levelMembers. It ignores the case, because a function may decode
+// isLevelField reports whether a name is one of levelMembers. It ignores the case, because a function may decode
 // raw JSON with encoding/json.
-func isLevelMember(name []byte) bool {
-	return slices.ContainsFunc(levelMembers, func(member string) bool { return jsonread.IsField(name, member) })
+func isLevelField(name []byte) bool {
+	return slices.ContainsFunc(levelFields, func(field string) bool { return jsonread.IsField(name, field) })
 }
 
 // isSchemaOfLevels reports whether the name of a shape is that of a schema with which Iceberg's spec describes an array of
@@ -117,9 +117,9 @@ func findJoinedLevels(r *jsonread.Reader, shapes []*linkedShape) *shapeError {
 		}
 		return findInElements(r, func(r *jsonread.Reader) *shapeError { return findJoinedLevels(r, shapes) })
 	}
-	return findInMembers(r, func(name []byte) *shapeError {
+	return findInProperties(r, func(name []byte) *shapeError {
 		inner := alternativesAt(shapes, string(name))
-		if r.Peek() != '[' || !isLevelMember(name) {
+		if r.Peek() != '[' || !isLevelField(name) {
 			return findJoinedLevels(r, inner)
 		}
 		if listsWholeNames(shapes, name) { // another variant of a union may still allow nested arrays
@@ -140,8 +140,8 @@ func listsWholeNames(objects []*linkedShape, name []byte) bool {
 	}
 	var declared []*linkedShape
 	for _, object := range objects {
-		if i := object.memberIndex(name); i >= 0 {
-			declared = appendWithVariants(declared, object.members[i].shape)
+		if i := object.propertyIndex(name); i >= 0 {
+			declared = appendWithVariants(declared, object.properties[i].shape)
 		} else if object.open || object == anyShape {
 			declared = appendWithVariants(declared, object.values)
 		}
@@ -215,8 +215,8 @@ func findInElements(r *jsonread.Reader, find func(*jsonread.Reader) *shapeError)
 	return nil
 }
 
-// findInMembers returns the first problem in an object. find must read the value of a member. A value that is no object is skipped.
-func findInMembers(r *jsonread.Reader, find func(name []byte) *shapeError) *shapeError {
+// findInProperties returns the first problem in an object. find must read the value of a member. A value that is no object is skipped.
+func findInProperties(r *jsonread.Reader, find func(name []byte) *shapeError) *shapeError {
 	if r.Peek() != '{' {
 		r.Skip()
 		return nil

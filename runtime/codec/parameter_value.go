@@ -57,16 +57,16 @@ func (p *Parameter) read(dest reflect.Value, required bool) bool {
 		dest.SetZero()
 		return false
 	}
-	if isList && p.set(dest, p.otherElements(texts), true) == nil {
+	if isList && p.set(dest, p.fallbackElements(texts), true) == nil {
 		return true
 	}
 	p.request.fail(err)
 	return true
 }
 
-// otherElements returns the second meaning of the texts of a list, for the case that the first is invalid. An empty text
+// fallbackElements returns the second meaning of the texts of a list, for the case that the first is invalid. An empty text
 // is also an empty list, many clients encode the commas between elements, and a header may have empty elements.
-func (p *Parameter) otherElements(texts []string) []string {
+func (p *Parameter) fallbackElements(texts []string) []string {
 	switch {
 	case p.in == inHeader:
 		return slices.DeleteFunc(texts, func(text string) bool { return text == "" })

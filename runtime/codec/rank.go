@@ -38,14 +38,14 @@ func (s score) compare(other score) int {
 	return cmp.Or(other.own-s.own, other.declared-s.declared, s.nulls-other.nulls, s.ignored-other.ignored)
 }
 
-// scoreMember adds the member whose value is next to the score. index is its place in object.members, or -1.
+// scoreProperty adds the member whose value is next to the score. index is its place in object.members, or -1.
 // It returns 1 if the member counts as declared, and otherwise 0.
-func (d *decoder) scoreMember(object *linkedShape, index int) int {
+func (d *decoder) scoreProperty(object *linkedShape, index int) int {
 	switch {
 	case index < 0 && object.open:
 	case index < 0:
 		d.score.ignored++
-	case d.Peek() == 'n' && !object.members[index].shape.orAny().allowsNull():
+	case d.Peek() == 'n' && !object.properties[index].shape.orAny().allowsNull():
 		d.score.nulls++
 	default:
 		d.score.declared++
@@ -150,7 +150,7 @@ func (c *Checker) RankChangedVariants(stored, current []byte, shape string) []in
 
 // declares reports whether a shape or one of its variants declares a property.
 func (s *linkedShape) declares(name string) bool {
-	return slices.ContainsFunc(appendWithVariants(nil, s), func(s *linkedShape) bool { return s.memberIndex([]byte(name)) >= 0 })
+	return slices.ContainsFunc(appendWithVariants(nil, s), func(s *linkedShape) bool { return s.propertyIndex([]byte(name)) >= 0 })
 }
 
 // CheckVariant returns ErrOtherVariant if a union's text fits another variant in the AnyOf of the named shape better than

@@ -15,8 +15,8 @@ import (
 // these differences. They apply at run time, so they hold for each copy of the spec and for the generated code of
 // earlier releases, and they change no Go type.
 
-// optionalMembers has the members that only the spec requires, by their shapes. A function gets the zero value.
-var optionalMembers = map[string][]string{
+// optionalProperties has the members that only the spec requires, by their shapes. A function gets the zero value.
+var optionalProperties = map[string][]string{
 	"CommitTableRequest": {"requirements", "updates"}, // some versions of ClickHouse send no requirements with the first rows
 	"CommitViewRequest":  {"updates"},
 	"CreateViewRequest":  {"properties"}, // Java omits them if they are empty
@@ -40,8 +40,8 @@ func (s Shapes) tolerant() Shapes {
 	changed := maps.Clone(s)
 	for name, shape := range s {
 		schema, _, _ := strings.Cut(name, " in ") // the rest names the place where the spec uses the schema
-		shape.Required = slices.DeleteFunc(slices.Clone(shape.Required), func(member string) bool {
-			return slices.Contains(optionalMembers[schema], member)
+		shape.Required = slices.DeleteFunc(slices.Clone(shape.Required), func(property string) bool {
+			return slices.Contains(optionalProperties[schema], property)
 		})
 		if schema == removalsShape {
 			shape.Limits = slices.DeleteFunc(slices.Clone(shape.Limits), func(l Limit) bool { return l.Keyword == "uniqueItems" })
@@ -91,12 +91,12 @@ func normalizeCommit(text []byte, shape *linkedShape) []byte {
 
 // normalizeList calls normalize for the elements of a list, if the shape of the object declares that list.
 func (o object) normalizeList(name string, shape *linkedShape, normalize func([]byte, *linkedShape) []byte) {
-	i := shape.notNull().memberIndex([]byte(name))
+	i := shape.notNull().propertyIndex([]byte(name))
 	var elements []json.RawMessage
 	if i < 0 || Unmarshal(o[name], &elements) != nil {
 		return
 	}
-	elementShape := shape.notNull().members[i].shape.notNull().items
+	elementShape := shape.notNull().properties[i].shape.notNull().items
 	isChanged := false
 	for j, element := range elements {
 		if normal := normalize(element, elementShape); normal != nil {
@@ -134,7 +134,7 @@ func normalizeStep(text []byte, shape *linkedShape) []byte {
 
 // rewrite returns the text of an object after a change, or nil if the text is no object or has stayed the same.
 func rewrite(text []byte, change func(object)) []byte {
-	original, err := membersOf(text)
+	original, err := propertiesOf(text)
 	if err != nil {
 		return nil
 	}

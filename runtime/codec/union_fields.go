@@ -21,7 +21,7 @@ func MarshalWithFields[U any](union []byte, holder *U) ([]byte, error) {
 	if string(union) == "null" {
 		return union, nil
 	}
-	members, err := membersOf(union)
+	properties, err := propertiesOf(union)
 	if err != nil {
 		return nil, err
 	}
@@ -32,9 +32,9 @@ func MarshalWithFields[U any](union []byte, holder *U) ([]byte, error) {
 		case err != nil:
 			return nil, err
 		case text != nil:
-			members[field.Name] = keepDropped(text, members[field.Name], v.Field(field.Index))
-		case string(members[field.Name]) != "null":
-			delete(members, field.Name)
+			properties[field.Name] = keepDropped(text, properties[field.Name], v.Field(field.Index))
+		case string(properties[field.Name]) != "null":
+			delete(properties, field.Name)
 		}
 	}
 	if t.Additional != nil {
@@ -43,10 +43,10 @@ func MarshalWithFields[U any](union []byte, holder *U) ([]byte, error) {
 			if err != nil {
 				return nil, err
 			}
-			members[name.String()] = keepDropped(text, members[name.String()], value)
+			properties[name.String()] = keepDropped(text, properties[name.String()], value)
 		}
 	}
-	return jsoncodec.Marshal(members)
+	return jsoncodec.Marshal(properties)
 }
 
 // marshalField returns the JSON of a holder's field, or nil if the field is omitted.
@@ -92,7 +92,7 @@ func FromLiteralWithFields[U, T any](holder *U, union *json.RawMessage, value T,
 
 // setWithFields stores the text of the variant T in a union, and updates the holder's fields.
 func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMessage, tag string) error {
-	members, err := membersOf(text)
+	properties, err := propertiesOf(text)
 	if err != nil {
 		return err
 	}
@@ -101,8 +101,8 @@ func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMes
 	variant := gotype.Of(reflect.TypeFor[T]())
 	for _, field := range t.Fields {
 		decoded := reflect.New(field.Type.Go).Elem()
-		if member, ok := members[field.Name]; ok {
-			if err := decode(member, nil, decoded); err != nil {
+		if property, ok := properties[field.Name]; ok {
+			if err := decode(property, nil, decoded); err != nil {
 				return err.within(field.Name)
 			}
 		} else if variant.FieldIndex([]byte(field.Name)) < 0 {
@@ -113,10 +113,10 @@ func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMes
 		}
 	}
 	if t.Additional != nil {
-		previous, _ := membersOf(*union) // it was checked when it was stored
+		previous, _ := propertiesOf(*union) // it was checked when it was stored
 		kept := reflect.MakeMap(t.Additional.Type.Go)
 		for name, entry := range v.Field(t.Additional.Index).Seq2() {
-			if previous[name.String()] == nil && members[name.String()] == nil {
+			if previous[name.String()] == nil && properties[name.String()] == nil {
 				kept.SetMapIndex(name, entry)
 			}
 		}

@@ -101,16 +101,16 @@ func callOther(other func(string) error, name string) error {
 
 // Discriminator returns the string in a member of a union, or the JSON of a number or a boolean.
 // It is empty if the member is missing.
-func Discriminator(union []byte, member string) (string, error) {
+func Discriminator(union []byte, property string) (string, error) {
 	r := jsonread.New(union)
 	if c := r.Peek(); c != '{' && c != 'n' {
 		return "", errors.New("the union is not an object")
 	}
-	if !r.Find(member) || r.Peek() == 'n' {
+	if !r.Find(property) || r.Peek() == 'n' {
 		return "", nil
 	}
 	if found := nextType(&r); !scalarTypes.allows(found) {
-		return "", wrongType(scalarTypes&^JSONInteger, found).within(member)
+		return "", wrongType(scalarTypes&^JSONInteger, found).within(property)
 	}
 	return string(readTag(&r)), nil
 }

@@ -57,7 +57,7 @@ func (d *decoder) appendReadable(out []byte, shapes []*linkedShape) []byte {
 		d.Skip()
 		return append(out, d.Since(start)...)
 	case d.Peek() == '{':
-		return d.appendReadableMembers(out, all)
+		return d.appendReadableProperties(out, all)
 	}
 	for i, s := range all {
 		all[i] = s.items
@@ -69,7 +69,7 @@ func (d *decoder) appendReadable(out []byte, shapes []*linkedShape) []byte {
 	return append(bytes.TrimSuffix(out, []byte(",")), ']')
 }
 
-func (d *decoder) appendReadableMembers(out []byte, shapes []*linkedShape) []byte {
+func (d *decoder) appendReadableProperties(out []byte, shapes []*linkedShape) []byte {
 	out = append(out, '{')
 	inner := make([]*linkedShape, len(shapes))
 	for more := d.Open('}'); more; more = d.More('}') {
@@ -78,9 +78,9 @@ func (d *decoder) appendReadableMembers(out []byte, shapes []*linkedShape) []byt
 		writeOnly := false
 		for i, s := range shapes {
 			inner[i] = s.values
-			if j := s.memberIndex(name); j >= 0 {
-				inner[i] = s.members[j].shape
-				writeOnly = writeOnly || s.members[j].writeOnly
+			if j := s.propertyIndex(name); j >= 0 {
+				inner[i] = s.properties[j].shape
+				writeOnly = writeOnly || s.properties[j].writeOnly
 			}
 		}
 		if writeOnly {

@@ -281,10 +281,10 @@ func (e *encoder) appendAdditional(out []byte, t *gotype.Type, v reflect.Value, 
 	if t.Required == 0 {
 		return e.appendEntries(out, t.Additional.Type, additional, depth)
 	}
-	members, _ := reflect.TypeAssert[map[string]json.RawMessage](additional)
-	for _, name := range slices.Sorted(maps.Keys(members)) {
-		if members[name] != nil {
-			out = append(e.appendRaw(append(appendString(out, name), ':'), members[name]), ',')
+	properties, _ := reflect.TypeAssert[map[string]json.RawMessage](additional)
+	for _, name := range slices.Sorted(maps.Keys(properties)) {
+		if properties[name] != nil {
+			out = append(e.appendRaw(append(appendString(out, name), ':'), properties[name]), ',')
 		}
 	}
 	return out

@@ -21,7 +21,7 @@ import (
 // The form is for hashing and comparing. It is not JSON. If Validate refuses the
 // text, AppendCanonical returns out unchanged and ok is false.
 func AppendCanonical(out, text []byte) (result []byte, ok bool) {
-	c := canonicalizer{Reader: jsonread.New(text), members: make([]member, 0, 16)}
+	c := canonicalizer{Reader: jsonread.New(text), properties: make([]property, 0, 16)}
 	result = c.appendValue(slices.Grow(out, min(len(text), 4*maxUnhashedValue)), nil)
 	if !c.Done() {
 		return out, false
@@ -36,23 +36,23 @@ const maxUnhashedValue = 512
 
 type canonicalizer struct {
 	jsonread.Reader
-	members  []member // of all open objects
-	unsorted []byte   // a buffer for sorting
+	properties []property // of all open objects
+	unsorted   []byte     // a buffer for sorting
 }
 
-// member has the positions of a member in the output.
-type member struct{ start, nameEnd, end int }
+// property has the positions of a property in the output.
+type property struct{ start, nameEnd, end int }
 
-// memberValue is the value of the member that is being appended. A long value is hashed piece by
+// propertyValue is the value of the member that is being appended. A long value is hashed piece by
 // piece, so that it is never in the output as a whole.
-type memberValue struct {
+type propertyValue struct {
 	start int       // position in the output
 	hash  hash.Hash // nil while the value is short
 }
 
 // append appends text to the output. If the value becomes long, it moves to the hash. v is nil
 // outside objects.
-func (v *memberValue) append(out, text []byte) []byte {
+func (v *propertyValue) append(out, text []byte) []byte {
 	if v == nil || len(out)-v.start+len(text) <= maxUnhashedValue {
 		return append(out, text...)
 	}
@@ -65,7 +65,7 @@ func (v *memberValue) append(out, text []byte) []byte {
 }
 
 // finish replaces a long value by its hash.
-func (v *memberValue) finish(out []byte) []byte {
+func (v *propertyValue) finish(out []byte) []byte {
 	out = v.append(out, nil)
 	if v.hash == nil {
 		return out
@@ -74,7 +74,7 @@ func (v *memberValue) finish(out []byte) []byte {
 	return v.hash.Sum(append(out[:v.start], '#'))
 }
 
-func (c *canonicalizer) appendValue(out []byte, within *memberValue) []byte {
+func (c *canonicalizer) appendValue(out []byte, within *propertyValue) []byte {
 	first := c.Peek()
 	switch first {
 	case '{':
@@ -108,28 +108,28 @@ func appendLength(out, text []byte) []byte {
 // appendObject appends the members of an object, sorted by name.
 func (c *canonicalizer) appendObject(out []byte) []byte {
 	start := len(out)
-	outer := len(c.members)
-	var value memberValue
+	outer := len(c.properties)
+	var value propertyValue
 	for more := c.Open('}'); more; more = c.More('}') {
-		if len(c.members) == cap(c.members) { // append would grow large objects in many small steps
-			c.members = slices.Grow(c.members, len(c.members))
+		if len(c.properties) == cap(c.properties) { // append would grow large objects in many small steps
+			c.properties = slices.Grow(c.properties, len(c.properties))
 			out = slices.Grow(out, len(out))
 		}
 		name := c.Name()
 		nameStart := len(out)
 		out = append(appendLength(out, name), name...)
-		value = memberValue{start: len(out)}
+		value = propertyValue{start: len(out)}
 		out = value.finish(c.appendValue(out, &value))
-		c.members = append(c.members, member{nameStart, value.start, len(out)})
+		c.properties = append(c.properties, property{nameStart, value.start, len(out)})
 	}
-	members := c.members[outer:]
-	slices.SortFunc(members, func(a, b member) int {
+	properties := c.properties[outer:]
+	slices.SortFunc(properties, func(a, b property) int {
 		return cmp.Or(bytes.Compare(out[a.start:a.nameEnd], out[b.start:b.nameEnd]), a.start-b.start)
 	})
-	c.members = c.members[:outer]
+	c.properties = c.properties[:outer]
 	c.unsorted = append(c.unsorted[:0], out[start:]...)
 	out = append(out[:start], '{')
-	for _, m := range members {
+	for _, m := range properties {
 		out = append(out, c.unsorted[m.start-start:m.end-start]...)
 	}
 	return append(out, '}')

@@ -20,7 +20,7 @@ const MaxAnonymousBody = 1 << 20
 func (c *Caller) IsLarge() bool {
 	r := c.Request
 	free := int64(MaxSmallRequest - len(r.URL.Path) - len(r.URL.RawQuery))
-	if isWithin(&c.Recent.lastUsedToken, callerMemory) { // a check would use up the token of each attempt
+	if isWithin(&c.Recent.lastConsumedToken, callerTTL) { // a check would use up the token of each attempt
 		free += MaxAnonymousBody
 	}
 	switch {

@@ -85,33 +85,33 @@ func (c *Caller) IsAccepted() bool {
 	if identity.Principal(c.Request.Context()) != "" {
 		return true
 	}
-	return c.Recent.accepted.has(c.id()) && !c.isRefused()
+	return c.Recent.accepted.has(c.id()) && !c.isRejected()
 }
 
-// isRefused reports whether the server has recently refused the credentials of the request.
-func (c *Caller) isRefused() bool { return c.Recent.refused.has(c.id()) }
+// isRejected reports whether the server has recently refused the credentials of the request.
+func (c *Caller) isRejected() bool { return c.Recent.rejected.has(c.id()) }
 
 // NoteAccepted records that the server has accepted the credentials of the request.
 func (c *Caller) NoteAccepted() {
 	c.Recent.accepted.add(c.id())
 	if c.id() != 0 { // all callers without credentials share the ID 0, so one success must not clear the others
-		c.Recent.refused.remove(c.id())
+		c.Recent.rejected.remove(c.id())
 	}
 }
 
 // NoteRefused records that the server has refused the credentials of the request.
 func (c *Caller) NoteRefused() {
-	c.Recent.refused.add(c.id())
-	setNow(&c.Recent.lastRefusal)
+	c.Recent.rejected.add(c.id())
+	setNow(&c.Recent.lastRejection)
 }
 
 // NoteThrottled records that a subrequest has used up the quota of this caller.
 func (c *Caller) NoteThrottled() { c.Recent.throttled.add(c.id()) }
 
 // NoteUsedToken records that a subrequest has used up a token. The server then treats the tokens of all callers so.
-func (c *Caller) NoteUsedToken() { setNow(&c.Recent.lastUsedToken) }
+func (c *Caller) NoteUsedToken() { setNow(&c.Recent.lastConsumedToken) }
 
 // HasCostlySubrequests reports whether a subrequest has recently used up a token, or the quota of this caller.
 func (c *Caller) HasCostlySubrequests() bool {
-	return isWithin(&c.Recent.lastUsedToken, callerMemory) || c.Recent.throttled.has(c.id())
+	return isWithin(&c.Recent.lastConsumedToken, callerTTL) || c.Recent.throttled.has(c.id())
 }

@@ -26,26 +26,26 @@ import (
 // Callers has the facts about the recent callers of a guard. The sets are separate, so that a flood of
 // invalid tokens cannot push the valid ones out.
 type Callers struct {
-	accepted, refused callerSet
+	accepted, rejected callerSet
 	// throttled has the callers whose own request got a 429 after a subrequest.
 	throttled callerSet
-	// lastRefusal is when the server has last refused a request that the guard had let through, and lastUsedToken is
+	// lastRejection is when the server has last refused a request that the guard had let through, and lastConsumedToken is
 	// when a subrequest has last used up a token.
-	lastRefusal, lastUsedToken atomic.Pointer[time.Time]
+	lastRejection, lastConsumedToken atomic.Pointer[time.Time]
 
 	// hasPublicReads is true if the server has served a subrequest for a caller whose mutation got a 401.
 	// Anybody may read on such a server, so a successful subrequest does not show that it accepts a caller.
 	hasPublicReads atomic.Bool
 
 	// A request holds these locks while it has a permit. A caller whom the server has not seen yet needs only
-	// unknownLock. A caller whom it has refused must get refusedLock first. So a flood of refused requests waits
+	// unknownLock. A caller whom it has refused must get rejectedLock first. So a flood of refused requests waits
 	// there, and a valid caller with a new token has at most one of them ahead of it.
-	unknownLock, refusedLock chan struct{}
+	unknownLock, rejectedLock chan struct{}
 }
 
 // NewCallers returns a memory without callers.
 func NewCallers() *Callers {
-	return &Callers{unknownLock: make(chan struct{}, 1), refusedLock: make(chan struct{}, 1)}
+	return &Callers{unknownLock: make(chan struct{}, 1), rejectedLock: make(chan struct{}, 1)}
 }
 
 // HasPublicReads reports whether the server has served a subrequest for a caller whom it does not accept.
@@ -57,8 +57,8 @@ type callerID uint64
 var callerSeed = maphash.MakeSeed()
 
 const (
-	// callerMemory is how long the guard remembers a fact about a caller.
-	callerMemory = 5 * time.Minute
+	// callerTTL is how long the guard remembers a fact about a caller.
+	callerTTL = 5 * time.Minute
 	// maxCallers is the number of callers in each of the two maps of a callerSet.
 	maxCallers = 1 << 13
 )
@@ -93,7 +93,7 @@ func (s *callerSet) has(id callerID) bool {
 	if !ok {
 		at, ok = s.older[id]
 	}
-	return ok && time.Since(at) < callerMemory
+	return ok && time.Since(at) < callerTTL
 }
 
 func setNow(at *atomic.Pointer[time.Time]) {

@@ -85,11 +85,11 @@ func (r Request) Classify(a Response) Result {
 		if r.MayPrecedeAuthentication {
 			origin = FromAuthentication
 		}
-		return Result{Origin: origin, IsTokenUsedUp: r.checkUsedToken()}
+		return Result{Origin: origin, IsTokenUsedUp: r.checkConsumedToken()}
 	case r.MayPrecedeAuthentication && a.Succeeded:
 		return Result{Origin: r.originOfRedirect(a)}
 	case r.MayPrecedeAuthentication:
-		return Result{Origin: r.originOfRefusal(a)}
+		return Result{Origin: r.originOfRejection(a)}
 	// A server without credentials forbids only the request, and not the caller.
 	case status == http.StatusForbidden && r.Caller.id() != 0 && !r.Caller.IsAccepted():
 		r.Caller.NoteRefused()
@@ -117,8 +117,8 @@ func (r Request) checkLoginPage(a Response) Result {
 	return Result{}
 }
 
-// originOfRefusal is Classify for a status that a handler, a middleware or the router may have sent.
-func (r Request) originOfRefusal(a Response) Origin {
+// originOfRejection is Classify for a status that a handler, a middleware or the router may have sent.
+func (r Request) originOfRejection(a Response) Origin {
 	if a.Status == http.StatusTooManyRequests && r.Prober.WasAccepted() {
 		r.Caller.NoteThrottled()
 		r.Prober.WarnOfCost()
@@ -171,8 +171,8 @@ func (r Request) IsRefusalOfCaller(a Response, namesMissingObject bool) bool {
 	return found.Status == a.Status && !namesMissingObject
 }
 
-// checkUsedToken reports whether the guard's own subrequest has used up the token of a caller who has got a 401.
-func (r Request) checkUsedToken() bool {
+// checkConsumedToken reports whether the guard's own subrequest has used up the token of a caller who has got a 401.
+func (r Request) checkConsumedToken() bool {
 	if !r.Prober.WasAccepted() || r.IsTakenOver || r.IsInTransaction {
 		return false
 	}

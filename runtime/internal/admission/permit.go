@@ -11,11 +11,11 @@ import (
 func (c *Caller) AwaitPermit() (ok bool) {
 	ctx := c.Request.Context()
 	switch {
-	case !isWithin(&c.Recent.lastRefusal, permitsNeededFor), c.IsAccepted():
+	case !isWithin(&c.Recent.lastRejection, permitsNeededFor), c.IsAccepted():
 		c.permit = nil
 		return true
-	case c.isRefused():
-		c.permit, ok = takePermit(ctx, c.Recent.refusedLock, c.Recent.unknownLock)
+	case c.isRejected():
+		c.permit, ok = takePermit(ctx, c.Recent.rejectedLock, c.Recent.unknownLock)
 	default:
 		c.permit, ok = takePermit(ctx, c.Recent.unknownLock)
 	}
@@ -24,7 +24,7 @@ func (c *Caller) AwaitPermit() (ok bool) {
 
 // ReleasePermit lets the next caller begin. If the server has refused this caller, the next one must wait for a pause first.
 func (c *Caller) ReleasePermit() {
-	if c.permit != nil && c.isRefused() {
+	if c.permit != nil && c.isRejected() {
 		c.permit.releaseAfterPause()
 	} else {
 		c.permit.release()
@@ -43,7 +43,7 @@ func (c *Caller) LeaveHandler() { c.permit.endAfter(maxPermitTime) }
 
 // AwaitRefusedPermit waits until a request that the server has just refused may use the store, or until ctx ends.
 func (c *Callers) AwaitRefusedPermit(ctx context.Context) (release func()) {
-	held, _ := takePermit(ctx, c.refusedLock)
+	held, _ := takePermit(ctx, c.rejectedLock)
 	return held.releaseAfterPause
 }
 
@@ -63,9 +63,9 @@ const (
 	maxPermitTime = time.Second
 	// maxPermitInHandler is how long a permit lasts while the authentication and the handler run, which may be slow.
 	maxPermitInHandler = 20 * time.Millisecond
-	// refusedPause is how long nobody gets a permit after a refused caller, as a multiple of the time that this
+	// rejectedPauseFactor is how long nobody gets a permit after a refused caller, as a multiple of the time that this
 	// caller has used. With 4, refused callers get at most a fifth of the store's time.
-	refusedPause = 4
+	rejectedPauseFactor = 4
 )
 
 // takePermit waits for the locks in their order. It returns false if ctx ends first.
@@ -98,7 +98,7 @@ func (p *permit) endAfter(d time.Duration) {
 // releaseAfterPause ends the permit of a refused caller after a pause, so that the store is free most of the time.
 func (p *permit) releaseAfterPause() {
 	if p != nil {
-		p.timer.Reset(min(refusedPause*time.Since(p.start), maxPermitTime))
+		p.timer.Reset(min(rejectedPauseFactor*time.Since(p.start), maxPermitTime))
 	}
 }
 

@@ -89,18 +89,18 @@ func (c *canonicalV1) value(depth int) []byte {
 func (c *canonicalV1) container(opening json.Delim, depth int) []byte {
 	const maxDepth, maxLength = 512, 512
 	c.tooDeep = c.tooDeep || depth > maxDepth
-	type member struct{ name, value []byte }
-	var members []member
+	type property struct{ name, value []byte }
+	var properties []property
 	out := []byte(opening.String())
 	for c.tokens.More() {
 		if opening == '{' {
-			members = append(members, member{c.value(depth), c.value(depth + 1)})
+			properties = append(properties, property{c.value(depth), c.value(depth + 1)})
 		} else {
 			out = append(out, c.value(depth+1)...)
 		}
 	}
-	slices.SortStableFunc(members, func(a, b member) int { return bytes.Compare(a.name, b.name) })
-	for _, m := range members {
+	slices.SortStableFunc(properties, func(a, b property) int { return bytes.Compare(a.name, b.name) })
+	for _, m := range properties {
 		out = append(append(out, m.name...), m.value...)
 	}
 	closing, _ := c.tokens.Token()

@@ -235,8 +235,8 @@ func isUnionWithFields(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && t.NumField() > 1 && t.Field(t.NumField()-1).Name == "union"
 }
 
-// memberName matches the names that encoding/json accepts in a struct tag.
-var memberName = regexp.MustCompile(`^[\pL\p{Nd}!#$%&()*+\-./:;<=>?@\[\]^_{|}~ ]+$`)
+// validTagName matches the names that encoding/json accepts in a struct tag.
+var validTagName = regexp.MustCompile(`^[\pL\p{Nd}!#$%&()*+\-./:;<=>?@\[\]^_{|}~ ]+$`)
 
 // addFields describes the fields of a struct. It returns false if the struct uses a feature of
 // encoding/json that generated models do not use, such as an embedded field.
@@ -251,7 +251,7 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 		case field.Name == "AdditionalProperties" && tag == "-" && hasOwnEncoding(t.Go):
 			t.Additional = &Field{Index: i, Type: describe(field.Type, seen)}
 		case tag == "-" || !field.IsExported():
-		case !isSupportedOption(option, field.Type), !memberName.MatchString(name), t.FieldIndex([]byte(name)) >= 0:
+		case !isSupportedOption(option, field.Type), !validTagName.MatchString(name), t.FieldIndex([]byte(name)) >= 0:
 			return false
 		default:
 			f := Field{Name: name, Index: i, Type: describe(field.Type, seen)}

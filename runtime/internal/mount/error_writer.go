@@ -201,7 +201,7 @@ func (w *ErrorWriter) replacement() error {
 	written := readError(w.Header(), w.body)
 	coding := w.Header().Get("Content-Encoding")
 	routerStatus, routerMessage := entry.RouterStatus(cause)
-	_, hasForm := errors.AsType[*runtime.Error](cause)
+	_, isRuntimeError := errors.AsType[*runtime.Error](cause)
 	switch {
 	case w.status < http.StatusBadRequest:
 		return responseTo(w.r, who, cause)
@@ -209,7 +209,7 @@ func (w *ErrorWriter) replacement() error {
 		return nil
 	case strings.HasSuffix(w.r.URL.Path, "/oauth/tokens"): // its errors have the form of OAuth
 		return nil
-	case hasForm, routerStatus != 0 && w.status == http.StatusInternalServerError: // the application's handler does not know this error
+	case isRuntimeError, routerStatus != 0 && w.status == http.StatusInternalServerError: // the application's handler does not know this error
 		return responseTo(w.r, who, cause)
 	}
 	return statusError(w.r, who, w.status, cmp.Or(routerMessage, written.Message, http.StatusText(w.status)), cause)
@@ -218,8 +218,8 @@ func (w *ErrorWriter) replacement() error {
 // readError returns the message in a body of text or JSON. The result has a type only if the body has Iceberg's form.
 func readError(header http.Header, body []byte) entry.Choice {
 	if header.Get("Content-Encoding") == "gzip" {
-		if unpacked, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
-			if body, err = io.ReadAll(io.LimitReader(unpacked, maxHeldBody)); err != nil {
+		if decompressed, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
+			if body, err = io.ReadAll(io.LimitReader(decompressed, maxHeldBody)); err != nil {
 				return entry.Choice{}
 			}
 		}

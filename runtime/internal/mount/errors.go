@@ -39,7 +39,7 @@ func (a *API[C]) HandleError(c C, err error) bool {
 	if a.router.IsCommitted(c) {
 		return true
 	}
-	if _, hasForm := errors.AsType[*runtime.Error](err); !hasForm && writer != nil && a.hasIcebergErrors {
+	if _, isRuntimeError := errors.AsType[*runtime.Error](err); !isRuntimeError && writer != nil && a.hasIcebergErrors {
 		return false
 	}
 	if a.Guarded != nil {
@@ -69,7 +69,7 @@ func (a *API[C]) handleFailure(c C, err error) bool {
 
 // responseTo returns the error to send for an error of a middleware or of the router.
 func responseTo(r *http.Request, who owner, err error) error {
-	if _, hasForm := errors.AsType[*runtime.Error](err); hasForm {
+	if _, isRuntimeError := errors.AsType[*runtime.Error](err); isRuntimeError {
 		return err
 	}
 	if status, message := entry.RouterStatus(err); status != 0 {

@@ -62,8 +62,8 @@ func Wrappers[C Context, H ~func(C) error, M ~func(H) H, ByOperation ~map[*runti
 	joined := ByOperation{}
 	wrappers := map[*runtime.Operation]Wrapper[C]{}
 	for _, list := range lists {
-		for op, middlewares := range list {
-			joined[op] = append(joined[op], middlewares...)
+		for op, chain := range list {
+			joined[op] = append(joined[op], chain...)
 			wrappers[op] = func(handler func(C) error) func(C) error {
 				for _, middleware := range slices.Backward(joined[op]) {
 					handler = middleware(handler)

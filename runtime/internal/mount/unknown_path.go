@@ -16,7 +16,7 @@ import (
 // UnknownPath returns the error that the middlewares get in place of the router's 404. That error still matches notFound.
 func (a *API[C]) UnknownPath(c C, notFound error) error {
 	r := c.Request()
-	if !a.isNear(r) || a.ownerOf(r) != ownerNobody {
+	if !a.resemblesAPIPath(r) || a.ownerOf(r) != ownerNobody {
 		return notFound
 	}
 	response := runtime.RouteNotFound(r)
@@ -24,9 +24,9 @@ func (a *API[C]) UnknownPath(c C, notFound error) error {
 	return a.router.NewError(response.Status, response.Message, cause)
 }
 
-// isNear reports whether a path begins like a path of the API, as /v1/nope does. For other paths, a middleware may
+// resemblesAPIPath reports whether a path begins like a path of the API, as /v1/nope does. For other paths, a middleware may
 // depend on the router's 404: Echo's Static then serves the start page of a web application.
-func (a *API[C]) isNear(r *http.Request) bool {
+func (a *API[C]) resemblesAPIPath(r *http.Request) bool {
 	path := routedPath(r)
 	length := strings.Count(a.base, "/") + 2 // the segments of the group's path, and one more
 	return slices.ContainsFunc(a.roots, func(root []string) bool { return beginsWith(path, root[:min(length, len(root))]) })

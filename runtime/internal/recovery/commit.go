@@ -33,7 +33,7 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 		DeletesAfterExpiredToken: r.engine().DeletesAfterExpiredToken(),
 		Search: func() (found verdict.Search) {
 			if a.IsRefusalOfCaller && (isFirst || !r.HasKey) {
-				return r.searchForRefusedCaller()
+				return r.searchForRejectedCaller()
 			}
 			if r.Position.ReliesOnHooks {
 				return r.searchMemory(a)
@@ -88,8 +88,8 @@ func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	presence := state.presence()
 	// In format version 1, an expired parent snapshot looks like a lagging read. Lag doesn't matter if
 	// the handler has searched the history of the table that it locked.
-	hasHandlerSearched := a.IsMarkedNotApplied && a.Logs != nil
-	if presence == verdict.Behind && state.KeepFiles && hasHandlerSearched {
+	handlerSearched := a.IsMarkedNotApplied && a.Logs != nil
+	if presence == verdict.Behind && state.KeepFiles && handlerSearched {
 		presence = verdict.Hidden
 	}
 	return verdict.Search{
@@ -125,8 +125,8 @@ func (r *Recovery) searchMemory(a Attempt) verdict.Search {
 // new commit, so it loses nothing if the guard is wrong.
 func (r *Recovery) mayHaveExpired(found subrequest.Response) bool {
 	isStoppedWithoutResult := found.IsStopped && found.Result == verdict.ReadUnsupported
-	isRefused := found.RefusesCaller() || isStoppedWithoutResult
-	if !isRefused || identity.IsSigned(r.Subrequests.Entered()) {
+	isRejected := found.RefusesCaller() || isStoppedWithoutResult
+	if !isRejected || identity.IsSigned(r.Subrequests.Entered()) {
 		return false
 	}
 	return r.Subrequests.HasReusableTokens() || r.engine().DeletesAfterAnyError()

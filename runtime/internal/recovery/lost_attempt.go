@@ -29,7 +29,7 @@ func (r *Recovery) MayGetResult() (_ verdict.Read, isAllowed bool) {
 	}
 	found := r.Subrequests.Get(path)
 	if path == "" || r.Rule.IsPartial() {
-		found, _ = r.checkRights(found, true)
+		found, _ = r.checkPermission(found, true)
 	}
 	return found.Result, !found.LeavesRightUnknown() && !r.Subrequests.MayBeRefused(found)
 }

@@ -25,7 +25,7 @@ func (r *Recovery) checkReplayWithoutRule(loaded subrequest.Response, h *History
 	var found subrequest.Response
 	readsObject := false
 	if !r.isAuthorized() {
-		found, readsObject = r.checkRights(loaded, outcome.HasData(stored))
+		found, readsObject = r.checkPermission(loaded, outcome.HasData(stored))
 	}
 
 	facts := r.replayFacts(h, stored, outcome.NoteOf(stored), found)
@@ -38,9 +38,9 @@ func (r *Recovery) checkReplayWithoutRule(loaded subrequest.Response, h *History
 	return ReplayCheck{Verdict: verdict.OnReplay(facts), Subrequest: found}
 }
 
-// checkRights returns the subrequest that shows the caller's rights. loaded is the result of the rule's load, or the zero
+// checkPermission returns the subrequest that shows the caller's rights. loaded is the result of the rule's load, or the zero
 // value. If readsObject is false, the server has no such GET or its object is missing, and the result is that of Sender.Probe.
-func (r *Recovery) checkRights(loaded subrequest.Response, hasData bool) (found subrequest.Response, readsObject bool) {
+func (r *Recovery) checkPermission(loaded subrequest.Response, hasData bool) (found subrequest.Response, readsObject bool) {
 	found = loaded
 	if !found.ShowsRights() {
 		found = r.Subrequests.GetNearest(hasData)

@@ -40,15 +40,15 @@ func (r *Recovery) decodedBody() []byte {
 // loadedSuccess returns the response to the request with a table or view that a subrequest has returned.
 func (r *Recovery) loadedSuccess(loaded httpmsg.Object) *Success {
 	response := httpmsg.Object{}
-	r.copyLoadedMembers(response, loaded)
+	r.copyLoadedFields(response, loaded)
 	return &Success{http.StatusOK, response}
 }
 
-// loadedMembers are the members of a response that loadTable and loadView return too.
-var loadedMembers = []string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config", "read-restrictions"}
+// loadedFields are the members of a response that loadTable and loadView return too.
+var loadedFields = []string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config", "read-restrictions"}
 
-// copyLoadedMembers replaces the members of a response by those of a loaded table or view.
-func (r *Recovery) copyLoadedMembers(response, loaded httpmsg.Object) {
+// copyLoadedFields replaces the members of a response by those of a loaded table or view.
+func (r *Recovery) copyLoadedFields(response, loaded httpmsg.Object) {
 	for name, text := range loaded {
 		if r.Rule.ReturnsMember(name) || r.declaresSecretIn(name) {
 			response[name] = text
@@ -64,8 +64,8 @@ func (r *Recovery) uuidOf(response httpmsg.Object) string {
 	}
 	for _, name := range names {
 		m := jsonread.New(response["metadata"])
-		hasMember := name != "" && m.Peek() == '{' && m.Find(name)
-		if hasMember && m.Peek() == '"' {
+		hasField := name != "" && m.Peek() == '{' && m.Find(name)
+		if hasField && m.Peek() == '"' {
 			return strings.ToLower(string(m.Text()))
 		}
 	}

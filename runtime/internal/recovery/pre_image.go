@@ -28,8 +28,8 @@ type History struct {
 	wasUnverified bool
 	// isUnverified is the same for this attempt.
 	isUnverified bool
-	// hasFalsePreImage is true if the record describes the state before this attempt as that before the first.
-	hasFalsePreImage bool
+	// hasWrongPreImage is true if the record describes the state before this attempt as that before the first.
+	hasWrongPreImage bool
 }
 
 // Records have these texts, so they must not change.
@@ -44,7 +44,7 @@ func (h *History) Audit() string { return h.audit }
 // AuditForRetry returns the text that this attempt leaves for its retry if its outcome is unknown.
 func (h *History) AuditForRetry() string {
 	isFirstUnverified := h.isUnverified && !h.wasUnverified
-	if isFirstUnverified || h.hasFalsePreImage {
+	if isFirstUnverified || h.hasWrongPreImage {
 		return unverifiedMark + h.audit
 	}
 	return h.audit
@@ -53,8 +53,8 @@ func (h *History) AuditForRetry() string {
 // Adopt takes over the pre-image of a lost attempt. If that attempt has held its key for the whole lease, its node has crashed.
 func (h *History) Adopt(lost *store.Record, lease time.Duration) {
 	h.audit = lost.Audit
-	hasEndedItsLease := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < lease
-	h.wasUnverified = !hasEndedItsLease || strings.HasPrefix(lost.Audit, unverifiedMark)
+	leaseEndedEarly := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < lease
+	h.wasUnverified = !leaseEndedEarly || strings.HasPrefix(lost.Audit, unverifiedMark)
 }
 
 // DiscardPreImage is for a takeover that the guard has not asked for, because the store ignores Claim.NoTakeover.
@@ -63,7 +63,7 @@ func (h *History) DiscardPreImage() {
 	h.WasLost = true
 	h.audit = ""
 	h.wasUnverified = true
-	h.hasFalsePreImage = true
+	h.hasWrongPreImage = true
 }
 
 func (h *History) digest(values ...string) string { return binding.Digest(h.Key, values...) }

@@ -90,7 +90,7 @@ func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller f
 		found = r.Subrequests.Get(cmp.Or(path, iceberg.NamespacesPath))
 	}
 
-	if isAuthorized || found.Result != verdict.ReadFound || !r.mayHaveRightsOutside() {
+	if isAuthorized || found.Result != verdict.ReadFound || !r.mayHaveSkippedAuthorization() {
 		return found
 	}
 	// The first caller has already been sent the stored response, so only newer data needs a further check.
@@ -115,9 +115,9 @@ func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller f
 	return found
 }
 
-// mayHaveRightsOutside reports whether a middleware that the subrequest has skipped may allow this creation, but
+// mayHaveSkippedAuthorization reports whether a middleware that the subrequest has skipped may allow this creation, but
 // forbid the load of its object. The replay would have new storage credentials.
-func (r *Recovery) mayHaveRightsOutside() bool {
+func (r *Recovery) mayHaveSkippedAuthorization() bool {
 	if !r.Rule.ReturnsObject() || r.Operation.IsCommit { // it is no creation
 		return false
 	}
@@ -143,14 +143,14 @@ func (r *Recovery) replayFacts(h *History, o *store.Outcome, note outcome.Note, 
 	// A caller may have the right to an unknown operation without the right to load its object. It would take a
 	// 403 or a 404 for a failure.
 	isHidden := found.Status == http.StatusNotFound && found.Result == verdict.ReadDenied
-	lacksRightToRead := found.Status == http.StatusForbidden || isHidden
-	mayHaveRight := !r.Operation.Iceberg.IsKnown() && lacksRightToRead
+	lacksReadPermission := found.Status == http.StatusForbidden || isHidden
+	mayHavePermission := !r.Operation.Iceberg.IsKnown() && lacksReadPermission
 	facts := verdict.ReplayFacts{
 		Status:            o.Status,
 		HasData:           outcome.HasData(o),
 		IsOmitted:         o.Kind == store.KindOmitted,
 		HadSecrets:        note.HadSecrets,
-		MisreadsRefusal:   r.Operation.IsCommit || mayHaveRight,
+		MisreadsRefusal:   r.Operation.IsCommit || mayHavePermission,
 		IsDelete:          r.HTTP.Method == http.MethodDelete,
 		IsAuthorized:      r.isAuthorized(),
 		Caller:            r.callerOf(h, note, found),

@@ -45,8 +45,8 @@ func MetadataToStore(rule *iceberg.Rule, responses *outcome.Policy, location str
 	}
 
 	response := httpmsg.Object{"metadata": metadata}.Text() // the pointers of secrets begin at the response
-	isBesideMetadata := func(s outcome.Secret) bool { return !slices.Contains([]string{"metadata", "*", "**", ""}, s.Path()[0]) }
-	secrets := slices.DeleteFunc(responses.SecretsIn(response), isBesideMetadata)
+	isOutsideMetadata := func(s outcome.Secret) bool { return !slices.Contains([]string{"metadata", "*", "**", ""}, s.Path()[0]) }
+	secrets := slices.DeleteFunc(responses.SecretsIn(response), isOutsideMetadata)
 	if !outcome.HasSecret(response, secrets) {
 		return metadata, true
 	}
@@ -72,7 +72,7 @@ func (r *Recovery) FindSecrets(body []byte, note *outcome.Note) (secrets []outco
 	}
 	secrets = r.Operation.Responses.SecretsIn(body)
 	// Metadata or a scan plan without some of its values is wrong. So a replay loads it, or runs the handler again.
-	if outcome.HasSecret(body, slices.DeleteFunc(slices.Clone(secrets), r.isBesideData)) {
+	if outcome.HasSecret(body, slices.DeleteFunc(slices.Clone(secrets), r.isOutsideData)) {
 		if canLoad || r.IsHarmless() {
 			return nil, true
 		}
@@ -88,7 +88,7 @@ func (r *Recovery) canLoad(response httpmsg.Object) bool {
 		return false
 	}
 	for name := range response {
-		isLoaded := slices.Contains(loadedMembers, name) || outcome.IsCredentialsName(name)
+		isLoaded := slices.Contains(loadedFields, name) || outcome.IsCredentialsName(name)
 		if !isLoaded && !slices.Contains(r.Operation.Responses.Secrets, outcome.Secret{Pointer: "/" + name}) {
 			return false
 		}
@@ -105,8 +105,8 @@ func (r *Recovery) vendsCredentials() bool {
 }
 
 // declaresSecretIn reports whether the spec declares a secret in a member of the operation's response.
-func (r *Recovery) declaresSecretIn(member string) bool {
-	return slices.ContainsFunc(r.Operation.Responses.Secrets, func(s outcome.Secret) bool { return strings.HasPrefix(s.Pointer+"/", "/"+member+"/") })
+func (r *Recovery) declaresSecretIn(field string) bool {
+	return slices.ContainsFunc(r.Operation.Responses.Secrets, func(s outcome.Secret) bool { return strings.HasPrefix(s.Pointer+"/", "/"+field+"/") })
 }
 
 // hasCredentials reports whether a response has a secret beside the metadata and the properties of its object.
@@ -122,13 +122,13 @@ func (r *Recovery) hasCredentials(response httpmsg.Object) bool {
 	return outcome.HasSecret(text, slices.DeleteFunc(r.Operation.Responses.SecretsIn(text), isProperty))
 }
 
-// isBesideData reports whether a response still has its whole metadata or scan plan without a secret.
-func (r *Recovery) isBesideData(s outcome.Secret) bool {
-	member := s.Path()[0]
+// isOutsideData reports whether a response still has its whole metadata or scan plan without a secret.
+func (r *Recovery) isOutsideData(s outcome.Secret) bool {
+	field := s.Path()[0]
 	if r.Rule.Effect == iceberg.Plan {
-		return outcome.IsCredentialsName(member) || member == "config"
+		return outcome.IsCredentialsName(field) || field == "config"
 	}
-	return member != "metadata" && member != "metadata-location"
+	return field != "metadata" && field != "metadata-location"
 }
 
 // needsSecrets reports whether the client cannot use the stored response, which has no secrets.
@@ -175,7 +175,7 @@ func (r *Recovery) rebuild(o *store.Outcome, note outcome.Note, path string, fou
 		return nil
 	}
 
-	r.copyLoadedMembers(response, found.Object)
+	r.copyLoadedFields(response, found.Object)
 	if note.HadSecrets && !r.hasCredentials(response) {
 		maps.Copy(response, r.Subrequests.GetWithCredentials(path+"/credentials").Object)
 		if !r.hasCredentials(response) {

@@ -49,8 +49,8 @@ func (r *Recovery) VerifyCreation(h *History, a Attempt) {
 
 // verifyChange is Verify for a request that has no random ID to look for.
 func (r *Recovery) verifyChange(h *History, a Attempt, facts verdict.FailureFacts) Decision {
-	isRefusal := httpmsg.IsClientError(a.Status) && !a.MayBeApplied
-	if isRefusal || a.IsMarkedNotApplied {
+	isRejection := httpmsg.IsClientError(a.Status) && !a.MayBeApplied
+	if isRejection || a.IsMarkedNotApplied {
 		return keep
 	}
 

@@ -10,10 +10,10 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// repeatInBackground repeats a failed call of the store in the background, after the handler
+// retryWriteInBackground repeats a failed call of the store in the background, after the handler
 // has run. If the handler has an outcome, no other request may use the key until the outcome is
 // stored. So concurrent duplicates keep waiting, and the lease is renewed.
-func (k *Key) repeatInBackground(e ending, cause error) {
+func (k *Key) retryWriteInBackground(e ending, cause error) {
 	outcome := e.outcome
 	limit := k.Claim.Lease
 	finish := func(*store.Outcome) {}

@@ -127,7 +127,7 @@ func (k *Key) end(ctx context.Context, e ending) error {
 	defer cancel()
 	err := k.write(ctx, e)
 	if err != nil && !errors.Is(err, store.ErrLeaseLost) {
-		k.repeatInBackground(e, err)
+		k.retryWriteInBackground(e, err)
 	}
 	return err
 }

@@ -101,10 +101,10 @@ func TestALostAttemptCannotChangeTheRecord(t *testing.T) {
 func TestReserveAndFinalizeNeedsAFreeKey(t *testing.T) {
 	onNode(t, func(t *testing.T, n *node) {
 		result := func() *store.Outcome { return created }
-		rival := n.hold()
+		competitor := n.hold()
 		wantError(t, n.newKey().ReserveAndFinalize(t.Context(), result), nil)
 		n.wantState("held")
-		wantError(t, rival.Release(t.Context()), nil)
+		wantError(t, competitor.Release(t.Context()), nil)
 		wantError(t, n.newKey().ReserveAndFinalize(t.Context(), result), nil)
 		n.wantState("final")
 	})

@@ -68,8 +68,8 @@ const (
 	blockedAfter             = 3 * time.Second
 	// maxPostponed bounds the passes of a request. A transaction needs a subrequest for each of its tables.
 	maxPostponed = 64
-	// blockedMemory is how long after a blocked subrequest a late commit postpones its second check without trying it.
-	blockedMemory = 10 * time.Second
+	// blockedCooldown is how long after a blocked subrequest a late commit postpones its second check without trying it.
+	blockedCooldown = 10 * time.Second
 )
 
 // Resume lets this pass use the results of subrequests that earlier passes have postponed.
@@ -86,8 +86,8 @@ func (s *Sender) IsRecheckPostponed() bool { return s.postponement.state == rech
 // NoteHandlerStart ends the time in which a subrequest can be postponed.
 func (s *Sender) NoteHandlerStart() { s.postponement.state = afterHandler }
 
-// canPassAgain reports whether the middlewares would accept the request a second time.
-func (s *Sender) canPassAgain() bool {
+// canRepeatPass reports whether the middlewares would accept the request a second time.
+func (s *Sender) canRepeatPass() bool {
 	// A middleware may have unpacked the body, and would fail on the result.
 	sent := s.Pass.Sent
 	hasSameBody := sent.ContentLength == int64(s.Pass.BodySize)
@@ -106,7 +106,7 @@ func (s *Sender) sendOrPostpone(c call) Response {
 		p.unused = slices.Concat(p.unused[:i], p.unused[i+1:])
 		return found
 	}
-	if !s.canPassAgain() {
+	if !s.canRepeatPass() {
 		return s.sendNow(c, false)
 	}
 	found := s.sendNow(c, true)
@@ -125,7 +125,7 @@ func (s *Sender) sendOrPostpone(c call) Response {
 
 // recheckOrPostpone is sendOrPostpone for the second check of a late commit.
 func (s *Sender) recheckOrPostpone(c call) Response {
-	if !s.canPassAgain() {
+	if !s.canRepeatPass() {
 		return s.sendNow(c, false)
 	}
 	// Each blocked subrequest holds a connection for seconds, and so makes the next commits late too. A signature may be

@@ -64,8 +64,8 @@ func (r Response) RefusesCaller() bool {
 // IsLoginPage reports whether the response is a 200 with a web page, which some servers send in place of a 401.
 func (r Response) IsLoginPage() bool { return r.Object == nil && httpmsg.IsPage(r.Status, r.Header) }
 
-// isRefusedOrThrottled reports whether the response may come from an authentication, a check of rights or a rate limit.
-func (r Response) isRefusedOrThrottled() bool {
+// isRejectedOrThrottled reports whether the response may come from an authentication, a check of rights or a rate limit.
+func (r Response) isRejectedOrThrottled() bool {
 	return r.RefusesCaller() || slices.Contains([]int{http.StatusForbidden, http.StatusTooManyRequests}, r.Status)
 }
 

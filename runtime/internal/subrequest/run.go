@@ -13,7 +13,7 @@ import (
 // run returns when the context of r ends, also if a middleware waits for a lock that the
 // caller's request holds. Guard.Close waits for the handler.
 // If givesUp is true, it returns earlier when the subrequest counts as blocked; see blockedAfter.
-func (s *Server) run(server http.Handler, r *http.Request, givesUp bool) Response {
+func (s *Server) run(server http.Handler, r *http.Request, stopIfBlocked bool) Response {
 	ctx, principal := identity.WatchPrincipal(r.Context())
 	*r = *r.WithContext(ctx)       // the guard has made r, so it needs no copy
 	done := make(chan Response, 2) // a statusWriter reports before the handler returns
@@ -31,7 +31,7 @@ func (s *Server) run(server http.Handler, r *http.Request, givesUp bool) Respons
 	}()
 
 	var blockedInMiddleware, blocked <-chan time.Time
-	if givesUp {
+	if stopIfBlocked {
 		blockedInMiddleware = time.After(blockedInMiddlewareAfter)
 		blocked = time.After(blockedAfter)
 	}

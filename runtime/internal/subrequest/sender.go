@@ -107,23 +107,23 @@ func (s *Sender) send(c call) Response {
 }
 
 // sendNow sends a subrequest. If givesUp is true, it returns as soon as the subrequest counts as blocked.
-func (s *Sender) sendNow(c call, givesUp bool) Response {
+func (s *Sender) sendNow(c call, stopIfBlocked bool) Response {
 	if !s.Stage.IsFinishing() {
-		return s.sendAlong(c, givesUp)
+		return s.sendToTargets(c, stopIfBlocked)
 	}
 	// The context of the inner layer may have a transaction, so the subrequest enters like a new request. If a rate
 	// limit or the authentication stops it, the inner layer is the last resort, provided that the transaction has ended.
-	found := s.sendAlong(call{nil, c.point, c.purpose, c.path}, false)
+	found := s.sendToTargets(call{nil, c.point, c.purpose, c.path}, false)
 	if found.IsStopped && c.inner != nil && s.Stage == FinishingAlone {
-		return s.sendAlong(c, false)
+		return s.sendToTargets(c, false)
 	}
 	return found
 }
 
-// sendAlong tries the targets of a subrequest one after another.
-func (s *Sender) sendAlong(c call, givesUp bool) Response {
+// sendToTargets tries the targets of a subrequest one after another.
+func (s *Sender) sendToTargets(c call, stopIfBlocked bool) Response {
 	if c.purpose == forStatus {
-		return s.sendForStatus(c.inner, c.point, c.path, givesUp)
+		return s.sendForStatus(c.inner, c.point, c.path, stopIfBlocked)
 	}
-	return s.sendForObject(c.inner, c.point, c.purpose, c.path, givesUp)
+	return s.sendForObject(c.inner, c.point, c.purpose, c.path, stopIfBlocked)
 }

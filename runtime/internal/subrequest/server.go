@@ -21,7 +21,7 @@ type Server struct {
 	// IsTransactional is true in transactional mode. The guard then owns the transaction, so no subrequest is postponed.
 	IsTransactional bool
 
-	seesGET           atomic.Bool // a GET request has reached the guard within the server
+	hasSeenGET        atomic.Bool // a GET request has reached the guard within the server
 	hasReusableTokens atomic.Bool
 	hasWarnedOfCost   atomic.Bool
 	lastBlocked       atomic.Pointer[time.Time]
@@ -42,8 +42,8 @@ func (s *Server) EndsHere(r *http.Request) bool {
 	if r.Method != http.MethodGet {
 		return false
 	}
-	if !s.seesGET.Load() {
-		s.seesGET.Store(true)
+	if !s.hasSeenGET.Load() {
+		s.hasSeenGET.Store(true)
 	}
 	mark := entry.SubrequestOf(r.Context())
 	if mark == nil {
@@ -64,5 +64,5 @@ func (s *Server) noteBlocked() {
 
 func (s *Server) wasBlockedRecently() bool {
 	last := s.lastBlocked.Load()
-	return last != nil && time.Since(*last) < blockedMemory
+	return last != nil && time.Since(*last) < blockedCooldown
 }

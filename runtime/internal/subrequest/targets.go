@@ -18,19 +18,19 @@ import (
 )
 
 // sendForObject is sendAlong for a subrequest whose body counts.
-func (s *Sender) sendForObject(inner, point *entry.Point, purpose purpose, path string, givesUp bool) (found Response) {
+func (s *Sender) sendForObject(inner, point *entry.Point, purpose purpose, path string, stopIfBlocked bool) (found Response) {
 	isDirect := inner != nil && s.Position.IsInnerDirect
 	for target := range s.targetsOf(inner, point) {
 		mark := &entry.Subrequest{EndsAtGuard: purpose == forAuthentication, Layer: s.Position.Layer}
 		mark.HasReachedGuard.Store(isDirect)
 		isDirect = false
-		next := s.sendTo(target, mark, purpose, path, givesUp)
+		next := s.sendTo(target, mark, purpose, path, stopIfBlocked)
 		if next.isBlocked {
 			return next
 		}
 
-		next.IsStopped = !mark.HasReachedGuard.Load() && next.isRefusedOrThrottled()
-		if last, isRefused := s.afterUselessRefusal(found, next, mark, point.Request); isRefused {
+		next.IsStopped = !mark.HasReachedGuard.Load() && next.isRejectedOrThrottled()
+		if last, isSpurious := s.discountSpuriousRejection(found, next, mark, point.Request); isSpurious {
 			last.IsStopped = next.IsStopped
 			return last
 		}
@@ -48,14 +48,14 @@ func (s *Sender) sendForObject(inner, point *entry.Point, purpose purpose, path 
 
 // sendForStatus is sendAlong for an API that is no catalog. Its 404 may be the handler's, so only the nearest
 // target gets the subrequest.
-func (s *Sender) sendForStatus(inner, point *entry.Point, path string, givesUp bool) Response {
+func (s *Sender) sendForStatus(inner, point *entry.Point, path string, stopIfBlocked bool) Response {
 	p := s.Position
 	for target := range s.targetsOf(inner, point) {
 		mark := &entry.Subrequest{EndsAtStatus: true, Layer: p.Layer}
 		mark.HasReachedGuard.Store(inner != nil && p.IsInnerDirect)
-		found := s.sendTo(target, mark, forStatus, path, givesUp)
+		found := s.sendTo(target, mark, forStatus, path, stopIfBlocked)
 		switch {
-		case httpmsg.IsUnauthenticated(found.Status) && s.isOnlySubrequestUnauthenticated(found, mark):
+		case httpmsg.IsUnauthenticated(found.Status) && s.isSpuriousAuthFailure(found, mark):
 			return Response{IsStopped: !mark.HasReachedGuard.Load()}
 		case found.Status == http.StatusGone, found.Status == http.StatusNotFound && s.HTTP.Method == http.MethodDelete:
 			found.Result = verdict.ReadMissing
@@ -76,7 +76,7 @@ func (r Response) needsNextTarget(mark *entry.Subrequest) bool {
 	return r.Result == verdict.ReadUnsupported
 }
 
-func (s *Sender) sendTo(target target, mark *entry.Subrequest, purpose purpose, path string, givesUp bool) Response {
+func (s *Sender) sendTo(target target, mark *entry.Subrequest, purpose purpose, path string, stopIfBlocked bool) Response {
 	timeout := Timeout
 	if purpose == forConflict {
 		timeout = blockedAfter
@@ -90,9 +90,9 @@ func (s *Sender) sendTo(target target, mark *entry.Subrequest, purpose purpose, 
 	if purpose != forCredentials {
 		request.Header.Del(DelegationHeader)
 	}
-	passesMiddlewares := !mark.HasReachedGuard.Load() && !isConfigPath(path) // the configuration may need no token
-	found := s.Server.run(target.server, request, givesUp)
-	if passesMiddlewares && httpmsg.IsSuccess(found.Status) && !found.IsInconclusive {
+	passesMiddleware := !mark.HasReachedGuard.Load() && !isConfigPath(path) // the configuration may need no token
+	found := s.Server.run(target.server, request, stopIfBlocked)
+	if passesMiddleware && httpmsg.IsSuccess(found.Status) && !found.IsInconclusive {
 		s.Server.hasReusableTokens.Store(true)
 	}
 	if slices.Contains([]int{http.StatusBadRequest, http.StatusUnprocessableEntity}, found.Status) && s.Operation.isInvalid(path) {

@@ -95,14 +95,14 @@ const (
 //
 //nolint:gocyclo // a flat list of named rules
 func AfterCommit(f CommitFacts) Verdict {
-	asksForToken := f.Status == http.StatusUnauthorized || f.Status == 419
+	isUnauthenticated := f.Status == http.StatusUnauthorized || f.Status == 419
 	switch {
 	// The handler knows best that it has applied the commit.
 	case is2xx(f.Status):
 		return Verdict{Action: Keep, Reason: "handler-succeeded"}
 
 	// DuckDB and PyIceberg need the 401 to renew their token. They then send the commit again, and keep its files.
-	case asksForToken && !f.HasKey && !f.DeletesAfterExpiredToken:
+	case isUnauthenticated && !f.HasKey && !f.DeletesAfterExpiredToken:
 		return Verdict{Action: Keep, Reason: "token-renewal"}
 	}
 
@@ -110,14 +110,14 @@ func AfterCommit(f CommitFacts) Verdict {
 	isConflict := f.Status == http.StatusConflict
 	// Another run may have applied the commit after the version that the subrequest shows, or may still apply it.
 	isOtherRuledOut := s.rulesOutOtherRuns()
-	canOtherAdd := s.OtherMayApply && !isOtherRuledOut
+	otherMayStillApply := s.OtherMayApply && !isOtherRuledOut
 	switch {
 	// The commit has no files that a wrong refusal could destroy, and no table can show it.
 	case s.Presence == Unrecognizable:
 		return Verdict{Action: Keep, Reason: "commit-without-files"}
 
 	// The server has refused this caller. Anybody who can read the table can write a commit that the table seems to have.
-	case s.Presence == InEffect && !s.OtherSucceeded && refusesCaller(f.Status):
+	case s.Presence == InEffect && !s.OtherSucceeded && rejectsCaller(f.Status):
 		return Verdict{Action: StateUnknown, Reason: "refused-retry", Message: messageMayBeApplied}
 
 	// The commit was applied, by this run or by an earlier one. After an error the client would delete live files.
@@ -149,7 +149,7 @@ func AfterCommit(f CommitFacts) Verdict {
 
 	// The tables lack the commit, and no run that has not ended can add it. The 409 alone does not rule
 	// out such a run, because the reason for the 409 may be a lock that this other run holds.
-	case isConflict && s.Presence == Absent && !canOtherAdd:
+	case isConflict && s.Presence == Absent && !otherMayStillApply:
 		return Verdict{Action: Keep, Reason: "true-conflict"}
 
 	// A table uses the commit's files, so they must stay. But a success would promise updates that are not in effect.
@@ -198,7 +198,7 @@ func AfterCommit(f CommitFacts) Verdict {
 		return Verdict{Action: StateUnknown, Reason: "history-expired", Message: messageMayBeApplied}
 
 	// The request may be the repetition of a commit that another node has applied. A subrequest with a new token can tell.
-	case s.MayHaveExpired && !refusesCaller(f.Status):
+	case s.MayHaveExpired && !rejectsCaller(f.Status):
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 	}
 
@@ -223,8 +223,8 @@ func (s Search) mayMissCommit() bool {
 	return s.Presence == Hidden || s.Presence == Behind
 }
 
-// refusesCaller reports whether a status refuses the caller, or redirects it to a login.
-func refusesCaller(status int) bool {
+// rejectsCaller reports whether a status refuses the caller, or redirects it to a login.
+func rejectsCaller(status int) bool {
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired, 419, http.StatusFound, http.StatusSeeOther:
 		return true

@@ -12,7 +12,7 @@ type commitSituation struct {
 	failsRequirement bool
 }
 
-var commitStatuses = slices.Concat([]int{0, 200, 204}, refusals, serverFails)
+var commitStatuses = slices.Concat([]int{0, 200, 204}, rejections, serverFails)
 
 func anyCommit(c *chooser) (s commitSituation) {
 	s.Status = pick(c, commitStatuses...)
@@ -66,7 +66,7 @@ func TestAfterCommit(t *testing.T) {
 		s.Search = once(t, s.found)
 		return AfterCommit(s.CommitFacts)
 	}
-	isRefused := func(s situation, v Verdict) bool { return v.Action == Keep && slices.Contains(refusals, s.Status) }
+	isRefused := func(s situation, v Verdict) bool { return v.Action == Keep && slices.Contains(rejections, s.Status) }
 	needsNewToken := func(s situation) bool { return isOneOf(s.Status, 401, 419) && !s.HasKey && !s.DeletesAfterExpiredToken }
 	isUnseenAndDenied := func(s situation) bool { return isOneOf(s.Status, 401, 403, 419) && !s.found.OtherSucceeded }
 

@@ -116,7 +116,7 @@ type LossFacts struct {
 //nolint:gocyclo // a flat list of named rules
 func AfterLoss(f LossFacts) Verdict {
 	// If the subrequest lags, the attempt may have been applied, and a rival may have written a newer value since.
-	mayUndoRival := f.Overwrites && f.MayBeOld
+	mayOverwriteNewer := f.Overwrites && f.MayBeOld
 	switch {
 	// The request was applied. A second run would fail, or would apply it twice.
 	case f.Trace == ResultShown:
@@ -127,12 +127,12 @@ func AfterLoss(f LossFacts) Verdict {
 		return Verdict{Action: RunAsFirst, Reason: "lost-attempt-ruled-out"}
 
 	// The commit was not applied. If the subrequest lags and it was, the catalog refuses the second run.
-	case f.Trace == NotInHistory && !mayUndoRival:
+	case f.Trace == NotInHistory && !mayOverwriteNewer:
 		return Verdict{Action: Run, Reason: "commit-not-in-history"}
 
 	// The object was unchanged right after the attempt, and is unchanged now. So the attempt has failed
 	// before its change.
-	case f.Trace == Unchanged && !f.Unverified && !mayUndoRival:
+	case f.Trace == Unchanged && !f.Unverified && !mayOverwriteNewer:
 		return Verdict{Action: Run, Reason: "object-unchanged"}
 
 	// It is exactly the table or view that the client wants to drop. Somebody may have registered its file
@@ -168,7 +168,7 @@ func AfterLoss(f LossFacts) Verdict {
 		return Verdict{Action: StateUnknown, Reason: "table-may-be-replaced", Message: messageNoRerun}
 
 	// The object looks unchanged, but so would it in a subrequest that lags.
-	case mayUndoRival && f.showsNoChange():
+	case mayOverwriteNewer && f.showsNoChange():
 		return Verdict{Action: StateUnknown, Reason: "read-may-lag", Message: messageNoRerun}
 
 	// The attempt may have created the object, and somebody may have renamed or dropped it since. A second

@@ -58,7 +58,7 @@ func isProvenNotApplied(e Evidence) bool { return looksNotApplied(e) && !e.MayBe
 
 type lossSituation struct {
 	LossFacts
-	hasHook, hookRefuses bool
+	hasHook, hookRejects bool
 }
 
 func anyLoss(c *chooser) (s lossSituation) {
@@ -66,7 +66,7 @@ func anyLoss(c *chooser) (s lossSituation) {
 	s.Evidence, s.SafeToRepeat = anyEvidence(c, kind), anySafety(c, kind)
 	s.Overwrites = !s.SafeToRepeat && (kind == otherCommit || kind == change && !isOneOf(s.Trace, SameFile, NeverLoads) && c.either())
 	s.hasHook = c.either()
-	s.hookRefuses = s.hasHook && c.either()
+	s.hookRejects = s.hasHook && c.either()
 	if kind == opaque {
 		s.ReadOnly, s.HasReconcile, s.MayBeFirst, s.ExpectsRerun = c.either(), c.either(), c.either(), c.either()
 	}
@@ -84,7 +84,7 @@ func TestAfterLoss(t *testing.T) {
 	type situation = lossSituation
 	decide := func(s situation) Verdict {
 		if s.hasHook {
-			s.RefuseRerun = once(t, s.hookRefuses)
+			s.RefuseRerun = once(t, s.hookRejects)
 		}
 		return AfterLoss(s.LossFacts)
 	}
@@ -97,7 +97,7 @@ func TestAfterLoss(t *testing.T) {
 				return runs(v) && !isProvenNotApplied(s.Evidence) && !s.isHarmlessToRepeat()
 			},
 			exceptions: map[string]func(situation) bool{
-				"Config.RefuseRerun has allowed the run": func(s situation) bool { return s.hasHook && !s.hookRefuses },
+				"Config.RefuseRerun has allowed the run": func(s situation) bool { return s.hasHook && !s.hookRejects },
 				"the drop meets the same metadata file, and would otherwise fail for good after each crash": func(s situation) bool {
 					return s.Trace == SameFile
 				},
@@ -122,13 +122,13 @@ func TestAfterLoss(t *testing.T) {
 		{
 			promise: "rule 2: no request runs again without proof if Config.RefuseRerun refuses it, or while a later read may bring proof",
 			isBroken: func(s situation, v Verdict) bool {
-				return runs(v) && (s.hookRefuses || s.Read == ReadFailed) && !looksNotApplied(s.Evidence) && !isOneOf(s.Trace, SameFile, NeverLoads)
+				return runs(v) && (s.hookRejects || s.Read == ReadFailed) && !looksNotApplied(s.Evidence) && !isOneOf(s.Trace, SameFile, NeverLoads)
 			},
 		},
 		{
 			promise: "rule 2: a read that may lag lets no request overwrite values",
 			isBroken: func(s situation, v Verdict) bool {
-				return runs(v) && s.Overwrites && s.MayBeOld && (!s.hasHook || s.hookRefuses)
+				return runs(v) && s.Overwrites && s.MayBeOld && (!s.hasHook || s.hookRejects)
 			},
 		},
 		{
@@ -146,7 +146,7 @@ func TestAfterLoss(t *testing.T) {
 
 func TestAfterRerun(t *testing.T) {
 	t.Parallel()
-	statuses := slices.Concat([]int{200}, refusals, serverFails)
+	statuses := slices.Concat([]int{200}, rejections, serverFails)
 	build := func(c *chooser) (f RerunFacts) {
 		f.Status = pick(c, statuses...)
 		f.Succeeded = f.Status == 200 || f.Status == 307 && c.either() // a redirect can be the success of another API
@@ -159,7 +159,7 @@ func TestAfterRerun(t *testing.T) {
 		{
 			promise: "rule 4: a second run is refused only with proof that the lost attempt is never applied",
 			isBroken: func(f RerunFacts, v Verdict) bool {
-				return isOneOf(v.Action, Keep, KeepUnknown) && !f.Succeeded && slices.Contains(refusals, f.Status) && !isNeverApplied(f)
+				return isOneOf(v.Action, Keep, KeepUnknown) && !f.Succeeded && slices.Contains(rejections, f.Status) && !isNeverApplied(f)
 			},
 			exceptions: map[string]func(RerunFacts) bool{
 				"a drop has no files to delete, and its table is still there": func(f RerunFacts) bool { return f.Trace == SameFile },

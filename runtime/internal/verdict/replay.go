@@ -145,7 +145,7 @@ func OnReplay(f ReplayFacts) Verdict {
 	// The token has expired, or the right was revoked. This rule leaves out a 403 for the list of namespaces,
 	// because a caller can lack that right and still have the right to its request.
 	case f.Read == ReadDenied && (f.ReadsObject || !isForbidden):
-		return f.refuse(f.ReadStatus, "read-denied", fmt.Sprintf("%d %s", f.ReadStatus, http.StatusText(f.ReadStatus)))
+		return f.reject(f.ReadStatus, "read-denied", fmt.Sprintf("%d %s", f.ReadStatus, http.StatusText(f.ReadStatus)))
 
 	// No GET up its path shows the right to this operation. So the caller must at least have access to the catalog.
 	case f.IsOpaque && f.Read == ReadDenied && f.Caller == FirstCaller:
@@ -213,7 +213,7 @@ func (f ReplayFacts) withhold() Verdict {
 
 	// The key alone must give no access.
 	case f.Caller == NoCredentials:
-		return f.refuse(http.StatusUnauthorized, "no-credentials", "A retry needs the credentials of the first request")
+		return f.reject(http.StatusUnauthorized, "no-credentials", "A retry needs the credentials of the first request")
 	}
 
 	// The first caller may have renewed its token. It must not conclude that the request has failed.
@@ -223,8 +223,8 @@ func (f ReplayFacts) withhold() Verdict {
 	}
 }
 
-// refuse returns a refusal with a 4xx, unless the request was applied and its client would misread that status.
-func (f ReplayFacts) refuse(status int, reason, message string) Verdict {
+// reject returns a refusal with a 4xx, unless the request was applied and its client would misread that status.
+func (f ReplayFacts) reject(status int, reason, message string) Verdict {
 	if f.MisreadsRefusal && !is4xx(f.Status) {
 		return Verdict{Action: StateUnknown, Reason: "refused-retry", Message: MessageRefusedRetry + message}
 	}

@@ -51,8 +51,8 @@ func (s replaySituation) isAccepted() bool {
 	return isOneOf(s.Read, ReadFound, ReadMissing) || s.Read == ReadUnsupported && s.listsNamespaces && !s.IsOpaque && !s.IsInconclusive
 }
 
-// hasRight reports whether the facts prove that the sender of the retry may see the stored response.
-func (s replaySituation) hasRight() bool {
+// hasPermission reports whether the facts prove that the sender of the retry may see the stored response.
+func (s replaySituation) hasPermission() bool {
 	couldLoadIt := s.IsSameObject && !s.IsPlan
 	return s.IsAuthorized || s.isAccepted() && (s.Caller == FirstCaller || !s.HasData && !s.IsOpaque || couldLoadIt)
 }
@@ -69,7 +69,7 @@ func TestOnReplay(t *testing.T) {
 	checkAll(t, anyReplay, decide, rulesIn(t, "replay.go", "OnReplay", "replay", "withhold", "refuse"), []invariant[situation]{
 		{
 			promise:  "rule 5: a stored response goes only to a caller with the right to it",
-			isBroken: func(s situation, v Verdict) bool { return replays(v) && !s.hasRight() },
+			isBroken: func(s situation, v Verdict) bool { return replays(v) && !s.hasPermission() },
 			exceptions: map[string]func(situation) bool{
 				"without reads, the guard can check only that the credentials are those of the first request": func(s situation) bool {
 					return s.Caller == FirstCaller && s.Read == ReadUnsupported && !s.IsInconclusive && !(s.HandlerMayAuthenticate && s.HasData)

@@ -143,7 +143,7 @@ func rulesIn(t *testing.T, file string, functions ...string) (names []string) {
 
 var (
 	// After a refusal, clients conclude that the request was not applied, and delete its files.
-	refusals    = []int{307, 400, 401, 403, 404, 409, 419, 429, 501}
+	rejections  = []int{307, 400, 401, 403, 404, 409, 419, 429, 501}
 	serverFails = []int{500, 502, 503}
 	allReads    = []Read{ReadUnsupported, ReadFound, ReadMissing, ReadDenied, ReadFailed}
 )

@@ -27,19 +27,19 @@ type RefusedCommit struct {
 
 // AfterRefusal returns the facts that forbid a refusal. With Succeeded, the client needs a success, and with MayBeApplied it needs
 // "state unknown". AfterRefusal may read the body of the request, and wait for a running attempt until ctx ends.
-func (c *RecentCommits) AfterRefusal(ctx context.Context, refused RefusedCommit) CommitHistory {
-	engine := iceberg.EngineOf(refused.HTTP.Header)
-	wantsSuccess := refused.Status == http.StatusForbidden && engine.DeletesAfterAnyError()
-	isFinalWithoutKey := !refused.HasKey && isFinalRefusal(refused.Status, engine)
+func (c *RecentCommits) AfterRefusal(ctx context.Context, rejected RefusedCommit) CommitHistory {
+	engine := iceberg.EngineOf(rejected.HTTP.Header)
+	wantsSuccess := rejected.Status == http.StatusForbidden && engine.DeletesAfterAnyError()
+	isFinalWithoutKey := !rejected.HasKey && isFinalRejection(rejected.Status, engine)
 	if !wantsSuccess && !isFinalWithoutKey {
 		return CommitHistory{}
 	}
-	earlier := c.earlierAttempts(ctx, refused, wantsSuccess)
-	return CommitHistory{Succeeded: wantsSuccess && earlier.Succeeded, MayBeApplied: !refused.HasKey && earlier.MayBeApplied}
+	earlier := c.earlierAttempts(ctx, rejected, wantsSuccess)
+	return CommitHistory{Succeeded: wantsSuccess && earlier.Succeeded, MayBeApplied: !rejected.HasKey && earlier.MayBeApplied}
 }
 
-// isFinalRefusal reports whether an engine gives a commit up after a status.
-func isFinalRefusal(status int, engine iceberg.Engine) bool {
+// isFinalRejection reports whether an engine gives a commit up after a status.
+func isFinalRejection(status int, engine iceberg.Engine) bool {
 	if slices.Contains([]int{http.StatusUnauthorized, httpmsg.StatusAuthenticationTimeout}, status) {
 		return engine.DeletesAfterExpiredToken() // unlike DuckDB and PyIceberg, Java does not renew its token
 	}
@@ -48,22 +48,22 @@ func isFinalRefusal(status int, engine iceberg.Engine) bool {
 
 // earlierAttempts returns what this node knows of the commit in a refused request. Only its writer knows the
 // commit's random IDs. If waits is true, it first waits for the attempts that still run.
-func (c *RecentCommits) earlierAttempts(ctx context.Context, refused RefusedCommit, waits bool) CommitHistory {
-	if refused.HTTP.Body == nil || refused.HTTP.ContentLength > admission.MaxAnonymousBody {
+func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCommit, shouldWait bool) CommitHistory {
+	if rejected.HTTP.Body == nil || rejected.HTTP.ContentLength > admission.MaxAnonymousBody {
 		return CommitHistory{}
 	}
 	var hash maphash.Hash
 	hash.SetSeed(commitSeed)
 	body := &httpmsg.LimitedCopy{Free: admission.MaxSmallRequest}
-	_, _ = io.Copy(io.MultiWriter(&hash, body), io.LimitReader(refused.HTTP.Body, admission.MaxAnonymousBody)) // a part of the body has another ID
-	id := commitIDOfHash(refused.Target, hash.Sum64())
-	if waits {
+	_, _ = io.Copy(io.MultiWriter(&hash, body), io.LimitReader(rejected.HTTP.Body, admission.MaxAnonymousBody)) // a part of the body has another ID
+	id := commitIDOfHash(rejected.Target, hash.Sum64())
+	if shouldWait {
 		c.Await(ctx, id)
 	}
 
 	history := c.others(id)
 	isTooLargeToSearch := body.Free < 0
-	if history.MayBeApplied && (isTooLargeToSearch || mayHaveRandomIDs(refused.HTTP.Header, body.Data)) {
+	if history.MayBeApplied && (isTooLargeToSearch || mayHaveRandomIDs(rejected.HTTP.Header, body.Data)) {
 		return history
 	}
 	return CommitHistory{}
@@ -78,9 +78,9 @@ func mayHaveRandomIDs(header http.Header, body []byte) bool {
 	return bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
 }
 
-// searchForRefusedCaller replaces the search for a commit whose caller the server has refused. The subrequests would be
+// searchForRejectedCaller replaces the search for a commit whose caller the server has refused. The subrequests would be
 // refused too, so only this node's memory counts.
-func (r *Recovery) searchForRefusedCaller() verdict.Search {
+func (r *Recovery) searchForRejectedCaller() verdict.Search {
 	if !mayHaveRandomIDs(r.HTTP.Header, r.Body) {
 		return verdict.Search{Presence: verdict.Unrecognizable}
 	}

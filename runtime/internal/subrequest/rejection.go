@@ -30,11 +30,11 @@ func (s *Sender) KnowsPrincipal(found Response) bool {
 	return identity.Principal(s.HTTP.Context()) != "" || found.Principal != ""
 }
 
-// afterUselessRefusal handles a subrequest that was refused for a reason other than the caller's rights. For example, a
+// discountSpuriousRejection handles a subrequest that was refused for a reason other than the caller's rights. For example, a
 // rate limit has stopped it, or the caller's signature is valid only for the caller's own request. Such a refusal must
 // not count as a denied subrequest, so this function returns the result to use in its place, and isRefused is true.
 // next is the result of the latest subrequest, and earlier is the result of the same subrequest at the previous target.
-func (s *Sender) afterUselessRefusal(earlier, next Response, mark *entry.Subrequest, caller *http.Request) (_ Response, isRefused bool) {
+func (s *Sender) discountSpuriousRejection(earlier, next Response, mark *entry.Subrequest, caller *http.Request) (_ Response, isSpurious bool) {
 	switch {
 	case s.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request
 		if !s.Stage.IsFinishing() { // otherwise the order of the middlewares is not the cause
@@ -56,7 +56,7 @@ func (s *Sender) afterUselessRefusal(earlier, next Response, mark *entry.Subrequ
 // isHiddenBeforeGuard reports whether a check of the authentication has ended before the guard without a clear refusal.
 // Some middlewares refuse a caller with 404. If no subrequest has ever reached the guard, the response may be the handler's.
 func (s *Sender) isHiddenBeforeGuard(found Response, mark *entry.Subrequest) bool {
-	hasEndedEarly := mark.EndsAtGuard && !mark.HasReachedGuard.Load() && s.Server.seesGET.Load()
+	hasEndedEarly := mark.EndsAtGuard && !mark.HasReachedGuard.Load() && s.Server.hasSeenGET.Load()
 	return hasEndedEarly && found.Status != 0 && slices.Contains([]verdict.Read{verdict.ReadUnsupported, verdict.ReadMissing}, found.Result)
 }
 
@@ -66,14 +66,14 @@ func (s *Sender) isStoppedBeforeGuard(found Response, mark *entry.Subrequest) bo
 	if mark.EndsAtGuard { // this subrequest tests the middlewares, so their refusal counts
 		return false
 	}
-	if mark.HasReachedGuard.Load() || s.Position.IsBeforeAuthentication() || !s.Server.seesGET.Load() {
+	if mark.HasReachedGuard.Load() || s.Position.IsBeforeAuthentication() || !s.Server.hasSeenGET.Load() {
 		return false
 	}
 	if found.Result == verdict.ReadDenied && identity.IsSigned(s.Entered()) {
 		return true
 	}
-	mayBeUsedUp := httpmsg.IsUnauthenticated(found.Status) && !s.Server.hasReusableTokens.Load()
-	return mayBeUsedUp || found.Status == http.StatusTooManyRequests
+	mayBeConsumed := httpmsg.IsUnauthenticated(found.Status) && !s.Server.hasReusableTokens.Load()
+	return mayBeConsumed || found.Status == http.StatusTooManyRequests
 }
 
 // cannotReuseCredentials reports whether a subrequest was denied with status although its caller may have the right. A
@@ -86,10 +86,10 @@ func (s *Sender) cannotReuseCredentials(caller *http.Request, status int) bool {
 	return isAuthenticated && status == http.StatusUnauthorized && len(identity.Credentials(caller)) == 0
 }
 
-// isOnlySubrequestUnauthenticated reports whether a subrequest has got a 401 that the caller's own request would not
+// isSpuriousAuthFailure reports whether a subrequest has got a 401 that the caller's own request would not
 // get. A signature is valid only for its request. An authentication that has just accepted the retry may have removed
 // its token, or used it up.
-func (s *Sender) isOnlySubrequestUnauthenticated(found Response, mark *entry.Subrequest) bool {
+func (s *Sender) isSpuriousAuthFailure(found Response, mark *entry.Subrequest) bool {
 	if identity.MayBeSigned(s.HTTP) || s.isStoppedBeforeGuard(found, mark) {
 		return true
 	}
