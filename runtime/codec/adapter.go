@@ -12,8 +12,8 @@ import (
 )
 
 // Routes returns the routes for generated code that has no handlers. api is the generated struct,
-// whose functions are in the order of operations. Routes calls them by reflection, and reads their
-// inputs as the struct tags describe.
+// whose functions are in the same order as operations. Routes calls them by reflection and fills
+// their inputs according to the struct tags.
 //
 // Deprecated: Generate the code again. Its handlers use RouteTable.
 func Routes(api any, operations []*runtime.Operation, shapes Shapes, guard *runtime.Guard) []Route {
@@ -53,7 +53,7 @@ func adaptConfig(function reflect.Value, endpoints []string, guard *runtime.Guar
 	})
 }
 
-// adaptFunction returns the handler that calls a function of the API.
+// adaptFunction returns a handler that calls one of the API's functions.
 func adaptFunction(op *runtime.Operation, function reflect.Value, mediaTypes []string, checker *Checker) runtime.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if function.IsNil() {
@@ -76,14 +76,15 @@ func adaptFunction(op *runtime.Operation, function reflect.Value, mediaTypes []s
 	}
 }
 
-// marshalChecked checks and compacts the raw JSON in a result, because the callers of Routes may rely on that.
+// marshalChecked validates and compacts the raw JSON in a result, which callers of Routes may rely
+// on.
 func marshalChecked(_ *jsoncodec.Buffer, result any) ([][]byte, error) {
 	text, err := marshalComplete(result)
 	return [][]byte{append(text, '\n')}, err
 }
 
-// readTaggedInput fills an input struct. Each field that is neither a parameter nor a Levels is a body, with the
-// optional tags body for its media types, and shape.
+// readTaggedInput fills an input struct. Any field that is neither a parameter nor a Levels is a
+// body, with optional body (its media types) and shape tags.
 func readTaggedInput(r *Request, input reflect.Value) {
 	var mediaTypes []string
 	var bodies []reflect.StructField // for each media type
@@ -106,8 +107,9 @@ func readTaggedInput(r *Request, input reflect.Value) {
 	}
 }
 
-// readTaggedParameter reads a field with a tag such as query:"name,joined". It returns false if the
-// field is not a parameter. Pointers and lists are optional, unless the tag has the option required.
+// readTaggedParameter reads a field with a tag such as query:"name,joined", or returns false if the
+// field is not a parameter. Pointers and slices are optional unless the tag has the required
+// option.
 func readTaggedParameter(r *Request, tag reflect.StructTag, field reflect.Value) bool {
 	for _, in := range []string{inPath, inQuery, inHeader, inCookie} {
 		text, ok := tag.Lookup(strings.ToLower(in))
@@ -129,7 +131,8 @@ func readTaggedParameter(r *Request, tag reflect.StructTag, field reflect.Value)
 	return false
 }
 
-// allocate sets a pointer to a new value, and returns that value. It returns other fields unchanged.
+// allocate points a pointer field at a new value and returns that value. Other fields are returned
+// unchanged.
 func allocate(field reflect.Value) reflect.Value {
 	if field.Kind() == reflect.Pointer {
 		field.Set(reflect.New(field.Type().Elem()))

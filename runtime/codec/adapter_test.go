@@ -43,7 +43,8 @@ func getWithLog(t *testing.T, api any, op *runtime.Operation) (*httptest.Respons
 	return response, log.String()
 }
 
-// expectFailure checks the type of a 500. It also checks the cause in the log, because a panic has the same type.
+// expectFailure checks the error type of a 500. It also checks the logged cause, because a panic
+// produces the same type.
 func expectFailure(t *testing.T, response *httptest.ResponseRecorder, log, cause string) {
 	t.Helper()
 	hasType := strings.Contains(response.Body.String(), `"type":"InternalServerException","code":500`)

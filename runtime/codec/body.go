@@ -20,8 +20,8 @@ const (
 	textType = "text/plain"
 )
 
-// Body returns the required body of a request. It must have the named shape and one of the media
-// types, which may be patterns such as image/*. The default is application/json.
+// Body returns a request's required body, which must match the named shape and one of the media
+// types. These may be ranges such as image/*, and default to application/json.
 func Body[T any](r *Request, shape string, mediaTypes ...string) T {
 	var value T
 	if c := r.Content(true, mediaTypes...); c.declared != "" {
@@ -36,8 +36,9 @@ func OptionalBody[T any](r *Request, shape string, mediaTypes ...string) *T {
 	return BodyAs[T](c, shape, c.declared)
 }
 
-// BodyAs returns the body if it has one of the media types, and nil otherwise. It is for operations whose
-// media types have different Go types. Two fields with the same type and shape share one value, so the body is decoded once.
+// BodyAs returns the body if it has one of the media types, or else nil. It is for operations whose
+// media types map to different Go types. Two fields with the same type and shape share one value,
+// so the body is decoded only once.
 func BodyAs[T any](c Content, shape string, mediaTypes ...string) *T {
 	if !c.hasType(mediaTypes) {
 		return nil
@@ -52,16 +53,16 @@ func BodyAs[T any](c Content, shape string, mediaTypes ...string) *T {
 	return value
 }
 
-// Content is a request body that is not decoded yet.
+// Content is a request body that hasn't been decoded yet.
 type Content struct {
 	request   *Request
 	text      []byte
-	mediaType string // from the header Content-Type
-	declared  string // the matching media type of the spec; empty if there is no body
+	mediaType string // from the Content-Type header
+	declared  string // the spec's matching media type; empty if there is no body
 }
 
-// hasType reports whether the body has one of the media types. If a pattern such as */* has matched first, the body
-// also has the media type that names it exactly.
+// hasType reports whether the body has one of the media types. If a range such as */* matched
+// first, the body's exact media type also counts.
 func (c Content) hasType(mediaTypes []string) bool {
 	if c.declared == "" {
 		return false
@@ -73,16 +74,17 @@ func (c Content) hasType(mediaTypes []string) bool {
 	return strings.Contains(c.declared, "*") && slices.ContainsFunc(mediaTypes, isExact)
 }
 
-// baseType returns a media type in lower case and without its parameters.
+// baseType returns a media type in lowercase, without parameters.
 func baseType(mediaType string) string {
 	base, _, _ := strings.Cut(mediaType, ";")
 	return strings.ToLower(strings.TrimSpace(base))
 }
 
-// LastContent returns the body that Body, OptionalBody or Content has read, so that a handler can decode it for a second field.
+// LastContent returns the body read by Body, OptionalBody or Content, so that a handler can decode
+// it into a second field.
 func (r *Request) LastContent() Content { return r.content }
 
-// Content reads the body, which must have one of the media types. The default is application/json.
+// Content reads the body, which must have one of the media types (application/json by default).
 func (r *Request) Content(required bool, mediaTypes ...string) Content {
 	if r.err != nil {
 		return Content{}
@@ -95,7 +97,7 @@ func (r *Request) Content(required bool, mediaTypes ...string) Content {
 		mediaTypes = []string{jsonType}
 	}
 	c.mediaType, c.declared = matchMediaType(r.http.Header.Get("Content-Type"), mediaTypes)
-	// An empty text or form is a value.
+	// An empty text or form body is a valid value.
 	if len(bytes.TrimSpace(c.text)) == 0 && (c.declared == "" || strings.HasSuffix(c.mediaType, "json")) {
 		if required {
 			r.fail(badRequest(nil, "Request body is required"))
@@ -113,9 +115,9 @@ func (r *Request) Content(required bool, mediaTypes ...string) Content {
 	return c
 }
 
-// matchMediaType returns the media type in a Content-Type, and the candidate that matches it, or "".
+// matchMediaType returns the media type in contentType and the candidate that matches it, or "".
 // application/json also matches types such as application/vnd.iceberg+json. A missing Content-Type
-// matches no candidate, because other websites can make a browser send such a request.
+// matches nothing, because a browser can send such a request cross-site.
 func matchMediaType(contentType string, candidates []string) (mediaType, declared string) {
 	if contentType == jsonType && candidates[0] == jsonType {
 		return jsonType, jsonType
@@ -137,7 +139,7 @@ func matchMediaType(contentType string, candidates []string) (mediaType, declare
 	return mediaType, ""
 }
 
-// decode checks the body and stores it in dest. Bytes and raw JSON are not copied.
+// decode validates the body and stores it in dest. Bytes and raw JSON are not copied.
 func (c Content) decode(shapeName string, dest reflect.Value) {
 	shape := c.request.checker.shape(shapeName)
 	contract, isIceberg := c.request.contract()

@@ -9,14 +9,14 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 )
 
-// Checker has the shapes of a spec, prepared for checking requests. It is safe for concurrent use.
+// Checker holds a spec's shapes, compiled for validating requests. It is safe for concurrent use.
 type Checker struct {
 	linked func() map[string]*linkedShape
-	// tolerant takes the place of linked for the bodies of Iceberg's operations.
+	// tolerant replaces linked for the bodies of Iceberg operations.
 	tolerant func() map[string]*linkedShape
 }
 
-// NewChecker returns a checker that prepares the shapes at its first use. It panics then if a
+// NewChecker returns a Checker that compiles the shapes on first use, and panics at that point if a
 // Limit is invalid.
 func NewChecker(shapes Shapes) *Checker {
 	return &Checker{
@@ -25,7 +25,8 @@ func NewChecker(shapes Shapes) *Checker {
 	}
 }
 
-// KeyCheck returns a function for runtime.Operation.CheckKey, which allows the keys that have the named shape.
+// KeyCheck returns a function for runtime.Operation.CheckKey that accepts keys matching the named
+// shape.
 func (c *Checker) KeyCheck(shape string) func(key string) error {
 	return func(key string) error {
 		if err := checkTexts([]string{key}, c.shape(shape)); err != nil {
@@ -35,21 +36,21 @@ func (c *Checker) KeyCheck(shape string) func(key string) error {
 	}
 }
 
-// shape returns the shape with a name, or nil.
+// shape returns the named shape, or nil.
 func (c *Checker) shape(name string) *linkedShape { return c.linked()[name] }
 
 // linkedShape is a Shape with pointers instead of names. A nil pointer allows any value.
 type linkedShape struct {
 	types                 JSONType
-	properties            []linkedProperty // the required members first
-	names                 gotype.Names     // of members
-	required              int              // the number of required members
+	properties            []linkedProperty // required properties first
+	names                 gotype.Names     // of properties
+	required              int              // the number of required properties
 	items, values, nullOr *linkedShape
 	plain                 plainValues
 	open, closed          bool
 	hasLevels             bool // see isSchemaOfLevels
 	limits                []limitCheck
-	enums                 []limitCheck // those of the limits that list the values
+	enums                 []limitCheck // the enum limits only
 
 	// A union with a discriminator has a tag, but no anyOf.
 	anyOf  []*linkedShape
@@ -75,7 +76,7 @@ func (s *linkedShape) orAny() *linkedShape {
 	return s
 }
 
-// notNull returns the shape of the values other than null.
+// notNull returns the shape of the non-null values.
 func (s *linkedShape) notNull() *linkedShape { return cmp.Or(s.orAny().nullOr, s.orAny()) }
 
 // allVariants returns the variants of a union with or without a discriminator.
@@ -88,7 +89,7 @@ func (s *linkedShape) allVariants() []*linkedShape {
 
 func (s *linkedShape) allowsNull() bool { return s.nullOr != nil || s.types.allows(JSONNull) }
 
-// propertyIndex returns the index of a member, or -1.
+// propertyIndex returns the index of a property, or -1.
 func (s *linkedShape) propertyIndex(name []byte) int { return s.names.Index(name) }
 
 func (s Shapes) link() map[string]*linkedShape {
@@ -106,7 +107,8 @@ func (s Shapes) link() map[string]*linkedShape {
 	return linked
 }
 
-// setTagTypes sets tagTypes, after all shapes are linked. A tag without a declared type is a string.
+// setTagTypes computes tagTypes once all shapes are linked. A tag with no declared type is a
+// string.
 func (s *linkedShape) setTagTypes() {
 	for _, variants := range s.tagged {
 		for _, variant := range variants {

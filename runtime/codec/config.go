@@ -8,16 +8,16 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// The operation GET /v1/config, and the members of its response that WithConfigDefaults sets.
+// The ID of GET /v1/config, and the response properties that WithConfigDefaults sets.
 const (
 	configID          = "getConfig"
 	endpointsProperty = "endpoints"
 	lifetimeProperty  = "idempotency-key-lifetime"
 )
 
-// WithConfigDefaults returns a function that serves GET /v1/config. It calls the given function of the
-// API if that is not nil. Then it adds the supported endpoints and the lifetime of a key, unless the
-// result has them. Clients send keys only if the configuration has a lifetime.
+// WithConfigDefaults returns a function that serves GET /v1/config. It calls function, if non-nil,
+// and then fills in the supported endpoints and the key lifetime unless the result already has
+// them. Clients send keys only if the configuration includes a lifetime.
 //
 // The response spells Iceberg's endpoints as Iceberg's spec does, however the application's spec
 // lays out its paths. If Config lacks either field, WithConfigDefaults returns the given function:
@@ -54,7 +54,7 @@ func Endpoints(operations []*runtime.Operation, supported map[*runtime.Operation
 	return endpoints
 }
 
-// isConfig reports whether t is a pointer to a struct with the members that setConfigDefaults sets.
+// isConfig reports whether t points to a struct with the fields that setConfigDefaults sets.
 func isConfig(t reflect.Type) bool {
 	if t.Kind() != reflect.Pointer || t.Elem().Kind() != reflect.Struct {
 		return false
@@ -70,8 +70,8 @@ func setConfigDefaults(config reflect.Value, endpoints []string, guard *runtime.
 	}
 }
 
-// optionalField returns the struct field that holds an optional JSON member. If the struct has no
-// such field, it returns the zero Value.
+// optionalField returns the struct field for an optional JSON property, or the zero Value if there
+// is none.
 func optionalField(structPointer reflect.Value, property string) reflect.Value {
 	if field, option := findField(structPointer, property); field.Kind() == reflect.Pointer || option == "omitzero" {
 		return field
@@ -79,7 +79,8 @@ func optionalField(structPointer reflect.Value, property string) reflect.Value {
 	return reflect.Value{}
 }
 
-// findField returns the struct field for a JSON member and the option in its tag, or the zero Value.
+// findField returns the struct field for a JSON property along with its tag option, or the zero
+// Value.
 func findField(structPointer reflect.Value, property string) (_ reflect.Value, option string) {
 	t := structPointer.Type().Elem()
 	for i := range t.NumField() {

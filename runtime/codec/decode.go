@@ -14,8 +14,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// Unmarshal decodes JSON into a generated model. Unlike encoding/json, it distinguishes the case of
-// member names.
+// Unmarshal decodes JSON into a generated model. Unlike encoding/json, it matches property names
+// case-sensitively.
 func Unmarshal[T any](text []byte, dest *T) error {
 	if err := decode(text, nil, reflect.ValueOf(dest).Elem()); err != nil {
 		return err
@@ -23,17 +23,17 @@ func Unmarshal[T any](text []byte, dest *T) error {
 	return nil
 }
 
-// check checks the syntax and the shape of a JSON text.
+// check validates the syntax and shape of text.
 func check(text []byte, shape *linkedShape) *shapeError {
 	return decodeAs(text, shape, nil, reflect.Value{})
 }
 
-// decode checks a JSON text and stores its value in dest.
+// decode validates text and stores its value in dest.
 func decode(text []byte, shape *linkedShape, dest reflect.Value) *shapeError {
 	return decodeAs(text, shape, gotype.Of(dest.Type()), dest)
 }
 
-// decodeAs is decode with the description of dest. If t is nil, it only checks the text.
+// decodeAs is like decode, with t describing dest. If t is nil, it only validates.
 func decodeAs(text []byte, shape *linkedShape, t *gotype.Type, dest reflect.Value) *shapeError {
 	d := newDecoder(text)
 	err := d.readValue(shape, t, dest, false)
@@ -45,23 +45,24 @@ func decodeAs(text []byte, shape *linkedShape, t *gotype.Type, dest reflect.Valu
 	return err
 }
 
-// decoder checks and decodes a JSON text in one pass. Its methods read the next value, check it against
-// the shape s, and store it in v, which has the type t. If t is nil, they only check the value.
+// decoder validates and decodes JSON in a single pass. Its methods read the next value, check it
+// against shape s and store it in v, whose type is t. If t is nil, they only validate.
 type decoder struct {
 	jsonread.Reader
-	// rereadBudget limits how many bytes are read again for unions and for uniqueItems. Without a
-	// limit, nested unions take quadratic or exponential time.
+	// rereadBudget limits how many bytes are reread for unions and uniqueItems. Without it, nested
+	// unions take quadratic or exponential time.
 	rereadBudget int
 	unionDepth   int
 	unionResults map[unionAt]unionResult
-	// caseMismatches has the positions of unknown members such as "Name" in a shape that has "name".
+	// caseMismatches holds the positions of unknown properties that differ from a declared one only
+	// in case, such as "Name" for "name".
 	caseMismatches []span
 
 	block           strings.Builder // see newString
 	optionalStrings []string        // see newOptionalString
 
 	strictness strictness
-	isResponse bool // writeOnly members are not required
+	isResponse bool // writeOnly properties are not required
 	isScratch  bool // see decodeScratch
 
 	isRanking  bool // the decoder computes score
@@ -73,7 +74,7 @@ func newDecoder(text []byte) decoder {
 	return decoder{Reader: jsonread.New(text), rereadBudget: 64*len(text) + 1<<20}
 }
 
-// jsonTypes has the JSON type that a Go value of each kind can store. Zero allows all.
+// jsonTypes maps each kind to the JSON type that it can store. Zero allows any.
 var jsonTypes = [...]JSONType{
 	gotype.Bool: JSONBoolean, gotype.Int: JSONInteger, gotype.Uint: JSONInteger, gotype.Float: JSONNumber, gotype.Number: JSONNumber,
 	gotype.String: JSONString, gotype.Slice: JSONArray, gotype.Map: JSONObject, gotype.Struct: JSONObject,
@@ -119,7 +120,7 @@ func (d *decoder) readValue(s *linkedShape, t *gotype.Type, v reflect.Value, may
 	return d.readContent(s, t, v, found)
 }
 
-// checkAndReadNull reads a null. With mayBeNull it accepts a null that the shape does not allow.
+// checkAndReadNull reads a null. If mayBeNull is true, it accepts one even if the shape doesn't.
 func (d *decoder) checkAndReadNull(s *linkedShape, t *gotype.Type, v reflect.Value, mayBeNull bool) *shapeError {
 	if !mayBeNull && !s.allowsNull() {
 		return &shapeError{problem: "must not be null"}
@@ -127,8 +128,8 @@ func (d *decoder) checkAndReadNull(s *linkedShape, t *gotype.Type, v reflect.Val
 	return d.readNull(t, v)
 }
 
-// readUnion checks a value against the variants of a union. It reads the value a second time if it must
-// be stored, or if the shape has more than variants.
+// readUnion checks a value against a union's variants. It rereads the value if it has to be stored
+// or the shape has other constraints.
 func (d *decoder) readUnion(s *linkedShape, t *gotype.Type, v reflect.Value, found JSONType) *shapeError {
 	start := d.Reader
 	before := d.score
@@ -145,7 +146,7 @@ func (d *decoder) readUnion(s *linkedShape, t *gotype.Type, v reflect.Value, fou
 	return d.readContent(s, t, v, found)
 }
 
-// readContent reads a value whose type is correct, and checks its limits.
+// readContent reads a value whose type has been checked, and applies its limits.
 func (d *decoder) readContent(s *linkedShape, t *gotype.Type, v reflect.Value, found JSONType) (err *shapeError) {
 	start := d.Offset()
 	value := limitedValue{jsonType: found}
@@ -213,7 +214,8 @@ func setLiteral(s *linkedShape, t *gotype.Type, v reflect.Value, text []byte) *s
 	return nil
 }
 
-// smallInteger parses up to 15 digits without a sign, faster than strconv. A float64 can hold the result exactly.
+// smallInteger parses up to 15 unsigned digits faster than strconv. The result is exact as a
+// float64.
 func smallInteger(text []byte) (number int64, ok bool) {
 	for _, c := range text {
 		if c-'0' > 9 {
@@ -245,7 +247,8 @@ func setNullable(nullable reflect.Value, key bool, value reflect.Value) {
 	nullable.SetMapIndex(reflect.ValueOf(key), value)
 }
 
-// readAsText checks a value and passes its text to a type that stores the text or decodes it itself.
+// readAsText checks a value and passes its text to a type that stores the text or decodes it
+// itself.
 func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *shapeError {
 	if d.isScratch && isHolder(t) && d.Peek() == '{' {
 		return d.readScratchHolder(t, v)
@@ -262,7 +265,7 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 		v.SetBytes(bytes.Clone(d.Since(start)))
 		return nil
 	}
-	if t.Lossless { // its variants distinguish the case of names, also with encoding/json
+	if t.Lossless { // its variants are case-sensitive, even with encoding/json
 		d.caseMismatches = nil
 	}
 	var err error
@@ -271,7 +274,7 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 	switch unmarshaler, ok := dest.(json.Unmarshaler); {
 	case ok:
 		err = unmarshaler.UnmarshalJSON(text)
-	case v.Kind() == reflect.Interface && v.Type().NumMethod() == 0: // generated code gives any a name of its own
+	case v.Kind() == reflect.Interface && v.Type().NumMethod() == 0: // generated code defines named types for any
 		err = unmarshalAny(text, v.Addr().Convert(reflect.TypeFor[*any]()).Interface().(*any))
 	default:
 		err = json.Unmarshal(text, dest)
@@ -282,7 +285,7 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 	return &shapeError{problem: "has the wrong type or is out of range"}
 }
 
-// readElement is readValue with a shorter way for the usual elements of long lists.
+// readElement is readValue with a fast path for the typical elements of long lists.
 func (d *decoder) readElement(s *linkedShape, t *gotype.Type, v reflect.Value) *shapeError {
 	if s == nil && t == nil {
 		d.Skip()
@@ -302,7 +305,7 @@ func (d *decoder) readElement(s *linkedShape, t *gotype.Type, v reflect.Value) *
 // maxFirstCapacity limits the memory that a short list wastes after a long one.
 const maxFirstCapacity = 32
 
-// readArray returns the number of elements.
+// readArray reads an array and returns its length.
 func (d *decoder) readArray(s *linkedShape, t *gotype.Type, v reflect.Value) (size int, err *shapeError) {
 	var elementType *gotype.Type
 	var element reflect.Value

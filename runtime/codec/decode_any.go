@@ -8,8 +8,9 @@ import (
 	"strings"
 )
 
-// unmarshalAny is like json.Unmarshal, but a number that a float64 would round becomes a json.Number. Other numbers
-// remain float64, because existing functions expect that type. A JSON body without a schema is an any.
+// unmarshalAny is like json.Unmarshal, but uses json.Number for numbers that a float64 would round.
+// Other numbers remain float64, which existing functions expect. JSON bodies without a schema are
+// decoded this way.
 func unmarshalAny(text []byte, dest *any) error {
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
@@ -18,7 +19,7 @@ func unmarshalAny(text []byte, dest *any) error {
 	return err
 }
 
-// withExactFloats replaces each json.Number in a value by a float64, if that has the same digits.
+// withExactFloats replaces each json.Number in value with a float64 if no digits are lost.
 func withExactFloats(value any) any {
 	switch value := value.(type) {
 	case map[string]any:
@@ -31,7 +32,7 @@ func withExactFloats(value any) any {
 		}
 	case json.Number:
 		f, err := value.Float64()
-		// A larger integer can print with the same digits, although int64(f) has another value.
+		// A larger integer can print with the same digits even though int64(f) differs.
 		isLargeInteger := math.Abs(f) > 1<<53 && !strings.ContainsAny(string(value), ".eE")
 		if err == nil && !isLargeInteger && significantDigits(string(value)) == significantDigits(strconv.FormatFloat(f, 'e', -1, 64)) {
 			return f
@@ -40,7 +41,7 @@ func withExactFloats(value any) any {
 	return value
 }
 
-// significantDigits returns the digits of a number without its exponent, and without leading and trailing zeros.
+// significantDigits returns a number's digits without its exponent or leading and trailing zeros.
 func significantDigits(number string) string {
 	mantissa, _, _ := strings.Cut(strings.ToLower(number), "e")
 	return strings.Trim(strings.Replace(mantissa, ".", "", 1), "-0")

@@ -9,12 +9,12 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 )
 
-// readObject returns the number of members.
+// readObject reads an object and returns its number of properties.
 func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (size int, err *shapeError) {
 	present := make([]bool, s.required)
 	var decoded uint64 // a bit for each field
 	entries := prepareMap(t, v)
-	own := d.score.own // without the members of nested objects
+	own := d.score.own // excludes the properties of nested objects
 	for more := d.Open('}'); more; more = d.More('}') {
 		start := d.Offset()
 		name, i, j := d.readName(s, t)
@@ -57,7 +57,7 @@ func (d *decoder) readObject(s *linkedShape, t *gotype.Type, v reflect.Value) (s
 	return size, d.checkRequired(s, present, t, v, decoded)
 }
 
-// readName reads the name of a member. It also returns its indexes in s.members and in t.Fields, or -1.
+// readName reads a property name, and also returns its indexes in s.properties and t.Fields, or -1.
 func (d *decoder) readName(s *linkedShape, t *gotype.Type) (name []byte, property, field int) {
 	d.Peek()
 	rest := d.Rest()
@@ -79,7 +79,7 @@ func (d *decoder) readName(s *linkedShape, t *gotype.Type) (name []byte, propert
 	return rest[len(`"`) : size-len(`":`)], property, field
 }
 
-// prepareMap allocates v if it is a nil map. It returns v if it is a map of strings, and otherwise nil.
+// prepareMap allocates v if it is a nil map. It returns v if it is a string map, or else nil.
 func prepareMap(t *gotype.Type, v reflect.Value) map[string]string {
 	if t == nil || t.Kind != gotype.Map {
 		return nil
@@ -93,8 +93,8 @@ func prepareMap(t *gotype.Type, v reflect.Value) map[string]string {
 	return nil
 }
 
-// checkProperty checks the value of a member against s, without storing it. The member begins at the offset start.
-// isDeclared is true if the shape of the object has the member.
+// checkProperty validates a property's value against s without storing it. The property begins at
+// offset start, and isDeclared is true if the object's shape declares it.
 func (d *decoder) checkProperty(object, s *linkedShape, name []byte, start int, isDeclared, mayBeNull bool) *shapeError {
 	if !d.readPlain(s.orAny(), nil, reflect.Value{}) {
 		if err := d.readValue(s, nil, reflect.Value{}, mayBeNull); err != nil {
@@ -107,8 +107,8 @@ func (d *decoder) checkProperty(object, s *linkedShape, name []byte, start int, 
 	return nil
 }
 
-// checkRequired returns an error if an object lacks a member that its shape requires. present has an element
-// for each of these members. If only the Go type requires an absent member, checkRequired records that in v.
+// checkRequired returns an error if an object lacks a property that its shape requires; present has
+// one element for each. A missing property that only the Go type requires is recorded in v.
 func (d *decoder) checkRequired(s *linkedShape, present []bool, t *gotype.Type, v reflect.Value, decoded uint64) *shapeError {
 	for i, isPresent := range present {
 		if !isPresent && (!d.isResponse || !s.properties[i].writeOnly) {
@@ -125,8 +125,8 @@ func (d *decoder) checkRequired(s *linkedShape, present []bool, t *gotype.Type, 
 	return nil
 }
 
-// recordAbsent records the required members that an object lacks, so that the encoder does not invent them. For example, a
-// snapshot of a table in format 1 may have no summary.
+// recordAbsent records which required properties an object lacks, so that the encoder doesn't
+// invent them. A snapshot in a format version 1 table, for example, may have no summary.
 func recordAbsent(t *gotype.Type, v reflect.Value, decoded uint64) {
 	properties, _ := reflect.TypeAssert[*map[string]json.RawMessage](v.Field(t.Additional.Index).Addr())
 	if *properties == nil {
@@ -141,7 +141,8 @@ func recordAbsent(t *gotype.Type, v reflect.Value, decoded uint64) {
 	}
 }
 
-// readAdditionalProperty reads the value of a member that has no field. s is the shape of that value, and v is the struct or map.
+// readAdditionalProperty reads a property that has no struct field. s is the value's shape, and v
+// is the enclosing struct or map.
 func (d *decoder) readAdditionalProperty(s *linkedShape, t *gotype.Type, v reflect.Value, name []byte, mayBeNull bool) *shapeError {
 	switch {
 	case t.Kind == gotype.Map:
@@ -171,11 +172,11 @@ func (s *linkedShape) hasPropertyIgnoringCase(name []byte) bool {
 	return slices.ContainsFunc(s.properties, func(m linkedProperty) bool { return bytes.EqualFold([]byte(m.name), name) })
 }
 
-// span is the position of a member in a request body.
+// span is the position of a property in a request body.
 type span struct{ start, end int }
 
-// withoutProperties returns a text in which spaces replace the members. offset is the position of the text
-// in the body. The text of a union may reach encoding/json, which would decode the unchecked member
+// withoutProperties returns text with the given properties blanked out. offset is the position of
+// text in the body. A union's JSON may later reach encoding/json, which would decode an unvalidated
 // "Name" as "name".
 func withoutProperties(text []byte, offset int, properties []span) []byte {
 	if len(properties) == 0 {
@@ -187,7 +188,7 @@ func withoutProperties(text []byte, offset int, properties []span) []byte {
 	end := 0
 	for _, property := range properties {
 		start := property.start - offset
-		if start < end { // a union and its variant have both found the member
+		if start < end { // reported by both a union and its variant
 			continue
 		}
 		end = property.end - offset

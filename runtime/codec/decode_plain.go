@@ -9,23 +9,23 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 )
 
-// Most values in a body are strings, booleans and integers that are valid at first sight. The functions in this file
-// read these plain values with few calls. They never refuse a value: readValue gets all others, and writes all messages.
+// Most values in a body are strings, booleans and integers that are obviously valid. This file is
+// the fast path for these "plain" values. It never rejects a value: everything else goes to
+// readValue, which produces all error messages.
 
-// plainValues describes values that certainly have a shape. Other values may have that shape too.
+// plainValues describes values that are certain to match a shape. Others may match it too.
 type plainValues struct {
 	allStrings bool
 	strings    []string // of a short enum
 	booleans   bool
-	objects    bool // readObject has all checks for an object
-	// The integers go from minInteger up to endInteger, which is not among them.
+	objects    bool // readObject does all the checks that an object needs
+	// The plain integers are those in [minInteger, endInteger).
 	minInteger, endInteger int64
 }
 
-// maxPlainEnum is the size up to which comparing the strings of an enum is faster than hashing one.
+// maxPlainEnum is the largest enum for which a linear search is faster than hashing.
 const maxPlainEnum = 8
 
-// plainValues returns the plain values of the shape.
 func (s Shape) plainValues() (plain plainValues) {
 	isUnion := s.AnyOf != nil || s.Variants != nil || s.Tag != ""
 	if isUnion || s.NullOr != "" {
@@ -55,7 +55,8 @@ func plainEnum(limits []Limit) []string {
 	return values
 }
 
-// plainRange returns a range of integers that meet all limits. It is empty unless each limit is a simple bound.
+// plainRange returns a half-open range of integers that satisfy all limits. It is empty unless
+// every limit is a simple bound.
 func plainRange(limits []Limit) (first, end int64) {
 	end = math.MaxInt64
 	for _, limit := range limits {
@@ -74,13 +75,13 @@ func plainRange(limits []Limit) (first, end int64) {
 	return first, end
 }
 
-// isPlainString reports whether the next value is a string, and the shape allows all strings.
+// isPlainString reports whether the next value is a string and s allows any string.
 func (d *decoder) isPlainString(s *linkedShape) bool {
 	return s.orAny().plain.allStrings && d.Peek() == '"'
 }
 
-// readPlain reads the next value if it is plain, and t needs no more than a copy. Otherwise it returns false,
-// and leaves the value unread.
+// readPlain reads the next value if it is plain and can be copied directly into a t. Otherwise it
+// returns false without consuming it.
 func (d *decoder) readPlain(s *linkedShape, t *gotype.Type, v reflect.Value) bool {
 	switch d.Peek() {
 	case '"':
@@ -110,10 +111,10 @@ func (d *decoder) readPlain(s *linkedShape, t *gotype.Type, v reflect.Value) boo
 	return d.readPlainInteger(s, t, v)
 }
 
-// canStore reports whether t has a kind, or is nil because the value is only checked.
+// canStore reports whether t has the given kind, or is nil because the value is only validated.
 func canStore(t *gotype.Type, kind gotype.Kind) bool { return t == nil || t.Kind == kind }
 
-// readPlainEnum stores the string of the shape, so it needs no copy.
+// readPlainEnum reads an enum value. It stores the shape's own string to avoid a copy.
 func (d *decoder) readPlainEnum(s *linkedShape, t *gotype.Type, v reflect.Value) bool {
 	if s.plain.strings == nil || !canStore(t, gotype.String) {
 		return false
@@ -150,8 +151,8 @@ func (d *decoder) readPlainInteger(s *linkedShape, t *gotype.Type, v reflect.Val
 	return true
 }
 
-// skipPlain moves the decoder past a value of size bytes. Like readContent, it takes a value with limits
-// from rereadBudget. It returns false instead if that budget is too small.
+// skipPlain advances past a value of size bytes. Like readContent, it charges a value with limits
+// to rereadBudget, and returns false if the budget is too small.
 func (d *decoder) skipPlain(s *linkedShape, size int) bool {
 	if s.limits != nil {
 		if d.rereadBudget < size {

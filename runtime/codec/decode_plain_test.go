@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/gotype"
 )
 
-// valueShapes returns each combination of some types and limits, and some unions.
+// valueShapes returns every combination of a few types and limits, plus some unions.
 func valueShapes() []Shape {
 	shapes := []Shape{
 		{NullOr: "string"},
@@ -38,14 +38,14 @@ func valueShapes() []Shape {
 	return shapes
 }
 
-// holderOf describes a struct with the member "value".
+// holderOf describes a struct with the property "value".
 func holderOf[T any]() *gotype.Type {
 	return gotype.Of(reflect.TypeFor[struct {
 		Value T `json:"value"`
 	}]())
 }
 
-// decoding has all results of a decoder that a caller can observe.
+// decoding holds everything that a decoder's caller can observe.
 type decoding struct {
 	value        any
 	problem      string
@@ -71,7 +71,8 @@ func decodeForComparison(text string, s *linkedShape, t *gotype.Type) decoding {
 	return result
 }
 
-// FuzzPlainValues checks that the shortcuts for names and plain values change no value and no message.
+// FuzzPlainValues checks that the fast paths for names and plain values never change a value or
+// message.
 func FuzzPlainValues(f *testing.F) {
 	for seed := range strings.FieldsSeq(`0 1 2 3 00 01 -0 -1 1.0 1e2 1E2 1. 1-1 1x 1" 127 128 2147483647 2147483648 9007199254740993
 		9223372036854775806 9223372036854775807 9223372036854775808 18446744073709551617 true false tru falsey null {} [1] ,

@@ -1,11 +1,11 @@
 package codec
 
-// Most values in a body are short strings. The functions in this file copy them with few allocations.
+// Most values in a body are short strings, which this file copies with few allocations.
 
-// stringBlockSize is small, because a string that the application keeps holds its whole block in memory.
+// stringBlockSize is small because a string that the application retains pins its whole block.
 const stringBlockSize = 256
 
-// newString copies a text. Short strings share a block of memory.
+// newString copies text. Short strings share a block of memory.
 func (d *decoder) newString(text []byte) string {
 	if len(text) > stringBlockSize/4 {
 		return string(text)
@@ -18,8 +18,8 @@ func (d *decoder) newString(text []byte) string {
 	return d.block.String()[d.block.Len()-len(text):]
 }
 
-// newOptionalString is like newString, but returns a pointer. The targets of a few such pointers share one allocation.
-// Long strings get their own, so that a short string does not hold them in memory.
+// newOptionalString is like newString but returns a pointer, whose target shares an allocation with
+// a few others. Long strings get their own, so that a short one can't pin them.
 func (d *decoder) newOptionalString(text []byte) *string {
 	if len(text) > stringBlockSize/4 {
 		return new(string(text))

@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// wantError checks status and message. The message must not contain names of Go types.
+// wantError checks the status and message, which must not mention Go types.
 func wantError(t *testing.T, input string, err error, status int, message string) {
 	t.Helper()
 	e, ok := errors.AsType[*runtime.Error](err)

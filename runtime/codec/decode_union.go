@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// maxUnionDepth stops a union that is its own variant.
+// maxUnionDepth stops the recursion for a union that is its own variant.
 const maxUnionDepth = 30_000
 
 func nestedTooDeeply() *shapeError { return &shapeError{problem: "is nested too deeply"} }
@@ -20,7 +20,7 @@ func (d *decoder) returnTo(start jsonread.Reader) {
 	d.Reader = start
 }
 
-// maxUnionResults limits the memory for the results of unions.
+// maxUnionResults caps the size of the union result cache.
 const maxUnionResults = 10_000
 
 // unionAt is a union at an offset in the text.
@@ -29,18 +29,18 @@ type unionAt struct {
 	offset int
 }
 
-// unionResult is the position after the check of a union, its score, and its error. The problem is empty if a
-// variant fits.
+// unionResult is a cached union check: its end position, score and error. err.problem is empty if a
+// variant matched.
 type unionResult struct {
 	end   jsonread.Reader
 	score score
 	err   shapeError
 }
 
-// checkUnionOnce is checkUnion, but remembers costly results. Each variant of an outer union may reach
-// the same inner union, so the work would double with each level.
+// checkUnionOnce is like checkUnion, but caches expensive results. Every variant of an outer union
+// may reach the same inner union, which would double the work at each level.
 func (d *decoder) checkUnionOnce(s *linkedShape, found JSONType) *shapeError {
-	const costly = 256 // bytes that were read again
+	const costly = 256 // bytes reread
 	at := unionAt{s, d.Offset()}
 	budget := d.rereadBudget
 	if result, known := d.unionResults[at]; known {
@@ -62,7 +62,7 @@ func (d *decoder) checkUnionOnce(s *linkedShape, found JSONType) *shapeError {
 	return err
 }
 
-// checkUnion reads a value that must have the shape of a variant. It replaces d.score by the score of that value.
+// checkUnion reads a value that must match one of the variants, and sets d.score to its score.
 func (d *decoder) checkUnion(s *linkedShape, found JSONType) *shapeError {
 	if d.rereadBudget < 0 || d.unionDepth == maxUnionDepth {
 		d.rereadBudget = -1
@@ -83,7 +83,7 @@ func (d *decoder) checkUnion(s *linkedShape, found JSONType) *shapeError {
 	d.unionDepth++
 	err := d.checkVariants(variants, found)
 	d.unionDepth--
-	if s.anyOf != nil { // another variant that fits may declare these members
+	if s.anyOf != nil { // another matching variant may declare these properties
 		d.caseMismatches = d.caseMismatches[:known]
 	}
 	failsAtOwnProperty := err != nil && len(err.path) == 1
@@ -93,7 +93,7 @@ func (d *decoder) checkUnion(s *linkedShape, found JSONType) *shapeError {
 	return err
 }
 
-// variantsRequireTag reports whether each variant that is an object requires the tag.
+// variantsRequireTag reports whether every object variant requires the tag.
 func (s *linkedShape) variantsRequireTag() bool {
 	for _, variant := range s.anyOf {
 		if i := variant.propertyIndex([]byte(s.tag)); variant.types.allows(JSONObject) && (i < 0 || i >= variant.required) {
@@ -103,8 +103,8 @@ func (s *linkedShape) variantsRequireTag() bool {
 	return true
 }
 
-// checkVariants reads a value as the first variant that fits. If no variant fits, it returns the error
-// with the longest path, because the client has probably meant that variant.
+// checkVariants reads a value as the first matching variant. If none matches, it returns the error
+// with the longest path, because that is probably the variant that the client meant.
 func (d *decoder) checkVariants(variants []*linkedShape, found JSONType) *shapeError {
 	var best *shapeError
 	var types JSONType
@@ -138,7 +138,7 @@ func (d *decoder) checkVariants(variants []*linkedShape, found JSONType) *shapeE
 	return best
 }
 
-// selectVariants returns the variants that the tag of the next object selects. It does not move the
+// selectVariants returns the variants selected by the next object's tag, without advancing the
 // decoder.
 func (d *decoder) selectVariants(s *linkedShape) ([]*linkedShape, *shapeError) {
 	defer d.returnTo(d.Reader)
@@ -155,7 +155,8 @@ func (d *decoder) selectVariants(s *linkedShape) ([]*linkedShape, *shapeError) {
 	return nil, &shapeError{[]string{s.tag}, "has the unknown value " + strconv.Quote(shorten(string(value)))}
 }
 
-// readTag reads the value of a tag as the mapping of a discriminator spells it: a string without its quotes, or else the JSON.
+// readTag reads a tag value as a discriminator mapping spells it: unquoted for a string, and
+// otherwise as JSON.
 func readTag(r *jsonread.Reader) []byte {
 	if r.Peek() == '"' {
 		return r.Text()

@@ -1,7 +1,7 @@
-// Package codec has the behaviour that generated handlers share. Other code needs only
-// Route and ErrOtherVariant.
+// Package codec implements the behavior shared by generated handlers. Other code needs only Route
+// and ErrOtherVariant.
 //
-// A handler reads its input from a Request with Required, Optional and Body, calls the function of
-// the API, and writes the result with Respond. A JSON body is read once: the same pass checks its
-// syntax, checks its Shape, and fills the Go value.
+// A handler reads its input from a Request with Required, Optional and Body, calls the API's
+// function, and writes the result with Respond. A JSON body is read in a single pass that checks
+// its syntax, validates it against its Shape and fills in the Go value.
 package codec

@@ -9,19 +9,19 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// shapeError is a problem with a value in a JSON text.
+// shapeError describes an invalid JSON value.
 type shapeError struct {
-	path    []string // the names of the member and its parents, the member first
+	path    []string // property names, innermost first
 	problem string   // such as "is required"
 }
 
-// within adds the name of a parent to the path.
+// within adds a parent's name to the path.
 func (e *shapeError) within(name string) *shapeError {
 	e.path = append(e.path, name)
 	return e
 }
 
-// pointer returns the JSON pointer of the value, such as /schema/type.
+// pointer returns the value's JSON pointer, such as /schema/type.
 func (e *shapeError) pointer() string {
 	var pointer strings.Builder
 	for _, name := range slices.Backward(e.path) {
@@ -37,7 +37,7 @@ func (e *shapeError) Error() string {
 	return "field " + e.pointer() + " " + e.problem
 }
 
-// invalidBody returns the error response for a problem in a request body. It returns nil for nil.
+// invalidBody returns the error response for an invalid request body, or nil if e is nil.
 func invalidBody(e *shapeError) error {
 	switch {
 	case e == nil:
@@ -54,14 +54,14 @@ func wrongType(want, got JSONType) *shapeError {
 
 func outOfRange() *shapeError { return &shapeError{problem: "is out of range"} }
 
-// badRequest returns an error of status 400 with a formatted message. cause is only logged.
+// badRequest returns a 400 error with a formatted message. cause is only logged.
 func badRequest(cause error, format string, args ...any) *runtime.Error {
 	err := runtime.Errorf(http.StatusBadRequest, "", format, args...)
 	err.Cause = cause
 	return err
 }
 
-// shorten limits the length of a value in a message.
+// shorten truncates a value for use in a message.
 func shorten(value string) string {
 	const limit = 100
 	if len(value) <= limit {

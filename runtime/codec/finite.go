@@ -13,19 +13,21 @@ import (
 	"strings"
 )
 
-// A function gets some parameters and forms as texts, and parses their numbers itself. strconv.ParseFloat accepts NaN and
-// Inf, which no schema allows, and NaN passes each check of a range. The functions in this file refuse only these texts.
+// Functions receive some parameters and forms as strings and parse the numbers themselves.
+// strconv.ParseFloat accepts NaN and Inf, which no schema allows, and NaN slips through range
+// checks. This file rejects those values and nothing else.
 
 func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }
 
-// isNaNOrInfinity reports whether a text is such a value for strconv.ParseFloat. A text such as 1e999 is a valid number,
-// and ParseFloat gives the function an error for it.
+// isNaNOrInfinity reports whether strconv.ParseFloat parses text as NaN or infinity. It is false
+// for 1e999, a valid number for which ParseFloat returns an error to the function.
 func isNaNOrInfinity(text string) bool {
 	number, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 	return err == nil && !isFinite(number)
 }
 
-// CheckFiniteValues refuses the request if an object in the query has NaN or infinity where the named shape has a number.
+// CheckFiniteValues rejects the request if an object in the query has NaN or infinity where the
+// named shape expects a number.
 func (c *Checker) CheckFiniteValues(p Parameter, shape string) {
 	p.shape = nil
 	if err := checkFinite(Values(p), p.name, c.shape(shape)); err != nil {
@@ -33,18 +35,19 @@ func (c *Checker) CheckFiniteValues(p Parameter, shape string) {
 	}
 }
 
-// CheckFiniteTexts is like CheckFiniteValues for a parameter that the function gets as a string or as a list of strings.
+// CheckFiniteTexts is like CheckFiniteValues for a parameter that the function receives as a string
+// or list of strings.
 func (c *Checker) CheckFiniteTexts(p Parameter, shape string) {
 	p.checkFiniteText(c.shape(shape))
 
-	// A value may contain an encoded separator, so a function may also split the text before it decodes the parts.
+	// A value may contain an encoded separator, so a function may also split before decoding.
 	if p.in == inPath || p.in == inCookie {
 		p.encoded = true
 		p.checkFiniteText(c.shape(shape))
 	}
 }
 
-// checkFiniteText splits the text of the parameter, decodes the parts, and checks them.
+// checkFiniteText splits the parameter, then decodes and checks the parts.
 func (p *Parameter) checkFiniteText(shape *linkedShape) {
 	text := strings.Join(p.appendTexts(nil, true), ",")
 	var values url.Values
@@ -58,7 +61,7 @@ func (p *Parameter) checkFiniteText(shape *linkedShape) {
 	}
 }
 
-// decodeParts removes the percent-encoding from names and values, and the quotes that a cookie may have.
+// decodeParts percent-decodes names and values, and strips the quotes that a cookie may have.
 func decodeParts(parts url.Values) url.Values {
 	decode := func(part string) string {
 		part = strings.Trim(part, `"`)
@@ -76,13 +79,13 @@ func decodeParts(parts url.Values) url.Values {
 	return decoded
 }
 
-// splitProperties returns the members of an object in a path, a header or a cookie.
+// splitProperties returns the properties of an object in a path, header or cookie.
 func splitProperties(text, parameter string) url.Values {
 	separator := ","
 	switch hasCommas := strings.Contains(text, ","); {
-	case strings.HasPrefix(text, ";"+parameter+"=") && hasCommas: // the style matrix without explode
+	case strings.HasPrefix(text, ";"+parameter+"=") && hasCommas: // matrix style, not exploded
 		_, text, _ = strings.Cut(text, "=")
-	case strings.HasPrefix(text, "."): // the style label
+	case strings.HasPrefix(text, "."): // label style
 		text = text[1:]
 		if !hasCommas || isExploded(text) {
 			separator = "."
@@ -108,14 +111,14 @@ func splitProperties(text, parameter string) url.Values {
 	return properties
 }
 
-// isExploded reports whether the text of an object has the form a=1,b=2, and not a,1,b,2.
+// isExploded reports whether an object is serialized as a=1,b=2 rather than a,1,b,2.
 func isExploded(text string) bool {
 	first, _, _ := strings.Cut(text, ",")
 	return strings.Contains(first, "=")
 }
 
-// CheckFiniteParts is like CheckFiniteValues for a body of the type multipart/form-data. It ignores other bodies, and
-// leaves a malformed form to the function.
+// CheckFiniteParts is like CheckFiniteValues for a multipart/form-data body. It ignores other
+// bodies, and leaves a malformed form to the function.
 func (c *Checker) CheckFiniteParts(body Content, shape string) {
 	const maxNumberLength = 1 << 10
 	if body.mediaType != "multipart/form-data" {
@@ -133,8 +136,8 @@ func (c *Checker) CheckFiniteParts(body Content, shape string) {
 	}
 }
 
-// checkFinite checks the entries of a query or a form, with keys such as range[min] or range.min. A key may begin with
-// the name of the parameter.
+// checkFinite checks query or form entries with keys such as range[min] or range.min. A key may
+// start with the parameter's name.
 func checkFinite(values url.Values, parameter string, shape *linkedShape) *shapeError {
 	hasSuspectElement := func(text string) bool {
 		return slices.ContainsFunc(strings.FieldsFunc(text, isOneOf(",| ")), isNaNOrInfinity)
@@ -162,7 +165,8 @@ func isOneOf(characters string) func(rune) bool {
 	return func(r rune) bool { return strings.ContainsRune(characters, r) }
 }
 
-// needsNumberAt reports whether the value at a path of members and indexes may be a number, and cannot be a string.
+// needsNumberAt reports whether the value at a path of property names and indexes can be a number
+// but not a string.
 func (s *linkedShape) needsNumberAt(path []string) bool {
 	shapes := s.appendAlternatives(nil)
 	for _, name := range path {
@@ -174,7 +178,7 @@ func (s *linkedShape) needsNumberAt(path []string) bool {
 	return allows(JSONInteger) && !allows(JSONString)
 }
 
-// alternativesAt returns the shapes that a member or an index can have within a value of one of the shapes.
+// alternativesAt returns the possible shapes of a property or index within any of shapes.
 func alternativesAt(shapes []*linkedShape, name string) (inner []*linkedShape) {
 	_, err := strconv.Atoi(name)
 	isIndex := err == nil
@@ -191,7 +195,8 @@ func alternativesAt(shapes []*linkedShape, name string) (inner []*linkedShape) {
 	return inner
 }
 
-// appendAlternatives appends a shape and its variants. It also appends the shape of elements, because a key may omit the index.
+// appendAlternatives appends a shape and its variants. It includes element shapes, because a key
+// may omit the index.
 func (s *linkedShape) appendAlternatives(shapes []*linkedShape) []*linkedShape {
 	s = s.notNull()
 	if slices.Contains(shapes, s) {

@@ -13,11 +13,11 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// maxFormUnions is the number of nested unions in which the type of a field is found.
+// maxFormUnions is how many levels of nested unions are searched for a field's type.
 const maxFormUnions = 4
 
-// decodeForm decodes an application/x-www-form-urlencoded body into dest. Unless dest is url.Values, it
-// converts the body to a JSON object and decodes that.
+// decodeForm decodes an application/x-www-form-urlencoded body into dest. Unless dest is
+// url.Values, it converts the body to a JSON object and decodes that.
 func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
 	form, err := url.ParseQuery(string(body))
 	if text, _ := url.QueryUnescape(string(body)); err != nil || !utf8.ValidString(text) {
@@ -38,8 +38,8 @@ func decodeForm(body []byte, shape *linkedShape, dest reflect.Value) error {
 	return invalidBody(decode(joinJSON('{', properties, '}'), shape, dest))
 }
 
-// fieldShape returns the shape of a member, or nil. It searches the variants of unions down to
-// a depth, because the fields next to a union are in its variants.
+// fieldShape returns the shape of a property, or nil. It searches up to depth levels of variants,
+// because fields declared alongside a union are stored in its variants.
 func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
 	if i := s.propertyIndex([]byte(name)); i >= 0 {
 		return s.properties[i].shape
@@ -56,8 +56,9 @@ func (s *linkedShape) fieldShape(name string, depth int) *linkedShape {
 	return nil
 }
 
-// checkValues checks an object that a function gets as url.Values. key returns the key of a member. Only
-// strings, numbers and booleans are checked, because clients spell nested values in many ways.
+// checkValues validates an object that a function receives as url.Values. key maps a property to
+// its key. Only strings, numbers and booleans are checked, because clients serialize nested values
+// in many different ways.
 func checkValues(values url.Values, shape *linkedShape, key func(property string) string) *shapeError {
 	for i, property := range shape.properties {
 		types := property.shape.orAny().types
@@ -75,12 +76,13 @@ func checkValues(values url.Values, shape *linkedShape, key func(property string
 	return nil
 }
 
-// checkTexts checks the texts of a parameter or a field against its shape.
+// checkTexts validates the values of a parameter or form field against its shape.
 func checkTexts(texts []string, shape *linkedShape) *shapeError {
 	return check(textsToJSON(texts, shape), shape)
 }
 
-// textsToJSON converts the texts of a parameter or a field to a JSON value. Several texts are a list.
+// textsToJSON converts the values of a parameter or form field to JSON. Multiple values become an
+// array.
 func textsToJSON(texts []string, shape *linkedShape) []byte {
 	shape = shape.orAny()
 	if len(texts) == 1 && shape.types&JSONArray == 0 {
@@ -93,7 +95,7 @@ func textsToJSON(texts []string, shape *linkedShape) []byte {
 	return joinJSON('[', elements, ']')
 }
 
-// textToJSON converts a text to a JSON string, unless the shape needs another type.
+// textToJSON converts text to a JSON string, unless the shape requires another type.
 func textToJSON(text string, shape *linkedShape) []byte {
 	literal := []byte(text)
 	quoted := quote(text)
@@ -119,9 +121,9 @@ func joinJSON(opening byte, values [][]byte, closing byte) []byte {
 	return slices.Concat([]byte{opening}, bytes.Join(values, []byte(",")), []byte{closing})
 }
 
-// Values returns the entries of the query that belong to an object, or nil. These are the entries with
-// the name of the parameter, and those such as filter[age][min] for the parameter filter. Exploded and
-// Split select other styles.
+// Values returns the query entries that make up an object parameter, or nil. For a parameter named
+// filter, these are filter itself and keys such as filter[age][min]. Exploded and Split select
+// other styles.
 func Values(p Parameter) url.Values {
 	values := url.Values{}
 	key := func(property string) string { return property }

@@ -53,7 +53,7 @@ var formats = map[string]func(string) bool{
 	},
 	"uri":           func(text string) bool { return hasScheme(text) && isURIReference(text) },
 	"uri-reference": isURIReference,
-	"byte": func(text string) bool { // specs use this format for both alphabets, with or without padding
+	"byte": func(text string) bool { // specs use it for both alphabets, padded or not
 		text = strings.TrimSuffix(strings.TrimSuffix(text, "="), "=")
 		_, err := base64.RawStdEncoding.DecodeString(text)
 		if err != nil {
@@ -64,14 +64,14 @@ var formats = map[string]func(string) bool{
 }
 
 var (
-	// isTime follows RFC 3339. time.Parse refuses leap seconds, and accepts hours with one digit.
+	// isTime follows RFC 3339, whereas time.Parse rejects leap seconds and accepts one-digit hours.
 	isTime           = matcher(`^([01]\d|2[0-3]):[0-5]\d:([0-5]\d|60)(\.\d+)?([Zz]|[+-]([01]\d|2[0-3]):[0-5]\d)$`)
 	hasDurationUnits = matcher(`^P(\d+W|(\d+Y)?(\d+M)?(\d+D)?(T(\d+H)?(\d+M)?(\d+(\.\d+)?S)?)?)$`)
 	hasHostLabels    = matcher(`^([[:alnum:]]([[:alnum:]-]{0,61}[[:alnum:]])?\.)+$`)
 	hasScheme        = matcher(`^[[:alpha:]][[:alnum:]+.-]*:`)
 )
 
-// matcher returns a function that matches a regular expression, which it compiles at its first call.
+// matcher returns a function that matches a regular expression, compiling it on first use.
 func matcher(expression string) func(string) bool {
 	compiled := sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })
 	return func(text string) bool { return compiled().MatchString(text) }

@@ -12,15 +12,16 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// From stores the JSON of a variant in a union. The argument tag names the member that tells the variants apart, and is
-// empty if there is none. That member keeps its value if values contains it, and otherwise gets values[0].
-// If values offers a choice and the member is set to something else, From returns an error.
+// From stores a variant's JSON in a union. tag names the discriminator property, or is empty if
+// there is none. The property keeps its value if that is in values, and is otherwise set to
+// values[0]. If values has several entries and the property is set to something else, From returns
+// an error.
 func From[T any](union *json.RawMessage, value T, tag string, values ...string) error {
 	return encodeVariant(union, &value, tag, values)
 }
 
-// FromLiteral is like From for a tag that is a number or a boolean. values has the JSON of its possible values.
-// If values lacks 0 or false, a member with that value counts as not set.
+// FromLiteral is like From for a numeric or boolean tag, with values given as JSON. A tag of 0 or
+// false counts as unset unless values lists it.
 func FromLiteral[T any](union *json.RawMessage, value T, tag string, values ...string) error {
 	text, err := marshalComplete(&value)
 	if err == nil {
@@ -32,9 +33,10 @@ func FromLiteral[T any](union *json.RawMessage, value T, tag string, values ...s
 	return err
 }
 
-// encodeVariant is From with a pointer to the value. Like decodeVariant, it is compiled only once.
+// encodeVariant implements From. Like decodeVariant, it is not generic, so it is compiled only
+// once.
 func encodeVariant(union *json.RawMessage, pointer any, tag string, values []string) error {
-	// Setting the field saves a pass over the text, which may have megabytes.
+	// Setting the field saves a pass over the JSON, which may be megabytes long.
 	field, constant := tagField(reflect.ValueOf(pointer).Elem(), tag)
 	if field.IsValid() {
 		if field.IsZero() && constant != "" {
@@ -56,8 +58,8 @@ func encodeVariant(union *json.RawMessage, pointer any, tag string, values []str
 	return err
 }
 
-// marshalComplete is like jsoncodec.Marshal, but fails if the value needs a union that was never set. Within the text of
-// another union, the handler could not find that mistake.
+// marshalComplete is like jsoncodec.Marshal, but fails if a required union was never set. The
+// handler couldn't detect that mistake once it is embedded in another union's JSON.
 func marshalComplete(value any) ([]byte, error) {
 	text, err := jsoncodec.Marshal(value)
 	if err == nil && bytes.Contains(text, []byte("null")) {
@@ -66,7 +68,7 @@ func marshalComplete(value any) ([]byte, error) {
 	return text, err
 }
 
-// tagField returns the string field of a struct that holds a member, and the JSON of its constant. It returns the zero
+// tagField returns the struct's string field for tag along with its constant as JSON, or the zero
 // Value if there is no such field.
 func tagField(v reflect.Value, tag string) (field reflect.Value, constant string) {
 	t := gotype.Of(v.Type())
@@ -91,7 +93,7 @@ func chooseTag(tag, own string, values []string) (string, error) {
 	return "", fmt.Errorf("%s is %q, but the variant needs one of %q", tag, shorten(own), values)
 }
 
-// withTag sets the discriminator in the text of an object.
+// withTag sets the discriminator in a JSON object.
 func withTag(text []byte, tag string, values []string) ([]byte, error) {
 	own := ""
 	if r := jsonread.New(text); r.Find(tag) && r.Peek() == '"' { // a value of another type is replaced
@@ -121,7 +123,7 @@ func withLiteralTag(text []byte, tag string, values []string) ([]byte, error) {
 	return withProperty(text, tag, []byte(chosen))
 }
 
-// withProperty sets a member in the text of an object.
+// withProperty sets a property in a JSON object.
 func withProperty(text []byte, name string, value []byte) ([]byte, error) {
 	properties, err := propertiesOf(text)
 	if err != nil {
@@ -131,7 +133,7 @@ func withProperty(text []byte, name string, value []byte) ([]byte, error) {
 	return jsoncodec.Marshal(properties)
 }
 
-// propertiesOf returns the members of an object. An empty text and null have no members.
+// propertiesOf returns the properties of a JSON object. Empty input and null have none.
 func propertiesOf(text []byte) (map[string]json.RawMessage, error) {
 	properties := map[string]json.RawMessage{}
 	if len(text) == 0 || string(text) == "null" {

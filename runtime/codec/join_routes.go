@@ -11,9 +11,9 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/mixedpath"
 )
 
-// JoinRoutes adapts routes to a router whose parameters are whole path segments. Routes such as /jobs/{id}:cancel and
-// /jobs/{id}:pause become the single route /jobs/{id}, whose handler selects the operation. Its field Operation has only the first of
-// them. Other routes remain as they are.
+// JoinRoutes adapts routes for a router whose parameters must be whole path segments. Routes such
+// as /jobs/{id}:cancel and /jobs/{id}:pause are merged into /jobs/{id}, whose handler selects the
+// operation and whose Operation field is the first of them. Other routes are unchanged.
 func JoinRoutes(routes []Route) []Route {
 	var joined []Route
 	groups := map[string][]Route{}
@@ -23,7 +23,7 @@ func JoinRoutes(routes []Route) []Route {
 		if groups[key] == nil {
 			joined = append(joined, Route{route.Operation, path, route.Handler})
 		}
-		// As in a router, a later route replaces an equal one.
+		// As in a router, a later route replaces an identical one.
 		groups[key] = slices.Insert(groups[key], 0, route)
 	}
 	for i, route := range joined {
@@ -34,7 +34,7 @@ func JoinRoutes(routes []Route) []Route {
 	return joined
 }
 
-// wholeSegments replaces each segment that mixes parameters with text by its first parameter.
+// wholeSegments replaces each segment that mixes parameters and text with its first parameter.
 func wholeSegments(path string) string {
 	segments := strings.Split(path, "/")
 	for i, segment := range segments {
@@ -45,7 +45,7 @@ func wholeSegments(path string) string {
 	return strings.Join(segments, "/")
 }
 
-// selectRoute returns a handler that calls the matching route with the most text.
+// selectRoute returns a handler that calls the matching route with the most literal text.
 func selectRoute(routes []Route) http.HandlerFunc {
 	slices.SortStableFunc(routes, func(a, b Route) int { return pathtemplate.TextLength(b.Path) - pathtemplate.TextLength(a.Path) })
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -60,7 +60,8 @@ func selectRoute(routes []Route) http.HandlerFunc {
 	}
 }
 
-// matchesMixedSegments compares the mixed segments of a template with the end of a path. The router has compared the others.
+// matchesMixedSegments matches a template's mixed segments against the end of a path. The router
+// has already matched the rest.
 func matchesMixedSegments(template, segments []string) bool {
 	base := len(segments) - len(template)
 	if base < 0 {

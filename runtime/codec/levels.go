@@ -15,17 +15,18 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// Levels splits a namespace with the separator that the server advertises. The zero value splits at the byte 0x1F, and
-// an input has that value unless the server advertises another separator.
+// Levels splits a namespace at the separator that the server advertises. The zero value splits at
+// the byte 0x1F, and is what an input holds unless the server advertises a different separator.
 //
-// All fields are exported strings, so that a test can compare inputs with == and with cmp.Diff. Other code calls Split.
+// All fields are exported strings so that tests can compare inputs with == and cmp.Diff. Other code
+// should call Split.
 type Levels struct {
 	Separator string // URL-encoded, as the server advertises it
 	Sent      string // the decoded parameter
-	Joined    string // the levels of Sent, with 0x1F between them
+	Joined    string // the levels of Sent, joined with 0x1F
 }
 
-// Split returns the levels of a namespace, beginning with the outermost.
+// Split returns the levels of a namespace, outermost first.
 func (l Levels) Split(namespace string) []string {
 	if namespace == l.Sent {
 		return iceberg.DefaultSeparator.Split(l.Joined)
@@ -33,7 +34,7 @@ func (l Levels) Split(namespace string) []string {
 	return iceberg.Separator(l.Separator).Split(namespace)
 }
 
-// Levels reads a parameter that is a namespace of Iceberg.
+// Levels reads a parameter that is an Iceberg namespace.
 func (p Parameter) Levels() Levels {
 	var buffer [1]string
 	texts := p.appendTexts(buffer[:0], false)
@@ -58,11 +59,12 @@ func (p Parameter) Levels() Levels {
 
 type separatorSourceKey struct{}
 
-// configTimeout ends a function that waits for a connection which the request itself holds.
+// configTimeout stops a function that is waiting for a connection held by the request itself.
 const configTimeout = 10 * time.Second
 
-// WatchSeparator returns the given function for GET /v1/config, which may be nil. The handlers that the table gets
-// afterwards split namespaces with the namespace-separator in its results. They call it if no client has done so yet.
+// WatchSeparator wraps the GET /v1/config function, which may be nil. Handlers added to t afterward
+// split namespaces at the namespace-separator in its results, and call it themselves if no client
+// has yet.
 func WatchSeparator[Input, Config any](
 	t *RouteTable, function func(context.Context, Input) (*Config, error),
 ) func(context.Context, Input) (*Config, error) {
@@ -98,7 +100,7 @@ func setWarehouse(input reflect.Value, warehouse string) {
 	}
 }
 
-// withSeparatorSource returns a handler whose requests have the source in their context. source may be nil.
+// withSeparatorSource returns a handler that adds source, which may be nil, to the context.
 func withSeparatorSource(source *separators.Source, handler runtime.Handler) runtime.Handler {
 	if source == nil {
 		return handler
@@ -110,16 +112,17 @@ func withSeparatorSource(source *separators.Source, handler runtime.Handler) run
 
 var errNeedsInput = runtime.Errorf(http.StatusBadRequest, "", "The function for the configuration has panicked without a client's input")
 
-// loadConfig calls the application's function for GET /v1/config, and returns its result as JSON.
+// loadConfig calls the application's GET /v1/config function and returns its result as JSON.
 func loadConfig[Input, Config any](
 	ctx context.Context, function func(context.Context, Input) (*Config, error), warehouse string,
 ) (_ []byte, err error) {
 	defer func() {
-		if recover() != nil { // the function may expect a warehouse, because all its clients send one
+		if recover() != nil { // it may assume the warehouse that all its clients send
 			err = errNeedsInput
 		}
 	}()
-	// With a state of its own, the function cannot set the headers or the status of the current response.
+	// Give the function its own state, so that it can't set the current response's headers or
+	// status.
 	ctx, cancel := context.WithTimeout(runtime.WithRawBody(ctx, nil), configTimeout)
 	defer cancel()
 
@@ -132,8 +135,9 @@ func loadConfig[Input, Config any](
 	return jsoncodec.Marshal(config)
 }
 
-// statusOfLoad returns the status for an error of the function. An application's own error counts as a refusal, because it may
-// only mean that the warehouse is missing, and must then not stop a server that has the default separator.
+// statusOfLoad maps the function's error to a status. An unrecognized application error counts as a
+// rejection, because it may only mean that the warehouse is missing, which must not break a server
+// that uses the default separator.
 func statusOfLoad(err error) int {
 	if err == nil {
 		return http.StatusOK

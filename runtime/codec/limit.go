@@ -15,12 +15,12 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// Limit is a keyword of JSON Schema that restricts values, such as maxLength. It ignores values of
-// the types to which the keyword does not apply.
+// Limit is a JSON Schema keyword that constrains values, such as maxLength. It ignores types that
+// the keyword doesn't apply to.
 type Limit struct {
 	Keyword string
-	// Value is a JSON array for enum, a regular expression in Go's syntax for pattern, and a name for
-	// format. It is empty for uniqueItems, and a number for all other keywords.
+	// Value is a JSON array for enum, a regular expression in Go's syntax for pattern, and a name
+	// for format. It is empty for uniqueItems, and a number for all other keywords.
 	Value string
 }
 
@@ -29,11 +29,11 @@ type limitedValue struct {
 	jsonType JSONType
 	json     []byte
 	text     []byte // the decoded text of a string
-	size     int    // the number of elements or members
+	size     int    // the number of elements or properties
 }
 
-// limitCheck returns the problem with a value, or "". The problem does not quote the value, because
-// that may be a secret, and the guard stores the response.
+// limitCheck describes what is wrong with a value, or returns "". The message never quotes the
+// value, because it may be a secret and the guard stores the response.
 type limitCheck func(limitedValue) string
 
 func (l Limit) compile() limitCheck {
@@ -108,7 +108,7 @@ func (l Limit) sizeCheck(jsonType JSONType, unit string) limitCheck {
 	})
 }
 
-// rangeCheck compares numbers with the limit. allowed has the valid results of cmp.Compare.
+// rangeCheck compares numbers with the limit. allowed lists the valid cmp.Compare results.
 func (l Limit) rangeCheck(relation string, allowed ...int) limitCheck {
 	bound := l.number()
 	roundedBound, _ := bound.Float64()
@@ -116,7 +116,7 @@ func (l Limit) rangeCheck(relation string, allowed ...int) limitCheck {
 		small, isSmall := smallInteger(v.json)
 		rounded := float64(small)
 		if !isSmall {
-			rounded, _ = strconv.ParseFloat(string(v.json), 64) // too large a number becomes infinity
+			rounded, _ = strconv.ParseFloat(string(v.json), 64) // overflows to infinity
 		}
 		if rounded != roundedBound || string(v.json) == l.Value {
 			return slices.Contains(allowed, cmp.Compare(rounded, roundedBound))
@@ -126,8 +126,8 @@ func (l Limit) rangeCheck(relation string, allowed ...int) limitCheck {
 	})
 }
 
-// exactNumber parses a number without rounding. It refuses numbers with more than 1,000 digits, such
-// as 1e999999, because arithmetic with them is slow.
+// exactNumber parses a number without rounding. It rejects numbers with more than 1,000 digits,
+// such as 1e999999, because arithmetic on them is slow.
 func exactNumber(text []byte) (*big.Rat, bool) {
 	const maxDigits = 1000
 	if i := bytes.IndexAny(text, "eE"); i >= 0 {
@@ -163,7 +163,8 @@ func enumCheck(array string) limitCheck {
 		texts[text] = true
 	}
 	return newCheck(0, problem, func(v limitedValue) bool {
-		// A mismatch must be fast too, because a union tries its variants in turn, such as for the type of each column.
+		// Mismatches must be fast too, because a union tries its variants in turn, for example for
+		// every column's type.
 		if v.jsonType == JSONString {
 			return texts[string(v.text)]
 		}

@@ -12,10 +12,10 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// One object has one name. A check of rights reads the body with code of its own, so this file refuses
-// each body in which that check and the function could find different objects.
+// Authorization checks parse the body with their own code. This file rejects any body in which such
+// a check and the function could see different objects.
 
-// checkNames returns the problem with a name in a valid body, or nil.
+// checkNames returns an error if a name in an otherwise valid body is ambiguous.
 func (r *Request) checkNames(contract iceberg.Contract, body []byte, shape *linkedShape) *shapeError {
 	op, ok := r.http.Context().Value(entry.OperationKey{}).(*runtime.Operation)
 	if !ok {
@@ -35,7 +35,7 @@ func (r *Request) checkNames(contract iceberg.Contract, body []byte, shape *link
 		}
 	}
 
-	// JSON can have the byte 0x1F only as \u001f or \u001F, so an ordinary body needs no second pass.
+	// JSON can encode 0x1F only as \u001f or \u001F, so an ordinary body needs no second pass.
 	if !bytes.Contains(body, []byte(`\u001`)) {
 		return nil
 	}
@@ -90,26 +90,27 @@ func findRepeatedName(r *jsonread.Reader, fields []iceberg.NameField) *shapeErro
 	})
 }
 
-// levelFields are the members of Iceberg's schemas that can be an array of levels. Raw JSON has no
-// shape, so only these names show its levels.
+// levelFields are the fields in Iceberg's schemas that can hold an array of namespace levels. Raw
+// JSON has no shape, so only these names identify its levels.
 var levelFields = []string{"namespace", "namespaces", "default-namespace", "identifier", "identifiers", "function"}
 
-// isLevelField reports whether a name is one of levelMembers. It ignores the case, because a function may decode
-// raw JSON with encoding/json.
+// isLevelField reports whether name is in levelFields. It ignores case, because a function may
+// decode raw JSON with encoding/json.
 func isLevelField(name []byte) bool {
 	return slices.ContainsFunc(levelFields, func(field string) bool { return jsonread.IsField(name, field) })
 }
 
-// isSchemaOfLevels reports whether the name of a shape is that of a schema with which Iceberg's spec describes an array of
-// levels. An extension of the spec may use these schemas for members with any name.
+// isSchemaOfLevels reports whether a shape is one of the Iceberg schemas for an array of levels. An
+// extension may use these schemas for fields with any name.
 func isSchemaOfLevels(shapeName string) bool {
 	schema, _, _ := strings.Cut(shapeName, " ") // the rest distinguishes the uses of the schema
 	return schema == "Namespace" || schema == "CatalogObjectIdentifier"
 }
 
-// findJoinedLevels reads a value, and looks for a level with the default separator. A catalog that joins the levels
-// would take ["a\u001fb"] for ["a", "b"]. Other separators are allowed, because stored names may contain them.
-// shapes are the alternatives of the value's shape, which include those of its elements.
+// findJoinedLevels reads a value and reports a level that contains the default separator. A catalog
+// that joins levels would confuse ["a\u001fb"] with ["a", "b"]. Other separators are allowed,
+// because existing names may contain them. shapes are the value's alternative shapes, including
+// those of its elements.
 func findJoinedLevels(r *jsonread.Reader, shapes []*linkedShape) *shapeError {
 	if r.Peek() == '[' {
 		if slices.ContainsFunc(shapes, func(s *linkedShape) bool { return s.hasLevels }) {
@@ -215,7 +216,8 @@ func findInElements(r *jsonread.Reader, find func(*jsonread.Reader) *shapeError)
 	return nil
 }
 
-// findInProperties returns the first problem in an object. find must read the value of a member. A value that is no object is skipped.
+// findInProperties returns the first problem in an object, and skips any other value. find must
+// read one property's value.
 func findInProperties(r *jsonread.Reader, find func(name []byte) *shapeError) *shapeError {
 	if r.Peek() != '{' {
 		r.Skip()

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// An extension of Iceberg's spec may give a member with levels any name.
+// An extension of the Iceberg spec may use any name for a field that holds levels.
 func TestJoinedLevelsInExtension(t *testing.T) {
 	t.Parallel()
 	checker := NewChecker(Shapes{

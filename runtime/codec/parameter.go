@@ -8,11 +8,11 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// The locations of parameters, as they appear in messages.
+// The parameter locations, as they appear in messages.
 const inPath, inQuery, inHeader, inCookie = "Path", "Query", "Header", "Cookie"
 
-// Parameter is a parameter of a request. Its methods return a copy that differs from OpenAPI's default
-// style. Required, Optional, OptionalList and Values read the value.
+// Parameter is a request parameter. Its methods return copies that deviate from OpenAPI's default
+// style, and Required, Optional, OptionalList and Values read its value.
 type Parameter struct {
 	request   *Request
 	in, name  string
@@ -29,49 +29,50 @@ func (p Parameter) Check(shape string) Parameter {
 	return p
 }
 
-// JSON declares that the value is a JSON text.
+// JSON declares that the value is JSON.
 func (p Parameter) JSON() Parameter {
 	p.isJSON = true
 	return p
 }
 
-// Split declares that a single entry of the query has all elements of a list, or all names and values
-// of an object.
+// Split declares that a single query entry holds all of a list's elements, or all of an object's
+// names and values.
 func (p Parameter) Split(separator string) Parameter {
 	p.separator = separator
 	return p
 }
 
-// Exploded declares that each element of a list is a cookie, or that each member of an object is an
-// entry of the query. others are the parameters whose entries do not belong to that object.
+// Exploded declares that each list element is a separate cookie, or each object property a separate
+// query entry. others names the parameters whose entries don't belong to the object.
 func (p Parameter) Exploded(others ...string) Parameter {
 	p.exploded = true
 	p.others = others
 	return p
 }
 
-// Encoded keeps the percent-encoding of a path parameter or a cookie, so that the function can split it.
+// Encoded keeps a path parameter or cookie percent-encoded, so that the function can split it.
 func (p Parameter) Encoded() Parameter {
 	p.encoded = true
 	return p
 }
 
-// AllowReserved declares that "+" in the query is a plus, and not a space.
+// AllowReserved declares that "+" in the query is a plus sign rather than a space.
 func (p Parameter) AllowReserved() Parameter {
 	p.reserved = true
 	return p
 }
 
-// AllowEmpty declares that a client may send an empty text. It counts as absent, unless it is a valid value.
+// AllowEmpty declares that a client may send an empty string, which counts as absent unless it is a
+// valid value.
 func (p Parameter) AllowEmpty() Parameter {
 	p.allowsEmpty = true
 	return p
 }
 
-// label returns a text for messages, such as "Query parameter pageSize".
+// label names the parameter in messages, as in "Query parameter pageSize".
 func (p *Parameter) label() string { return p.in + " parameter " + p.name }
 
-// appendTexts appends the decoded texts that the request has for the parameter.
+// appendTexts appends the parameter's decoded values.
 func (p *Parameter) appendTexts(texts []string, isList bool) []string {
 	r := p.request.http
 	switch p.in {
@@ -117,7 +118,7 @@ func (p *Parameter) appendTexts(texts []string, isList bool) []string {
 	return texts
 }
 
-// headerFields returns the values of a header, also of Host, which net/http keeps in another place.
+// headerFields returns a header's values. It handles Host, which net/http stores separately.
 func headerFields(r *http.Request, name string) []string {
 	name = http.CanonicalHeaderKey(name)
 	if name == "Host" && r.Host != "" {
@@ -133,7 +134,7 @@ func (p *Parameter) queryTexts(isList bool) []string {
 		return nil
 	case !isList || len(texts) != 1 || p.separator == "":
 		return texts
-	case p.separator != ",": // clients encode spaces and pipes also between the elements
+	case p.separator != ",": // clients also encode the spaces and pipes between elements
 		return strings.Split(texts[0], p.separator)
 	}
 	for pair := range strings.SplitSeq(p.rawQuery(), "&") {
@@ -172,8 +173,8 @@ func (p *Parameter) query() url.Values {
 	return query
 }
 
-// splitEncoded splits a list at its commas, and then decodes the elements, which may contain %2C.
-// Elements that are not validly encoded remain as they are.
+// splitEncoded splits a list at commas and then decodes the elements, which may contain %2C.
+// Elements with invalid encoding are left as is.
 func splitEncoded(list string, decode func(string) (string, error)) []string {
 	elements := strings.Split(list, ",")
 	for i, element := range elements {

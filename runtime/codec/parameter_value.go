@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// Required returns the value of a required parameter. If the optional prefix of a path is missing, its
-// value is empty.
+// Required returns the value of a required parameter. The optional path prefix is empty if it is
+// missing.
 func Required[T any](p Parameter) T {
 	var value T
 	p.read(reflect.ValueOf(&value).Elem(), true)
@@ -36,7 +36,7 @@ func OptionalList[T any](p Parameter) []T {
 	return list
 }
 
-// read stores the value of the parameter in dest, and reports whether the request has the parameter.
+// read stores the parameter's value in dest and reports whether it was present.
 func (p *Parameter) read(dest reflect.Value, required bool) bool {
 	isList := dest.Kind() == reflect.Slice && !p.isJSON
 	var buffer [1]string
@@ -64,8 +64,9 @@ func (p *Parameter) read(dest reflect.Value, required bool) bool {
 	return true
 }
 
-// fallbackElements returns the second meaning of the texts of a list, for the case that the first is invalid. An empty text
-// is also an empty list, many clients encode the commas between elements, and a header may have empty elements.
+// fallbackElements returns an alternative reading of a list, for when the first is invalid. An
+// empty string can also be an empty list, many clients encode the commas between elements, and a
+// header may contain empty elements.
 func (p *Parameter) fallbackElements(texts []string) []string {
 	switch {
 	case p.in == inHeader:
@@ -80,7 +81,7 @@ func (p *Parameter) fallbackElements(texts []string) []string {
 	return strings.Split(texts[0], ",")
 }
 
-// set parses and checks the texts of the parameter, and stores them in dest.
+// set parses and validates texts and stores the result in dest.
 func (p *Parameter) set(dest reflect.Value, texts []string, isList bool) error {
 	switch {
 	case isList:
@@ -105,16 +106,16 @@ func (p *Parameter) set(dest reflect.Value, texts []string, isList bool) error {
 	return p.check(dest)
 }
 
-// check checks a parsed value against the shape of the parameter.
+// check validates a parsed value against the parameter's shape.
 func (p *Parameter) check(value reflect.Value) error {
 	if p.shape == nil {
 		return nil
 	}
-	var texts []string // in JSON's spelling: true for True, and 7 for 007
+	var texts []string // spelled as JSON: true for True, 7 for 007
 	if value.Kind() != reflect.Slice {
 		texts = append(texts, fmt.Sprint(value))
 	} else {
-		for i := range value.Len() { // with an iterator, each Parameter would move to the heap
+		for i := range value.Len() { // an iterator would make every Parameter escape to the heap
 			element := value.Index(i)
 			if text := fmt.Sprint(element); text != "" || p.in != inHeader { // RFC 9110 section 5.6.1.2
 				texts = append(texts, text)
@@ -127,7 +128,7 @@ func (p *Parameter) check(value reflect.Value) error {
 	return nil
 }
 
-// invalid returns the error response for a value that does not have the shape of the parameter.
+// invalid returns the error response for a value that doesn't match the parameter's shape.
 func (p *Parameter) invalid(err *shapeError) error {
 	return badRequest(nil, "%s%s %s", p.label(), err.pointer(), err.problem)
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// strictness selects the limits that a decoder checks. Without the setting validate, a request may violate the limits of
-// all variants of a union, and must still get the closest variant.
+// strictness selects which limits a decoder checks. Without the validate setting, a request may
+// violate the limits of every variant of a union and must still get the closest one.
 type strictness uint8
 
 const (
@@ -23,10 +23,10 @@ const (
 
 // score says how well a shape describes a value that it accepts.
 type score struct {
-	own      int // the declared members of the outermost objects
-	declared int // the declared members at any depth
-	nulls    int // the members that the shape accepts only because null counts as absent
-	ignored  int // the members that the shape accepts only by ignoring them
+	own      int // declared properties of the outermost objects
+	declared int // declared properties at any depth
+	nulls    int // properties accepted only because null counts as absent
+	ignored  int // properties accepted only by ignoring them
 }
 
 func (s score) plus(other score) score {
@@ -38,8 +38,8 @@ func (s score) compare(other score) int {
 	return cmp.Or(other.own-s.own, other.declared-s.declared, s.nulls-other.nulls, s.ignored-other.ignored)
 }
 
-// scoreProperty adds the member whose value is next to the score. index is its place in object.members, or -1.
-// It returns 1 if the member counts as declared, and otherwise 0.
+// scoreProperty adds the property whose value comes next to the score. index is its position in
+// object.properties, or -1. It returns 1 if the property counts as declared, or else 0.
 func (d *decoder) scoreProperty(object *linkedShape, index int) int {
 	switch {
 	case index < 0 && object.open:
@@ -54,10 +54,11 @@ func (d *decoder) scoreProperty(object *linkedShape, index int) int {
 	return 0
 }
 
-// improveScore tries the remaining variants of a union on the value that was just read, and keeps the best score.
-// The value begins at start. These attempts have their own budget, so they cannot make a valid value fail.
+// improveScore tries a union's remaining variants on the value just read, which begins at start,
+// and keeps the best score. These attempts have their own budget, so they can't make a valid value
+// fail.
 func (d *decoder) improveScore(variants []*linkedShape, start jsonread.Reader) {
-	if !d.isRanking || !(JSONArray | JSONObject).allows(nextType(&start)) { // other values have no members
+	if !d.isRanking || !(JSONArray | JSONObject).allows(nextType(&start)) { // scalars have no properties
 		return
 	}
 	end := d.Reader
@@ -90,7 +91,8 @@ func (s *linkedShape) limitsAt(level strictness) []limitCheck {
 	return nil
 }
 
-// fit returns the strictest level, from the given one on, at which a text has the shape. With isRanking it also returns the score.
+// fit returns the strictest level, starting from level, at which text matches the shape. If
+// isRanking is true, it also returns the score.
 func (s *linkedShape) fit(text []byte, level strictness, isRanking bool) (strictness, score) {
 	for ; level < invalid; level++ {
 		d := newDecoder(text)
@@ -104,8 +106,8 @@ func (s *linkedShape) fit(text []byte, level strictness, isRanking bool) (strict
 	return invalid, score{}
 }
 
-// RankVariants returns the indexes in the AnyOf of the named shape that allow the JSON type of a union's text. Valid variants
-// come first, and among them those that declare most of its members.
+// RankVariants returns the indexes of the variants in the named shape's AnyOf that allow the
+// union's JSON type. Valid variants come first, ordered by how many of its properties they declare.
 func (c *Checker) RankVariants(union []byte, shape string) []int {
 	variants := c.shape(shape).orAny().anyOf
 	levels := make([]strictness, len(variants))
@@ -133,7 +135,8 @@ func (c *Checker) RankChangedVariants(stored, current []byte, shape string) []in
 	}
 	variants := c.shape(shape).anyOf
 	storedVariant := c.RankVariants(stored, shape)[0]
-	// A closed variant is invalid as soon as one of the union's fields is set, so that doesn't count.
+	// A closed variant is invalid as soon as one of the union's fields is set, so that doesn't
+	// count.
 	isValid := variants[storedVariant].closed || c.isValidVariant(current, shape, storedVariant)
 	if !isValid && c.isValidVariant(current, shape, ranked[0]) {
 		return ranked
@@ -153,8 +156,9 @@ func (s *linkedShape) declares(name string) bool {
 	return slices.ContainsFunc(appendWithVariants(nil, s), func(s *linkedShape) bool { return s.propertyIndex([]byte(name)) >= 0 })
 }
 
-// CheckVariant returns ErrOtherVariant if a union's text fits another variant in the AnyOf of the named shape better than
-// the variant with this index. Of the limits it compares only enums, so that a caller can read a date in an unusual format.
+// CheckVariant returns ErrOtherVariant if a union matches another variant in the named shape's
+// AnyOf better than the one at index. The only limits it compares are enums, so that a caller can
+// still read a date in an unusual format.
 func (c *Checker) CheckVariant(union []byte, shape string, index int) error {
 	variants := c.shape(shape).anyOf
 	own, _ := variants[index].fit(union, onlyEnums, false)

@@ -5,8 +5,8 @@ import (
 	"net/url"
 )
 
-// Request reads the input of an operation. The functions that read from it return no error, so that a
-// handler can read all fields in one expression. The handler calls Err afterwards.
+// Request reads an operation's input. The functions that read from it don't return errors, so that
+// a handler can read all fields in one expression and then call Err.
 type Request struct {
 	http    *http.Request
 	checker *Checker
@@ -14,7 +14,7 @@ type Request struct {
 	content Content    // see LastContent
 	err     error
 
-	// decoded is the last result of BodyAs, which has the shape decodedShape.
+	// decoded caches the last result of BodyAs, whose shape is decodedShape.
 	decoded      any
 	decodedShape string
 
@@ -23,13 +23,14 @@ type Request struct {
 	inIcebergSpec    bool
 }
 
-// NewRequest returns a Request that finds the shapes of bodies and parameters in checker.
+// NewRequest returns a Request that looks up body and parameter shapes in checker.
 func NewRequest(r *http.Request, checker *Checker) *Request {
 	return &Request{http: r, checker: checker}
 }
 
-// AllowSemicolons declares that ";" in the query belongs to a value, as it may if a parameter has allowReserved. Otherwise
-// such a query is refused, because some proxies take ";" for a separator.
+// AllowSemicolons declares that ";" in the query is part of a value, as it can be for a parameter
+// with allowReserved. Such a query is otherwise rejected, because some proxies treat ";" as a
+// separator.
 func (r *Request) AllowSemicolons() { r.allowsSemicolons = true }
 
 // DeclareOpaque declares that the spec describes bodies in these media ranges, such as */*, as
@@ -41,28 +42,28 @@ func (r *Request) DeclareOpaque(mediaRanges ...string) { r.opaqueRanges = mediaR
 // {prefix}.
 func (r *Request) DeclareIceberg() { r.inIcebergSpec = true }
 
-// Err returns the error response for the first parameter or body that is missing or invalid, or nil.
+// Err returns the error response for the first missing or invalid parameter or body, or nil.
 func (r *Request) Err() error { return r.err }
 
-// fail records an error if it is the first. err may be nil.
+// fail records err, which may be nil, unless an error is already recorded.
 func (r *Request) fail(err error) {
 	if r.err == nil {
 		r.err = err
 	}
 }
 
-// Path returns a parameter in the path.
+// Path returns a path parameter.
 func (r *Request) Path(name string) Parameter { return Parameter{request: r, in: inPath, name: name} }
 
-// Query returns a parameter in the query.
+// Query returns a query parameter.
 func (r *Request) Query(name string) Parameter { return Parameter{request: r, in: inQuery, name: name} }
 
-// Header returns a parameter in a header.
+// Header returns a header parameter.
 func (r *Request) Header(name string) Parameter {
 	return Parameter{request: r, in: inHeader, name: name}
 }
 
-// Cookie returns a parameter in a cookie.
+// Cookie returns a cookie parameter.
 func (r *Request) Cookie(name string) Parameter {
 	return Parameter{request: r, in: inCookie, name: name}
 }

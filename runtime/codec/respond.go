@@ -13,18 +13,17 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// Respond writes the result of a function as the success response. The result may be nil if the
-// function has chosen another status with runtime.SetStatus.
+// Respond writes a function's result as the success response. The result may be nil if the function
+// chose a different status with runtime.SetStatus.
 //
-// mediaTypes are the media types in the spec. The default is application/json. If they include
-// text/plain, a string is sent without encoding. A []byte gets the first media type that is neither
-// JSON nor text/plain.
+// mediaTypes lists the spec's media types and defaults to application/json. If it includes
+// text/plain, a string is sent unencoded. A []byte uses the first media type that is neither JSON
+// nor text/plain.
 func Respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, mediaTypes ...string) error {
 	return respond(w, r, op, result, mediaTypes, (*jsoncodec.Buffer).MarshalBody)
 }
 
-// jsonEncoder returns the parts of the JSON body for a result. They may share the memory of
-// buffer, which can be nil.
+// jsonEncoder returns the parts of a result's JSON body. They may alias buffer, which can be nil.
 type jsonEncoder func(buffer *jsoncodec.Buffer, result any) ([][]byte, error)
 
 // bodyEncoder is like jsonEncoder for one result in any media type.
@@ -64,8 +63,8 @@ func respond(w http.ResponseWriter, r *http.Request, op *runtime.Operation, resu
 	return nil
 }
 
-// RespondNullable is like Respond for an operation whose response may be null. It sends a nil result
-// as null.
+// RespondNullable is like Respond for an operation whose response may be null. It sends a nil
+// result as null.
 func RespondNullable(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, mediaTypes ...string) error {
 	if runtime.ResponseStatus(r.Context()) == op.Status {
 		result = orNull(result)
@@ -83,7 +82,7 @@ func noResultError(op *runtime.Operation) error {
 	return fmt.Errorf("the function for %s returned neither a response nor an error", op.ID)
 }
 
-// orNull replaces a nil result, and a union that was never set, by null.
+// orNull replaces a nil result or an unset union with null.
 func orNull(result any) any {
 	if isNil(result) || gotype.Of(reflect.TypeOf(result)).IsUnset(reflect.ValueOf(result)) {
 		return json.RawMessage("null")
@@ -91,7 +90,8 @@ func orNull(result any) any {
 	return result
 }
 
-// orEmpty replaces a nil slice by an empty one, because Go code treats both alike. Raw JSON cannot be empty.
+// orEmpty replaces a nil slice with an empty one, because Go code treats them alike. Raw JSON is
+// excluded, since it can't be empty.
 func orEmpty(result any) any {
 	v := reflect.ValueOf(result)
 	if _, isRaw := result.(json.RawMessage); isRaw || v.Kind() != reflect.Slice || !v.IsNil() {
@@ -108,8 +108,7 @@ func isNil(result any) bool {
 	return result == nil
 }
 
-// resultEncoder returns the media type of the response to a result, and the function that returns the
-// parts of its body.
+// resultEncoder returns the response media type for a result and a function that encodes it.
 func resultEncoder(result any, declared []string, toJSON jsonEncoder) (mediaType string, encode bodyEncoder) {
 	find := func(matches func(string) bool) string {
 		for _, mediaType := range declared {

@@ -10,22 +10,22 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// router finds the route of a request by its escaped path. http.ServeMux cannot do this: it
-// redirects paths with "//" or "..", and has no parameters with names such as {plan-id}.
+// router routes requests by their escaped path. http.ServeMux is unsuitable because it redirects
+// paths containing "//" or "..", and doesn't allow parameter names such as {plan-id}.
 type router struct {
 	root    node
 	guarded entry.Guarded // the handler of any route; nil without a guard
 }
 
-// node is a path segment. A request takes the static child of a node before the parameter.
+// node is a path segment. Static children take precedence over the parameter.
 type node struct {
 	static    map[string]*node
 	parameter *node
 	handlers  map[string]http.Handler // by method
 }
 
-// NewRouter returns a handler that serves the routes. Its error responses have Iceberg's
-// form: 400 for an unknown path, and 405 for a known path with a wrong method.
+// NewRouter returns a handler that serves the routes. It returns Iceberg-style errors: 400 for an
+// unknown path, and 405 for a known path with the wrong method.
 func NewRouter(routes []Route) http.Handler {
 	r := &router{}
 	if len(routes) > 0 {
@@ -60,8 +60,6 @@ func withAliases(routes []Route) []Route {
 	return all
 }
 
-// findOrAddChild returns the child for a segment of a path template. If the child does not exist, it
-// is added.
 func (n *node) findOrAddChild(segment string) *node {
 	if strings.HasPrefix(segment, "{") {
 		if n.parameter == nil {
@@ -126,7 +124,7 @@ func (n *node) find(segments []string, method string, allowed *[]string) http.Ha
 	return n.parameter.find(segments[1:], method, allowed)
 }
 
-// RouterError returns the error response for an error of a router or a middleware.
+// RouterError returns the error response for an error from a router or middleware.
 func RouterError(r *http.Request, status int, message string, cause error) *runtime.Error {
 	if status == http.StatusNotFound {
 		return runtime.RouteNotFound(r)

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
-// Route is a route of an operation.
+// Route binds an operation's handler to a path.
 type Route struct {
 	Operation *runtime.Operation
 	// Path is the path template, with parameters in braces.
@@ -18,20 +18,20 @@ type Route struct {
 	Handler http.Handler
 }
 
-// ColonPath returns the path in the form of Echo and other routers that mark parameters with
-// a colon, such as /v1/:prefix/namespaces.
+// ColonPath returns the path in the syntax of Echo and other routers that mark parameters with a
+// colon, such as /v1/:prefix/namespaces.
 func (r Route) ColonPath() string {
 	return strings.NewReplacer(":", `\:`, "/{", "/:", "}", "").Replace(r.Path)
 }
 
-// RouteTable collects the routes of the operations of a spec.
+// RouteTable collects the routes for a spec's operations.
 type RouteTable struct {
 	routes     []Route
 	taken      map[string]bool
-	separators *separators.Source // see WatchSeparator; it may be nil
+	separators *separators.Source // see WatchSeparator; may be nil
 }
 
-// NewRouteTable returns an empty table. operations are all operations of the spec.
+// NewRouteTable returns an empty table. operations must list every operation in the spec.
 func NewRouteTable(operations []*runtime.Operation) *RouteTable {
 	t := &RouteTable{taken: map[string]bool{}}
 	for _, op := range operations {
@@ -40,8 +40,8 @@ func NewRouteTable(operations []*runtime.Operation) *RouteTable {
 	return t
 }
 
-// Add adds the route of an operation, on which the guard runs the handler. An operation below
-// {prefix} has a second route without it, unless the spec has an operation with that path.
+// Add adds a route that runs handler under the guard. An operation under {prefix} also gets a route
+// without it, unless the spec already has an operation with that path.
 func (t *RouteTable) Add(op *runtime.Operation, guard *runtime.Guard, handler runtime.Handler) {
 	handler = withSeparatorSource(t.separators, handler)
 	t.routes = append(t.routes, Route{op, op.Path, guard.Handler(op, op.Path, handler)})
@@ -67,7 +67,7 @@ func (t *RouteTable) Routes() []Route {
 	return t.routes
 }
 
-// routeWithoutNames returns a route without the names of its parameters, which routers ignore.
+// routeWithoutNames returns a route without its parameter names, which routers ignore.
 func routeWithoutNames(method, path string) string {
 	return method + " " + pathtemplate.WithoutNames(path)
 }

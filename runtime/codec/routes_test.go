@@ -39,7 +39,8 @@ func TestRoutes(t *testing.T) {
 	}
 }
 
-// A function chooses the status by SetStatus. Without a result, the status must allow that.
+// A function chooses its status with SetStatus. It may return no result only if that status allows
+// it.
 func TestResults(t *testing.T) {
 	t.Parallel()
 	var result *item

@@ -6,10 +6,10 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// Shapes are the schemas of request bodies, by name. Generated code has a table of them.
+// Shapes maps names to request body schemas. Generated code contains one such table.
 //
-// A body is checked against its shape while it is decoded, because Go types do not detect a missing
-// member, a null, or a wrong value within a union.
+// A body is validated against its shape during decoding, because Go types alone can't detect a
+// missing property, a null or an invalid value inside a union.
 type Shapes map[string]Shape
 
 // Shape is a schema. It refers to other shapes by name. An empty or unknown name allows any
@@ -17,43 +17,43 @@ type Shapes map[string]Shape
 type Shape struct {
 	// Types are the allowed JSON types. Zero allows all.
 	Types JSONType
-	// Required members must be present. They may be null only if their shape allows it. Other
-	// members may always be null, which means absent.
+	// Required lists the properties that must be present. They may be null only if their shape
+	// allows it. Other properties may always be null, which means absent.
 	Required []string
-	// Members maps the members that the schema names to their shapes.
+	// Members maps the schema's declared properties to their shapes.
 	Members map[string]string
 	// Items is the shape of array elements.
 	Items string
-	// Values is the shape of members that are not in Members. If Open is false, these members are
-	// ignored.
+	// Values is the shape of properties that are not in Members. They are ignored unless Open is
+	// true.
 	Values string
 	Open   bool
-	// NullOr is the name of a shape. The value must have that shape or be null. The other fields
-	// are then empty.
+	// NullOr names a shape that the value must match unless it is null. If it is set, the other
+	// fields are empty.
 	NullOr string
-	// Discriminator is the member whose value selects a shape from Variants. The object must have
-	// the selected shape in addition to this shape. The key for a number or a boolean is its JSON.
+	// Discriminator is the property whose value selects a shape from Variants. The object must
+	// match both that shape and this one. Numbers and booleans are keyed by their JSON.
 	Discriminator string
 	Variants      map[string]string
-	// AnyOf lists the variants of a union without a discriminator. The value must have at least one of
-	// these shapes.
+	// AnyOf lists the variants of a union without a discriminator. The value must match at least
+	// one.
 	AnyOf []string
-	// Tag is a member whose value distinguishes the variants in AnyOf. If Tagged has that value, only
-	// the variants that it lists are possible.
+	// Tag is a property whose value distinguishes the variants in AnyOf. If the value is a key in
+	// Tagged, only the variants listed there are possible.
 	Tag    string
 	Tagged map[string][]string
-	// Closed refuses members that are not in Members.
+	// Closed rejects properties that are not in Members.
 	Closed bool
-	// Limits restrict the values other than null.
+	// Limits constrain non-null values.
 	Limits []Limit
-	// WriteOnly lists the members that a response must not have.
+	// WriteOnly lists the properties that must not appear in a response.
 	WriteOnly []string
 }
 
 // JSONType is a set of JSON types.
 type JSONType uint8
 
-// The JSON types. An integer is a number without fraction and exponent.
+// The JSON types. An integer is a number with no fraction or exponent.
 const (
 	JSONNull JSONType = 1 << iota
 	JSONBoolean
@@ -67,7 +67,7 @@ const (
 // scalarTypes are the types that a discriminator can have.
 const scalarTypes = JSONBoolean | JSONInteger | JSONNumber | JSONString
 
-// String returns a text such as "a string or null".
+// String returns a description such as "a string or null".
 func (t JSONType) String() string {
 	var names []string
 	for i, name := range []string{"a boolean", "an integer", "a number", "a string", "an array", "an object"} {
@@ -86,7 +86,7 @@ func (t JSONType) allows(value JSONType) bool {
 	if t == 0 || t&value != 0 {
 		return true
 	}
-	return value == JSONInteger && t&JSONNumber != 0 // each integer is a number too
+	return value == JSONInteger && t&JSONNumber != 0 // every integer is also a number
 }
 
 // nextType returns the type of the next value without reading it.

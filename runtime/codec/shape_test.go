@@ -37,19 +37,19 @@ var commitShapes = Shapes{
 	"either":     {Types: JSONString | JSONArray},
 }
 
-// union stores its text, as generated unions do.
+// union stores its JSON, as generated unions do.
 type union struct{ union json.RawMessage }
 
 func (u *union) UnmarshalJSON(text []byte) error { return u.union.UnmarshalJSON(text) }
 
-// check returns the text that a union gets from a request body.
+// check returns the JSON that a union receives from a request body.
 func (s Shapes) check(shape string, body []byte) ([]byte, error) {
 	var u union
 	err := readBody(jsonType, body, s, shape, &u)
 	return u.union, err
 }
 
-// commit returns a valid Commit with additional members.
+// commit returns a valid Commit with additional properties.
 func commit(members string) string {
 	return `{"requirements":[],"name":"n","note":null` + members + `}`
 }
@@ -66,7 +66,7 @@ func TestShapesAccept(t *testing.T) {
 		commit(`,"tree":[[],[[[]]],[]]`),
 		`{"note":"x","name":"","requirements":[{"ref":"main","type":"ref"},{"id":null,"type":"ref","ref":""},{"type":"any","x":1},{"uuid":"u","other":1,"type":"uuid"}]}`,
 		`{"n\u006fte":"x","name":"","requirements":[{"kind":"ref","type":"nested","ref":"r"}]}`,
-		// Members that the schema does not name are values of an open shape, in any case.
+		// Undeclared properties are values of an open shape, whatever their case.
 		commit(`,"properties":{"NAME":"a","name":"b"},"requirements":[{"type":"uuid","uuid":"u","UUID":1}]`),
 	} {
 		if checked, err := commitShapes.check("Commit", []byte(text)); err != nil || string(checked) != strings.TrimSpace(text) {
@@ -118,7 +118,7 @@ func TestShapesRefuse(t *testing.T) {
 	}
 }
 
-// A member whose name differs only in case is unknown. encoding/json must not decode it.
+// A property whose name differs only in case is unknown, and encoding/json must not decode it.
 func TestShapesHideMembersOfAnotherCase(t *testing.T) {
 	t.Parallel()
 	for _, members := range []string{
@@ -165,7 +165,7 @@ func TestShapesLimitLookahead(t *testing.T) {
 	}
 }
 
-// FuzzShapesCheck looks for panics, and for accepted texts whose members change.
+// FuzzShapesCheck looks for panics, and for accepted input whose properties change.
 func FuzzShapesCheck(f *testing.F) {
 	for _, seed := range []string{
 		commit(`,"size":1,"properties":{"a":"b"}`), commit(`,"NAME":{"x":[1,2,"}"]}`), `{"requirements":[{"type":"ref","ref":"\ud800"}],"name":"n","note":""}`,

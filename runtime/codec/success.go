@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Success is a success response that the spec declares. A status with several media types has a Success for each.
+// Success is a success response declared in the spec. A status has one Success per media type.
 type Success struct {
 	// Status is the HTTP status.
 	Status int
@@ -21,8 +21,8 @@ type Success struct {
 	Nullable bool
 }
 
-// RespondOneOf is like Respond for an operation with several success statuses. Unless the function has called
-// runtime.SetStatus, the response has the first status that is declared for the type of the result.
+// RespondOneOf is like Respond for an operation with several success statuses. Unless the function
+// called runtime.SetStatus, it uses the first status declared for the result's type.
 func RespondOneOf(w http.ResponseWriter, r *http.Request, op *runtime.Operation, result any, declared []Success) error {
 	ctx := r.Context()
 	if ctx.Value(entry.HasStatusKey{}) != true {
@@ -57,8 +57,8 @@ func RespondOneOf(w http.ResponseWriter, r *http.Request, op *runtime.Operation,
 	return Respond(w, r, op, result, mediaTypes...)
 }
 
-// statusFor returns the first status that fits a result. A result of an undeclared type, such as a map, gets the
-// first status with a body.
+// statusFor returns the first status that fits a result. A result of an undeclared type, such as a
+// map, gets the first status with a body.
 func statusFor(result any, declared []Success) int {
 	i := slices.IndexFunc(declared, func(s Success) bool { return s.fits(result) })
 	if i < 0 {

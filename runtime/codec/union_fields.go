@@ -11,12 +11,12 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// The functions in this file are for unions whose schema has properties next to its variants. Their struct, the holder,
-// has a field for each property, and the text of the whole object.
+// This file handles unions whose schema has properties alongside its variants. The generated
+// struct, called the holder, has a field for each property plus the JSON of the whole object.
 
-// MarshalWithFields returns the text of a union, with the current values of the holder's fields.
-// Unlike WithChangedFields, it encodes every field, which fills in nested constants and
-// required lists.
+// MarshalWithFields returns a union's JSON, updated with the current values of the holder's fields.
+// Unlike WithChangedFields, it encodes every field, which fills in nested constants and required
+// lists.
 func MarshalWithFields[U any](union []byte, holder *U) ([]byte, error) {
 	if string(union) == "null" {
 		return union, nil
@@ -60,7 +60,7 @@ func marshalField(field gotype.Field, value reflect.Value) ([]byte, error) {
 	return jsoncodec.Marshal(value.Interface())
 }
 
-// UnmarshalWithFields stores a text in a union, and decodes the holder's fields from it.
+// UnmarshalWithFields stores text in a union and decodes the holder's fields from it.
 func UnmarshalWithFields[U any](text []byte, union *json.RawMessage, holder *U) error {
 	t, v := describeHolder(holder)
 	v.SetZero()
@@ -71,8 +71,9 @@ func UnmarshalWithFields[U any](text []byte, union *json.RawMessage, holder *U) 
 	return nil
 }
 
-// FromWithFields is like From. It also updates the holder's fields for the members that the variant has, and removes the
-// members of the previous variant. In a new union, a field that the caller has set is not replaced by a zero value.
+// FromWithFields is like From, but also updates the holder's fields for the variant's properties
+// and removes the previous variant's. In a new union, a zero value doesn't overwrite a field that
+// the caller has set.
 func FromWithFields[U, T any](holder *U, union *json.RawMessage, value T, tag string, values ...string) error {
 	var text json.RawMessage
 	if err := From(&text, value, tag, values...); err != nil {
@@ -90,7 +91,7 @@ func FromLiteralWithFields[U, T any](holder *U, union *json.RawMessage, value T,
 	return setWithFields[U, T](holder, union, text, tag)
 }
 
-// setWithFields stores the text of the variant T in a union, and updates the holder's fields.
+// setWithFields stores the JSON of variant T in a union and updates the holder's fields.
 func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMessage, tag string) error {
 	properties, err := propertiesOf(text)
 	if err != nil {
@@ -113,7 +114,7 @@ func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMes
 		}
 	}
 	if t.Additional != nil {
-		previous, _ := propertiesOf(*union) // it was checked when it was stored
+		previous, _ := propertiesOf(*union) // validated when it was stored
 		kept := reflect.MakeMap(t.Additional.Type.Go)
 		for name, entry := range v.Field(t.Additional.Index).Seq2() {
 			if previous[name.String()] == nil && properties[name.String()] == nil {
@@ -128,8 +129,8 @@ func setWithFields[U, T any](holder *U, union *json.RawMessage, text json.RawMes
 }
 
 // ClearField resets the holder's field for a property of another variant that the variant in union
-// forbids. It does nothing if union has that property, or every property in one of the unless lists,
-// which identify the inner variants that allow it.
+// forbids. It does nothing if union has that property, or every property in one of the unless
+// lists, which identify the inner variants that allow it.
 func ClearField[U any](holder *U, union []byte, property string, unless ...[]string) {
 	lacks := func(name string) bool {
 		r := jsonread.New(union)

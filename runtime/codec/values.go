@@ -6,7 +6,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// Default returns a new value for the JSON of a default. It returns the zero value if the default violates its own schema.
+// Default decodes the JSON of a default into a new value. It returns the zero value if the default
+// violates its own schema.
 func Default[T any](text string) T {
 	var value, zero T
 	if Unmarshal([]byte(text), &value) != nil {
@@ -15,12 +16,13 @@ func Default[T any](text string) T {
 	return value
 }
 
-// MarshalConstant returns the JSON of a string, or that of the constant if the string is empty.
+// MarshalConstant encodes value as a JSON string, or constant if value is empty.
 func MarshalConstant(value, constant string) ([]byte, error) {
 	return jsoncodec.Marshal(cmp.Or(value, constant))
 }
 
-// Uint8List is an array of integers with the format uint8. A plain []uint8 is a []byte, whose JSON is a string in base64.
+// Uint8List is an array of integers with format uint8. A plain []uint8 is a []byte, which would be
+// encoded as a base64 string.
 type Uint8List[T ~uint8] []T
 
 // MarshalJSON writes an array of numbers.

@@ -12,30 +12,31 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// ErrOtherVariant is the error of a union's As method if the union has another variant.
+// ErrOtherVariant is returned by a union's As methods if it holds a different variant.
 var ErrOtherVariant = errors.New("the union has another variant")
 
-// Variant distinguishes a variant of a union from the other variants.
+// Variant describes how to tell one of a union's variants from the others.
 type Variant struct {
 	// Types are the JSON types of the variant. Zero allows all.
 	Types JSONType
-	// Values are the possible strings in the member Tag, if an object has this member. Without a Tag,
-	// they are the possible strings of the value itself. Nil allows all. A tag that is a number or a boolean is compared as JSON.
+	// Values are the allowed strings for the Tag property, if the object has it. Without a Tag,
+	// they are the allowed strings for the value itself. Nil allows any. Numeric and boolean tags
+	// are compared as JSON.
 	Tag    string
 	Values []string
-	// Required members must be present in an object, and Forbidden members must be absent.
+	// Required properties must be present in an object, and Forbidden ones absent.
 	Required, Forbidden []string
 }
 
-// As decodes the text of a union as the variant T. The text must fit one of the descriptions. A
-// variant has several descriptions if it is a union itself.
+// As decodes a union as variant T. The JSON must match one of the descriptions, of which there are
+// several if the variant is itself a union.
 func As[T any](union []byte, descriptions ...Variant) (value T, err error) {
 	err = decodeVariant(union, &value, descriptions)
 	return value, err
 }
 
-// decodeVariant is As with a pointer to the value. The compiler copies a generic function for each of the hundreds of
-// types in a large spec, so As leaves its work to this function, which is compiled once.
+// decodeVariant implements As. A generic function is instantiated for each of the hundreds of types
+// in a large spec, so As delegates to this one, which is compiled only once.
 func decodeVariant(union []byte, pointer any, descriptions []Variant) error {
 	value := reflect.ValueOf(pointer).Elem()
 	var mismatch *shapeError
@@ -53,8 +54,8 @@ func decodeVariant(union []byte, pointer any, descriptions []Variant) error {
 	return nil
 }
 
-// isUntagged reports whether a union was set to a value of type t with an empty tag. An empty tag names no variant, so the text must be
-// exactly that of such a value.
+// isUntagged reports whether a union was set to a value of type t with an empty tag. An empty tag
+// names no variant, so the JSON must be exactly that value's encoding.
 func isUntagged(union []byte, t reflect.Type, descriptions []Variant) bool {
 	hasEmptyTag := func(v Variant) bool {
 		r := jsonread.New(union)
@@ -71,7 +72,7 @@ func isUntagged(union []byte, t reflect.Type, descriptions []Variant) bool {
 	return err == nil && bytes.Equal(text, union)
 }
 
-// Visit decodes a variant and passes it to the method of a visitor.
+// Visit decodes a variant and passes it to a visitor's method.
 func Visit[T any](as func() (T, error), method func(T) error) error {
 	value, err := as()
 	if err != nil {
@@ -83,8 +84,8 @@ func Visit[T any](as func() (T, error), method func(T) error) error {
 // ErrUnhandledVariant is the cause of the error for a variant that has no function in a visitor.
 var ErrUnhandledVariant = errors.New("the visitor has no function for the variant")
 
-// CallOrOther passes a variant to its function. If that is nil, it passes the name of the variant to other. If both are nil,
-// it returns an error with status 400, so that a part of a request is never ignored by accident.
+// CallOrOther passes a variant to function or, if that is nil, passes its name to other. If both
+// are nil it returns a 400 error, so that part of a request is never silently ignored.
 func CallOrOther[T any](function func(T) error, value T, other func(string) error, name string) error {
 	if function != nil {
 		return function(value)
@@ -99,8 +100,8 @@ func callOther(other func(string) error, name string) error {
 	return badRequest(ErrUnhandledVariant, "This server does not support %s", name)
 }
 
-// Discriminator returns the string in a member of a union, or the JSON of a number or a boolean.
-// It is empty if the member is missing.
+// Discriminator returns a union's property as an unquoted string, or as JSON for a number or
+// boolean. It returns "" if the property is missing.
 func Discriminator(union []byte, property string) (string, error) {
 	r := jsonread.New(union)
 	if c := r.Peek(); c != '{' && c != 'n' {
@@ -115,7 +116,7 @@ func Discriminator(union []byte, property string) (string, error) {
 	return string(readTag(&r)), nil
 }
 
-// match returns the reason why a text is not this variant, or nil.
+// match returns the reason why text is not this variant, or nil.
 func (v Variant) match(text []byte) *shapeError {
 	start := jsonread.New(text)
 	found := nextType(&start)

@@ -11,8 +11,9 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// WriteOnlyFilter returns a function for runtime.Operation.FilterResponse. shapes names the shape for each status of the
-// spec, such as 200, 2XX or DEFAULT. The function works on the text, so it also finds the members of unions and raw JSON.
+// WriteOnlyFilter returns a function for runtime.Operation.FilterResponse. shapes maps each status
+// in the spec, such as 200, 2XX or DEFAULT, to a shape name. The filter works on encoded JSON, so
+// it also covers properties inside unions and raw JSON.
 func (c *Checker) WriteOnlyFilter(shapes map[string]string) func(status int, body []byte) []byte {
 	return func(status int, body []byte) []byte {
 		names := slices.Collect(maps.Values(shapes)) // for a status that the spec lacks
@@ -44,7 +45,8 @@ func filtered(toJSON jsonEncoder, op *runtime.Operation, status int) jsonEncoder
 	}
 }
 
-// appendReadable copies the next value, without the members that are writeOnly in one of the shapes.
+// appendReadable copies the next value, omitting properties that are writeOnly in any of the
+// shapes.
 func (d *decoder) appendReadable(out []byte, shapes []*linkedShape) []byte {
 	var all []*linkedShape
 	if c := d.Peek(); c == '{' || c == '[' {
@@ -92,8 +94,8 @@ func (d *decoder) appendReadableProperties(out []byte, shapes []*linkedShape) []
 	return append(bytes.TrimSuffix(out, []byte(",")), '}')
 }
 
-// appendWithVariants appends a shape, and those of its variants that the next value fits. If the value fits no variant,
-// it appends all, because any of them may be meant. It does not move the decoder.
+// appendWithVariants appends a shape and those of its variants that match the next value. If none
+// matches, it appends them all, because any could be intended. It doesn't advance the decoder.
 func (d *decoder) appendWithVariants(shapes []*linkedShape, s *linkedShape) []*linkedShape {
 	s = s.notNull()
 	if s == anyShape || slices.Contains(shapes, s) {

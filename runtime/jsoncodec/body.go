@@ -16,19 +16,20 @@ import (
 )
 
 const (
-	// minRawPart is the size from which raw JSON becomes a part of its own. For a shorter text, a copy
-	// costs less than another write.
+	// minRawPart is the size at which raw JSON becomes a separate part. Below that, copying is
+	// cheaper than another write.
 	minRawPart = 32 << 10
-	// maxEncoderDepth stops at a cycle. Decoders allow 10,000 levels of JSON, and each may need a pointer or a nullable.
+	// maxEncoderDepth catches cycles. Decoders allow 10,000 levels of JSON, and each may add a
+	// pointer or nullable.
 	maxEncoderDepth = 30_000
 )
 
-// MarshalBody returns the body of a response for a generated model: the same JSON value as Marshal,
-// and a newline. The caller writes the parts in their order. There is at least one part.
-// Unlike Marshal, it returns an error if a required union or required raw JSON was never set.
+// MarshalBody returns the response body for a generated model: the same JSON value as Marshal,
+// followed by a newline. There is at least one part, and the caller writes them in order. Unlike
+// Marshal, it returns an error if a required union or raw JSON field was never set.
 //
-// A json.RawMessage must be valid JSON, because MarshalBody does not read it. If it is large, it
-// is not copied either, but becomes a part. It must not change until that part is written.
+// A json.RawMessage must be valid JSON, because MarshalBody doesn't check it. A large one is
+// returned as its own part rather than copied, and must not be modified until it is written.
 func MarshalBody(value any) (parts [][]byte, err error) {
 	return (*Buffer)(nil).MarshalBody(value)
 }
@@ -47,8 +48,8 @@ func (b *Buffer) MarshalBody(value any) (parts [][]byte, err error) {
 	return append(e.parts, last), nil
 }
 
-// encode returns the last part of the JSON of a value, with a suffix. The result shares the
-// buffer's memory, unless buffer is nil.
+// encode encodes value followed by suffix, and returns the last part. The result aliases buffer
+// unless that is nil.
 func (e *encoder) encode(buffer *Buffer, value any, suffix string) []byte {
 	if value == nil {
 		return []byte("null" + suffix)
@@ -74,9 +75,9 @@ func (e *encoder) encode(buffer *Buffer, value any, suffix string) []byte {
 type encoder struct {
 	parts [][]byte // the finished parts
 	err   error
-	// compactRaw checks raw JSON and removes its white space. The result is then a single part.
+	// compactRaw validates raw JSON and strips its whitespace. The result is then a single part.
 	compactRaw bool
-	// hasUnset is true if the encoder has written a union or required raw JSON that was never set.
+	// hasUnset is true if the encoder wrote a union or required raw JSON that was never set.
 	hasUnset bool
 }
 
@@ -141,7 +142,8 @@ func (e *encoder) appendNumber(out []byte, v reflect.Value) []byte {
 	return e.appendOther(out, v)
 }
 
-// appendNullable appends a nullable.Nullable, which is a map. The key false means null, and the key true has the value.
+// appendNullable appends a nullable.Nullable, a map in which the key false means null and the key
+// true holds the value.
 func (e *encoder) appendNullable(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
 	if v.MapIndex(reflect.ValueOf(false)).IsValid() {
 		return append(out, "null"...)
@@ -152,7 +154,7 @@ func (e *encoder) appendNullable(out []byte, t *gotype.Type, v reflect.Value, de
 	return e.appendOther(out, v)
 }
 
-// appendElements appends the elements of a slice, each with a comma.
+// appendElements appends a slice's elements, each followed by a comma.
 func (e *encoder) appendElements(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
 	for i := range v.Len() {
 		if free := cap(out) - len(out); free < len(out)/16 { // append grows a large buffer in small steps
@@ -163,7 +165,7 @@ func (e *encoder) appendElements(out []byte, t *gotype.Type, v reflect.Value, de
 	return out
 }
 
-// appendClosing ends an array or an object. The bracket replaces the comma after the last value.
+// appendClosing closes an array or object, replacing the trailing comma with the bracket.
 func appendClosing(out []byte, bracket byte) []byte {
 	if last := len(out) - 1; out[last] == ',' {
 		out = out[:last]
@@ -208,7 +210,7 @@ func (e *encoder) appendRaw(out, raw []byte) []byte {
 	return append(out, raw...)
 }
 
-// appendFields appends the members of a struct, each with a comma.
+// appendFields appends a struct's fields, each followed by a comma.
 func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
 	hasAdditional := t.Additional != nil && !v.Field(t.Additional.Index).IsNil()
 	for i := range t.Fields {
@@ -222,7 +224,7 @@ func (e *encoder) appendFields(out []byte, t *gotype.Type, v reflect.Value, dept
 			out = append(out, ',')
 			continue
 		}
-		// The most frequent kinds of fields need no call of appendValue.
+		// Fast path for the most common field forms, which avoids calling appendValue.
 		switch field.Form {
 		case gotype.RequiredString:
 			out = appendString(appendPrefix(out, field), value.String())
@@ -256,7 +258,7 @@ func (e *encoder) noteUnsetRaw(field *gotype.Field, value reflect.Value) {
 	}
 }
 
-// appendPrefix appends the name of a field. A copy of a constant size is faster, because it needs no call.
+// appendPrefix appends a field's name. A fixed-size copy is faster because it needs no call.
 func appendPrefix(out []byte, field *gotype.Field) []byte {
 	const size = len(field.PaddedPrefix)
 	if len(field.Prefix) > size || cap(out)-len(out) < size {
@@ -267,7 +269,7 @@ func appendPrefix(out []byte, field *gotype.Field) []byte {
 	return out[:len(out)+len(field.Prefix)]
 }
 
-// isOmitted reports whether the option of a field omits its value.
+// isOmitted reports whether a field's tag option omits its value.
 func isOmitted(field *gotype.Field, value reflect.Value) bool {
 	if field.OmitNil {
 		return value.IsNil()
@@ -275,7 +277,7 @@ func isOmitted(field *gotype.Field, value reflect.Value) bool {
 	return field.OmitEmpty && isEmpty(field.Type, value)
 }
 
-// appendAdditional appends the additional properties of a struct, each with a comma.
+// appendAdditional appends a struct's additional properties, each followed by a comma.
 func (e *encoder) appendAdditional(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
 	additional := v.Field(t.Additional.Index)
 	if t.Required == 0 {
@@ -290,8 +292,8 @@ func (e *encoder) appendAdditional(out []byte, t *gotype.Type, v reflect.Value, 
 	return out
 }
 
-// isReplaced reports whether an additional property replaces a field of the struct v. An entry that records
-// an absent member applies only while the field is zero.
+// isReplaced reports whether an additional property overrides a field of struct v. An entry that
+// records an absent property applies only while the field is zero.
 func isReplaced(t *gotype.Type, v reflect.Value, field *gotype.Field) bool {
 	entry := v.Field(t.Additional.Index).MapIndex(reflect.ValueOf(&field.Name).Elem())
 	if !entry.IsValid() {
@@ -301,7 +303,7 @@ func isReplaced(t *gotype.Type, v reflect.Value, field *gotype.Field) bool {
 	return !recordsAbsence || v.Field(field.Index).IsZero()
 }
 
-// isEmpty reports whether the option omitempty omits a value. An optional union that was never set is absent.
+// isEmpty reports whether omitempty omits a value. An unset optional union counts as empty.
 func isEmpty(t *gotype.Type, v reflect.Value) bool {
 	switch v.Kind() {
 	case reflect.Pointer:
@@ -314,8 +316,8 @@ func isEmpty(t *gotype.Type, v reflect.Value) bool {
 	return v.IsZero()
 }
 
-// appendEntries appends the entries of a map, each with a comma. They are sorted, so that equal values
-// have the same text.
+// appendEntries appends a map's entries, each followed by a comma. They are sorted so that equal
+// values have the same encoding.
 func (e *encoder) appendEntries(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
 	if t.IsStringMap {
 		return appendStringEntries(out, gotype.AsStringMap(v))

@@ -12,14 +12,13 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// AppendCanonical appends the canonical form of a JSON text to out. Two texts have
-// the same form exactly if they are the same value: white space, the order of
-// members, escapes and the spelling of numbers do not matter. Members with the
-// same name keep their order. Numbers whose exponent needs more than 32 bits are
-// compared by their spelling.
+// AppendCanonical appends the canonical form of JSON text to out. Two texts have the same form if
+// and only if they represent the same value, regardless of whitespace, property order, escapes and
+// number formatting. Duplicate properties keep their relative order, and numbers whose exponent
+// needs more than 32 bits are compared literally.
 //
-// The form is for hashing and comparing. It is not JSON. If Validate refuses the
-// text, AppendCanonical returns out unchanged and ok is false.
+// The form is meant for hashing and comparison, and is not JSON. If Validate would reject text,
+// AppendCanonical returns out unchanged and false.
 func AppendCanonical(out, text []byte) (result []byte, ok bool) {
 	c := canonicalizer{Reader: jsonread.New(text), properties: make([]property, 0, 16)}
 	result = c.appendValue(slices.Grow(out, min(len(text), 4*maxUnhashedValue)), nil)
@@ -29,9 +28,9 @@ func AppendCanonical(out, text []byte) (result []byte, ok bool) {
 	return result, true
 }
 
-// maxUnhashedValue is the size above which the canonical form of a member's value is replaced by its
-// SHA-256. Sorting an object copies the values of its members. Without the hashes, a value within 100
-// nested objects would be copied 100 times. Stored records depend on this number.
+// maxUnhashedValue is the size above which a property value's canonical form is replaced with its
+// SHA-256. Sorting an object copies its values, so without hashing, a value nested in 100 objects
+// would be copied 100 times. Stored records depend on this number.
 const maxUnhashedValue = 512
 
 type canonicalizer struct {
@@ -40,17 +39,17 @@ type canonicalizer struct {
 	unsorted   []byte     // a buffer for sorting
 }
 
-// property has the positions of a property in the output.
+// property holds a property's offsets in the output.
 type property struct{ start, nameEnd, end int }
 
-// propertyValue is the value of the member that is being appended. A long value is hashed piece by
-// piece, so that it is never in the output as a whole.
+// propertyValue is the property value being appended. A long one is hashed incrementally, so the
+// output never holds all of it.
 type propertyValue struct {
 	start int       // position in the output
 	hash  hash.Hash // nil while the value is short
 }
 
-// append appends text to the output. If the value becomes long, it moves to the hash. v is nil
+// append appends text to the output, moving the value into the hash once it grows long. v is nil
 // outside objects.
 func (v *propertyValue) append(out, text []byte) []byte {
 	if v == nil || len(out)-v.start+len(text) <= maxUnhashedValue {
@@ -64,7 +63,7 @@ func (v *propertyValue) append(out, text []byte) []byte {
 	return out[:v.start]
 }
 
-// finish replaces a long value by its hash.
+// finish replaces a long value with its hash.
 func (v *propertyValue) finish(out []byte) []byte {
 	out = v.append(out, nil)
 	if v.hash == nil {
@@ -100,12 +99,12 @@ func (c *canonicalizer) appendValue(out []byte, within *propertyValue) []byte {
 	return appendCanonicalNumber(out, string(c.Since(start)))
 }
 
-// appendLength appends the start of a string. The decoded text follows it.
+// appendLength appends a string's length prefix, which the decoded text follows.
 func appendLength(out, text []byte) []byte {
 	return append(strconv.AppendInt(append(out, '"'), int64(len(text)), 10), ':')
 }
 
-// appendObject appends the members of an object, sorted by name.
+// appendObject appends an object's properties, sorted by name.
 func (c *canonicalizer) appendObject(out []byte) []byte {
 	start := len(out)
 	outer := len(c.properties)
@@ -135,15 +134,15 @@ func (c *canonicalizer) appendObject(out []byte) []byte {
 	return append(out, '}')
 }
 
-// appendCanonicalNumber appends a number as digits without outer zeros and a power of ten: it writes
-// -12.50 as -125e-1. A float64 would not distinguish 2^53 and 2^53+1.
+// appendCanonicalNumber appends a number as its significant digits and a power of ten, so -12.50
+// becomes -125e-1. A float64 couldn't distinguish 2^53 from 2^53+1.
 func appendCanonicalNumber(out []byte, number string) []byte {
 	digits := number
 	power := int64(0)
 	if i := strings.IndexAny(number, "eE"); i >= 0 {
 		var err error
 		if power, err = strconv.ParseInt(number[i+1:], 10, 32); err != nil {
-			return append(out, number...) // an exponent beyond 32 bits equals only the same spelling
+			return append(out, number...) // exponents beyond 32 bits are compared literally
 		}
 		digits = number[:i]
 	}

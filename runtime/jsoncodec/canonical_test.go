@@ -84,7 +84,8 @@ func TestAppendCanonicalRefuses(t *testing.T) {
 	}
 }
 
-// writeVariant writes a value with random white space, member order, escapes and number spelling.
+// writeVariant writes a value with random whitespace, property order, escapes and number
+// formatting.
 func writeVariant(t *rapid.T, b *strings.Builder, value any) {
 	space := func() { b.WriteString(rapid.SampledFrom([]string{"", "", " ", "\n\t"}).Draw(t, "space")) }
 	space()
@@ -170,7 +171,7 @@ func drawValue(t *rapid.T, depth int) any {
 	return object
 }
 
-// Two random texts have the same form exactly if their values are equal.
+// Two random texts have the same form if and only if their values are equal.
 func TestAppendCanonicalProperty(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {

@@ -41,7 +41,7 @@ func (s *Scanner) More() bool {
 	return false
 }
 
-// Skip reads the next value, including its elements or members.
+// Skip consumes the next value, including any nested ones.
 func (s *Scanner) Skip() {
 	s.Peek()
 	s.reader.Skip()

@@ -1,5 +1,5 @@
-// Package jsoncodec writes JSON as Iceberg clients expect it, and compares
-// JSON texts by value.
+// Package jsoncodec encodes JSON the way Iceberg clients expect ([Marshal]), and compares JSON
+// texts by value ([AppendCanonical]).
 package jsoncodec
 
 import (
@@ -10,12 +10,12 @@ import (
 	"strings"
 )
 
-// Marshal is json.Marshal with two differences: <, > and & are not escaped, and nil
-// slices and maps become [] and {}. Iceberg's spec does not allow null for a
-// required list. It also fills in the constants of generated models.
+// Marshal is like json.Marshal, but doesn't escape <, > and &, and encodes nil slices and maps as
+// [] and {}, because the Iceberg spec doesn't allow null for a required list. It also fills in the
+// constants of generated models.
 //
-// A nil slice or map stays null within an interface value, and in a type that has
-// its own MarshalJSON or MarshalText. []byte and json.RawMessage are not lists.
+// A nil slice or map stays null inside an interface value, or a type with its own MarshalJSON or
+// MarshalText. []byte and json.RawMessage don't count as lists.
 func Marshal(value any) ([]byte, error) {
 	e := encoder{compactRaw: true}
 	if text := e.encode(nil, value, ""); e.err == nil {

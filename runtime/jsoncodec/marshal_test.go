@@ -58,7 +58,8 @@ func (m textMarshaler) MarshalText() ([]byte, error) {
 	return []byte("list"), nil
 }
 
-// Nil slices and maps become [] and {}, except where null is allowed. Marshal does not change the value.
+// Nil slices and maps become [] and {}, except where null is allowed. Marshal doesn't modify the
+// value.
 func TestMarshalNilLists(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

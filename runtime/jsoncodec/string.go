@@ -8,8 +8,9 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// appendString appends a string with the same escapes as Marshal. Most strings are short and need no
-// escapes, so it copies several bytes at once while it tests them. The last step may overlap the one before.
+// appendString appends a string with the same escaping as Marshal. Most strings are short and need
+// none, so it checks and copies several bytes at a time. The last step may overlap the previous
+// one.
 func appendString(out []byte, text string) []byte {
 	size := len(text)
 	if size < 4 || cap(out)-len(out) < size+len(`""`) {
@@ -40,10 +41,10 @@ func appendString(out []byte, text string) []byte {
 	return out[:len(out)+len(quoted)]
 }
 
-// wordAt returns eight bytes of a text as a number.
+// wordAt returns the eight bytes at text[i:] as an integer.
 func wordAt(text string, i int) uint64 { return binary.LittleEndian.Uint64([]byte(text[i : i+8])) }
 
-// appendEscaped is appendString for any text, and for a buffer that may have to grow.
+// appendEscaped is the slow path of appendString, which escapes and may grow the buffer.
 func appendEscaped(out []byte, text string) []byte {
 	const hex = "0123456789abcdef"
 	out = append(out, '"')

@@ -9,9 +9,9 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// Validate returns an error unless text is a single JSON value in UTF-8. It also refuses
-// half a surrogate pair, such as "\ud800": encoding/json would replace it by U+FFFD,
-// so that different texts became equal.
+// Validate returns an error unless text is a single UTF-8 JSON value. It also rejects unpaired
+// surrogates such as "\ud800", which encoding/json would replace with U+FFFD, making different
+// texts compare equal.
 func Validate(text []byte) error {
 	if jsonread.Valid(text) {
 		return nil
@@ -29,7 +29,7 @@ func Validate(text []byte) error {
 	return errors.New(`not valid JSON: it has half a surrogate pair, such as \ud800 alone`)
 }
 
-// Unquote returns the text of a valid JSON string. The argument includes the quotes.
+// Unquote decodes a valid JSON string, including its quotes.
 func Unquote(quoted []byte) string {
 	r := jsonread.NewLenient(quoted)
 	return string(r.Text())

@@ -9,18 +9,21 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
-// MaxSmallRequest is the size of the largest request that the guard hashes before the server has accepted its caller.
+// MaxSmallRequest is the size of the largest request that the guard hashes before the server has
+// accepted its caller.
 const MaxSmallRequest = 16 << 10
 
-// MaxAnonymousBody is the size of the largest body of a refused request that the guard recognises as a repetition.
+// MaxAnonymousBody is the size of the largest rejected request body that the guard can recognize as
+// a retry.
 const MaxAnonymousBody = 1 << 20
 
-// IsLarge reports whether a request may be larger than the guard takes from anybody. It reads the start of a body of unknown size,
-// and gives the request a body that begins with these bytes again.
+// IsLarge reports whether the request may exceed what the guard accepts from an unverified caller.
+// If the body's size is unknown, it reads the beginning and replaces the body with one that yields
+// those bytes again.
 func (c *Caller) IsLarge() bool {
 	r := c.Request
 	free := int64(MaxSmallRequest - len(r.URL.Path) - len(r.URL.RawQuery))
-	if isWithin(&c.Recent.lastConsumedToken, callerTTL) { // a check would use up the token of each attempt
+	if isWithin(&c.Recent.lastConsumedToken, callerTTL) { // a probe would consume every attempt's token
 		free += MaxAnonymousBody
 	}
 	switch {

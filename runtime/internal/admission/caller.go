@@ -10,17 +10,19 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/identity"
 )
 
-// Caller describes the sender of one request, and connects it to the guard's memory of recent callers.
-// It computes its credentials at their first use, because most requests do not need them.
+// Caller describes the sender of one request and links it to the guard's record of recent callers.
+// Its credentials are computed lazily, because most requests don't need them.
 type Caller struct {
 	Recent *Callers
-	// Schemes has the fields of the spec's security schemes. RequiresAuth is true if the spec allows no request without them.
+	// Schemes lists the fields of the spec's security schemes. RequiresAuth is true if the spec
+	// allows no request without them.
 	Schemes      []httpmsg.Field
 	RequiresAuth bool
-	// Request is the request at the guard, and Entered is the same request as it has entered the server.
+	// Request is the request at the guard, and Entered is the same request as it entered the
+	// server.
 	Request, Entered *http.Request
 
-	permit *permit // set while a caller who is not accepted uses the store
+	permit *permit // held while an unaccepted caller uses the store
 
 	sentCredentials []string
 	hash            callerID
@@ -44,7 +46,7 @@ func (c *Caller) Credentials() []string {
 	return credentials
 }
 
-// declaredCredentials returns the values for the security schemes of the spec.
+// declaredCredentials returns the request's values for the spec's security schemes.
 func (c *Caller) declaredCredentials() (credentials []string) {
 	for _, field := range c.Schemes {
 		if value := strings.Join(field.Values(c.Entered), "\n"); value != "" {
@@ -54,7 +56,7 @@ func (c *Caller) declaredCredentials() (credentials []string) {
 	return credentials
 }
 
-// LacksRequiredAuth reports whether the spec requires authentication, and the request shows none.
+// LacksRequiredAuth reports whether the spec requires authentication and the request has none.
 func (c *Caller) LacksRequiredAuth() bool {
 	r := c.Request
 	if !c.RequiresAuth || identity.Principal(r.Context()) != "" {
@@ -80,7 +82,7 @@ func (c *Caller) id() callerID {
 	return c.hash
 }
 
-// IsAccepted reports whether the server's authentication has recently accepted the credentials of the request.
+// IsAccepted reports whether the server recently authenticated the request's credentials.
 func (c *Caller) IsAccepted() bool {
 	if identity.Principal(c.Request.Context()) != "" {
 		return true
@@ -88,30 +90,33 @@ func (c *Caller) IsAccepted() bool {
 	return c.Recent.accepted.has(c.id()) && !c.isRejected()
 }
 
-// isRejected reports whether the server has recently refused the credentials of the request.
+// isRejected reports whether the server recently rejected the request's credentials.
 func (c *Caller) isRejected() bool { return c.Recent.rejected.has(c.id()) }
 
-// NoteAccepted records that the server has accepted the credentials of the request.
+// NoteAccepted records that the server accepted the request's credentials.
 func (c *Caller) NoteAccepted() {
 	c.Recent.accepted.add(c.id())
-	if c.id() != 0 { // all callers without credentials share the ID 0, so one success must not clear the others
+	// All callers without credentials share ID 0, so one success must not clear the others.
+	if c.id() != 0 {
 		c.Recent.rejected.remove(c.id())
 	}
 }
 
-// NoteRefused records that the server has refused the credentials of the request.
+// NoteRefused records that the server rejected the request's credentials.
 func (c *Caller) NoteRefused() {
 	c.Recent.rejected.add(c.id())
 	setNow(&c.Recent.lastRejection)
 }
 
-// NoteThrottled records that a subrequest has used up the quota of this caller.
+// NoteThrottled records that a subrequest exhausted this caller's quota.
 func (c *Caller) NoteThrottled() { c.Recent.throttled.add(c.id()) }
 
-// NoteUsedToken records that a subrequest has used up a token. The server then treats the tokens of all callers so.
+// NoteUsedToken records that a subrequest consumed a single-use token. The server is then assumed
+// to treat all callers' tokens that way.
 func (c *Caller) NoteUsedToken() { setNow(&c.Recent.lastConsumedToken) }
 
-// HasCostlySubrequests reports whether a subrequest has recently used up a token, or the quota of this caller.
+// HasCostlySubrequests reports whether a subrequest recently consumed any caller's token, or this
+// caller's quota.
 func (c *Caller) HasCostlySubrequests() bool {
 	return isWithin(&c.Recent.lastConsumedToken, callerTTL) || c.Recent.throttled.has(c.id())
 }

@@ -1,19 +1,23 @@
 // Package admission keeps requests cheap until the server has accepted their caller.
 //
-// The guard cannot see where a server authenticates: that may happen behind it, on a group of routes or in the handler. Anybody
-// could then make it read large bodies and write to the store. So this package learns from responses which credentials the
-// server accepts, and all other callers need a permit to use the store. Its memory decides only how much work the guard does
-// for a request. It never grants a right.
+// The guard can't see where a server authenticates, which may be behind the guard, in a route group
+// or in the handler. Anyone could then make it read large bodies and write to the store. This
+// package therefore learns from responses which credentials the server accepts
+// ([Request.Classify]), and makes all other callers get a permit to use the store
+// ([Caller.AwaitPermit]). What it learns affects only how much work the guard does for a request;
+// it never grants access.
 //
-// Accepted credentials are remembered for five minutes. All other callers have these limits:
+// Accepted credentials are remembered for five minutes. All other callers are subject to these
+// limits:
 //
-//   - The guard reads at most 16 KiB of the request, and unpacks nothing. For a larger or compressed request, it first sends
-//     listNamespaces with the caller's headers. If that subrequest does not succeed, it passes the request on with a body
-//     whose Read fails. If the server tries to read that body, the guard sends the request again with the real body.
-//     Some servers read the body before they authenticate. So if the subrequest has asked for a login, the guard accepts
-//     at most 1 MiB, and unpacks at most 16 KiB.
-//   - The guard stores no response to a caller whom the server refuses, and no login page.
-//   - For one minute after a refusal, these callers use the store one at a time.
+//   - The guard reads at most 16 KiB of the request and decompresses nothing. For a larger or
+//     compressed request, it first sends listNamespaces with the caller's headers. If that doesn't
+//     succeed, it passes the request on with a body whose Read fails, and resends it with the real
+//     body if the server tries to read it. Some servers read the body before authenticating, so if
+//     the subrequest asked for a login, the guard accepts at most 1 MiB and decompresses at most 16
+//     KiB.
+//   - The guard never stores a login page, or a response to a caller that the server rejects.
+//   - For one minute after a rejection, these callers use the store one at a time.
 package admission
 
 import (
@@ -23,35 +27,37 @@ import (
 	"time"
 )
 
-// Callers has the facts about the recent callers of a guard. The sets are separate, so that a flood of
-// invalid tokens cannot push the valid ones out.
+// Callers tracks a guard's recent callers. The sets are separate so that a flood of invalid tokens
+// can't evict the valid ones.
 type Callers struct {
 	accepted, rejected callerSet
-	// throttled has the callers whose own request got a 429 after a subrequest.
+	// throttled holds the callers whose own request got a 429 after a subrequest.
 	throttled callerSet
-	// lastRejection is when the server has last refused a request that the guard had let through, and lastConsumedToken is
-	// when a subrequest has last used up a token.
+	// lastRejection is when the server last rejected a request that the guard had let through.
+	// lastConsumedToken is when a subrequest last consumed a single-use token.
 	lastRejection, lastConsumedToken atomic.Pointer[time.Time]
 
-	// hasPublicReads is true if the server has served a subrequest for a caller whose mutation got a 401.
-	// Anybody may read on such a server, so a successful subrequest does not show that it accepts a caller.
+	// hasPublicReads is true if the server served a subrequest for a caller whose mutation got a
+	// 401. Anyone can read from such a server, so a successful subrequest doesn't show that it
+	// accepts the caller.
 	hasPublicReads atomic.Bool
 
-	// A request holds these locks while it has a permit. A caller whom the server has not seen yet needs only
-	// unknownLock. A caller whom it has refused must get rejectedLock first. So a flood of refused requests waits
-	// there, and a valid caller with a new token has at most one of them ahead of it.
+	// A permit holds these locks. A caller that the server hasn't seen yet needs only unknownLock,
+	// while a rejected one must take rejectedLock first. A flood of rejected requests queues there,
+	// so a valid caller with a new token waits behind at most one of them.
 	unknownLock, rejectedLock chan struct{}
 }
 
-// NewCallers returns a memory without callers.
+// NewCallers returns an empty Callers.
 func NewCallers() *Callers {
 	return &Callers{unknownLock: make(chan struct{}, 1), rejectedLock: make(chan struct{}, 1)}
 }
 
-// HasPublicReads reports whether the server has served a subrequest for a caller whom it does not accept.
+// HasPublicReads reports whether the server has served a subrequest for a caller that it doesn't
+// accept.
 func (c *Callers) HasPublicReads() bool { return c.hasPublicReads.Load() }
 
-// callerID is a hash of the credentials of a request. Zero means that it has none.
+// callerID is a hash of a request's credentials, or zero if it has none.
 type callerID uint64
 
 var callerSeed = maphash.MakeSeed()
@@ -59,11 +65,12 @@ var callerSeed = maphash.MakeSeed()
 const (
 	// callerTTL is how long the guard remembers a fact about a caller.
 	callerTTL = 5 * time.Minute
-	// maxCallers is the number of callers in each of the two maps of a callerSet.
+	// maxCallers is the capacity of each of a callerSet's two maps.
 	maxCallers = 1 << 13
 )
 
-// callerSet has the callers that were added within callerMemory. It forgets the oldest ones earlier if there are too many.
+// callerSet holds the callers added within the last callerTTL. When full, it evicts the oldest ones
+// early.
 type callerSet struct {
 	mu           sync.Mutex
 	newer, older map[callerID]time.Time // older is dropped when newer is full

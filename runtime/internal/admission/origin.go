@@ -10,29 +10,33 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// Origin says which part of the server has sent a response, as far as the guard can tell.
+// Origin is the part of the server that sent a response, as far as the guard can tell.
 type Origin int
 
 const (
-	// FromHandler means that nothing points to another sender.
+	// FromHandler means that nothing suggests another source.
 	FromHandler Origin = iota
-	// PerhapsFromMiddleware means that a middleware or the router may have sent the response.
+	// PerhapsFromMiddleware means that middleware or the router may have sent the response.
 	PerhapsFromMiddleware
-	// FromAuthentication means that the server has refused the caller, so the handler counts as not run.
+	// FromAuthentication means that the server rejected the caller, so the handler is assumed not
+	// to have run.
 	FromAuthentication
 )
 
-// Request has the facts about a request that Classify needs to find the sender of its response.
+// Request holds the facts about a request that Classify needs.
 type Request struct {
 	Caller *Caller
 	Prober Prober
-	// MayPrecedeAuthentication is true if the server may still refuse the caller without reading the body.
+	// MayPrecedeAuthentication is true if the server may still reject the caller without reading
+	// the body.
 	MayPrecedeAuthentication bool
-	// NeedsBody is true if the handler cannot change anything before it has read the body.
+	// NeedsBody is true if the handler can't change anything without reading the body.
 	NeedsBody bool
-	// IsUnchecked is true for a compressed body whose caller the server has neither accepted nor refused.
+	// IsUnchecked is true for a compressed body from a caller that the server has neither accepted
+	// nor rejected.
 	IsUnchecked bool
-	// IsInTransaction is true if a subrequest might wait for the connection of the request's own transaction.
+	// IsInTransaction is true if a subrequest might wait for the connection held by the request's
+	// own transaction.
 	IsInTransaction bool
 	// IsTakenOver is true if an earlier attempt may have been applied.
 	IsTakenOver bool
@@ -40,11 +44,11 @@ type Request struct {
 
 // Prober tests whether the server accepts a caller; see subrequest.Sender.
 type Prober interface {
-	// Probe sends a subrequest for which every authenticated caller usually has the right.
+	// Probe sends a subrequest that any authenticated caller is usually allowed to make.
 	Probe() subrequest.Response
-	// WasAccepted reports whether the server has accepted an earlier subrequest for this request.
+	// WasAccepted reports whether the server accepted an earlier subrequest for this request.
 	WasAccepted() bool
-	// WarnOfCost logs that subrequests use up the tokens or quotas of callers.
+	// WarnOfCost logs that subrequests consume callers' tokens or quota.
 	WarnOfCost()
 }
 
@@ -53,23 +57,26 @@ type Response struct {
 	Status int
 	Header http.Header
 	Body   []byte
-	// Succeeded is true if the status is a success of the operation. HasTimedOut is true if the request's context has ended first.
+	// Succeeded is true if Status is a success for the operation. HasTimedOut is true if the
+	// request's context was done before the response.
 	Succeeded, HasTimedOut bool
-	// HasReadBody is true if the server has started to read the request's body.
+	// HasReadBody is true if the server started reading the request body.
 	HasReadBody bool
 }
 
-// Result says who has sent a response, and whether the guard must replace it.
+// Result says where a response came from and whether the guard must replace it.
 type Result struct {
 	Origin Origin
-	// MayBeLoginPage is true for a 200 that the guard could not check. The attempt must be rolled back.
+	// MayBeLoginPage is true for a 200 that the guard could not check. The attempt must be rolled
+	// back.
 	MayBeLoginPage bool
-	// IsTokenUsedUp is true for a 401 that the guard's own subrequest has caused. The retry has a new
-	// token, and no subrequest precedes it.
+	// IsTokenUsedUp is true for a 401 caused by the guard's own subrequest. The retry will carry a
+	// new token, and no subrequest will precede it.
 	IsTokenUsedUp bool
 }
 
-// Classify finds out who has sent a response, and remembers whether the server accepts the caller.
+// Classify determines where a response came from, and records whether the server accepts the
+// caller.
 func (r Request) Classify(a Response) Result {
 	if page := r.checkLoginPage(a); page.Origin == FromAuthentication {
 		r.Caller.NoteRefused()
@@ -90,16 +97,17 @@ func (r Request) Classify(a Response) Result {
 		return Result{Origin: r.originOfRedirect(a)}
 	case r.MayPrecedeAuthentication:
 		return Result{Origin: r.originOfRejection(a)}
-	// A server without credentials forbids only the request, and not the caller.
+	// Without credentials, a 403 forbids only this request and says nothing about the caller.
 	case status == http.StatusForbidden && r.Caller.id() != 0 && !r.Caller.IsAccepted():
 		r.Caller.NoteRefused()
 	}
 	return Result{}
 }
 
-// checkLoginPage finds out whether a 200 is a web page that the server has sent in place of the handler's response. That is
-// so if the handler needs the unread body, or if a subrequest of this caller gets a page too. In a transaction, that
-// subrequest may wait in vain for the transaction's connection.
+// checkLoginPage determines whether a 200 is an HTML page that the server sent instead of running
+// the handler. It is if the handler needs the body and it went unread, or if a subrequest as the
+// same caller also asks for a login. Inside a transaction, that subrequest may time out waiting for
+// the transaction's connection.
 func (r Request) checkLoginPage(a Response) Result {
 	if !httpmsg.IsPage(a.Status, a.Header) || a.HasReadBody || !r.MayPrecedeAuthentication {
 		return Result{}
@@ -117,7 +125,8 @@ func (r Request) checkLoginPage(a Response) Result {
 	return Result{}
 }
 
-// originOfRejection is Classify for a status that a handler, a middleware or the router may have sent.
+// originOfRejection classifies a status that may have come from the handler, middleware or the
+// router.
 func (r Request) originOfRejection(a Response) Origin {
 	if a.Status == http.StatusTooManyRequests && r.Prober.WasAccepted() {
 		r.Caller.NoteThrottled()
@@ -132,7 +141,8 @@ func (r Request) originOfRejection(a Response) Origin {
 	}
 
 	errorType := httpmsg.ErrorType(a.Header, a.Body)
-	// If anybody may read, no subrequest shows that the server accepts the caller, and the response may be the router's.
+	// If reads are public, no subrequest can show that the server accepts the caller, and the
+	// response may be the router's.
 	if !a.HasReadBody && errorType == "" && r.Caller.Recent.HasPublicReads() {
 		origin = PerhapsFromMiddleware
 	}
@@ -147,7 +157,8 @@ func (r Request) originOfRejection(a Response) Origin {
 	return PerhapsFromMiddleware
 }
 
-// originOfRedirect checks a redirect, with which an operation without a rule may succeed. It is no success if it leads to a login.
+// originOfRedirect classifies a redirect. An operation without a rule may succeed with one, but not
+// if it leads to a login page.
 func (r Request) originOfRedirect(a Response) Origin {
 	if r.Caller.IsAccepted() && a.HasReadBody {
 		return FromHandler
@@ -158,8 +169,9 @@ func (r Request) originOfRedirect(a Response) Origin {
 	return FromHandler
 }
 
-// IsRefusalOfCaller reports whether a response refuses the caller, and not only this request. A middleware then
-// refuses a subrequest in the same way. namesMissingObject is true for a 404 that only a handler can send.
+// IsRefusalOfCaller reports whether a response rejects the caller rather than just this request, in
+// which case middleware rejects a subrequest the same way. namesMissingObject is true for a 404
+// that only a handler can send.
 func (r Request) IsRefusalOfCaller(a Response, namesMissingObject bool) bool {
 	if r.IsInTransaction {
 		return !namesMissingObject && !a.HasReadBody
@@ -171,7 +183,8 @@ func (r Request) IsRefusalOfCaller(a Response, namesMissingObject bool) bool {
 	return found.Status == a.Status && !namesMissingObject
 }
 
-// checkConsumedToken reports whether the guard's own subrequest has used up the token of a caller who has got a 401.
+// checkConsumedToken reports whether a 401 was caused by the guard's own subrequest consuming the
+// caller's token.
 func (r Request) checkConsumedToken() bool {
 	if !r.Prober.WasAccepted() || r.IsTakenOver || r.IsInTransaction {
 		return false

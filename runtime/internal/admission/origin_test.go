@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// prober has a fixed response to each probe.
+// prober returns a fixed response to every probe.
 type prober struct {
 	found       subrequest.Response
 	wasAccepted bool

@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// AwaitPermit waits until the request may use the store. It returns false if the client has left.
+// AwaitPermit blocks until the request may use the store. It returns false if the client
+// disconnects first.
 func (c *Caller) AwaitPermit() (ok bool) {
 	ctx := c.Request.Context()
 	switch {
@@ -22,7 +23,7 @@ func (c *Caller) AwaitPermit() (ok bool) {
 	return ok
 }
 
-// ReleasePermit lets the next caller begin. If the server has refused this caller, the next one must wait for a pause first.
+// ReleasePermit lets the next caller proceed, after a pause if the server rejected this one.
 func (c *Caller) ReleasePermit() {
 	if c.permit != nil && c.isRejected() {
 		c.permit.releaseAfterPause()
@@ -31,24 +32,26 @@ func (c *Caller) ReleasePermit() {
 	}
 }
 
-// EnterHandler shortens the permit, because the authentication and the handler may be slow. It returns the body for
-// the handler. The first call of Read on that body ends the permit.
+// EnterHandler shortens the permit, because authentication and the handler may be slow. It returns
+// the body to pass to the handler, whose first Read releases the permit.
 func (c *Caller) EnterHandler(body io.Reader) *Body {
 	c.permit.endAfter(maxPermitInHandler)
 	return &Body{Reader: body, permit: c.permit}
 }
 
-// LeaveHandler gives the permit its usual time again.
+// LeaveHandler restores the permit's normal timeout.
 func (c *Caller) LeaveHandler() { c.permit.endAfter(maxPermitTime) }
 
-// AwaitRefusedPermit waits until a request that the server has just refused may use the store, or until ctx ends.
+// AwaitRefusedPermit blocks until a request that the server just rejected may use the store, or
+// until ctx is done.
 func (c *Callers) AwaitRefusedPermit(ctx context.Context) (release func()) {
 	held, _ := takePermit(ctx, c.rejectedLock)
 	return held.releaseAfterPause
 }
 
-// permit lets a request use the store before the server has accepted its caller. Other such requests wait
-// until the permit ends. A request that need not wait has a nil permit, whose methods do nothing.
+// permit lets a request use the store before the server has accepted its caller. Other such
+// requests wait until it is released. A request that needs no permit gets nil, whose methods are
+// no-ops.
 type permit struct {
 	end   func()
 	timer *time.Timer
@@ -56,19 +59,21 @@ type permit struct {
 }
 
 const (
-	// permitsNeededFor is how long unknown callers need a permit after a refusal. A server that authenticates before
-	// the guard has no such refusals, so its requests never wait.
+	// permitsNeededFor is how long after a rejection unknown callers need a permit. If
+	// authentication runs ahead of the guard there are no such rejections, so requests never wait.
 	permitsNeededFor = time.Minute
-	// After maxPermitTime the next caller may begin, even if a slow store or client still delays this one.
+	// After maxPermitTime the next caller may proceed, even if a slow store or client is still
+	// delaying this one.
 	maxPermitTime = time.Second
-	// maxPermitInHandler is how long a permit lasts while the authentication and the handler run, which may be slow.
+	// maxPermitInHandler is how long a permit lasts during authentication and the handler, which
+	// may be slow.
 	maxPermitInHandler = 20 * time.Millisecond
-	// rejectedPauseFactor is how long nobody gets a permit after a refused caller, as a multiple of the time that this
-	// caller has used. With 4, refused callers get at most a fifth of the store's time.
+	// rejectedPauseFactor sets the pause in permits after a rejected caller, as a multiple of the
+	// time that it used. At 4, rejected callers get at most a fifth of the store's time.
 	rejectedPauseFactor = 4
 )
 
-// takePermit waits for the locks in their order. It returns false if ctx ends first.
+// takePermit acquires the locks in order. It returns false if ctx is done first.
 func takePermit(ctx context.Context, locks ...chan struct{}) (_ *permit, ok bool) {
 	taken := 0
 	end := sync.OnceFunc(func() {
@@ -88,14 +93,15 @@ func takePermit(ctx context.Context, locks ...chan struct{}) (_ *permit, ok bool
 	return &permit{end: end, start: time.Now(), timer: time.AfterFunc(maxPermitTime, end)}, true
 }
 
-// endAfter changes how long the permit may still last.
+// endAfter makes the permit expire d from now.
 func (p *permit) endAfter(d time.Duration) {
 	if p != nil {
 		p.timer.Reset(d)
 	}
 }
 
-// releaseAfterPause ends the permit of a refused caller after a pause, so that the store is free most of the time.
+// releaseAfterPause releases a rejected caller's permit after a delay, which keeps the store free
+// most of the time.
 func (p *permit) releaseAfterPause() {
 	if p != nil {
 		p.timer.Reset(min(rejectedPauseFactor*time.Since(p.start), maxPermitTime))

@@ -1,5 +1,6 @@
-// Package binding ties an idempotency key to one request. It hashes a request, and compares it with the hash in a
-// record. Records outlive an upgrade, so it knows the hashes of all releases.
+// Package binding ties an idempotency key to one request by hashing the request and comparing the
+// result with the hash in a record. Records survive upgrades, so it supports the hash formats of
+// all releases. Start with [Request.Binding] and [Request.Matches].
 package binding
 
 import (
@@ -14,30 +15,31 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// The version of the request hash ends store.Binding.Operation, which releases without versions do
-// not compare. Their records have a hash of version 1 or 2. Every change to the hash, also to
-// jsoncodec.AppendCanonical, needs a new version.
+// The hash version is appended to store.Binding.Operation, which releases that predate versioning
+// don't compare. Their records have a version 1 or 2 hash. Any change to the hash, including to
+// jsoncodec.AppendCanonical, requires a new version.
 const (
 	versionPrefix = " hash="
 	hashVersion   = "2"
-	// Version 3 adds Request.Selectors, and leaves out the credentials in the query. Only operations
-	// with such fields use it, so that earlier releases can read all other records.
+	// Version 3 adds Request.Selectors and excludes credentials in the query. It is used only for
+	// operations with such fields, so that earlier releases can read all other records.
 	hashVersionWithFields = "3"
-	// A multipart form has a second hash after the version, which leaves out the boundary. So earlier releases
-	// still replay a request with the same bytes. For a rebuilt form they see an unknown version, and send no 422.
+	// For a multipart form, the version is followed by a second hash that ignores the boundary.
+	// Earlier releases still replay a byte-identical request, and for a re-encoded form they see an
+	// unknown version instead of returning 422.
 	formPrefix = " form="
 )
 
-// Request has the parts of a request that belong to its key.
+// Request holds the parts of a request that its key is bound to.
 type Request struct {
-	// HTTP supplies the URL and the headers. Its body is not read.
+	// HTTP supplies the URL and headers. Its body is not read.
 	HTTP        *http.Request
 	OperationID string
 	PathValues  []pathmatch.Value // validly encoded
 	Body        []byte
 	Principal   string
-	// Selectors are the headers and cookies that the hash includes. Credentials are the fields of the spec's security schemes. The
-	// hash leaves them out, because a retry may have a new token.
+	// Selectors are the headers and cookies included in the hash. Credentials are the fields of the
+	// spec's security schemes, which are excluded because a retry may carry a new token.
 	Selectors, Credentials []httpmsg.Field
 }
 
@@ -58,8 +60,8 @@ func (r *Request) Binding() store.Binding {
 	}
 }
 
-// Matches reports whether a stored binding describes this request, whose own binding is own. It does not compare the
-// principals. It returns an error if stored has an unknown version of the hash.
+// Matches reports whether stored describes this request, whose binding is own. It doesn't compare
+// principals. It returns an error if stored has an unknown hash version.
 func (r *Request) Matches(own, stored store.Binding) (bool, error) {
 	version, form := versionOf(stored)
 	ownVersion, ownForm := versionOf(own)
@@ -85,7 +87,7 @@ func (r *Request) Matches(own, stored store.Binding) (bool, error) {
 	return false, fmt.Errorf("unknown version %q of the request hash", version)
 }
 
-// versionOf returns the version of the request hash, and the second hash of a multipart form.
+// versionOf returns a binding's hash version and, for a multipart form, its second hash.
 func versionOf(binding store.Binding) (version, form string) {
 	_, version, _ = strings.Cut(binding.Operation, versionPrefix)
 	version, _, _ = strings.Cut(version, tenantPrefix)

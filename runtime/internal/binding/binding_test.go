@@ -18,7 +18,7 @@ func newRequest(target, body string) *binding.Request {
 	return &binding.Request{HTTP: r, OperationID: "createTable", PathValues: values, Body: []byte(body), Principal: "alice"}
 }
 
-// withFields returns a request with a selector, and with a credential in its query.
+// withFields returns a request with a selector and a credential in its query.
 func withFields(branch, token string) *binding.Request {
 	r := newRequest(tables+"?a=1&token="+token, "")
 	r.HTTP.Header.Set("X-Branch", branch)

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// Digest returns a hash of values that differs for each key, so that records cannot be linked by it.
+// Digest returns a hash of values salted with key, so that it can't be used to correlate records.
 func Digest(key string, values ...string) string {
 	h := newFieldHash()
 	h.add(key, values...)
@@ -19,28 +19,29 @@ func Digest(key string, values ...string) string {
 	return hex.EncodeToString(sum[:12])
 }
 
-// DeriveKey returns a text in the form of a UUID for a key such as order-1234, because stores keep only
-// that form. Several principals may choose the same key, so each gets another result. Records depend
-// on this function: it must not change.
+// DeriveKey maps a key such as order-1234 to a UUID, the only form that stores accept. The result
+// depends on the principal, because several principals may choose the same key. Stored records
+// depend on this function, so it must not change.
 func DeriveKey(principal, key string) string {
 	h := newFieldHash()
 	h.add("key", principal, key)
 	sum := h.sum()
 	id := uuid.UUID(sum[:16])
-	id[6] = id[6]&0x0f | 0x80 // version 8, which has no time
-	id[8] |= 0xe0             // a variant that the guard refuses in a header, so that no client can occupy another's key
+	id[6] = id[6]&0x0f | 0x80 // version 8, which has no timestamp
+	// The guard rejects this variant in headers, so no client can occupy another's key.
+	id[8] |= 0xe0
 	return id.String()
 }
 
-// fieldHash hashes fields with their lengths, so that ("ab", "c") and ("a", "bc") differ.
+// fieldHash hashes length-prefixed fields, so that ("ab", "c") and ("a", "bc") differ.
 type fieldHash struct {
 	hash   hash.Hash
-	buffer [128]byte // for the encoding of one field
+	buffer [128]byte // scratch space for encoding one field
 }
 
 func newFieldHash() *fieldHash { return &fieldHash{hash: sha256.New()} }
 
-// add adds a field to the hash. kind distinguishes fields of different kinds with equal values.
+// add hashes one field. kind distinguishes different fields with equal values.
 func (h *fieldHash) add(kind string, values ...string) {
 	field := binary.BigEndian.AppendUint64(h.buffer[:0], uint64(len(values)))
 	field = appendWithLength(field, kind)

@@ -45,13 +45,14 @@ func (r *Request) hash(version string, body []byte) store.Hash {
 	return h.sum()
 }
 
-// hashParts returns the hash of the parts of a multipart form. It returns nil for other bodies and for malformed forms.
+// hashParts hashes the parts of a multipart form. It returns nil for malformed forms and other
+// bodies.
 func hashParts(contentType string, body []byte) []byte {
-	if !bytes.HasSuffix(bytes.TrimSpace(body), []byte("--")) { // this spares other bodies the parser of media types
+	if !bytes.HasSuffix(bytes.TrimSpace(body), []byte("--")) { // skip media type parsing for most bodies
 		return nil
 	}
 	mediaType, parameters, _ := mime.ParseMediaType(contentType)
-	// The reader does not notice that a body ends within the headers of a part.
+	// multipart.Reader doesn't detect a body that is truncated within a part's headers.
 	if mediaType != "multipart/form-data" || !bytes.HasSuffix(bytes.TrimSpace(body), []byte("\n--"+parameters["boundary"]+"--")) {
 		return nil
 	}

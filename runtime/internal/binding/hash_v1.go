@@ -16,8 +16,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// hashV1 returns version 1 of the request hash, to recognise the retries for records of that
-// version. Its result must never change.
+// hashV1 returns version 1 of the request hash, to match retries against records of that version.
+// Its result must never change.
 func (r *Request) hashV1() store.Hash {
 	out := appendWithLengths(nil, r.OperationID)
 	for _, v := range r.PathValues {
@@ -27,7 +27,7 @@ func (r *Request) hashV1() store.Hash {
 				raw = segment // version 1 reads "+" as a space for all clients
 			}
 		}
-		value, _ := url.QueryUnescape(raw) // the guard has checked it
+		value, _ := url.QueryUnescape(raw) // already validated by the guard
 		out = appendWithLengths(append(out, 'p'), v.Name, value)
 	}
 	if query, err := url.ParseQuery(r.HTTP.URL.RawQuery); err != nil {
@@ -111,7 +111,7 @@ func (c *canonicalV1) container(opening json.Delim, depth int) []byte {
 	return append([]byte("#"), digest[:]...)
 }
 
-// canonicalNumberV1 returns the sign, the digits without outer zeros, and the power of ten.
+// canonicalNumberV1 encodes a number as its sign, significant digits and power of ten.
 func canonicalNumberV1(number string) []byte {
 	const maxExponentDigits = 15
 	mantissa, exponent, _ := strings.Cut(strings.ToLower(number), "e")

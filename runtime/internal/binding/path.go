@@ -8,11 +8,11 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// HasSamePath reports whether a binding has the operation and the path of a request. The hash does
-// not contain the base path, which may select another catalog.
+// HasSamePath reports whether a binding matches a request's operation and path. The hash doesn't
+// cover the base path, which may select a different catalog.
 func HasSamePath(stored store.Binding, r *http.Request, operationID string) bool {
 	text, _, hasVersion := strings.Cut(stored.Operation, versionPrefix)
-	if text == "" { // the store does not keep the text
+	if text == "" { // the store doesn't keep this field
 		return true
 	}
 	path := r.URL.EscapedPath()
@@ -23,7 +23,7 @@ func HasSamePath(stored store.Binding, r *http.Request, operationID string) bool
 	return sameOperation && normalizePath(storedPath) == normalizePath(path)
 }
 
-// FullPath returns the path of a request, with a base path that http.StripPrefix has removed. It is
+// FullPath returns a request's path, including any base path removed by http.StripPrefix. It is
 // escaped to ASCII, which every database accepts.
 func FullPath(r *http.Request) string {
 	path := r.URL.EscapedPath()
@@ -36,7 +36,7 @@ func FullPath(r *http.Request) string {
 	return path
 }
 
-// normalizePath returns the same text for all encodings of a path.
+// normalizePath maps all encodings of a path to the same string.
 func normalizePath(path string) string {
 	if decoded, err := url.PathUnescape(path); err == nil {
 		path = decoded

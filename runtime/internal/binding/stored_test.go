@@ -8,7 +8,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// Records outlive an upgrade, so the values in this file must not change. A new hash needs a new version.
+// Records survive upgrades, so the values in this file must not change. A new hash needs a new
+// version.
 const (
 	storedBody = `{"name":"t"}`
 	hashV1     = "b4c46f84d42356e07473eb90b8fd38c25511451637e2cf0e9ac5e7fea2486c0e"

@@ -8,15 +8,17 @@ import (
 	"strings"
 )
 
-// The digests of the tenant's headers end store.Binding.Operation. They are not a part of the request hash, so
-// the records of all releases match each other, also while only some nodes have a new Config.TenantHeaders.
+// Digests of the tenant headers are appended to store.Binding.Operation. They are kept out of the
+// request hash so that records match across releases, and while a new Config.TenantHeaders is being
+// rolled out.
 const tenantPrefix = " tenant="
 
-// knownTenantHeaders select a tenant in Polaris, in Lakekeeper and in many gateways. The names have the canonical form.
+// knownTenantHeaders are the canonical names of the headers that select a tenant in Polaris,
+// Lakekeeper and many gateways.
 var knownTenantHeaders = []string{"Polaris-Realm", "X-Project-Id", "X-Tenant", "X-Tenant-Id"}
 
-// Tenant returns the text that binds a key to the tenant of a request. It is empty if there is no tenant.
-// headers names the application's own tenant headers, which count also if the request lacks them.
+// Tenant returns the suffix that binds a key to a request's tenant, or "" if there is none. headers
+// lists the application's own tenant headers, which are bound even when absent.
 func Tenant(r *http.Request, headers []string) string {
 	digests := url.Values{}
 	for _, name := range headers {
@@ -38,7 +40,7 @@ func headerDigest(r *http.Request, name string) string {
 	return hex.EncodeToString(sum[:12])
 }
 
-// HasSameTenant reports whether a request has the value of each header that a stored operation names.
+// HasSameTenant reports whether r matches every tenant header digest in a stored operation.
 func HasSameTenant(stored string, r *http.Request) bool {
 	_, text, hasTenant := strings.Cut(stored, tenantPrefix)
 	if !hasTenant {

@@ -5,13 +5,14 @@ import (
 	"net/http"
 )
 
-// ContextName is the name under which a router's own context keeps the context of a second pass.
+// ContextName is the key under which a router's own context stores the context of a second pass.
 const ContextName = "onceberg.context"
 
 type passedKey struct{}
 
-// Restore returns the request with the values of the context of its second pass. A middleware may have
-// started a new context. The guard would then serve the request again, and wait for its own key.
+// Restore returns r with the context values of its second pass. Middleware may have replaced the
+// context with a fresh one, in which case the guard would serve the request again and wait on its
+// own key.
 func Restore(passed context.Context, r *http.Request) *http.Request {
 	if r.Context().Value(passedKey{}) != nil {
 		return r

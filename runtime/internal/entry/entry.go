@@ -1,5 +1,6 @@
-// Package entry records where a request has entered a server. The guard sends its own subrequests to the
-// same place, so that they pass the server's authentication and routing.
+// Package entry records where a request entered a server. The guard sends its subrequests to the
+// same place, so that they go through the server's authentication and routing. Start with [Point]
+// and [Position].
 package entry
 
 import (
@@ -11,15 +12,15 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
-// Point is a handler that routes all requests of a server, and the request that it has received.
+// Point is a handler that routes all of a server's requests, along with the request it received.
 type Point struct {
 	// Server is nil if the handler is not known to be a router.
 	Server http.Handler
-	// Request is a copy, because middlewares may change the path or remove credentials.
+	// Request is a copy, because middleware may change the path or strip credentials.
 	Request *http.Request
-	// IsProtected is true if runtime.Protect has made the point, around the whole server.
+	// IsProtected is true if the point was created by runtime.Protect, around the whole server.
 	IsProtected bool
-	// Inner is the position of the router's layer, if that layer has left the request to a later one.
+	// Inner is the position of the router's layer, if that layer left the request to a later one.
 	Inner atomic.Pointer[Point]
 
 	claimed, counted atomic.Bool
@@ -27,8 +28,8 @@ type Point struct {
 
 type pointKey struct{}
 
-// Mark returns the request with an entry point in its context. It keeps the point of an outer layer.
-// GET and HEAD requests get no point.
+// Mark returns r with an entry point in its context. It returns r unchanged if an outer layer
+// already set one, and for GET and HEAD requests.
 func Mark(r *http.Request, server http.Handler) *http.Request {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead || Of(r.Context()) != nil {
 		return r
@@ -38,7 +39,7 @@ func Mark(r *http.Request, server http.Handler) *http.Request {
 	return &m.request
 }
 
-// marked is a request with its context and its point, in one allocation.
+// marked combines a request, its context and its point in one allocation.
 type marked struct {
 	context.Context
 	point   Point
@@ -60,39 +61,43 @@ func Of(ctx context.Context) *Point {
 	return nil
 }
 
-// Claim records that the request has reached the guard. If its handler sends another request with the
-// same context, that request gets its own point.
+// Claim records that the request has reached the guard. If the handler sends another request with
+// the same context, that request gets its own point.
 func (p *Point) Claim() { p.claimed.Store(true) }
 
 // IsClaimed reports whether Claim was called.
 func (p *Point) IsClaimed() bool { return p.claimed.Load() }
 
-// CountOnce returns true at its first call only. Several layers of the guard may respond to a request,
-// and only one of them may count it.
+// CountOnce returns true on the first call only. Several layers of the guard may respond to a
+// request, but only one may count it.
 func (p *Point) CountOnce() bool { return !p.counted.Swap(true) }
 
-// Guarded is the handler of an operation with a guard.
+// Guarded is the handler of a guarded operation.
 type Guarded interface {
 	// WrapServer adds the guard's outer layer to the server that contains this handler.
 	WrapServer(server http.Handler) http.Handler
-	// WithErrorForm returns a request for which runtime.WriteError writes the errors of this handler's spec.
+	// WithErrorForm returns a request for which runtime.WriteError uses the error format of this
+	// handler's spec.
 	WithErrorForm(r *http.Request) *http.Request
-	// SetSiblings names all handlers of the API, so that the guard's subrequests need not pass the server's middlewares.
-	// After a call with nil, they do pass them.
+	// SetSiblings registers all of the API's handlers, so that subrequests can bypass the server's
+	// middleware. Passing nil makes them go through it.
 	SetSiblings(siblings []Guarded)
-	// SetSeparatorSource lets Config.Authorize split a namespace as the functions of the API do. source may be nil.
+	// SetSeparatorSource lets Config.Authorize split namespaces the same way as the API's
+	// functions. source may be nil.
 	SetSeparatorSource(source *separators.Source)
-	// LacksFunction reports whether the generated API is known to have no function for the operation.
+	// LacksFunction reports whether the generated API is known to have no function for the
+	// operation.
 	LacksFunction() bool
-	// Logger returns the logger of the guard.
+	// Logger returns the guard's logger.
 	Logger() *slog.Logger
 }
 
-// SecondPass sends requests to a router again. With it, the first middleware of a router can wrap
+// SecondPass sends requests through a router again, which lets the router's first middleware wrap
 // the whole router.
 type SecondPass struct {
 	Router http.Handler
-	// Inner is the middleware that does the work within the router, and Log is the guard's logger. Package runtime sets them.
+	// Inner is the middleware that does the work inside the router, and Log is the guard's logger.
+	// Package runtime sets both.
 	Inner func(next http.Handler) http.Handler
 	Log   *slog.Logger
 }
@@ -102,8 +107,8 @@ func (s *SecondPass) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	ServeWith(r.Context(), s, w, r)
 }
 
-// ServeWith gives a server a copy of r with another context, and copies the server's changes back;
-// see Copy. If the server is a SecondPass, it needs no further copy.
+// ServeWith serves a copy of r with a different context and copies the server's changes back; see
+// Copy. If server is a SecondPass, one copy serves for both.
 func ServeWith(ctx context.Context, server http.Handler, w http.ResponseWriter, r *http.Request) {
 	var copied *http.Request
 	if pass, ok := server.(*SecondPass); ok {
@@ -117,7 +122,7 @@ func ServeWith(ctx context.Context, server http.Handler, w http.ResponseWriter, 
 	server.ServeHTTP(w, copied)
 }
 
-// passed is the request of a second pass with its context, in one allocation.
+// passed combines the request and context of a second pass in one allocation.
 type passed struct {
 	context.Context
 	pass    *SecondPass
@@ -131,5 +136,5 @@ func (p *passed) Value(key any) any {
 	return p.Context.Value(key)
 }
 
-// HasSent reports whether a request has passed ServeHTTP.
+// HasSent reports whether r came through s.ServeHTTP.
 func (s *SecondPass) HasSent(r *http.Request) bool { return r.Context().Value(s) != nil }

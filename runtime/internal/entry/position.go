@@ -2,53 +2,57 @@ package entry
 
 import "net/http"
 
-// Position is the place of the guard in the server, for one request.
+// Position describes where the guard sits in the server for one request.
 type Position struct {
 	Layer Layer
-	// Entry is where the guard sends its subrequests to a catalog. It is nil if the guard sends none.
+	// Entry is where the guard sends subrequests to a catalog, or nil if it sends none.
 	Entry *Point
-	// StatusEntry takes the place of Entry in other APIs. They get only the subrequest that checks the right to a replay.
+	// StatusEntry replaces Entry for other APIs, whose only subrequest is the authorization check
+	// before a replay.
 	StatusEntry *Point
 	// CanSend is true if these subrequests reach the server's router.
 	CanSend bool
-	// Inner routes a subrequest from the guard's own position, so that it passes no earlier middleware and uses up
-	// no quota and no token. It is nil if the guard knows only the entry point.
+	// Inner routes a subrequest from the guard's own position, bypassing earlier middleware so that
+	// it consumes no quota or token. It is nil if the guard knows only the entry point.
 	Inner *Point
-	// IsInnerDirect is false if Inner is the position of an earlier layer, from which a subrequest passes the middlewares of a group.
+	// IsInnerDirect is false if Inner belongs to an earlier layer, from which a subrequest still
+	// goes through a group's middleware.
 	IsInnerDirect bool
-	// IsProtected is true if runtime.Protect wraps the server, so that the guard sees the responses of all middlewares.
+	// IsProtected is true if runtime.Protect wraps the server, so the guard sees the responses of
+	// all middleware.
 	IsProtected bool
 	// ReliesOnHooks is true if Entry is nil because the application's hooks replace subrequests.
 	ReliesOnHooks bool
 }
 
-// Layer is the function of package runtime or of an adapter through which a request has reached the guard.
+// Layer identifies the runtime or adapter function through which a request reached the guard.
 type Layer int
 
-// These are the layers, from the innermost to the outermost.
+// The layers, from innermost to outermost.
 const (
-	InHandler    Layer = iota // Guard.Handler, around the function of one operation
-	InMiddleware              // Middleware, after the authentication of an existing server
-	InRouter                  // the middleware that the Protect of an adapter adds to its router
+	InHandler    Layer = iota // Guard.Handler, around one operation's function
+	InMiddleware              // Middleware, after an existing server's authentication
+	InRouter                  // the middleware that an adapter's Protect adds to its router
 	InProtect                 // Protect, around a whole server
 )
 
-// WrapsServer reports whether the handler is an existing server, with its own routing, errors and content codings.
+// WrapsServer reports whether the handler is an existing server with its own routing, errors and
+// content codings.
 func (p Position) WrapsServer() bool { return p.Layer != InHandler }
 
-// IsBeforeAuthentication reports whether all of the server's middlewares run within the handler.
+// IsBeforeAuthentication reports whether all of the server's middleware runs inside the guard.
 func (p Position) IsBeforeAuthentication() bool { return p.Layer == InProtect }
 
-// PointAt returns an entry point whose subrequests go to the handler of the http.Server.
+// PointAt returns an entry point whose subrequests go to the http.Server's handler.
 func PointAt(r *http.Request) *Point { return &Point{Request: r} }
 
-// HTTPServerOf returns the server that has received a request, or nil.
+// HTTPServerOf returns the server that received r, or nil.
 func HTTPServerOf(r *http.Request) *http.Server {
 	server, _ := r.Context().Value(http.ServerContextKey).(*http.Server)
 	return server
 }
 
-// Entered returns a request as it has entered the server. It returns r itself if the position has no entry point.
+// Entered returns the request as it entered the server, or r itself if there is no entry point.
 func (p Position) Entered(r *http.Request) *http.Request {
 	if p.Entry != nil {
 		return p.Entry.Request

@@ -1,4 +1,4 @@
 package entry
 
-// HasStatusKey is the context key of a bool, which is true if the handler has called runtime.SetStatus.
+// HasStatusKey is the context key for a bool that is true if the handler called runtime.SetStatus.
 type HasStatusKey struct{}

@@ -1,6 +1,5 @@
-// Package gotype describes how the Go types of generated models map to JSON. The decoder of
-// requests and the encoder of responses share these descriptions, which are computed once for each
-// type.
+// Package gotype describes how the Go types of generated models map to JSON. [Of] computes each
+// description once, for use by both the request decoder and the response encoder.
 package gotype
 
 import (
@@ -19,7 +18,7 @@ import (
 // Kind is a group of Go types that map to JSON in the same way.
 type Kind uint8
 
-// The kinds. The decoder and the encoder pass values of the kind Other to encoding/json.
+// The kinds. Values of kind Other are handed to encoding/json.
 const (
 	Other    Kind = iota
 	Raw           // json.RawMessage
@@ -33,7 +32,7 @@ const (
 	Number // json.Number
 	String
 	Slice
-	Map // with keys of the type string
+	Map // with string keys
 	Struct
 )
 
@@ -41,47 +40,49 @@ const (
 type Type struct {
 	Kind Kind
 	Go   reflect.Type
-	// Elem is the type in a pointer, a nullable, a slice or a map.
+	// Elem is the element type of a pointer, nullable, slice or map.
 	Elem *Type
-	// Fields are the fields of a struct that hold a member.
+	// Fields are the struct fields that map to JSON properties.
 	Fields []Field
 	names  Names // of Fields
-	// Additional is the map for the undeclared members of a struct, or nil.
+	// Additional is the map field that holds a struct's undeclared properties, or nil.
 	Additional *Field
-	// Lossless is true for structs and unions of the setting "models: 2". Their last field has the tag models.
+	// Lossless is true for structs and unions generated with "models: 2", whose last field has a
+	// models tag.
 	Lossless bool
-	// Required has a bit for each of the first 64 fields that is written even if it is zero. It is set if the struct
-	// records that a decoded object lacked such a member, by a nil entry in Additional.
+	// Required has a bit for each of the first 64 fields that is written even when zero. It is
+	// nonzero only if the struct records that a decoded object lacked such a property, which it
+	// does with a nil entry in Additional.
 	Required uint64
 	// IsStringMap is true if a map can be converted to StringMap.
 	IsStringMap bool
 	// IsStringPointer is true for *string.
 	IsStringPointer bool
-	// MaxInt is the largest value of a type of the kind Int.
+	// MaxInt is the maximum value of an Int type.
 	MaxInt int64
-	// LastLen is the length of the last decoded slice, up to a limit. The next one is often similar.
+	// LastLen is the capped length of the last slice decoded, a capacity hint for the next one.
 	LastLen atomic.Int32
 }
 
-// Field is a field of a struct.
+// Field describes a struct field.
 type Field struct {
-	Name      string // of the member; it needs no escapes
-	Prefix    string // the name with quotes and a colon
+	Name      string // the property name, which needs no escaping
+	Prefix    string // the quoted name and a colon
 	Index     int
 	Type      *Type
 	OmitEmpty bool
-	OmitNil   bool // the option omitzero of a slice or a map
-	// Const is the JSON that replaces the zero value, from the tag const. It may be empty.
+	OmitNil   bool // omitzero on a slice or map
+	// Const is the JSON that replaces the zero value, taken from the const tag. It may be empty.
 	Const string
 	Form  Form
-	// PaddedPrefix has the first bytes of Prefix.
+	// PaddedPrefix holds the first bytes of Prefix.
 	PaddedPrefix [16]byte
 }
 
-// Form is a frequent combination of a field's type and option. It is zero for other fields.
+// Form is a common combination of field type and tag option. It is zero for all other fields.
 type Form uint8
 
-// The forms. A required field has no option, and an optional one is a pointer with the option omitempty.
+// The forms. A required field has no tag option, and an optional one is a pointer with omitempty.
 const (
 	RequiredString Form = iota + 1
 	RequiredInt
@@ -104,20 +105,20 @@ func (f *Field) form(tag reflect.StructTag) Form {
 	return 0
 }
 
-// StringMap is the most frequent type of maps. Callers handle it without reflection.
+// StringMap is the most common map type, which callers handle without reflection.
 var StringMap = reflect.TypeFor[map[string]string]()
 
-// AsStringMap returns a map for which IsStringMap is true.
+// AsStringMap returns v as a map. IsStringMap must be true for its type.
 func AsStringMap(v reflect.Value) map[string]string {
 	if entries, ok := reflect.TypeAssert[map[string]string](v); ok {
 		return entries
 	}
 	var entries map[string]string
-	reflect.ValueOf(&entries).Elem().Set(v) // faster than v.Convert, which compares the names of types
+	reflect.ValueOf(&entries).Elem().Set(v) // faster than v.Convert, which compares type names
 	return entries
 }
 
-// RawMap is the type of the unknown members of a struct.
+// RawMap is the type that holds a struct's unknown properties.
 var RawMap = reflect.TypeFor[map[string]json.RawMessage]()
 
 var described sync.Map // reflect.Type to *Type
@@ -131,7 +132,7 @@ func Of(goType reflect.Type) *Type {
 	return t.(*Type)
 }
 
-// FieldIndex returns the index of a member in t.Fields, or -1. t may be nil.
+// FieldIndex returns the index of a property in t.Fields, or -1. t may be nil.
 func (t *Type) FieldIndex(name []byte) int {
 	if t == nil {
 		return -1
@@ -145,12 +146,13 @@ func (t *Type) FieldOf(name unique.Handle[string]) int { return slices.Index(t.n
 // MatchField is Names.Match for t.Fields.
 func (t *Type) MatchField(text []byte) (index, size int) { return t.names.Match(text) }
 
-// AsStruct describes a union with properties next to its variants as a struct that has only these properties.
+// AsStruct describes a union that has properties alongside its variants as a struct with only those
+// properties.
 func (t *Type) AsStruct() *Type {
 	return &Type{Kind: Struct, Go: t.Go, Fields: t.Fields, names: t.names, Additional: t.Additional}
 }
 
-// describe returns the description of a type. seen is needed because a type may contain itself.
+// describe builds the description of a type. seen handles recursive types.
 func describe(goType reflect.Type, seen map[reflect.Type]*Type) *Type {
 	if t := seen[goType]; t != nil {
 		return t
@@ -214,8 +216,9 @@ func hasOwnEncoding(t reflect.Type) bool {
 	}, reflect.PointerTo(t).Implements)
 }
 
-// generatedKind recognises unions and objects with additional properties by their last field. Their
-// generated methods are for encoding/json, and calling them would take more passes over the text.
+// generatedKind recognizes unions and objects with additional properties by their last field. Their
+// generated methods exist for encoding/json, and calling them would cost extra passes over the
+// JSON.
 func generatedKind(t reflect.Type) Kind {
 	if t.Kind() != reflect.Struct || t.NumField() == 0 {
 		return Other
@@ -229,8 +232,8 @@ func generatedKind(t reflect.Type) Kind {
 	return Other
 }
 
-// isUnionWithFields reports whether a type is a generated union with properties next to its variants. It has the kind Other,
-// but its methods need the description of its fields.
+// isUnionWithFields reports whether t is a generated union with properties alongside its variants.
+// Its kind is Other, but its methods need its fields described.
 func isUnionWithFields(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && t.NumField() > 1 && t.Field(t.NumField()-1).Name == "union"
 }
@@ -275,7 +278,7 @@ func (t *Type) addFields(seen map[reflect.Type]*Type) bool {
 	return true
 }
 
-// isSupportedOption reports whether the codecs implement the option of a json tag for a field's type.
+// isSupportedOption reports whether the codecs implement a json tag option for type t.
 func isSupportedOption(option string, t reflect.Type) bool {
 	if option == "omitzero" {
 		return isPlainContainer(t)
@@ -283,13 +286,13 @@ func isSupportedOption(option string, t reflect.Type) bool {
 	return option == "" || option == "omitempty"
 }
 
-// isPlainContainer reports whether a type is a slice or a map without the method IsZero.
+// isPlainContainer reports whether t is a slice or map with no IsZero method.
 func isPlainContainer(t reflect.Type) bool {
 	isContainer := t.Kind() == reflect.Slice || t.Kind() == reflect.Map
 	return isContainer && !reflect.PointerTo(t).Implements(reflect.TypeFor[interface{ IsZero() bool }]())
 }
 
-// setConst applies the tag const. It has the text of a string, or the JSON of another value.
+// setConst applies a const tag, whose value is an unquoted string or the JSON of any other type.
 func (f *Field) setConst(value string) {
 	f.Const = value
 	goType := f.Type.Go
@@ -301,7 +304,7 @@ func (f *Field) setConst(value string) {
 	}
 	quoted, _ := json.Marshal(value) // cannot fail for a string
 	f.Const = string(quoted)
-	if goType == f.Type.Go { // its method MarshalJSON would only fill in the same value
+	if goType == f.Type.Go { // its MarshalJSON would only fill in the same value
 		f.Type = &Type{Kind: String, Go: goType}
 	}
 }

@@ -7,22 +7,23 @@ import (
 	"unique"
 )
 
-// Names finds the names of an object's members. A decoder needs this for each member of a body, and comparing
-// numbers is faster than comparing strings.
+// Names is an index of an object's property names. The decoder looks up every property in a body,
+// so names are compared as integers, which is faster than comparing strings.
 type Names struct {
 	all    []unique.Handle[string]
 	labels []label
-	// last has, for each group, the position of its last label plus one. The first letter of a name selects the group.
+	// last holds the position, plus one, of each group's last label. Names are grouped by their
+	// first byte.
 	last [groups]int32
 }
 
 const (
 	groups = 32
-	// headSize is the number of bytes of a label that Match compares as numbers.
+	// headSize is how many bytes of a label Match compares as integers.
 	headSize = 16
 )
 
-// label is a name with its quotes and the colon.
+// label is a quoted name followed by a colon.
 type label struct {
 	text       string
 	head, mask [2]uint64 // the first bytes of text, and the bits that they occupy
@@ -30,7 +31,7 @@ type label struct {
 	previous   int32     // like Names.last, for the rest of the group
 }
 
-// Add appends a name that n does not have yet.
+// Add appends a name, which must not already be in n.
 func (n *Names) Add(name string) {
 	n.all = append(n.all, unique.Make(name))
 	if strings.ContainsFunc(name, needsEscape) {
@@ -62,10 +63,10 @@ func headOf(text string) [2]uint64 {
 	return [2]uint64{binary.LittleEndian.Uint64(head[:]), binary.LittleEndian.Uint64(head[8:])}
 }
 
-// At returns the name with an index, in a form that is fast to compare.
+// At returns the name at index, in a form that is fast to compare.
 func (n *Names) At(index int) unique.Handle[string] { return n.all[index] }
 
-// Index returns the position of a name in the order of the calls of Add, or -1.
+// Index returns the position of name in insertion order, or -1.
 func (n *Names) Index(name []byte) int {
 	for i, own := range n.all {
 		if own.Value() == string(name) {
@@ -75,10 +76,11 @@ func (n *Names) Index(name []byte) int {
 	return -1
 }
 
-// Match is a faster Index for a JSON text that begins with a member. size counts the name, its quotes and the colon.
+// Match is a faster Index for JSON that starts with a property. size covers the name, its quotes
+// and the colon.
 //
-// Match returns -1 and 0 for an unknown name. It may also do so for a known name: if the text has an escape or white
-// space before the colon, or if the text is short.
+// It returns -1 and 0 for an unknown name. It may also do so for a known one if text is short, or
+// has an escape or whitespace before the colon.
 func (n *Names) Match(text []byte) (index, size int) {
 	if len(text) < headSize {
 		return -1, 0
@@ -99,7 +101,8 @@ func (n *Names) Match(text []byte) (index, size int) {
 	return -1, 0
 }
 
-// matchesTail compares the bytes after the head. A call of bytes.HasPrefix would slow Match down for short names too.
+// matchesTail compares the bytes after the head. Calling bytes.HasPrefix would slow down Match for
+// short names too.
 func (l *label) matchesTail(text []byte) bool {
 	if len(text) < len(l.text) {
 		return false

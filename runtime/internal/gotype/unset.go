@@ -7,8 +7,9 @@ import (
 	"strconv"
 )
 
-// CheckUnions returns an error that names the field if a value needs a union or raw JSON that was never set. It walks the
-// whole value, which must have no cycle. So callers first encode the value, and call it only if they have a suspicion.
+// CheckUnions returns an error naming the field if v requires a union or raw JSON that was never
+// set. It walks the whole value, which must be acyclic, so callers encode the value first and call
+// it only if the result looks suspect.
 func CheckUnions(v reflect.Value) error {
 	pointer, found := Of(v.Type()).findUnset(v)
 	switch {
@@ -31,7 +32,7 @@ func (t *Type) IsUnset(v reflect.Value) bool {
 		if !isUnionWithFields(t.Go) || !v.Field(v.NumField()-1).IsZero() {
 			return false
 		}
-		// The fields next to the variants may be a complete value, unless the variants have a discriminator.
+		// The union's own fields may form a complete value, unless it has a discriminator.
 		return v.IsZero() || t.Go.Implements(discriminated)
 	}
 	return false
@@ -101,8 +102,9 @@ func (t *Type) findUnsetField(v reflect.Value) (pointer string, found bool) {
 	return t.Additional.Type.findUnset(v.Field(t.Additional.Index))
 }
 
-// isPartition reports whether a field has the partition values of a file of Iceberg. These may be null, although the
-// spec does not declare it. No From method sets null, so programs leave such a value unset.
+// isPartition reports whether field holds the partition values of an Iceberg file. They may be null
+// although the spec doesn't say so, and since no From method sets null, applications leave such
+// values unset.
 func (t *Type) isPartition(field Field) bool {
 	return field.Name == "partition" && field.Type.Kind == Slice && t.FieldIndex([]byte("file-path")) >= 0
 }

@@ -14,11 +14,11 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// MaxBody is the size in bytes of the largest response that the guard unpacks or stores.
+// MaxBody is the size in bytes of the largest response that the guard decompresses or stores.
 const MaxBody = 1 << 30
 
-// ContentCoding returns the first content coding other than "identity". Bodies with a coding
-// are refused, because a small compressed body can become huge.
+// ContentCoding returns the first content coding other than "identity", or "". Callers use it to
+// reject or limit compressed bodies, which can expand enormously.
 func ContentCoding(header http.Header) string {
 	for coding := range strings.SplitSeq(strings.Join(header["Content-Encoding"], ","), ",") {
 		coding = strings.TrimSpace(coding)
@@ -29,11 +29,12 @@ func ContentCoding(header http.Header) string {
 	return ""
 }
 
-// Decode returns the body of a handler's response without its content codings. A record
-// has the decoded body, because secrets must be removed and a retry may accept other codings.
+// Decode returns a handler's response body with its content codings removed. Records store the
+// decoded body, because secrets must be removed from it and a retry may accept different codings.
+// It returns an error if the decoded body exceeds limit.
 //
-// outer has the headers that were set before the handler ran. If they name a coding, an outer
-// middleware compresses the body later. The error is not nil if a decoded body exceeds limit.
+// outer holds the headers that were set before the handler ran. If they name a coding, outer
+// middleware will compress the body later.
 func Decode(header, outer http.Header, body []byte, limit int64) ([]byte, error) {
 	if len(body) == 0 || slices.Equal(header["Content-Encoding"], outer["Content-Encoding"]) {
 		return body, nil
@@ -59,7 +60,8 @@ func newDecoder(coding string, body []byte) (io.ReadCloser, error) {
 	case "", "identity":
 		return io.NopCloser(bytes.NewReader(body)), nil
 	case "gzip", "x-gzip":
-		if bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) { // Echo's Decompress unpacks a request, and leaves its header
+		// Echo's Decompress middleware decodes a request but leaves its header in place.
+		if bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) {
 			return io.NopCloser(bytes.NewReader(body)), nil
 		}
 		return gzip.NewReader(bytes.NewReader(body))
@@ -67,7 +69,7 @@ func newDecoder(coding string, body []byte) (io.ReadCloser, error) {
 		if reader, err := zlib.NewReader(bytes.NewReader(body)); err == nil {
 			return reader, nil
 		}
-		return flate.NewReader(bytes.NewReader(body)), nil // many middlewares omit the zlib header
+		return flate.NewReader(bytes.NewReader(body)), nil // middleware often omits the zlib header
 	case "zstd":
 		reader, err := zstd.NewReader(bytes.NewReader(body), zstd.WithDecoderConcurrency(1))
 		if err != nil {
@@ -78,8 +80,8 @@ func newDecoder(coding string, body []byte) (io.ReadCloser, error) {
 	return nil, fmt.Errorf("unsupported content coding %q", coding)
 }
 
-// WithSupportedCodings returns a deep copy of a request, which accepts only the codings that Decode
-// supports, and so not br. A handler may change its copy, and still run again after a deadlock.
+// WithSupportedCodings returns a deep copy of r that accepts only the codings that Decode supports,
+// which excludes br. A handler can modify its copy and still be rerun after a deadlock.
 func WithSupportedCodings(r *http.Request) *http.Request {
 	r = r.Clone(r.Context())
 	if r.Header.Get("Accept-Encoding") == "" {

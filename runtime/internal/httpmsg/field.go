@@ -2,14 +2,15 @@ package httpmsg
 
 import "net/http"
 
-// Field is a header, a cookie, or an entry of the query. runtime.RequestField converts to it, so both need the same fields.
+// Field is a header, cookie or query parameter. runtime.RequestField is converted to it, so their
+// fields must match.
 type Field struct {
 	// In is "header", "cookie" or "query".
 	In   string
 	Name string
 }
 
-// Values returns the values of the field in a request.
+// Values returns the field's values in r.
 func (f Field) Values(r *http.Request) (values []string) {
 	switch f.In {
 	case "query":

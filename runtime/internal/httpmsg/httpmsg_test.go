@@ -26,7 +26,7 @@ func TestDecode(t *testing.T) {
 	for coding, body := range map[string][]byte{
 		"GZIP":          pack(gzip.NewWriter, plain),
 		"deflate, gzip": pack(gzip.NewWriter, pack(zlib.NewWriter, plain)),
-		"deflate":       pack(zlib.NewWriter, plain)[2:], // Many middlewares omit the header of zlib.
+		"deflate":       pack(zlib.NewWriter, plain)[2:], // middleware often omits the zlib header
 		"zstd":          []byte("\x28\xb5\x2f\xfd\x20\x64\x23\x03\x00x"),
 	} {
 		header := http.Header{"Content-Encoding": {coding}}

@@ -1,6 +1,6 @@
 package httpmsg
 
-// LimitedCopy keeps the bytes that are written to it. If they do not fit, Free is negative.
+// LimitedCopy buffers up to Free bytes. On overflow, Free becomes negative and Data is discarded.
 type LimitedCopy struct {
 	Data []byte
 	Free int64

@@ -1,5 +1,5 @@
-// Package httpmsg answers simple questions about HTTP messages for all parts of the guard: the class of a status,
-// the media type, the content coding, and the members of a JSON body.
+// Package httpmsg provides the HTTP helpers shared across the guard: status classes, media types,
+// content codings and the fields of JSON bodies.
 package httpmsg
 
 import (
@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// StatusAuthenticationTimeout is the status 419 of Iceberg's spec. net/http has no name for it.
+// StatusAuthenticationTimeout is the Iceberg spec's status 419, which net/http doesn't define.
 const StatusAuthenticationTimeout = 419
 
-// StatusClientClosed is the status that some frameworks send when the context of a request ends.
+// StatusClientClosed is the status that some frameworks send when a request's context is canceled.
 const StatusClientClosed = 499
 
 // IsSuccess reports whether a status is a 2xx.
@@ -22,7 +22,7 @@ func IsRedirect(status int) bool { return status >= 300 && status <= 399 }
 // IsClientError reports whether a status is a 4xx.
 func IsClientError(status int) bool { return status >= 400 && status <= 499 }
 
-// IsTimeout reports whether a status is one of the 4xx that follow the end of a context.
+// IsTimeout reports whether a status is a 4xx that results from a canceled or expired context.
 func IsTimeout(status int) bool {
 	return status == http.StatusRequestTimeout || status == StatusClientClosed
 }
@@ -32,7 +32,7 @@ func IsUnauthenticated(status int) bool {
 	return slices.Contains([]int{http.StatusUnauthorized, http.StatusProxyAuthRequired, StatusAuthenticationTimeout}, status)
 }
 
-// AllowsBody reports whether a response with a status may have a body.
+// AllowsBody reports whether a response with this status may have a body.
 func AllowsBody(status int) bool {
 	return status != http.StatusNoContent && status != http.StatusNotModified
 }

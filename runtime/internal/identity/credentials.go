@@ -9,11 +9,12 @@ import (
 	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
 
-// processSecret is a part of the digests of passwords. Without it, a copy of the records would let
-// an attacker test guesses.
+// processSecret is mixed into password digests, so that an attacker with a copy of the records
+// can't test guesses against them.
 var processSecret = rand.Text()
 
-// Credentials returns the headers, query parameters and certificate of a request that identify its sender.
+// Credentials returns the headers, query parameters and client certificate that identify a
+// request's sender.
 func Credentials(r *http.Request) (credentials []string) {
 	add := func(fields map[string][]string) {
 		for name, values := range fields {
@@ -39,7 +40,7 @@ func Credentials(r *http.Request) (credentials []string) {
 	return credentials
 }
 
-// isCredential reports whether a header or a parameter looks like a credential. name is in lower case.
+// isCredential reports whether a lowercase header or parameter name looks like a credential.
 func isCredential(name string) bool {
 	if name == "user-agent" || strings.Contains(name, "idempot") { // they contain "user" and "key"
 		return false
@@ -60,13 +61,13 @@ func schemeOf(authorization string) string {
 	return strings.ToLower(scheme)
 }
 
-// IsSigned reports whether the credentials of a request are valid only for this request.
+// IsSigned reports whether a request's credentials are valid only for that request.
 func IsSigned(r *http.Request) bool {
 	scheme := schemeOf(r.Header.Get("Authorization"))
 	return strings.HasPrefix(scheme, "aws4-") || slices.Contains([]string{"dpop", "digest", "negotiate", "signature"}, scheme)
 }
 
-// MayBeSigned reports whether a request may be signed, in one of the many ways of other APIs.
+// MayBeSigned is like IsSigned, but also guesses at the signature schemes of other APIs.
 func MayBeSigned(r *http.Request) bool {
 	for name := range r.Header {
 		if strings.Contains(name, "Signature") || strings.Contains(name, "Hmac") {

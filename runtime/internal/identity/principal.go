@@ -1,5 +1,6 @@
-// Package identity recognises the sender of a request: by the principal that the application has named, or else by
-// the credentials in the request. It checks no credentials, and grants no right.
+// Package identity identifies the sender of a request, either by the principal that the application
+// set ([Principal]) or by the request's [Credentials]. It neither validates credentials nor grants
+// permissions.
 package identity
 
 import (
@@ -9,7 +10,8 @@ import (
 
 type principalKey struct{}
 
-// WithPrincipal returns a context with a principal, and reports the name to the Watch in ctx.
+// WithPrincipal returns a context carrying the principal name. It also reports the name to the
+// Watch in ctx, if any.
 func WithPrincipal(ctx context.Context, name string) context.Context {
 	if watch, ok := ctx.Value(principalWatchKey{}).(*Watch); ok {
 		watch.seen.CompareAndSwap(nil, &name)
@@ -17,24 +19,25 @@ func WithPrincipal(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, principalKey{}, name)
 }
 
-// Principal returns the name that WithPrincipal has stored, or an empty string.
+// Principal returns the name set by WithPrincipal, or "".
 func Principal(ctx context.Context) string {
 	name, _ := ctx.Value(principalKey{}).(string)
 	return name
 }
 
-// Watch receives the principal of an authentication that runs after the guard.
+// Watch captures the principal from authentication that runs after the guard.
 type Watch struct{ seen atomic.Pointer[string] }
 
 type principalWatchKey struct{}
 
-// WatchPrincipal returns a context whose first principal reaches the watch.
+// WatchPrincipal returns a child of ctx and a Watch that records the first name passed to
+// WithPrincipal on that context or its descendants.
 func WatchPrincipal(ctx context.Context) (context.Context, *Watch) {
 	watch := &Watch{}
 	return context.WithValue(ctx, principalWatchKey{}, watch), watch
 }
 
-// Name returns the principal, or an empty string. w may be nil.
+// Name returns the recorded principal, or "". w may be nil.
 func (w *Watch) Name() string {
 	if w != nil && w.seen.Load() != nil {
 		return *w.seen.Load()

@@ -1,4 +1,5 @@
-// Package mixedpath matches the segments of path templates that mix parameters with text, such as {name}.json and {id}:cancel.
+// Package mixedpath matches path template segments that mix parameters with literal text, such as
+// {name}.json and {id}:cancel.
 package mixedpath
 
 import (
@@ -9,7 +10,7 @@ import (
 
 var parameter = regexp.MustCompile(`\{[^{}/]+\}`)
 
-// IsMixed reports whether a segment of a template has a parameter and further text.
+// IsMixed reports whether a template segment contains both a parameter and other text.
 func IsMixed(segment string) bool {
 	last := strings.LastIndexByte(segment, '{')
 	if last == 0 { // the only parameter starts the segment
@@ -27,11 +28,13 @@ func Names(template string) []string {
 	return names
 }
 
-// patterns has the *regexp.Regexp of each segment. Templates come from the program, so their number is limited.
+// patterns caches each segment's *regexp.Regexp. Templates come from code rather than requests, so
+// it is bounded.
 var patterns sync.Map
 
-// Match returns the escaped values of the parameters in a segment of a path, or nil if the segment does not match the template's segment.
-// No value is empty, and earlier values are as long as possible. An escaped character, such as %3A, belongs to a value.
+// Match returns the escaped parameter values in a path segment, or nil if it doesn't match the
+// template segment. Values are never empty, and earlier ones match greedily. An escaped character
+// such as %3A is part of a value.
 func Match(template, escaped string) []string {
 	pattern, ok := patterns.Load(template)
 	if !ok {

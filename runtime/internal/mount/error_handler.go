@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// This file asks the application's error handler for the status of a function's error.
+// This file asks the application's error handler which status to use for a function's error.
 
 // Choose implements entry.ErrorHandler.
 func (o *operationCall[C]) Choose(r *http.Request, err error) entry.Choice {
@@ -26,13 +26,14 @@ func (o *operationCall[C]) Choose(r *http.Request, err error) entry.Choice {
 var errProbe = errors.New("onceberg checks which status the HTTPErrorHandler gives to an unknown error; " +
 	"no request has failed with this error")
 
-// DefaultStatus implements entry.ErrorHandler. It keeps the result, because the error handler may log each call.
+// DefaultStatus implements entry.ErrorHandler. It caches the result, because the error handler may
+// log every call.
 func (o *operationCall[C]) DefaultStatus(r *http.Request) int {
 	if known := o.api.defaultStatus.Load(); known != nil {
 		return *known
 	}
 	status := o.runErrorHandler(r, errProbe).choice().Status
-	if status != 0 { // some error handlers write nothing after the client has left
+	if status != 0 { // some error handlers write nothing once the client has disconnected
 		o.api.defaultStatus.Store(&status)
 	}
 	return status
@@ -61,8 +62,9 @@ func (o *operationCall[C]) OuterContext() context.Context {
 	return o.writer.r.Context()
 }
 
-// isOwn reports whether r is a copy of the request that Echo has routed. The guard's subrequests have the same context,
-// and so may the requests that a function sends to another handler.
+// isOwn reports whether r is a copy of the request that Echo routed. The context can't tell,
+// because it is shared by the guard's subrequests and possibly by requests that a function sends to
+// another handler.
 func (o *operationCall[C]) isOwn(r *http.Request) bool { return r.URL == o.request.URL }
 
 func (o *operationCall[C]) runErrorHandler(r *http.Request, err error) *recorder {
@@ -70,15 +72,15 @@ func (o *operationCall[C]) runErrorHandler(r *http.Request, err error) *recorder
 	recorded := &recorder{header: http.Header{}}
 	isOwn := o.isOwn(r)
 	if isOwn {
-		recorded.header = o.response.Header().Clone() // an error handler may read the ID of the request there
+		recorded.header = o.response.Header().Clone() // the error handler may read the request ID from it
 		recorded.header.Del("Content-Encoding")
 	} else if !runtime.IsGuardRequest(r.Context()) {
 		return recorded
 	}
 
 	c := o.c
-	// A subrequest has its own goroutine, and so has a function behind a timeout middleware. Both can outlast
-	// the request, whose context Echo then reuses.
+	// Subrequests, and functions behind timeout middleware, run on their own goroutines. Both can
+	// outlive the request, after which Echo reuses its context.
 	if !isOwn || o.Err() != nil {
 		c = router.NewContext(r)
 		for _, v := range o.values {
@@ -89,7 +91,7 @@ func (o *operationCall[C]) runErrorHandler(r *http.Request, err error) *recorder
 	return recorded
 }
 
-// recorder keeps the response of the application's error handler.
+// recorder buffers the response of the application's error handler.
 type recorder struct {
 	header http.Header
 	status int
@@ -117,7 +119,8 @@ func (r *recorder) Flush() {}
 func (r *recorder) choice() entry.Choice {
 	choice := readError(r.header, r.body)
 	choice.Status = r.status
-	if !strings.HasSuffix(choice.Type, "Exception") { // the application's own form may have a type that Iceberg's clients do not know
+	// A custom error format may have a type that Iceberg clients don't know.
+	if !strings.HasSuffix(choice.Type, "Exception") {
 		choice.Type = ""
 	}
 	if r.direct != nil {
@@ -129,14 +132,16 @@ func (r *recorder) choice() entry.Choice {
 	return choice
 }
 
-// IsRecorder reports whether an error handler has got w to choose the status of a function's error.
+// IsRecorder reports whether w was passed to an error handler only to capture the status for a
+// function's error.
 func IsRecorder(w http.ResponseWriter) bool {
 	_, ok := findWriter[*recorder](w)
 	return ok
 }
 
-// RecordChoice takes the status of err as the error handler's choice, and returns false unless IsRecorder is true of w.
-// The HandleError of an adapter calls it, because it would otherwise log the error twice, and take a 404 for an unknown route.
+// RecordChoice records the status of err as the error handler's choice. It returns false unless
+// IsRecorder(w) is true. An adapter's HandleError calls it to avoid logging the error twice and
+// mistaking a 404 for an unknown route.
 func RecordChoice(w http.ResponseWriter, err error) bool {
 	recorded, ok := findWriter[*recorder](w)
 	if !ok {

@@ -15,22 +15,24 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// maxHeldBody is the size of the largest body that an ErrorWriter looks at. A larger response passes unchanged,
-// unless a middleware has returned an error.
+// maxHeldBody is the largest body that an ErrorWriter inspects. A larger response passes through
+// unchanged, unless middleware returned an error.
 const maxHeldBody = 64 << 10
 
-// ErrorWriter gives Iceberg's form to an error response that a middleware or the application's error handler writes for
-// a route of the API. It holds such a response back until Finish. A handler of the API marks its own response, which then passes
-// directly. It cannot do that behind a writer without the method Unwrap, so Finish also recognises Iceberg's form.
+// ErrorWriter converts to Iceberg's format the error responses that middleware or the application's
+// error handler writes for the API's routes. It buffers such a response until Finish. The API's
+// handlers mark their own responses so that they pass straight through. They can't do that behind a
+// writer with no Unwrap method, so Finish also recognizes responses that are already in Iceberg's
+// format.
 type ErrorWriter struct {
 	http.ResponseWriter
 	r   *http.Request
-	api interface{ ownerOf(*http.Request) owner } // nil if all responses pass
+	api interface{ ownerOf(*http.Request) owner } // nil if all responses pass through
 
-	// A handler behind a timeout middleware uses these values from another goroutine.
+	// A handler behind timeout middleware accesses these from another goroutine.
 	hasReachedHandler atomic.Bool
 	isFinished        atomic.Bool
-	cause             atomic.Pointer[error] // the error that a middleware has returned
+	cause             atomic.Pointer[error] // the error that middleware returned
 	failure           atomic.Pointer[failure]
 
 	status int
@@ -48,11 +50,13 @@ func (a *API[C]) NewErrorWriter(c C, w http.ResponseWriter) *ErrorWriter {
 	return writer
 }
 
-// HasErrorWriter reports whether NewErrorWriter has got c. A request gets a new context after each outer layer of a guard, and
-// then needs a new ErrorWriter, because that layer must have the last word on the response.
+// HasErrorWriter reports whether NewErrorWriter was called with c. A request gets a new context
+// after each outer layer of a guard and then needs a new ErrorWriter, because that layer must have
+// the final say on the response.
 func HasErrorWriter(c Context) bool { return c.Get(entry.ErrorWriterName) != nil }
 
-// findErrorWriter returns nil also if a middleware has wrapped the ErrorWriter in a writer without the method Unwrap.
+// findErrorWriter returns the unfinished ErrorWriter that w wraps. It returns nil if there is none,
+// or if middleware hid it behind a writer with no Unwrap method.
 func findErrorWriter(w http.ResponseWriter) *ErrorWriter {
 	writer, ok := findWriter[*ErrorWriter](w)
 	if ok && writer.isFinished.Load() {
@@ -61,7 +65,7 @@ func findErrorWriter(w http.ResponseWriter) *ErrorWriter {
 	return writer
 }
 
-// findWriter unwraps a writer until it has the type W.
+// findWriter unwraps w until it finds a writer of type W.
 func findWriter[W http.ResponseWriter](w http.ResponseWriter) (found W, ok bool) {
 	for {
 		switch writer := w.(type) {
@@ -75,7 +79,8 @@ func findWriter[W http.ResponseWriter](w http.ResponseWriter) (found W, ok bool)
 	}
 }
 
-// errorWriterOf returns the ErrorWriter of a request, or nil. A middleware may have replaced either the writer or the context.
+// errorWriterOf returns a request's ErrorWriter, or nil. It checks both the context and the writer,
+// because middleware may have replaced either.
 func (a *API[C]) errorWriterOf(c C) *ErrorWriter {
 	if writer, ok := c.Get(entry.ErrorWriterName).(*ErrorWriter); ok {
 		return writer
@@ -83,7 +88,8 @@ func (a *API[C]) errorWriterOf(c C) *ErrorWriter {
 	return findErrorWriter(a.router.Response(c))
 }
 
-// HasFailure reports whether a function has failed, so that the error handler must not run again. w may be nil.
+// HasFailure reports whether a function has failed, in which case the error handler must not run
+// again. w may be nil.
 func (w *ErrorWriter) HasFailure() bool { return w.loadFailure() != nil }
 
 func (w *ErrorWriter) loadFailure() *failure {
@@ -100,7 +106,9 @@ func (w *ErrorWriter) failureToSend() *failure {
 		return nil
 	}
 	if isTimeout(w.status) && w.status != failed.status && w.loadCause() == nil {
-		return nil // a timeout middleware has responded, which shows the guard that other middlewares still run
+		// Timeout middleware responded, which tells the guard that other middleware is still
+		// running.
+		return nil
 	}
 	return failed
 }
@@ -115,8 +123,8 @@ func (w *ErrorWriter) loadCause() error {
 // Unwrap lets http.ResponseController find the original writer.
 func (w *ErrorWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// WriteHeader implements http.ResponseWriter. It also holds a success back that the API's handler has not written,
-// because some error handlers respond to errors with 200.
+// WriteHeader implements http.ResponseWriter. It also buffers a success that didn't come from the
+// API's handler, because some error handlers report errors with 200.
 func (w *ErrorWriter) WriteHeader(status int) {
 	if w.status == 0 && status >= http.StatusOK {
 		isForeign := !w.hasReachedHandler.Load() || w.cause.Load() != nil
@@ -135,7 +143,7 @@ func (w *ErrorWriter) mayReplace() bool {
 	return w.api != nil && !w.isFinished.Load() && w.api.ownerOf(w.r) != ownerApplication
 }
 
-// Fail records the error that a middleware has returned.
+// Fail records an error returned by middleware.
 func (w *ErrorWriter) Fail(err error) { w.cause.Store(&err) }
 
 // Write implements http.ResponseWriter.
@@ -160,7 +168,7 @@ func (w *ErrorWriter) Flush() {
 	}
 }
 
-// release sends the response that is held back, unchanged.
+// release sends the buffered response unchanged.
 func (w *ErrorWriter) release() {
 	if w.isHeld {
 		w.isHeld = false
@@ -171,8 +179,8 @@ func (w *ErrorWriter) release() {
 	}
 }
 
-// Finish sends the response that is held back, or its replacement in Iceberg's form. Later responses pass directly,
-// such as that of an earlier middleware that recovers a panic.
+// Finish sends the buffered response, or its replacement in Iceberg's format. Later responses pass
+// straight through, such as one from earlier middleware that recovers a panic.
 func (w *ErrorWriter) Finish() {
 	defer w.isFinished.Store(true)
 	isUnsent := w.isHeld || w.status == 0
@@ -191,7 +199,7 @@ func (w *ErrorWriter) Finish() {
 	w.release()
 }
 
-// replacement returns the error to send instead of the response that is held back, or nil.
+// replacement returns the error to send instead of the buffered response, or nil.
 func (w *ErrorWriter) replacement() error {
 	if w.api == nil {
 		return nil
@@ -207,15 +215,17 @@ func (w *ErrorWriter) replacement() error {
 		return responseTo(w.r, who, cause)
 	case written.Type != "", coding != "" && coding != "gzip":
 		return nil
-	case strings.HasSuffix(w.r.URL.Path, "/oauth/tokens"): // its errors have the form of OAuth
+	case strings.HasSuffix(w.r.URL.Path, "/oauth/tokens"): // these errors use the OAuth format
 		return nil
-	case isRuntimeError, routerStatus != 0 && w.status == http.StatusInternalServerError: // the application's handler does not know this error
+	// The application's error handler doesn't recognize these errors.
+	case isRuntimeError, routerStatus != 0 && w.status == http.StatusInternalServerError:
 		return responseTo(w.r, who, cause)
 	}
 	return statusError(w.r, who, w.status, cmp.Or(routerMessage, written.Message, http.StatusText(w.status)), cause)
 }
 
-// readError returns the message in a body of text or JSON. The result has a type only if the body has Iceberg's form.
+// readError extracts the message from a text or JSON body. Type is set only if the body is in
+// Iceberg's format.
 func readError(header http.Header, body []byte) entry.Choice {
 	if header.Get("Content-Encoding") == "gzip" {
 		if decompressed, err := gzip.NewReader(bytes.NewReader(body)); err == nil {
@@ -234,6 +244,6 @@ func readError(header http.Header, body []byte) entry.Choice {
 		return entry.Choice{Message: strings.TrimSpace(string(body))}
 	}
 	var texts struct{ Message, Detail, Error string }
-	_ = json.Unmarshal(body, &texts) // members of other types stay empty
+	_ = json.Unmarshal(body, &texts) // fields of other types stay empty
 	return entry.Choice{Message: cmp.Or(texts.Message, texts.Detail, texts.Error, iceberg.Error.Message)}
 }

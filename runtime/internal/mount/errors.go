@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// NeedsErrorWriter reports whether an error handler must add an ErrorWriter. A request for the API has none if a middleware of e.Pre has
-// failed before the adapter's own, or has rewritten the path after it.
+// NeedsErrorWriter reports whether an error handler must add an ErrorWriter. An API request has
+// none if e.Pre middleware failed before the adapter's own ran, or rewrote the path after it.
 func (a *API[C]) NeedsErrorWriter(c C) bool {
 	if a.router.IsCommitted(c) || a.errorWriterOf(c).HasFailure() {
 		return false
@@ -18,11 +18,11 @@ func (a *API[C]) NeedsErrorWriter(c C) bool {
 	return findErrorWriter(a.router.Response(c)) == nil && a.Covers(c.Request()) && a.ownerOf(c.Request()) != ownerApplication
 }
 
-// HandleError handles an error of a middleware or of the router. It returns false if the application's error
-// handler must get the error.
+// HandleError handles an error from middleware or the router. It returns false if the error must go
+// to the application's error handler.
 //
-// That handler also gets most errors on the routes of Iceberg's API, because it may log them, choose their status or add headers. The
-// ErrorWriter then replaces its body.
+// That includes most errors on Iceberg routes, because the application may log them, choose their
+// status or add headers. The ErrorWriter then replaces the body.
 func (a *API[C]) HandleError(c C, err error) bool {
 	w, r := a.router.Response(c), c.Request()
 	if a.handleFailure(c, err) {
@@ -49,8 +49,8 @@ func (a *API[C]) HandleError(c C, err error) bool {
 	return true
 }
 
-// handleFailure handles an error that follows the error of a function, and reports whether a function has failed.
-// The application's error handler has then run already.
+// handleFailure handles an error that follows a function's error, and reports whether a function
+// failed. If so, the application's error handler has already run.
 func (a *API[C]) handleFailure(c C, err error) bool {
 	writer := a.errorWriterOf(c)
 	failed := writer.loadFailure()
@@ -58,7 +58,7 @@ func (a *API[C]) handleFailure(c C, err error) bool {
 		return false
 	}
 	writer.Fail(err)
-	if !a.router.IsCommitted(c) { // a middleware has dropped the response
+	if !a.router.IsCommitted(c) { // middleware discarded the response
 		failed.writeTo(a.router.Response(c))
 	}
 	if replacement := failed.replacementBy(c.Request(), err); replacement != nil {
@@ -67,7 +67,7 @@ func (a *API[C]) handleFailure(c C, err error) bool {
 	return true
 }
 
-// responseTo returns the error to send for an error of a middleware or of the router.
+// responseTo returns the error to send for an error from middleware or the router.
 func responseTo(r *http.Request, who owner, err error) error {
 	if _, isRuntimeError := errors.AsType[*runtime.Error](err); isRuntimeError {
 		return err
@@ -78,7 +78,7 @@ func responseTo(r *http.Request, who owner, err error) error {
 	return err
 }
 
-// statusError returns the error with a status that a middleware or the router has chosen.
+// statusError returns an error with the status that middleware or the router chose.
 func statusError(r *http.Request, who owner, status int, message string, cause error) *runtime.Error {
 	if status == http.StatusNotFound && who == ownerAPI { // the route exists
 		return &runtime.Error{Status: status, Message: message, Cause: cause}

@@ -10,17 +10,17 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// After an error of a function, the application's middlewares get both the guard's response and the error, because some roll
-// back by the status and others by the error. They may then write a second response, or drop the first. So the ErrorWriter
-// gets a copy of the guard's response.
+// When a function fails, the application's middleware sees both the guard's response and the error,
+// because some middleware rolls back based on the status and some on the error. It may then write a
+// second response or discard the first, so the ErrorWriter keeps a copy of the guard's.
 
-// failure is the error of a function, with the guard's response to it.
+// failure is a function's error together with the guard's response to it.
 type failure struct {
 	err       error
 	isWrapped bool // see entry.ErrorHandler
 	isOutage  bool // likewise
 
-	status int // zero unless the guard has responded with an error
+	status int // zero unless the guard responded with an error
 	header http.Header
 	body   []byte
 }
@@ -34,11 +34,11 @@ func (f *failure) routedStatus() int {
 	return f.status
 }
 
-// failureWriter keeps the response to a function's error in memory. All other responses pass directly.
+// failureWriter buffers the response to a function's error. All other responses pass through.
 type failureWriter struct {
 	http.ResponseWriter
 	failure
-	chosen *recorder // the response of the error handler, or nil
+	chosen *recorder // the error handler's response, or nil
 }
 
 // Unwrap lets http.ResponseController find the original writer.
@@ -51,7 +51,7 @@ func (w *failureWriter) WriteHeader(status int) {
 	}
 	w.status = status
 	w.header = w.Header().Clone()
-	w.header.Del("Content-Encoding") // a middleware may announce its compression early
+	w.header.Del("Content-Encoding") // middleware may set it before compressing
 	if w.chosen == nil || w.chosen.status != w.routedStatus() {
 		return
 	}
@@ -81,9 +81,10 @@ func (f *failure) writeTo(w http.ResponseWriter) {
 	}
 }
 
-// replacementBy returns the response for the error into which a middleware has turned the function's error, such
-// as the 503 of Echo's ContextTimeout. It returns nil if the guard's response stays. The guard has not checked
-// the new status, so for a mutation it counts only if it leaves the outcome open.
+// replacementBy returns the response for later, the error that middleware substituted for the
+// function's, such as the 503 from Echo's ContextTimeout. It returns nil if the guard's response
+// stands. The guard hasn't checked the new status, so for a mutation it is used only if it leaves
+// the outcome unknown.
 func (f *failure) replacementBy(r *http.Request, later error) *runtime.Error {
 	if f.routedStatus() != http.StatusInternalServerError || f.isWrapped {
 		return nil
@@ -95,7 +96,7 @@ func (f *failure) replacementBy(r *http.Request, later error) *runtime.Error {
 	case status < http.StatusBadRequest, status == ownStatus, status == f.status, status == f.routedStatus():
 		return nil
 	case isTimeout(status):
-		return codec.RouterError(r, status, message, nil) // the guard has logged the cause
+		return codec.RouterError(r, status, message, nil) // the guard already logged the cause
 	case isRead:
 		return statusError(r, ownerAPI, status, message, nil)
 	}
@@ -112,7 +113,8 @@ func (w *ErrorWriter) finishFailure(f *failure) {
 	written := readError(w.Header(), w.body)
 	isIntact := w.status == f.status && written.Type != "" && written.Type == readError(f.header, f.body).Type
 	if isIntact && replacement == nil {
-		w.Header()["Content-Type"] = f.header["Content-Type"] // a middleware may have changed the headers after the response
+		// Middleware may have changed the headers after the response was written.
+		w.Header()["Content-Type"] = f.header["Content-Type"]
 		w.Header()["Retry-After"] = f.header["Retry-After"]
 		w.release()
 		return

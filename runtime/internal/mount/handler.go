@@ -11,21 +11,22 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/routers"
 )
 
-// call carries the context of Echo from a route to the handler of its operation, and the error back.
-// One route may serve several operations; see codec.JoinRoutes.
+// call carries the Echo context from a route to its operation's handler, and the error back. One
+// route may serve several operations; see codec.JoinRoutes.
 type call[C Context] struct {
 	http.ResponseWriter
 	c   C
 	err error
 }
 
-// routeHandler returns the handler for Echo. h must call one of the results of operationHandler. path is
-// the path of the route within the group.
+// routeHandler returns the Echo handler for a route. h must call a handler returned by
+// operationHandler. path is the route's path within the group.
 func (a *API[C]) routeHandler(path string, h http.Handler) func(C) error {
 	return func(c C) error {
 		r := c.Request()
-		// In Echo v4, the last parameter of a route also matches further segments. A middleware could then check
-		// the rights for one table, and the handler, which reads the end of the path, would serve another.
+		// In Echo v4, a route's last parameter also matches additional segments. Middleware could
+		// then authorize one table while the handler, which reads from the end of the path, serves
+		// another.
 		if strings.Count(routedPath(r), "/") > strings.Count(a.base, "/")+strings.Count(path, "/") {
 			return a.routeNotFound(c)
 		}
@@ -35,7 +36,8 @@ func (a *API[C]) routeHandler(path string, h http.Handler) func(C) error {
 	}
 }
 
-// operationHandler returns the handler that runs the middlewares of an operation, and then h. wrap may be nil.
+// operationHandler returns a handler that runs an operation's middleware and then h. wrap may be
+// nil.
 func (a *API[C]) operationHandler(h http.Handler, wrap Wrapper[C]) http.Handler {
 	serve := func(c C) error { return a.serveOperation(c, h) }
 	if wrap != nil {
@@ -47,16 +49,17 @@ func (a *API[C]) operationHandler(h http.Handler, wrap Wrapper[C]) http.Handler 
 	})
 }
 
-// serveOperation runs the handler of an operation. If the operation's function fails, it writes the response and also returns the error.
+// serveOperation runs an operation's handler. If the function fails, it both writes the response
+// and returns the error.
 func (a *API[C]) serveOperation(c C, h http.Handler) error {
 	w, r := a.router.Response(c), c.Request()
 	for direct := findErrorWriter(w); direct != nil; direct = findErrorWriter(direct.ResponseWriter) {
 		direct.hasReachedHandler.Store(true)
 	}
 	writer := a.errorWriterOf(c)
-	if earlier := writer.loadFailure(); earlier != nil { // a middleware repeats the request after the error
+	if earlier := writer.loadFailure(); earlier != nil { // middleware is retrying after the error
 		if a.router.IsCommitted(c) {
-			return earlier.err // the client could not get the result of a second run
+			return earlier.err // a second run's result couldn't reach the client
 		}
 		writer.failure.Store(nil)
 	}
@@ -85,20 +88,21 @@ func (a *API[C]) serveOperation(c C, h http.Handler) error {
 	return failed.err
 }
 
-// operationCall is the context of a request for an operation, and its entry.ErrorHandler. It is one struct, so that
-// a request needs one allocation.
+// operationCall is both the context and the entry.ErrorHandler of an operation's request, so that
+// they take a single allocation.
 type operationCall[C Context] struct {
 	context.Context
 	api    *API[C]
 	c      C
 	writer *ErrorWriter // nil if the request has none
-	// values is a copy of the values in c, because Echo reuses c for another request, and a function may keep its context for longer.
+	// values is a copy of the values in c, because Echo reuses c for other requests and a function
+	// may retain its context.
 	values   []routers.Value
 	request  http.Request
 	response failureWriter
 }
 
-// Value also returns the values of the Echo context by their names.
+// Value implements context.Context. It also looks up string keys in the Echo context.
 func (o *operationCall[C]) Value(key any) any {
 	if key == (entry.ErrorHandlerKey{}) {
 		return o
@@ -114,7 +118,7 @@ func (o *operationCall[C]) Value(key any) any {
 	return value
 }
 
-// liveValues returns the values of an Echo context that cannot be listed, because that context has an application's own type.
+// liveValues reads values directly from an Echo context whose custom type prevents listing them.
 type liveValues struct {
 	context.Context
 	mu  sync.RWMutex

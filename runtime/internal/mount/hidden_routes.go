@@ -12,8 +12,8 @@ import (
 const (
 	// notFoundMethod is the method of a RouteNotFound route in both versions of Echo.
 	notFoundMethod = "echo_route_not_found"
-	// terminator is a segment that no client sends. A bare "/" would do, but Echo stops searching at
-	// a RouteNotFound route, which would hide routes with a trailing slash.
+	// terminator is a segment that no client sends. A bare "/" would do, but Echo stops searching
+	// at a RouteNotFound route, which would hide routes with a trailing slash.
 	terminator = "/onceberg-end-of-parameter"
 )
 
@@ -36,13 +36,15 @@ func (a *API[C]) uncoverHiddenRoutes(routes []codec.Route) {
 }
 
 // isReservedPrefix reports whether route overlaps other only for a catalog whose prefix is
-// "namespaces". Such a catalog can't work, because Iceberg's paths are also served without a prefix.
+// "namespaces". Such a catalog can't work, because Iceberg's paths are also served without a
+// prefix.
 func isReservedPrefix(route codec.Route, other pathtemplate.Route) bool {
 	return strings.Contains(route.Operation.Path, "/{prefix}/namespaces/") &&
 		!strings.Contains(route.Path, "/{prefix}/") && strings.Contains(other.Path, "/{prefix}/")
 }
 
-// routeNotFound returns the error for a request that Echo has routed to the API, but that matches no operation.
+// routeNotFound returns the error for a request that Echo routed to the API but that matches no
+// operation.
 func (a *API[C]) routeNotFound(c C) error {
 	response := runtime.RouteNotFound(c.Request())
 	return a.router.NewError(response.Status, response.Message, response)
@@ -55,7 +57,8 @@ func templatesOf(routes []codec.Route) (templates []pathtemplate.Route) {
 	return templates
 }
 
-// joinWithAliases returns the joined routes, and those that only serve other spellings of their paths.
+// joinWithAliases returns the joined routes, and separately those that only serve other encodings
+// of their paths.
 func joinWithAliases(routes []codec.Route) (declared, aliases []codec.Route) {
 	count := len(codec.JoinRoutes(routes))
 	for _, alias := range pathtemplate.Aliases(templatesOf(routes)) {

@@ -1,5 +1,6 @@
-// Package mount puts the routes of a generated API into an Echo application, and keeps them apart from the
-// application's own routes. It has the code that the adapters for Echo v4 and v5 share, and imports neither version.
+// Package mount adds a generated API's routes to an Echo application and keeps them separate from
+// the application's own. It contains the code shared by the Echo v4 and v5 adapters, and imports
+// neither version. Start with [Add].
 package mount
 
 import (
@@ -18,7 +19,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Context has the methods that the contexts of both versions share.
+// Context is the subset of echo.Context that both versions share.
 type Context interface {
 	Request() *http.Request
 	Get(name string) any
@@ -26,36 +27,37 @@ type Context interface {
 	Path() string
 }
 
-// Route is a route as Echo lists it. Its path has a colon before each parameter. Host is empty for the routes
-// of the default router.
+// Route is a route as Echo lists it, with a colon before each path parameter. Host is empty for
+// routes on the default router.
 type Route struct{ Host, Method, Path string }
 
-// Router is a group of one version of Echo, whose contexts have the type C.
+// Router adapts a group from one version of Echo, whose context type is C.
 type Router[C Context] interface {
-	// Add adds a route to the group, and returns it with its whole path.
+	// Add adds a route to the group and returns it with its full path.
 	Add(method, path string, handler func(C) error) Route
-	// Routes returns all routes of the application, also those of other groups.
+	// Routes returns all of the application's routes, including those of other groups.
 	Routes() []Route
-	// Find returns the method of a request, with the host and the path of the route that Echo chooses for it.
+	// Find returns r's method, with the host and path of the route that Echo selects for it.
 	Find(r *http.Request) Route
-	// Response returns the writer of a request.
+	// Response returns a request's writer.
 	Response(c C) http.ResponseWriter
 	// IsCommitted reports whether the response to a request has begun.
 	IsCommitted(c C) bool
-	// SetStatus changes the status that loggers find in a response that has begun.
+	// SetStatus changes the status that loggers see for a response that has already begun.
 	SetStatus(c C, status int)
 	// NewError returns an *echo.HTTPError.
 	NewError(status int, message string, cause error) error
-	// NewContext returns a context with the route of a request, and without a writer.
+	// NewContext returns a context with r's route and no writer.
 	NewContext(r *http.Request) C
-	// HandleError calls the application's error handler, and lets it write to w.
+	// HandleError calls the application's error handler with w as its writer.
 	HandleError(c C, w http.ResponseWriter, err error)
 }
 
-// Wrapper applies the application's middlewares for one operation to its handler.
+// Wrapper applies the application's middleware for one operation to its handler.
 type Wrapper[C Context] func(handler func(C) error) func(C) error
 
-// Wrappers returns a Wrapper for each operation that has middlewares. H and M are Echo's types of handlers and middlewares.
+// Wrappers returns a Wrapper for each operation that has middleware. H and M are Echo's handler and
+// middleware types.
 func Wrappers[C Context, H ~func(C) error, M ~func(H) H, ByOperation ~map[*runtime.Operation][]M](
 	lists []ByOperation,
 ) map[*runtime.Operation]Wrapper[C] {
@@ -75,27 +77,29 @@ func Wrappers[C Context, H ~func(C) error, M ~func(H) H, ByOperation ~map[*runti
 	return wrappers
 }
 
-// API is a generated API whose routes Add has added to a router.
+// API is a generated API that has been added to a router.
 type API[C Context] struct {
 	// Guarded is the handler of one of the routes. It is nil without a guard.
 	Guarded entry.Guarded
 
 	router Router[C]
-	// host and base are the host and the path of the group.
+	// host and base are the group's host and path.
 	host, base string
 	routes     map[Route]bool
-	// conflicts has the application's routes that routes of the API have replaced, such as "GET /v1/config".
+	// conflicts lists the application's routes that the API replaced, such as "GET /v1/config".
 	conflicts []string
-	// roots has the segments of each path that is below no other path of the API.
+	// roots holds the segments of each API path that is not under another one.
 	roots [][]string
-	// hasIcebergErrors is true if the API has operations of Iceberg's spec, and the application has chosen no other form for errors.
+	// hasIcebergErrors is true if the API includes Iceberg operations and the application hasn't
+	// chosen another error format.
 	hasIcebergErrors bool
-	// defaultStatus is the status of the application's error handler for unknown errors. It is nil until the guard needs it.
+	// defaultStatus caches the error handler's status for unknown errors. It is nil until the guard
+	// needs it.
 	defaultStatus atomic.Pointer[int]
 }
 
-// Add adds routes to a router. It panics if wrappers has an operation without a route, because a
-// middleware that checks rights would then never run.
+// Add adds routes to a router. It panics if wrappers contains an operation with no route, because
+// its authorization middleware would never run.
 func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtime.Operation]Wrapper[C]) *API[C] {
 	a := &API[C]{router: router, routes: map[Route]bool{}}
 	hasWrappedGET := false
@@ -111,7 +115,7 @@ func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtim
 		if guarded, ok := route.Handler.(entry.Guarded); ok {
 			a.Guarded = guarded
 			lacksFunction[route.Operation] = guarded.LacksFunction()
-			if hasWrappedGET { // the guard's subrequests must pass these middlewares, which may check rights
+			if hasWrappedGET { // subrequests must go through this middleware, which may authorize
 				guarded.SetSiblings(nil)
 			}
 		}
@@ -126,15 +130,15 @@ func Add[C Context](router Router[C], routes []codec.Route, wrappers map[*runtim
 	return a
 }
 
-// addRoutes adds the routes to the group. If the application has the same route for an operation without a
-// function, or for another spelling of an operation's path, that route stays.
+// addRoutes adds the routes to the group. It keeps an application's existing route if the API's
+// would be for an operation with no function, or for another encoding of an operation's path.
 func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Operation]bool) {
 	existing := map[Route]bool{}
 	for _, route := range a.router.Routes() {
 		existing[withoutNames(route)] = true
 	}
-	// Echo shows the path and the host of a group only when a route is added, so the first route is added without a check.
-	// That is the longest one, which an application is least likely to have.
+	// Echo reveals a group's path and host only when a route is added, so the first route is added
+	// unchecked. Start with the longest, which an application is least likely to have.
 	declared, aliases := joinWithAliases(routes)
 	slices.SortStableFunc(declared, func(a, b codec.Route) int { return len(b.Path) - len(a.Path) })
 	var own []codec.Route
@@ -162,14 +166,14 @@ func (a *API[C]) addRoutes(routes []codec.Route, lacksFunction map[*runtime.Oper
 	a.uncoverHiddenRoutes(own)
 }
 
-// RefuseConflicts panics if the API has replaced a route of the application.
+// RefuseConflicts panics if the API replaced one of the application's routes.
 func (a *API[C]) RefuseConflicts() {
 	if len(a.conflicts) > 0 {
 		panic("Mount would replace your routes " + strings.Join(a.conflicts, ", ") + "; remove them, or choose a group with another path")
 	}
 }
 
-// LogConflicts logs a warning if the API has replaced a route of the application.
+// LogConflicts logs a warning if the API replaced one of the application's routes.
 func (a *API[C]) LogConflicts() {
 	if len(a.conflicts) > 0 {
 		a.logger().Warn("the generated API has replaced routes of your own", "routes", strings.Join(a.conflicts, ", "))
@@ -183,7 +187,7 @@ func withoutNames(route Route) Route {
 	return route
 }
 
-// addRoot adds a path to roots, and removes the paths below it. Longer paths must come first.
+// addRoot adds path to roots and removes the paths under it. Longer paths must be added first.
 func (a *API[C]) addRoot(path []string) {
 	a.roots = append(slices.DeleteFunc(a.roots, func(root []string) bool {
 		return len(root) >= len(path) && slices.Equal(root[:len(path)], path)
@@ -197,8 +201,8 @@ func (a *API[C]) logger() *slog.Logger {
 	return a.Guarded.Logger()
 }
 
-// Covers reports whether the path of a request is a path of the API, or is below one. It does not use the router, so
-// the request may still be for a route of the application.
+// Covers reports whether r's path is at or under one of the API's paths. It doesn't consult the
+// router, so r may still match one of the application's routes.
 func (a *API[C]) Covers(r *http.Request) bool {
 	path := routedPath(r)
 	return slices.ContainsFunc(a.roots, func(root []string) bool { return beginsWith(path, root) })
@@ -221,16 +225,16 @@ func beginsWith(path string, route []string) bool {
 	return true
 }
 
-// routedPath returns the form of a request's path that Echo compares with its routes.
+// routedPath returns the form of r's path that Echo matches against its routes.
 func routedPath(r *http.Request) string { return cmp.Or(r.URL.RawPath, r.URL.Path) }
 
-// owner says who responds to a request.
+// owner identifies who responds to a request.
 type owner int
 
 const (
 	ownerApplication owner = iota
 	ownerAPI
-	// ownerNobody means that no route matches a request whose client expects an error of the API.
+	// ownerNobody means that no route matches, but the client expects an API error.
 	ownerNobody
 )
 
@@ -252,5 +256,5 @@ func (a *API[C]) ownerOf(r *http.Request) owner {
 	return ownerNobody
 }
 
-// anyMethod is the method of a route for all methods in Echo v5.
+// anyMethod is the method of an Echo v5 route that matches all methods.
 const anyMethod = "echo_route_any"

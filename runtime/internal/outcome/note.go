@@ -7,20 +7,20 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// NoteHeader is a stored header that is never sent. Its value is a Note, as a URL query.
+// NoteHeader is a header that is stored but never sent. It holds a Note, encoded as a URL query.
 const NoteHeader = "Onceberg-Replay"
 
-// Note has the facts about the first attempt that a replay needs.
+// Note holds the facts about the first attempt that a replay needs.
 type Note struct {
-	Credentials, Principal string // digests; empty if the sender had none, or if the binding has the principal
+	Credentials, Principal string // digests; empty if absent or if the binding has the principal
 	UUID                   string // of the table or view in the response
 	HadSecrets             bool
-	HasReducedMetadata     bool // the record lacks a secret of the metadata
-	WasAnonymous           bool // the server has served it without the authentication that the spec requires
+	HasReducedMetadata     bool // a secret was removed from the stored metadata
+	WasAnonymous           bool // it was served without the authentication that the spec requires
 }
 
-// NoteOf returns the note in an outcome.
-// It ignores names that it does not know. It needs no url.Values, whose map is a large part of a replay's cost.
+// NoteOf returns the note in an outcome, ignoring unknown fields. It avoids url.Values, whose map
+// would be a large part of a replay's cost.
 func NoteOf(o *store.Outcome) (n Note) {
 	for field := range strings.SplitSeq(o.Header.Get(NoteHeader), "&") {
 		name, escaped, _ := strings.Cut(field, "=")

@@ -1,5 +1,6 @@
-// Package outcome converts a response to the store.Outcome in its record, and back. An outcome has only the headers
-// that a replay needs, a compressed body without secrets, and a [Note] about the first attempt.
+// Package outcome converts responses to and from store.Outcome. An outcome contains only the
+// headers that a replay needs, a compressed body without secrets, and a [Note] about the first
+// attempt. Start with [Policy].
 package outcome
 
 import (
@@ -17,19 +18,21 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// replayedHeaders are the response headers that are stored for every operation. Iceberg's Java
-// client finds ETag only in this spelling.
+// replayedHeaders are stored for every operation. Iceberg's Java client recognizes ETag only with
+// this capitalization.
 var replayedHeaders = []string{"Content-Type", "ETag", "Location"}
 
 // Policy says which parts of an operation's responses may be stored.
 type Policy struct {
-	// Headers has the canonical names of the headers that are stored beside Content-Type, ETag and Location.
+	// Headers lists the canonical names of headers to store in addition to Content-Type, ETag and
+	// Location.
 	Headers []string
-	// Secrets has the parts of a successful body that the spec declares as secret.
+	// Secrets lists the parts of a success body that the spec declares secret.
 	Secrets []Secret
-	// StoredFields names the members and headers that are stored even if they look like a secret. It has no effect on Secrets.
+	// StoredFields names fields and headers to store even if they look like secrets. It doesn't
+	// override Secrets.
 	StoredFields []string
-	// IsIceberg is true if members such as "config" have the meaning that Iceberg's spec gives them.
+	// IsIceberg is true if fields such as "config" have their Iceberg meaning.
 	IsIceberg bool
 }
 
@@ -51,18 +54,17 @@ func (p *Policy) New(status int, header http.Header) *store.Outcome {
 	return o
 }
 
-// SecretsIn returns the secrets that the spec declares, and the other secrets in body.
+// SecretsIn returns the secrets that the spec declares, plus any others found in body.
 func (p *Policy) SecretsIn(body []byte) []Secret {
 	isStored := func(s Secret) bool { return slices.ContainsFunc(s.Path(), p.isStoredField) }
 	return slices.Concat(p.Secrets, slices.DeleteFunc(undeclaredSecrets(body, p.IsIceberg), isStored))
 }
 
-// isStoredField reports whether StoredFields has a name.
 func (p *Policy) isStoredField(name string) bool {
 	return slices.ContainsFunc(p.StoredFields, func(stored string) bool { return strings.EqualFold(stored, name) })
 }
 
-// SetBody puts a copy of a body into an outcome. It compresses a large body.
+// SetBody stores a copy of body in an outcome, compressing it if it is large.
 func SetBody(o *store.Outcome, body []byte) {
 	o.Kind = store.KindBody
 	o.Payload = slices.Clone(body)
@@ -72,7 +74,7 @@ func SetBody(o *store.Outcome, body []byte) {
 			o.Payload = compressed
 		}
 	}
-	// A replay would take the handler's invalid JSON for a damaged record.
+	// A replay would mistake the handler's invalid JSON for a corrupt record.
 	if o.Kind == store.KindBody && hasInvalidJSON(o) {
 		if len(body) == 0 {
 			o.Header.Del("Content-Type")
@@ -83,16 +85,16 @@ func SetBody(o *store.Outcome, body []byte) {
 	}
 }
 
-// hasInvalidJSON reports whether an uncompressed body is not the JSON that its media type promises.
+// hasInvalidJSON reports whether an uncompressed body is declared as JSON but isn't valid.
 func hasInvalidJSON(o *store.Outcome) bool {
 	promisesJSON := len(o.Header["Content-Type"]) > 0 && httpmsg.IsJSON(o.Header)
 	return promisesJSON && httpmsg.AllowsBody(o.Status) && !json.Valid(o.Payload)
 }
 
-// minCompressedBody is the size in bytes from which bodies are compressed.
+// minCompressedBody is the size in bytes of the smallest body that is worth compressing.
 const minCompressedBody = 1 << 10
 
-// Body returns the body in an outcome, or the reason why it has no usable body.
+// Body returns an outcome's body, or an error explaining why it has no usable one.
 func Body(o *store.Outcome) ([]byte, error) {
 	switch o.Kind {
 	case store.KindBody:
@@ -112,8 +114,8 @@ func Body(o *store.Outcome) ([]byte, error) {
 	return nil, errors.New("its kind is unknown")
 }
 
-// decompress unpacks the body of a record. Requests share no decoder, because it contains a channel: if a test in
-// synctest.Test created that channel, the next test would crash.
+// decompress decodes a stored body. It creates a decoder for each call because a decoder contains a
+// channel: if a shared one were created inside synctest.Test, the next test would crash.
 func decompress(compressed []byte) ([]byte, error) {
 	d, err := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(httpmsg.MaxBody))
 	if err != nil {

@@ -70,7 +70,7 @@ func TestStoredFormsOfABody(t *testing.T) {
 	}
 }
 
-// Records outlive an upgrade, so these texts must not change.
+// Records survive upgrades, so these strings must not change.
 func TestStoredFormOfANote(t *testing.T) {
 	for text, note := range map[string]outcome.Note{
 		"":                                     {},

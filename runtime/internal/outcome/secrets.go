@@ -12,15 +12,18 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// Secret is a part of a body that must not be stored. runtime.Secret converts to it, so both need the same fields.
+// Secret is a part of a body that must not be stored. runtime.Secret is converted to it, so their
+// fields must match.
 type Secret struct {
-	// Pointer is a JSON pointer. The segment "*" matches each member or element, and "**" matches any number of segments.
+	// Pointer is a JSON pointer in which "*" matches any field or element, and "**" matches any
+	// number of segments.
 	Pointer string
-	// Entries is true if the value is a map of settings, of which only the secret ones are removed.
+	// Entries is true if the value is a settings map from which only the secret entries are
+	// removed.
 	Entries bool
 }
 
-// Path returns the segments of the pointer, without their escapes. There is at least one.
+// Path returns the pointer's unescaped segments. There is always at least one.
 func (s Secret) Path() []string {
 	path := strings.Split(strings.TrimPrefix(s.Pointer, "/"), "/")
 	for i, segment := range path {
@@ -29,7 +32,7 @@ func (s Secret) Path() []string {
 	return path
 }
 
-// HasSecret reports whether a body has one of secrets.
+// HasSecret reports whether body contains any of secrets.
 func HasSecret(body []byte, secrets []Secret) bool {
 	if len(secrets) == 0 {
 		return false
@@ -38,8 +41,8 @@ func HasSecret(body []byte, secrets []Secret) bool {
 	return !slices.Equal(safe, body)
 }
 
-// RemoveSecrets returns a JSON body without the fields in secrets. It returns false if the body is no
-// JSON, or if the pointers do not describe a value of its kind. Such a body must not be stored.
+// RemoveSecrets returns a JSON body with secrets removed. It returns false if the body is not JSON,
+// or is a kind of value that the pointers can't address. Such a body must not be stored.
 func RemoveSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	decoder.UseNumber()
@@ -63,7 +66,7 @@ func RemoveSecrets(body []byte, secrets []Secret) (safe []byte, ok bool) {
 	return safe, err == nil
 }
 
-// canLocate reports whether the pointers of secrets can show where a decoded body has its secrets.
+// canLocate reports whether the pointers in secrets can address a decoded body of this type.
 func canLocate(secrets []Secret, body any) bool {
 	switch body.(type) {
 	case string:
@@ -77,9 +80,8 @@ func canLocate(secrets []Secret, body any) bool {
 	return true
 }
 
-// removeSecret removes the value at path from an object or array. An array element becomes
-// null. If entries is true, it removes only the settings in the value that contain a
-// secret.
+// removeSecret removes the value at path from an object, or sets it to null in an array. If entries
+// is true, it removes only the settings within that value that contain a secret.
 func removeSecret(value any, path []string, entries bool) (removed bool) {
 	if path[0] == "**" && len(path) > 1 {
 		removed = removeSecret(value, path[1:], entries)
@@ -102,7 +104,7 @@ func removeSecret(value any, path []string, entries bool) (removed bool) {
 	return removed
 }
 
-// elementsAt returns the part of an array that a segment of a pointer matches.
+// elementsAt returns the elements that match a pointer segment.
 func elementsAt(array []any, segment string) []any {
 	if segment == "*" {
 		return array
@@ -113,8 +115,8 @@ func elementsAt(array []any, segment string) []any {
 	return nil
 }
 
-// removeFromChild is removeSecret for a member or an element that matches a segment of the path. rest has
-// the following segments, and remove removes the child itself.
+// removeFromChild continues removeSecret in a field or element that matched a path segment. rest is
+// the remaining path, and remove deletes the child itself.
 func removeFromChild(child any, rest []string, entries bool, remove func()) (removed bool) {
 	settings, isObject := child.(map[string]any)
 	switch {

@@ -11,24 +11,25 @@ import (
 	"github.com/onceberg/onceberg/internal/wire/secretname"
 )
 
-// This file finds the secrets of a response that no spec declares. Users put credentials into properties,
-// and a server may send members that are newer than the spec of its generated code.
+// This file finds secrets that no spec declares. Users put credentials in properties, and a server
+// may send fields that are newer than the spec its code was generated from.
 
-// undeclaredSecrets returns the signed URLs in a body, and the settings with names such as s3.secret-access-key.
-// If isIceberg is true, it also returns the secrets in the members that Iceberg uses for settings and
-// credentials. In other APIs, members with these names have other meanings.
+// undeclaredSecrets returns the signed URLs in a body, and settings with names like
+// s3.secret-access-key. If isIceberg is true, it also returns the secrets in the fields that
+// Iceberg uses for settings and credentials, whose names mean other things in other APIs.
 func undeclaredSecrets(body []byte, isIceberg bool) []Secret {
-	if bytes.ContainsAny(body, "?%") && !json.Valid(body) && secretname.HasSignedURL(body) { // text or XML has no member to remove
+	// Plain text and XML have no field to remove, so the whole body is secret.
+	if bytes.ContainsAny(body, "?%") && !json.Valid(body) && secretname.HasSignedURL(body) {
 		return []Secret{{Pointer: ""}}
 	}
 	s := secretScan{json: jsonread.NewLenient(body), isIceberg: isIceberg}
-	for s.json.Peek() != 0 { // a body may have one value on each line
+	for s.json.Peek() != 0 { // the body may be newline-delimited JSON
 		s.value()
 	}
 	return s.found
 }
 
-// secretScan reads a body once, and collects its undeclared secrets.
+// secretScan collects a body's undeclared secrets in a single pass.
 type secretScan struct {
 	json      jsonread.Reader
 	isIceberg bool
@@ -60,7 +61,7 @@ func (s *secretScan) value() {
 	}
 }
 
-// child reads the value of a member or an element. isSetting is true in a map of settings.
+// child reads the value of a field or element. isSetting is true within a settings map.
 func (s *secretScan) child(name []byte, isSetting bool) {
 	s.path = append(s.path, name)
 	if s.isSecret(name, isSetting) {
@@ -72,11 +73,12 @@ func (s *secretScan) child(name []byte, isSetting bool) {
 	s.path = s.path[:len(s.path)-1]
 }
 
-// isSecret reports whether the next value is a secret as a whole. It does not read the value.
+// isSecret reports whether the entire next value is a secret, without consuming it.
 func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	next := s.json // reading from a copy does not advance s.json
 	isText := next.Peek() == '"'
-	// In a map of settings, each value but a boolean may be a secret. Elsewhere, only a text with the name of a setting may be.
+	// In a settings map, any value except a boolean may be a secret. Elsewhere, only a string with
+	// a setting's name can be.
 	mayBeSecretSetting := isSetting && !slices.Contains([]byte{'t', 'f'}, next.Peek())
 	if isText && !isSetting {
 		mayBeSecretSetting = secretname.IsSetting(name)
@@ -91,7 +93,7 @@ func (s *secretScan) isSecret(name []byte, isSetting bool) bool {
 	if !s.isIceberg {
 		return false
 	}
-	if isText && len(s.path) == 1 && string(name) == "config" { // its settings cannot be told apart
+	if isText && len(s.path) == 1 && string(name) == "config" { // can't be split into settings
 		return true
 	}
 	return IsCredentialsName(string(name)) && !slices.Contains([]string{"null", "true", "false", "[]", "{}"}, string(next.Value()))
@@ -106,5 +108,5 @@ func (s *secretScan) add() {
 	s.found = append(s.found, Secret{Pointer: pointer.String()})
 }
 
-// IsCredentialsName reports whether a member has a name such as storage-credentials.
+// IsCredentialsName reports whether a field has a name like storage-credentials.
 func IsCredentialsName(name string) bool { return strings.HasSuffix(name, "-credentials") }

@@ -1,5 +1,5 @@
-// Package pathmatch compares the path of a request with the path template of an operation. It compares their ends,
-// so that a server can have any base path.
+// Package pathmatch matches request paths against operations' path templates. It matches from the
+// end, so that a server can use any base path.
 package pathmatch
 
 import (
@@ -16,8 +16,8 @@ import (
 // Value is a path parameter. Raw is its text before decoding.
 type Value struct{ Name, Raw string }
 
-// Match compares a path template with the end of an escaped path, so that it works below
-// any base path. It returns the path parameters, or false if the path does not match.
+// Match matches a path template against the end of an escaped path, so that it works under any base
+// path. It returns the path parameters, or false if there is no match.
 func Match(template []string, path string) ([]Value, bool) {
 	segments := make([]string, 0, 16) // stays on the stack
 	for segment := range strings.SplitSeq(path, "/") {
@@ -36,8 +36,8 @@ func Match(template []string, path string) ([]Value, bool) {
 	return ParametersIn(template, segments)
 }
 
-// MatchEnd compares a part of a template with the last segments of a path. Most routes differ from a request
-// in a segment without a parameter, and MatchEnd allocates nothing for them.
+// MatchEnd matches part of a template against the last segments of a path. It doesn't allocate in
+// the common case where a literal segment differs.
 func MatchEnd(template, segments []string) ([]Value, bool) {
 	if len(segments) < len(template) {
 		return nil, false
@@ -55,7 +55,7 @@ func MatchEnd(template, segments []string) ([]Value, bool) {
 	return ParametersIn(template, segments)
 }
 
-// isSpellingOf reports whether an escaped segment is the literal segment of a template.
+// isSpellingOf reports whether an escaped segment is an encoding of a template's literal segment.
 func isSpellingOf(literal, escaped string) bool {
 	if literal == escaped {
 		return true
@@ -68,7 +68,7 @@ func isSpellingOf(literal, escaped string) bool {
 	})
 }
 
-// matchMixed is mixedpath.Match for any spelling of the template.
+// matchMixed is like mixedpath.Match, but tries every encoding of the template.
 func matchMixed(template, escaped string) []string {
 	if found := mixedpath.Match(template, escaped); found != nil {
 		return found
@@ -81,10 +81,10 @@ func matchMixed(template, escaped string) []string {
 	return nil
 }
 
-// ParametersIn returns the path parameters of segments, which has the same length as template. It returns false if
-// a segment does not match a mixed one, such as {name}.json.
+// ParametersIn returns the path parameters in segments, which must be as long as template. It
+// returns false if a mixed segment such as {name}.json doesn't match.
 func ParametersIn(template, segments []string) ([]Value, bool) {
-	values := make([]Value, 0, len(template)/2) // in most paths, every second segment is a parameter
+	values := make([]Value, 0, len(template)/2) // typically every other segment is a parameter
 	for i, text := range template {
 		if mixedpath.IsMixed(text) {
 			names := mixedpath.Names(text)
@@ -114,7 +114,7 @@ func ParameterName(segment string) (string, bool) {
 // SlashDecoder decodes only the slashes in an escaped path.
 var SlashDecoder = strings.NewReplacer("%2F", "/", "%2f", "/")
 
-// pathVariants are the forms of a path that routers commonly accept, the most common first.
+// pathVariants are the path normalizations that routers commonly apply, most common first.
 var pathVariants = []func(string) string{
 	func(escaped string) string { return escaped },
 	func(escaped string) string { return path.Clean("/" + escaped) },
@@ -135,7 +135,7 @@ func SplitBefore(pathTemplate string, u *url.URL) (base string, segments []strin
 	return "", nil, false
 }
 
-// Find returns the first parameter with a name, or the zero value.
+// Find returns the first parameter with the given name, or the zero value.
 func Find(values []Value, name string) Value {
 	if i := slices.IndexFunc(values, func(v Value) bool { return v.Name == name }); i >= 0 {
 		return values[i]

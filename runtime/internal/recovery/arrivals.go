@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// This file covers the time before a commit has reserved its key. If a retry is refused in that time,
-// its client deletes the commit's files. So either the retry gets no 4xx, or the commit must not run.
+// This file covers the window before a commit reserves its key. If a retry is rejected during that
+// window, the client deletes the commit's files, so either the retry must not get a 4xx or the
+// commit must not run.
 
-// Arrivals counts the commits with a key that are in this process. The zero value is ready, and is safe for concurrent use.
-// Its methods take the key as the client has sent it.
+// Arrivals counts the keyed commits in flight in this process. Its methods take the key as the
+// client sent it. The zero value is ready to use and safe for concurrent use.
 type Arrivals struct{ byKey counter[string] }
 
 // arrivalKey is the context key for an arrival.
@@ -21,7 +22,7 @@ type arrival struct {
 	at  time.Time
 }
 
-// Arrive counts a commit until leave is called, unless an outer layer counts it.
+// Arrive counts a commit until leave is called, unless an outer layer already counts it.
 func (a *Arrivals) Arrive(ctx context.Context, key string) (_ context.Context, leave func()) {
 	if _, isCounted := a.TimeOf(ctx, key); key == "" || isCounted {
 		return ctx, func() {}
@@ -31,13 +32,13 @@ func (a *Arrivals) Arrive(ctx context.Context, key string) (_ context.Context, l
 	return context.WithValue(ctx, arrivalKey{a}, commit), func() { a.byKey.add(commit.key, -1) }
 }
 
-// TimeOf returns when the commit of ctx has arrived. It returns false if Arrive has not counted that commit.
+// TimeOf returns when the commit in ctx arrived, or false if Arrive didn't count it.
 func (a *Arrivals) TimeOf(ctx context.Context, key string) (at time.Time, isCounted bool) {
 	counted, ok := ctx.Value(arrivalKey{a}).(arrival)
 	return counted.at, ok && counted.key == strings.ToLower(key)
 }
 
-// HasDuplicate reports whether another commit than that of ctx is in this process with the key.
+// HasDuplicate reports whether a commit other than the one in ctx is in flight with this key.
 func (a *Arrivals) HasDuplicate(ctx context.Context, key string) bool {
 	count := a.byKey.add(strings.ToLower(key), 0)
 	if _, isCounted := a.TimeOf(ctx, key); isCounted {

@@ -29,7 +29,8 @@ const (
 		{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":2}]}`
 )
 
-// tableAt returns the load of a table whose main branch is at snapshot 1, or at a child of it.
+// tableAt returns the load response for a table whose main branch is at snapshot 1 or a child of
+// it.
 func tableAt(uuid string, head int) string {
 	snapshots := []string{`{"snapshot-id":1,"sequence-number":1,"manifest-list":"1.avro"}`}
 	if head != 1 {
@@ -40,14 +41,14 @@ func tableAt(uuid string, head int) string {
 		uuid, head, len(snapshots), strings.Join(snapshots, ","))
 }
 
-// catalog serves the loads of tables. It fails the test if the recovery sends a mutation.
+// catalog serves table loads. It fails the test if recovery sends a mutation.
 type catalog struct {
 	t      *testing.T
 	tables map[string]string
-	status int // If it is set, each load fails with it.
+	status int // if set, every load fails with it
 }
 
-// withCatalog runs a subtest with a fake clock, and with a catalog that has tableAt("a", 1).
+// withCatalog runs a subtest with a fake clock and a catalog that serves tableAt("a", 1).
 func withCatalog(t *testing.T, name string, test func(*testing.T, *catalog)) {
 	t.Run(name, func(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
@@ -72,7 +73,7 @@ func (*catalog) Start() bool          { return true }
 func (*catalog) End()                 {}
 func (*catalog) PathsOfGET() []string { return nil }
 
-// receive returns the Recovery for a request of Alice about the table.
+// receive returns the Recovery for a request from Alice on the table.
 func (c *catalog) receive(operationID, body string) *recovery.Recovery {
 	op := iceberg.ByID(operationID)
 	r := httptest.NewRequest(op.Method, "/v1/p"+iceberg.Fill(op.Path, []string{"n", "t"}), nil)

@@ -12,11 +12,11 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file finds the true outcome of a commit whose handler has not reported a success. Clients
-// delete the files of a commit after a 4xx, and DuckDB after any error.
+// This file determines the true outcome of a commit whose handler didn't report success. Clients
+// delete a commit's files after a 4xx, and DuckDB does so after any error.
 
-// CheckCommit decides whether the client gets another response than that of a, which could make it delete live files. The
-// attempt's transaction must have ended. For isFirst, see verdict.CommitFacts.
+// CheckCommit decides whether to override the response of a, which could make the client delete
+// live files. The attempt's transaction must have ended. For isFirst, see verdict.CommitFacts.
 func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 	if !isCheckedCommit(r.Rule, r.Position) {
 		return keep
@@ -56,9 +56,10 @@ func (r *Recovery) CheckCommit(a Attempt, isFirst bool) Decision {
 	return d
 }
 
-// ConfirmConflict loads the tables while the request is still open, so that CheckCommit needs no subrequest for an ordinary conflict.
-// Its subrequest starts at the inner layer, and so uses up no quota of the caller. It may see the
-// request's own uncommitted writes. So it counts only if it shows that the tables have moved on without the commit.
+// ConfirmConflict loads the tables while the request is still open, so that CheckCommit needs no
+// subrequest for an ordinary conflict. The load starts at the inner layer and costs the caller no
+// quota. Because it may see the request's own uncommitted writes, the result counts only if it
+// shows that the tables have moved on without the commit.
 func (r *Recovery) ConfirmConflict() {
 	if !isCheckedCommit(r.Rule, r.Position) || !r.Position.IsInnerDirect || r.IsTakenOver {
 		return
@@ -70,8 +71,8 @@ func (r *Recovery) ConfirmConflict() {
 	}
 }
 
-// searchCommit returns the facts about the commit in the catalog and on this node, and the last table
-// that it has loaded.
+// searchCommit returns what the catalog and this node know about the commit, along with the last
+// table loaded.
 func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	request := r.parseCommit()
 	if request == nil || !request.IsRecognizable() {
@@ -86,8 +87,8 @@ func (r *Recovery) searchCommit(a Attempt) (verdict.Search, httpmsg.Object) {
 	}
 	others := r.Commits.others(r.Commit)
 	presence := state.presence()
-	// In format version 1, an expired parent snapshot looks like a lagging read. Lag doesn't matter if
-	// the handler has searched the history of the table that it locked.
+	// In format version 1, an expired parent snapshot looks like a lagging read. Lag doesn't matter
+	// if the handler has searched the history of the table that it locked.
 	handlerSearched := a.IsMarkedNotApplied && a.Logs != nil
 	if presence == verdict.Behind && state.KeepFiles && handlerSearched {
 		presence = verdict.Hidden
@@ -120,9 +121,10 @@ func (r *Recovery) searchMemory(a Attempt) verdict.Search {
 	return verdict.Search{Read: verdict.ReadUnsupported, OtherMayApply: others.MayBeApplied, OtherSucceeded: others.Succeeded}
 }
 
-// mayHaveExpired reports whether a subrequest counts as refused because the caller's token has expired during the request.
-// A token that is valid only once looks the same, and its client needs the 409 to make a new commit. DuckDB makes no
-// new commit, so it loses nothing if the guard is wrong.
+// mayHaveExpired reports whether a subrequest's rejection should be attributed to the caller's
+// token expiring during the request. A single-use token looks the same, and its client needs the
+// 409 to build a new commit. DuckDB never builds a new commit, so it loses nothing if the guess is
+// wrong.
 func (r *Recovery) mayHaveExpired(found subrequest.Response) bool {
 	isStoppedWithoutResult := found.IsStopped && found.Result == verdict.ReadUnsupported
 	isRejected := found.RefusesCaller() || isStoppedWithoutResult
@@ -132,7 +134,7 @@ func (r *Recovery) mayHaveExpired(found subrequest.Response) bool {
 	return r.Subrequests.HasReusableTokens() || r.engine().DeletesAfterAnyError()
 }
 
-// commitSuccess returns the response for a commit that is in its tables. table may be nil.
+// commitSuccess returns the response for a commit that was applied. table may be nil.
 func (r *Recovery) commitSuccess(table httpmsg.Object) *Success {
 	if r.Rule.IsTransaction() {
 		return &Success{Status: http.StatusNoContent}
@@ -140,7 +142,7 @@ func (r *Recovery) commitSuccess(table httpmsg.Object) *Success {
 	return r.loadedSuccess(table)
 }
 
-// parseCommit returns nil if the request is no commit to tables, or if its body is invalid.
+// parseCommit returns nil if the request is not a table commit or its body is invalid.
 func (r *Recovery) parseCommit() *commitcheck.Request {
 	if r.Rule.Effect != iceberg.Commit {
 		return nil
@@ -172,7 +174,7 @@ func (r *Recovery) findCommitBy(request *commitcheck.Request, get func(path stri
 		switch {
 		case state.last.Result == verdict.ReadFailed, state.last.Status == http.StatusUnauthorized:
 			return nil, errNotLoaded
-		case !isCommitted(state.last.Object): // the other tables of a transaction may still have a proof
+		case !isCommitted(state.last.Object): // the transaction's other tables may still be conclusive
 			return nil, nil
 		}
 		state.tables[change.Commit] = state.last.Object["metadata"]
@@ -185,7 +187,7 @@ func (r *Recovery) findCommitBy(request *commitcheck.Request, get func(path stri
 type commitState struct {
 	commitcheck.Finding
 	request *commitcheck.Request
-	last    subrequest.Response // of the last table
+	last    subrequest.Response // the last table load
 	tables  map[*commitcheck.Commit][]byte
 }
 
@@ -209,13 +211,14 @@ func (s commitState) presence() verdict.Presence {
 	return verdict.Unproven
 }
 
-// isBehind reports whether the tables lack the commit, but are too old to confirm a conflict.
+// isBehind reports whether the tables lack the commit but are too stale to confirm a conflict.
 func (s commitState) isBehind() bool {
 	isSameTable := s.State == commitcheck.NotApplied || s.KeepFiles
 	return isSameTable && s.last.Result == verdict.ReadFound && !s.ConfirmsRefusal(commitcheck.Attempts{IsConflict: true})
 }
 
-// failsRequirement reports whether the tables have moved on without the commit. An attempt that still runs must then fail.
+// failsRequirement reports whether the tables have moved on without the commit, so that any attempt
+// still running must fail.
 func (s commitState) failsRequirement() bool {
 	return s.ConfirmsRefusal(commitcheck.Attempts{MayHaveApplied: true})
 }

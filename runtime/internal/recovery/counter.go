@@ -2,13 +2,13 @@ package recovery
 
 import "sync"
 
-// counter counts the requests that are in this process, by an ID.
+// counter counts the requests in flight in this process, by ID.
 type counter[ID comparable] struct {
 	mu   sync.Mutex
 	byID map[ID]int
 }
 
-// add changes the count of an ID, and returns the new count.
+// add adds n to the count for id and returns the new count.
 func (c *counter[ID]) add(id ID, n int) (count int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

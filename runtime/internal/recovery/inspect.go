@@ -15,20 +15,22 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file uses subrequests to find out whether a failed attempt has changed an Iceberg catalog. It is
-// needed only in two-phase mode. A commit can be found in its table. For a drop, a rename and other
-// requests that must not run twice, the guard compares the object before and after the attempt.
+// This file uses subrequests to determine whether a failed attempt changed an Iceberg catalog,
+// which matters only in two-phase mode. A commit can be found in its table. For drops, renames and
+// other requests that must not run twice, the guard compares the object before and after the
+// attempt.
 
 func (r *Recovery) isSafeToRepeat() bool {
 	return commitcheck.MayRunAgain(r.Rule.StandardID(), r.decodedBody())
 }
 
 func propertiesOf(namespace httpmsg.Object) (properties map[string]string) {
-	_ = json.Unmarshal(namespace["properties"], &properties) // the member is optional
+	_ = json.Unmarshal(namespace["properties"], &properties) // the field is optional
 	return properties
 }
 
-// creates reports whether the request adds an object, and cannot replace one. commit is the result of parseCommit.
+// creates reports whether the request adds an object and cannot replace one. commit is the result
+// of parseCommit.
 func (r *Recovery) creates(commit *commitcheck.Request) bool {
 	if commit != nil {
 		return slices.ContainsFunc(commit.Changes, func(c commitcheck.Change) bool { return c.Commit.Creates() })
@@ -36,7 +38,7 @@ func (r *Recovery) creates(commit *commitcheck.Request) bool {
 	return r.isSafeToRepeat() && !r.IsHarmless()
 }
 
-// inspect loads the object of the request, and compares it with the state before the first attempt.
+// inspect loads the request's object and compares it with its state before the first attempt.
 func (r *Recovery) inspect(h *History) (found Finding) {
 	if request := r.parseCommit(); request != nil {
 		found = r.inspectCommit(h, request)
@@ -61,7 +63,7 @@ func (r *Recovery) inspectCommit(h *History, request *commitcheck.Request) (foun
 	state := r.findCommit(request)
 	found.Read = state.last.Result
 	found.Creates = r.creates(request)
-	// The handler of a change without a snapshot has outlived its attempt, and may still apply the change.
+	// The handler of a commit without a snapshot outlived its attempt and may still apply it.
 	mayStillRun := strings.HasPrefix(h.audit, unverifiedMark) && !request.IsRecognizable() && !found.Creates
 	switch {
 	case state.InEffect:
@@ -102,8 +104,8 @@ func (r *Recovery) inspectObject(h *History, first preImage) (found Finding) {
 	return found
 }
 
-// hasFileOf reports whether a subrequest has returned the metadata file that its table or view had at the
-// start of the first attempt.
+// hasFileOf reports whether the loaded table or view has the same metadata file as when the first
+// attempt started.
 func (s preImage) hasFileOf(h *History, now subrequest.Response) bool {
 	if !isCommitted(now.Object) {
 		return false
@@ -111,8 +113,8 @@ func (s preImage) hasFileOf(h *History, now subrequest.Response) bool {
 	return fileDigest(h, now) == s.file || isVersionBefore(now, s.start)
 }
 
-// successOfChange returns the response to a request if the changed object shows its result, or nil.
-// No subrequest shows the result of a drop: a missing table may have been renamed.
+// successOfChange returns the request's success response if the changed object shows its result, or
+// else nil. A drop can never be confirmed this way, because a missing table may have been renamed.
 func (r *Recovery) successOfChange(h *History, before string, now subrequest.Response) *Success {
 	switch r.Rule.Effect {
 	case iceberg.Rename:
@@ -127,7 +129,8 @@ func (r *Recovery) successOfChange(h *History, before string, now subrequest.Res
 			}
 		}
 	case iceberg.Register:
-		if r.HTTP.Header.Get(subrequest.DelegationHeader) != "" { // the client needs credentials, and the subrequest has asked for none
+		// The client needs credentials, but the subrequest didn't ask for any.
+		if r.HTTP.Header.Get(subrequest.DelegationHeader) != "" {
 			return nil
 		}
 		requested := httpmsg.SplitObject(r.decodedBody())["metadata-location"]
@@ -142,7 +145,7 @@ func (r *Recovery) successOfChange(h *History, before string, now subrequest.Res
 	return nil
 }
 
-// successOfProperties returns the response to a change of properties if it is in effect, or nil.
+// successOfProperties returns the response to a property update that is in effect, or else nil.
 func (r *Recovery) successOfProperties(h *History, now map[string]string) *Success {
 	if !(commitcheck.Object{Properties: now}).HasProperties(r.decodedBody()) {
 		return nil
@@ -153,7 +156,7 @@ func (r *Recovery) successOfProperties(h *History, now map[string]string) *Succe
 	response["updated"] = append(response["updated"], slices.Sorted(maps.Keys(request.Updates))...)
 	for _, name := range request.Removals {
 		list := "missing"
-		if _, existed := before[name]; existed || h.WasLost { // a retry has not seen the earlier properties
+		if _, existed := before[name]; existed || h.WasLost { // a retry never saw the earlier properties
 			list = "removed"
 		}
 		response[list] = append(response[list], name)

@@ -9,7 +9,8 @@ import (
 )
 
 // LogSearcher is the cause of a rejection from package metadata. A handler stops at a transaction's
-// first error, so only the guard sees all tables, but only the catalog can read their metadata logs.
+// first error, so only the guard sees all tables, but only the catalog can read their metadata
+// logs.
 type LogSearcher interface {
 	error
 	// RulesOut reports whether a table's history proves that the table uses no file of a change.
@@ -50,7 +51,7 @@ func (r *Recovery) logsRuleOut(logs LogSearcher, state commitState) bool {
 	return true
 }
 
-// indexOfTable returns the index of the table that an element of "table-changes" names, or -1.
+// indexOfTable returns the index of the table that a "table-changes" element names, or -1.
 func indexOfTable(changes []commitcheck.Change, text []byte) int {
 	var named struct {
 		Identifier struct {

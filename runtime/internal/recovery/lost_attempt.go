@@ -4,15 +4,16 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file gathers the facts for a retry whose earlier attempt is lost. verdict.AfterLoss decides from them.
+// This file gathers the facts that verdict.AfterLoss needs for the retry of a lost attempt.
 
-// FindLostAttempt finds out whether an earlier attempt with the key was applied.
+// FindLostAttempt determines whether an earlier attempt with the same key was applied.
 func (r *Recovery) FindLostAttempt(h *History) Finding {
 	if r.Rule == nil {
 		return Finding{}
 	}
 	found := r.inspect(h)
-	// With a partial rule, an old copy of a dropped object would let the retry drop a new object of the same name.
+	// With a partial rule, a stale copy of a dropped object would let the retry drop a new object
+	// of the same name.
 	mayBeOld := r.Rule.IsPartial() && !r.Settings.ConsistentReads
 	looksUnchanged := found.Trace == verdict.Unchanged || found.Trace == verdict.SameFile
 	if mayBeOld && looksUnchanged {
@@ -21,7 +22,8 @@ func (r *Recovery) FindLostAttempt(h *History) Finding {
 	return found
 }
 
-// MayGetResult reports whether the caller may get the result of the application's Reconcile, which needs the same right as a replay.
+// MayGetResult reports whether the caller may receive the result of the application's Reconcile
+// hook, which requires the same permission as a replay.
 func (r *Recovery) MayGetResult() (_ verdict.Read, isAllowed bool) {
 	var path string
 	if r.Rule != nil {
@@ -34,7 +36,8 @@ func (r *Recovery) MayGetResult() (_ verdict.Read, isAllowed bool) {
 	return found.Result, !found.LeavesRightUnknown() && !r.Subrequests.MayBeRefused(found)
 }
 
-// Complete adds the facts about the request to a result of Reconcile or MayGetResult. It sends no subrequest.
+// Complete adds the facts about the request to a result of Reconcile or MayGetResult. It sends no
+// subrequest.
 func (r *Recovery) Complete(h *History, found verdict.Evidence) verdict.Evidence {
 	if r.Rule == nil {
 		return found
@@ -46,9 +49,11 @@ func (r *Recovery) Complete(h *History, found verdict.Evidence) verdict.Evidence
 	return found
 }
 
-// LossFacts returns the facts about a second run that need no subrequest. isReadOnly is true if the application says so.
+// LossFacts returns the facts about a rerun that need no subrequest. isReadOnly is true if the
+// application declared the operation read-only.
 func (r *Recovery) LossFacts(h *History, isReadOnly bool) verdict.LossFacts {
-	// With a partial rule, not even a creation is safe to repeat. A missing object proves nothing, because a rival may have dropped it.
+	// With a partial rule, even a creation is unsafe to repeat. A missing object proves nothing,
+	// because a concurrent writer may have dropped it.
 	if r.Rule == nil || r.Rule.IsPartial() {
 		return r.lossFactsWithoutRule(h, isReadOnly)
 	}

@@ -15,7 +15,7 @@ const (
 	renamed = "/namespaces/n/tables/u"
 )
 
-// retryOf returns the history that a retry finds in the record of an attempt.
+// retryOf returns the history that a retry finds in an attempt's record.
 func retryOf(first *recovery.History, heldFor time.Duration) *recovery.History {
 	retry := &recovery.History{Key: first.Key, WasLost: true}
 	now := time.Now()
@@ -26,7 +26,7 @@ func retryOf(first *recovery.History, heldFor time.Duration) *recovery.History {
 func TestARetryComparesTheCatalogWithThePreImage(t *testing.T) {
 	for name, test := range map[string]struct {
 		operation, body string
-		path, loaded    string // They describe the only table after the attempt.
+		path, loaded    string // the only table after the attempt
 		want            verdict.Trace
 	}{
 		"commit applied":          {"updateTable", commit, table, tableAt("a", 2), verdict.ResultShown},

@@ -7,8 +7,9 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// No subrequest can show the outcome of an operation without a rule. One can still show the caller's rights: it
-// loads the nearest object up the path of the request, such as loadTable for POST /tables/{table}/rollback.
+// A subrequest can't show the outcome of an operation without a rule, but it can still check the
+// caller's permissions by loading the nearest object up the request's path, such as loadTable for
+// POST /tables/{table}/rollback.
 
 func (r *Recovery) lossFactsWithoutRule(h *History, isReadOnly bool) verdict.LossFacts {
 	acceptsOldKey := r.Operation.IsEarlierCode || r.Operation.IsOtherAPI
@@ -20,7 +21,8 @@ func (r *Recovery) lossFactsWithoutRule(h *History, isReadOnly bool) verdict.Los
 	}
 }
 
-// checkReplayWithoutRule is CheckReplay without a rule. loaded is the result of a partial rule's load, or the zero value.
+// checkReplayWithoutRule implements CheckReplay for an operation without a rule. loaded is the
+// result of a partial rule's load, or the zero value.
 func (r *Recovery) checkReplayWithoutRule(loaded subrequest.Response, h *History, stored *store.Outcome) ReplayCheck {
 	var found subrequest.Response
 	readsObject := false
@@ -38,8 +40,9 @@ func (r *Recovery) checkReplayWithoutRule(loaded subrequest.Response, h *History
 	return ReplayCheck{Verdict: verdict.OnReplay(facts), Subrequest: found}
 }
 
-// checkPermission returns the subrequest that shows the caller's rights. loaded is the result of the rule's load, or the zero
-// value. If readsObject is false, the server has no such GET or its object is missing, and the result is that of Sender.Probe.
+// checkPermission returns the subrequest response that shows the caller's permissions. loaded is
+// the result of the rule's load, or the zero value. If the server has no suitable GET or its object
+// is missing, the result comes from Sender.Probe and readsObject is false.
 func (r *Recovery) checkPermission(loaded subrequest.Response, hasData bool) (found subrequest.Response, readsObject bool) {
 	found = loaded
 	if !found.ShowsRights() {

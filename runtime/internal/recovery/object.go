@@ -11,10 +11,10 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
 
-// This file finds the object of a request, and reads the response to its load.
+// This file locates a request's object and interprets the response from loading it.
 
-// objectPaths returns the path of the request's object before and after the request. Both are empty if
-// there is no object, or if the guard sends no subrequests.
+// objectPaths returns the path of the request's object before and after the request. Both are empty
+// if there is no object or the guard sends no subrequests.
 func (r *Recovery) objectPaths() (before, after string) {
 	if r.Position.Entry == nil {
 		return "", ""
@@ -22,7 +22,7 @@ func (r *Recovery) objectPaths() (before, after string) {
 	return r.objectPathsAt(r.Position.Entry.Request)
 }
 
-// objectPathsAt is like objectPaths, for the request as a layer of the server has received it.
+// objectPathsAt is like objectPaths, but uses the request as a given layer received it.
 func (r *Recovery) objectPathsAt(received *http.Request) (before, after string) {
 	_, segments, ok := pathmatch.SplitBefore(r.Operation.Iceberg.Path, received.URL)
 	if !ok {
@@ -37,17 +37,17 @@ func (r *Recovery) decodedBody() []byte {
 	return body
 }
 
-// loadedSuccess returns the response to the request with a table or view that a subrequest has returned.
+// loadedSuccess builds the request's success response from a loaded table or view.
 func (r *Recovery) loadedSuccess(loaded httpmsg.Object) *Success {
 	response := httpmsg.Object{}
 	r.copyLoadedFields(response, loaded)
 	return &Success{http.StatusOK, response}
 }
 
-// loadedFields are the members of a response that loadTable and loadView return too.
+// loadedFields are the response fields that loadTable and loadView also return.
 var loadedFields = []string{"metadata", "metadata-location", "config", "storage-credentials", "remote-signing-config", "read-restrictions"}
 
-// copyLoadedFields replaces the members of a response by those of a loaded table or view.
+// copyLoadedFields overwrites the fields of response with those of a loaded table or view.
 func (r *Recovery) copyLoadedFields(response, loaded httpmsg.Object) {
 	for name, text := range loaded {
 		if r.Rule.ReturnsMember(name) || r.declaresSecretIn(name) {
@@ -56,10 +56,10 @@ func (r *Recovery) copyLoadedFields(response, loaded httpmsg.Object) {
 	}
 }
 
-// uuidOf returns the UUID of the object in a response, in lower case, or an empty string.
+// uuidOf returns the lowercase UUID of the object in response, or "".
 func (r *Recovery) uuidOf(response httpmsg.Object) string {
 	names := []string{"table-uuid", "view-uuid"}
-	if r.Rule.Kind == iceberg.Other { // its metadata may also have the UUID of a table that it belongs to
+	if r.Rule.Kind == iceberg.Other { // its metadata may also contain a parent table's UUID
 		names = []string{r.Rule.UUID}
 	}
 	for _, name := range names {
@@ -72,7 +72,8 @@ func (r *Recovery) uuidOf(response httpmsg.Object) string {
 	return ""
 }
 
-// isCommitted reports whether a response has a table or view with a metadata file. A staged table has no file.
+// isCommitted reports whether a response contains a table or view with a metadata file. A staged
+// table has none.
 func isCommitted(o httpmsg.Object) bool {
 	return o["metadata"] != nil && !slices.Contains([]string{"", "null", `""`}, string(o["metadata-location"]))
 }

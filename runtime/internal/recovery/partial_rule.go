@@ -10,12 +10,14 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// A partial rule describes only the shape of an operation, such as the drop of a function, or only its load; see
-// iceberg.Rule.IsPartial. It must never be less safe than no rule, also if the object has no UUID or the server lacks the load.
-// So it keeps the limits of an operation without a rule, unless a subrequest shows the object with its UUID.
+// A partial rule describes only an operation's shape, such as dropping a function, or only how to
+// load its object; see iceberg.Rule.IsPartial. It must never be less safe than having no rule, even
+// if the object has no UUID or the server doesn't implement the load. The restrictions on
+// operations without a rule therefore apply unless a subrequest returns the object with its UUID.
 
-// isPreImageUseless reports whether a load before the attempt could prove nothing with a partial rule. A creation may leave an
-// existing object unchanged, and add its own object under another name.
+// isPreImageUseless reports whether loading the object before the attempt could prove nothing under
+// a partial rule. A creation, for example, may leave an existing object unchanged and add its own
+// under a different name.
 func (r *Recovery) isPreImageUseless() bool {
 	lacksUUID := r.Rule.Kind == iceberg.Other && r.Rule.UUID == ""
 	return r.Rule.Effect == iceberg.Opaque || r.Rule.Effect == iceberg.Create || lacksUUID
@@ -23,7 +25,8 @@ func (r *Recovery) isPreImageUseless() bool {
 
 func (r *Recovery) checkPartialReplay(h *History, o *store.Outcome) ReplayCheck {
 	check := r.checkReplayWithRule(h, o)
-	if check.Action == verdict.NotReplayable { // without new secrets from the load, the caller gets the same as without a rule
+	// If the load returned no new secrets, respond as if there were no rule.
+	if check.Action == verdict.NotReplayable {
 		return r.checkReplayWithoutRule(check.Subrequest, h, o)
 	}
 	uuid := outcome.NoteOf(o).UUID
@@ -37,9 +40,10 @@ func (r *Recovery) checkPartialReplay(h *History, o *store.Outcome) ReplayCheck 
 	return check
 }
 
-// partialFingerprint is fingerprint for a partial rule. It covers all metadata, because the request may
-// change any part of it. It is empty if equal loads would prove nothing: without a UUID the object may be a new one,
-// and without a metadata file a rival may have undone an update.
+// partialFingerprint implements fingerprint for a partial rule. It covers all metadata, because the
+// request may change any part of it. It returns "" if equal loads would prove nothing: without a
+// UUID the object may be a new one, and without a metadata file a concurrent writer may have undone
+// an update.
 func (r *Recovery) partialFingerprint(h *History, object httpmsg.Object) string {
 	if r.uuidOf(object) == "" {
 		return ""

@@ -13,35 +13,37 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// History is the knowledge about the attempts with one key. In two-phase mode, the reservation keeps a part of it in
-// store.Claim.Audit, so that it survives a crash.
+// History is what the guard knows about the attempts made with one key. In two-phase mode, part of
+// it is saved in store.Claim.Audit so that it survives a crash.
 type History struct {
 	Key string
-	// WasLost is true if an earlier attempt has ended without a stored outcome.
+	// WasLost is true if an earlier attempt ended without a stored outcome.
 	WasLost bool
-	// PredatesGuard is true if an earlier process may have run the request, and has lost its record.
+	// PredatesGuard is true if an earlier process may have run the request and lost its record.
 	PredatesGuard bool
 
-	audit string // a preImage as text, perhaps after unverifiedMark
-	// wasUnverified is true if no subrequest right after the lost attempt has shown that it changed nothing.
-	// Other requests may have undone its change since, so an unchanged catalog is no proof.
+	audit string // a formatted preImage, optionally prefixed with unverifiedMark
+	// wasUnverified is true unless a subrequest right after the lost attempt showed that it changed
+	// nothing. Other requests may have undone its change since, so an unchanged catalog proves
+	// nothing.
 	wasUnverified bool
 	// isUnverified is the same for this attempt.
 	isUnverified bool
-	// hasWrongPreImage is true if the record describes the state before this attempt as that before the first.
+	// hasWrongPreImage is true if the record's pre-image was taken before this attempt rather than
+	// before the first.
 	hasWrongPreImage bool
 }
 
-// Records have these texts, so they must not change.
+// These strings are stored in records and must not change.
 const (
 	preImageFormat = "start=%d before=%q file=%q"
 	unverifiedMark = "unobserved "
 )
 
-// Audit returns store.Claim.Audit for the reservation of this attempt.
+// Audit returns the store.Claim.Audit value for this attempt's reservation.
 func (h *History) Audit() string { return h.audit }
 
-// AuditForRetry returns the text that this attempt leaves for its retry if its outcome is unknown.
+// AuditForRetry returns the audit text to leave for a retry if this attempt's outcome is unknown.
 func (h *History) AuditForRetry() string {
 	isFirstUnverified := h.isUnverified && !h.wasUnverified
 	if isFirstUnverified || h.hasWrongPreImage {
@@ -50,15 +52,16 @@ func (h *History) AuditForRetry() string {
 	return h.audit
 }
 
-// Adopt takes over the pre-image of a lost attempt. If that attempt has held its key for the whole lease, its node has crashed.
+// Adopt takes over a lost attempt's pre-image. If that attempt held its key for the full lease, its
+// node is assumed to have crashed.
 func (h *History) Adopt(lost *store.Record, lease time.Duration) {
 	h.audit = lost.Audit
 	leaseEndedEarly := !lost.LeaseExpiresAt.IsZero() && lost.LeaseExpiresAt.Sub(lost.CreatedAt) < lease
 	h.wasUnverified = !leaseEndedEarly || strings.HasPrefix(lost.Audit, unverifiedMark)
 }
 
-// DiscardPreImage is for a takeover that the guard has not asked for, because the store ignores Claim.NoTakeover.
-// The store has then replaced the pre-image of the lost attempt by that of this attempt, which proves nothing.
+// DiscardPreImage handles an unrequested takeover by a store that ignores Claim.NoTakeover. Such a
+// store has overwritten the lost attempt's pre-image with this attempt's, which proves nothing.
 func (h *History) DiscardPreImage() {
 	h.WasLost = true
 	h.audit = ""
@@ -68,8 +71,9 @@ func (h *History) DiscardPreImage() {
 
 func (h *History) digest(values ...string) string { return binding.Digest(h.Key, values...) }
 
-// isLossUnverified reports whether the lost attempt is unverified. A store that has lost the pre-image may also
-// have lost its mark. A key that is older than a volatile store has no pre-image in the first place.
+// isLossUnverified reports whether the lost attempt is unverified. A store that lost the pre-image
+// may have lost unverifiedMark with it, but a key that predates a volatile store isn't expected to
+// have a pre-image.
 func isLossUnverified(h *History) bool {
 	if h.wasUnverified {
 		return true
@@ -78,16 +82,17 @@ func isLossUnverified(h *History) bool {
 	return expectsPreImage && preImageOf(h) == preImage{}
 }
 
-// preImage describes the start of the first attempt. The reservation keeps it as store.Claim.Audit. If no subrequest
-// has returned the object before the attempt, a later subrequest may supply it; see same_object.go.
+// preImage describes the state when the first attempt started, and is stored in store.Claim.Audit.
+// If the object wasn't loaded before the attempt, a later subrequest may fill it in; see
+// same_object.go.
 type preImage struct {
-	start  int64  // in Unix milliseconds, by the clock of the node
+	start  int64  // Unix milliseconds, by the node's clock
 	before string // see fingerprint
 	file   string // see fileDigest
 }
 
-// preImageOf returns the zero value if the pre-image is missing or damaged. If a store has cut off only the
-// digest of the file, the other values are still valid.
+// preImageOf returns the pre-image in h, or the zero value if it is missing or corrupt. If a store
+// truncated only the file digest, the other values are still valid.
 func preImageOf(h *History) (s preImage) {
 	if n, _ := fmt.Sscanf(strings.TrimPrefix(h.audit, unverifiedMark), preImageFormat, &s.start, &s.before, &s.file); n < 2 {
 		return preImage{}
@@ -106,8 +111,9 @@ func replacePreImage(h *History, s preImage) {
 	}
 }
 
-// TakePreImage records the state before the first attempt in two-phase mode. Before the authentication, a subrequest can
-// use up the caller's token or quota. If that has happened recently, the pre-image has only the time.
+// TakePreImage records the state before the first attempt in two-phase mode. A subrequest sent
+// ahead of authentication can consume the caller's token or quota; if that happened recently, only
+// the time is recorded.
 func (r *Recovery) TakePreImage(h *History, mayPrecedeAuthentication bool) {
 	if r.Rule == nil || !r.Position.CanSend {
 		return
@@ -126,13 +132,14 @@ func (r *Recovery) TakePreImage(h *History, mayPrecedeAuthentication bool) {
 	h.audit = first.String()
 }
 
-// mayLoadFirst reports whether a subrequest before the attempt leaves the caller's own request unharmed, as far as the guard knows.
+// mayLoadFirst reports whether, as far as the guard knows, a subrequest can precede the attempt
+// without making the caller's own request fail.
 func (r *Recovery) mayLoadFirst(mayPrecedeAuthentication bool) bool {
 	return !mayPrecedeAuthentication || !r.Caller.HasCostlySubrequests()
 }
 
-// fingerprint returns a digest of the part of an object that the request changes. It is empty if the
-// subrequest has not returned a valid object.
+// fingerprint returns a digest of the part of an object that the request changes, or "" if the
+// subrequest didn't return a valid object.
 func (r *Recovery) fingerprint(h *History, found subrequest.Response) string {
 	if found.Result != verdict.ReadFound {
 		return ""
@@ -151,7 +158,7 @@ func (r *Recovery) fingerprint(h *History, found subrequest.Response) string {
 	return ""
 }
 
-// fileDigest returns a digest of the metadata location of a table or view, or an empty string.
+// fileDigest returns a digest of a table's or view's metadata location, or "".
 func fileDigest(h *History, found subrequest.Response) string {
 	if !isCommitted(found.Object) {
 		return ""

@@ -10,8 +10,8 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// RecentCommits remembers the commits of this node that may be repeated without a key. The table usually
-// shows that a commit is repeated, but not after a rename or an expiry of snapshots.
+// RecentCommits remembers this node's commits that may be retried without a key. The table itself
+// usually reveals a retry, but not after a rename or snapshot expiration.
 type RecentCommits struct {
 	// MaxWait limits Await.
 	MaxWait time.Duration
@@ -23,15 +23,15 @@ type RecentCommits struct {
 
 const maxRecentCommits = 1 << 15
 
-// CommitID is a hash of the URL and the body of a commit. Zero means no commit.
+// CommitID is a hash of a commit's URL and body. Zero means no commit.
 type CommitID uint64
 
-// CommitHistory says what the attempts of a commit have achieved.
+// CommitHistory summarizes the results of a commit's attempts.
 type CommitHistory struct{ MayBeApplied, Succeeded bool }
 
 var commitSeed = maphash.MakeSeed()
 
-// CommitIDOf returns the ID of a commit. target has its host, URL and tenant.
+// CommitIDOf returns the ID of a commit. target identifies its host, URL and tenant.
 func CommitIDOf(target string, body []byte) CommitID {
 	return commitIDOfHash(target, maphash.Bytes(commitSeed, body))
 }
@@ -40,15 +40,17 @@ func commitIDOfHash(target string, body uint64) CommitID {
 	return CommitID(maphash.String(commitSeed, target)^body) | 1
 }
 
-// RouteID returns an ID that stands for all commits to a path while they pass the server, because the outer layer reads no body.
+// RouteID returns an ID shared by all in-flight commits to a path. It is for the outer layer, which
+// doesn't read the body.
 func RouteID(r *http.Request) CommitID { return CommitID(maphash.String(commitSeed, r.URL.Path)) &^ 1 }
 
-// Start records that a commit runs. The caller must call Finish with its result.
+// Start records that a commit is running. The caller must call Finish with its result.
 func (c *RecentCommits) Start(id CommitID) { c.running.add(id, 1) }
 
 // Finish records the result of a commit.
 func (c *RecentCommits) Finish(id CommitID, result CommitHistory) {
-	defer c.running.add(id, -1) // last, so that others always finds the attempt in one of both places
+	// Decrement last, so that others always sees the attempt as either running or finished.
+	defer c.running.add(id, -1)
 	if !result.MayBeApplied {
 		return
 	}
@@ -74,8 +76,8 @@ func (c *RecentCommits) others(id CommitID) CommitHistory {
 
 func (c *RecentCommits) isRunning(id CommitID) bool { return c.running.add(id, 0) > 0 }
 
-// Await waits while this node runs the same commit, and reports whether it has waited.
-// DuckDB would use up its retries within a second.
+// Await blocks while this node is running the same commit, and reports whether it had to wait.
+// Without the wait, DuckDB would exhaust its retries within a second.
 func (c *RecentCommits) Await(ctx context.Context, id CommitID) (hasWaited bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.MaxWait)
 	defer cancel()

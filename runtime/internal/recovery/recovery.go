@@ -1,15 +1,18 @@
-// Package recovery has the guard's knowledge of Iceberg: what has happened to a failed or lost attempt, and who may get a replay.
+// Package recovery contains the guard's Iceberg-specific logic. It determines what happened to a
+// failed or lost attempt, and who may receive a replay.
 //
-// It may send subrequests, which only read, and it remembers the recent commits of this node. From these facts, package
-// verdict chooses the next step. It never runs the mutation's handler, calls a hook, changes a record or sends a response:
-// it returns values, and package runtime acts on them.
+// It gathers facts from read-only subrequests and from its memory of this node's recent commits,
+// and passes them to package verdict. It never runs the mutation's handler, calls a hook, modifies
+// a record or sends a response; package runtime acts on the values that it returns.
 //
 // The protocol calls a [Recovery] at these points:
 //
-//	before the handler     TakePreImage; Recheck for a commit that has reserved its key late
-//	after a success        FindSecrets; ShowsSuccess if a timeout middleware has responded
-//	after a failure        ConfirmConflict; Verify and VerifyCreation with a key in two-phase mode, otherwise CheckCommit
-//	after a lost attempt   FindLostAttempt and LossFacts; MayGetResult and Complete around the application's Reconcile
+//	before the handler     TakePreImage; Recheck for a commit that reserved its key late
+//	after a success        FindSecrets; ShowsSuccess if timeout middleware responded
+//	after a failure        ConfirmConflict; then Verify and VerifyCreation with a key in
+//	                       two-phase mode, or otherwise CheckCommit
+//	after a lost attempt   FindLostAttempt and LossFacts; MayGetResult and Complete around
+//	                       the application's Reconcile
 //	before a replay        CheckReplay
 package recovery
 
@@ -25,7 +28,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// Recovery answers the questions about one request. The zero value needs only its Request.
+// Recovery investigates a single request. It is ready to use once Request is set.
 type Recovery struct {
 	Request
 
@@ -34,25 +37,28 @@ type Recovery struct {
 	isCreatingCommit bool                // see VerifyCreation
 }
 
-// Request describes the request for which a Recovery works. Its owner replaces it as the request proceeds.
+// Request describes the request under investigation. Its owner updates it as the request proceeds.
 type Request struct {
 	Settings  *Settings
 	Operation Operation
-	// Rule says what the operation changes. It is nil if not even the load of the operation's object is known.
+	// Rule describes what the operation changes. It is nil if the guard doesn't even know how to
+	// load the operation's object.
 	Rule *iceberg.Rule
 
-	// HTTP supplies the method, the headers and the context. Body has its body, and MaxBody limits the unpacked size.
+	// HTTP supplies the method, headers and context. Body is the request body, and MaxBody limits
+	// its decompressed size.
 	HTTP    *http.Request
 	Body    []byte
 	MaxBody int64
-	// HasKey is true if the handler runs under a key. IsTakenOver is true if an earlier attempt may have been applied.
+	// HasKey is true if the handler runs under a key. IsTakenOver is true if an earlier attempt may
+	// have been applied.
 	HasKey, IsTakenOver bool
 
 	Position    entry.Position
 	Subrequests *subrequest.Sender
 	Caller      Caller
 	Commits     *RecentCommits
-	// Commit is the ID of the request in Commits. It is zero unless the request is a commit without a key.
+	// Commit is the request's ID in Commits. It is zero except for commits without a key.
 	Commit CommitID
 }
 
@@ -63,32 +69,32 @@ type Caller interface {
 	HasCostlySubrequests() bool
 }
 
-// Settings has the parts of the guard's configuration that change what counts as proof.
+// Settings holds the parts of the guard's configuration that affect what counts as proof.
 type Settings struct {
 	Now func() time.Time
-	// MaxStoredBody is the size in bytes of the largest body in a record.
+	// MaxStoredBody is the maximum size in bytes of a stored body.
 	MaxStoredBody int64
-	// ConsistentReads is true if loads never come from a replica or a cache that lags.
+	// ConsistentReads is true if loads are never served by a lagging replica or cache.
 	ConsistentReads bool
 	// IsTransactional is true if a change and its record are stored in one transaction.
 	IsTransactional bool
-	// HasAuthorize is true if a hook of the application checks the caller's right for each request, also for a retry.
+	// HasAuthorize is true if an application hook authorizes every request, including retries.
 	HasAuthorize bool
-	// HasReconcile is true if a hook of the application can tell whether a lost attempt was applied.
+	// HasReconcile is true if an application hook can tell whether a lost attempt was applied.
 	HasReconcile bool
 }
 
-// Operation has the facts about an operation beside its rule.
+// Operation holds the facts about an operation other than its rule.
 type Operation struct {
-	// Iceberg has the path after the prefix.
+	// Iceberg provides the path after the prefix.
 	Iceberg   *iceberg.Operation
 	Responses *outcome.Policy
-	// IsCommit is true if clients delete files after a refusal.
+	// IsCommit is true if clients delete files after a rejection.
 	IsCommit bool
 	// IsOtherAPI is true if the operation's spec is not Iceberg's.
 	IsOtherAPI bool
-	// IsEarlierCode is true for generated code that declares no rules at all. Such code keeps its behaviour: for
-	// example, its handlers may rely on a second run.
+	// IsEarlierCode is true for generated code that declares no rules at all. Such code keeps its
+	// original behavior, because its handlers may rely on being rerun, for example.
 	IsEarlierCode bool
 }
 
@@ -97,35 +103,37 @@ type Attempt struct {
 	Status int
 	Header http.Header
 	Body   []byte
-	// Succeeded is true for a success status, also if the handler has sent no response. IsSilent is true in that case.
+	// Succeeded is true for a success status. It is also true if the handler sent no response, in
+	// which case IsSilent is set.
 	Succeeded, IsSilent bool
 	// MayBeApplied is true for a failure that does not rule out a change.
 	MayBeApplied bool
-	// IsMarkedNotApplied is true if the handler's error says that nothing has changed.
+	// IsMarkedNotApplied is true if the handler's error says that nothing changed.
 	IsMarkedNotApplied bool
 	// Logs is nil unless the handler's error offers a search of the tables' metadata logs.
 	Logs LogSearcher
-	// IsRefusalOfCaller is true if the server's authentication has sent the response.
+	// IsRefusalOfCaller is true if the response came from the server's authentication.
 	IsRefusalOfCaller bool
-	// MayStillRun is true if a timeout middleware has responded for the handler.
+	// MayStillRun is true if timeout middleware responded in the handler's place.
 	MayStillRun bool
-	// Duration is the time since the start of the handler. Only Verify and VerifyCreation need it.
+	// Duration is the time since the handler started. Only Verify and VerifyCreation use it.
 	Duration time.Duration
 }
 
-// Success is a response that the recovery has built from a subrequest. Body may be nil.
+// Success is a response built from a subrequest. Body may be nil.
 type Success struct {
 	Status int
 	Body   httpmsg.Object
 }
 
-// Decision says what becomes of the response of an attempt. Success is set if a subrequest has shown the request's result.
+// Decision says what to do with an attempt's response. Success is set if a subrequest showed the
+// request's result.
 type Decision struct {
 	verdict.Verdict
 	Success *Success
 }
 
-// keep is the decision if the recovery has no reason to look.
+// keep is the decision when there is nothing to investigate.
 var keep = Decision{Verdict: verdict.Verdict{Action: verdict.Keep}}
 
 // Finding is the result of looking for an attempt whose outcome is unknown.
@@ -134,17 +142,19 @@ type Finding struct {
 	Success *Success // the response to the request, for verdict.ResultShown
 }
 
-// ReplayCheck is the decision about a replay, with the results of the subrequests that its response needs.
+// ReplayCheck is the decision about a replay, plus the subrequest results needed to build its
+// response.
 type ReplayCheck struct {
 	verdict.Verdict
 	Subrequest subrequest.Response
 	Success    *Success // for verdict.Rebuild and verdict.SucceedWithoutData
 }
 
-// IsHarmless reports whether the request is known to leave the catalog unchanged, as a scan plan does.
+// IsHarmless reports whether the request is known not to change the catalog, like a scan plan.
 func (r *Recovery) IsHarmless() bool { return r.Rule != nil && r.Rule.IsHarmless(r.decodedBody) }
 
-// Recheck sends a subrequest that shows only whether the server's authentication still accepts the caller.
+// Recheck sends a subrequest that only tests whether the server's authentication still accepts the
+// caller.
 func (r *Recovery) Recheck() subrequest.Response {
 	if r.Rule == nil {
 		return subrequest.Response{}

@@ -14,10 +14,10 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// If the server refuses the caller of a commit, it would refuse the subrequests too. So only this node's memory can show
-// that an earlier attempt may have applied the commit.
+// A server that rejects a commit's caller would reject the subrequests too, so only this node's
+// memory can show that an earlier attempt may have applied the commit.
 
-// RefusedCommit is a commit that the server has refused before its handler.
+// RefusedCommit is a commit that the server rejected before it reached its handler.
 type RefusedCommit struct {
 	HTTP   *http.Request
 	Target string // see CommitIDOf
@@ -25,8 +25,9 @@ type RefusedCommit struct {
 	HasKey bool
 }
 
-// AfterRefusal returns the facts that forbid a refusal. With Succeeded, the client needs a success, and with MayBeApplied it needs
-// "state unknown". AfterRefusal may read the body of the request, and wait for a running attempt until ctx ends.
+// AfterRefusal reports whether earlier attempts make it unsafe to send a rejection. The client
+// needs a success if Succeeded is set, and "state unknown" if MayBeApplied is. AfterRefusal may
+// read the request body, and may wait for a running attempt until ctx is done.
 func (c *RecentCommits) AfterRefusal(ctx context.Context, rejected RefusedCommit) CommitHistory {
 	engine := iceberg.EngineOf(rejected.HTTP.Header)
 	wantsSuccess := rejected.Status == http.StatusForbidden && engine.DeletesAfterAnyError()
@@ -38,16 +39,17 @@ func (c *RecentCommits) AfterRefusal(ctx context.Context, rejected RefusedCommit
 	return CommitHistory{Succeeded: wantsSuccess && earlier.Succeeded, MayBeApplied: !rejected.HasKey && earlier.MayBeApplied}
 }
 
-// isFinalRejection reports whether an engine gives a commit up after a status.
+// isFinalRejection reports whether engine abandons a commit after status.
 func isFinalRejection(status int, engine iceberg.Engine) bool {
 	if slices.Contains([]int{http.StatusUnauthorized, httpmsg.StatusAuthenticationTimeout}, status) {
-		return engine.DeletesAfterExpiredToken() // unlike DuckDB and PyIceberg, Java does not renew its token
+		return engine.DeletesAfterExpiredToken() // unlike DuckDB and PyIceberg, Java doesn't refresh
 	}
 	return status == http.StatusForbidden
 }
 
-// earlierAttempts returns what this node knows of the commit in a refused request. Only its writer knows the
-// commit's random IDs. If waits is true, it first waits for the attempts that still run.
+// earlierAttempts returns what this node knows about the commit in a rejected request. Only the
+// commit's author knows its random IDs. If shouldWait is true, it first waits for running attempts
+// to finish.
 func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCommit, shouldWait bool) CommitHistory {
 	if rejected.HTTP.Body == nil || rejected.HTTP.ContentLength > admission.MaxAnonymousBody {
 		return CommitHistory{}
@@ -55,7 +57,8 @@ func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCom
 	var hash maphash.Hash
 	hash.SetSeed(commitSeed)
 	body := &httpmsg.LimitedCopy{Free: admission.MaxSmallRequest}
-	_, _ = io.Copy(io.MultiWriter(&hash, body), io.LimitReader(rejected.HTTP.Body, admission.MaxAnonymousBody)) // a part of the body has another ID
+	// Read errors can be ignored, because a truncated body hashes to a different ID.
+	_, _ = io.Copy(io.MultiWriter(&hash, body), io.LimitReader(rejected.HTTP.Body, admission.MaxAnonymousBody))
 	id := commitIDOfHash(rejected.Target, hash.Sum64())
 	if shouldWait {
 		c.Await(ctx, id)
@@ -69,8 +72,9 @@ func (c *RecentCommits) earlierAttempts(ctx context.Context, rejected RefusedCom
 	return CommitHistory{}
 }
 
-// mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, so that an equal body is its
-// repetition. It neither unpacks nor parses the body, because the server has refused the caller.
+// mayHaveRandomIDs reports whether a commit may add a snapshot or create a table, in which case an
+// identical body must be a retry. It doesn't decompress or parse the body, because the server has
+// rejected the caller.
 func mayHaveRandomIDs(header http.Header, body []byte) bool {
 	if httpmsg.ContentCoding(header) != "" {
 		return true
@@ -78,8 +82,8 @@ func mayHaveRandomIDs(header http.Header, body []byte) bool {
 	return bytes.Contains(body, []byte(`"add-snapshot"`)) || bytes.Contains(body, []byte(`"assert-create"`))
 }
 
-// searchForRejectedCaller replaces the search for a commit whose caller the server has refused. The subrequests would be
-// refused too, so only this node's memory counts.
+// searchForRejectedCaller replaces searchCommit when the server has rejected the caller.
+// Subrequests would be rejected too, so it relies on this node's memory alone.
 func (r *Recovery) searchForRejectedCaller() verdict.Search {
 	if !mayHaveRandomIDs(r.HTTP.Header, r.Body) {
 		return verdict.Search{Presence: verdict.Unrecognizable}

@@ -14,8 +14,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file gathers the facts about the right to a replay. A replay does not reach the handler, which may
-// check the rights. So the guard loads the object of the request as the caller.
+// This file gathers the facts that authorize a replay. A replay bypasses the handler and any
+// permission checks in it, so the guard loads the request's object with the caller's credentials.
 
 // CheckReplay decides whether the caller gets a stored response.
 func (r *Recovery) CheckReplay(h *History, o *store.Outcome) ReplayCheck {
@@ -56,7 +56,8 @@ func (r *Recovery) checkReplayWithRule(h *History, o *store.Outcome) (check Repl
 	return check
 }
 
-// isRecordIncomplete reports whether a stored success lacks its body, or secrets that the client needs.
+// isRecordIncomplete reports whether a stored success lacks its body, or secrets that the client
+// needs.
 func (r *Recovery) isRecordIncomplete(o *store.Outcome, note outcome.Note) bool {
 	if !httpmsg.IsSuccess(o.Status) || o.Kind == store.KindSummary { // Config.Replay completes a summary
 		return false
@@ -64,8 +65,9 @@ func (r *Recovery) isRecordIncomplete(o *store.Outcome, note outcome.Note) bool 
 	return o.Kind == store.KindOmitted || r.needsSecrets(note)
 }
 
-// showsProperties reports whether a namespace has the properties in a stored response. Without a UUID, that is the
-// only sign that the response shows nothing of another tenant's namespace with the same name.
+// showsProperties reports whether a namespace has the properties in a stored response. Namespaces
+// have no UUID, so this is the only sign that the response doesn't leak data from another tenant's
+// namespace of the same name.
 func showsProperties(namespace httpmsg.Object, o *store.Outcome) bool {
 	body, _ := outcome.Body(o)
 	return hasPropertiesOf(namespace, httpmsg.SplitObject(body))
@@ -81,7 +83,8 @@ func hasPropertiesOf(namespace, response httpmsg.Object) bool {
 	return true
 }
 
-// loadForReplay loads the object at path, if the caller's right or an incomplete record needs it.
+// loadForReplay loads the object at path if that is needed to authorize the caller or to complete
+// the record.
 func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller func(subrequest.Response) bool) (found subrequest.Response) {
 	isAuthorized := r.isAuthorized()
 	if isIncomplete {
@@ -93,7 +96,8 @@ func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller f
 	if isAuthorized || found.Result != verdict.ReadFound || !r.mayHaveSkippedAuthorization() {
 		return found
 	}
-	// The first caller has already been sent the stored response, so only newer data needs a further check.
+	// The first caller has already been sent the stored response, so only newer data needs a
+	// further check.
 	if !isIncomplete && isFirstCaller(found) {
 		return found
 	}
@@ -103,7 +107,8 @@ func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller f
 		outermost = r.Position.Entry
 	}
 	outer := r.Subrequests.GetFrom(outermost, path)
-	// The retry may have used up the caller's quota. These middlewares have just allowed the creation to its first caller.
+	// The retry may have exhausted the caller's quota, and this middleware has just allowed the
+	// same caller to make the creation request.
 	isThrottled := outer.IsStopped && outer.Status == http.StatusTooManyRequests
 	if isThrottled && isFirstCaller(found) {
 		return found
@@ -115,10 +120,11 @@ func (r *Recovery) loadForReplay(path string, isIncomplete bool, isFirstCaller f
 	return found
 }
 
-// mayHaveSkippedAuthorization reports whether a middleware that the subrequest has skipped may allow this creation, but
-// forbid the load of its object. The replay would have new storage credentials.
+// mayHaveSkippedAuthorization reports whether the subrequest bypassed middleware that may allow
+// this creation but forbid loading its object. That matters because the replay would include new
+// storage credentials.
 func (r *Recovery) mayHaveSkippedAuthorization() bool {
-	if !r.Rule.ReturnsObject() || r.Operation.IsCommit { // it is no creation
+	if !r.Rule.ReturnsObject() || r.Operation.IsCommit { // not a creation
 		return false
 	}
 
@@ -138,10 +144,11 @@ func (r *Recovery) isAuthorized() bool {
 
 func (r *Recovery) listsNamespaces() bool { return r.Subrequests.Probe().Result == verdict.ReadFound }
 
-// replayFacts returns the facts that do not depend on the rule of the operation. found is the result of the caller's subrequest.
+// replayFacts returns the facts that don't depend on the operation's rule. found is the response to
+// the subrequest sent as the caller.
 func (r *Recovery) replayFacts(h *History, o *store.Outcome, note outcome.Note, found subrequest.Response) verdict.ReplayFacts {
-	// A caller may have the right to an unknown operation without the right to load its object. It would take a
-	// 403 or a 404 for a failure.
+	// A caller may be allowed to run an unknown operation but not to load its object, and would
+	// mistake the 403 or 404 for a failure.
 	isHidden := found.Status == http.StatusNotFound && found.Result == verdict.ReadDenied
 	lacksReadPermission := found.Status == http.StatusForbidden || isHidden
 	mayHavePermission := !r.Operation.Iceberg.IsKnown() && lacksReadPermission
@@ -158,7 +165,8 @@ func (r *Recovery) replayFacts(h *History, o *store.Outcome, note outcome.Note, 
 		Read:              found.Result,
 		ReadStatus:        found.Status,
 	}
-	// A response without data needs no right to its object, but the server must still accept the caller.
+	// A response without data requires no permission on its object, but the server must still
+	// accept the caller.
 	if found.IsInconclusive {
 		facts.IsInconclusive = facts.HasData || r.Subrequests.MayBeRefused(found)
 	}
@@ -185,14 +193,15 @@ func (r *Recovery) callerOf(h *History, note outcome.Note, found subrequest.Resp
 	return verdict.OtherCredentials
 }
 
-// isFirstCaller reports whether the retry has the principal or the credentials of the first attempt.
+// isFirstCaller reports whether the retry has the principal or the credentials of the first
+// attempt.
 func (r *Recovery) isFirstCaller(h *History, note outcome.Note, found subrequest.Response) bool {
 	name := cmp.Or(found.Principal, identity.Principal(r.HTTP.Context()))
 	hasOnlyCredentials := name == "" && note.Credentials != ""
 	if note.Principal != "" && !hasOnlyCredentials {
 		return note.Principal == h.digest(name)
 	}
-	if note.Credentials == "" { // also if an earlier release has written the record
+	if note.Credentials == "" { // also true for records written by earlier releases
 		return identity.Principal(r.HTTP.Context()) != "" || !r.Subrequests.MayBeRefused(found)
 	}
 	return note.Credentials == h.digest(r.Caller.Credentials()...)

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// checkReplay stores a response to Alice, and decides about its replay for r.
+// checkReplay stores a response to Alice and decides whether r may replay it.
 func checkReplay(r *recovery.Recovery, body string, note outcome.Note) recovery.ReplayCheck {
 	stored := r.Operation.Responses.New(200, nil)
 	outcome.SetBody(stored, []byte(body))

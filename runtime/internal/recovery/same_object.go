@@ -14,48 +14,52 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file finds out whether a name still belongs to the same object, if no subrequest has returned that object
-// before the first attempt. The subrequest before a drop can fail or lag, and a commit has no such subrequest. The first later
-// subrequest then takes its place, provided that its object is older than the attempt.
+// This file determines whether a name still refers to the same object when that object wasn't
+// loaded before the first attempt. The load before a drop can fail or be stale, and commits have no
+// such load. The first later subrequest stands in for it, provided that its object is older than
+// the attempt.
 
-// These values stand in preImage in place of a digest. Earlier releases take them for the digests of another object.
+// These sentinels replace a digest in preImage. Earlier releases treat them as the digest of a
+// different object.
 const (
-	// unreadableFile means that no subrequest has loaded the object so far.
+	// unreadableFile means that no subrequest has been able to load the object yet.
 	unreadableFile = "unreadable"
-	// goneObject means that the name was free after the attempt, or belonged to a new object.
+	// goneObject means that after the attempt, the name was free or referred to a new object.
 	goneObject = "gone"
 )
 
-// shortOutage is how long subrequests must fail before their object counts as damaged. It is well below the five
-// seconds in which Java uses up its retries after 503.
+// shortOutage is how long loads must keep failing before their object counts as corrupt. It is well
+// below the five seconds in which the Java client exhausts its retries on 503.
 const shortOutage = 2 * time.Second
 
-// isDrop reports whether the request drops a namespace, a table or a view. Clients repeat these without a key too.
+// isDrop reports whether the request drops a namespace, table or view. Clients retry these even
+// without a key.
 func (r *Recovery) isDrop() bool {
 	isDelete := r.Rule.Effect == iceberg.Drop && r.HTTP.Method == http.MethodDelete
 	return isDelete && slices.Contains([]iceberg.Kind{iceberg.Namespace, iceberg.Table, iceberg.View}, r.Rule.Kind)
 }
 
-// failsToLoad reports whether the server could not load an object. A 429 or a timeout says nothing about the object.
+// failsToLoad reports whether the server was unable to load an object. A 429 or a timeout says
+// nothing about the object.
 func failsToLoad(found subrequest.Response) bool {
 	return found.Result == verdict.ReadFailed && found.Status != http.StatusTooManyRequests && !found.HasTimedOut
 }
 
-// isVersionBefore reports whether a table was last changed before a time in Unix milliseconds. If the subrequest
-// before the attempt has shown another version of this table, then that subrequest has lagged.
+// isVersionBefore reports whether a table was last updated before start, in Unix milliseconds. If
+// so, and the load before the attempt returned a different version, that load was stale.
 func isVersionBefore(table subrequest.Response, start int64) bool {
 	updated, err := strconv.ParseInt(string(httpmsg.SplitObject(table.Object["metadata"])["last-updated-ms"]), 10, 64)
 	return err == nil && updated < start
 }
 
-// inspectUnseenDrop is inspectObject for a drop whose object no subrequest has returned so far.
+// inspectUnseenDrop is like inspectObject for a drop whose object hasn't been loaded yet.
 func (r *Recovery) inspectUnseenDrop(h *History, first preImage) (found Finding) {
 	path, _ := r.objectPaths()
-	sentAt := r.Settings.Now() // the duration of a slow subrequest must not count as a part of the outage
+	sentAt := r.Settings.Now() // a slow subrequest must not count toward the outage
 	now := r.Subrequests.GetPatiently(path)
 	found.Read = now.Result
 	start := time.UnixMilli(first.start)
-	// A namespace has no age, but a catalog drops only an empty namespace.
+	// A namespace has no timestamp, but catalogs drop only empty namespaces.
 	isOld := r.Rule.Kind == iceberg.Namespace || iceberg.ExistedBefore(now.Object["metadata"], start)
 	fingerprint := r.fingerprint(h, now)
 	hasVanished := now.Result == verdict.ReadMissing && first.file == unreadableFile
@@ -75,8 +79,9 @@ func (r *Recovery) inspectUnseenDrop(h *History, first preImage) (found Finding)
 	return found
 }
 
-// unboundChanges returns the changes of a commit that a new table of the same name would accept too. It
-// leaves out those without a snapshot if another table of the transaction can show the commit. request may be nil.
+// unboundChanges returns the changes in a commit that a new table of the same name would also
+// accept. Changes without a snapshot are omitted if another table in the transaction can show the
+// commit. request may be nil.
 func unboundChanges(request *commitcheck.Request) (unbound []commitcheck.Change) {
 	if request == nil {
 		return nil
@@ -90,8 +95,8 @@ func unboundChanges(request *commitcheck.Request) (unbound []commitcheck.Change)
 	return unbound
 }
 
-// rememberTables keeps the UUIDs of the tables that a failed commit does not identify itself. A retry must not
-// supply them, because any table may have got the name in the meantime.
+// rememberTables saves the UUIDs of the tables that a failed commit doesn't identify itself. A
+// retry must not supply them, because the name may refer to a different table by then.
 func (r *Recovery) rememberTables(h *History, request *commitcheck.Request) {
 	first := preImageOf(h)
 	if first.start == 0 || h.WasLost || len(unboundChanges(request)) == 0 {
@@ -103,7 +108,7 @@ func (r *Recovery) rememberTables(h *History, request *commitcheck.Request) {
 	replacePreImage(h, first)
 }
 
-// hasSameTables reports whether a second run of a commit would reach the same tables as the first.
+// hasSameTables reports whether rerunning a commit would reach the same tables as the first run.
 func (r *Recovery) hasSameTables(h *History, state commitState) bool {
 	if len(unboundChanges(state.request)) == 0 {
 		return true
@@ -112,8 +117,8 @@ func (r *Recovery) hasSameTables(h *History, state commitState) bool {
 	return before != "" && before == r.unboundTables(h, state)
 }
 
-// unboundTables returns a digest of the UUIDs of the tables of unboundChanges. It is empty if one of these
-// tables was not loaded, or was created after the start of the first attempt.
+// unboundTables returns a digest of the table UUIDs for unboundChanges, or "" if one of those
+// tables wasn't loaded or was created after the first attempt started.
 func (r *Recovery) unboundTables(h *History, state commitState) string {
 	var uuids []string
 	for _, change := range unboundChanges(state.request) {

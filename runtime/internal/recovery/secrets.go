@@ -14,18 +14,19 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file keeps the secrets and the large metadata of a response out of its record, and completes the
-// replay of such a record.
+// This file keeps secrets and large metadata out of records, and restores them for a replay.
 
-// maxStoredMetadata is the size in bytes from which a response with a table or view is loaded again
-// for a replay. Smaller responses are stored, so that a replay also works after a rename or a drop.
+// maxStoredMetadata is the size in bytes above which a table or view response is reloaded for a
+// replay instead of stored. Smaller ones are stored so that they can be replayed even after a
+// rename or drop.
 const maxStoredMetadata = 32 << 10
 
-// maxStoredCreation replaces maxStoredMetadata for a creation. It happens once for each table, so it cannot fill the
-// store as commits can, and the schema of a wide table alone exceeds the lower limit.
+// maxStoredCreation replaces maxStoredMetadata for creations. They happen once per table, so they
+// can't fill the store as commits can, and a wide table's schema alone exceeds the lower limit.
 const maxStoredCreation = 256 << 10
 
-// storedMetadataLimit returns the size in bytes up to which the record keeps a response that a replay could load.
+// storedMetadataLimit returns the maximum size in bytes of a stored response that a replay could
+// reload instead.
 func storedMetadataLimit(rule *iceberg.Rule, maxBody int64) int64 {
 	if rule.Effect == iceberg.Create {
 		return min(maxStoredCreation, maxBody)
@@ -33,8 +34,9 @@ func storedMetadataLimit(rule *iceberg.Rule, maxBody int64) int64 {
 	return maxStoredMetadata
 }
 
-// MetadataToStore returns the metadata of a table or view without its secrets. isWhole is false if a secret was removed. The
-// result is nil if the metadata is too large for a record, and a replay can load it from location. rule may be nil.
+// MetadataToStore returns a table's or view's metadata with secrets removed; isWhole is false if
+// there were any. It returns nil if the metadata is too large to store and a replay can load it
+// from location. rule may be nil.
 func MetadataToStore(rule *iceberg.Rule, responses *outcome.Policy, location string, metadata []byte) (stored []byte, isWhole bool) {
 	limit := int64(maxStoredMetadata)
 	if rule != nil {
@@ -44,18 +46,19 @@ func MetadataToStore(rule *iceberg.Rule, responses *outcome.Policy, location str
 		return nil, false
 	}
 
-	response := httpmsg.Object{"metadata": metadata}.Text() // the pointers of secrets begin at the response
+	response := httpmsg.Object{"metadata": metadata}.Text() // secret pointers are relative to the response
 	isOutsideMetadata := func(s outcome.Secret) bool { return !slices.Contains([]string{"metadata", "*", "**", ""}, s.Path()[0]) }
 	secrets := slices.DeleteFunc(responses.SecretsIn(response), isOutsideMetadata)
 	if !outcome.HasSecret(response, secrets) {
 		return metadata, true
 	}
-	safe, _ := outcome.RemoveSecrets(response, secrets) // nil if the metadata is no JSON
+	safe, _ := outcome.RemoveSecrets(response, secrets) // nil if the metadata is not JSON
 	return httpmsg.SplitObject(safe)["metadata"], false
 }
 
-// FindSecrets returns the parts of a successful response that must not be stored, and adds the facts
-// about its object to note. If omit is true, a replay loads the whole body instead.
+// FindSecrets returns the parts of a successful response that must not be stored, and records facts
+// about its object in note. If omit is true, the body is not stored at all and a replay has to
+// reproduce it.
 func (r *Recovery) FindSecrets(body []byte, note *outcome.Note) (secrets []outcome.Secret, omit bool) {
 	if r.Rule == nil {
 		return r.secretsWithoutRule(body), false
@@ -71,18 +74,19 @@ func (r *Recovery) FindSecrets(body []byte, note *outcome.Note) (secrets []outco
 		return nil, true
 	}
 	secrets = r.Operation.Responses.SecretsIn(body)
-	// Metadata or a scan plan without some of its values is wrong. So a replay loads it, or runs the handler again.
+	// Metadata or a scan plan with values missing would be wrong, so the replay reloads it or
+	// reruns the handler.
 	if outcome.HasSecret(body, slices.DeleteFunc(slices.Clone(secrets), r.isOutsideData)) {
 		if canLoad || r.IsHarmless() {
 			return nil, true
 		}
-		note.HasReducedMetadata = r.Rule.ReturnsObject() // the record keeps the members that a load may lack
+		note.HasReducedMetadata = r.Rule.ReturnsObject() // keep fields that a load may lack
 	}
 	return secrets, false
 }
 
-// canLoad reports whether a replay can load a response from the catalog. A partial rule does not rely on its
-// load, which the server may lack.
+// canLoad reports whether a replay can reload a response from the catalog. A partial rule never
+// relies on its load, which the server may not implement.
 func (r *Recovery) canLoad(response httpmsg.Object) bool {
 	if r.Rule.IsPartial() {
 		return false
@@ -98,18 +102,19 @@ func (r *Recovery) canLoad(response httpmsg.Object) bool {
 	return hasIdentifiableObject && r.Position.CanSend && !identity.IsSigned(r.HTTP)
 }
 
-// vendsCredentials reports whether clients take credentials from the operation's response. Some servers
-// send credentials after a commit too, but no client reads them.
+// vendsCredentials reports whether clients take credentials from the operation's response. Some
+// servers also send them after a commit, but no client reads those.
 func (r *Recovery) vendsCredentials() bool {
 	return len(r.Operation.Responses.Secrets) > 0 || r.Rule.Response == iceberg.Loaded || r.Rule.Effect == iceberg.Plan
 }
 
-// declaresSecretIn reports whether the spec declares a secret in a member of the operation's response.
+// declaresSecretIn reports whether the spec declares a secret within a response field.
 func (r *Recovery) declaresSecretIn(field string) bool {
 	return slices.ContainsFunc(r.Operation.Responses.Secrets, func(s outcome.Secret) bool { return strings.HasPrefix(s.Pointer+"/", "/"+field+"/") })
 }
 
-// hasCredentials reports whether a response has a secret beside the metadata and the properties of its object.
+// hasCredentials reports whether a response contains a secret outside its object's metadata and
+// properties.
 func (r *Recovery) hasCredentials(response httpmsg.Object) bool {
 	rest := httpmsg.Object{}
 	for name, text := range response {
@@ -122,7 +127,7 @@ func (r *Recovery) hasCredentials(response httpmsg.Object) bool {
 	return outcome.HasSecret(text, slices.DeleteFunc(r.Operation.Responses.SecretsIn(text), isProperty))
 }
 
-// isOutsideData reports whether a response still has its whole metadata or scan plan without a secret.
+// isOutsideData reports whether removing s leaves the response's metadata or scan plan intact.
 func (r *Recovery) isOutsideData(s outcome.Secret) bool {
 	field := s.Path()[0]
 	if r.Rule.Effect == iceberg.Plan {
@@ -131,7 +136,7 @@ func (r *Recovery) isOutsideData(s outcome.Secret) bool {
 	return field != "metadata" && field != "metadata-location"
 }
 
-// needsSecrets reports whether the client cannot use the stored response, which has no secrets.
+// needsSecrets reports whether the stored response is unusable without its removed secrets.
 func (r *Recovery) needsSecrets(note outcome.Note) bool {
 	isDelegated := r.HTTP.Header.Get(subrequest.DelegationHeader) != ""
 	canSend := r.Position.CanSend
@@ -141,23 +146,24 @@ func (r *Recovery) needsSecrets(note outcome.Note) bool {
 	}
 
 	if note.HasReducedMetadata && canSend {
-		return true // the record lacks a part of the metadata, and a load can restore it
+		return true // a load can restore the removed part of the metadata
 	}
 	if !note.HadSecrets {
 		return false
 	}
 	if isDelegated {
-		return true // the client has asked for credentials, so it has none of its own
+		return true // the client asked for credentials, so it has none of its own
 	}
 	if !canSend {
 		return false
 	}
-	// New secrets come from a load of the same object, or from a second run.
+	// New secrets come from reloading the same object or from a rerun.
 	return note.UUID != "" || r.IsHarmless()
 }
 
-// rebuild returns a stored success with the current state and new credentials of its object. found is the
-// response to the subrequest for path. The result is nil if that is another object, or if the credentials are missing.
+// rebuild returns a stored success updated with its object's current state and new credentials.
+// found is the response from loading path. It returns nil if that is a different object or the
+// credentials are missing.
 func (r *Recovery) rebuild(o *store.Outcome, note outcome.Note, path string, found subrequest.Response) *Success {
 	body, _ := outcome.Body(o)
 	response := httpmsg.SplitObject(body)

@@ -7,24 +7,27 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// Traits has the facts about an operation that the protocol needs. The zero value describes
-// an unknown operation.
+// Traits holds the facts about an operation that the protocol needs. The zero value describes an
+// unknown operation.
 type Traits struct {
-	// AcceptsAnyUUID is true if clients send keys of other UUID versions than 7.
+	// AcceptsAnyUUID is true if clients send keys that are not UUIDv7s.
 	AcceptsAnyUUID bool
-	// HasPlainSuccess is true if a success of the operation is never a redirect and never an empty 200.
+	// HasPlainSuccess is true if the operation never succeeds with a redirect or an empty 200.
 	HasPlainSuccess bool
-	// NeedsBody is true if a success without a body is useless for the client.
+	// NeedsBody is true if a success without a body is useless to the client.
 	NeedsBody bool
-	// NeedsRequestBody is true if the handler cannot change anything before it has read the request's body.
+	// NeedsRequestBody is true if the handler can't change anything without reading the request
+	// body.
 	NeedsRequestBody bool
-	// IsCheckedCommit is true for a commit to tables that the recovery may look for.
+	// IsCheckedCommit is true for a table commit that recovery can search for.
 	IsCheckedCommit bool
-	// IsCorrectedWithoutKey is true if the response must be buffered and checked also without a key.
+	// IsCorrectedWithoutKey is true if the response must be buffered and checked even without a
+	// key.
 	IsCorrectedWithoutKey bool
 }
 
-// TraitsOf returns the traits of a request. rule may be nil, and status is that of the operation's success.
+// TraitsOf returns the traits of a request. rule may be nil, and status is the operation's success
+// status.
 func TraitsOf(method string, rule *iceberg.Rule, status int, position entry.Position) Traits {
 	var t Traits
 	if rule == nil {
@@ -37,31 +40,32 @@ func TraitsOf(method string, rule *iceberg.Rule, status int, position entry.Posi
 		t.HasPlainSuccess = t.NeedsBody || status == http.StatusNoContent
 		return t
 	}
-	t.AcceptsAnyUUID = rule.Effect == iceberg.Plan // DuckDB plans with version 4
+	t.AcceptsAnyUUID = rule.Effect == iceberg.Plan // DuckDB sends UUIDv4 keys for plans
 	t.HasPlainSuccess = true
 	t.NeedsRequestBody = method == http.MethodPost && rule.Effect != iceberg.Drop
 	t.IsCorrectedWithoutKey = t.IsCheckedCommit
 	return t
 }
 
-// isCheckedCommit reports whether a request is a commit to tables that the recovery may look for,
-// either with subrequests or only in this node's memory.
+// isCheckedCommit reports whether a request is a table commit that recovery can search for, either
+// with subrequests or in this node's memory.
 func isCheckedCommit(rule *iceberg.Rule, position entry.Position) bool {
 	canSearch := position.Entry != nil || position.ReliesOnHooks
 	return rule != nil && rule.Effect == iceberg.Commit && canSearch
 }
 
-// Client has the habits of an engine that the protocol needs. The zero value describes an unknown client.
+// Client describes the engine behavior that the protocol adapts to. The zero value describes an
+// unknown client.
 type Client struct {
 	// TakesConflictAsFinal is true if the client does not retry after a 409.
 	TakesConflictAsFinal bool
-	// HasFewRetries is true if short pauses would use up the client's retries.
+	// HasFewRetries is true if short delays would exhaust the client's retries.
 	HasFewRetries bool
-	// DeletesAfterAnyError is true if the client deletes its files also after an unknown outcome.
+	// DeletesAfterAnyError is true if the client deletes its files even after an unknown outcome.
 	DeletesAfterAnyError bool
 }
 
-// ClientOf recognises the client by the headers of its request.
+// ClientOf identifies the client from its request headers.
 func ClientOf(header http.Header) Client {
 	engine := iceberg.EngineOf(header)
 	return Client{

@@ -10,17 +10,19 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file checks an attempt in two-phase mode right after its end, because other requests may hide its change
-// before the retry arrives.
+// This file checks a two-phase attempt as soon as it ends, because other requests may hide its
+// change before the retry arrives.
 
-// slowAttempt is the duration from which other requests may have undone a change during its attempt.
+// slowAttempt is how long an attempt can run before other requests may have undone its change.
 const slowAttempt = 5 * time.Second
 
-// Verify checks an attempt that has not reported a success. isKeyFresh is true if an earlier attempt would still have its record.
+// Verify checks an attempt that didn't report success. isKeyFresh is true if the record of any
+// earlier attempt would still exist.
 //
-// If isCommit is true, CheckCommit makes the decision. Call VerifyCreation afterwards, unless the client gets a success.
+// If isCommit is true, the decision is left to CheckCommit. Call VerifyCreation after that, unless
+// the client gets a success.
 func (r *Recovery) Verify(h *History, a Attempt, isKeyFresh bool) (_ Decision, isCommit bool) {
-	if a.IsRefusalOfCaller && isKeyFresh { // the handler has not run
+	if a.IsRefusalOfCaller && isKeyFresh { // the handler didn't run
 		return keep, false
 	}
 	if r.Rule == nil || !r.Position.CanSend || r.IsHarmless() {
@@ -39,15 +41,16 @@ func (r *Recovery) Verify(h *History, a Attempt, isKeyFresh bool) (_ Decision, i
 	return keep, true
 }
 
-// VerifyCreation completes Verify for a failed commit. The history of a table shows a commit later too, but a new table
-// may get another name. So if the commit creates a table, VerifyCreation checks now that the table is missing.
+// VerifyCreation completes Verify for a failed commit. A commit normally stays visible in its
+// table's history, but a new table could be renamed, so for a commit that creates a table it checks
+// right away that the table is missing.
 func (r *Recovery) VerifyCreation(h *History, a Attempt) {
 	if r.isCreatingCommit {
 		h.isUnverified = a.Duration > slowAttempt || r.inspect(h).Read != verdict.ReadMissing
 	}
 }
 
-// verifyChange is Verify for a request that has no random ID to look for.
+// verifyChange implements Verify for a request with no random ID to search for.
 func (r *Recovery) verifyChange(h *History, a Attempt, facts verdict.FailureFacts) Decision {
 	isRejection := httpmsg.IsClientError(a.Status) && !a.MayBeApplied
 	if isRejection || a.IsMarkedNotApplied {
@@ -71,11 +74,11 @@ func (r *Recovery) verifyChange(h *History, a Attempt, facts verdict.FailureFact
 	return Decision{v, found.Success}
 }
 
-// ShowsSuccess reports whether a subrequest shows the change that the handler has reported in a. h is nil without a key, and
-// elapsed is the age of the request.
+// ShowsSuccess reports whether a subrequest confirms the change that the handler reported in a. h
+// is nil without a key, and elapsed is the age of the request.
 //
-// It needs less proof than inspect, because the handler has made its change. The only question is
-// whether that change was rolled back a moment ago.
+// It needs less proof than inspect, because the handler is known to have made its change. The only
+// question is whether that change was just rolled back.
 func (r *Recovery) ShowsSuccess(h *History, a Attempt, elapsed time.Duration) bool {
 	if r.Rule == nil {
 		return false
@@ -90,8 +93,9 @@ func (r *Recovery) ShowsSuccess(h *History, a Attempt, elapsed time.Duration) bo
 	if h == nil { // nothing is stored
 		return true
 	}
-	// These changes have no random ID, so a rival may have made a similar one after a rollback. A transaction
-	// that has ended usually shows itself: a subrequest from the inner layer has it in its context, and fails.
+	// These changes have no random ID, so a concurrent writer may have made a similar one after a
+	// rollback. A finished transaction is usually detectable, though: a subrequest from the inner
+	// layer inherits it through the context, and fails.
 	path, _ := r.objectPaths()
 	if r.Position.IsInnerDirect && r.Subrequests.GetDirectly(path).Result == verdict.ReadFailed {
 		return false
@@ -101,14 +105,15 @@ func (r *Recovery) ShowsSuccess(h *History, a Attempt, elapsed time.Duration) bo
 	switch {
 	case r.Rule.Effect == iceberg.Create || r.creates(nil):
 		return r.showsCreation(a, now)
-	case r.Rule.Effect == iceberg.Drop: // the object may also have been renamed, so a transaction must be ruled out
+	// A missing object may also have been renamed, so a transaction must have been ruled out.
+	case r.Rule.Effect == iceberg.Drop:
 		return now.Result == verdict.ReadMissing && r.Position.IsInnerDirect
 	default:
 		return r.successOfChange(h, preImageOf(h).before, now) != nil
 	}
 }
 
-// showsCreation reports whether a subrequest has returned the object that the handler has reported as created in a.
+// showsCreation reports whether now contains the object that the handler reported creating in a.
 func (r *Recovery) showsCreation(a Attempt, now subrequest.Response) bool {
 	if now.Result != verdict.ReadFound {
 		return false

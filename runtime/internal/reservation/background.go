@@ -10,9 +10,9 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// retryWriteInBackground repeats a failed call of the store in the background, after the handler
-// has run. If the handler has an outcome, no other request may use the key until the outcome is
-// stored. So concurrent duplicates keep waiting, and the lease is renewed.
+// retryWriteInBackground retries a store write that failed after the handler ran. If there is an
+// outcome, no other request may use the key until it is stored, so concurrent duplicates keep
+// waiting and the lease keeps being renewed.
 func (k *Key) retryWriteInBackground(e ending, cause error) {
 	outcome := e.outcome
 	limit := k.Claim.Lease
@@ -39,16 +39,17 @@ func (k *Key) retryWriteInBackground(e ending, cause error) {
 			return true
 		}
 		if outcome != nil {
-			_ = k.keys.Store.Renew(ctx, k.Claim.Key, k.Claim.Token, k.Claim.Lease) // the next write shows whether it is lost
+			// The next write reports whether the lease was lost.
+			_ = k.keys.Store.Renew(ctx, k.Claim.Key, k.Claim.Token, k.Claim.Lease)
 		}
 		return false
 	}, func() { finish(nil) })
 }
 
-// ReleaseInBackground releases the key after a delay, if the claim holds it. That is unknown after Reserve
-// has failed. No handler has changed data under this claim. If the reservation was taken over from a
-// lost attempt, ReleaseInBackground ends its lease instead: the next request then takes it over,
-// too, and knows that the lost attempt may have been applied.
+// ReleaseInBackground releases the key after delay if the claim holds it, which is unknown after a
+// failed Reserve. No handler may have changed data under this claim. If the reservation was taken
+// over from a lost attempt, its lease is ended instead, so that the next request also takes it over
+// and knows that the lost attempt may have been applied.
 func (k *Key) ReleaseInBackground(delay time.Duration) {
 	claim := k.Claim
 	k.keys.retryInBackground(delay, claim.Lease, func(ctx context.Context) bool {
@@ -67,13 +68,13 @@ func (k *Key) ReleaseInBackground(delay time.Duration) {
 	}, func() {})
 }
 
-// retryInBackground waits for delay, and calls try until it returns true, with growing pauses. It calls giveUp
-// after the limit, or when the background work must stop.
+// retryInBackground waits for delay, then calls try with exponential backoff until it returns true.
+// It calls giveUp once limit has passed or background work is stopped.
 func (keys *Keys) retryInBackground(delay, limit time.Duration, try func(context.Context) bool, giveUp func()) {
 	keys.Background.Go(func() {
 		ctx, cancel := context.WithTimeout(keys.Background.Context(), limit)
 		defer cancel()
-		_ = wait.For(ctx, delay) // the loop notices an error, too
+		_ = wait.For(ctx, delay) // the loop checks ctx too
 		for pause := 50 * time.Millisecond; wait.For(ctx, wait.Jitter(pause)) == nil; pause = min(2*pause, 2*time.Second) {
 			call, cancel := context.WithTimeout(ctx, StoreTimeout)
 			done := try(call)

@@ -6,8 +6,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// Join returns the equal request with the same key that runs in this process. If there is none, isFirst is true.
-// Later duplicates then wait for this request, so it must call Share.
+// Join returns the identical request with the same key that is running in this process. If there is
+// none, isFirst is true and the caller must call Share, because later duplicates will wait for it.
 func (k *Key) Join() (running Duplicate, isFirst bool) {
 	call, isFirst := k.keys.calls.join(k.id)
 	if isFirst {
@@ -16,9 +16,9 @@ func (k *Key) Join() (running Duplicate, isFirst bool) {
 	return Duplicate{call}, isFirst
 }
 
-// Share passes the outcome to the concurrent duplicates, which replay it. If outcome is nil,
-// the next duplicate runs the request. Call it before sending the response, because the client
-// may read slowly.
+// Share passes the outcome to the concurrent duplicates, which replay it. If outcome is nil, the
+// next duplicate runs the request. Call it before sending the response, because the client may read
+// slowly.
 func (k *Key) Share(outcome *store.Outcome) {
 	if k.call != nil {
 		k.keys.calls.finish(k.id, k.call, outcome)
@@ -26,22 +26,22 @@ func (k *Key) Share(outcome *store.Outcome) {
 	}
 }
 
-// Duplicate is an equal request with the same key that runs in this process.
+// Duplicate is an identical request with the same key that is running in this process.
 type Duplicate struct{ call *inFlightCall }
 
-// Done is closed when the request has ended.
+// Done returns a channel that is closed when the request ends.
 func (d Duplicate) Done() <-chan struct{} { return d.call.done }
 
-// Outcome returns the outcome after Done, or nil if the attempt has none.
+// Outcome returns the attempt's outcome, or nil if it has none. Call it only after Done is closed.
 func (d Duplicate) Outcome() *store.Outcome { return d.call.outcome }
 
-// callID identifies requests that are equal and have the same key. They share an inFlightCall.
+// callID identifies identical requests with the same key, which share an inFlightCall.
 type callID struct {
 	key     string
 	binding store.Binding
 }
 
-// inFlightCall is a request with a key, and its concurrent duplicates in this process.
+// inFlightCall is a running keyed request that concurrent duplicates can wait for.
 type inFlightCall struct {
 	done    chan struct{}
 	outcome *store.Outcome // set before done is closed; nil if the attempt has no outcome
@@ -52,8 +52,8 @@ type inFlightCalls struct {
 	byID map[callID]*inFlightCall
 }
 
-// join returns the running call with this ID, or a new call. If first is true, the call is new, and
-// the caller must call finish.
+// join returns the running call with this ID or starts a new one. In the latter case first is true,
+// and the caller must call finish.
 func (c *inFlightCalls) join(id callID) (call *inFlightCall, first bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -7,7 +7,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// Kept is a reservation that outlives its Key, because the request will reach the guard a second time. A nil Kept has no reservation.
+// Kept is a reservation that outlives its Key because the request will reach the guard a second
+// time. A nil Kept holds no reservation.
 type Kept struct {
 	ctx         context.Context // only for its values
 	owner       *Key
@@ -15,18 +16,19 @@ type Kept struct {
 	isTaken     atomic.Bool
 }
 
-// Keep renews the lease until Reserve of another Key continues the reservation, or until Kept.Release.
+// Keep renews the lease until another Key resumes the reservation in Reserve, or until Kept.Release
+// is called.
 func (k *Key) Keep(ctx context.Context) *Kept {
 	return &Kept{ctx: ctx, owner: k, stopRenewal: k.renewLeaseInBackground(k.Claim.Lease)}
 }
 
-// IsKept reports whether Reserve has continued a kept reservation.
+// IsKept reports whether Reserve resumed a kept reservation.
 func (k *Key) IsKept() bool { return k.isKept }
 
-// IsWaiting reports whether the reservation exists, and no Key has continued it.
+// IsWaiting reports whether the reservation exists and no Key has resumed it.
 func (r *Kept) IsWaiting() bool { return r != nil && !r.isTaken.Load() }
 
-// take returns the token of the reservation. It returns false if there is none, or if it is lost or already taken.
+// take returns the reservation's token, or false if it is missing, lost or already taken.
 func (r *Kept) take() (store.Token, bool) {
 	if r == nil || r.isTaken.Swap(true) {
 		return "", false
@@ -35,7 +37,7 @@ func (r *Kept) take() (store.Token, bool) {
 	return r.owner.Claim.Token, !isLost
 }
 
-// Release frees the key, unless another Key has continued the reservation.
+// Release frees the key unless another Key has resumed the reservation.
 func (r *Kept) Release() {
 	if _, isHeld := r.take(); !isHeld {
 		return

@@ -1,4 +1,5 @@
-// Package reservation owns the life of an idempotency key. Apart from store.Transactional, only [Key] changes a record.
+// Package reservation manages the lifecycle of an idempotency key. Apart from store.Transactional,
+// only [Key] modifies a record.
 //
 //	absent   -- Reserve -->         held
 //	held     -- Finalize -->        final    retries get the outcome
@@ -7,8 +8,8 @@
 //	expired  -- Reserve -->         held     the lost attempt may have been applied
 //	final    -- retention ends -->  absent
 //
-// A Key renews its lease while the handler runs, repeats a failed write in the background, and shares its outcome
-// with the concurrent duplicates in this process.
+// A Key renews its lease while the handler runs, retries failed writes in the background, and
+// shares its outcome with concurrent duplicates in this process.
 package reservation
 
 import (
@@ -20,31 +21,31 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// StoreTimeout limits calls of the store that do not depend on the client's connection.
+// StoreTimeout limits store calls that are detached from the client's connection.
 const StoreTimeout = 5 * time.Second
 
-// Keys has the store and the settings that all keys of a guard share. It is safe for concurrent use.
+// Keys holds the store and settings shared by all of a guard's keys. It is safe for concurrent use.
 type Keys struct {
 	Store store.Store
-	// Lease is the time that each renewal adds, and Lifetime is how long a failed Finalize is repeated.
+	// Lease is the lease that each renewal sets. Lifetime is how long a failed Finalize is retried.
 	Lease, Lifetime time.Duration
 	Background      Background
 
 	calls inFlightCalls
 }
 
-// Background owns the work that outlives a request.
+// Background runs work that outlives a request.
 type Background interface {
-	// Context ends when that work must stop.
+	// Context is canceled when that work must stop.
 	Context() context.Context
 	// Go runs work in a goroutine.
 	Go(work func())
 }
 
-// Log makes the logger of a request. Most requests log nothing, so a Key does not keep a logger.
+// Log creates a request's logger on demand, since most requests log nothing.
 type Log interface{ Logger() *slog.Logger }
 
-// Load returns the record of a key, or nil if the store has no record.
+// Load returns the record for key, or nil if there is none.
 func (keys *Keys) Load(ctx context.Context, key string) (*store.Record, error) {
 	record, err := keys.Store.Load(ctx, key)
 	if errors.Is(err, store.ErrNotFound) {
@@ -53,11 +54,11 @@ func (keys *Keys) Load(ctx context.Context, key string) (*store.Record, error) {
 	return record, err
 }
 
-// Key is the idempotency key of one request. Its calls of the store continue if their context ends, because the
-// client will retry and expect the outcome.
+// Key is the idempotency key of one request. Its store calls ignore context cancellation, because
+// the client will retry and expect the outcome.
 type Key struct {
-	// Claim describes the next reservation. Reserve sets its token. In transactional mode, the guard
-	// sets the token and passes the claim to the store's Transact.
+	// Claim describes the next reservation. Reserve sets its token. In transactional mode, the
+	// guard sets the token and passes the claim to the store's Transact.
 	Claim store.Claim
 
 	keys *Keys
@@ -69,13 +70,13 @@ type Key struct {
 	isKept      bool
 }
 
-// New returns a key that is not reserved yet.
+// New returns a Key that is not yet reserved.
 func (keys *Keys) New(claim store.Claim, log Log) Key {
 	return Key{Claim: claim, keys: keys, log: log, id: callID{claim.Key, claim.Binding}}
 }
 
-// Reserve reserves the key, or returns the record that holds it. If kept still has a reservation, Reserve continues
-// that one. kept may be nil.
+// Reserve reserves the key or returns the record that holds it. If kept, which may be nil, still
+// holds a reservation, Reserve resumes that one.
 func (k *Key) Reserve(ctx context.Context, kept *Kept) (store.Reservation, error) {
 	k.Claim.Token, k.isKept = kept.take()
 	if !k.isKept {
@@ -86,32 +87,34 @@ func (k *Key) Reserve(ctx context.Context, kept *Kept) (store.Reservation, error
 	return k.keys.Store.Reserve(ctx, k.Claim)
 }
 
-// AllowTakeover lets the next reservation replace that of a lost attempt of the same request.
+// AllowTakeover lets the next reservation replace that of a lost attempt at the same request.
 func (k *Key) AllowTakeover(lost *store.Record) {
-	k.Claim.Binding = lost.Binding // the record may have another version of the hash, and stores compare only hashes
+	// The record may use a different hash version, and stores only compare the hashes.
+	k.Claim.Binding = lost.Binding
 	k.Claim.NoTakeover = false
 }
 
 // Finalize stores the outcome for all retries.
 //
-// Like Release and Expire, it returns store.ErrLeaseLost if another attempt has taken the key over. After any other
-// error, it repeats the write in the background.
+// Like Release and Expire, it returns store.ErrLeaseLost if another attempt has taken over the key.
+// After any other error, it retries the write in the background.
 func (k *Key) Finalize(ctx context.Context, outcome *store.Outcome) error {
 	return k.end(ctx, ending{outcome: outcome})
 }
 
-// Release deletes the reservation of an attempt that has changed nothing. The retry then runs like a first request.
+// Release deletes the reservation of an attempt that changed nothing, so that a retry runs like a
+// first request.
 func (k *Key) Release(ctx context.Context) error {
 	return k.end(ctx, ending{isRelease: true})
 }
 
-// Expire lets a retry take the key over after a delay. That retry learns that an attempt is lost, and finds
-// audit in store.Record.Audit.
+// Expire lets a retry take over the key after delay. The retry learns that an attempt was lost, and
+// finds audit in store.Record.Audit.
 func (k *Key) Expire(ctx context.Context, audit string, delay time.Duration) error {
 	return k.end(ctx, ending{audit: audit, delay: delay})
 }
 
-// ending has the arguments of Finalize, Release or Expire, so that their write can be repeated.
+// ending holds the arguments of Finalize, Release or Expire so that the write can be retried.
 type ending struct {
 	outcome   *store.Outcome
 	isRelease bool
@@ -145,7 +148,7 @@ func (k *Key) write(ctx context.Context, e ending) error {
 func (k *Key) endLease(ctx context.Context, audit string, delay time.Duration) error {
 	records := k.keys.Store
 	claim := k.Claim
-	if claim.Audit != audit { // only a new reservation can change that text
+	if claim.Audit != audit { // only a new reservation can change the audit text
 		if err := records.Renew(ctx, claim.Key, claim.Token, 0); err != nil {
 			return err
 		}
@@ -159,8 +162,8 @@ func (k *Key) endLease(ctx context.Context, audit string, delay time.Duration) e
 	return records.Renew(ctx, claim.Key, claim.Token, delay)
 }
 
-// ReserveAndFinalize stores an outcome for a key that a rollback has freed. It calls outcome only if the key is
-// still free, and it does not repeat a failed write.
+// ReserveAndFinalize stores an outcome for a key that was freed by a rollback. It calls outcome
+// only if the key is still free, and doesn't retry a failed write.
 func (k *Key) ReserveAndFinalize(ctx context.Context, outcome func() *store.Outcome) error {
 	ctx, cancel := detach(ctx)
 	defer cancel()
@@ -173,7 +176,7 @@ func (k *Key) ReserveAndFinalize(ctx context.Context, outcome func() *store.Outc
 	return k.write(ctx, ending{outcome: outcome()})
 }
 
-// HoldFor reserves a key that a rollback has freed, and releases it after the duration d.
+// HoldFor reserves a key that was freed by a rollback, and releases it after d.
 func (k *Key) HoldFor(ctx context.Context, d time.Duration) {
 	k.Claim.Lease += d
 	k.Claim.NoTakeover = true
@@ -182,7 +185,7 @@ func (k *Key) HoldFor(ctx context.Context, d time.Duration) {
 	}
 }
 
-// detach returns the context for a call of the store.
+// detach returns a context for a store call that ignores cancellation of ctx.
 func detach(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), StoreTimeout)
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// ending is a call that ends an attempt, with the state that follows it.
+// ending is a call that ends an attempt, along with the resulting state.
 type ending struct {
 	name, state string
 	call        func(context.Context, *reservation.Key) error

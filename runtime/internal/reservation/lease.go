@@ -11,19 +11,20 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// StartRenewal keeps the key reserved until StopRenewal. initial is the lease that the reservation begins with.
+// StartRenewal keeps the key reserved until StopRenewal is called. initial is the reservation's
+// initial lease.
 func (k *Key) StartRenewal(initial time.Duration) { k.stopRenewal = k.renewLeaseInBackground(initial) }
 
-// StopRenewal reports whether another attempt has taken the key over. It may be called more than once.
+// StopRenewal stops renewing the lease and reports whether another attempt took over the key. It
+// may be called more than once.
 func (k *Key) StopRenewal() (isLost bool) { return k.stopRenewal != nil && k.stopRenewal() }
 
-// renewLeaseInBackground starts a renewal, and returns the function that stops it.
 func (k *Key) renewLeaseInBackground(initial time.Duration) (stop func() (lost bool)) {
 	key := k.Claim.Key
 	token := k.Claim.Token
 	period := k.keys.Lease / 4
 	stopRenewals := make(chan func() (lost bool), 1)
-	first := time.AfterFunc(initial-3*period, func() { // most handlers end before it
+	first := time.AfterFunc(initial-3*period, func() { // most handlers finish before this fires
 		ctx, cancel := context.WithCancel(k.keys.Background.Context())
 		result := make(chan bool, 1)
 		stopRenewals <- func() bool {
@@ -35,7 +36,8 @@ func (k *Key) renewLeaseInBackground(initial time.Duration) (stop func() (lost b
 	return sync.OnceValue(func() bool { return !first.Stop() && (<-stopRenewals)() })
 }
 
-// renewUntilDone renews a lease once in each period, until ctx ends or another attempt has taken over the key.
+// renewUntilDone renews the lease every period until ctx is done or another attempt takes over the
+// key.
 func (k *Key) renewUntilDone(ctx context.Context, key string, token store.Token, period time.Duration) (lost bool) {
 	for err := ctx.Err(); err == nil && !lost; err = wait.For(ctx, period) {
 		renewal, cancel := context.WithTimeout(ctx, min(StoreTimeout, period))

@@ -27,7 +27,7 @@ var (
 	created   = &store.Outcome{Status: 201, Kind: store.KindBody, Payload: []byte("created")}
 )
 
-// node is a process with a memory store, whose writes can fail.
+// node simulates a process with an in-memory store whose writes can fail.
 type node struct {
 	store.Store
 	sync.WaitGroup
@@ -100,7 +100,7 @@ func (n *node) hold() *reservation.Key {
 	return key
 }
 
-// wantState compares the record with a state from the package comment, and returns the record.
+// wantState checks that the record is in the named state from the package comment, and returns it.
 func (n *node) wantState(want string) *store.Record {
 	n.t.Helper()
 	record, err := n.keys.Load(n.t.Context(), keyText)
@@ -127,7 +127,7 @@ func wantError(t *testing.T, got, want error) {
 	}
 }
 
-// advance moves the fake clock, and waits for the work that is due.
+// advance moves the fake clock forward and waits for any work that becomes due.
 func advance(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()

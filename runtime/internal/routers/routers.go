@@ -1,10 +1,10 @@
-// Package routers has the code that depends on details of other people's routers. It imports none of
-// them. ".ci/run library" tests it with these versions:
+// Package routers isolates the code that depends on the internals of third-party routers, without
+// importing any of them. ".ci/run library" tests it against these versions:
 //
 //   - chi v5.5.0: the name of its context key
-//   - Echo v4 and v5, in the versions of go.mod: the field with the values of a context
+//   - Echo v4 and v5, as pinned in go.mod: the field that holds a context's values
 //   - Fiber v2.52.16 and v3.7.0: the name of the function in adaptor.HTTPMiddleware
-//   - Gin v1.12.0: the method Written of its writer
+//   - Gin v1.12.0: its writer's Written method
 package routers
 
 import (
@@ -20,8 +20,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// IsRouter reports whether a handler certainly chooses a route by the method and the path of each request. Any other
-// handler may serve a single route, and take a subrequest for its mutation.
+// IsRouter reports whether h is known to route every request by method and path. Any other handler
+// may serve a single route and mistake a subrequest for its mutation.
 func IsRouter(h http.Handler) bool {
 	if _, isMux := h.(*http.ServeMux); isMux {
 		return true
@@ -38,14 +38,15 @@ func IsRouter(h http.Handler) bool {
 	return false
 }
 
-// Value is a named value in a context of Echo.
+// Value is a named value in an Echo context.
 type Value struct {
 	Name  string
 	Value any
 }
 
-// ValuesOf returns the values in a context of Echo, which has no method for this. It omits the values of the adapters.
-// It returns false if the context has another type, such as an application's own context, or if Echo has changed its fields.
+// ValuesOf lists the values in an Echo context, except the adapters' own; Echo has no method for
+// this. It returns false if c has a different type, such as an application's custom context, or if
+// Echo's fields have changed.
 func ValuesOf(c interface{ Get(name string) any }) (values []Value, ok bool) {
 	v := reflect.ValueOf(c)
 	index := storeIndex(v.Type())
@@ -71,10 +72,12 @@ func ValuesOf(c interface{ Get(name string) any }) (values []Value, ok bool) {
 	return values, true
 }
 
-// storeIndexes has the results of storeIndex, because the search for a field is slow. A program has few types of contexts.
+// storeIndexes caches storeIndex, because field lookup is slow. A binary has only a few context
+// types.
 var storeIndexes sync.Map
 
-// storeIndex returns the index of the field with the values, or nil if t is not the type of Echo's contexts.
+// storeIndex returns the index of the field that holds the values, or nil if t is not Echo's
+// context type.
 func storeIndex(t reflect.Type) (index []int) {
 	if known, ok := storeIndexes.Load(t); ok {
 		index, _ = known.([]int)
@@ -89,8 +92,8 @@ func storeIndex(t reflect.Type) (index []int) {
 	return index
 }
 
-// WithoutChiRoute returns a context that hides the result of an outer chi router. An inner chi router would
-// take the method and the path from it, and run the mutation's handler for a subrequest.
+// WithoutChiRoute returns a context that hides an outer chi router's match. An inner chi router
+// would otherwise reuse its method and path, and run the mutation's handler for a subrequest.
 func WithoutChiRoute(ctx context.Context) context.Context { return unroutedContext{ctx} }
 
 type unroutedContext struct{ context.Context }
@@ -102,11 +105,12 @@ func (c unroutedContext) Value(key any) any {
 	return c.Context.Value(key)
 }
 
-// IsFiberMiddleware reports whether Fiber's adaptor.HTTPMiddleware applies the calling middleware to a
-// handler. That adapter runs the handler after the middleware has returned, so the guard would store an empty
-// 200. Only the stack distinguishes it from adaptor.HTTPHandler, which works.
+// IsFiberMiddleware reports whether the calling middleware is being applied by Fiber's
+// adaptor.HTTPMiddleware. That adapter runs the handler after the middleware has returned, so the
+// guard would store an empty 200. Only the call stack distinguishes it from adaptor.HTTPHandler,
+// which works.
 func IsFiberMiddleware() bool {
-	var callers [6]uintptr // few, because Echo applies its middlewares for each request
+	var callers [6]uintptr // kept small, because Echo applies middleware on every request
 	return slices.ContainsFunc(callers[:runtime.Callers(3, callers[:])], func(pc uintptr) bool {
 		caller := runtime.FuncForPC(pc - 1)
 		if !strings.Contains(caller.Name(), ".HTTPMiddleware.") {
@@ -117,20 +121,21 @@ func IsFiberMiddleware() bool {
 	})
 }
 
-// sharedWriter is the writer of a router such as Gin, which gives it to the handlers in its own context.
+// sharedWriter is the writer of a router such as Gin, whose handlers get it from the router's own
+// context.
 type sharedWriter interface {
 	http.ResponseWriter
 	Written() bool
 }
 
-// BypassWriter wraps a writer that handlers can reach past a middleware. It discards the middleware's
-// response if a handler has already responded to the client.
+// BypassWriter wraps a writer that handlers can reach directly, bypassing middleware. It discards
+// the middleware's response if a handler has already responded to the client.
 type BypassWriter struct {
 	sharedWriter
 	isBypassed bool
 }
 
-// NewBypassWriter returns nil if w is not the writer of a router such as Gin.
+// NewBypassWriter wraps w if it belongs to a router such as Gin, and otherwise returns nil.
 func NewBypassWriter(w http.ResponseWriter) *BypassWriter {
 	if shared, ok := w.(sharedWriter); ok {
 		return &BypassWriter{sharedWriter: shared}
@@ -138,7 +143,8 @@ func NewBypassWriter(w http.ResponseWriter) *BypassWriter {
 	return nil
 }
 
-// DetectBypass reports whether a handler has responded to the client. If so, w discards later writes.
+// DetectBypass reports whether a handler has responded to the client. If so, w discards later
+// writes.
 func (w *BypassWriter) DetectBypass() bool {
 	w.isBypassed = w.Written()
 	return w.isBypassed

@@ -1,5 +1,6 @@
-// Package separators remembers the namespace-separator that a server advertises in GET /v1/config. Clients keep
-// their configuration while a node restarts, so a node that has not served it yet must load it.
+// Package separators tracks the namespace-separator that a server advertises in GET /v1/config.
+// Clients keep their configuration across node restarts, so a node that hasn't served it yet has to
+// load it. [Table] caches separators, and [Source] uses them to split namespaces.
 package separators
 
 import (
@@ -16,32 +17,35 @@ import (
 // maxPrefixes bounds a table, because a client can send any prefix.
 const maxPrefixes = 4096
 
-// assumptionLifetime limits the harm of a failure of the configuration that has looked like a refusal.
+// assumptionLifetime limits the damage when a failed configuration load is mistaken for a
+// rejection.
 const assumptionLifetime = time.Minute
 
-// Table has the separator of each prefix. The zero value is an empty table. It is safe for concurrent use.
+// Table maps prefixes to separators. The zero value is an empty table. It is safe for concurrent
+// use.
 type Table struct {
-	// OnOtherSeparator is called for each configuration whose separator is not the default. It is optional, and
+	// OnOtherSeparator, if set, is called for each configuration with a non-default separator. It
 	// must be set before the first request.
 	OnOtherSeparator func()
 
 	mu         sync.RWMutex
 	advertised map[string]iceberg.Separator
-	// assumed has the prefixes that no configuration has named. Anybody can add some, so they never displace advertised ones.
+	// assumed holds the prefixes that no configuration has named. Anyone can add to it, so it is
+	// kept separate and never evicts advertised entries.
 	assumed map[string]assumption
 	common  iceberg.Separator // see Common
 }
 
-// assumption is a result of Find.
+// assumption is a cached result of Find.
 type assumption struct {
 	separator iceberg.Separator
 	expires   time.Time
 }
 
-// Learn records the separator in the body of a response to GET /v1/config, and returns it.
+// Learn records and returns the separator in a GET /v1/config response body.
 func (t *Table) Learn(config []byte) iceberg.Separator {
 	var parsed struct{ Defaults, Overrides map[string]string }
-	_ = json.Unmarshal(config, &parsed) // members of other types stay empty
+	_ = json.Unmarshal(config, &parsed) // fields of other types stay empty
 	property := func(name string) string { return cmp.Or(parsed.Overrides[name], parsed.Defaults[name]) }
 
 	prefix, _ := url.PathUnescape(property("prefix"))
@@ -61,7 +65,7 @@ func (t *Table) Learn(config []byte) iceberg.Separator {
 	return separator
 }
 
-// withEntry sets an entry of a map. It starts a new map if the map is nil or full.
+// withEntry sets a map entry, starting a new map if entries is nil or full.
 func withEntry[V any](entries map[string]V, prefix string, value V) map[string]V {
 	if entries == nil || len(entries) >= maxPrefixes {
 		entries = map[string]V{}
@@ -70,8 +74,9 @@ func withEntry[V any](entries map[string]V, prefix string, value V) map[string]V
 	return entries
 }
 
-// assume records a result of Find. A node that has seen no configuration tries again soon. If the principal was denied, it
-// does so at once, so that no caller can decide how the namespaces of others are split.
+// assume caches a result of Find. The entry is short-lived if the node has seen no configuration or
+// the caller was denied. After a denial with no common separator it expires immediately, so that
+// one caller can't decide how others' namespaces are split.
 func (t *Table) assume(prefix string, separator iceberg.Separator, isDenied bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -85,22 +90,23 @@ func (t *Table) assume(prefix string, separator iceberg.Separator, isDenied bool
 	t.assumed = withEntry(t.assumed, prefix, assumption{separator, time.Now().Add(lifetime)})
 }
 
-// Common returns the separator that all configurations have had so far. It is empty if they differ.
+// Common returns the separator shared by all configurations seen so far, or "" if they differ.
 func (t *Table) Common() iceberg.Separator {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.common
 }
 
-// advertisedFor returns the separator of the configuration that names a prefix, or else of the one that names none. It may be empty.
+// advertisedFor returns the separator advertised for prefix, falling back to that of a
+// configuration without a prefix. It may be empty.
 func (t *Table) advertisedFor(prefix string) iceberg.Separator {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return cmp.Or(t.advertised[prefix], t.advertised[""])
 }
 
-// Known returns the separator of a decoded prefix, which is empty if it is unknown. isCurrent is false if Find would
-// load the configuration.
+// Known returns the separator for a decoded prefix, or "" if it is unknown. isCurrent is false if
+// Find would load the configuration.
 func (t *Table) Known(prefix string) (_ iceberg.Separator, isCurrent bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
@@ -114,14 +120,15 @@ func (t *Table) Known(prefix string) (_ iceberg.Separator, isCurrent bool) {
 // Loader returns the response to GET /v1/config. warehouse may be empty.
 type Loader func(warehouse string) (status int, config []byte)
 
-// IsTemporary reports whether a Loader may succeed later. A 500 does not count, because a server whose clients always
-// send a warehouse may fail like that each time.
+// IsTemporary reports whether a Loader may succeed later. A 500 doesn't count, because a server
+// whose clients always send a warehouse may return it every time.
 func IsTemporary(status int) bool {
 	return status == http.StatusTooManyRequests || status >= http.StatusBadGateway
 }
 
-// Find is like Known, but loads the configuration for a new prefix. A request does not name its warehouse, so Find
-// tries none, and then the prefix. hasFailed is true if the last load has failed temporarily.
+// Find is like Known, but loads the configuration for a new prefix. Requests don't name their
+// warehouse, so it first tries without one and then with the prefix as the warehouse. hasFailed is
+// true if the last load failed temporarily.
 func (t *Table) Find(prefix string, load Loader) (separator iceberg.Separator, hasFailed bool) {
 	separator, ok := t.Known(prefix)
 	if ok {

@@ -11,20 +11,20 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// Namespace is a namespace as a client has sent it.
+// Namespace is a namespace as the client sent it.
 type Namespace struct {
 	Text    string // the decoded parameter
-	Segment string // the escaped segment of the path; empty for a parameter of the query
+	Segment string // the escaped path segment; empty for a query parameter
 }
 
 // Split is the result of splitting a Namespace.
 type Split struct {
 	Separator iceberg.Separator
-	// Joined has the levels, with the default separator between them.
+	// Joined is the levels joined with the default separator.
 	Joined string
 }
 
-// splitAt splits a namespace. header belongs to the request, and shows which engine has escaped the namespace.
+// splitAt splits n at separator. The request's header identifies the engine that escaped it.
 func (n Namespace) splitAt(separator iceberg.Separator, header http.Header) Split {
 	if separator.IsDefault() {
 		return Split{Joined: n.Text}
@@ -36,28 +36,29 @@ func (n Namespace) splitAt(separator iceberg.Separator, header http.Header) Spli
 	return Split{separator, strings.Join(levels, string(iceberg.DefaultSeparator))}
 }
 
-// Source finds the separator with which a client has joined a namespace.
+// Source finds the separator that a client used to join a namespace.
 type Source struct {
 	Table *Table
-	// Load returns the response to GET /v1/config; see Loader. If Load is nil, the source knows only the
-	// configurations that Table has seen.
+	// Load returns the response to GET /v1/config; see Loader. If Load is nil, the source knows
+	// only the configurations that Table has seen.
 	Load func(ctx context.Context, warehouse string) (status int, config []byte, cause error)
-	// HasOwnSplit is true if the server's handlers split namespaces with code of their own. The source then assumes
-	// nothing, because these handlers would not make the same assumption.
+	// HasOwnSplit is true if the server's handlers split namespaces themselves. The source then
+	// makes no assumptions, because the handlers wouldn't share them.
 	HasOwnSplit bool
 }
 
-// ordinaryName matches names such as my_sales, which never cost a load of the configuration. A single "_" or "-" is
-// too frequent in names to be a separator.
+// ordinaryName matches names such as my_sales, which never trigger a configuration load. A single
+// "_" or "-" is too common in names to be a separator.
 var ordinaryName = regexp.MustCompile(`^[_-]?([\pL\pN]+[_-]?)*$`)
 
 var errNoConfig = errors.New("GET /v1/config has not succeeded")
 
-// ErrAmbiguous means that the server's handlers may split a namespace in another way.
+// ErrAmbiguous means that the server's handlers may split a namespace differently.
 var ErrAmbiguous = errors.New("a level contains the namespace-separator")
 
-// Split splits a namespace of the request r, below a decoded prefix. It returns an error if it needs the configuration
-// and cannot load it for now, because a wrong separator would give another namespace.
+// Split splits a namespace in r under a decoded prefix. It returns an error if it needs the
+// configuration and can't load it right now, because the wrong separator would yield a different
+// namespace.
 func (s Source) Split(r *http.Request, prefix string, n Namespace) (Split, error) {
 	if s.HasOwnSplit {
 		return s.splitUnambiguously(r, prefix, n)
@@ -66,7 +67,8 @@ func (s Source) Split(r *http.Request, prefix string, n Namespace) (Split, error
 	return n.splitAt(separator, r.Header), err
 }
 
-// splitUnambiguously is Split with HasOwnSplit. It uses only a separator that the server has advertised for the prefix.
+// splitUnambiguously implements Split for HasOwnSplit. It uses only a separator that the server
+// advertised for the prefix.
 func (s Source) splitUnambiguously(r *http.Request, prefix string, n Namespace) (Split, error) {
 	isOrdinary := ordinaryName.MatchString(strings.ReplaceAll(n.Text, string(iceberg.DefaultSeparator), "x"))
 	if !isOrdinary {
@@ -96,7 +98,8 @@ func (s Source) load(ctx context.Context, prefix string) (separator iceberg.Sepa
 	return separator, hasFailed, cause
 }
 
-// find returns the separator of a namespace. If the server refuses its configuration, find assumes the most likely one.
+// find returns a namespace's separator. If the server rejects the configuration request, it assumes
+// the most likely one.
 func (s Source) find(ctx context.Context, prefix string, n Namespace) (iceberg.Separator, error) {
 	if strings.Contains(n.Text, string(iceberg.DefaultSeparator)) {
 		return iceberg.DefaultSeparator, nil
@@ -120,10 +123,10 @@ func (s Source) find(ctx context.Context, prefix string, n Namespace) (iceberg.S
 	return iceberg.DefaultSeparator, nil
 }
 
-// Splitter splits the namespaces of one request, both for the check of rights and for the function.
+// Splitter splits a request's namespaces for both the authorization check and the function.
 type Splitter interface {
-	// SplitNamespace returns the levels of a namespace, or the error response. If source is nil, it uses only
-	// the configurations that have passed the guard.
+	// SplitNamespace returns a namespace's levels or an error response. If source is nil, it uses
+	// only the configurations that have passed through the guard.
 	SplitNamespace(r *http.Request, n Namespace, source *Source) (Split, error)
 }
 

@@ -18,7 +18,7 @@ import (
 
 const table = "/namespaces/n/tables/t"
 
-// application stands for the parts of a server that a Sender calls.
+// application fakes the parts of a server that a Sender calls.
 type application struct {
 	work                         sync.WaitGroup
 	isAccepted, isCostly, isHeld bool
@@ -44,7 +44,7 @@ func (a *application) PathsOfGET() []string {
 	return []string{"/v1/{prefix}/namespaces/{namespace}", "/v1/{prefix}/namespaces/{namespace}/tables/{table}"}
 }
 
-// newSender returns the Sender for a dropTable that has entered at server.
+// newSender returns the Sender for a dropTable request that entered at server.
 func newSender(server http.HandlerFunc) (*subrequest.Sender, *application) {
 	app := &application{}
 	op := iceberg.ByID("dropTable")
@@ -69,7 +69,7 @@ func respond(status int, body string) http.HandlerFunc {
 
 func block(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 
-// script passes each request to the next handler. The last handler gets all further requests.
+// script passes each request to the next handler in turn. The last one gets all remaining requests.
 func script(calls *atomic.Int32, handlers ...http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		handlers[min(int(calls.Add(1)), len(handlers))-1](w, r)

@@ -11,7 +11,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// GetNearest sends the GET operations up the path, until it finds one that the server implements.
+// GetNearest tries the GET operations up the request's path until it finds one that the server
+// implements.
 func (s *Sender) GetNearest(hasData bool) (found Response) {
 	p := s.Position
 	isCatalog := p.Entry != nil
@@ -19,7 +20,7 @@ func (s *Sender) GetNearest(hasData bool) (found Response) {
 	if point == nil {
 		return Response{}
 	}
-	if !isCatalog && !hasData { // other servers get a subrequest only to protect data
+	if !isCatalog && !hasData { // other APIs get a subrequest only to protect data
 		return Response{}
 	}
 
@@ -36,8 +37,8 @@ func (s *Sender) GetNearest(hasData bool) (found Response) {
 	return Response{}
 }
 
-// pathsUp returns the escaped paths of the GET operations up the path of a request, the nearest first. They
-// start after the prefix. For other APIs, see iceberg.ObjectsUp.
+// pathsUp returns the escaped paths of the GET operations up a request's path, nearest first and
+// relative to the prefix. For non-catalog APIs, see iceberg.ObjectsUp.
 func (s *Sender) pathsUp(received *http.Request, isCatalog bool) (paths []string) {
 	own := s.Operation.Iceberg.Path
 	_, segments, ok := pathmatch.SplitBefore(s.Operation.Iceberg.Path, received.URL)
@@ -49,7 +50,8 @@ func (s *Sender) pathsUp(received *http.Request, isCatalog bool) (paths []string
 	for _, parameter := range parameters {
 		values = append(values, parameter.Raw)
 	}
-	// An application may serve Iceberg's loads with its own code, and give the guard only its additions.
+	// An application may serve Iceberg's loads itself and register only its extensions with the
+	// guard.
 	base := strings.TrimSuffix(s.Operation.Path, own)
 	served := s.Server.Routes.PathsOfGET()
 	templates := iceberg.PathsUp(own)

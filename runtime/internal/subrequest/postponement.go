@@ -11,37 +11,39 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// A subrequest may need a connection or a lock that the caller's own request holds, above all on a group of routes, where it
-// goes through the group's middlewares again. If it is blocked before the handler, the request returns through the middlewares
-// with a 503, which the client does not get. The guard sends the subrequest, and the request enters the server again for its next pass.
+// A subrequest may need a connection or lock that its parent request holds, especially in a route
+// group, whose middleware it runs through again. If it blocks before the handler has started, the
+// guard unwinds the parent request through the middleware with a 503 that the client never sees. It
+// then sends the subrequest, and feeds the parent request into the server again for another pass.
 
-// Pass describes one trip of a request through the middlewares.
+// Pass describes one trip of a request through the middleware.
 type Pass struct {
-	// Response keeps the 503 from the client. Hold returns false if it is too late for that.
+	// Response withholds the 503 from the client. Hold returns false if it is too late for that.
 	Response interface{ Hold() bool }
 	// Sent is the request at the outer layer.
 	Sent *http.Request
-	// HasReadBody is true if the guard has a copy of the body for the next pass. BodySize is the size of that copy.
+	// HasReadBody is true if the guard has a copy of the body for the next pass. BodySize is the
+	// size of that copy.
 	HasReadBody bool
 	BodySize    int
-	// Earlier has the subrequests that earlier passes have postponed.
+	// Earlier holds the subrequests postponed by earlier passes.
 	Earlier []Postponed
 }
 
-// Postponed is a subrequest that the guard has sent between two passes.
+// Postponed is a subrequest that the guard sent between two passes.
 type Postponed struct {
 	id    string // see call.id
 	found Response
 }
 
-// id is equal for the same subrequest in each pass.
+// id identifies a subrequest across passes.
 func (c call) id() string {
 	return strconv.Itoa(int(c.purpose)) + strconv.FormatBool(c.inner == nil) + c.path
 }
 
 type postponement struct {
 	state postponementState
-	// unused has the results of earlier passes that this pass has not needed yet.
+	// unused holds the results from earlier passes that this pass hasn't consumed yet.
 	unused  []Postponed
 	pending call // set in the state callPostponed
 }
@@ -50,45 +52,48 @@ type postponementState int
 
 const (
 	beforeHandler postponementState = iota
-	// afterHandler means that a handler has started, so no subrequest is postponed any more.
+	// afterHandler means that a handler has started, so subrequests can no longer be postponed.
 	afterHandler
-	// callPostponed means that the guard sends a blocked subrequest after this pass.
+	// callPostponed means that the guard will send a blocked subrequest after this pass.
 	callPostponed
 	// recheckPostponed means that the next pass takes the place of Sender.Recheck.
 	recheckPostponed
 )
 
-// blockedResponse is like a subrequest that a rate limit has stopped: it shows nothing about its object.
+// blockedResponse looks like a rate-limited subrequest, which says nothing about its object.
 var blockedResponse = Response{Result: verdict.ReadFailed, Status: http.StatusTooManyRequests, isBlocked: true}
 
 const (
-	// A subrequest counts as blocked if it has not reached the guard after blockedInMiddlewareAfter, or has not returned
-	// after blockedAfter. A slow authentication and a slow load look the same, so both are longer than ordinary ones.
+	// A subrequest counts as blocked if it hasn't reached the guard within
+	// blockedInMiddlewareAfter, or returned within blockedAfter. Slow authentication and slow loads
+	// look the same as blocking, so both limits exceed their normal latency.
 	blockedInMiddlewareAfter = 2 * time.Second
 	blockedAfter             = 3 * time.Second
-	// maxPostponed bounds the passes of a request. A transaction needs a subrequest for each of its tables.
+	// maxPostponed caps a request's passes. A transaction needs one subrequest per table.
 	maxPostponed = 64
-	// blockedCooldown is how long after a blocked subrequest a late commit postpones its second check without trying it.
+	// For blockedCooldown after a subrequest blocks, late commits postpone their recheck without
+	// trying it first.
 	blockedCooldown = 10 * time.Second
 )
 
-// Resume lets this pass use the results of subrequests that earlier passes have postponed.
+// Resume makes the results of previously postponed subrequests available to this pass.
 func (s *Sender) Resume(earlier []Postponed) { s.postponement.unused = earlier }
 
-// IsPostponed reports whether this pass must end without a handler, an event or a response for the client.
+// IsPostponed reports whether this pass must end without running the handler, emitting an event or
+// responding to the client.
 func (s *Sender) IsPostponed() bool {
 	return s.postponement.state == callPostponed || s.IsRecheckPostponed()
 }
 
-// IsRecheckPostponed reports whether the next pass through the authentication takes the place of Recheck.
+// IsRecheckPostponed reports whether the next pass through authentication replaces Recheck.
 func (s *Sender) IsRecheckPostponed() bool { return s.postponement.state == recheckPostponed }
 
-// NoteHandlerStart ends the time in which a subrequest can be postponed.
+// NoteHandlerStart records that the handler has started, after which nothing is postponed.
 func (s *Sender) NoteHandlerStart() { s.postponement.state = afterHandler }
 
-// canRepeatPass reports whether the middlewares would accept the request a second time.
+// canRepeatPass reports whether the middleware would accept the request a second time.
 func (s *Sender) canRepeatPass() bool {
-	// A middleware may have unpacked the body, and would fail on the result.
+	// Middleware may have decompressed the body, and would fail on the decompressed copy.
 	sent := s.Pass.Sent
 	hasSameBody := sent.ContentLength == int64(s.Pass.BodySize)
 	if sent.ContentLength < 0 {
@@ -97,8 +102,8 @@ func (s *Sender) canRepeatPass() bool {
 	return hasSameBody && len(s.Pass.Earlier) < maxPostponed && !s.Caller.HasCostlySubrequests()
 }
 
-// sendOrPostpone returns the result of a subrequest that must precede the handler. If it is blocked, this pass
-// ends with a 503, and SendPostponed sends it again.
+// sendOrPostpone returns the result of a subrequest that must precede the handler. If it blocks,
+// this pass ends with a 503 and SendPostponed sends it again.
 func (s *Sender) sendOrPostpone(c call) Response {
 	p := &s.postponement
 	if i := slices.IndexFunc(p.unused, func(earlier Postponed) bool { return earlier.id == c.id() }); i >= 0 {
@@ -123,13 +128,14 @@ func (s *Sender) sendOrPostpone(c call) Response {
 	return blockedResponse
 }
 
-// recheckOrPostpone is sendOrPostpone for the second check of a late commit.
+// recheckOrPostpone is like sendOrPostpone for the recheck of a late commit.
 func (s *Sender) recheckOrPostpone(c call) Response {
 	if !s.canRepeatPass() {
 		return s.sendNow(c, false)
 	}
-	// Each blocked subrequest holds a connection for seconds, and so makes the next commits late too. A signature may be
-	// valid only once, so a signed request passes again only if it must.
+	// Each blocked subrequest holds a connection for seconds, which makes the following commits
+	// late too. A signature may be single-use, so a signed request gets another pass only if
+	// necessary.
 	if !s.Server.wasBlockedRecently() || identity.IsSigned(s.Entered()) {
 		if found := s.sendNow(c, true); !found.isBlocked {
 			return found
@@ -142,9 +148,10 @@ func (s *Sender) recheckOrPostpone(c call) Response {
 	return blockedResponse
 }
 
-// SendPostponed sends the postponed subrequest when the middlewares have returned, and returns Pass.Earlier for the next pass.
-// It returns false if the middlewares refuse the subrequest, because they would refuse the next pass too. The client's retry
-// then postpones nothing.
+// SendPostponed sends the postponed subrequest once the middleware has returned, and returns
+// Pass.Earlier for the next pass. It returns false if the middleware rejects the subrequest,
+// because it would reject the next pass too. Nothing is postponed for the client's retry in that
+// case.
 func (s *Sender) SendPostponed() (earlier []Postponed, ok bool) {
 	pending := s.postponement.pending
 	found := s.sendNow(pending, false)

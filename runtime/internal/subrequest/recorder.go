@@ -9,7 +9,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
-// recorder keeps the response to a subrequest in memory. Its status stays zero if the server writes nothing.
+// recorder buffers the response to a subrequest. Its status stays zero if the server writes
+// nothing.
 type recorder struct {
 	status int
 	header http.Header
@@ -35,8 +36,8 @@ func (a *recorder) Write(p []byte) (int, error) {
 // Flush implements http.Flusher, without which Echo panics if a handler flushes.
 func (a *recorder) Flush() { a.WriteHeader(http.StatusOK) }
 
-// statusWriter reports the status and the headers of a subrequest at once. It discards the body, which may be a large
-// file or an endless stream.
+// statusWriter reports a subrequest's status and headers as soon as they are written. It discards
+// the body, which may be a large file or an endless stream.
 type statusWriter struct {
 	status int
 	header http.Header

@@ -10,13 +10,13 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// MayBeRefused reports whether the server may have refused the caller of a subrequest. Anybody can claim to have
-// a signature, and some authentications respond with 400 or with a redirect to their login.
+// MayBeRefused reports whether the server may have rejected a subrequest's caller. Anyone can claim
+// to have a signature, and some authentication middleware responds with a 400 or a login redirect.
 func (s *Sender) MayBeRefused(found Response) bool {
 	if found.Result == verdict.ReadDenied || found.IsUnverified {
 		return true
 	}
-	if s.KnowsPrincipal(found) { // the authentication has accepted the caller
+	if s.KnowsPrincipal(found) { // authentication accepted the caller
 		return false
 	}
 
@@ -25,19 +25,19 @@ func (s *Sender) MayBeRefused(found Response) bool {
 	return isBadRequest || found.RefusesCaller()
 }
 
-// KnowsPrincipal reports whether the server has named a principal for the request or for its subrequest.
+// KnowsPrincipal reports whether the server set a principal for the request or its subrequest.
 func (s *Sender) KnowsPrincipal(found Response) bool {
 	return identity.Principal(s.HTTP.Context()) != "" || found.Principal != ""
 }
 
-// discountSpuriousRejection handles a subrequest that was refused for a reason other than the caller's rights. For example, a
-// rate limit has stopped it, or the caller's signature is valid only for the caller's own request. Such a refusal must
-// not count as a denied subrequest, so this function returns the result to use in its place, and isRefused is true.
-// next is the result of the latest subrequest, and earlier is the result of the same subrequest at the previous target.
+// discountSpuriousRejection detects a subrequest that was rejected for a reason unrelated to the
+// caller's permissions, such as a rate limit or a signature that is valid only for the original
+// request. That must not count as a denial, so it returns a substitute result and true. next is the
+// latest result, and earlier is the result of the same subrequest at the previous target.
 func (s *Sender) discountSpuriousRejection(earlier, next Response, mark *entry.Subrequest, caller *http.Request) (_ Response, isSpurious bool) {
 	switch {
-	case s.isStoppedBeforeGuard(next, mark): // these middlewares have just accepted the caller's own request
-		if !s.Stage.IsFinishing() { // otherwise the order of the middlewares is not the cause
+	case s.isStoppedBeforeGuard(next, mark): // this middleware just accepted the parent request
+		if !s.Stage.IsFinishing() { // otherwise middleware order is not the cause
 			s.WarnOfCost()
 		}
 		if earlier.Status == 0 && next.Result == verdict.ReadFailed {
@@ -53,17 +53,19 @@ func (s *Sender) discountSpuriousRejection(earlier, next Response, mark *entry.S
 	return Response{}, false
 }
 
-// isHiddenBeforeGuard reports whether a check of the authentication has ended before the guard without a clear refusal.
-// Some middlewares refuse a caller with 404. If no subrequest has ever reached the guard, the response may be the handler's.
+// isHiddenBeforeGuard reports whether an authentication check ended before the guard without a
+// clear rejection; some middleware rejects callers with 404. If no GET has ever reached the guard,
+// the response may have come from the handler instead.
 func (s *Sender) isHiddenBeforeGuard(found Response, mark *entry.Subrequest) bool {
 	hasEndedEarly := mark.EndsAtGuard && !mark.HasReachedGuard.Load() && s.Server.hasSeenGET.Load()
 	return hasEndedEarly && found.Status != 0 && slices.Contains([]verdict.Read{verdict.ReadUnsupported, verdict.ReadMissing}, found.Result)
 }
 
-// isStoppedBeforeGuard reports whether a middleware before the guard has stopped a subrequest for a reason that says nothing
-// about the caller's rights. If no subrequest has ever reached the guard, it may wrap only the routes of mutations.
+// isStoppedBeforeGuard reports whether middleware ahead of the guard stopped a subrequest for a
+// reason unrelated to the caller's permissions. That can't be inferred if no GET has ever reached
+// the guard, because the guard may wrap only the mutation routes.
 func (s *Sender) isStoppedBeforeGuard(found Response, mark *entry.Subrequest) bool {
-	if mark.EndsAtGuard { // this subrequest tests the middlewares, so their refusal counts
+	if mark.EndsAtGuard { // this subrequest tests the middleware, so its rejection counts
 		return false
 	}
 	if mark.HasReachedGuard.Load() || s.Position.IsBeforeAuthentication() || !s.Server.hasSeenGET.Load() {
@@ -76,8 +78,9 @@ func (s *Sender) isStoppedBeforeGuard(found Response, mark *entry.Subrequest) bo
 	return mayBeConsumed || found.Status == http.StatusTooManyRequests
 }
 
-// cannotReuseCredentials reports whether a subrequest was denied with status although its caller may have the right. A
-// signature is valid only for its request, and a middleware may have removed a token that it has checked.
+// cannotReuseCredentials reports whether a subrequest may have been denied with status even though
+// its caller has permission. A signature is valid only for its own request, and middleware may have
+// stripped the token after checking it.
 func (s *Sender) cannotReuseCredentials(caller *http.Request, status int) bool {
 	if identity.IsSigned(caller) {
 		return true
@@ -86,9 +89,9 @@ func (s *Sender) cannotReuseCredentials(caller *http.Request, status int) bool {
 	return isAuthenticated && status == http.StatusUnauthorized && len(identity.Credentials(caller)) == 0
 }
 
-// isSpuriousAuthFailure reports whether a subrequest has got a 401 that the caller's own request would not
-// get. A signature is valid only for its request. An authentication that has just accepted the retry may have removed
-// its token, or used it up.
+// isSpuriousAuthFailure reports whether a subrequest got a 401 that the caller's own request
+// wouldn't. A signature is valid only for its own request, and authentication that just accepted
+// the retry may have stripped or consumed its token.
 func (s *Sender) isSpuriousAuthFailure(found Response, mark *entry.Subrequest) bool {
 	if identity.MayBeSigned(s.HTTP) || s.isStoppedBeforeGuard(found, mark) {
 		return true
@@ -100,7 +103,7 @@ func (s *Sender) isSpuriousAuthFailure(found Response, mark *entry.Subrequest) b
 	return hasPassedAuthentication && !mark.HasReachedGuard.Load() && !s.Position.IsBeforeAuthentication()
 }
 
-// WarnOfCost logs once that the guard's subrequests pass a middleware that counts them.
+// WarnOfCost logs, once, that the guard's subrequests consume callers' tokens or quota.
 func (s *Sender) WarnOfCost() {
 	if !s.Server.hasWarnedOfCost.Swap(true) {
 		s.Server.Logger.Warn("the guard's reads pass your rate limit or authentication, and use up the quota or the token of a client; " +
@@ -110,6 +113,7 @@ func (s *Sender) WarnOfCost() {
 	}
 }
 
-// HasReusableTokens reports whether the middlewares have accepted a subrequest with the token of its caller. From then on,
-// the 401 of a subrequest means that a token has expired, and not that it was valid only once.
+// HasReusableTokens reports whether the middleware has ever accepted a subrequest that reused its
+// caller's token. From then on, a 401 for a subrequest means that the token expired, not that it
+// was single-use.
 func (s *Sender) HasReusableTokens() bool { return s.Server.hasReusableTokens.Load() }

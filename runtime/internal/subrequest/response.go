@@ -12,32 +12,35 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// Response is the result of a subrequest. The zero value means that none was sent, or that it shows nothing.
+// Response is the result of a subrequest. The zero value means that none was sent or that it showed
+// nothing.
 type Response struct {
 	Result    verdict.Read
 	Status    int
 	Header    http.Header
 	Object    httpmsg.Object // the body, for verdict.ReadFound
-	Principal string         // set if the server's authentication has named a principal
-	// IsUnverified is true if the server has denied the subrequest behind the guard, although the caller's own request
-	// might pass. For example, its signature is valid only for that request.
+	Principal string         // set if the server authenticated a principal
+	// IsUnverified is true if the server denied the subrequest behind the guard but might accept
+	// the caller's own request, for example because its signature is valid only for that request.
 	IsUnverified bool
-	// IsStopped is true if a middleware before the guard has refused the subrequest. For isBlocked, see postponement.go.
+	// IsStopped is true if middleware ahead of the guard rejected the subrequest. For isBlocked,
+	// see postponement.go.
 	IsStopped, isBlocked bool
-	// HasTimedOut is true if the subrequest has failed because it was slow.
+	// HasTimedOut is true if the subrequest failed by timing out.
 	HasTimedOut bool
-	// IsInconclusive is true if the server may have the route, but has neither served the subrequest nor denied it.
-	// For example, it has responded with 400 or with a redirect.
+	// IsInconclusive is true if the route may exist but the server neither served nor denied the
+	// subrequest, as with a 400 or a redirect.
 	IsInconclusive bool
 }
 
-// LeavesRightUnknown reports whether the subrequest has neither allowed nor refused its caller, although the
-// server has the route.
+// LeavesRightUnknown reports whether the route exists but the subrequest neither allowed nor
+// rejected its caller.
 func (r Response) LeavesRightUnknown() bool {
 	return r.Result == verdict.ReadFailed || r.IsInconclusive
 }
 
-// ShowsRights reports whether a subrequest decides about the caller, so that no other subrequest may replace it.
+// ShowsRights reports whether this response is the one to authorize the caller by, so that no other
+// subrequest may replace it.
 func (r Response) ShowsRights() bool {
 	isDenied := r.Result == verdict.ReadDenied || r.IsUnverified
 	return isDenied || r.LeavesRightUnknown() || httpmsg.IsSuccess(r.Status)
@@ -61,15 +64,17 @@ func (r Response) RefusesCaller() bool {
 	return httpmsg.IsUnauthenticated(r.Status) && isDenied
 }
 
-// IsLoginPage reports whether the response is a 200 with a web page, which some servers send in place of a 401.
+// IsLoginPage reports whether the response is a 200 with an HTML page, which some servers send
+// instead of a 401.
 func (r Response) IsLoginPage() bool { return r.Object == nil && httpmsg.IsPage(r.Status, r.Header) }
 
-// isRejectedOrThrottled reports whether the response may come from an authentication, a check of rights or a rate limit.
+// isRejectedOrThrottled reports whether the response may have come from authentication,
+// authorization or a rate limiter.
 func (r Response) isRejectedOrThrottled() bool {
 	return r.RefusesCaller() || slices.Contains([]int{http.StatusForbidden, http.StatusTooManyRequests}, r.Status)
 }
 
-// toResponse says what the response to a subrequest shows.
+// toResponse classifies the recorded response.
 func (a *recorder) toResponse(mark *entry.Subrequest) Response {
 	found := Response{Status: a.status, Header: a.header}
 	switch status := a.status; {
@@ -79,11 +84,11 @@ func (a *recorder) toResponse(mark *entry.Subrequest) Response {
 		if found.Object != nil {
 			found.Result = verdict.ReadFound
 		}
-		// Some routers and middlewares turn silence into an empty 200.
+		// Some routers and middleware turn a missing response into an empty 200.
 		isSilence := len(body) == 0 && !mark.EndsAtStatus
 		found.IsInconclusive = isSilence || found.IsLoginPage()
 	case httpmsg.IsSuccess(status):
-	case status == http.StatusNotFound: // a router sends it too, before any authentication
+	case status == http.StatusNotFound: // routers also send 404, before any authentication
 		if strings.HasPrefix(httpmsg.ErrorType(a.header, a.body.Bytes()), "NoSuch") {
 			found.Result = verdict.ReadMissing
 		}
@@ -102,7 +107,7 @@ func (a *recorder) toResponse(mark *entry.Subrequest) Response {
 	return found
 }
 
-// showsMissingRoute reports whether a response says that the server lacks the route of the subrequest.
+// showsMissingRoute reports whether the response says that the server has no such route.
 func (a *recorder) showsMissingRoute(mark *entry.Subrequest) bool {
 	switch a.status {
 	case http.StatusMethodNotAllowed, http.StatusNotImplemented:

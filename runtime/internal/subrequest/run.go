@@ -10,12 +10,12 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// run returns when the context of r ends, also if a middleware waits for a lock that the
-// caller's request holds. Guard.Close waits for the handler.
-// If givesUp is true, it returns earlier when the subrequest counts as blocked; see blockedAfter.
+// run serves a subrequest on its own goroutine, which Guard.Close waits for. It returns once r's
+// context is done, even if middleware is still waiting for a lock that the parent request holds. If
+// stopIfBlocked is true, it returns as soon as the subrequest counts as blocked; see blockedAfter.
 func (s *Server) run(server http.Handler, r *http.Request, stopIfBlocked bool) Response {
 	ctx, principal := identity.WatchPrincipal(r.Context())
-	*r = *r.WithContext(ctx)       // the guard has made r, so it needs no copy
+	*r = *r.WithContext(ctx)       // the guard owns r, so it can be modified in place
 	done := make(chan Response, 2) // a statusWriter reports before the handler returns
 	report := func(found Response) {
 		found.Principal = principal.Name()
@@ -39,7 +39,7 @@ func (s *Server) run(server http.Handler, r *http.Request, stopIfBlocked bool) R
 	for {
 		select {
 		case found := <-done:
-			if ctx.Err() != nil { // the end of the context may have caused this response
+			if ctx.Err() != nil { // the cancellation may have caused this response
 				return timedOut
 			}
 			return found
@@ -55,11 +55,13 @@ func (s *Server) run(server http.Handler, r *http.Request, stopIfBlocked bool) R
 	}
 }
 
-// Many middlewares and handlers write nothing after a timeout of their own. So silence after this time counts as a
-// failure, after which a retry may succeed. Earlier silence grants no right either.
+// Middleware and handlers often write nothing after their own timeout, so a missing response after
+// silentTimeoutAfter counts as a retryable failure. One that comes sooner doesn't authorize the
+// caller either.
 const silentTimeoutAfter = 500 * time.Millisecond
 
-// serve lets the server handle a subrequest. If only the status counts, reportStatus gets it before the body is written.
+// serve passes a subrequest to server. If only the status matters, it is passed to reportStatus
+// before the body is written.
 func serve(server http.Handler, r *http.Request, reportStatus func(Response)) Response {
 	mark := entry.SubrequestOf(r.Context())
 	a := &recorder{header: http.Header{}}

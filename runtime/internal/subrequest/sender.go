@@ -1,21 +1,24 @@
-// Package subrequest sends the guard's own GET requests to its server, in the process and with the headers of the
-// caller. They show whether a failed attempt was applied, and whether a caller has the right to a replay.
+// Package subrequest sends the guard's own GET requests to its server, in process and with the
+// caller's headers. They show whether a failed attempt was applied and whether a caller may receive
+// a replay. The manual and the logs call them "reads".
 //
-// The manual and the log call a subrequest a read.
+// Where possible, a subrequest bypasses the application's middleware, which might count it against
+// a quota or consume a token. It goes through the middleware, always after the caller's own
+// request, in these cases:
 //
-// A subrequest starts behind the application's middlewares if it can, because these may count it against a quota, or use up
-// a token. It passes them in these cases, always after the caller's own request:
+//   - The guard is on an Echo group, middleware has replaced echo.Context, or a direct subrequest
+//     fails or finds no route.
+//   - The handler failed with anything but an ordinary conflict. The subrequest must not see
+//     changes that a transaction may still roll back, so it enters the server like a new request.
+//   - The middleware has to authorize the caller, because the guard is about to replay a
+//     createTable with new credentials or to a different token, or because a commit waited so long
+//     that its token may have expired.
 //
-//   - The guard is on an Echo group, a middleware has replaced echo.Context, or a direct subrequest finds no route or fails.
-//   - The handler has failed, and not with an ordinary conflict. The subrequest must not see changes that a transaction
-//     may still roll back, so it enters the server like a new request.
-//   - These middlewares must check a right. The guard is about to replay a createTable with new credentials or to
-//     another token, or a commit has waited so long that its token may have expired.
+// Such a subrequest may need a connection or lock that its parent request holds. If it precedes the
+// handler and spends two seconds in middleware, or three seconds in total, it is postponed; see
+// postponement.go.
 //
-// Such a subrequest may need a connection or a lock that its own request holds. So it is postponed if it precedes the
-// handler and spends two seconds in these middlewares, or three seconds in all; see postponement.go.
-//
-// get.go has the kinds of subrequests, and [Response] says what their results prove.
+// Start with get.go for the kinds of subrequests, and [Response] for what their results prove.
 package subrequest
 
 import (
@@ -26,17 +29,18 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
 )
 
-// Sender sends the subrequests for one pass of a request through the middlewares. The zero value needs only its Request.
+// Sender sends the subrequests for one pass of a request through the middleware. It is ready to use
+// once Request is set.
 type Sender struct {
 	Request
 
 	wasAccepted  bool      // see WasAccepted
 	denied       int       // the number of denied subrequests
-	config       *Response // the last response for the configuration; see loadSeparator
+	config       *Response // the last configuration response; see loadSeparator
 	postponement postponement
 }
 
-// Request describes the request for which a Sender works. Its owner replaces it as the request proceeds.
+// Request describes a Sender's parent request. Its owner updates it as the request proceeds.
 type Request struct {
 	Server *Server
 	// HTTP is the request at the inner layer. Its body is not read.
@@ -50,17 +54,17 @@ type Request struct {
 	Pass Pass
 }
 
-// Operation has the facts about an operation that decide the paths and headers of its subrequests.
+// Operation holds the facts about an operation that determine its subrequests' paths and headers.
 type Operation struct {
 	Method, Path, KeyHeader string
-	// InvalidReads has the path templates of the GET operations that require a parameter which this operation lacks. Their 400 or
-	// 422 counts as a missing route.
+	// InvalidReads lists the path templates of GET operations that require a parameter that this
+	// operation lacks. A 400 or 422 from one of them counts as a missing route.
 	InvalidReads []string
-	// Iceberg has the path after the prefix, and the rule.
+	// Iceberg provides the rule and the path after the prefix.
 	Iceberg *iceberg.Operation
 }
 
-// Caller is the memory about the sender of a request; see admission.Caller.
+// Caller is what the guard remembers about a request's sender; see admission.Caller.
 type Caller interface {
 	IsAccepted() bool
 	HasCostlySubrequests() bool
@@ -68,26 +72,27 @@ type Caller interface {
 	NoteUsedToken()
 }
 
-// Entered returns the request as it has entered the server.
+// Entered returns the request as it entered the server.
 func (r *Request) Entered() *http.Request { return r.Position.Entered(r.HTTP) }
 
 func (r *Request) rawPrefix() string { return pathmatch.Find(r.PathValues, "prefix").Raw }
 
-// WasAccepted reports whether the server has accepted a subrequest, which may have used up the caller's token or quota.
+// WasAccepted reports whether the server accepted a subrequest, which may have consumed the
+// caller's token or quota.
 func (s *Sender) WasAccepted() bool { return s.wasAccepted }
 
-// SetAccepted records the result of a request that the guard has sent without this Sender.
+// SetAccepted records the result of a request that the guard sent without this Sender.
 func (s *Sender) SetAccepted(wasAccepted bool) { s.wasAccepted = wasAccepted }
 
-// call is a subrequest that is not sent yet. It starts at inner, which may be nil. If it finds no route there, it goes to
-// point, where the caller's request has entered.
+// call is a subrequest that hasn't been sent yet. It starts at inner, which may be nil, and if it
+// finds no route there it falls back to point, where the parent request entered.
 type call struct {
 	inner, point *entry.Point
 	purpose      purpose
 	path         string
 }
 
-// send sends a subrequest, or postpones it. It sends none if the call has no point or no path.
+// send sends or postpones a subrequest. It does nothing if the call has no point or no path.
 func (s *Sender) send(c call) Response {
 	c.path = s.withKnownSeparator(c.path)
 	switch {
@@ -102,17 +107,20 @@ func (s *Sender) send(c call) Response {
 	case s.Pass.HasReadBody && s.postponement.state == beforeHandler:
 		return s.sendOrPostpone(c)
 	}
-	// The subrequest only tests the caller. If it passes no middleware before the guard, none of them can block it.
+	// The subrequest only tests the caller. Middleware can't block it if it starts directly at the
+	// guard.
 	return s.sendNow(c, !s.Position.IsInnerDirect)
 }
 
-// sendNow sends a subrequest. If givesUp is true, it returns as soon as the subrequest counts as blocked.
+// sendNow sends a subrequest. If stopIfBlocked is true, it returns as soon as the subrequest counts
+// as blocked.
 func (s *Sender) sendNow(c call, stopIfBlocked bool) Response {
 	if !s.Stage.IsFinishing() {
 		return s.sendToTargets(c, stopIfBlocked)
 	}
-	// The context of the inner layer may have a transaction, so the subrequest enters like a new request. If a rate
-	// limit or the authentication stops it, the inner layer is the last resort, provided that the transaction has ended.
+	// The inner layer's context may carry a transaction, so the subrequest enters like a new
+	// request. If rate limiting or authentication stops it, fall back to the inner layer, provided
+	// that the transaction has ended.
 	found := s.sendToTargets(call{nil, c.point, c.purpose, c.path}, false)
 	if found.IsStopped && c.inner != nil && s.Stage == FinishingAlone {
 		return s.sendToTargets(c, false)
@@ -120,7 +128,7 @@ func (s *Sender) sendNow(c call, stopIfBlocked bool) Response {
 	return found
 }
 
-// sendToTargets tries the targets of a subrequest one after another.
+// sendToTargets tries a subrequest's targets in order.
 func (s *Sender) sendToTargets(c call, stopIfBlocked bool) Response {
 	if c.purpose == forStatus {
 		return s.sendForStatus(c.inner, c.point, c.path, stopIfBlocked)

@@ -10,7 +10,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// configPath is the path of GET /v1/config after the version. Unlike other subrequests, it has no prefix.
+// configPath is the path of GET /v1/config after the version. Unlike other subrequest paths, it
+// takes no prefix.
 const configPath = "/config"
 
 // configPathFor returns configPath with the query for a warehouse, which may be empty.
@@ -21,7 +22,7 @@ func configPathFor(warehouse string) string {
 	return configPath + "?warehouse=" + url.QueryEscape(warehouse)
 }
 
-// configBase returns the base of GET /v1/config for the base of the request, which may end with a prefix.
+// configBase derives the base path of GET /v1/config from the request's, which may end in a prefix.
 func (s *Sender) configBase(base string) string {
 	segments := 1 // the version
 	if prefix := s.rawPrefix(); prefix != "" {
@@ -33,12 +34,14 @@ func (s *Sender) configBase(base string) string {
 	return base + "/v1"
 }
 
-// hasJoinedLevels reports whether the guard has joined several levels from the body for a path.
+// hasJoinedLevels reports whether path contains a multi-level namespace that the guard joined from
+// the request body.
 func (s *Sender) hasJoinedLevels(path string) bool {
 	return strings.Contains(path, "%1F") && s.Operation.Iceberg.HasLoad() && s.Operation.Iceberg.HasNamespaceInBody()
 }
 
-// withKnownSeparator returns a path with the separator of the request's prefix, if this node knows that separator.
+// withKnownSeparator rewrites path to use the separator for the request's prefix, if this node
+// knows it.
 func (s *Sender) withKnownSeparator(path string) string {
 	if !s.hasJoinedLevels(path) {
 		return path
@@ -48,9 +51,10 @@ func (s *Sender) withKnownSeparator(path string) string {
 	return s.Operation.Iceberg.WithSeparator(path, separator)
 }
 
-// getWithSeparator sends a subrequest. While the advertised separator is unknown, the subrequest has the default separator, which
-// the spec requires each server to accept. The guard loads the configuration only if that subrequest finds no object. So a refused
-// caller costs no further subrequest, and the load of the object comes first if a token is valid only once.
+// getWithSeparator sends a subrequest, using the default separator until the advertised one is
+// known; the spec requires every server to accept the default. It loads the configuration only if
+// the object isn't found. That way a rejected caller costs no extra subrequest, and a single-use
+// token is spent on the object first.
 func (s *Sender) getWithSeparator(inner *entry.Point, purpose purpose, path string) Response {
 	point := s.Position.Entry
 	sent := s.withKnownSeparator(path)
@@ -59,7 +63,7 @@ func (s *Sender) getWithSeparator(inner *entry.Point, purpose purpose, path stri
 	if !mayBeMisread || !s.hasJoinedLevels(sent) || s.MayBeRefused(found) {
 		return found
 	}
-	if !s.loadSeparator(inner) { // the server may have looked in another namespace
+	if !s.loadSeparator(inner) { // the server may have looked in the wrong namespace
 		return *s.config
 	}
 	advertised := s.withKnownSeparator(path)
@@ -69,8 +73,8 @@ func (s *Sender) getWithSeparator(inner *entry.Point, purpose purpose, path stri
 	return s.send(call{inner, point, purpose, advertised})
 }
 
-// loadSeparator loads the configuration if the separator is unknown. It returns false after a temporary failure. After any
-// other result, it sends no more subrequests for this request.
+// loadSeparator loads the configuration if the separator is unknown, and returns false after a
+// temporary failure. After any other result, it won't load it again for this request.
 func (s *Sender) loadSeparator(inner *entry.Point) bool {
 	if s.config != nil && !separators.IsTemporary(statusOfConfig(*s.config)) {
 		return true

@@ -10,15 +10,17 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
-// Server has the settings and the memory that the subrequests of one guard share. It is safe for concurrent use.
+// Server holds the settings and state shared by all of a guard's subrequests. It is safe for
+// concurrent use.
 type Server struct {
 	Logger     *slog.Logger
 	Work       Work
 	Routes     Routes
 	Separators *separators.Table
-	// IcebergPaths has the path templates of the GET operations in Iceberg's spec.
+	// IcebergPaths lists the path templates of the GET operations in the Iceberg spec.
 	IcebergPaths []string
-	// IsTransactional is true in transactional mode. The guard then owns the transaction, so no subrequest is postponed.
+	// IsTransactional is true in transactional mode, where the guard owns the transaction and never
+	// postpones subrequests.
 	IsTransactional bool
 
 	hasSeenGET        atomic.Bool // a GET request has reached the guard within the server
@@ -27,7 +29,7 @@ type Server struct {
 	lastBlocked       atomic.Pointer[time.Time]
 }
 
-// Work owns the goroutine of a subrequest. End follows each call of Start that has returned true.
+// Work tracks subrequest goroutines. End is called once for each Start that returned true.
 type Work interface {
 	Start() bool
 	End()
@@ -36,8 +38,8 @@ type Work interface {
 // Routes lists the path templates of the GET operations that the guard serves.
 type Routes interface{ PathsOfGET() []string }
 
-// EndsHere records that a GET request has reached the guard within the server. It returns true for a subrequest that checks only
-// the authentication. That subrequest must not reach its handler.
+// EndsHere records that a GET request reached the guard within the server. It reports whether r is
+// an authentication-only subrequest, which must not reach its handler.
 func (s *Server) EndsHere(r *http.Request) bool {
 	if r.Method != http.MethodGet {
 		return false
@@ -53,7 +55,7 @@ func (s *Server) EndsHere(r *http.Request) bool {
 	return mark.EndsAtGuard
 }
 
-// noteBlocked records the time of a blocked subrequest, and warns of the first one.
+// noteBlocked records when a subrequest blocked, and logs a warning the first time.
 func (s *Server) noteBlocked() {
 	now := time.Now()
 	if s.lastBlocked.Swap(&now) == nil {

@@ -1,24 +1,28 @@
 package subrequest
 
-// Stage says how far a request has come on its way back to the outer layer. It decides where a subrequest starts, because
-// a middleware may hold a transaction. A request that leaves no work for the outer layer stays at one of the first two stages.
+// Stage is how far a request has progressed on its way back to the outer layer. It determines where
+// subrequests start, because middleware may hold a transaction. A request that defers no work to
+// the outer layer stays in one of the first two stages.
 type Stage int
 
 const (
 	// NoOuterLayer means that the inner layer must do all its work before it returns.
 	NoOuterLayer Stage = iota
-	// InMiddlewares means that the middlewares wait for the inner layer, perhaps with an open transaction.
+	// InMiddlewares means that middleware is waiting for the inner layer, possibly with an open
+	// transaction.
 	InMiddlewares
-	// AwaitingMiddlewares is the same, but the inner layer has left work for the time after their return.
+	// AwaitingMiddlewares is the same, but the inner layer has deferred work until the middleware
+	// returns.
 	AwaitingMiddlewares
-	// Finishing means that this work runs. The middlewares behind a timeout may still run too.
+	// Finishing means that the deferred work is running. Middleware behind a timeout may still be
+	// running too.
 	Finishing
-	// FinishingAlone means in addition that all middlewares have returned for certain.
+	// FinishingAlone is like Finishing, but all middleware is known to have returned.
 	FinishingAlone
 )
 
-// IsInMiddlewares reports whether the middlewares wait for the inner layer.
+// IsInMiddlewares reports whether middleware is waiting for the inner layer.
 func (s Stage) IsInMiddlewares() bool { return s == InMiddlewares || s == AwaitingMiddlewares }
 
-// IsFinishing reports whether the inner layer has returned to the middlewares.
+// IsFinishing reports whether the inner layer has returned to the middleware.
 func (s Stage) IsFinishing() bool { return s >= Finishing }

@@ -17,7 +17,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// sendForObject is sendAlong for a subrequest whose body counts.
+// sendForObject implements sendToTargets for a subrequest whose body is needed.
 func (s *Sender) sendForObject(inner, point *entry.Point, purpose purpose, path string, stopIfBlocked bool) (found Response) {
 	isDirect := inner != nil && s.Position.IsInnerDirect
 	for target := range s.targetsOf(inner, point) {
@@ -46,8 +46,8 @@ func (s *Sender) sendForObject(inner, point *entry.Point, purpose purpose, path 
 	return found
 }
 
-// sendForStatus is sendAlong for an API that is no catalog. Its 404 may be the handler's, so only the nearest
-// target gets the subrequest.
+// sendForStatus implements sendToTargets for a non-catalog API. A 404 may come from the handler
+// there, so only the nearest target is tried.
 func (s *Sender) sendForStatus(inner, point *entry.Point, path string, stopIfBlocked bool) Response {
 	p := s.Position
 	for target := range s.targetsOf(inner, point) {
@@ -59,7 +59,7 @@ func (s *Sender) sendForStatus(inner, point *entry.Point, path string, stopIfBlo
 			return Response{IsStopped: !mark.HasReachedGuard.Load()}
 		case found.Status == http.StatusGone, found.Status == http.StatusNotFound && s.HTTP.Method == http.MethodDelete:
 			found.Result = verdict.ReadMissing
-		case found.Status == http.StatusNotFound: // many APIs hide an object from a caller without the right to it
+		case found.Status == http.StatusNotFound: // many APIs hide objects from unauthorized callers
 			found.Result = verdict.ReadDenied
 		}
 		return found
@@ -67,8 +67,8 @@ func (s *Sender) sendForStatus(inner, point *entry.Point, path string, stopIfBlo
 	return Response{}
 }
 
-// needsNextTarget reports whether another target may serve a subrequest: this one lacks the route, or has ended
-// with a Go error or a panic.
+// needsNextTarget reports whether to try the next target, because this one lacks the route or ended
+// in a Go error or panic.
 func (r Response) needsNextTarget(mark *entry.Subrequest) bool {
 	if r.Result == verdict.ReadFailed {
 		return mark.HasError.Load()
@@ -104,7 +104,8 @@ func (s *Sender) sendTo(target target, mark *entry.Subrequest, purpose purpose, 
 	return found
 }
 
-// target is a handler that may route a subrequest, with the caller's request, context and URL at that handler.
+// target is a handler that may route a subrequest, along with the caller's request, context and URL
+// at that handler.
 type target struct {
 	ctx    context.Context
 	server http.Handler
@@ -116,8 +117,8 @@ func targetAt(p *entry.Point) target {
 	return target{routers.WithoutChiRoute(context.WithoutCancel(p.Request.Context())), p.Server, p.Request, p.Request.URL}
 }
 
-// targetsOf returns the routers of its two arguments, and then the handler of the http.Server.
-// Each may be only a part of the next.
+// targetsOf yields the routers at inner and point, then the http.Server's handler. Each may be just
+// one part of the next.
 func (s *Sender) targetsOf(inner, point *entry.Point) iter.Seq[target] {
 	return func(yield func(target) bool) {
 		for _, p := range []*entry.Point{inner, point} {
@@ -140,8 +141,8 @@ func (s *Sender) targetsOf(inner, point *entry.Point) iter.Seq[target] {
 	}
 }
 
-// newRequest returns a copy of the caller's request that reads another path. original is the URL of the
-// caller's request. The result is nil if that URL does not end with the path of the operation.
+// newRequest returns a GET request for path, modeled on the caller's request. It returns nil if
+// original, the caller's URL, doesn't end with the operation's path.
 func (s *Sender) newRequest(ctx context.Context, caller *http.Request, original *url.URL, path string) *http.Request {
 	base, _, ok := pathmatch.SplitBefore(s.Operation.Iceberg.Path, original)
 	target, err := url.ParseRequestURI(s.baseFor(base, path) + path)
@@ -168,9 +169,10 @@ func (s *Sender) newRequest(ctx context.Context, caller *http.Request, original 
 	return request.WithContext(ctx)
 }
 
-// baseFor returns the start of the URL path for a subrequest to path. base is that of the caller's request, up to its prefix.
-// An object is always loaded below base, because the load of another version may not see it. The list of namespaces
-// may exist only in another version: a spec can add tables below /v2, and leave the namespaces below /v1.
+// baseFor returns the base path for a subrequest to path, given the caller's base up to its prefix.
+// Objects are always loaded under base, because another API version may not see them. The namespace
+// list, however, may exist only in another version: a spec can add tables under /v2 and leave
+// namespaces under /v1.
 func (s *Sender) baseFor(base, path string) string {
 	if isConfigPath(path) {
 		return s.configBase(base)
@@ -197,7 +199,8 @@ func (s *Sender) baseFor(base, path string) string {
 	return strings.TrimSuffix(before+to+"/"+after, "/")
 }
 
-// isInvalid reports whether InvalidReads has the template of an escaped path below the prefix.
+// isInvalid reports whether path, which is escaped and relative to the prefix, matches a template
+// in InvalidReads.
 func (op *Operation) isInvalid(path string) bool {
 	return slices.ContainsFunc(op.InvalidReads, func(template string) bool {
 		_, own := iceberg.SplitBase(template)

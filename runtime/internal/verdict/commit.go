@@ -2,90 +2,97 @@ package verdict
 
 import "net/http"
 
-// CommitFacts describes one run of the handler of a commit to tables: updateTable or commitTransaction.
+// CommitFacts describes one run of an updateTable or commitTransaction handler.
 type CommitFacts struct {
-	// Status is the status of the handler's response. It is zero if the handler has returned without a
-	// response, which the client would see as an empty 200.
+	// Status is the handler's response status. It is zero if the handler returned without
+	// responding, which the client would see as an empty 200.
 	Status int
-	// MarkedNotApplied is true if the handler's error has Error.NotApplied, or the status 501.
+	// MarkedNotApplied is true if the handler's error sets Error.NotApplied or has status 501.
 	MarkedNotApplied bool
 	// HasKey is true if the request has an idempotency key.
 	HasKey bool
-	// IsFirst is true if the key rules out an earlier attempt that the guard does not know of: the key is so
-	// young that the store would still have its record. It is false without a key. The guard may know of an
-	// earlier attempt that was lost. In that case, AfterRerun checks the result of AfterCommit again.
+	// IsFirst is true if the key is recent enough that the store would still hold the record of any
+	// earlier attempt, which rules out attempts that the guard doesn't know about. It is false
+	// without a key. There may still be a known lost attempt, in which case AfterRerun reviews the
+	// result of AfterCommit.
 	IsFirst bool
 
-	// DeletesAfterAnyError is true for DuckDB 1.4 and 1.5, which keep their files only after a success.
+	// DeletesAfterAnyError is true for DuckDB 1.4 and 1.5, which keep their files only after a
+	// success.
 	DeletesAfterAnyError bool
-	// DeletesAfterExpiredToken is true for Iceberg's Java client, which deletes its files after a 401.
+	// DeletesAfterExpiredToken is true for Iceberg's Java client, which deletes its files after a
+	// 401.
 	DeletesAfterExpiredToken bool
 
-	// Search loads the tables of the commit, and looks for the commit in them.
+	// Search loads the commit's tables and looks for the commit in them.
 	Search func() Search
 }
 
 // Search is the result of looking for a commit.
 type Search struct {
 	Presence Presence
-	// LogsRuleOut is true if Presence is Hidden, but the metadata logs prove that no table uses the
+	// LogsRuleOut is true if Presence is Hidden but the metadata logs prove that no table uses the
 	// commit's files.
 	LogsRuleOut bool
-	// Read is the result of the last load of a table.
+	// Read is the result of the last table load.
 	Read Read
-	// MayHaveExpired is true if that load was refused because the caller's token may have expired during the request.
+	// MayHaveExpired is true if that load was rejected, possibly because the caller's token expired
+	// during the request.
 	MayHaveExpired bool
-	// TableByTable is true for a transaction with several tables in two-phase mode. Some catalogs apply
-	// such a transaction one table at a time, and can fail in the middle.
+	// TableByTable is true for a multi-table transaction in two-phase mode. Some catalogs apply
+	// such a transaction one table at a time and can fail partway through.
 	TableByTable bool
-	// IsTransaction is true for commitTransaction, whose handler may stop at the first failing change.
+	// IsTransaction is true for commitTransaction, whose handler may stop at the first failing
+	// change.
 	IsTransaction bool
 
-	// OtherMayApply is true if the commit has no key, and this node knows of another run of the same
-	// commit that still runs, has succeeded, or has an unknown outcome, such as a 500. A node remembers
-	// tens of thousands of commits, until it stops.
+	// OtherMayApply is true if the commit has no key and this node knows of another run of it that
+	// is in progress, succeeded, or had an unknown outcome such as a 500. A node remembers tens of
+	// thousands of commits, in memory only.
 	OtherMayApply bool
-	// OtherSucceeded is true if such a run has succeeded.
+	// OtherSucceeded is true if such a run succeeded.
 	OtherSucceeded bool
-	// FailsRequirement reports whether a table fails a requirement of the commit, in a version that is newer
-	// than the one that the client has loaded. If so, the other run cannot apply the commit any more.
+	// FailsRequirement reports whether a table version newer than the one the client loaded fails
+	// one of the commit's requirements. If so, the other run can no longer apply the commit.
 	FailsRequirement func() bool
 }
 
-// Presence says whether the tables have a commit.
+// Presence describes whether the tables contain a commit.
 type Presence int
 
 const (
-	// Unproven means that the tables neither show the commit nor prove its absence. For example, a table
-	// cannot be read, is missing, or has another UUID.
+	// Unproven means that the tables neither show the commit nor prove its absence, for example
+	// because one is unreadable, is missing or has a different UUID.
 	Unproven Presence = iota
-	// Unrecognizable means that the commit adds no snapshot and creates no table, or is invalid. It has
-	// no random ID to look for, and no files that a client could delete. No table was loaded.
+	// Unrecognizable means that the commit is invalid, or neither adds a snapshot nor creates a
+	// table. It has no random ID to search for and no files that a client could delete, so no table
+	// was loaded.
 	Unrecognizable
-	// InEffect means that the tables have the commit, and all of its updates are in effect. That is also so
-	// if newer snapshots of the branch build on its snapshot.
+	// InEffect means that the tables contain the commit and all of its updates are in effect, even
+	// if the branch has newer snapshots on top of it.
 	InEffect
-	// Undone means that the tables have the commit, but not all of its updates are in effect. For example,
-	// somebody has rolled the branch back.
+	// Undone means that the tables contain the commit but not all of its updates are in effect, for
+	// example because the branch was rolled back.
 	Undone
-	// InPart means that only some tables or some snapshots of the commit are there.
+	// InPart means that only some of the commit's tables or snapshots show it.
 	InPart
-	// Hidden means that a table does not show the commit, but may use its files. For example, the snapshots
-	// that would show the commit have expired.
+	// Hidden means that a table doesn't show the commit but may use its files, for example because
+	// the snapshots that would show it have expired.
 	Hidden
-	// Behind means that a table lacks snapshots that the client had seen before its commit. So the table has come
-	// from a replica or a cache that lags, and proves nothing.
+	// Behind means that a table lacks snapshots that the client saw before committing. It came from
+	// a lagging replica or cache and proves nothing.
 	Behind
-	// Absent means that the history of the loaded tables lacks the commit. Unless they also fail a requirement,
-	// they may be older than the commit.
+	// Absent means that the commit is not in the history of the loaded tables. They may predate the
+	// commit, unless they also fail one of its requirements.
 	Absent
-	// Superseded is like Absent, and a table has another snapshot with the commit's sequence number. So the
-	// tables can never accept the commit.
+	// Superseded is like Absent, but another snapshot has taken the commit's sequence number, so
+	// the tables can never accept the commit.
 	Superseded
 )
 
-// AfterCommit decides the response to a commit after its handler has returned. Clients delete the files
-// of a commit after a 4xx, so a wrong refusal destroys a table. The first rule that matches wins.
+// AfterCommit decides how to respond to a commit once its handler has returned. Clients delete a
+// commit's files after a 4xx, so wrongly rejecting an applied commit corrupts the table. The first
+// matching rule wins.
 //
 //	Keep                the handler's response, unchanged
 //	Succeed             200 with the current table, or 204 for a transaction
@@ -97,99 +104,106 @@ const (
 func AfterCommit(f CommitFacts) Verdict {
 	isUnauthenticated := f.Status == http.StatusUnauthorized || f.Status == 419
 	switch {
-	// The handler knows best that it has applied the commit.
+	// A success from the handler is authoritative.
 	case is2xx(f.Status):
 		return Verdict{Action: Keep, Reason: "handler-succeeded"}
 
-	// DuckDB and PyIceberg need the 401 to renew their token. They then send the commit again, and keep its files.
+	// DuckDB and PyIceberg need the 401 to refresh their token. They keep the files and resend the
+	// commit.
 	case isUnauthenticated && !f.HasKey && !f.DeletesAfterExpiredToken:
 		return Verdict{Action: Keep, Reason: "token-renewal"}
 	}
 
 	s := f.Search()
 	isConflict := f.Status == http.StatusConflict
-	// Another run may have applied the commit after the version that the subrequest shows, or may still apply it.
+	// Another run may have applied the commit after the loaded version, or may yet apply it.
 	isOtherRuledOut := s.rulesOutOtherRuns()
 	otherMayStillApply := s.OtherMayApply && !isOtherRuledOut
 	switch {
-	// The commit has no files that a wrong refusal could destroy, and no table can show it.
+	// The commit has no files to lose, and no table can show whether it was applied.
 	case s.Presence == Unrecognizable:
 		return Verdict{Action: Keep, Reason: "commit-without-files"}
 
-	// The server has refused this caller. Anybody who can read the table can write a commit that the table seems to have.
+	// The server rejected this caller. Don't return a success, because anyone who can read the
+	// table can craft a commit that it appears to contain.
 	case s.Presence == InEffect && !s.OtherSucceeded && rejectsCaller(f.Status):
 		return Verdict{Action: StateUnknown, Reason: "refused-retry", Message: messageMayBeApplied}
 
-	// The commit was applied, by this run or by an earlier one. After an error the client would delete live files.
+	// This run or an earlier one applied the commit. An error would make the client delete live
+	// files.
 	case s.Presence == InEffect:
 		return Verdict{Action: Succeed, Reason: "commit-in-effect"}
 
-	// This node has seen the commit succeed, and the client would delete live files after any error. The
-	// subrequest may lag, or the table's name may belong to another table now, so the response shows no table.
+	// This node saw the commit succeed, and any error would make the client delete live files. The
+	// response omits the table, because the read may be stale or the name may now belong to a
+	// different table.
 	case f.DeletesAfterAnyError && s.OtherSucceeded && !isOtherRuledOut:
 		return Verdict{Action: SucceedWithoutData, Reason: "success-remembered"}
 
-	// The client would take an empty 200 for a success, but the tables do not confirm it.
+	// The client would treat an empty 200 as a success, which the tables don't confirm.
 	case f.Status == 0 && s.Presence != Undone && s.Read != ReadUnsupported:
 		return Verdict{Action: StateUnknown, Reason: "no-response", Message: MessageNoResponse}
 
-	// After a 502 this client deletes its files at once. After a 500 it first repeats the commit.
+	// This client deletes its files immediately after a 502, but retries first after a 500.
 	case f.Status == http.StatusBadGateway && f.DeletesAfterAnyError:
 		return Verdict{Action: StateUnknown, Reason: "bad-gateway", Message: "The commit has failed; it is unknown whether it was applied"}
 
-	// The response is a 5xx or an empty 200. It does not claim that the commit has failed.
+	// A 5xx or an empty 200 doesn't claim that the commit failed.
 	case !is3xx4xxOr501(f.Status):
 		return Verdict{Action: Keep, Reason: "no-refusal"}
 
-	// From here on, the response is a refusal: the client deletes the commit's files if it gets it.
+	// From here on the response is a rejection, which makes the client delete the commit's files.
 
-	// The tables lack the commit, and can never accept it. So the client may delete its files.
+	// The tables don't contain the commit and can never accept it, so the files are safe to delete.
 	case s.Presence == Superseded:
 		return Verdict{Action: Keep, Reason: "commit-superseded"}
 
-	// The tables lack the commit, and no run that has not ended can add it. The 409 alone does not rule
-	// out such a run, because the reason for the 409 may be a lock that this other run holds.
+	// The tables don't contain the commit, and no unfinished run can add it. The 409 alone doesn't
+	// rule out such a run, because it may have been caused by a lock that the run holds.
 	case isConflict && s.Presence == Absent && !otherMayStillApply:
 		return Verdict{Action: Keep, Reason: "true-conflict"}
 
-	// A table uses the commit's files, so they must stay. But a success would promise updates that are not in effect.
+	// A table uses the commit's files, so they must be kept, but a success would promise updates
+	// that are not in effect.
 	case s.Presence == Undone, s.Presence == InPart:
 		return Verdict{
 			Action: StateUnknown, Reason: "commit-not-in-effect",
 			Message: "This commit was applied before, but not all of its updates are in effect",
 		}
 
-	// This run may have changed some tables before its conflict, and the subrequests do not rule that out.
+	// This run may have changed some tables before the conflict, and the reads don't rule that out.
 	case isConflict && s.TableByTable && s.mayMissCommit():
 		return Verdict{
 			Action: StateUnknown, Reason: "transaction-unchecked",
 			Message: "The transaction is refused, but some of its tables may have been changed",
 		}
 
-	// A handler that repeats its own write after a lost response conflicts with itself, and only a subrequest shows
-	// that. A 503 would release the key, so the retry would not know that the commit may have been applied.
+	// A handler that retries its own write after a lost response conflicts with itself, which only
+	// a read can detect. A 503 would release the key, and the retry wouldn't know that the commit
+	// may have been applied.
 	case isConflict && f.IsFirst && s.Read == ReadFailed:
 		return Verdict{Action: StateUnknown, Reason: "conflict-unchecked", Message: messageUnchecked}
 
-	// The key rules out an unknown earlier attempt, so the refusal needs no other proof. But a
-	// restarted proxy repeats a transaction with a new key, and the handler may never have reached
-	// the table that hides it.
+	// The key rules out an unknown earlier attempt, so the rejection needs no further proof. The
+	// exception is a transaction that may be hidden: a restarted proxy resends it under a new key,
+	// and the handler may never have reached the table that hides it.
 	case f.IsFirst && !s.OtherMayApply && !(s.IsTransaction && f.mayBeHidden(s)):
 		return Verdict{Action: Keep, Reason: "only-attempt"}
 
-	// The request may be the repetition of an applied commit. A later subrequest can tell.
+	// The request may be a retry of an applied commit. A later read can tell.
 	case s.Read == ReadFailed:
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 
-	// The conflict may be with an earlier run on another node, which the loaded table is too old to show.
+	// The conflict may be with an earlier run on another node that the stale table doesn't show.
 	case isConflict && s.Presence == Behind:
 		return Verdict{Action: TryLater, Reason: "table-behind", Message: messageUnchecked}
 
-	// A client that gives up after a 429 deletes the files. After a 503 it waits too, but keeps them.
+	// A client that gives up after a 429 deletes its files. After a 503 it also backs off, but
+	// keeps them.
 	case f.Status == http.StatusTooManyRequests && s.OtherMayApply:
 		return Verdict{Action: TryLater, Reason: "throttled-retry", Message: messageUnchecked}
 
-	// Another run may have applied the commit to a table that has a new name now, or may still apply it.
+	// Another run may have applied the commit to a since-renamed table, or may yet apply it.
 	case s.OtherMayApply:
 		return Verdict{Action: StateUnknown, Reason: "other-run-may-apply", Message: messageMayBeApplied}
 
@@ -197,17 +211,19 @@ func AfterCommit(f CommitFacts) Verdict {
 	case f.mayBeHidden(s):
 		return Verdict{Action: StateUnknown, Reason: "history-expired", Message: messageMayBeApplied}
 
-	// The request may be the repetition of a commit that another node has applied. A subrequest with a new token can tell.
+	// The request may be a retry of a commit that another node applied. A read with a fresh token
+	// can tell.
 	case s.MayHaveExpired && !rejectsCaller(f.Status):
 		return Verdict{Action: TryLater, Reason: "table-unreadable", Message: messageUnchecked}
 	}
 
-	// Neither the tables nor this node show an earlier run. Without this rule, a client without keys would
-	// never learn that its table is missing or that it lacks a right.
+	// Neither the tables nor this node show an earlier run. Without this rule, a client that sends
+	// no keys would never learn that its table is missing or that it lacks permission.
 	return Verdict{Action: Keep, Reason: "no-sign-of-commit"}
 }
 
-// rulesOutOtherRuns reports whether the tables lack the commit, and cannot accept it from another run either.
+// rulesOutOtherRuns reports whether the commit is absent from the tables and no other run can apply
+// it either.
 func (s Search) rulesOutOtherRuns() bool {
 	if s.Presence == Absent && s.OtherMayApply {
 		return s.FailsRequirement()
@@ -223,7 +239,7 @@ func (s Search) mayMissCommit() bool {
 	return s.Presence == Hidden || s.Presence == Behind
 }
 
-// rejectsCaller reports whether a status refuses the caller, or redirects it to a login.
+// rejectsCaller reports whether status rejects the caller or redirects it to a login page.
 func rejectsCaller(status int) bool {
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired, 419, http.StatusFound, http.StatusSeeOther:

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// commitSituation has the value of each fact, also of those that AfterCommit does not ask for.
+// commitSituation holds the value of every fact, including those that AfterCommit doesn't ask for.
 type commitSituation struct {
 	CommitFacts
 	found            Search
@@ -41,10 +41,11 @@ func anyCommit(c *chooser) (s commitSituation) {
 	return s
 }
 
-// isApplied reports whether a table has the commit, or a part of it.
+// isApplied reports whether a table contains all or part of the commit.
 func (s commitSituation) isApplied() bool { return isOneOf(s.found.Presence, InEffect, Undone, InPart) }
 
-// isNeverApplied reports whether the facts prove that no table has the commit, and that no run will add it.
+// isNeverApplied reports whether the facts prove that no table contains the commit and no run will
+// add it.
 func (s commitSituation) isNeverApplied() bool {
 	switch {
 	case s.found.Presence == Superseded:
@@ -52,7 +53,7 @@ func (s commitSituation) isNeverApplied() bool {
 	case s.found.Presence == Absent, s.found.LogsRuleOut:
 		return !s.found.OtherMayApply || s.failsRequirement
 	}
-	// The refusal of the only attempt is the truth, if the catalog applies a request as a whole. But a
+	// Rejecting the only attempt is truthful if the catalog applies requests atomically. However, a
 	// handler can conflict with its own change, which a failed read may hide.
 	mayHideChange := s.Status == 409 && s.found.Read == ReadFailed
 	return s.IsFirst && !s.isApplied() && !s.found.TableByTable && !mayHideChange

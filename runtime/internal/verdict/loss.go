@@ -2,74 +2,81 @@ package verdict
 
 import "net/http"
 
-// An attempt is lost if it ends without a stored outcome: after a crash, a timeout, a panic or a 5xx. It
-// may have been applied. In transactional mode such an attempt is rolled back, and its retry runs like a
-// first request. In two-phase mode, this file decides in three steps:
+// An attempt is lost if it ends without a stored outcome, as after a crash, timeout, panic or 5xx.
+// In transactional mode a lost attempt is rolled back, and its retry runs like a first request. In
+// two-phase mode it may have been applied, and this file handles it in three steps:
 //
-//	AfterFailure  right after the attempt, unless its node has crashed; for a commit with files, AfterCommit
+//	AfterFailure  right after the attempt, unless its node crashed (AfterCommit takes its
+//	              place for a commit with files)
 //	AfterLoss     when the retry arrives
 //	AfterRerun    after the handler has run a second time
 
-// Evidence is the knowledge about a lost attempt. It comes from Config.Reconcile, or else from a subrequest for
-// the request's object.
+// Evidence is what the guard knows about a lost attempt, either from Config.Reconcile or from a
+// subrequest that loads the request's object.
 type Evidence struct {
 	Trace Trace
-	// Read is the result of the subrequest. A 401 or 403 is ReadDenied. A timeout, a 429 or a 5xx is ReadFailed.
+	// Read is the result of the subrequest: ReadDenied for a 401 or 403, and ReadFailed for a
+	// timeout, 429 or 5xx.
 	Read Read
-	// Unverified is false only if a subrequest right after the attempt has proved that it changed nothing. So it is
-	// true after a crash, after an attempt of more than 5 seconds, and if that subrequest has brought no proof.
-	// Other clients may have undone the attempt's change since, so an unchanged object is then no proof.
+	// Unverified is false only if a subrequest right after the attempt proved that it changed
+	// nothing. It is true after a crash, after an attempt that took more than 5 seconds, and if
+	// that subrequest was inconclusive. An unchanged object then proves nothing, because other
+	// clients may have undone the attempt's change.
 	Unverified bool
-	// Creates is true if the request creates a namespace, table or view, and cannot replace an object.
+	// Creates is true if the request creates a namespace, table or view and cannot replace one.
 	Creates bool
-	// MayBeOld is true if the loaded object does not show that it is newer than the attempt. A replica or a cache that lags
-	// shows an unchanged object although the attempt was applied. It is false with Config.ConsistentReads, and
-	// for a drop, which clients repeat without a key too.
+	// MayBeOld is true if nothing shows that the loaded object is newer than the attempt. A lagging
+	// replica or cache can return an unchanged object even though the attempt was applied. It is
+	// false with Config.ConsistentReads, and for drops, which clients retry even without a key.
 	MayBeOld bool
-	// Overwrites is true if a second run would replace values that others may have written since, such as
-	// properties or the version of a view, and the catalog would not refuse it.
+	// Overwrites is true if a rerun would replace values that others may have written since, such
+	// as properties or a view version, and the catalog would not reject it.
 	Overwrites bool
-	// MayBeOtherTable is true if the request is a commit that a new table of the same name would accept too,
-	// and the guard has not seen the same table right after the attempt and now.
+	// MayBeOtherTable is true for a commit that a new table of the same name would also accept,
+	// unless the guard saw the same table both right after the attempt and now.
 	MayBeOtherTable bool
-	// MayStillApply is true if the request is a commit with a snapshot, and its tables would still accept
-	// it from a handler that has not ended.
+	// MayStillApply is true for a commit with a snapshot if its tables would still accept it from a
+	// handler that hasn't finished.
 	MayStillApply bool
 }
 
-// Trace is the sign that an attempt has left in the catalog.
+// Trace is what the catalog shows of an attempt.
 type Trace int
 
 const (
-	// NoProof means that the catalog proves neither outcome. That is always so for a creation other than
-	// a commit, because somebody else may have created the object. It is also so if the object of a drop is
-	// missing, because it may have been renamed, if the object is not Unchanged, and if the subrequest is denied.
+	// NoProof means that the catalog proves neither outcome. This always applies to a creation
+	// other than a commit, because someone else may have created the object. It also applies if a
+	// drop's object is missing (it may have been renamed), if the object is not Unchanged, and if
+	// the subrequest is denied.
 	NoProof Trace = iota
-	// ResultShown means that the catalog shows the result of the request: a commit is in effect, a renamed
-	// object has its new name, or a view, a registration or properties have the requested state. It also
-	// means that Config.Reconcile reports "applied".
+	// ResultShown means that Config.Reconcile reports "applied", or that the catalog shows the
+	// request's result: a commit is in effect, a renamed object has its new name, or a view,
+	// registration or set of properties is in the requested state.
 	ResultShown
-	// FilesInUse means that a table uses or may use the files of a commit, although not all of its updates
-	// are in effect. For example, the commit was rolled back, or the snapshots that would show it have expired.
+	// FilesInUse means that a table uses or may use a commit's files although not all of its
+	// updates are in effect, for example because it was rolled back or the snapshots that would
+	// show it have expired.
 	FilesInUse
-	// NotInHistory means that the request is a commit, and the history of its tables proves that they have never had it.
+	// NotInHistory means that the tables' history proves that they never contained the commit.
 	NotInHistory
-	// RuledOut means that the attempt was not applied and never will be: another snapshot has taken the
-	// sequence number of a commit, or Config.Reconcile reports "not applied".
+	// RuledOut means that the attempt was not applied and never will be: another snapshot took the
+	// commit's sequence number, or Config.Reconcile reports "not applied".
 	RuledOut
-	// Unchanged means that the object of a drop, a rename or a similar request is as before the attempt.
-	// Only the part that the request would destroy is compared. For the drop or rename of a table, that is its
-	// UUID, so a rival's commit to the table does not count as a change. If no subrequest has returned the object of a
-	// drop before the attempt, it counts as unchanged unless its metadata shows that it was created since.
+	// Unchanged means that the object of a drop, rename or similar request is the same as before
+	// the attempt. Only the part that the request would destroy is compared. For a table drop or
+	// rename that is the UUID, so a concurrent commit doesn't count as a change. If a drop's object
+	// wasn't loaded before the attempt, it counts as unchanged unless its metadata shows that it
+	// was created since.
 	Unchanged
-	// SameFile is like Unchanged, for the drop of a table or view. The object also has the
-	// same metadata file as before the attempt. If the subrequest before it has failed or lagged, its age decides.
+	// SameFile is like Unchanged for a table or view drop, but the metadata file is also the same
+	// as before the attempt. If the earlier subrequest failed or was stale, the object's age
+	// decides.
 	SameFile
-	// NeverLoads means that the object of a drop could not be loaded before the attempt, or at any time since.
+	// NeverLoads means that a drop's object could not be loaded before the attempt or since.
 	NeverLoads
 )
 
-// showsNoChange reports whether the attempt was not applied in the state that the subrequest shows.
+// showsNoChange reports whether the attempt had not been applied as of the loaded state.
 func (e Evidence) showsNoChange() bool {
 	switch e.Trace {
 	case NotInHistory, RuledOut, SameFile:
@@ -80,71 +87,73 @@ func (e Evidence) showsNoChange() bool {
 	return false
 }
 
-// LossFacts describes a retry whose key has the reservation of a lost attempt.
+// LossFacts describes a retry whose key is still reserved by a lost attempt.
 type LossFacts struct {
 	Evidence
-	// SafeToRepeat is true if a second run cannot destroy newer work: a creation, a scan plan, or a commit
-	// that adds a snapshot or is protected by its requirements. It is false for a drop, a rename, the
-	// replacement of a view, a change of properties, and an operation that Iceberg's spec does not have.
+	// SafeToRepeat is true if a rerun cannot destroy newer work: a creation, a scan plan, or a
+	// commit that adds a snapshot or is protected by its requirements. It is false for drops,
+	// renames, view replacements, property updates and operations outside the Iceberg spec.
 	SafeToRepeat bool
-	// RefuseRerun calls Config.RefuseRerun. It is nil if the application has not set that hook.
+	// RefuseRerun calls Config.RefuseRerun. It is nil if that hook is not set.
 	RefuseRerun func() bool
 
-	// The remaining facts are true only for an operation that Iceberg's spec does not have.
+	// The remaining facts apply only to operations outside the Iceberg spec.
 
-	// ReadOnly is true if Config.ReadOnly has the operation.
+	// ReadOnly is true if Config.ReadOnly lists the operation.
 	ReadOnly bool
-	// HasReconcile is true if the application has set Config.Reconcile.
+	// HasReconcile is true if Config.Reconcile is set.
 	HasReconcile bool
-	// MayBeFirst is true if the key has no record, but is older than a store that loses its records at a
+	// MayBeFirst is true if the key has no record but predates a store that loses its records on
 	// restart; see Config.Volatile.
 	MayBeFirst bool
-	// ExpectsRerun is true for an application's addition to Iceberg's spec if the guard does not run in Protect, and
-	// for code that earlier releases have generated.
+	// ExpectsRerun is true for an application's extension to the Iceberg spec whose generated code
+	// declares no rules, as in earlier releases, unless the guard runs in Protect.
 	ExpectsRerun bool
 }
 
-// AfterLoss decides what happens to the retry of a lost attempt. The first rule that matches wins.
+// AfterLoss decides how to handle the retry of a lost attempt. The first matching rule wins.
 //
-//	Succeed       the normal success of the operation, without a second run
-//	RunAsFirst    the handler runs, and the client gets its response, also a 4xx
+//	Succeed       the normal success of the operation, without a rerun
+//	RunAsFirst    the handler runs, and the client gets its response, even a 4xx
 //	Run           the handler runs. The client gets its success or 5xx, but usually 500
 //	              CommitStateUnknownException instead of a 4xx; see AfterRerun
-//	TryLater      503 with Retry-After, without a second run
-//	StateUnknown  500 CommitStateUnknownException, without a second run
+//	TryLater      503 with Retry-After, without a rerun
+//	StateUnknown  500 CommitStateUnknownException, without a rerun
 //
 //nolint:gocyclo // a flat list of named rules
 func AfterLoss(f LossFacts) Verdict {
-	// If the subrequest lags, the attempt may have been applied, and a rival may have written a newer value since.
+	// If the read is stale, the attempt may have been applied and a concurrent writer may have
+	// stored a newer value since.
 	mayOverwriteNewer := f.Overwrites && f.MayBeOld
 	switch {
-	// The request was applied. A second run would fail, or would apply it twice.
+	// The request was applied. A rerun would fail or apply it twice.
 	case f.Trace == ResultShown:
 		return Verdict{Action: Succeed, Reason: "lost-attempt-applied"}
 
-	// The lost attempt has no effect, now or later. So it cannot be the cause of an error of the second run.
+	// The lost attempt can never take effect, so it can't be the cause of an error in the rerun.
 	case f.Trace == RuledOut:
 		return Verdict{Action: RunAsFirst, Reason: "lost-attempt-ruled-out"}
 
-	// The commit was not applied. If the subrequest lags and it was, the catalog refuses the second run.
+	// The commit was not applied. If it was and the read is stale, the catalog rejects the rerun.
 	case f.Trace == NotInHistory && !mayOverwriteNewer:
 		return Verdict{Action: Run, Reason: "commit-not-in-history"}
 
-	// The object was unchanged right after the attempt, and is unchanged now. So the attempt has failed
-	// before its change.
+	// The object was unchanged right after the attempt and still is, so the attempt failed before
+	// making its change.
 	case f.Trace == Unchanged && !f.Unverified && !mayOverwriteNewer:
 		return Verdict{Action: Run, Reason: "object-unchanged"}
 
-	// It is exactly the table or view that the client wants to drop. Somebody may have registered its file
-	// again since, but a client without a key repeats its drop too.
+	// This is exactly the table or view that the client wants to drop. Someone may have
+	// re-registered its file since, but a client without a key would retry the drop too.
 	case f.Trace == SameFile:
 		return Verdict{Action: Run, Reason: "same-metadata-file"}
 
-	// A damaged table never loads, and must still be dropped. A new table of the same name would load.
+	// A corrupt table never loads but must still be droppable. A new table of the same name would
+	// load.
 	case f.Trace == NeverLoads:
 		return Verdict{Action: Run, Reason: "object-never-loads"}
 
-	// A later subrequest may bring a proof, so a decision now could be needlessly unsafe or needlessly final.
+	// A later read may be conclusive, so deciding now could be needlessly unsafe or final.
 	case f.Read == ReadFailed:
 		return Verdict{
 			Action: TryLater, Reason: "catalog-unreadable",
@@ -153,62 +162,64 @@ func AfterLoss(f LossFacts) Verdict {
 
 	// From here on, the lost attempt may have been applied.
 
-	// The application knows its handlers, and its hook replaces all following rules.
+	// The application knows its handlers best, so its hook replaces the remaining rules.
 	case f.RefuseRerun != nil && f.RefuseRerun():
 		return Verdict{Action: StateUnknown, Reason: "rerun-refused-by-hook", Message: messageNoRerun}
 	case f.RefuseRerun != nil:
 		return Verdict{Action: Run, Reason: "rerun-allowed-by-hook"}
 
-	// A second run could add the same rows again, or could undo a rollback.
+	// A rerun could add the same rows again or undo a rollback.
 	case f.Trace == FilesInUse:
 		return Verdict{Action: StateUnknown, Reason: "files-may-be-in-use", Message: messageNoRerun}
 
-	// A second run could add the rows of a dropped table to a new table of the same name.
+	// A rerun could add a dropped table's rows to a new table of the same name.
 	case f.MayBeOtherTable:
 		return Verdict{Action: StateUnknown, Reason: "table-may-be-replaced", Message: messageNoRerun}
 
-	// The object looks unchanged, but so would it in a subrequest that lags.
+	// The object looks unchanged, but it would in a stale read too.
 	case mayOverwriteNewer && f.showsNoChange():
 		return Verdict{Action: StateUnknown, Reason: "read-may-lag", Message: messageNoRerun}
 
-	// The attempt may have created the object, and somebody may have renamed or dropped it since. A second
-	// run would then create it again.
+	// The attempt may have created an object that was later renamed or dropped, and a rerun would
+	// create it again.
 	case f.Creates && f.Unverified && f.Read != ReadUnsupported:
 		return Verdict{Action: StateUnknown, Reason: "creation-unobserved", Message: messageNoRerun}
 
-	// If the first attempt was applied, the second run fails or changes nothing.
+	// If the first attempt was applied, the rerun fails or changes nothing.
 	case f.SafeToRepeat, f.ReadOnly:
 		return Verdict{Action: Run, Reason: "safe-to-repeat"}
 
-	// The request may be a first request, which must not fail only because the server has restarted.
+	// This may be a first request, which must not fail just because the server restarted.
 	case f.MayBeFirst:
 		return Verdict{Action: Run, Reason: "may-be-first-request"}
 
-	// The application's handler is written for a second run, in which it sees runtime.TakenOver.
+	// The handler is written to expect reruns, which it detects with runtime.TakenOver.
 	case f.HasReconcile, f.ExpectsRerun:
 		return Verdict{Action: Run, Reason: "handler-expects-rerun"}
 	}
 
-	// A second run could drop, rename or overwrite newer work, such as a new table of the same name.
+	// A rerun could drop, rename or overwrite newer work, such as a new table of the same name.
 	return Verdict{Action: StateUnknown, Reason: "unsafe-to-repeat", Message: messageNoRerun}
 }
 
 const messageNoRerun = "An earlier attempt of this request was lost and may have been applied; the request is not executed again"
 
-// RerunFacts describes the response of an attempt if another attempt with the same key may have been applied.
+// RerunFacts describes an attempt's response when another attempt with the same key may have been
+// applied.
 type RerunFacts struct {
 	// Succeeded is true if the response is a success.
 	Succeeded bool
 	// Status is the status of the response.
 	Status int
-	// Evidence is about the other attempt. After a 4xx that would be stored, such as 404 or 409, it comes
-	// from a new subrequest. After other responses there is no new subrequest: Trace is RuledOut if AfterLoss has found
-	// that, and otherwise NoProof.
+	// Evidence describes the other attempt. After a 4xx that would be stored, such as 404 or 409,
+	// it comes from a new subrequest. Other responses trigger no subrequest, and Trace is RuledOut
+	// if AfterLoss established that, or else NoProof.
 	Evidence
 }
 
-// AfterRerun decides the response to a second run. The lost attempt may be the cause of its error: a second
-// creation finds that its table exists. The first rule that matches wins.
+// AfterRerun decides how to respond after a rerun, whose error may have been caused by the lost
+// attempt: a repeated creation, for example, finds that its table exists. The first matching rule
+// wins.
 //
 //	Keep          the handler's response, as for a first request
 //	KeepUnknown   the handler's 5xx; the next retry starts at AfterLoss again
@@ -218,11 +229,11 @@ type RerunFacts struct {
 func AfterRerun(f RerunFacts) Verdict {
 	otherHasNoEffect := f.showsNoChange() && !f.MayBeOld && !f.MayStillApply
 	switch {
-	// The request is applied, whatever the lost attempt has done.
+	// The request is applied, whatever the lost attempt did.
 	case f.Succeeded:
 		return Verdict{Action: Keep, Reason: "handler-succeeded"}
 
-	// The lost attempt was still running, and has been applied in the meantime.
+	// The lost attempt was still running and has since been applied.
 	case f.Trace == ResultShown:
 		return Verdict{Action: Succeed, Reason: "lost-attempt-applied"}
 
@@ -230,50 +241,56 @@ func AfterRerun(f RerunFacts) Verdict {
 	case f.Trace == RuledOut:
 		return Verdict{Action: Keep, Reason: "lost-attempt-ruled-out"}
 
-	// The lost attempt was not applied, and would meet the same conflict. The client needs the 409 to make
-	// a new commit. A subrequest that lags cannot tell this from a conflict with the lost attempt itself.
+	// The lost attempt was not applied and would hit the same conflict. The client needs the 409 to
+	// build a new commit. A stale read can't distinguish this from a conflict with the lost attempt
+	// itself.
 	case f.Status == http.StatusConflict && otherHasNoEffect:
 		return Verdict{Action: Keep, Reason: "true-conflict"}
 
-	// The response is a 5xx. It does not claim that the request has failed.
+	// A 5xx doesn't claim that the request failed.
 	case !is3xx4xxOr501(f.Status):
 		return Verdict{Action: KeepUnknown, Reason: "no-refusal"}
 
-	// A client that gives up after a 429 deletes its files. After a 503 it waits too, but keeps them.
+	// A client that gives up after a 429 deletes its files. After a 503 it also backs off, but
+	// keeps them.
 	case f.Status == http.StatusTooManyRequests:
 		return Verdict{Action: TryLater, Reason: "throttled-retry", Message: MessageThrottled}
 	}
 
-	// The client would conclude that the request has failed, although the lost attempt may have applied it.
+	// The client would conclude that the request failed, but the lost attempt may have applied it.
 	return Verdict{
 		Action: StateUnknown, Reason: "rerun-refused",
 		Message: "An earlier attempt of this request was lost; it is unknown whether it was applied",
 	}
 }
 
-// FailureFacts describes an attempt that has just ended with a 5xx, with a timeout or without a response.
-// For a commit that adds a snapshot or creates a table, AfterCommit decides instead.
+// FailureFacts describes an attempt that just ended with a 5xx, a timeout or no response. Commits
+// that add a snapshot or create a table go through AfterCommit instead.
 type FailureFacts struct {
-	// IsSilent is true if the handler has returned without a response, which the client would see as a success.
+	// IsSilent is true if the handler returned without responding, which the client would see as a
+	// success.
 	IsSilent bool
-	// IsSlow is true if the attempt has taken more than 5 seconds, in which others may have undone its change.
+	// IsSlow is true if the attempt took more than 5 seconds, long enough for other clients to undo
+	// its change.
 	IsSlow bool
-	// MayStillRun is true if a timeout middleware has responded, and the handler may continue.
+	// MayStillRun is true if timeout middleware responded and the handler may still be running.
 	MayStillRun bool
-	// IsCommit is true for a commit to tables.
+	// IsCommit is true for a table commit.
 	IsCommit bool
-	// IsUncheckedDrop is true for a drop whose object cannot be read, or was missing before the attempt too.
+	// IsUncheckedDrop is true for a drop whose object is unreadable, or was already missing before
+	// the attempt.
 	IsUncheckedDrop bool
 	// SafeToRepeat is as in LossFacts.
 	SafeToRepeat bool
-	// Evidence comes from a subrequest right after the attempt, before other clients can hide its change.
+	// Evidence comes from a subrequest sent right after the attempt, before other clients can hide
+	// its change.
 	Evidence
 }
 
-// AfterFailure decides the response to an attempt that has failed, and what its retry finds.
+// AfterFailure decides how to respond to a failed attempt, and what its retry will find.
 //
 //	Keep                 the handler's response; after an error, the retry starts at AfterLoss
-//	KeepAndStoreSuccess  the handler's error; the retry gets the normal success as a replay
+//	KeepAndStoreSuccess  the handler's error; the retry gets a replay of the normal success
 //	Succeed              the normal success of the operation
 //	StateUnknown         500 CommitStateUnknownException; the retry starts at AfterLoss
 func AfterFailure(f FailureFacts) Verdict {
@@ -281,7 +298,7 @@ func AfterFailure(f FailureFacts) Verdict {
 	looksUnchanged := f.showsNoChange() || f.Trace == Unchanged || isNotCreated
 	isUnconfirmed := looksUnchanged || f.Read == ReadFailed
 	switch {
-	// The request was applied, and the client needs the body that the handler has not written.
+	// The request was applied, and the client needs the body that the handler never wrote.
 	case f.Trace == ResultShown && f.IsSilent:
 		return Verdict{Action: Succeed, Reason: "silent-attempt-applied"}
 
@@ -289,27 +306,29 @@ func AfterFailure(f FailureFacts) Verdict {
 	case f.Trace == ResultShown:
 		return Verdict{Action: KeepAndStoreSuccess, Reason: "failed-attempt-applied"}
 
-	// The client would take the missing response for a success, but the catalog does not confirm it.
+	// The client would treat the missing response as a success, which the catalog doesn't confirm.
 	case f.IsSilent && isUnconfirmed:
 		return Verdict{Action: StateUnknown, Reason: "no-response", Message: MessageNoResponse}
 	}
 
-	// The response does not claim that the request has failed.
+	// The response doesn't claim that the request failed.
 	return Verdict{Action: Keep, Reason: "no-refusal"}
 }
 
-// LeavesUnverified reports whether the retry of an attempt with the verdict Keep or StateUnknown must
-// distrust an unchanged catalog; see Evidence.Unverified.
+// LeavesUnverified reports whether the retry of an attempt with the verdict Keep or StateUnknown
+// must distrust an unchanged catalog; see Evidence.Unverified.
 func (f FailureFacts) LeavesUnverified() bool {
 	switch {
-	// The history of a table shows a commit later too, unless the commit is yet to be applied.
+	// A commit stays visible in the table's history, unless it has yet to be applied.
 	case f.IsCommit:
 		return f.MayStillRun
-	// The name of a creation must be free. A server without GET routes can show nothing, and must still make progress.
+	// After a creation, the name must still be free. A server without GET routes can't show that,
+	// but must still make progress.
 	case f.SafeToRepeat:
 		nameMayBeTaken := f.Read != ReadMissing && f.Read != ReadUnsupported
 		return f.IsSlow || nameMayBeTaken
-	// The usual cause is an outage, which has stopped the handler too. The retry still compares the object.
+	// The usual cause is an outage that also stopped the handler. The retry still compares the
+	// object.
 	case f.IsUncheckedDrop:
 		return f.IsSlow || f.MayStillRun
 	}

@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// request is a kind of request, as far as the decisions about a lost attempt can tell.
+// request is a kind of request, as far as decisions about a lost attempt are concerned.
 type request int
 
 const (
@@ -17,7 +17,7 @@ const (
 	scanPlan
 )
 
-// anyEvidence returns evidence that Config.Reconcile or a read can give for a request.
+// anyEvidence picks evidence that Config.Reconcile or a read can produce for a request.
 func anyEvidence(c *chooser, kind request) (e Evidence) {
 	e.Unverified = c.either()
 	e.Creates = kind == creation || kind == commitWithFiles && c.either()
@@ -48,12 +48,12 @@ func anySafety(c *chooser, kind request) bool {
 	return isOneOf(kind, creation, commitWithFiles, scanPlan) || kind == otherCommit && c.either()
 }
 
-// looksNotApplied reports whether the attempt was not applied in the state that the read shows.
+// looksNotApplied reports whether the attempt had not been applied as of the loaded state.
 func looksNotApplied(e Evidence) bool {
 	return isOneOf(e.Trace, NotInHistory, RuledOut) || isOneOf(e.Trace, Unchanged, SameFile) && !e.Unverified
 }
 
-// isProvenNotApplied reports whether the evidence proves that the attempt has not been applied so far.
+// isProvenNotApplied reports whether the evidence proves that the attempt hasn't been applied yet.
 func isProvenNotApplied(e Evidence) bool { return looksNotApplied(e) && !e.MayBeOld }
 
 type lossSituation struct {
@@ -73,7 +73,7 @@ func anyLoss(c *chooser) (s lossSituation) {
 	return s
 }
 
-// isHarmlessToRepeat reports whether a second run changes nothing if the lost attempt was applied.
+// isHarmlessToRepeat reports whether a rerun changes nothing if the lost attempt was applied.
 func (s lossSituation) isHarmlessToRepeat() bool {
 	mayBeUndone := s.Trace == FilesInUse || s.MayBeOtherTable || s.Creates && s.Unverified
 	return s.ReadOnly || s.SafeToRepeat && !mayBeUndone

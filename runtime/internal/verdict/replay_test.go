@@ -2,7 +2,7 @@ package verdict
 
 import "testing"
 
-// replaySituation has the value of each fact, also of those that OnReplay does not ask for.
+// replaySituation holds the value of every fact, including those that OnReplay doesn't ask for.
 type replaySituation struct {
 	ReplayFacts
 	listsNamespaces, canRebuild bool
@@ -45,13 +45,14 @@ func anyReplay(c *chooser) (s replaySituation) {
 	return s
 }
 
-// isAccepted reports whether a read has shown that the server accepts the credentials of the retry.
-// For an operation without a rule, Read is already the list of namespaces.
+// isAccepted reports whether a read showed that the server accepts the retry's credentials. For an
+// operation without a rule, Read is already the namespace listing.
 func (s replaySituation) isAccepted() bool {
 	return isOneOf(s.Read, ReadFound, ReadMissing) || s.Read == ReadUnsupported && s.listsNamespaces && !s.IsOpaque && !s.IsInconclusive
 }
 
-// hasPermission reports whether the facts prove that the sender of the retry may see the stored response.
+// hasPermission reports whether the facts prove that the retry's sender may see the stored
+// response.
 func (s replaySituation) hasPermission() bool {
 	couldLoadIt := s.IsSameObject && !s.IsPlan
 	return s.IsAuthorized || s.isAccepted() && (s.Caller == FirstCaller || !s.HasData && !s.IsOpaque || couldLoadIt)

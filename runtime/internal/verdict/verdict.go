@@ -1,25 +1,27 @@
-// Package verdict has the decisions of the guard as pure functions. The guard gathers facts, calls a
-// function of this package, and acts on the result. The functions have no context, request, store or clock.
+// Package verdict implements the guard's decisions as pure functions, with no context, request,
+// store or clock. The guard gathers facts, calls one of these functions and acts on the result:
 //
-//   - [AfterCommit] decides the response to a commit whose handler has not reported a success.
-//   - [AfterLoss] decides the response to a retry if an earlier attempt has no stored outcome.
-//     [AfterFailure] comes before it, and [AfterRerun] after it.
-//   - [OnReplay] decides who gets a stored response.
+//   - [AfterCommit] decides how to respond to a commit whose handler didn't report success.
+//   - [AfterLoss] decides how to respond to a retry when an earlier attempt left no outcome.
+//     [AfterFailure] runs before it, and [AfterRerun] after it.
+//   - [OnReplay] decides who may receive a stored response.
 //
-// Each function is a list of rules, and the first rule that matches wins. The reason in its verdict is the same here, in the
-// log's field "rule" and in docs/troubleshooting.md. A fact that costs a subrequest is a function, which is called at most once,
-// and only if the decision depends on it.
+// Each function is a list of rules, and the first match wins. The verdict's reason also appears in
+// the "rule" log field and in docs/troubleshooting.md. Facts that cost a subrequest (a "read") are
+// functions, which are called at most once and only if the decision depends on them.
 //
-// A replica or a cache that lags may serve a subrequest. So the rules draw only conclusions that hold for old data too:
+// A subrequest may be served by a lagging replica or cache, so the rules draw only conclusions that
+// also hold for stale data:
 //
-//   - If the table has the commit, the commit was applied.
-//   - If the table has another snapshot with the commit's sequence number, the commit can never be applied,
+//   - If the table contains the commit, the commit was applied.
+//   - If another snapshot has the commit's sequence number, the commit can never be applied,
 //     because a table uses each number only once.
-//   - A failed requirement proves a conflict only if the table is newer than the version that the client has loaded.
-//     For an append, the table must contain the parent of the new snapshot, and must have changed since.
-//     For a requirement about the schema, the table must have a higher schema ID than the requirement names.
-//   - An unchanged object proves nothing, so a request that overwrites values does not run again. Creations, drops
-//     and renames do, because otherwise they could never succeed after a 5xx.
+//   - A failed requirement proves a conflict only if the table is newer than the version that the
+//     client loaded. For an append, the table must contain the new snapshot's parent and must have
+//     changed since. For a schema requirement, the table's schema ID must be higher than the
+//     required one.
+//   - An unchanged object proves nothing, so a request that overwrites values is not rerun.
+//     Creations, drops and renames are, because otherwise they could never succeed after a 5xx.
 package verdict
 
 import "net/http"
@@ -27,39 +29,40 @@ import "net/http"
 // Verdict is the result of a decision.
 type Verdict struct {
 	Action Action
-	// Reason names the case that has matched, such as "true-conflict". The log has it in the field "rule".
+	// Reason names the rule that matched, such as "true-conflict". It is logged in the "rule"
+	// field.
 	Reason string
-	// Message is the text for the client if the response is an error of the guard.
+	// Message is the text sent to the client if the guard responds with its own error.
 	Message string
 	// Status is the HTTP status for Refuse.
 	Status int
 }
 
-// Action is the next step of the guard.
+// Action is what the guard does next.
 type Action int
 
 const (
-	// StateUnknown responds with 500 CommitStateUnknownException, after which clients keep their files.
-	// It is the zero value, because it is safe in every situation.
+	// StateUnknown returns 500 CommitStateUnknownException, after which clients keep their files.
+	// It is the zero value because it is always safe.
 	StateUnknown Action = iota
-	// TryLater responds with 503 and Retry-After.
+	// TryLater returns 503 with Retry-After.
 	TryLater
-	// Refuse responds with Verdict.Status.
+	// Refuse returns Verdict.Status.
 	Refuse
-	// KeyReused responds with 422 IdempotencyKeyReusedException.
+	// KeyReused returns 422 IdempotencyKeyReusedException.
 	KeyReused
-	// NotReplayable responds with 500, and says that the request was executed before.
+	// NotReplayable returns a 500 saying that the request was already executed.
 	NotReplayable
 
-	// Keep sends the response of the handler.
+	// Keep sends the handler's response.
 	Keep
 	// KeepUnknown sends the handler's 5xx. The outcome stays unknown, whatever the response says.
 	KeepUnknown
 	// KeepAndStoreSuccess sends the handler's error, but stores a success for the retry.
 	KeepAndStoreSuccess
-	// Succeed responds with a success that the guard has built from a subrequest, or with Config.Reconcile.
+	// Succeed returns a success built from a subrequest or by Config.Reconcile.
 	Succeed
-	// SucceedWithoutData responds with a success that shows no table.
+	// SucceedWithoutData returns a success that omits the table.
 	SucceedWithoutData
 
 	// Run runs the handler again.
@@ -69,40 +72,41 @@ const (
 
 	// Replay sends the stored response.
 	Replay
-	// Rebuild sends the stored response with the current state and new credentials of its object.
+	// Rebuild sends the stored response with the object's current state and new credentials.
 	Rebuild
 )
 
-// Read is the result of a subrequest that the guard has sent to its own server, with the caller's credentials.
+// Read is the result of a subrequest that the guard sent to its own server with the caller's
+// credentials.
 type Read int
 
 const (
-	// ReadUnsupported means that the guard has sent no subrequest, or that the response shows neither the object
-	// nor the caller's rights. For example, the server has no such route.
+	// ReadUnsupported means that no subrequest was sent, or that the response shows neither the
+	// object nor the caller's permissions, for example because the server has no such route.
 	ReadUnsupported Read = iota
-	// ReadFound means that the server has returned the object.
+	// ReadFound means that the server returned the object.
 	ReadFound
 	// ReadMissing means that the catalog reports that the object does not exist.
 	ReadMissing
-	// ReadDenied means that the server has refused the caller with 401, 403 or 419.
+	// ReadDenied means that the server rejected the caller with 401, 403 or 419.
 	ReadDenied
 	// ReadFailed means a timeout, a 429 or a 5xx. A later subrequest may succeed.
 	ReadFailed
 )
 
-// These messages also belong to responses for which the guard needs no decision of this package.
+// These messages are also used in responses that the guard sends without consulting this package.
 const (
 	MessageNoResponse = "The handler has sent no response; it is unknown whether the request was applied"
 	MessageThrottled  = "Too many requests; an earlier attempt of this request may have been applied"
-	// MessageRefusedRetry is followed by the message of the refusal.
+	// MessageRefusedRetry is a prefix for the rejection's own message.
 	MessageRefusedRetry = "This request is refused, but an earlier attempt may have been applied: "
 )
 
 func is2xx(status int) bool { return status >= 200 && status <= 299 }
 func is4xx(status int) bool { return status >= 400 && status <= 499 }
 
-// is3xx4xxOr501 reports whether clients conclude from the status of an error that the request was not
-// applied. They may then delete files.
+// is3xx4xxOr501 reports whether status tells clients that the request was not applied, after which
+// they may delete files.
 func is3xx4xxOr501(status int) bool {
 	is3xx := status >= 300 && status <= 399
 	return is3xx || is4xx(status) || status == http.StatusNotImplemented

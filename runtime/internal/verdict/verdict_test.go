@@ -9,11 +9,12 @@ import (
 	"testing"
 )
 
-// The tests of this package try all consistent combinations of the facts. They assert rules 2, 4 and 5 of
-// docs/library/guarantees.md#guarantees in terms of facts and actions only, so they hold for any order and any names of rules.
+// These tests enumerate every consistent combination of facts. They assert guarantees 2, 4 and 5 of
+// docs/library/guarantees.md#guarantees purely in terms of facts and actions, so they don't depend
+// on the order or names of the rules.
 
-// chooser enumerates combinations. A test's function builds one combination with calls of pick, and a
-// choice may depend on the earlier ones. So the function states which combinations are consistent.
+// chooser enumerates combinations. A test builds one combination by calling pick, and because each
+// choice may depend on earlier ones, the test also defines which combinations are consistent.
 type chooser struct {
 	chosen, sizes []int
 	depth         int
@@ -29,7 +30,7 @@ func pick[T any](c *chooser, values ...T) T {
 
 func (c *chooser) either() bool { return pick(c, false, true) }
 
-// next moves to the next combination, and returns false after the last.
+// next advances to the next combination, and returns false after the last.
 func (c *chooser) next() bool {
 	for last := c.depth - 1; last >= 0; last-- {
 		if c.chosen[last]++; c.chosen[last] < c.sizes[last] {
@@ -42,7 +43,8 @@ func (c *chooser) next() bool {
 
 func isOneOf[T comparable](value T, values ...T) bool { return slices.Contains(values, value) }
 
-// once returns a fact that fails the test if a decision asks for it twice, because that would cost a second read.
+// once returns a lazy fact that fails the test if it is evaluated twice, which would cost a second
+// read.
 func once[T any](t *testing.T, value T) func() T {
 	isUsed := false
 	return func() T {
@@ -54,16 +56,18 @@ func once[T any](t *testing.T, value T) func() T {
 	}
 }
 
-// invariant is a promise for each situation S.
+// invariant is a promise that must hold in every situation S.
 type invariant[S any] struct {
 	promise string
 	// isBroken reports whether a verdict breaks the promise.
 	isBroken func(S, Verdict) bool
-	// exceptions maps the reason of each accepted break to its situations. Each of them must be needed.
+	// exceptions maps the reason of each accepted violation to the situations in which it is
+	// allowed. Every entry must be needed.
 	exceptions map[string]func(S) bool
 }
 
-// checkAll decides each situation that build can return. rules are the names that must occur.
+// checkAll checks the decision for every situation that build can return. Each of rules must be
+// reached.
 func checkAll[S any](t *testing.T, build func(*chooser) S, decide func(S) Verdict, rules []string, invariants []invariant[S]) {
 	t.Helper()
 	reached, needed, broken, count := map[string]bool{}, map[string]bool{}, map[string]bool{}, 0
@@ -115,7 +119,7 @@ func (i invariant[S]) excuses(s S) (reasons []string) {
 
 var ruleName = regexp.MustCompile(`^"([a-z]+(?:-[a-z]+)*)"$`)
 
-// rulesIn returns the names of the rules in some functions of a source file.
+// rulesIn returns the rule names used in the given functions of a source file.
 func rulesIn(t *testing.T, file string, functions ...string) (names []string) {
 	t.Helper()
 	source, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
@@ -142,7 +146,7 @@ func rulesIn(t *testing.T, file string, functions ...string) (names []string) {
 }
 
 var (
-	// After a refusal, clients conclude that the request was not applied, and delete its files.
+	// After a rejection, clients conclude that the request was not applied and delete its files.
 	rejections  = []int{307, 400, 401, 403, 404, 409, 419, 429, 501}
 	serverFails = []int{500, 502, 503}
 	allReads    = []Read{ReadUnsupported, ReadFound, ReadMissing, ReadDenied, ReadFailed}
