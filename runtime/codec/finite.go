@@ -13,19 +13,21 @@ import (
 	"strings"
 )
 
-// A function gets some parameters and forms as texts, and parses their numbers itself. strconv.ParseFloat accepts NaN and
-// Inf, which no schema allows, and NaN passes each check of a range. The functions in this file refuse only these texts.
+// Functions receive some parameters and forms as strings and parse the numbers themselves.
+// strconv.ParseFloat accepts NaN and Inf, which no schema allows, and NaN slips through range
+// checks. This file rejects those values and nothing else.
 
 func isFinite(number float64) bool { return !math.IsNaN(number) && !math.IsInf(number, 0) }
 
-// isNaNOrInfinity reports whether a text is such a value for strconv.ParseFloat. A text such as 1e999 is a valid number,
-// and ParseFloat gives the function an error for it.
+// isNaNOrInfinity reports whether strconv.ParseFloat parses text as NaN or infinity. It is false
+// for 1e999, a valid number for which ParseFloat returns an error to the function.
 func isNaNOrInfinity(text string) bool {
 	number, err := strconv.ParseFloat(strings.TrimSpace(text), 64)
 	return err == nil && !isFinite(number)
 }
 
-// CheckFiniteValues refuses the request if an object in the query has NaN or infinity where the named shape has a number.
+// CheckFiniteValues rejects the request if an object in the query has NaN or infinity where the
+// named shape expects a number.
 func (c *Checker) CheckFiniteValues(p Parameter, shape string) {
 	p.shape = nil
 	if err := checkFinite(Values(p), p.name, c.shape(shape)); err != nil {
@@ -33,23 +35,24 @@ func (c *Checker) CheckFiniteValues(p Parameter, shape string) {
 	}
 }
 
-// CheckFiniteTexts is like CheckFiniteValues for a parameter that the function gets as a string or as a list of strings.
+// CheckFiniteTexts is like CheckFiniteValues for a parameter that the function receives as a string
+// or list of strings.
 func (c *Checker) CheckFiniteTexts(p Parameter, shape string) {
 	p.checkFiniteText(c.shape(shape))
 
-	// A value may contain an encoded separator, so a function may also split the text before it decodes the parts.
+	// A value may contain an encoded separator, so a function may also split before decoding.
 	if p.in == inPath || p.in == inCookie {
 		p.encoded = true
 		p.checkFiniteText(c.shape(shape))
 	}
 }
 
-// checkFiniteText splits the text of the parameter, decodes the parts, and checks them.
+// checkFiniteText splits the parameter, then decodes and checks the parts.
 func (p *Parameter) checkFiniteText(shape *linkedShape) {
 	text := strings.Join(p.appendTexts(nil, true), ",")
 	var values url.Values
 	if shape.notNull().types&JSONObject != 0 {
-		values = splitMembers(text, p.name)
+		values = splitProperties(text, p.name)
 	} else {
 		values = url.Values{"": strings.FieldsFunc(text, isOneOf(",;=."))} // neither half of 1.5 is NaN
 	}
@@ -58,7 +61,7 @@ func (p *Parameter) checkFiniteText(shape *linkedShape) {
 	}
 }
 
-// decodeParts removes the percent-encoding from names and values, and the quotes that a cookie may have.
+// decodeParts percent-decodes names and values, and strips the quotes that a cookie may have.
 func decodeParts(parts url.Values) url.Values {
 	decode := func(part string) string {
 		part = strings.Trim(part, `"`)
@@ -76,26 +79,26 @@ func decodeParts(parts url.Values) url.Values {
 	return decoded
 }
 
-// splitMembers returns the members of an object in a path, a header or a cookie.
-func splitMembers(text, parameter string) url.Values {
+// splitProperties returns the properties of an object in a path, header or cookie.
+func splitProperties(text, parameter string) url.Values {
 	separator := ","
 	switch hasCommas := strings.Contains(text, ","); {
-	case strings.HasPrefix(text, ";"+parameter+"=") && hasCommas: // the style matrix without explode
+	case strings.HasPrefix(text, ";"+parameter+"=") && hasCommas: // matrix style, not exploded
 		_, text, _ = strings.Cut(text, "=")
-	case strings.HasPrefix(text, "."): // the style label
+	case strings.HasPrefix(text, "."): // label style
 		text = text[1:]
 		if !hasCommas || isExploded(text) {
 			separator = "."
 		}
 	}
 
-	members := url.Values{}
+	properties := url.Values{}
 	if isExploded(text) {
 		for pair := range strings.FieldsFuncSeq(text, isOneOf(separator+";")) {
 			name, value, _ := strings.Cut(pair, "=")
-			members.Add(strings.TrimSpace(name), value)
+			properties.Add(strings.TrimSpace(name), value)
 		}
-		return members
+		return properties
 	}
 	step := 2
 	if separator == "." { // a value may contain dots too, so each word may be a name
@@ -103,19 +106,19 @@ func splitMembers(text, parameter string) url.Values {
 	}
 	words := strings.Split(text, separator)
 	for i := 1; i < len(words); i += step {
-		members.Add(strings.TrimSpace(words[i-1]), words[i])
+		properties.Add(strings.TrimSpace(words[i-1]), words[i])
 	}
-	return members
+	return properties
 }
 
-// isExploded reports whether the text of an object has the form a=1,b=2, and not a,1,b,2.
+// isExploded reports whether an object is serialized as a=1,b=2 rather than a,1,b,2.
 func isExploded(text string) bool {
 	first, _, _ := strings.Cut(text, ",")
 	return strings.Contains(first, "=")
 }
 
-// CheckFiniteParts is like CheckFiniteValues for a body of the type multipart/form-data. It ignores other bodies, and
-// leaves a malformed form to the function.
+// CheckFiniteParts is like CheckFiniteValues for a multipart/form-data body. It ignores other
+// bodies, and leaves a malformed form to the function.
 func (c *Checker) CheckFiniteParts(body Content, shape string) {
 	const maxNumberLength = 1 << 10
 	if body.mediaType != "multipart/form-data" {
@@ -133,8 +136,8 @@ func (c *Checker) CheckFiniteParts(body Content, shape string) {
 	}
 }
 
-// checkFinite checks the entries of a query or a form, with keys such as range[min] or range.min. A key may begin with
-// the name of the parameter.
+// checkFinite checks query or form entries with keys such as range[min] or range.min. A key may
+// start with the parameter's name.
 func checkFinite(values url.Values, parameter string, shape *linkedShape) *shapeError {
 	hasSuspectElement := func(text string) bool {
 		return slices.ContainsFunc(strings.FieldsFunc(text, isOneOf(",| ")), isNaNOrInfinity)
@@ -147,7 +150,7 @@ func checkFinite(values url.Values, parameter string, shape *linkedShape) *shape
 			key = strings.TrimPrefix(key, parameter)
 		}
 		path := []string{key}
-		if shape.notNull().memberIndex([]byte(key)) < 0 { // a declared name may contain these characters
+		if shape.notNull().propertyIndex([]byte(key)) < 0 { // a declared name may contain these characters
 			path = strings.FieldsFunc(key, isOneOf("[]."))
 		}
 		if shape.needsNumberAt(path) {
@@ -162,7 +165,8 @@ func isOneOf(characters string) func(rune) bool {
 	return func(r rune) bool { return strings.ContainsRune(characters, r) }
 }
 
-// needsNumberAt reports whether the value at a path of members and indexes may be a number, and cannot be a string.
+// needsNumberAt reports whether the value at a path of property names and indexes can be a number
+// but not a string.
 func (s *linkedShape) needsNumberAt(path []string) bool {
 	shapes := s.appendAlternatives(nil)
 	for _, name := range path {
@@ -174,14 +178,14 @@ func (s *linkedShape) needsNumberAt(path []string) bool {
 	return allows(JSONInteger) && !allows(JSONString)
 }
 
-// alternativesAt returns the shapes that a member or an index can have within a value of one of the shapes.
+// alternativesAt returns the possible shapes of a property or index within any of shapes.
 func alternativesAt(shapes []*linkedShape, name string) (inner []*linkedShape) {
 	_, err := strconv.Atoi(name)
 	isIndex := err == nil
 	for _, shape := range shapes {
-		switch i := shape.memberIndex([]byte(name)); {
+		switch i := shape.propertyIndex([]byte(name)); {
 		case i >= 0:
-			inner = shape.members[i].shape.appendAlternatives(inner)
+			inner = shape.properties[i].shape.appendAlternatives(inner)
 		case shape.items != nil && isIndex:
 			inner = shape.items.appendAlternatives(inner)
 		case shape.open:
@@ -191,7 +195,8 @@ func alternativesAt(shapes []*linkedShape, name string) (inner []*linkedShape) {
 	return inner
 }
 
-// appendAlternatives appends a shape and its variants. It also appends the shape of elements, because a key may omit the index.
+// appendAlternatives appends a shape and its variants. It includes element shapes, because a key
+// may omit the index.
 func (s *linkedShape) appendAlternatives(shapes []*linkedShape) []*linkedShape {
 	s = s.notNull()
 	if slices.Contains(shapes, s) {

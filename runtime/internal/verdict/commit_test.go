@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-// commitSituation has the value of each fact, also of those that AfterCommit does not ask for.
+// commitSituation holds the value of every fact, including those that AfterCommit doesn't ask for.
 type commitSituation struct {
 	CommitFacts
 	found            Search
 	failsRequirement bool
 }
 
-var commitStatuses = slices.Concat([]int{0, 200, 204}, refusals, serverFails)
+var commitStatuses = slices.Concat([]int{0, 200, 204}, rejections, serverFails)
 
 func anyCommit(c *chooser) (s commitSituation) {
 	s.Status = pick(c, commitStatuses...)
@@ -41,10 +41,11 @@ func anyCommit(c *chooser) (s commitSituation) {
 	return s
 }
 
-// isApplied reports whether a table has the commit, or a part of it.
+// isApplied reports whether a table contains all or part of the commit.
 func (s commitSituation) isApplied() bool { return isOneOf(s.found.Presence, InEffect, Undone, InPart) }
 
-// isNeverApplied reports whether the facts prove that no table has the commit, and that no run will add it.
+// isNeverApplied reports whether the facts prove that no table contains the commit and no run will
+// add it.
 func (s commitSituation) isNeverApplied() bool {
 	switch {
 	case s.found.Presence == Superseded:
@@ -52,7 +53,7 @@ func (s commitSituation) isNeverApplied() bool {
 	case s.found.Presence == Absent, s.found.LogsRuleOut:
 		return !s.found.OtherMayApply || s.failsRequirement
 	}
-	// The refusal of the only attempt is the truth, if the catalog applies a request as a whole. But a
+	// Rejecting the only attempt is truthful if the catalog applies requests atomically. However, a
 	// handler can conflict with its own change, which a failed read may hide.
 	mayHideChange := s.Status == 409 && s.found.Read == ReadFailed
 	return s.IsFirst && !s.isApplied() && !s.found.TableByTable && !mayHideChange
@@ -66,7 +67,7 @@ func TestAfterCommit(t *testing.T) {
 		s.Search = once(t, s.found)
 		return AfterCommit(s.CommitFacts)
 	}
-	isRefused := func(s situation, v Verdict) bool { return v.Action == Keep && slices.Contains(refusals, s.Status) }
+	isRefused := func(s situation, v Verdict) bool { return v.Action == Keep && slices.Contains(rejections, s.Status) }
 	needsNewToken := func(s situation) bool { return isOneOf(s.Status, 401, 419) && !s.HasKey && !s.DeletesAfterExpiredToken }
 	isUnseenAndDenied := func(s situation) bool { return isOneOf(s.Status, 401, 403, 419) && !s.found.OtherSucceeded }
 

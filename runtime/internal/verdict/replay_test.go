@@ -2,7 +2,7 @@ package verdict
 
 import "testing"
 
-// replaySituation has the value of each fact, also of those that OnReplay does not ask for.
+// replaySituation holds the value of every fact, including those that OnReplay doesn't ask for.
 type replaySituation struct {
 	ReplayFacts
 	listsNamespaces, canRebuild bool
@@ -45,14 +45,15 @@ func anyReplay(c *chooser) (s replaySituation) {
 	return s
 }
 
-// isAccepted reports whether a read has shown that the server accepts the credentials of the retry.
-// For an operation without a rule, Read is already the list of namespaces.
+// isAccepted reports whether a read showed that the server accepts the retry's credentials. For an
+// operation without a rule, Read is already the namespace listing.
 func (s replaySituation) isAccepted() bool {
 	return isOneOf(s.Read, ReadFound, ReadMissing) || s.Read == ReadUnsupported && s.listsNamespaces && !s.IsOpaque && !s.IsInconclusive
 }
 
-// hasRight reports whether the facts prove that the sender of the retry may see the stored response.
-func (s replaySituation) hasRight() bool {
+// hasPermission reports whether the facts prove that the retry's sender may see the stored
+// response.
+func (s replaySituation) hasPermission() bool {
 	couldLoadIt := s.IsSameObject && !s.IsPlan
 	return s.IsAuthorized || s.isAccepted() && (s.Caller == FirstCaller || !s.HasData && !s.IsOpaque || couldLoadIt)
 }
@@ -69,7 +70,7 @@ func TestOnReplay(t *testing.T) {
 	checkAll(t, anyReplay, decide, rulesIn(t, "replay.go", "OnReplay", "replay", "withhold", "refuse"), []invariant[situation]{
 		{
 			promise:  "rule 5: a stored response goes only to a caller with the right to it",
-			isBroken: func(s situation, v Verdict) bool { return replays(v) && !s.hasRight() },
+			isBroken: func(s situation, v Verdict) bool { return replays(v) && !s.hasPermission() },
 			exceptions: map[string]func(situation) bool{
 				"without reads, the guard can check only that the credentials are those of the first request": func(s situation) bool {
 					return s.Caller == FirstCaller && s.Read == ReadUnsupported && !s.IsInconclusive && !(s.HandlerMayAuthenticate && s.HasData)
