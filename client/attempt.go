@@ -31,9 +31,9 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	if a.err == nil {
 		return a.response, nil
 	}
-	if refusal, ok := errors.AsType[*StatusError](a.err); ok && !l.unprotected {
+	if statusErr, ok := errors.AsType[*StatusError](a.err); ok && !l.unprotected {
 		// Iceberg's clients have their own errors for a 5xx of the catalog.
-		isCatalogFailure := refusal.Status >= 500 && refusal.Type+refusal.Message != "" && !l.options.ResolveCommits
+		isCatalogFailure := statusErr.Status >= 500 && statusErr.Type+statusErr.Message != "" && !l.options.ResolveCommits
 		if isCatalogFailure || !l.mayHaveApplied {
 			return a.response, nil
 		}
@@ -91,15 +91,15 @@ func (l *retryLoop) sendOnce() (a attempt) {
 	for {
 		// Each round takes a connection out of the pool, so the loop ends at the latest with a new connection.
 		conns := &connectionFilter{rejectsIdle: isSentOnce && l.buffered && l.options.mayRejectConnections()}
-		a = l.sendThrough(conns)
+		a = l.sendFiltered(conns)
 		if a.err == nil || !conns.hasRejectedAll() {
 			return a
 		}
 	}
 }
 
-// sendThrough is sendOnce on a connection that the filter accepts.
-func (l *retryLoop) sendThrough(conns *connectionFilter) (a attempt) {
+// sendFiltered is sendOnce on a connection that the filter accepts.
+func (l *retryLoop) sendFiltered(conns *connectionFilter) (a attempt) {
 	var sent atomic.Int32
 	trace := conns.trace()
 	trace.WroteHeaders = func() { sent.Add(1) }
@@ -140,9 +140,9 @@ func (l *retryLoop) record(a *attempt) {
 	}
 
 	commitsOneObject := l.standard.Effect == iceberg.Commit && l.standard.ReturnsObject()
-	if l.forDuckDB && commitsOneObject && a.cutSuccess != nil {
-		l.cutSuccess = a.cutSuccess
-	} else if l.cutSuccess != nil { // further retries could outlast DuckDB's timeout
+	if l.forDuckDB && commitsOneObject && a.truncatedSuccess != nil {
+		l.truncatedSuccess = a.truncatedSuccess
+	} else if l.truncatedSuccess != nil { // further retries could outlast DuckDB's timeout
 		a.retry = false
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// looksBeforeBlindSend is the number of failed loads after which a commit is sent again without one.
-const looksBeforeBlindSend = 3
+// checksBeforeBlindResend is the number of failed loads after which a commit is sent again without one.
+const checksBeforeBlindResend = 3
 
 // commitLoop sends a commit, and loads its tables until they prove the outcome.
 type commitLoop struct {
@@ -38,33 +38,33 @@ var errSentBefore = errors.New("the same commit was sent before")
 
 // resolve returns the response of the catalog, or a response that the tables prove.
 func (c *commitLoop) resolve() (*http.Response, error) {
-	hasSameKey := c.recallEarlierRequests()
+	hasSameKey := c.register()
 	if c.isRepeated && c.forDuckDB && c.keyed {
-		return c.repeatForDuckDB(hasSameKey)
+		return c.resendForDuckDB(hasSameKey)
 	}
 	if c.isRepeated && !hasSameKey {
-		return c.lookUntilProven()
+		return c.pollUntilResolved()
 	}
 	if response := c.sendCommit(); response != nil {
 		return response, nil
 	}
-	if c.needsNoLoad() && c.forget() {
+	if c.needsNoLoad() && c.unregister() {
 		if c.pending == nil {
 			return nil, c.cause
 		}
 		return c.pending, nil
 	}
-	return c.lookUntilProven()
+	return c.pollUntilResolved()
 }
 
-// recallEarlierRequests registers the commit, and sets the history from the caller's earlier requests with
+// register registers the commit, and sets the history from the caller's earlier requests with
 // it. hasSameKey is true if the server can recognise all requests with this commit by their key.
-func (c *commitLoop) recallEarlierRequests() (hasSameKey bool) {
+func (c *commitLoop) register() (hasSameKey bool) {
 	c.isRepeated = c.transport.sentCommits.add(c.digest)
 	c.mayHaveApplied = c.mayHaveApplied || c.isRepeated
 	wasDeclined := c.transport.declinedCommits.remove(c.digest)
 
-	isRepeatedWithNewKey := c.isRepeated && !c.hasCallersKey
+	isRepeatedWithNewKey := c.isRepeated && !c.hasCallerKey
 	hasSameKey = c.keyed && !c.unprotected && !isRepeatedWithNewKey
 	c.history = commitcheck.Attempts{MayHaveApplied: c.mayHaveApplied && !wasDeclined, AreKnown: hasSameKey || wasDeclined}
 	return hasSameKey
@@ -76,12 +76,12 @@ func (c *commitLoop) needsNoLoad() bool {
 	if c.mayHaveApplied {
 		return false
 	}
-	return c.pending == nil || isDenied(c.cause) || isForwarded(c.pending)
+	return c.pending == nil || isDenied(c.cause) || isRedirect(c.pending)
 }
 
-// forget removes a commit that was not applied from the sent commits. It returns false if the caller
+// unregister removes a commit that was not applied from the sent commits. It returns false if the caller
 // has repeated the commit meanwhile, because that request may apply it.
-func (c *commitLoop) forget() bool {
+func (c *commitLoop) unregister() bool {
 	if c.transport.sentCommits.removeIfSingle(c.digest) || c.isRepeated || c.history.MayHaveApplied {
 		return true
 	}
@@ -115,17 +115,17 @@ func (c *commitLoop) sendCommit() *http.Response {
 	return nil
 }
 
-// lookUntilProven resolves a commit that may have been applied, or may still be applied.
-func (c *commitLoop) lookUntilProven() (*http.Response, error) {
+// pollUntilResolved resolves a commit that may have been applied, or may still be applied.
+func (c *commitLoop) pollUntilResolved() (*http.Response, error) {
 	ctx := c.request.Context()
 	c.mayHaveApplied = true
 	for n := 1; ; n++ {
-		found := c.lookup.look(ctx)
+		found := c.lookup.check(ctx)
 		if response := c.conclude(found, n); response != nil {
 			return response, nil
 		}
 		maySend := c.maySend(found, n)
-		if c.isLastLook(found, maySend) {
+		if c.isLastCheck(found, maySend) {
 			return nil, c.unresolved(found.err, c.cause)
 		}
 		pause, stop := c.nextPause(n, attempt{retry: true, response: c.lastResponse})
@@ -144,17 +144,17 @@ func (c *commitLoop) lookUntilProven() (*http.Response, error) {
 	}
 }
 
-// isLastLook reports whether further looks are useless, after a look without proof.
-func (c *commitLoop) isLastLook(found finding, maySend bool) bool {
+// isLastCheck reports whether further looks are useless, after a look without proof.
+func (c *commitLoop) isLastCheck(found finding, maySend bool) bool {
 	switch {
 	case isDenied(found.err): // the next loads have the same credentials
 		return true
-	case c.cutSuccess != nil: // DuckDB accepts this part of a success, and must get it before its timeout
+	case c.truncatedSuccess != nil: // DuckDB accepts this part of a success, and must get it before its timeout
 		return true
 	}
 	// The tables may use the files, and no attempt is going to complete the proof.
 	mayUseFiles := found.KeepFiles && found.err == nil
-	return mayUseFiles && !maySend && !c.mayBeHalfway(found)
+	return mayUseFiles && !maySend && !c.mayBeMidTransaction(found)
 }
 
 // giveUp returns the result for the caller if a limit ends the loop after look number n.
@@ -168,22 +168,22 @@ func (c *commitLoop) giveUp(found finding, n int, limit error) (*http.Response, 
 	return nil, c.unresolved(fmt.Errorf("after check %d, %w", n, limit), c.cause)
 }
 
-// mayBeHalfway reports whether a running attempt may be between two tables of a transaction.
-func (c *commitLoop) mayBeHalfway(found finding) bool {
-	return c.history.MayHaveApplied && len(c.lookup.commit.Changes) > 1 && found.hasPart()
+// mayBeMidTransaction reports whether a running attempt may be between two tables of a transaction.
+func (c *commitLoop) mayBeMidTransaction(found finding) bool {
+	return c.history.MayHaveApplied && len(c.lookup.commit.Changes) > 1 && found.hasAnyPart()
 }
 
 func (c *commitLoop) isDeclined() bool { return c.pending != nil && isDeclined(c.pending) }
 
 // conclude returns the response for the caller after look number n, or nil without proof.
 func (c *commitLoop) conclude(found finding, n int) *http.Response {
-	isRefused := c.pending != nil && !c.isDeclined()
+	isRejected := c.pending != nil && !c.isDeclined()
 	switch {
 	case found.InEffect:
 		return c.respond(found)
-	case found.Superseded && !isRefused:
+	case found.Superseded && !isRejected:
 		return c.respond(found)
-	case c.pending == nil || found.hasPart():
+	case c.pending == nil || found.hasAnyPart():
 		return nil
 	case c.isDeclined():
 		return c.concludeDeclined(found, n)
@@ -196,7 +196,7 @@ func (c *commitLoop) conclude(found finding, n int) *http.Response {
 	if history.IsConflict && !c.keyed && c.attempts > 1 {
 		history.MayHaveApplied = true
 	}
-	if found.allowsRefusal(history) && c.forget() {
+	if found.allowsRejection(history) && c.unregister() {
 		return c.pending
 	}
 	return nil
@@ -205,7 +205,7 @@ func (c *commitLoop) conclude(found finding, n int) *http.Response {
 // concludeDeclined is conclude for a pending response that asks for a later retry.
 func (c *commitLoop) concludeDeclined(found finding, n int) *http.Response {
 	switch {
-	case found.err != nil && !isDenied(found.err) && n < looksBeforeBlindSend: // the next look may succeed
+	case found.err != nil && !isDenied(found.err) && n < checksBeforeBlindResend: // the next look may succeed
 		return nil
 	case found.State == commitcheck.NotApplied && c.pending.StatusCode == http.StatusServiceUnavailable && c.attempts == 1:
 		return nil // after the first 503, the loop itself may send the commit again
@@ -222,7 +222,7 @@ func (c *commitLoop) concludeDeclined(found finding, n int) *http.Response {
 func (c *commitLoop) maySend(found finding, n int) bool {
 	isAbsent := found.State == commitcheck.NotApplied
 	switch {
-	case found.hasPart(), found.err != nil && n < looksBeforeBlindSend:
+	case found.hasAnyPart(), found.err != nil && n < checksBeforeBlindResend:
 		return false
 	case c.attempts == 0: // on a direct connection, the catalog would get the caller's repetition
 		return !found.KeepFiles || c.history.AreKnown
@@ -293,7 +293,7 @@ func (c *commitLoop) sendAndWatch() (*http.Response, error) {
 // watch loads the tables until they have the commit, or until ctx ends.
 func (c *commitLoop) watch(ctx context.Context) finding {
 	for wait.For(ctx, c.options.CheckInterval) == nil {
-		if found := c.lookup.look(ctx); found.InEffect {
+		if found := c.lookup.check(ctx); found.InEffect {
 			return found
 		}
 	}

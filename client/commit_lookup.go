@@ -31,11 +31,11 @@ type finding struct {
 	err    error // of a load
 }
 
-// hasPart reports whether the tables have the commit, or a part of it.
-func (f finding) hasPart() bool { return f.Partial || f.State == commitcheck.Applied }
+// hasAnyPart reports whether the tables have the commit, or a part of it.
+func (f finding) hasAnyPart() bool { return f.Partial || f.State == commitcheck.Applied }
 
-// look loads the tables.
-func (l *commitLookup) look(ctx context.Context) finding {
+// check loads the tables.
+func (l *commitLookup) check(ctx context.Context) finding {
 	found := finding{tables: map[*commitcheck.Commit]loadedObject{}}
 	found.Finding, found.err = l.commit.Find(func(change commitcheck.Change) ([]byte, error) {
 		table, err := l.load(ctx, l.pathOf(change))
@@ -45,8 +45,8 @@ func (l *commitLookup) look(ctx context.Context) finding {
 	return found
 }
 
-// allowsRefusal reports whether the caller may get the catalog's refusal, and delete the commit's files.
-func (f finding) allowsRefusal(attempts commitcheck.Attempts) bool {
+// allowsRejection reports whether the caller may get the catalog's refusal, and delete the commit's files.
+func (f finding) allowsRejection(attempts commitcheck.Attempts) bool {
 	if f.err != nil || f.Superseded {
 		return f.Superseded
 	}

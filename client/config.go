@@ -70,7 +70,7 @@ func (t *Transport) loadConfig(r *http.Request, m match) (catalogConfig, error) 
 	}
 	l := &retryLoop{options: &t.options, op: getConfig, request: request, timeout: t.options.AttemptTimeout}
 	response, err := l.sendUntilFinal()
-	if refusal, ok := errors.AsType[*StatusError](err); ok && t.options.ResolveCommits && !isTemporary(refusal.Status) {
+	if statusErr, ok := errors.AsType[*StatusError](err); ok && t.options.ResolveCommits && !isTemporary(statusErr.Status) {
 		return catalogConfig{}, nil // it may need a warehouse; the mutation is safe without a key too
 	}
 	if err != nil {
@@ -151,16 +151,16 @@ func previousRequest(r *http.Request) *http.Request {
 
 // isConfig reports whether text is a catalog configuration.
 func isConfig(text []byte) bool {
-	var members map[string]json.RawMessage
-	if json.Unmarshal(text, &members) != nil || members == nil {
+	var fields map[string]json.RawMessage
+	if json.Unmarshal(text, &fields) != nil || fields == nil {
 		return false
 	}
 	for _, name := range []string{"defaults", "overrides", "endpoints", "idempotency-key-lifetime"} {
-		if _, ok := members[name]; ok {
+		if _, ok := fields[name]; ok {
 			return true
 		}
 	}
-	return len(members) == 0
+	return len(fields) == 0
 }
 
 // parseConfig reads the response to GET /v1/config.

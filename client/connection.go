@@ -25,13 +25,13 @@ func (o *Options) roundTrip(r *http.Request) (*http.Response, error) {
 	})
 	// The connections must be gone before the next check or attempt, but not much earlier: a healthy catalog can need
 	// two seconds to check a token and load a large table.
-	patience := min(o.CheckInterval, o.AttemptTimeout, firstLoadTimeout) * 3 / 4
+	stallTimeout := min(o.CheckInterval, o.AttemptTimeout, firstLoadTimeout) * 3 / 4
 	server := origin(r)
 	host := r.Host
-	timer := time.AfterFunc(patience, func() {
+	timer := time.AfterFunc(stallTimeout, func() {
 		o.closeIdleConnections()
 		if isHTTP2.Load() {
-			o.retireHTTP2Connection(server, host, patience)
+			o.retireHTTP2Connection(server, host, stallTimeout)
 		}
 	})
 

@@ -18,36 +18,36 @@ const (
 	transferTime       = 400 * time.Millisecond // of 4 MB
 )
 
-// distantNetwork delays each response like that of a large table.
-type distantNetwork struct {
+// highLatencyNetwork delays each response like that of a large table.
+type highLatencyNetwork struct {
 	http.RoundTripper
 	closings atomic.Int32
 }
 
-func (n *distantNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
+func (n *highLatencyNetwork) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := wait.For(r.Context(), authenticationTime+loadTime+transferTime); err != nil {
 		return nil, err
 	}
 	return n.RoundTripper.RoundTrip(r)
 }
 
-func (n *distantNetwork) CloseIdleConnections() { n.closings.Add(1) }
+func (n *highLatencyNetwork) CloseIdleConnections() { n.closings.Add(1) }
 
-func (n *distantNetwork) install(o *client.Options) {
+func (n *highLatencyNetwork) install(o *client.Options) {
 	n.RoundTripper = o.Base
 	o.Base = n
 	o.Clock = nil
 	o.ResolveCommits = true
 }
 
-var tableOfRival = reply{status: 200, body: `{"metadata-location":"m","metadata":{"format-version":2,"table-uuid":"u",` +
+var tableAfterConcurrentCommit = reply{status: 200, body: `{"metadata-location":"m","metadata":{"format-version":2,"table-uuid":"u",` +
 	`"last-updated-ms":1,"snapshots":[{"snapshot-id":8,"parent-snapshot-id":1,"sequence-number":2}]}}`}
 
 func TestDistantConflictNeedsOneLoadAndKeepsConnections(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		network := &distantNetwork{}
-		transport := newTransportWith(t, network.install, icebergError(409, "CommitFailedException"), tableOfRival)
+		network := &highLatencyNetwork{}
+		transport := newTransportWith(t, network.install, icebergError(409, "CommitFailedException"), tableAfterConcurrentCommit)
 		status, _, err := transport.send(t, newRequest(t, http.MethodPost, namespaces+"/n/tables/t",
 			`{"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":7,"parent-snapshot-id":1,"sequence-number":2}}]}`))
 		if requests := len(transport.network.mutations); status != http.StatusConflict || requests != 2 {
@@ -62,7 +62,7 @@ func TestDistantConflictNeedsOneLoadAndKeepsConnections(t *testing.T) {
 func TestDistantRepetitionByDuckDBKeepsItsKey(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		transport := newTransportWith(t, new(distantNetwork).install,
+		transport := newTransportWith(t, new(highLatencyNetwork).install,
 			icebergError(500, "ServiceFailureException"), icebergError(401, "NotAuthorizedException"), created)
 		for _, want := range []int{http.StatusUnauthorized, http.StatusOK} {
 			request := newPost(t, namespaces)

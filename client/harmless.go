@@ -31,8 +31,8 @@ func harmlessOperation(r *http.Request, m match) *runtime.Operation {
 	return m.op
 }
 
-// repeatHarmless sends a request that is no mutation until it has a final response.
-func (t *Transport) repeatHarmless(r *http.Request, op *runtime.Operation) (*http.Response, error) {
+// retryHarmless sends a request that is no mutation until it has a final response.
+func (t *Transport) retryHarmless(r *http.Request, op *runtime.Operation) (*http.Response, error) {
 	l := t.newRetryLoop(r, op, 0)
 	l.forDuckDB = iceberg.EngineOf(r.Header).RepeatsWithoutKey()
 	if err := l.buffer(); err != nil {
@@ -49,7 +49,7 @@ func (l *retryLoop) sendHarmless() (*http.Response, error) {
 	l.unprotected = false
 	l.timeout = l.options.AttemptTimeout
 	if l.forDuckDB {
-		l.stopAt = l.options.Clock.Now().Add(duckDBPatience)
+		l.stopAt = l.options.Clock.Now().Add(duckDBRetryBudget)
 	}
 	response, err := l.sendUntilFinal()
 	if err == nil || l.lastResponse == nil {

@@ -103,14 +103,14 @@ func (r *reader) load(ctx context.Context, path string) (loadedObject, error) {
 
 // The limits of loadPatiently. They outlast a short outage, and leave time for DuckDB's repetition.
 const (
-	patientLoads = 6
-	loadPatience = 2 * time.Second
+	maxLoadAttempts = 6
+	loadRetryBudget = 2 * time.Second
 )
 
-// loadPatiently repeats a load that fails, at least once.
-func (r *reader) loadPatiently(ctx context.Context, path string) (loadedObject, error) {
+// loadWithRetries repeats a load that fails, at least once.
+func (r *reader) loadWithRetries(ctx context.Context, path string) (loadedObject, error) {
 	clock := r.options.Clock
-	end := clock.Now().Add(loadPatience)
+	end := clock.Now().Add(loadRetryBudget)
 	for n := 1; ; n++ {
 		object, err := r.load(ctx, path)
 		pause := backoff(r.options, n)
@@ -118,13 +118,13 @@ func (r *reader) loadPatiently(ctx context.Context, path string) (loadedObject, 
 			return object, err
 		}
 
-		if n == patientLoads {
+		if n == maxLoadAttempts {
 			return object, err
 		}
 		if n > 1 && clock.Now().After(end) {
 			return object, err
 		}
-		if stop := clock.Wait(ctx, min(pause, loadPatience)); stop != nil {
+		if stop := clock.Wait(ctx, min(pause, loadRetryBudget)); stop != nil {
 			return object, err
 		}
 	}
@@ -149,8 +149,8 @@ func (r *reader) get(ctx context.Context, path string) (object loadedObject, err
 		return object, err
 	case response.StatusCode != http.StatusOK:
 		// An ingress responds with its own 404 while the catalog restarts.
-		if refusal := newStatusError(response, text); refusal.Status != http.StatusNotFound || refusal.Unrecognized {
-			return object, refusal
+		if statusErr := newStatusError(response, text); statusErr.Status != http.StatusNotFound || statusErr.Unrecognized {
+			return object, statusErr
 		}
 		return object, nil
 	case int64(len(text)) == r.options.MaxBuffer:
@@ -170,6 +170,6 @@ func (r *reader) get(ctx context.Context, path string) (object loadedObject, err
 
 // isDenied reports whether an error is a response that refuses the caller's credentials.
 func isDenied(err error) bool {
-	refusal, ok := errors.AsType[*StatusError](err)
-	return ok && isCallerSpecific(refusal.Status)
+	statusErr, ok := errors.AsType[*StatusError](err)
+	return ok && isCallerSpecific(statusErr.Status)
 }

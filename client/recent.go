@@ -13,44 +13,44 @@ type recentSet struct {
 }
 
 // add adds a text, and reports whether the set had it already.
-func (s *recentSet) add(text string) bool {
+func (s *recentSet) add(item string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	count := s.newer[text] + s.older[text]
-	delete(s.newer, text)
-	delete(s.older, text)
+	count := s.newer[item] + s.older[item]
+	delete(s.newer, item)
+	delete(s.older, item)
 	if s.newer == nil || len(s.newer) >= recentLimit {
 		s.older = s.newer
 		s.newer = map[string]int{}
 	}
-	s.newer[text] = count + 1
+	s.newer[item] = count + 1
 	return count > 0
 }
 
 // removeIfSingle removes a text that was added only once. It returns false if the text stays.
-func (s *recentSet) removeIfSingle(text string) bool {
+func (s *recentSet) removeIfSingle(item string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.newer[text]+s.older[text] > 1 {
+	if s.newer[item]+s.older[item] > 1 {
 		return false
 	}
-	delete(s.newer, text)
-	delete(s.older, text)
+	delete(s.newer, item)
+	delete(s.older, item)
 	return true
 }
 
-func (s *recentSet) has(text string) bool {
+func (s *recentSet) has(item string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.newer[text]+s.older[text] > 0
+	return s.newer[item]+s.older[item] > 0
 }
 
 // remove removes a text, and reports whether the set had it.
-func (s *recentSet) remove(text string) bool {
+func (s *recentSet) remove(item string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	count := s.newer[text] + s.older[text]
-	delete(s.newer, text)
-	delete(s.older, text)
+	count := s.newer[item] + s.older[item]
+	delete(s.newer, item)
+	delete(s.older, item)
 	return count > 0
 }

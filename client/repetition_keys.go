@@ -7,21 +7,21 @@ import (
 	"time"
 )
 
-// repetitionWindow is the time within which DuckDB repeats a request. A later request with the
+// retryWindow is the time within which DuckDB repeats a request. A later request with the
 // same content is a new mutation, and must not get the response of the earlier one.
-const repetitionWindow = 2 * time.Second
+const retryWindow = 2 * time.Second
 
 // renewalWindow replaces repetitionWindow after a 401, because the engine first asks its identity provider for a token.
 const renewalWindow = 30 * time.Second
 
-// timeForRepetition returns the time within which the engine repeats a request that may have been applied. It returns 0
+// engineRetryWindow returns the time within which the engine repeats a request that may have been applied. It returns 0
 // if the engine does not repeat it. response is nil after an error.
-func (l *retryLoop) timeForRepetition(response *http.Response) time.Duration {
-	hasLeft := l.request.Context().Err() != nil
+func (l *retryLoop) engineRetryWindow(response *http.Response) time.Duration {
+	disconnected := l.request.Context().Err() != nil
 	switch {
-	case hasLeft && l.forDuckDB:
-		return repetitionWindow
-	case hasLeft, response == nil, !l.mayHaveApplied:
+	case disconnected && l.forDuckDB:
+		return retryWindow
+	case disconnected, response == nil, !l.mayHaveApplied:
 		return 0
 	case response.StatusCode == http.StatusUnauthorized:
 		return renewalWindow
@@ -29,9 +29,9 @@ func (l *retryLoop) timeForRepetition(response *http.Response) time.Duration {
 	return 0
 }
 
-// repetitionKeys gives a repetition by an engine the key of the request that it repeats. The zero value
+// retryKeys gives a repetition by an engine the key of the request that it repeats. The zero value
 // is empty. It is safe for concurrent use.
-type repetitionKeys struct{ byDigest sync.Map }
+type retryKeys struct{ byDigest sync.Map }
 
 type keyedCall struct {
 	key   string
@@ -39,10 +39,10 @@ type keyedCall struct {
 }
 
 // begin registers a request with a key. The caller must call end, with the result of timeForRepetition.
-func (k *repetitionKeys) begin(l *retryLoop, digest string) (end func(window time.Duration)) {
+func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Duration)) {
 	if earlier := k.takeEnded(digest); earlier != nil {
 		l.key = earlier.key
-		l.hasCallersKey = true
+		l.hasCallerKey = true
 		l.mayHaveApplied = true
 		l.request.Header.Set(l.op.KeyHeader, l.key)
 	}
@@ -62,7 +62,7 @@ func (k *repetitionKeys) begin(l *retryLoop, digest string) (end func(window tim
 }
 
 // takeEnded removes and returns the call with a digest, if that call has ended. Otherwise it returns nil.
-func (k *repetitionKeys) takeEnded(digest string) *keyedCall {
+func (k *retryKeys) takeEnded(digest string) *keyedCall {
 	stored, ok := k.byDigest.Load(digest)
 	if !ok {
 		return nil

@@ -31,12 +31,12 @@ const (
 
 // attempt is the result of sending a request once.
 type attempt struct {
-	response       *http.Response // nil after a network error
-	err            error          // why the response is not final; nil if it is
-	retry          bool           // a retry may succeed
-	mayHaveApplied bool           // the server may have applied the mutation
-	wasResent      bool           // by net/http, after a broken connection
-	cutSuccess     []byte         // the beginning of the JSON in an incomplete 200
+	response         *http.Response // nil after a network error
+	err              error          // why the response is not final; nil if it is
+	retry            bool           // a retry may succeed
+	mayHaveApplied   bool           // the server may have applied the mutation
+	wasResent        bool           // by net/http, after a broken connection
+	truncatedSuccess []byte         // the beginning of the JSON in an incomplete 200
 }
 
 // readResponse reads up to limit bytes of a response and calls classify. The body of a
@@ -63,7 +63,7 @@ func readResponse(response *http.Response, limit int64, classify func(a *attempt
 		_ = body.Close()
 		a = attempt{err: fmt.Errorf("incomplete response with status %d: %w", status, err), retry: true, mayHaveApplied: true}
 		if status == http.StatusOK && strings.Contains(response.Header.Get("Content-Type"), "json") {
-			a.cutSuccess = append([]byte{}, text...)
+			a.truncatedSuccess = append([]byte{}, text...)
 		}
 		return a
 	}
@@ -94,19 +94,19 @@ func (a *attempt) classify(text []byte, mayHaveApplied bool) {
 		}
 		return
 	}
-	refusal := newStatusError(a.response, text)
+	statusErr := newStatusError(a.response, text)
 	switch {
-	case isInProgress(a.response, refusal.Type):
-		a.err = refusal
+	case isInProgress(a.response, statusErr.Type):
+		a.err = statusErr
 		a.retry = true
 		a.mayHaveApplied = true
 	case !mayHaveApplied:
 	case status < 400 || status >= 500 || isCallerSpecific(status): // says nothing about the earlier attempt
-		a.err = refusal
-	case refusal.Type == keyReusedType, refusal.Type == gravitinoConflictType: // refuses the key, not the mutation
-		a.err = refusal
-	case refusal.Unrecognized && !isReplayed(a.response):
-		a.err = refusal
+		a.err = statusErr
+	case statusErr.Type == keyReusedType, statusErr.Type == gravitinoConflictType: // refuses the key, not the mutation
+		a.err = statusErr
+	case statusErr.Unrecognized && !isReplayed(a.response):
+		a.err = statusErr
 		a.retry = true
 	}
 }
@@ -118,13 +118,13 @@ func classifyConfig(a *attempt, text []byte) {
 	if status == http.StatusOK && len(text) < maxConfigSize && isConfig(text) {
 		return
 	}
-	refusal := newStatusError(a.response, text)
-	a.err = refusal
+	statusErr := newStatusError(a.response, text)
+	a.err = statusErr
 	if status >= 300 && status <= 399 {
-		refusal.Message = "request the configuration through the Transport first to follow redirects"
+		statusErr.Message = "request the configuration through the Transport first to follow redirects"
 		return
 	}
-	a.retry = refusal.Unrecognized && !isCallerSpecific(status)
+	a.retry = statusErr.Unrecognized && !isCallerSpecific(status)
 }
 
 // isTemporary reports whether a retry may get a better response. 501 and 505 are final.
@@ -149,8 +149,8 @@ func isDeclined(response *http.Response) bool {
 	return false
 }
 
-// isForwarded reports whether a response asks the caller to send the same request to another URL.
-func isForwarded(response *http.Response) bool {
+// isRedirect reports whether a response asks the caller to send the same request to another URL.
+func isRedirect(response *http.Response) bool {
 	return response.StatusCode == http.StatusTemporaryRedirect || response.StatusCode == http.StatusPermanentRedirect
 }
 
@@ -188,8 +188,8 @@ func isInProgress(response *http.Response, errorType string) bool {
 
 // isStillRunning reports whether an error is a response about a running attempt, with any status.
 func isStillRunning(err error) bool {
-	refusal, ok := errors.AsType[*StatusError](err)
-	return ok && isInProgressType(refusal.Type)
+	statusErr, ok := errors.AsType[*StatusError](err)
+	return ok && isInProgressType(statusErr.Type)
 }
 
 func isInProgressType(errorType string) bool {

@@ -29,8 +29,8 @@ type retryLoop struct {
 	key      string        // empty if the request has none
 	keyed    bool          // the server supports keys
 	expires  time.Time     // the end of the key's lifetime
-	// hasCallersKey is true if the caller has set the key, and so may have sent it before.
-	hasCallersKey bool
+	// hasCallerKey is true if the caller has set the key, and so may have sent it before.
+	hasCallerKey bool
 	// mayHaveApplied is true if any attempt may have been applied.
 	mayHaveApplied bool
 	// unprotected is true if an earlier call may have been applied, and the server has no record of its key.
@@ -47,8 +47,8 @@ type retryLoop struct {
 	changesNothing bool
 	serverErrors   int // the responses with the status 500 to a harmless request
 	// forDuckDB is true if ResolveCommits forwards a request of DuckDB.
-	forDuckDB  bool
-	cutSuccess []byte // of any attempt of DuckDB's commit
+	forDuckDB        bool
+	truncatedSuccess []byte // of any attempt of DuckDB's commit
 }
 
 // newRetryLoop prepares a mutation. lifetime is 0 if the server does not support keys.
@@ -66,7 +66,7 @@ func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetim
 	}
 	if keys := r.Header.Values(op.KeyHeader); len(keys) > 0 {
 		l.key = keys[0]
-		l.hasCallersKey = true
+		l.hasCallerKey = true
 		created := keyTime(l.key)
 		if created.Before(now) {
 			l.expires = created.Add(lifetime)
@@ -81,7 +81,7 @@ func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetim
 
 // addKey adds a new key to a request that has none.
 func (l *retryLoop) addKey() {
-	if !l.hasCallersKey {
+	if !l.hasCallerKey {
 		l.key = newKey(l.options.Clock.Now())
 		l.request.Header.Set(l.op.KeyHeader, l.key)
 	}
@@ -135,7 +135,7 @@ func (l *retryLoop) nextPause(n int, a attempt) (time.Duration, error) {
 	if l.keyExpired(next) {
 		return 0, ErrLifetime
 	}
-	if !l.stopAt.IsZero() && next.After(l.stopAt) && !l.outlastsStop(a) {
+	if !l.stopAt.IsZero() && next.After(l.stopAt) && !l.ignoresStopAt(a) {
 		return 0, errDeadline
 	}
 	if deadline, ok := ctx.Deadline(); ok && !next.Before(deadline) {
@@ -144,8 +144,8 @@ func (l *retryLoop) nextPause(n int, a attempt) (time.Duration, error) {
 	return pause, nil
 }
 
-// outlastsStop reports whether the loop continues after stopAt, because of the way in which an attempt has failed.
-func (l *retryLoop) outlastsStop(a attempt) bool {
+// ignoresStopAt reports whether the loop continues after stopAt, because of the way in which an attempt has failed.
+func (l *retryLoop) ignoresStopAt(a attempt) bool {
 	if l.awaitsRunning && isStillRunning(a.err) {
 		return true
 	}
@@ -170,7 +170,7 @@ func (l *retryLoop) reportAttempt(n int, a attempt, pause time.Duration) {
 
 func (l *retryLoop) newError(attempts int, reason, cause error) *Error {
 	isMutation := l.op != getConfig && !l.changesNothing
-	mayHaveArrived := l.mayHaveApplied || l.hasCallersKey
+	mayHaveArrived := l.mayHaveApplied || l.hasCallerKey
 	return &Error{
 		Operation: l.op.ID, Key: l.key, Attempts: attempts, StateUnknown: isMutation && mayHaveArrived,
 		Reason: reason, Cause: cause,

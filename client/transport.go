@@ -25,7 +25,7 @@ type Transport struct {
 	sentCommits recentSet // digests of commits that may have been applied
 	// declinedCommits has the sent commits whose attempts have all ended with a request to retry later.
 	declinedCommits recentSet
-	repetitions     repetitionKeys
+	retryKeys       retryKeys
 }
 
 var _ http.RoundTripper = (*Transport)(nil)
@@ -105,17 +105,17 @@ func (l *retryLoop) needsResolving() bool {
 		return false
 	}
 	effect := l.standard.Effect
-	if l.forDuckDB || effect == iceberg.Commit || l.keepsKeyForRepetition() {
+	if l.forDuckDB || effect == iceberg.Commit || l.keepsKeyForRetry() {
 		return true
 	}
 	mayBeHarmless := effect == iceberg.Create || effect == iceberg.Plan
 	return mayBeHarmless && !l.keyed
 }
 
-// keepsKeyForRepetition reports whether the engine may repeat the request without a key, so that the Transport must
+// keepsKeyForRetry reports whether the engine may repeat the request without a key, so that the Transport must
 // give the repetition the key of this request.
-func (l *retryLoop) keepsKeyForRepetition() bool {
-	return l.keyed && !l.hasCallersKey && iceberg.EngineOf(l.request.Header).RenewsToken()
+func (l *retryLoop) keepsKeyForRetry() bool {
+	return l.keyed && !l.hasCallerKey && iceberg.EngineOf(l.request.Header).RenewsToken()
 }
 
 // configFor returns the server's configuration as it applies to a mutation. Its lifetime is 0 if the
@@ -139,10 +139,10 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 		return nil, l.newError(0, nil, fmt.Errorf("reading the request body: %w", err))
 	}
 	digest := fmt.Sprintf("%x", sha256.Sum256(append(body, l.request.URL.String()...)))
-	keepsKey := l.keepsKeyForRepetition()
+	keepsKey := l.keepsKeyForRetry()
 	if keepsKey {
-		end := t.repetitions.begin(l, digest)
-		defer func() { end(l.timeForRepetition(response)) }()
+		end := t.retryKeys.begin(l, digest)
+		defer func() { end(l.engineRetryWindow(response)) }()
 	}
 	r := &reader{options: l.options, op: l.op, standard: l.standard, mutation: l.request, separator: iceberg.Separator(config.separator)}
 	commit := parseCommit(l.standard.Rule, body)
@@ -212,7 +212,7 @@ func (t *Transport) sendOther(r *http.Request, m match) (response *http.Response
 	case !t.options.ResolveCommits:
 		response, err = t.options.Base.RoundTrip(r)
 	case op != nil:
-		response, err = t.repeatHarmless(r, op)
+		response, err = t.retryHarmless(r, op)
 	default:
 		response, err = t.forwardOnce(r)
 	}

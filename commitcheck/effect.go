@@ -73,7 +73,7 @@ type effects struct {
 	holds map[[2]string]bool
 }
 
-func (e *effects) set(member, key string, holds bool) { e.holds[[2]string{member, key}] = holds }
+func (e *effects) set(field, key string, holds bool) { e.holds[[2]string{field, key}] = holds }
 
 // reservedProperties are accepted by catalogs, but need not be stored as properties.
 var reservedProperties = []string{
@@ -98,7 +98,7 @@ func (e *effects) compareUpdate(u value) bool {
 		}
 	case "remove-properties":
 		for _, name := range u.get("removals", "removed").elements() {
-			e.set("properties", name.text(), e.table.member("properties").get(name.text()).isNull())
+			e.set("properties", name.text(), e.table.field("properties").get(name.text()).isNull())
 		}
 	case "set-snapshot-ref":
 		e.set("refs", u.get("ref-name").text(), e.hasRef(u))
@@ -118,12 +118,12 @@ func (e *effects) compareUpdate(u value) bool {
 // hasLocation reports whether the update set-location is in effect. A catalog may choose the location of a
 // new table.
 func (e *effects) hasLocation(want string) bool {
-	return e.commit.creates || strings.TrimRight(want, "/") == strings.TrimRight(e.table.member("location").text(), "/")
+	return e.commit.creates || strings.TrimRight(want, "/") == strings.TrimRight(e.table.field("location").text(), "/")
 }
 
 // hasProperty reports whether the update set-properties is in effect for one property.
 func (e *effects) hasProperty(name, want string) bool {
-	have := e.table.member("properties").get(name)
+	have := e.table.field("properties").get(name)
 	if have.isNull() {
 		return slices.Contains(reservedProperties, name)
 	}
@@ -134,7 +134,7 @@ func (e *effects) hasProperty(name, want string) bool {
 func (e *effects) hasRef(u value) bool {
 	name := u.get("ref-name").text()
 	id := u.get("snapshot-id").text()
-	ref := e.table.member("refs").get(name)
+	ref := e.table.field("refs").get(name)
 	added, isAdded := e.added[id]
 	for _, setting := range []string{"max-ref-age-ms", "max-snapshot-age-ms", "min-snapshots-to-keep"} {
 		want := u.get(setting)

@@ -2,47 +2,47 @@ package commitcheck
 
 // list describes a list in metadata, such as the schemas, and the updates that change it.
 type list struct {
-	member, id, current string // the list, the ID in its elements, and the ID of the current element
-	add, added          string // the action that adds an element, and its member with the element
-	choose, chosen      string // the action that sets the current element, and its member with the ID
-	remove, removed     string // the action that removes elements, and its member with the IDs
+	field, id, current string // the list, the ID in its elements, and the ID of the current element
+	add, added         string // the action that adds an element, and its member with the element
+	choose, chosen     string // the action that sets the current element, and its member with the ID
+	remove, removed    string // the action that removes elements, and its member with the IDs
 }
 
 var lists = []list{
 	{
-		member: "schemas", id: "schema-id", current: "current-schema-id",
+		field: "schemas", id: "schema-id", current: "current-schema-id",
 		add: "add-schema", added: "schema",
 		choose: "set-current-schema", chosen: "schema-id",
 		remove: "remove-schemas", removed: "schema-ids",
 	},
 	{
-		member: "partition-specs", id: "spec-id", current: "default-spec-id",
+		field: "partition-specs", id: "spec-id", current: "default-spec-id",
 		add: "add-spec", added: "spec",
 		choose: "set-default-spec", chosen: "spec-id",
 		remove: "remove-partition-specs", removed: "spec-ids",
 	},
 	{
-		member: "sort-orders", id: "order-id", current: "default-sort-order-id",
+		field: "sort-orders", id: "order-id", current: "default-sort-order-id",
 		add: "add-sort-order", added: "sort-order",
 		choose: "set-default-sort-order", chosen: "sort-order-id",
 	},
 	{
-		member: "versions", id: "version-id", current: "current-version-id",
+		field: "versions", id: "version-id", current: "current-version-id",
 		add: "add-view-version", added: "view-version",
 		choose: "set-current-view-version", chosen: "view-version-id",
 	},
 	{
-		member: "statistics", id: "snapshot-id",
+		field: "statistics", id: "snapshot-id",
 		add: "set-statistics", added: "statistics",
 		remove: "remove-statistics", removed: "snapshot-id",
 	},
 	{
-		member: "partition-statistics", id: "snapshot-id",
+		field: "partition-statistics", id: "snapshot-id",
 		add: "set-partition-statistics", added: "partition-statistics",
 		remove: "remove-partition-statistics", removed: "snapshot-id",
 	},
 	{
-		member: "encryption-keys", id: "key-id",
+		field: "encryption-keys", id: "key-id",
 		add: "add-encryption-key", added: "encryption-key",
 		remove: "remove-encryption-key", removed: "key-id",
 	},
@@ -57,16 +57,16 @@ type listState struct {
 }
 
 func (e *effects) stateOf(l list) *listState {
-	if e.lists[l.member] == nil {
+	if e.lists[l.field] == nil {
 		s := &listState{byID: map[string]string{}, has: map[string]bool{}}
-		for _, element := range e.table.member(l.member).elements() {
+		for _, element := range e.table.field(l.field).elements() {
 			definition := element.definition()
 			s.byID[element.get(l.id).text()] = definition
 			s.has[definition] = true
 		}
-		e.lists[l.member] = s
+		e.lists[l.field] = s
 	}
-	return e.lists[l.member]
+	return e.lists[l.field]
 }
 
 // compareListUpdate is compareUpdate for the actions in lists.
@@ -93,18 +93,18 @@ func (e *effects) compareList(l list, action string, u value) {
 	switch {
 	case action == l.remove:
 		for _, id := range append(u.get(l.removed).elements(), u.get(l.removed)) { // a list, or a single ID
-			e.set(l.member, id.text(), s.byID[id.text()] == "")
+			e.set(l.field, id.text(), s.byID[id.text()] == "")
 		}
 	case l.current == "": // the client chooses the ID
 		id := u.get(l.added).get(l.id).text()
-		e.set(l.member, id, s.byID[id] == s.lastAdded)
+		e.set(l.field, id, s.byID[id] == s.lastAdded)
 	case e.commit.creates && e.commit.assignedUUID != "" && s.additions == 1:
 		// The UUID proves the first schema, spec and order. A catalog may give them new field IDs.
 	case action == l.add:
-		e.set(l.member, s.lastAdded, s.has[s.lastAdded])
+		e.set(l.field, s.lastAdded, s.has[s.lastAdded])
 	default:
 		want := u.get(l.chosen).text()
-		current := e.table.member(l.current).text()
+		current := e.table.field(l.current).text()
 		choosesLastAdded := want == "-1" && s.byID[current] == s.lastAdded
 		isChosen := want == current || choosesLastAdded
 		e.set(l.current, "", current != "" && isChosen)

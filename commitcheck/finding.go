@@ -30,7 +30,7 @@ func (f Finding) ConfirmsRefusal(attempts Attempts) bool {
 	if f.request == nil {
 		return false
 	}
-	isConfirmed, _ := f.request.confirmsRefusal(attempts, f.tableOf) // Find has returned the error
+	isConfirmed, _ := f.request.confirmsRejection(attempts, f.tableOf) // Find has returned the error
 	return isConfirmed
 }
 

@@ -22,10 +22,10 @@ type Attempts struct {
 // load is as for [Request.Resolve]. It may return an old version of a table, as a replica does: if an earlier
 // attempt may have been applied, only a version that is newer than the writer's confirms the refusal.
 func (r *Request) ConfirmsRefusal(attempts Attempts, load func(Change) (metadata []byte, err error)) (bool, error) {
-	return r.confirmsRefusal(attempts, newTableLoader(load))
+	return r.confirmsRejection(attempts, newTableLoader(load))
 }
 
-func (r *Request) confirmsRefusal(attempts Attempts, load tableLoader) (bool, error) {
+func (r *Request) confirmsRejection(attempts Attempts, load tableLoader) (bool, error) {
 	if !r.IsRecognizable() && !r.Start.IsZero() && attempts.MayHaveApplied {
 		return r.isOutdated(load)
 	}
@@ -100,8 +100,8 @@ func (c *Commit) mayBeInGap(t *table, attempts Attempts) bool {
 	})
 }
 
-// assertedMembers maps requirements to the members of the metadata that they assert.
-var assertedMembers = map[string]string{
+// assertedFields maps requirements to the members of the metadata that they assert.
+var assertedFields = map[string]string{
 	"assert-current-schema-id": "current-schema-id", "assert-last-assigned-field-id": "last-column-id",
 	"assert-default-spec-id": "default-spec-id", "assert-last-assigned-partition-id": "last-partition-id",
 	"assert-default-sort-order-id": "default-sort-order-id",
@@ -127,7 +127,7 @@ func (c *Commit) isOutdated(t *table) bool {
 			return have != "" && have != want && knowsBase
 		}
 		// New schemas, specs and orders get higher IDs, so a lower ID may be that of an older version.
-		have, haveErr := strconv.Atoi(t.member(assertedMembers[kind]).text())
+		have, haveErr := strconv.Atoi(t.field(assertedFields[kind]).text())
 		want, wantErr := strconv.Atoi(requirement.get(strings.TrimPrefix(kind, "assert-")).text())
 		return haveErr == nil && wantErr == nil && have > want
 	})

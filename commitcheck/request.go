@@ -165,18 +165,18 @@ func areInEffect(changes []Change, load tableLoader) (bool, error) {
 
 // tally combines the results of the tables of a request.
 type tally struct {
-	states                           map[State]bool
-	keepFiles, hasPart, isSuperseded bool // true if it holds for any table
+	states                             map[State]bool
+	keepFiles, isPartial, isSuperseded bool // true if it holds for any table
 }
 
 func (t *tally) add(table Result) {
 	t.states[table.State] = true
 	t.keepFiles = t.keepFiles || table.KeepFiles
-	t.hasPart = t.hasPart || table.Partial || table.State == Applied
+	t.isPartial = t.isPartial || table.Partial || table.State == Applied
 	t.isSuperseded = t.isSuperseded || table.Superseded
 }
 
 // undecided returns the resolution for tables that do not prove a common state.
 func (t *tally) undecided() Resolution {
-	return Resolution{Result: Result{KeepFiles: t.keepFiles, Partial: t.hasPart}}
+	return Resolution{Result: Result{KeepFiles: t.keepFiles, Partial: t.isPartial}}
 }

@@ -27,7 +27,7 @@ type table struct {
 	Updated       int64
 	Previous      []int64 // the times of the versions in the metadata log
 
-	members map[string][]byte
+	fields  map[string][]byte
 	decoded map[string]value   // see member
 	index   map[int64]snapshot // see byID
 }
@@ -47,8 +47,8 @@ func (t *table) byID() map[int64]snapshot {
 
 // head returns the ID of a ref's snapshot, or an empty string. Metadata need not list the main branch.
 func (t *table) head(ref string) string {
-	id := t.member("refs").get(ref).get("snapshot-id").text()
-	if current := t.member("current-snapshot-id").text(); id == "" && ref == "main" && current != "-1" {
+	id := t.field("refs").get(ref).get("snapshot-id").text()
+	if current := t.field("current-snapshot-id").text(); id == "" && ref == "main" && current != "-1" {
 		return current
 	}
 	return id

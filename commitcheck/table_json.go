@@ -10,10 +10,10 @@ import (
 
 // parseTable reads metadata in one pass. It decodes only the history, and keeps the text of the other members.
 func parseTable(metadata []byte) (*table, error) {
-	t := &table{members: map[string][]byte{}, decoded: map[string]value{}}
+	t := &table{fields: map[string][]byte{}, decoded: map[string]value{}}
 	d := jsonread.NewDecoder(metadata)
 	for name := range d.Members() {
-		t.members[string(name)] = d.ValueOf(func() { t.readMember(d, name) })
+		t.fields[string(name)] = d.ValueOf(func() { t.readField(d, name) })
 	}
 	if err := d.Finish(); err != nil {
 		return nil, fmt.Errorf("commitcheck: invalid table metadata: %w", err)
@@ -30,7 +30,7 @@ func parseTable(metadata []byte) (*table, error) {
 	return t, nil
 }
 
-func (t *table) readMember(d *jsonread.Decoder, name []byte) {
+func (t *table) readField(d *jsonread.Decoder, name []byte) {
 	switch {
 	case jsonread.IsField(name, "format-version"):
 		d.Int64(&t.FormatVersion)
@@ -76,10 +76,10 @@ func (e *logEntry) read(d *jsonread.Decoder) {
 	}
 }
 
-// member returns a member of the metadata, which it decodes at the first call.
-func (t *table) member(name string) value {
+// field returns a field of the metadata, which it decodes at the first call.
+func (t *table) field(name string) value {
 	if _, ok := t.decoded[name]; !ok {
-		t.decoded[name] = decodeValue(t.members[name])
+		t.decoded[name] = decodeValue(t.fields[name])
 	}
 	return t.decoded[name]
 }

@@ -30,8 +30,8 @@ func (v value) object() map[string]any {
 // get returns the first of the named members that is not null.
 func (v value) get(names ...string) value {
 	for _, name := range names {
-		if member := v.object()[name]; member != nil {
-			return value{member}
+		if field := v.object()[name]; field != nil {
+			return value{field}
 		}
 	}
 	return value{}
@@ -58,26 +58,26 @@ func (v value) text() string {
 	return ""
 }
 
-// definingMembers are the members, at any depth, that distinguish schemas, partition specs, sort
+// definingFields are the members, at any depth, that distinguish schemas, partition specs, sort
 // orders, view versions, statistics and encryption keys. A catalog assigns or drops other members.
-var definingMembers = strings.Fields(`fields identifier-field-ids id name type required doc initial-default write-default
+var definingFields = strings.Fields(`fields identifier-field-ids id name type required doc initial-default write-default
 	element-id element element-required key-id key value-id value value-required keys values
 	source-id source-ids transform direction null-order
 	timestamp-ms representations sql dialect default-catalog default-namespace statistics-path encrypted-key-metadata`)
 
 // appendDefinition appends a text that is equal for values with equal definingMembers. member is the
 // name of the value in its object. An empty value equals an absent value.
-func (v value) appendDefinition(out []byte, member string) []byte {
+func (v value) appendDefinition(out []byte, field string) []byte {
 	if v.object() != nil {
 		out = append(out, '{')
-		for _, name := range definingMembers {
+		for _, name := range definingFields {
 			out = append(v.get(name).appendDefinition(out, name), ',')
 		}
 		return append(out, '}')
 	}
 	elements := v.elements()
 	text := v.text()
-	switch member {
+	switch field {
 	case "identifier-field-ids":
 		slices.SortFunc(elements, func(a, b value) int { return strings.Compare(a.text(), b.text()) })
 	case "type", "element", "key", "value", "transform", "direction", "null-order":

@@ -64,27 +64,27 @@ func OpenBucket(location string, bucket Bucket, previous *Warehouse) (*Warehouse
 	if bucket == nil {
 		return nil, fmt.Errorf("open the bucket %s: the Bucket is nil", root)
 	}
-	areas := []storageArea{bucketFolder{bucket: bucket, base: base, root: root, prefix: prefix}}
+	areas := []storageArea{bucketDir{bucket: bucket, base: base, root: root, prefix: prefix}}
 	if previous != nil {
 		areas = append(areas, previous.areas...)
 	}
 	return newWarehouse(areas), nil
 }
 
-// bucketStart matches the scheme and the bucket of a location. A bucket of Azure has the form CONTAINER@HOST.
-var bucketStart = regexp.MustCompile(`^([a-z][a-z0-9+.-]*)://([\w.$@-]+)/`)
+// bucketPattern matches the scheme and the bucket of a location. A bucket of Azure has the form CONTAINER@HOST.
+var bucketPattern = regexp.MustCompile(`^([a-z][a-z0-9+.-]*)://([\w.$@-]+)/`)
 
 // splitBucket splits a location into its bucket, such as "s3://lake", and its key. Both are empty if the location has no bucket.
 func splitBucket(location string) (root, key string) {
-	match := bucketStart.FindStringSubmatch(location)
+	match := bucketPattern.FindStringSubmatch(location)
 	if match == nil {
 		return "", ""
 	}
 	return objects.NormalScheme(match[1]) + "://" + match[2], location[len(match[0]):]
 }
 
-// bucketFolder is a [storageArea] in a bucket.
-type bucketFolder struct {
+// bucketDir is a [storageArea] in a bucket.
+type bucketDir struct {
 	bucket Bucket
 	// base is the location of the folder, with the scheme that the catalog has chosen.
 	base string
@@ -94,9 +94,9 @@ type bucketFolder struct {
 	prefix string
 }
 
-func (b bucketFolder) location() string { return b.base }
+func (b bucketDir) location() string { return b.base }
 
-func (b bucketFolder) nameOf(location string) string {
+func (b bucketDir) nameOf(location string) string {
 	root, key := splitBucket(location)
 	if root != b.root || !strings.HasPrefix(key, b.prefix) {
 		return ""
@@ -104,19 +104,19 @@ func (b bucketFolder) nameOf(location string) string {
 	return key[len(b.prefix):]
 }
 
-func (bucketFolder) checkName(name string) error { return checkPortable(name) }
+func (bucketDir) checkName(name string) error { return checkPortable(name) }
 
 var uuidText = regexp.MustCompile(`[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}`)
 
 // cacheRule saves the round trip for a unique name. A job can write a file such as v1.metadata.json again, and register it on another node.
-func (bucketFolder) cacheRule(name string) cacheRule {
+func (bucketDir) cacheRule(name string) cacheRule {
 	if uuidText.MatchString(path.Base(name)) {
 		return cacheByLocation
 	}
 	return cacheNever
 }
 
-func (b bucketFolder) open(ctx context.Context, name string) (fs.File, error) {
+func (b bucketDir) open(ctx context.Context, name string) (fs.File, error) {
 	download, err := objects.StartDownload(ctx, b.get(b.prefix+name))
 	if err != nil {
 		return nil, err
@@ -124,7 +124,7 @@ func (b bucketFolder) open(ctx context.Context, name string) (fs.File, error) {
 	return download, nil
 }
 
-func (b bucketFolder) get(key string) objects.Get {
+func (b bucketDir) get(key string) objects.Get {
 	return func(ctx context.Context) (io.ReadCloser, fs.FileInfo, error) {
 		content, size, err := b.bucket.Open(ctx, key)
 		return content, objects.NewInfo(key, size, time.Time{}), b.convertError(key, err)
@@ -132,9 +132,9 @@ func (b bucketFolder) get(key string) objects.Get {
 }
 
 // prepareTable does nothing, because the folders in a bucket need not exist.
-func (bucketFolder) prepareTable(string) error { return nil }
+func (bucketDir) prepareTable(string) error { return nil }
 
-func (b bucketFolder) create(ctx context.Context, name string, content []byte, isNew bool) (mayDelete bool, err error) {
+func (b bucketDir) create(ctx context.Context, name string, content []byte, isNew bool) (mayDelete bool, err error) {
 	if err := ctx.Err(); err != nil {
 		return false, err
 	}
@@ -152,7 +152,7 @@ func (b bucketFolder) create(ctx context.Context, name string, content []byte, i
 const deleteWait = 3 * time.Second
 
 // discard returns after deleteWait at the latest. A slower deletion continues until the time limit of all calls.
-func (b bucketFolder) discard(ctx context.Context, name string) {
+func (b bucketDir) discard(ctx context.Context, name string) {
 	key := b.prefix + name
 	remove := func(ctx context.Context) error { return b.convertError(key, b.bucket.Delete(ctx, key)) }
 	done := make(chan struct{})
@@ -168,7 +168,7 @@ func (b bucketFolder) discard(ctx context.Context, name string) {
 }
 
 // convertError converts an error of a [Bucket] to an error that package storage understands. It returns nil for nil.
-func (b bucketFolder) convertError(key string, err error) error {
+func (b bucketDir) convertError(key string, err error) error {
 	local, isLocal := errors.AsType[*fs.PathError](err)
 	if isLocal && !strings.HasSuffix(local.Path, path.Base(key)) { // such as a missing file with the SDK's credentials
 		return objects.Unknown(err)

@@ -12,15 +12,15 @@ import (
 	"syscall"
 )
 
-// diskFolder is a [storageArea] on a local disk. Its paths are absolute.
-type diskFolder struct {
+// diskDir is a [storageArea] on a local disk. Its paths are absolute.
+type diskDir struct {
 	path     string
 	excluded []string
 }
 
-func (d diskFolder) location() string { return "file://" + d.path }
+func (d diskDir) location() string { return "file://" + d.path }
 
-func (d diskFolder) nameOf(location string) string {
+func (d diskDir) nameOf(location string) string {
 	path := strings.TrimPrefix(strings.TrimPrefix(location, "file://"), "file:")
 	name, err := filepath.Rel(d.path, path)
 	if err != nil || !filepath.IsLocal(name) || name == "." {
@@ -29,7 +29,7 @@ func (d diskFolder) nameOf(location string) string {
 	return filepath.ToSlash(name)
 }
 
-func (d diskFolder) checkName(name string) error {
+func (d diskDir) checkName(name string) error {
 	path := strings.ToLower(filepath.Join(d.path, name)) // some file systems ignore the case
 	for _, start := range d.excluded {
 		if strings.HasPrefix(path, strings.ToLower(start)) {
@@ -39,24 +39,24 @@ func (d diskFolder) checkName(name string) error {
 	return nil
 }
 
-func (diskFolder) cacheRule(string) cacheRule { return cacheWhileUnchanged }
+func (diskDir) cacheRule(string) cacheRule { return cacheWhileUnchanged }
 
-func (d diskFolder) open(_ context.Context, name string) (file fs.File, err error) {
-	err = d.access(func(root *os.Root) error {
+func (d diskDir) open(_ context.Context, name string) (file fs.File, err error) {
+	err = d.withRoot(func(root *os.Root) error {
 		file, err = root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe would block
 		return err
 	})
 	return file, err
 }
 
-func (d diskFolder) prepareTable(name string) error {
-	return d.change(func(root *os.Root) error {
+func (d diskDir) prepareTable(name string) error {
+	return d.withWritableRoot(func(root *os.Root) error {
 		return cmp.Or(root.MkdirAll(name+"/metadata", 0o777), root.MkdirAll(name+"/data", 0o777))
 	})
 }
 
-func (d diskFolder) create(_ context.Context, name string, content []byte, _ bool) (isCreated bool, err error) {
-	err = d.change(func(root *os.Root) error {
+func (d diskDir) create(_ context.Context, name string, content []byte, _ bool) (isCreated bool, err error) {
+	err = d.withWritableRoot(func(root *os.Root) error {
 		if err := root.MkdirAll(filepath.Dir(name), 0o777); err != nil { // a property can name another folder
 			return err
 		}
@@ -67,18 +67,18 @@ func (d diskFolder) create(_ context.Context, name string, content []byte, _ boo
 		isCreated = true
 		_, err = out.Write(content)
 		// After a power failure, the database must not name a file that is missing or empty.
-		return errors.Join(err, out.Sync(), out.Close(), syncFolders(root, name))
+		return errors.Join(err, out.Sync(), out.Close(), syncDirs(root, name))
 	})
 	return isCreated, err
 }
 
-func (d diskFolder) discard(ctx context.Context, name string) {
-	err := d.access(func(root *os.Root) error { return root.Remove(name) })
+func (d diskDir) discard(ctx context.Context, name string) {
+	err := d.withRoot(func(root *os.Root) error { return root.Remove(name) })
 	logIfNotDeleted(ctx, d, name, err)
 }
 
-// access calls use with the folder. An os.Root follows no symbolic link out of its folder.
-func (d diskFolder) access(use func(*os.Root) error) error {
+// withRoot calls use with the folder. An os.Root follows no symbolic link out of its folder.
+func (d diskDir) withRoot(use func(*os.Root) error) error {
 	root, err := os.OpenRoot(d.path)
 	if err != nil {
 		return err
@@ -87,23 +87,23 @@ func (d diskFolder) access(use func(*os.Root) error) error {
 	return use(root)
 }
 
-// change is access for a write. It creates the folder if it is missing.
-func (d diskFolder) change(use func(*os.Root) error) error {
+// withWritableRoot is access for a write. It creates the folder if it is missing.
+func (d diskDir) withWritableRoot(use func(*os.Root) error) error {
 	if err := os.MkdirAll(d.path, 0o777); err != nil {
 		return err
 	}
-	return d.access(use)
+	return d.withRoot(use)
 }
 
-// syncFolders writes the folders above a file to the disk.
-func syncFolders(root *os.Root, name string) error {
+// syncDirs writes the folders above a file to the disk.
+func syncDirs(root *os.Root, name string) error {
 	for name != "." && runtime.GOOS != "windows" { // Windows cannot sync a folder
 		name = filepath.Dir(name)
-		folder, err := root.Open(name)
+		dir, err := root.Open(name)
 		if err != nil {
 			return err
 		}
-		if err := errors.Join(folder.Sync(), folder.Close()); err != nil {
+		if err := errors.Join(dir.Sync(), dir.Close()); err != nil {
 			return err
 		}
 	}

@@ -24,7 +24,7 @@ func (w *Warehouse) Location() string { return w.areas[0].location() }
 
 // NewLocation returns a default location for [CreateTable] or [CreateView]. It doesn't include the
 // table or view name, which can change.
-func (w *Warehouse) NewLocation() string { return newFolderIn(w.Location()) }
+func (w *Warehouse) NewLocation() string { return newDirIn(w.Location()) }
 
 // NewLocationIn is like [Warehouse.NewLocation], but honors a namespace's "location" property if it
 // is not empty.
@@ -40,7 +40,7 @@ func (w *Warehouse) NewLocationIn(namespaceLocation string) string {
 		slog.Warn("the location of a namespace is not allowed, so its new tables and views use the default folder", slog.Any("cause", err))
 		return w.NewLocation()
 	}
-	return newFolderIn(namespaceLocation)
+	return newDirIn(namespaceLocation)
 }
 
 // CheckNamespaceLocation returns a 400 error if the warehouse cannot store tables under location.
@@ -50,7 +50,7 @@ func (w *Warehouse) CheckNamespaceLocation(location string) error {
 	if location == "" {
 		return nil
 	}
-	firstFile := newFolderIn(location) + "/metadata/00000-" + uuid.Nil.String() + ".gz.metadata.json"
+	firstFile := newDirIn(location) + "/metadata/00000-" + uuid.Nil.String() + ".gz.metadata.json"
 	_, name, err := w.findArea(firstFile)
 	if err == nil {
 		err = checkPortable(name)
@@ -59,12 +59,12 @@ func (w *Warehouse) CheckNamespaceLocation(location string) error {
 		err = errDotSegment
 	}
 	if err != nil {
-		return w.refusal(`The property "location" of a namespace`, location, err)
+		return w.locationError(`The property "location" of a namespace`, location, err)
 	}
 	return nil
 }
 
-func newFolderIn(parent string) string {
+func newDirIn(parent string) string {
 	return strings.TrimRight(parent, "/") + "/" + uuid.NewString()
 }
 
@@ -72,13 +72,13 @@ func newFolderIn(parent string) string {
 func (w *Warehouse) locate(location string) (storageArea, string, error) {
 	area, name, err := w.findArea(location)
 	if err != nil {
-		return nil, "", w.refusal("A location", location, err)
+		return nil, "", w.locationError("A location", location, err)
 	}
 	return area, name, nil
 }
 
-// locateFolder is like locate for the location of a table or view, which may end with a slash.
-func (w *Warehouse) locateFolder(location string) (storageArea, string, error) {
+// locateDir is like locate for the location of a table or view, which may end with a slash.
+func (w *Warehouse) locateDir(location string) (storageArea, string, error) {
 	return w.locate(strings.TrimRight(location, "/"))
 }
 
@@ -110,8 +110,8 @@ func (w *Warehouse) findArea(location string) (area storageArea, name string, _ 
 	return area, name, area.checkName(name)
 }
 
-// refusal returns the 400 for a location. The message begins with subject.
-func (w *Warehouse) refusal(subject, location string, reason error) error {
+// locationError returns the 400 for a location. The message begins with subject.
+func (w *Warehouse) locationError(subject, location string, reason error) error {
 	var allowed []string
 	for _, area := range w.areas {
 		allowed = append(allowed, strings.TrimPrefix(area.location(), "file://"))

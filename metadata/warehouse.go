@@ -54,11 +54,11 @@ func newWarehouse(areas []storageArea) *Warehouse {
 // directories. New tables and views go in the first directory, which OpenWarehouse creates. Paths
 // starting with a prefix in excluded are rejected; use this to protect a SQLite database inside one
 // of the directories.
-func OpenWarehouse(folders []string, excluded ...string) (*Warehouse, error) {
-	if len(folders) == 0 {
+func OpenWarehouse(dirs []string, excluded ...string) (*Warehouse, error) {
+	if len(dirs) == 0 {
 		return nil, errors.New("open a warehouse: it needs at least one folder")
 	}
-	paths := slices.Concat(folders, excluded)
+	paths := slices.Concat(dirs, excluded)
 	for i, path := range paths {
 		var err error
 		if paths[i], err = filepath.Abs(path); err != nil {
@@ -69,8 +69,8 @@ func OpenWarehouse(folders []string, excluded ...string) (*Warehouse, error) {
 		return nil, fmt.Errorf("open a warehouse: %w", err)
 	}
 	var areas []storageArea
-	for _, path := range paths[:len(folders)] {
-		areas = append(areas, diskFolder{path: path, excluded: paths[len(folders):]})
+	for _, path := range paths[:len(dirs)] {
+		areas = append(areas, diskDir{path: path, excluded: paths[len(dirs):]})
 	}
 	return newWarehouse(areas), nil
 }
@@ -82,7 +82,7 @@ func (w *Warehouse) ParseTable(ctx context.Context, fileLocation string) (*Table
 	if err != nil {
 		return nil, err
 	}
-	if _, _, err := w.locateFolder(table.Location()); err != nil {
+	if _, _, err := w.locateDir(table.Location()); err != nil {
 		return nil, err
 	}
 	return table, nil
@@ -95,7 +95,7 @@ func (w *Warehouse) ParseView(ctx context.Context, fileLocation string) (*View, 
 	if err != nil {
 		return nil, err
 	}
-	if _, _, err := w.locateFolder(view.Location()); err != nil {
+	if _, _, err := w.locateDir(view.Location()); err != nil {
 		return nil, err
 	}
 	return view, nil
@@ -112,7 +112,7 @@ func (w *Warehouse) ParseView(ctx context.Context, fileLocation string) (*View, 
 // the table's files to, with permissions determined by the umask. For a staged table, which has no
 // file yet, it only creates the directories.
 func (w *Warehouse) Write(ctx context.Context, file *File) error {
-	area, name, err := w.locateFolder(file.Location())
+	area, name, err := w.locateDir(file.Location())
 	if err != nil {
 		return err
 	}

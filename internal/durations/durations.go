@@ -39,8 +39,8 @@ func Parse(text string) (time.Duration, error) {
 type Flag time.Duration
 
 // NewFlag stores a default in a variable, and returns the value of a flag that changes the variable.
-func NewFlag(variable *time.Duration, byDefault time.Duration) *Flag {
-	*variable = byDefault
+func NewFlag(variable *time.Duration, defaultValue time.Duration) *Flag {
+	*variable = defaultValue
 	return (*Flag)(variable)
 }
 

@@ -82,9 +82,9 @@ func firstSegments(segments []string, n int) string {
 
 // decode returns the members of a body that fit T. It reports no error, because the catalog refuses an
 // invalid body.
-func decode[T any](body []byte) (members T) {
-	_ = json.Unmarshal(body, &members)
-	return members
+func decode[T any](body []byte) (fields T) {
+	_ = json.Unmarshal(body, &fields)
+	return fields
 }
 
 // PathsUp returns a path template and the templates above it, the nearest first. The first step from /tables/{table}:undrop

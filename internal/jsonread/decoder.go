@@ -13,7 +13,7 @@ import (
 // gives the same values, also for null and for a member that appears twice. It stops at its first error.
 type Decoder struct {
 	reader    Reader
-	member    []byte // the name that was read last
+	lastName  []byte // the name that was read last
 	typeError error
 }
 
@@ -28,19 +28,19 @@ func (d *Decoder) Finish() error {
 	case d.reader.Done():
 		return nil
 	}
-	return fmt.Errorf("invalid JSON %s", d.place())
+	return fmt.Errorf("invalid JSON %s", d.position())
 }
 
-func (d *Decoder) place() string {
-	if d.member == nil {
+func (d *Decoder) position() string {
+	if d.lastName == nil {
 		return "before the first member"
 	}
-	return fmt.Sprintf("near the member %.100q", d.member)
+	return fmt.Sprintf("near the member %.100q", d.lastName)
 }
 
 func (d *Decoder) failWithType(expected string) {
 	if !d.reader.failed {
-		d.typeError = fmt.Errorf("expected %s %s", expected, d.place())
+		d.typeError = fmt.Errorf("expected %s %s", expected, d.position())
 		d.reader.fail()
 	}
 }
@@ -77,7 +77,7 @@ func (d *Decoder) Members() iter.Seq[[]byte] {
 			if r.failed {
 				return
 			}
-			d.member = name
+			d.lastName = name
 			start := r.pos
 			if !yield(name) {
 				return
@@ -90,8 +90,8 @@ func (d *Decoder) Members() iter.Seq[[]byte] {
 }
 
 // IsField reports whether a member belongs to a field. Like encoding/json, it ignores case.
-func IsField(member []byte, field string) bool {
-	return string(member) == field || bytes.EqualFold(member, []byte(field))
+func IsField(name []byte, field string) bool {
+	return string(name) == field || bytes.EqualFold(name, []byte(field))
 }
 
 // Value reads the next value and returns its JSON text, which is a part of the whole text.

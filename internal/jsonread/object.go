@@ -13,26 +13,26 @@ func SplitObject[Text ~[]byte](r Reader) map[string]Text {
 	if r.Peek() != '{' {
 		return nil
 	}
-	members := map[string]Text{}
+	fields := map[string]Text{}
 	for more := r.Open('}'); more; more = r.More('}') {
 		name := string(r.Name())
-		members[name] = r.Value()
+		fields[name] = r.Value()
 	}
 	if !r.Done() {
 		return nil
 	}
-	return members
+	return fields
 }
 
 // JoinObject is the reverse of [SplitObject]. It sorts the members by name, and does not check their texts again.
-func JoinObject[Text ~[]byte](members map[string]Text) []byte {
+func JoinObject[Text ~[]byte](fields map[string]Text) []byte {
 	parts := [][]byte{[]byte("{")}
-	for i, name := range slices.Sorted(maps.Keys(members)) {
+	for i, name := range slices.Sorted(maps.Keys(fields)) {
 		if i > 0 {
 			parts = append(parts, []byte(","))
 		}
 		quoted, _ := json.Marshal(name) // cannot fail on a string
-		parts = append(parts, quoted, []byte(":"), members[name])
+		parts = append(parts, quoted, []byte(":"), fields[name])
 	}
 	return bytes.Join(append(parts, []byte("}")), nil)
 }

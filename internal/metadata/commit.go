@@ -58,15 +58,15 @@ func ParseCommit[S any](noun string, body []byte, requirements, updates map[stri
 
 // readSteps reads a list of steps. Each step has its name in the member nameMember. unknownMessage is the error for a name
 // without a parser.
-func readSteps[S any](r *Reader, list, nameMember, unknownMessage string, parsers map[string]StepParser[S]) []Step[S] {
+func readSteps[S any](r *Reader, list, nameField, unknownMessage string, parsers map[string]StepParser[S]) []Step[S] {
 	var steps []Step[S]
 	for i, text := range ReadOr(r, list, rawjson.AsArray, nil) {
 		if r.err != nil {
 			break
 		}
-		members := NewReader(fmt.Sprintf("commit request: %s[%d]", list, i), text)
-		name := members.String(nameMember)
-		if r.err = members.err; r.err != nil {
+		args := NewReader(fmt.Sprintf("commit request: %s[%d]", list, i), text)
+		name := args.String(nameField)
+		if r.err = args.err; r.err != nil {
 			break
 		}
 		name = strings.ToLower(name)
@@ -75,9 +75,9 @@ func readSteps[S any](r *Reader, list, nameMember, unknownMessage string, parser
 			r.err = fault.New(fault.Invalid, "%s: %s", unknownMessage, name)
 			break
 		}
-		members.noun = name
-		steps = append(steps, Step[S]{name, members, parse(members)})
-		r.err = members.err
+		args.noun = name
+		steps = append(steps, Step[S]{name, args, parse(args)})
+		r.err = args.err
 	}
 	return steps
 }

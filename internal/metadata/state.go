@@ -169,13 +169,13 @@ func (s *State) NextFileLocation(previous, uuid string) (string, error) {
 	default:
 		return "", fault.New(fault.IllegalArgument, "Invalid codec name: %s", codec)
 	}
-	folder := s.StringProperty("write.metadata.path", strings.TrimRight(s.Location, "/")+"/metadata")
+	dir := s.StringProperty("write.metadata.path", strings.TrimRight(s.Location, "/")+"/metadata")
 	number := uint64(0)
 	digits, _, found := strings.Cut(previous[strings.LastIndexByte(previous, '/')+1:], "-")
 	if n, err := strconv.ParseUint(digits, 10, 31); found && err == nil {
 		number = n + 1
 	}
-	return fmt.Sprintf("%s/%05d-%s%s", strings.TrimRight(folder, "/"), number, uuid, suffix), nil
+	return fmt.Sprintf("%s/%05d-%s%s", strings.TrimRight(dir, "/"), number, uuid, suffix), nil
 }
 
 // Identity has the UUID and the location of a table or view.

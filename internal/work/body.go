@@ -8,9 +8,9 @@ import (
 	"time"
 )
 
-// The server reads the rest of a refused body as long as drainPart bytes arrive within each drainTimeout.
+// The server reads the rest of a refused body as long as drainChunk bytes arrive within each drainTimeout.
 const (
-	drainPart    = 512 << 10
+	drainChunk   = 512 << 10
 	drainTimeout = 10 * time.Second
 )
 
@@ -36,7 +36,7 @@ const (
 	arriving       bodyState = iota
 	arrivingSlowly           // holds a part of Limit.slowBodies
 	ended
-	refused     // got no reservation
+	rejected    // got no reservation
 	interrupted // is slow, and Limit.slowBodies is full
 )
 
@@ -57,7 +57,7 @@ func (b *limitedBody) Read(p []byte) (int, error) {
 	wasSmall := b.received <= smallSize
 	if b.received += int64(n); wasSmall && b.received > smallSize {
 		if b.reserved.grow(b.ctx, b.reserved.limit.bodies, &b.reserved.body, b.size) != nil {
-			b.end(refused)
+			b.end(rejected)
 			return 0, BusyError()
 		}
 		b.slowTimer = time.AfterFunc(slowAfter, b.markSlow)
@@ -107,8 +107,8 @@ func (b *limitedBody) finish() {
 	if b.end(ended) == ended {
 		return
 	}
-	for left := b.size; left > 0 && b.connection.SetReadDeadline(time.Now().Add(drainTimeout)) == nil; left -= drainPart {
-		if _, err := io.CopyN(io.Discard, b.ReadCloser, drainPart); err != nil {
+	for left := b.size; left > 0 && b.connection.SetReadDeadline(time.Now().Add(drainTimeout)) == nil; left -= drainChunk {
+		if _, err := io.CopyN(io.Discard, b.ReadCloser, drainChunk); err != nil {
 			return // net/http closes the connection unless the body has ended
 		}
 	}

@@ -114,7 +114,7 @@ type decodedBody struct {
 	announced int64
 	isJSON    bool
 	counter   EntryCounter
-	refusal   error
+	rejection error
 }
 
 // Read implements io.Reader.
@@ -122,22 +122,22 @@ func (b *decodedBody) Read(p []byte) (int, error) {
 	if b.announced > DefaultMaxBody {
 		return 0, &http.MaxBytesError{Limit: DefaultMaxBody}
 	}
-	if b.refusal != nil {
-		return 0, b.refusal
+	if b.rejection != nil {
+		return 0, b.rejection
 	}
 	n, err := b.ReadCloser.Read(p)
 	if !b.isJSON {
 		return n, err
 	}
-	if b.refusal = b.check(p[:n], err == io.EOF); b.refusal != nil {
+	if b.rejection = b.check(p[:n], err == io.EOF); b.rejection != nil {
 		_, _ = io.Copy(io.Discard, b.ReadCloser) // many clients read the response only after they have sent everything
-		return 0, b.refusal
+		return 0, b.rejection
 	}
 	return n, err
 }
 
-func (b *decodedBody) check(part []byte, isLast bool) error {
-	if err := b.counter.Add(part); err != nil {
+func (b *decodedBody) check(chunk []byte, isLast bool) error {
+	if err := b.counter.Add(chunk); err != nil {
 		return runtime.Errorf(http.StatusBadRequest, "", "Request body has %v", err)
 	}
 	if b.counter.total > maxDecodedEntries {

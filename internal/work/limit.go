@@ -85,7 +85,7 @@ func (l *Limit) Handler(next http.Handler, maxBody int64) http.Handler {
 			r.Body = body
 		}
 		defer reserved.end()
-		response := &limitedResponse{ResponseWriter: w, request: r, reserved: reserved, refusable: r.Method == http.MethodGet}
+		response := &limitedResponse{ResponseWriter: w, request: r, reserved: reserved, rejectable: r.Method == http.MethodGet}
 		defer response.stopWatching()
 		next.ServeHTTP(response, r)
 		response.sendPrefix()

@@ -24,12 +24,12 @@ type limitedResponse struct {
 	http.ResponseWriter
 	request  *http.Request
 	reserved *reservation
-	// refusable is true while a 503 can replace the response: the request has changed nothing, and nothing was sent.
+	// rejectable is true while a 503 can replace the response: the request has changed nothing, and nothing was sent.
 	// status and prefix then have the start of the response.
-	refusable bool
-	status    int
-	prefix    []byte
-	refusal   error
+	rejectable bool
+	status     int
+	prefix     []byte
+	rejection  error
 
 	mu        sync.Mutex
 	timer     *time.Timer
@@ -40,32 +40,32 @@ type limitedResponse struct {
 
 // WriteHeader implements http.ResponseWriter.
 func (w *limitedResponse) WriteHeader(status int) {
-	if w.status = status; !w.refusable {
+	if w.status = status; !w.rejectable {
 		w.ResponseWriter.WriteHeader(status)
 	}
 }
 
 // Write implements io.Writer.
 func (w *limitedResponse) Write(p []byte) (int, error) {
-	if w.refusal != nil {
-		return 0, w.refusal
+	if w.rejection != nil {
+		return 0, w.rejection
 	}
-	if w.refusable && len(w.prefix)+len(p) <= maxPrefix {
+	if w.rejectable && len(w.prefix)+len(p) <= maxPrefix {
 		w.prefix = append(w.prefix, p...)
 		return len(p), nil
 	}
 	isLarge, uncounted := len(p) > smallSize, false
-	if isLarge && (w.refusable || !w.reserved.covers(int64(len(p)))) {
+	if isLarge && (w.rejectable || !w.reserved.covers(int64(len(p)))) {
 		release, err := w.reserved.limit.reserveResponse(w.request.Context(), p)
-		if uncounted = err != nil; uncounted && w.refusable {
-			w.refusable, w.refusal = false, err
+		if uncounted = err != nil; uncounted && w.rejectable {
+			w.rejectable, w.rejection = false, err
 			runtime.WriteError(w.ResponseWriter, w.request, err)
 			return 0, err
 		}
 		if err == nil {
 			defer release()
 		}
-		if w.refusable { // a read holds only its response now
+		if w.rejectable { // a read holds only its response now
 			w.reserved.release()
 		}
 	}
@@ -77,10 +77,10 @@ func (w *limitedResponse) Write(p []byte) (int, error) {
 }
 
 func (w *limitedResponse) sendPrefix() {
-	if !w.refusable {
+	if !w.rejectable {
 		return
 	}
-	w.refusable = false
+	w.rejectable = false
 	if w.status != 0 {
 		w.ResponseWriter.WriteHeader(w.status)
 	}

@@ -147,7 +147,7 @@ func (s search) readAhead(ctx context.Context, scan func(context.Context, Open) 
 	defer cancel() // first, so that Close doesn't wait for unused downloads
 	open := func(_ context.Context, location string) (fs.File, error) {
 		file, content, err := ahead.Open(location)
-		return startedFile{file, content}, err
+		return prefetchedFile{file, content}, err
 	}
 	return scan(ctx, open)
 }
@@ -177,13 +177,13 @@ func (s search) scan(ctx context.Context, open Open) error {
 	return ErrUndecided
 }
 
-// startedFile is a file whose start was read ahead.
-type startedFile struct {
+// prefetchedFile is a file whose start was read ahead.
+type prefetchedFile struct {
 	fs.File
 	content io.Reader
 }
 
-func (f startedFile) Read(p []byte) (int, error) { return f.content.Read(p) }
+func (f prefetchedFile) Read(p []byte) (int, error) { return f.content.Read(p) }
 
 var errOtherTable = errors.New("the file belongs to another table")
 

@@ -47,11 +47,11 @@ func Member(t testing.TB, text []byte, path ...any) string {
 		switch step := step.(type) {
 		case string:
 			object, _ := value.(map[string]any)
-			member, exists := object[step]
+			field, exists := object[step]
 			if !exists {
 				return ""
 			}
-			value = member
+			value = field
 		case int:
 			elements, _ := value.([]any)
 			if step >= len(elements) {
@@ -60,11 +60,11 @@ func Member(t testing.TB, text []byte, path ...any) string {
 			value = elements[step]
 		}
 	}
-	member, err := json.Marshal(value)
+	encoded, err := json.Marshal(value)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return string(member)
+	return string(encoded)
 }
 
 // CheckMember checks that [Member] returns want.

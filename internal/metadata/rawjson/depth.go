@@ -39,23 +39,23 @@ func checkNesting(text Value) error {
 // TypeDepth returns how deeply the types in a schema are nested. Each struct, list or map adds a level. The text must
 // be valid JSON with the schema as a member, such as a request body: the schema alone gives one level less.
 func TypeDepth(text Value) int {
-	var isMember []bool // for each object around the current token
+	var isFieldValue []bool // for each object around the current token
 	depth, deepest := 0, 0
 	afterColon := false
 	r := jsonread.NewLenient(text)
 	for token := r.Token(); token != nil; token = r.Token() {
 		switch token[0] {
 		case '{':
-			isMember = append(isMember, afterColon)
+			isFieldValue = append(isFieldValue, afterColon)
 			if afterColon {
 				depth++
 				deepest = max(deepest, depth)
 			}
 		case '}':
-			if isMember[len(isMember)-1] {
+			if isFieldValue[len(isFieldValue)-1] {
 				depth--
 			}
-			isMember = isMember[:len(isMember)-1]
+			isFieldValue = isFieldValue[:len(isFieldValue)-1]
 		}
 		afterColon = token[0] == ':'
 	}

@@ -12,7 +12,7 @@ import (
 func CheckNames(text Value, known ...string) error {
 	var problem error
 	values := make([]Value, len(known))
-	err := eachMember(text, func(key []byte, value Value) {
+	err := eachField(text, func(key []byte, value Value) {
 		name := string(key)
 		switch i := slices.IndexFunc(known, func(k string) bool { return strings.EqualFold(k, name) }); {
 		case i < 0:

@@ -25,13 +25,13 @@ type Value = json.RawMessage
 
 // Object is a JSON object that keeps the order and the text of its members. The zero value is an empty object.
 type Object struct {
-	members []member
+	fields []field
 	// index has the position of each member. Deleted members remain in the slice, because moving all later members for
 	// each deletion would be slow.
 	index map[string]int
 }
 
-type member struct {
+type field struct {
 	name  string
 	value Value // nil if the member was deleted
 }
@@ -71,14 +71,14 @@ func SplitObject(text Value) (*Object, error) {
 		return nil, errors.New("expected a JSON object")
 	}
 	object := &Object{index: map[string]int{}}
-	if err := eachMember(text, func(name []byte, value Value) { object.Set(string(name), value) }); err != nil {
+	if err := eachField(text, func(name []byte, value Value) { object.Set(string(name), value) }); err != nil {
 		return nil, err
 	}
 	return object, nil
 }
 
-// eachMember calls visit with the decoded name and the value of each member of the object in text.
-func eachMember(text Value, visit func(name []byte, value Value)) error {
+// eachField calls visit with the decoded name and the value of each member of the object in text.
+func eachField(text Value, visit func(name []byte, value Value)) error {
 	r := jsonread.NewLenient(text)
 	if r.Peek() != '{' {
 		return typeError("an object", text)
@@ -91,8 +91,8 @@ func eachMember(text Value, visit func(name []byte, value Value)) error {
 
 // Get returns the text of a member, or nil if it does not exist or is null. In Iceberg's metadata both mean the same.
 func (o *Object) Get(name string) Value {
-	if i, ok := o.index[name]; ok && !isNull(o.members[i].value) {
-		return o.members[i].value
+	if i, ok := o.index[name]; ok && !isNull(o.fields[i].value) {
+		return o.fields[i].value
 	}
 	return nil
 }
@@ -106,14 +106,14 @@ func (o *Object) Has(name string) bool {
 // Set changes the value of a member. A new member is added at the end.
 func (o *Object) Set(name string, value Value) {
 	if i, ok := o.index[name]; ok {
-		o.members[i].value = value
+		o.fields[i].value = value
 		return
 	}
 	if o.index == nil {
 		o.index = map[string]int{}
 	}
-	o.index[name] = len(o.members)
-	o.members = append(o.members, member{name, value})
+	o.index[name] = len(o.fields)
+	o.fields = append(o.fields, field{name, value})
 }
 
 // SetIfDifferent changes the value of a member, unless the old value is equal (see [Equal]). Then the old text remains.
@@ -127,7 +127,7 @@ func (o *Object) SetIfDifferent(name string, value Value) {
 func (o *Object) Delete(name string) bool {
 	i, ok := o.index[name]
 	if ok {
-		o.members[i].value = nil
+		o.fields[i].value = nil
 		delete(o.index, name)
 	}
 	return ok
@@ -139,7 +139,7 @@ func (o *Object) Len() int { return len(o.index) }
 // All returns the names and values of all members in order. The loop may change and delete members.
 func (o *Object) All() iter.Seq2[string, Value] {
 	return func(yield func(string, Value) bool) {
-		for _, m := range o.members {
+		for _, m := range o.fields {
 			if m.value != nil && !yield(m.name, m.value) {
 				return
 			}
@@ -149,8 +149,8 @@ func (o *Object) All() iter.Seq2[string, Value] {
 
 // Clone returns a copy that can be changed independently.
 func (o *Object) Clone() *Object {
-	if len(o.members) == len(o.index) {
-		return &Object{slices.Clone(o.members), maps.Clone(o.index)}
+	if len(o.fields) == len(o.index) {
+		return &Object{slices.Clone(o.fields), maps.Clone(o.index)}
 	}
 	clone := &Object{} // without the deleted members, which would pile up in copies of copies
 	for name, value := range o.All() {
@@ -186,7 +186,7 @@ func (o *Object) encode(arrays map[string]Elements, share bool) Value {
 		}
 	}
 	text := append(make(Value, 0, size), '{')
-	for i, m := range o.members {
+	for i, m := range o.fields {
 		if m.value == nil {
 			continue
 		}
@@ -201,7 +201,7 @@ func (o *Object) encode(arrays map[string]Elements, share bool) Value {
 			text = append(text, m.value...)
 		}
 		if share {
-			o.members[i].value = slices.Clip(text[start:])
+			o.fields[i].value = slices.Clip(text[start:])
 		}
 	}
 	return append(text, '}')

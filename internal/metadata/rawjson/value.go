@@ -87,7 +87,7 @@ func AsStringObject(text Value) (*Object, error) {
 		return nil, typeError("an object", text)
 	}
 	// The text may repeat a key. Some libraries decode all of its values.
-	_ = eachMember(text, func(key []byte, value Value) { // SplitObject has checked the text
+	_ = eachField(text, func(key []byte, value Value) { // SplitObject has checked the text
 		if err == nil && firstByte(value) != '"' {
 			err = fmt.Errorf("expected a string for key %q, got %s", key, shorten(value))
 		}
@@ -101,7 +101,7 @@ func AsStringObject(text Value) (*Object, error) {
 // Member returns one member of an object, or nil if it does not exist or is null. It is faster than [SplitObject].
 func Member(text Value, name string) Value {
 	var found Value
-	err := eachMember(text, func(key []byte, value Value) {
+	err := eachField(text, func(key []byte, value Value) {
 		if string(key) == name {
 			found = value
 		}

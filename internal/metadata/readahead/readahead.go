@@ -14,8 +14,8 @@ const (
 	// The number of early downloads grows from minWindow to maxWindow, because many callers stop after a few files.
 	minWindow = 8
 	maxWindow = 64
-	// startSize is the number of bytes that are read early from each file. So a Reader holds at most 2 MiB.
-	startSize = 32 << 10
+	// prefetchSize is the number of bytes that are read early from each file. So a Reader holds at most 2 MiB.
+	prefetchSize = 32 << 10
 	// maxPause is how long an incomplete download may wait for its turn. An object store closes connections that nobody reads.
 	maxPause = 5 * time.Second
 )
@@ -95,12 +95,12 @@ func (r *Reader[F]) startDownload(location string) (d download[F]) {
 	if err != nil {
 		return download[F]{err: err}
 	}
-	start, err := io.ReadAll(io.LimitReader(file, startSize))
+	start, err := io.ReadAll(io.LimitReader(file, prefetchSize))
 	if err != nil {
 		file.Close()
 		return download[F]{err: err}
 	}
-	if len(start) < startSize {
+	if len(start) < prefetchSize {
 		return download[F]{file: file, content: bytes.NewReader(start)}
 	}
 	return download[F]{file: file, content: io.MultiReader(bytes.NewReader(start), file), pausedAt: time.Now()}

@@ -17,8 +17,8 @@ type decoder struct {
 	invalidDefault error
 }
 
-// member reads a required member of an object.
-func member[T any](d *decoder, object *rawjson.Object, name string, read func(rawjson.Value) (T, error)) T {
+// requiredProperty reads a required requiredProperty of an object.
+func requiredProperty[T any](d *decoder, object *rawjson.Object, name string, read func(rawjson.Value) (T, error)) T {
 	value, err := read(object.Get(name))
 	if err != nil && d.err == nil {
 		d.err = fmt.Errorf("%s: %w", name, err)
@@ -26,12 +26,12 @@ func member[T any](d *decoder, object *rawjson.Object, name string, read func(ra
 	return value
 }
 
-// optionalMember returns the zero value if the member is missing or null.
-func optionalMember[T any](d *decoder, object *rawjson.Object, name string, read func(rawjson.Value) (T, error)) T {
+// optionalProperty returns the zero value if the member is missing or null.
+func optionalProperty[T any](d *decoder, object *rawjson.Object, name string, read func(rawjson.Value) (T, error)) T {
 	if object.Get(name) == nil {
 		return *new(T)
 	}
-	return member(d, object, name, read)
+	return requiredProperty(d, object, name, read)
 }
 
 // checkNames applies [rawjson.CheckNames] to a part of a new schema.
@@ -54,27 +54,27 @@ func (d *decoder) readType(text rawjson.Value) (*Type, error) {
 		return nil, errors.New("expected the name of a type, or a struct, list or map")
 	}
 	d.checkNames(text, "type", "fields", "element", "element-id", "element-required", "key", "key-id", "value", "value-id", "value-required")
-	t := &Type{Kind: Kind(member(d, object, "type", rawjson.AsString))}
+	t := &Type{Kind: Kind(requiredProperty(d, object, "type", rawjson.AsString))}
 	switch t.Kind {
 	case Struct:
-		t.Fields = member(d, object, "fields", rawjson.ArrayOf(d.readField))
+		t.Fields = requiredProperty(d, object, "fields", rawjson.ArrayOf(d.readField))
 	case List:
-		t.Fields = []Field{d.readPart(object, "element")}
+		t.Fields = []Field{d.readChild(object, "element")}
 	case Map:
-		t.Fields = []Field{d.readPart(object, "key"), d.readPart(object, "value")}
+		t.Fields = []Field{d.readChild(object, "key"), d.readChild(object, "value")}
 	default:
 		return nil, fmt.Errorf("unknown nested type %q", t.Kind)
 	}
 	return t, nil
 }
 
-// readPart reads the element of a list, or the key or value of a map.
-func (d *decoder) readPart(object *rawjson.Object, name string) Field {
+// readChild reads the element of a list, or the key or value of a map.
+func (d *decoder) readChild(object *rawjson.Object, name string) Field {
 	return Field{
 		Name:     name,
-		ID:       member(d, object, name+"-id", rawjson.AsInt32),
-		Type:     member(d, object, name, d.readType),
-		Required: name == "key" || member(d, object, name+"-required", rawjson.AsBool),
+		ID:       requiredProperty(d, object, name+"-id", rawjson.AsInt32),
+		Type:     requiredProperty(d, object, name, d.readType),
+		Required: name == "key" || requiredProperty(d, object, name+"-required", rawjson.AsBool),
 	}
 }
 
@@ -84,11 +84,11 @@ func (d *decoder) readField(text rawjson.Value) (field Field, err error) {
 		return field, err
 	}
 	field = Field{
-		Name:     member(d, object, "name", rawjson.AsString),
-		ID:       int(member(d, object, "id", rawjson.AsInt64)),
-		Type:     member(d, object, "type", d.readType),
-		Required: member(d, object, "required", rawjson.AsBool),
-		Doc:      optionalMember(d, object, "doc", rawjson.AsString),
+		Name:     requiredProperty(d, object, "name", rawjson.AsString),
+		ID:       int(requiredProperty(d, object, "id", rawjson.AsInt64)),
+		Type:     requiredProperty(d, object, "type", d.readType),
+		Required: requiredProperty(d, object, "required", rawjson.AsBool),
+		Doc:      optionalProperty(d, object, "doc", rawjson.AsString),
 	}
 	d.checkNames(text, "name", "id", "type", "required", "doc", "initial-default", "write-default")
 	if d.err != nil {

@@ -60,7 +60,7 @@ func (ids NewIDs) assignFields(structType *rawjson.Object) error {
 		return fmt.Errorf("fields: %w", err)
 	}
 	for _, field := range fields {
-		if err := ids.assignMember(field, "id"); err != nil {
+		if err := ids.assignID(field, "id"); err != nil {
 			return err
 		}
 	}
@@ -77,8 +77,8 @@ func (ids NewIDs) assignFields(structType *rawjson.Object) error {
 
 // assignNested assigns IDs to the columns in a struct, list or map. This type is a member of an object. Primitive types
 // have no columns.
-func (ids NewIDs) assignNested(object *rawjson.Object, member string) error {
-	nested, err := rawjson.SplitObject(object.Get(member))
+func (ids NewIDs) assignNested(object *rawjson.Object, property string) error {
+	nested, err := rawjson.SplitObject(object.Get(property))
 	if err != nil {
 		return nil // the name of a primitive type, or a value that Parse refuses
 	}
@@ -95,7 +95,7 @@ func (ids NewIDs) assignNested(object *rawjson.Object, member string) error {
 	}
 	for _, part := range parts {
 		if err == nil {
-			err = ids.assignMember(nested, part+"-id")
+			err = ids.assignID(nested, part+"-id")
 		}
 	}
 	for _, part := range parts {
@@ -103,20 +103,20 @@ func (ids NewIDs) assignNested(object *rawjson.Object, member string) error {
 			err = ids.assignNested(nested, part)
 		}
 	}
-	object.Set(member, nested.Text())
+	object.Set(property, nested.Text())
 	return err
 }
 
-// assignMember replaces the column ID in a member of an object by the next new ID.
-func (ids NewIDs) assignMember(object *rawjson.Object, member string) error {
-	id, err := rawjson.AsInt32(object.Get(member))
+// assignID replaces the column ID in a member of an object by the next new ID.
+func (ids NewIDs) assignID(object *rawjson.Object, property string) error {
+	id, err := rawjson.AsInt32(object.Get(property))
 	if err != nil {
-		return fmt.Errorf("%s: %w", member, err)
+		return fmt.Errorf("%s: %w", property, err)
 	}
 	if _, exists := ids[id]; exists {
 		return fmt.Errorf("multiple fields for id %d", id)
 	}
 	ids[id] = len(ids) + 1
-	object.Set(member, rawjson.OfInt(ids[id]))
+	object.Set(property, rawjson.OfInt(ids[id]))
 	return nil
 }

@@ -79,10 +79,10 @@ func (d *decoder) readSchema(text rawjson.Value) (*Schema, error) {
 		return nil, invalid(err)
 	}
 	d.checkNames(text, "type", "fields", "schema-id", "identifier-field-ids")
-	kind := member(d, object, "type", rawjson.AsString)
-	fields := member(d, object, "fields", rawjson.ArrayOf(d.readField))
-	id := optionalMember(d, object, "schema-id", rawjson.AsInt32)
-	identifiers := optionalMember(d, object, "identifier-field-ids", rawjson.ArrayOf(rawjson.AsInt32))
+	kind := requiredProperty(d, object, "type", rawjson.AsString)
+	fields := requiredProperty(d, object, "fields", rawjson.ArrayOf(d.readField))
+	id := optionalProperty(d, object, "schema-id", rawjson.AsInt32)
+	identifiers := optionalProperty(d, object, "identifier-field-ids", rawjson.ArrayOf(rawjson.AsInt32))
 	switch {
 	case d.err != nil:
 		return nil, invalid(d.err)
@@ -189,11 +189,11 @@ func EqualityKey(text rawjson.Value) (string, error) {
 func removeSpacesFromTypes(decoded any) {
 	switch decoded := decoded.(type) {
 	case map[string]any:
-		for _, member := range []string{"type", "element", "key", "value"} {
-			if name, ok := decoded[member].(string); ok {
-				decoded[member] = strings.ReplaceAll(name, " ", "")
+		for _, property := range []string{"type", "element", "key", "value"} {
+			if name, ok := decoded[property].(string); ok {
+				decoded[property] = strings.ReplaceAll(name, " ", "")
 			} else {
-				removeSpacesFromTypes(decoded[member])
+				removeSpacesFromTypes(decoded[property])
 			}
 		}
 		removeSpacesFromTypes(decoded["fields"])

@@ -32,8 +32,8 @@ func IsMissing(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
-// refusalOf returns the reason if the storage can never accept a location, and nil for all other errors.
-func refusalOf(err error) error {
+// rejectionReason returns the reason if the storage can never accept a location, and nil for all other errors.
+func rejectionReason(err error) error {
 	if _, ok := errors.AsType[Refusal](err); ok {
 		return err
 	}
@@ -64,7 +64,7 @@ func ReadError(location string, err error) error {
 
 // WriteError is like [ReadError] for writing a file or creating a folder. If the file exists, the error has no kind.
 func WriteError(location string, err error) error {
-	if errors.Is(err, fs.ErrExist) && refusalOf(err) == nil {
+	if errors.Is(err, fs.ErrExist) && rejectionReason(err) == nil {
 		return fmt.Errorf("write %s: %w", location, err)
 	}
 	return AccessError("write", location, err)
@@ -76,7 +76,7 @@ func AccessError(verb, location string, err error) error {
 		return err
 	}
 	cause := fmt.Errorf("%s %s: %w", verb, location, err)
-	switch reason := refusalOf(err); {
+	switch reason := rejectionReason(err); {
 	case reason != nil:
 		return fault.Wrap(cause, fault.Invalid, "Cannot %s file: %s: %v", verb, location, reason)
 	case errors.Is(err, context.Canceled):
@@ -99,8 +99,8 @@ func isClassified(err error) bool {
 // StoredFileError returns the error for a file that the catalog has chosen to read. It is never the client's fault, and a
 // 400 would make the client delete the files of a commit that may have been applied before.
 func StoredFileError(location string, err error) error {
-	if refusal, ok := errors.AsType[*runtime.Error](err); ok && refusal.Status < http.StatusInternalServerError {
-		return fault.New(fault.Denied, "Cannot read file: %s: %s", location, refusal.Message) // from the function that opens files
+	if response, ok := errors.AsType[*runtime.Error](err); ok && response.Status < http.StatusInternalServerError {
+		return fault.New(fault.Denied, "Cannot read file: %s: %s", location, response.Message) // from the function that opens files
 	}
 	if fault.Is(err, fault.Invalid) {
 		return fault.Wrap(fmt.Errorf("read %s: %w", location, err), fault.Denied, "%v", err)

@@ -44,7 +44,7 @@ func Read(ctx context.Context, location string, file fs.File, limit int64) ([]by
 }
 
 func read(ctx context.Context, file io.Reader, size, limit int64) ([]byte, error) {
-	tooLarge := limitRefusal(limit, "it is larger than %d MiB", limit>>20)
+	tooLarge := limitError(limit, "it is larger than %d MiB", limit>>20)
 	if size > limit {
 		return nil, tooLarge
 	}
@@ -78,19 +78,19 @@ func Unpack(ctx context.Context, content []byte, limit int64) ([]byte, error) {
 	if _, isBusy := errors.AsType[*runtime.Error](err); isBusy {
 		return nil, err
 	} else if errors.Is(err, compression.ErrTooLarge) {
-		return nil, limitRefusal(limit, "it needs more than %d MiB for decompression", limit>>20)
+		return nil, limitError(limit, "it needs more than %d MiB for decompression", limit>>20)
 	} else if err != nil {
 		return nil, Refusal("unreadable: decompress: " + err.Error())
 	}
 	entries := parsedEntries(text)
 	if entries*entrySize > limit {
-		return nil, limitRefusal(limit, "it has more than %d list elements and object members", limit/entrySize)
+		return nil, limitError(limit, "it has more than %d list elements and object members", limit/entrySize)
 	}
 	return text, work.Reserve(ctx, max(int64(len(text)), entries*entrySize))
 }
 
-// limitRefusal returns the error for a file that exceeds a limit. It names the setting if a higher value can help.
-func limitRefusal(limit int64, format string, count int64) Refusal {
+// limitError returns the error for a file that exceeds a limit. It names the setting if a higher value can help.
+func limitError(limit int64, format string, count int64) Refusal {
 	if limit < compression.MaxSize {
 		format += "; to allow more, increase the server's limits.work"
 	}

@@ -116,8 +116,8 @@ func TestCreateCommitInInvalidOrder(t *testing.T) {
 	}
 }
 
-// optionalMembers has updates with as few members as Apache accepts. Some optional members are null.
-var optionalMembers = []string{
+// optionalFields has updates with as few members as Apache accepts. Some optional members are null.
+var optionalFields = []string{
 	`{"action":"ADD-Schema","last-column-id":null,"schema":{"schema-id":null,"identifier-field-ids":null,"x":null,"type":"struct","fields":[
 		{"id":1,"name":"id","required":true,"type":"long","doc":null,"initial-default":null,"write-default":null},
 		{"id":2,"name":"ts","required":false,"type":{"type":"list","element-id":5,"element":"int","element-required":false,"x":null}},
@@ -156,7 +156,7 @@ func TestOptionalMembers(t *testing.T) {
 	t.Parallel()
 	base := apply(t, build(t, `{"name":"t","schema":`+twoColumns+`,"properties":{"format-version":"3","owner":"x"}}`),
 		join(snapshotV3(1, 0, 1, start, 0, 0), snapshotV3(2, 0, 1, start, 0, 0), setRef("main", 1, "")))
-	for _, update := range optionalMembers {
+	for _, update := range optionalFields {
 		absent, err := rawjson.Canonical([]byte(update))
 		if err != nil {
 			t.Fatal(err)
@@ -196,7 +196,7 @@ func TestStricterThanApache(t *testing.T) {
 	} {
 		t.Run(reason, func(t *testing.T) {
 			t.Parallel()
-			checkRefused(t, base, c.update, c.kind, c.text)
+			checkRejected(t, base, c.update, c.kind, c.text)
 		})
 	}
 }

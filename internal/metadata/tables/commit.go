@@ -189,7 +189,7 @@ func (c *Commit) Apply(ctx context.Context, current *Table, now time.Time, newUU
 		return nil, err
 	}
 	s.newUUID, s.oldLocation, s.clock = newUUID, s.Location, now.UnixMilli()
-	s.rivals = newRivalCheck(c)
+	s.overwrites = newOverwriteCheck(c)
 	s.Now = max(s.clock, s.lastUpdated, s.lastSnapshotLogTime()) // the clocks of servers and writers differ
 	if current != nil {
 		if repeated, err := c.isRepeated(current, s); err != nil {

@@ -41,12 +41,12 @@ func (t *Table) content() (*content, error) {
 
 // indexSize estimates the bytes of the parsed content. A short property needs ten times the memory of its text.
 func (t *Table) indexSize() int64 {
-	const memberSize, itemSize = 128, 48
+	const fieldSize, itemSize = 128, 48
 	c, err := t.content()
 	if err != nil {
 		return 0
 	}
-	size := memberSize * int64(c.Object.Len()+c.Properties.Len()+c.refs.Len())
+	size := fieldSize * int64(c.Object.Len()+c.Properties.Len()+c.refs.Len())
 	for _, list := range c.lists() {
 		size += itemSize * int64(list.Len())
 	}
@@ -100,7 +100,7 @@ func (s *state) freeze() *content {
 
 // toTable encodes the state. It copies the text of each item once. The state must not be changed afterwards.
 func (s *state) toTable(metadataLocation string) *Table {
-	s.writeMembers()
+	s.writeFields()
 	arrays := map[string]rawjson.Elements{}
 	for name, list := range s.lists() {
 		arrays[name] = list.Elements

@@ -64,8 +64,8 @@ func (s *state) completeSnapshotLog() error {
 	}
 	if s.hasFutureTime() {
 		s.Now, s.lastUpdated = s.clock, min(s.lastUpdated, s.clock)
-		limitTimes(s.snapshotLog, s.clock)
-		limitTimes(s.metadataLog, s.clock)
+		clampTimes(s.snapshotLog, s.clock)
+		clampTimes(s.metadataLog, s.clock)
 	}
 	entries := s.snapshotLog.Items()
 	for i := max(1, len(entries)-len(s.madeCurrent)); i < len(entries); i++ {
@@ -79,8 +79,8 @@ func (s *state) completeSnapshotLog() error {
 // hasFutureTime reports whether the stored table has a time in the future. Clients then refuse to add snapshots.
 func (s *state) hasFutureTime() bool { return isMuchEarlier(s.clock, s.Now) }
 
-// limitTimes replaces all times in a log that are after the limit by the limit.
-func limitTimes[ID comparable](log *metadata.List[ID], limit int64) {
+// clampTimes replaces all times in a log that are after the limit by the limit.
+func clampTimes[ID comparable](log *metadata.List[ID], limit int64) {
 	entries := slices.Clone(log.Items())
 	for i, entry := range entries {
 		if object, err := rawjson.SplitObject(entry.Text); err == nil && timeOf(entry.Text) > limit {

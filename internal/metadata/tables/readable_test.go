@@ -45,7 +45,7 @@ func TestDefaults(t *testing.T) {
 		{"fixed[2]", `"00ff"`, `"00"`},
 	} {
 		expect(t, apply(t, base, update(c.kind, c.valid)), c.valid, "schemas", 1, "fields", 1, "write-default")
-		checkRefused(t, base, update(c.kind, c.invalid), fault.Invalid, "Invalid default for c")
+		checkRejected(t, base, update(c.kind, c.invalid), fault.Invalid, "Invalid default for c")
 	}
 	expect(t, apply(t, base, update("double", "0")), "0.0", "schemas", 1, "fields", 1, "write-default")
 }
@@ -65,17 +65,17 @@ func TestUpdatesThatJavaCannotRead(t *testing.T) {
 		join(snapshotV3(1, 0, 1, start, 0, 1), setRef(long, 1, "")):  "more than 50000 bytes",
 		join(snapshotV3(1, 0, 1, start, 0, 1), `{"action":"add-encryption-key","encryption-key":{"key-id":"k","encrypted-key-metadata":"AA\nAA"}}`): "base64",
 	} {
-		checkRefused(t, base, update, fault.Invalid, message)
+		checkRejected(t, base, update, fault.Invalid, message)
 	}
 	conflict := addSchema(withColumns(optionalColumn(2, "ts", "timestamp", ""), optionalColumn(3, "d", "int", "")))
-	checkRefused(t, base, join(conflict, currentIsLast), fault.IllegalArgument, "sourced from different field in schema: d")
+	checkRejected(t, base, join(conflict, currentIsLast), fault.IllegalArgument, "sourced from different field in schema: d")
 }
 
 // The log lacks a snapshot that was current only within a commit. The remaining entries must be in order.
 func TestSkewDoesNotAddUp(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), join(snapshot(1, 0, 1, start), setRef("main", 1, "")))
-	checkRefused(t, base, join(snapshot(2, 1, 2, start-50_000), setRef("main", 2, ""), snapshot(3, 2, 3, start-100_000), setRef("main", 3, "")),
+	checkRejected(t, base, join(snapshot(2, 1, 2, start-50_000), setRef("main", 2, ""), snapshot(3, 2, 3, start-100_000), setRef("main", 3, "")),
 		fault.Invalid, "before last snapshot log entry")
 }
 

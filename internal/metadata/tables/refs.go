@@ -68,7 +68,7 @@ func (c *content) ref(name string) *ref {
 
 // checkRef returns an error unless a ref points to the expected snapshot. If expected is nil, the ref must not exist.
 func (s *state) checkRef(name string, expected *int64) error {
-	s.rivals.require(name)
+	s.overwrites.require(name)
 	ref := s.ref(name)
 	switch {
 	case ref == nil && expected != nil:
@@ -113,7 +113,7 @@ func (s *state) checkKeepsRows(name string, to *ref) error {
 	if from == nil || from.kind != "branch" {
 		return nil
 	}
-	if s.rivals.hidesRival(name, from.snapshot, to.snapshot) {
+	if s.overwrites.losesRows(name, from.snapshot, to.snapshot) {
 		return s.outdatedError("Snapshot %d was made for an earlier state of branch %s, which is now at snapshot %d", to.snapshot, name, from.snapshot)
 	}
 	return nil

@@ -52,7 +52,7 @@ func TestFirstAppendKeepsTheRowsOfARival(t *testing.T) {
 			}
 		}
 		later := apply(t, base, join(add(2, 1, 2), setRef("main", 2, "")))
-		checkRefused(t, later, join(add(3, 1, 2), setRef("main", 3, "")), fault.CommitFailed, "Validation failed, please retry")
+		checkRejected(t, later, join(add(3, 1, 2), setRef("main", 3, "")), fault.CommitFailed, "Validation failed, please retry")
 		checkUnchanged(t, base, join(add(1, 0, 1), setRef("main", 1, ""))) // the rival's own repetition
 	}
 }

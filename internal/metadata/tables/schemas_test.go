@@ -59,19 +59,19 @@ func TestSchemasWithUnknownMembers(t *testing.T) {
 func TestInvalidCurrentSchema(t *testing.T) {
 	t.Parallel()
 	base := create(t, 2)
-	checkRefused(t, base, currentIsLast, fault.Invalid, "Cannot set last added schema: no schema has been added")
-	checkRefused(t, base, `{"action":"set-current-schema","schema-id":4}`, fault.IllegalArgument,
+	checkRejected(t, base, currentIsLast, fault.Invalid, "Cannot set last added schema: no schema has been added")
+	checkRejected(t, base, `{"action":"set-current-schema","schema-id":4}`, fault.IllegalArgument,
 		"Cannot set current schema to unknown schema: 4")
-	checkRefused(t, base, addSchema(`{"type":"struct","fields":[{"id":3,"name":"v","type":"variant","required":false}]}`),
+	checkRejected(t, base, addSchema(`{"type":"struct","fields":[{"id":3,"name":"v","type":"variant","required":false}]}`),
 		fault.Invalid, "Invalid schema for v2:\n- Invalid type for v: variant is not supported until v3")
-	checkRefused(t, base, addSchema(`{"type":"struct","fields":[{"id":2147483540,"name":"_row_id","type":"long","required":false}]}`),
+	checkRejected(t, base, addSchema(`{"type":"struct","fields":[{"id":2147483540,"name":"_row_id","type":"long","required":false}]}`),
 		fault.Invalid, "reserved")
 }
 
 func TestRemoveSchemas(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), join(addSchema(threeColumns), currentIsLast))
-	checkRefused(t, base, `{"action":"remove-schemas","schema-ids":[0,1]}`, fault.IllegalArgument, "Cannot remove the current schema")
+	checkRejected(t, base, `{"action":"remove-schemas","schema-ids":[0,1]}`, fault.IllegalArgument, "Cannot remove the current schema")
 	created := apply(t, base, `{"action":"remove-schemas","schema-ids":[0,5]}`)
 	expect(t, created, "1", "schemas", 0, "schema-id")
 	expect(t, created, "", "schemas", 1)
@@ -95,8 +95,8 @@ func TestCurrentSchemaWithoutSourceColumns(t *testing.T) {
 	base := build(t, `{"name":"t","schema":`+twoColumns+`,"partition-spec":{"fields":[
 		{"name":"p","transform":"day","source-id":20}]}}`)
 	without := join(addSchema(`{"type":"struct","fields":[{"id":1,"name":"id","type":"long","required":true}]}`), currentIsLast)
-	checkRefused(t, base, without, fault.Invalid, "Cannot find source column for partition field: 1000: p: day(2)")
+	checkRejected(t, base, without, fault.Invalid, "Cannot find source column for partition field: 1000: p: day(2)")
 	base = build(t, `{"name":"t","schema":`+twoColumns+`,"write-order":{"order-id":1,"fields":[
 		{"transform":"day","source-id":20,"direction":"asc","null-order":"nulls-first"}]}}`)
-	checkRefused(t, base, without, fault.Invalid, "Invalid sort order: sort field with source id 2 not found in schema")
+	checkRejected(t, base, without, fault.Invalid, "Invalid sort order: sort field with source id 2 not found in schema")
 }

@@ -104,7 +104,7 @@ func (s *state) addSnapshot(added *snapshot) error {
 			return err
 		}
 	}
-	s.rivals.add(added, s.lastSequence)
+	s.overwrites.add(added, s.lastSequence)
 	s.lastSequence = max(s.lastSequence, added.sequence) // a snapshot without a parent may have a lower number
 	s.snapshots.Add(added.id, added.text)
 	s.added[added.id] = added.time

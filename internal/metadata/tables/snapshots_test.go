@@ -30,17 +30,17 @@ func TestInvalidSnapshots(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), join(snapshot(1, 0, 5, start), setRef("main", 1, "")))
 	checkUnchanged(t, base, snapshot(1, 0, 6, start)) // the same files
-	checkRefused(t, base, strings.Replace(snapshot(1, 0, 6, start), "snap-", "other-", 1), fault.StateUnknown, "The table contains a snapshot of this commit")
-	checkRefused(t, base, join(snapshot(2, 0, 6, start), snapshot(2, 0, 6, start)), fault.IllegalArgument, "Snapshot already exists for id: 2")
+	checkRejected(t, base, strings.Replace(snapshot(1, 0, 6, start), "snap-", "other-", 1), fault.StateUnknown, "The table contains a snapshot of this commit")
+	checkRejected(t, base, join(snapshot(2, 0, 6, start), snapshot(2, 0, 6, start)), fault.IllegalArgument, "Snapshot already exists for id: 2")
 	const stale = "Validation failed, please retry: Cannot add snapshot with sequence number 5 older than last sequence number 5"
-	checkRefused(t, base, snapshot(2, 1, 5, start), fault.CommitFailed, stale)
-	checkRefused(t, base, snapshot(2, 0, -1, start), fault.Invalid, "Invalid sequence number: -1")
-	checkRefused(t, create(t, 1), snapshot(2, 0, 1, start), fault.Invalid, "Sequence number must be 0 in v1: 1")
+	checkRejected(t, base, snapshot(2, 1, 5, start), fault.CommitFailed, stale)
+	checkRejected(t, base, snapshot(2, 0, -1, start), fault.Invalid, "Invalid sequence number: -1")
+	checkRejected(t, create(t, 1), snapshot(2, 0, 1, start), fault.Invalid, "Sequence number must be 0 in v1: 1")
 
 	// A snapshot without a parent may have a low sequence number. The last sequence number of the table does not decrease.
 	created := apply(t, base, snapshot(2, 0, 3, start))
 	expect(t, created, "5", "last-sequence-number")
-	checkRefused(t, created, snapshot(3, 1, 4, start), fault.CommitFailed, "Validation failed, please retry")
+	checkRejected(t, created, snapshot(3, 1, 4, start), fault.CommitFailed, "Validation failed, please retry")
 }
 
 func TestSnapshotMembers(t *testing.T) {
@@ -50,7 +50,7 @@ func TestSnapshotMembers(t *testing.T) {
 		"timestamp-ms":1700000000000,"manifest-list":"l","summary":{"operation":"append"},"first-row-id":null}}`)
 	expect(t, created, `{"manifest-list":"l","sequence-number":1,"snapshot-id":1,"summary":{"operation":"append"},"timestamp-ms":1700000000000}`,
 		"snapshots", 0)
-	checkRefused(t, base, `{"action":"add-snapshot","snapshot":{"snapshot-id":1,"sequence-number":1,"timestamp-ms":1700000000000}}`, fault.Invalid,
+	checkRejected(t, base, `{"action":"add-snapshot","snapshot":{"snapshot-id":1,"sequence-number":1,"timestamp-ms":1700000000000}}`, fault.Invalid,
 		"Invalid snapshot: missing field manifest-list")
 	apply(t, create(t, 1), `{"action":"add-snapshot","snapshot":{"snapshot-id":1,"timestamp-ms":1700000000000,"manifests":["m"]}}`)
 }
@@ -59,7 +59,7 @@ func TestSnapshotMembers(t *testing.T) {
 func TestSnapshotWithSimilarMembers(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), snapshot(1, 0, 1, start))
-	checkRefused(t, base, `{"action":"add-snapshot","snapshot":{"snapshot-id":1,"SNAPSHOT-ID":2,"sequence-number":2,
+	checkRejected(t, base, `{"action":"add-snapshot","snapshot":{"snapshot-id":1,"SNAPSHOT-ID":2,"sequence-number":2,
 		"timestamp-ms":1700000000000,"manifest-list":"l"}}`, fault.StateUnknown, "The table contains a snapshot of this commit")
 }
 
@@ -87,13 +87,13 @@ func TestRowLineage(t *testing.T) {
 	created = apply(t, created, join(snapshotV3(2, 1, 2, start, 100, 0), setRef("main", 2, "")))
 	expect(t, created, "100", "next-row-id")
 
-	checkRefused(t, created, snapshotV3(3, 2, 3, start, 99, 5), fault.CommitFailed,
+	checkRejected(t, created, snapshotV3(3, 2, 3, start, 99, 5), fault.CommitFailed,
 		"Validation failed, please retry: Cannot add a snapshot, first-row-id is behind table next-row-id: 99 < 100")
-	checkRefused(t, created, snapshot(3, 2, 3, start), fault.Invalid, "Cannot add a snapshot: first-row-id is null")
-	checkRefused(t, created, fmt.Sprintf(`{"action":"add-snapshot","snapshot":%s}`, snapshotText(3, 2, 3, start, `,"first-row-id":100`)),
+	checkRejected(t, created, snapshot(3, 2, 3, start), fault.Invalid, "Cannot add a snapshot: first-row-id is null")
+	checkRejected(t, created, fmt.Sprintf(`{"action":"add-snapshot","snapshot":%s}`, snapshotText(3, 2, 3, start, `,"first-row-id":100`)),
 		fault.Invalid, "added-rows is null")
-	checkRefused(t, created, snapshotV3(3, 2, 3, start, 100, -1), fault.Invalid, "added-rows is negative: -1")
-	checkRefused(t, created, snapshotV3(3, 2, 3, start, 1<<62, 1<<62), fault.Invalid, "too many rows")
+	checkRejected(t, created, snapshotV3(3, 2, 3, start, 100, -1), fault.Invalid, "added-rows is negative: -1")
+	checkRejected(t, created, snapshotV3(3, 2, 3, start, 1<<62, 1<<62), fault.Invalid, "too many rows")
 
 	// The snapshot may skip row IDs.
 	created = apply(t, created, snapshotV3(4, 2, 3, start, 150, 10))
@@ -111,8 +111,8 @@ func TestSetSnapshotRef(t *testing.T) {
 	created = apply(t, created, `{"action":"set-snapshot-ref","ref-name":"audit","type":"TAG","snapshot-id":2}`)
 	expect(t, created, `{"snapshot-id":2,"type":"tag"}`, "refs", "audit")
 
-	checkRefused(t, base, setRef("x", 9, ""), fault.Invalid, "Cannot set x to unknown snapshot: 9")
-	checkRefused(t, base, `{"action":"set-snapshot-ref","ref-name":"main","type":"tag","snapshot-id":1}`, fault.Invalid,
+	checkRejected(t, base, setRef("x", 9, ""), fault.Invalid, "Cannot set x to unknown snapshot: 9")
+	checkRejected(t, base, `{"action":"set-snapshot-ref","ref-name":"main","type":"tag","snapshot-id":1}`, fault.Invalid,
 		"Cannot set main to a tag, it must be a branch")
 }
 
@@ -142,8 +142,8 @@ func TestRemoveSnapshots(t *testing.T) {
 		base = apply(t, base, join(snapshot(id, id-1, id, start+id), setRef("main", id, "")))
 	}
 	base = apply(t, base, join(setRef("old", 2, ""), statistics, partition))
-	checkRefused(t, base, `{"action":"remove-snapshots","snapshot-ids":[2]}`, fault.CommitFailed, "snapshot 2: branch old refers to it")
-	checkRefused(t, base, `{"action":"remove-snapshots","snapshot-ids":[3]}`, fault.CommitFailed, "snapshot 3: branch main refers to it")
+	checkRejected(t, base, `{"action":"remove-snapshots","snapshot-ids":[2]}`, fault.CommitFailed, "snapshot 2: branch old refers to it")
+	checkRejected(t, base, `{"action":"remove-snapshots","snapshot-ids":[3]}`, fault.CommitFailed, "snapshot 3: branch main refers to it")
 	created := apply(t, base, `{"action":"remove-snapshots","snapshot-ids":[2,77]},{"action":"remove-snapshot-ref","ref-name":"old"}`)
 	expect(t, created, "3", "snapshots", 1, "snapshot-id")
 	expect(t, created, fmt.Sprintf(`[{"snapshot-id":3,"timestamp-ms":%d}]`, start+3), "snapshot-log")
@@ -178,9 +178,9 @@ func TestClockSkew(t *testing.T) {
 	expect(t, ahead, fmt.Sprint(start+61_000), "last-updated-ms")
 	created := apply(t, ahead, `{"action":"set-properties","updates":{"a":"b"}}`)
 	expect(t, created, fmt.Sprint(start+61_000), "last-updated-ms")
-	checkRefused(t, ahead, join(snapshot(2, 1, 2, start+61_001), setRef("main", 2, "")), fault.IllegalArgument, "after the time of the server")
+	checkRejected(t, ahead, join(snapshot(2, 1, 2, start+61_001), setRef("main", 2, "")), fault.IllegalArgument, "after the time of the server")
 	// A snapshot may be up to a minute older than the previous one.
 	apply(t, ahead, join(snapshot(2, 1, 2, start+1000), setRef("main", 2, "")))
-	checkRefused(t, ahead, join(snapshot(2, 1, 2, start+999), setRef("main", 2, "")), fault.Invalid,
+	checkRejected(t, ahead, join(snapshot(2, 1, 2, start+999), setRef("main", 2, "")), fault.Invalid,
 		"Invalid snapshot timestamp 1700000000999: before last snapshot log entry at 1700000061000")
 }

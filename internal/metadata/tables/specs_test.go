@@ -63,7 +63,7 @@ func TestSpecWithUnknownMembers(t *testing.T) {
 func TestSpecsOfVersion1(t *testing.T) {
 	t.Parallel()
 	base := create(t, 1)
-	checkRefused(t, base, addSpec(byBucket), fault.Invalid, "Spec does not use sequential IDs that are required in v1")
+	checkRejected(t, base, addSpec(byBucket), fault.Invalid, "Spec does not use sequential IDs that are required in v1")
 	created := apply(t, base, join(addSpec(byDay+","+byBucket), specIsLast))
 	if metadatatest.Member(t, created.Metadata, "partition-spec") != metadatatest.Member(t, created.Metadata, "partition-specs", 1, "fields") {
 		t.Error("partition-spec does not have the fields of the default spec")
@@ -99,18 +99,18 @@ func TestInvalidSpecs(t *testing.T) {
 		`{"name":"p","transform":"identity","field-id":1000}`:                {fault.Invalid, "source-id"},
 		`{"name":"p","transform":"identity","source-id":1,"field-id":"x"}`:   {fault.Invalid, "field field-id"},
 	} {
-		checkRefused(t, base, addSpec(fields), c.kind, c.text)
+		checkRejected(t, base, addSpec(fields), c.kind, c.text)
 	}
 	// A column in a struct is allowed.
 	apply(t, base, addSpec(`{"name":"p","transform":"identity","source-id":7,"field-id":1000}`))
-	checkRefused(t, base, specIsLast, fault.Invalid, "Cannot set last added spec: no spec has been added")
-	checkRefused(t, base, `{"action":"set-default-spec","spec-id":3}`, fault.IllegalArgument, "unknown spec: 3")
+	checkRejected(t, base, specIsLast, fault.Invalid, "Cannot set last added spec: no spec has been added")
+	checkRejected(t, base, `{"action":"set-default-spec","spec-id":3}`, fault.IllegalArgument, "unknown spec: 3")
 }
 
 func TestRemovePartitionSpecs(t *testing.T) {
 	t.Parallel()
 	base := apply(t, create(t, 2), join(addSpec(byDay), specIsLast))
-	checkRefused(t, base, `{"action":"remove-partition-specs","spec-ids":[1]}`, fault.IllegalArgument, "Cannot remove the default partition spec")
+	checkRejected(t, base, `{"action":"remove-partition-specs","spec-ids":[1]}`, fault.IllegalArgument, "Cannot remove the default partition spec")
 	created := apply(t, base, `{"action":"remove-partition-specs","spec-ids":[0]}`)
 	expect(t, created, "1", "partition-specs", 0, "spec-id")
 	checkUnchanged(t, created, `{"action":"remove-partition-specs","spec-ids":[0,7]}`)
@@ -138,12 +138,12 @@ func TestSortOrders(t *testing.T) {
 	expect(t, back, "0", "default-sort-order-id")
 	expect(t, back, "", "sort-orders", 3)
 
-	checkRefused(t, base, orderIsLast, fault.Invalid, "Cannot set last added sort order: no sort order has been added")
-	checkRefused(t, base, `{"action":"set-default-sort-order","sort-order-id":5}`, fault.IllegalArgument, "unknown sort order: 5")
-	checkRefused(t, base, addOrder(`{"transform":"identity","source-id":9,"direction":"asc","null-order":"nulls-first"}`), fault.Invalid,
+	checkRejected(t, base, orderIsLast, fault.Invalid, "Cannot set last added sort order: no sort order has been added")
+	checkRejected(t, base, `{"action":"set-default-sort-order","sort-order-id":5}`, fault.IllegalArgument, "unknown sort order: 5")
+	checkRejected(t, base, addOrder(`{"transform":"identity","source-id":9,"direction":"asc","null-order":"nulls-first"}`), fault.Invalid,
 		"sort field with source id 9 not found in schema")
-	checkRefused(t, base, addOrder(`{"transform":"day","source-id":1,"direction":"asc","null-order":"nulls-first"}`), fault.Invalid,
+	checkRejected(t, base, addOrder(`{"transform":"day","source-id":1,"direction":"asc","null-order":"nulls-first"}`), fault.Invalid,
 		"invalid source type long for transform day")
-	checkRefused(t, base, addOrder(`{"transform":"day","source-id":1,"direction":"up","null-order":"nulls-first"}`), fault.Invalid, "Invalid sort order")
-	checkRefused(t, base, addOrder(""), fault.Invalid, "Invalid sort order")
+	checkRejected(t, base, addOrder(`{"transform":"day","source-id":1,"direction":"up","null-order":"nulls-first"}`), fault.Invalid, "Invalid sort order")
+	checkRejected(t, base, addOrder(""), fault.Invalid, "Invalid sort order")
 }

@@ -50,7 +50,7 @@ type state struct {
 	added map[int64]int64
 	// madeCurrent has the snapshots that main was set to, in order.
 	madeCurrent      []int64
-	rivals           rivalCheck
+	overwrites       overwriteCheck
 	snapshotsRemoved bool
 	upgraded         bool
 	// currentChanged is true if the current schema, spec or sort order changes.
@@ -170,8 +170,8 @@ func (s *state) readCurrentParts(r *metadata.Reader) {
 	}
 }
 
-// writeMembers writes the state to its object, except for the items of lists.
-func (s *state) writeMembers() {
+// writeFields writes the state to its object, except for the items of lists.
+func (s *state) writeFields() {
 	if s.UUID != "" {
 		s.Object.SetIfDifferent("table-uuid", rawjson.OfString(s.UUID))
 	}

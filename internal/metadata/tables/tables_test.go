@@ -86,8 +86,8 @@ func checkUnchanged(t testing.TB, base *tables.Table, updates string) {
 	}
 }
 
-// checkRefused checks that updates fail with an error of a kind.
-func checkRefused(t testing.TB, base *tables.Table, updates string, kind fault.Kind, text string) {
+// checkRejected checks that updates fail with an error of a kind.
+func checkRejected(t testing.TB, base *tables.Table, updates string, kind fault.Kind, text string) {
 	t.Helper()
 	_, err := tryApply(base, `{"updates":[`+updates+`]}`)
 	metadatatest.CheckError(t, err, kind, text)

@@ -89,7 +89,7 @@ func TestRandomUpdates(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(t *rapid.T) {
 		version := rapid.IntRange(1, 3).Draw(t, "version")
-		base := createWithUnknownMember(t, version)
+		base := createWithUnknownField(t, version)
 		sequence, next := int64(0), int64(0)
 		var snapshots []int64
 		for i := range rapid.IntRange(1, 12).Draw(t, "commits") {
@@ -102,7 +102,7 @@ func TestRandomUpdates(t *testing.T) {
 			if _, err := tables.ParseFile("x", created.Metadata); err != nil {
 				t.Fatalf("after %s: %v", update, err)
 			}
-			if got := decodeMember(t, created, "x-unknown"); got != "9007199254740993" {
+			if got := decodeField(t, created, "x-unknown"); got != "9007199254740993" {
 				t.Fatalf("after %s the unknown member is %s", update, got)
 			}
 			created.MetadataLocation = fmt.Sprintf("%05d-x", i)
@@ -117,7 +117,7 @@ func TestRandomUpdates(t *testing.T) {
 	})
 }
 
-func decodeMember(t *rapid.T, created *tables.Table, name string) string {
+func decodeField(t *rapid.T, created *tables.Table, name string) string {
 	var members map[string]json.RawMessage
 	if err := json.Unmarshal(created.Metadata, &members); err != nil {
 		t.Fatal(err)
@@ -125,8 +125,8 @@ func decodeMember(t *rapid.T, created *tables.Table, name string) string {
 	return string(members[name])
 }
 
-// createWithUnknownMember creates a table and adds the member x-unknown to its metadata.
-func createWithUnknownMember(t *rapid.T, version int) *tables.Table {
+// createWithUnknownField creates a table and adds the member x-unknown to its metadata.
+func createWithUnknownField(t *rapid.T, version int) *tables.Table {
 	request, err := tables.ParseCreate(fmt.Appendf(nil, `{"name":"t","schema":%s,"properties":{"format-version":"%d"}}`, twoColumns, version))
 	if err != nil {
 		t.Fatal(err)
@@ -178,7 +178,7 @@ func drawUpdate(t *rapid.T, base *tables.Table, i, version int, sequence, next *
 	*snapshots = append(*snapshots, id)
 	if version == 1 {
 		// Without sequence numbers, only the parent shows that the snapshot replaces no rows of a rival.
-		current, _ := strconv.ParseInt(decodeMember(t, base, "current-snapshot-id"), 10, 64) // 0 or -1 if there is none
+		current, _ := strconv.ParseInt(decodeField(t, base, "current-snapshot-id"), 10, 64) // 0 or -1 if there is none
 		return join(snapshot(id, max(current, 0), 0, start+int64(i)), setRef("main", id, ""))
 	}
 	*sequence++

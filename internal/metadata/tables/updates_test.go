@@ -34,15 +34,15 @@ func TestLocation(t *testing.T) {
 	if want := "file:/tmp/elsewhere/metadata/00001-00000000-0000-4000-8000-000000000001.metadata.json"; created.MetadataLocation != want {
 		t.Errorf("metadata location %s", created.MetadataLocation)
 	}
-	checkRefused(t, base, `{"action":"set-location","location":""}`, fault.IllegalArgument, "Invalid location")
+	checkRejected(t, base, `{"action":"set-location","location":""}`, fault.IllegalArgument, "Invalid location")
 }
 
 func TestUUID(t *testing.T) {
 	t.Parallel()
 	base := create(t, 2)
 	checkUnchanged(t, base, `{"action":"assign-uuid","uuid":"00000000-0000-4000-8000-000000000001"}`)
-	checkRefused(t, base, `{"action":"assign-uuid","uuid":"00000000-0000-4000-8000-00000000000f"}`, fault.IllegalArgument, "Cannot reassign uuid")
-	checkRefused(t, base, `{"action":"assign-uuid","uuid":"{00000000-0000-4000-8000-000000000001}"}`, fault.IllegalArgument, "Invalid uuid")
+	checkRejected(t, base, `{"action":"assign-uuid","uuid":"00000000-0000-4000-8000-00000000000f"}`, fault.IllegalArgument, "Cannot reassign uuid")
+	checkRejected(t, base, `{"action":"assign-uuid","uuid":"{00000000-0000-4000-8000-000000000001}"}`, fault.IllegalArgument, "Invalid uuid")
 }
 
 func TestUpgrade(t *testing.T) {
@@ -61,8 +61,8 @@ func TestUpgrade(t *testing.T) {
 	expect(t, three, "", "current-snapshot-id")
 	apply(t, one, upgradeTo(3))
 	checkUnchanged(t, two, upgradeTo(2))
-	checkRefused(t, two, upgradeTo(1), fault.IllegalArgument, "Cannot downgrade v2 table to v1")
-	checkRefused(t, two, upgradeTo(4), fault.IllegalArgument, "Cannot upgrade table to unsupported format version: v4 (supported: v3)")
+	checkRejected(t, two, upgradeTo(1), fault.IllegalArgument, "Cannot downgrade v2 table to v1")
+	checkRejected(t, two, upgradeTo(4), fault.IllegalArgument, "Cannot upgrade table to unsupported format version: v4 (supported: v3)")
 }
 
 func TestStatistics(t *testing.T) {
@@ -81,14 +81,14 @@ func TestStatistics(t *testing.T) {
 	checkUnchanged(t, created, `{"action":"remove-statistics","snapshot-id":1}`)
 
 	const incomplete = `{"action":"set-statistics","statistics":{"snapshot-id":1,"statistics-path":"p","file-size-in-bytes":1%s}}`
-	checkRefused(t, base, fmt.Sprintf(incomplete, ""), fault.Invalid, "Invalid statistics: missing field file-footer-size-in-bytes")
-	checkRefused(t, base, fmt.Sprintf(incomplete, `,"file-footer-size-in-bytes":1`), fault.Invalid, "missing field blob-metadata")
-	checkRefused(t, base, fmt.Sprintf(incomplete, `,"file-footer-size-in-bytes":1,"blob-metadata":[7]`), fault.Invalid, "field blob-metadata")
-	checkRefused(t, base, fmt.Sprintf(incomplete, `,"file-footer-size-in-bytes":1,"blob-metadata":[{"type":"t"}]`), fault.Invalid,
+	checkRejected(t, base, fmt.Sprintf(incomplete, ""), fault.Invalid, "Invalid statistics: missing field file-footer-size-in-bytes")
+	checkRejected(t, base, fmt.Sprintf(incomplete, `,"file-footer-size-in-bytes":1`), fault.Invalid, "missing field blob-metadata")
+	checkRejected(t, base, fmt.Sprintf(incomplete, `,"file-footer-size-in-bytes":1,"blob-metadata":[7]`), fault.Invalid, "field blob-metadata")
+	checkRejected(t, base, fmt.Sprintf(incomplete, `,"file-footer-size-in-bytes":1,"blob-metadata":[{"type":"t"}]`), fault.Invalid,
 		"Invalid blob metadata: missing field snapshot-id")
-	checkRefused(t, base, `{"action":"set-partition-statistics","partition-statistics":{"snapshot-id":1}}`, fault.Invalid,
+	checkRejected(t, base, `{"action":"set-partition-statistics","partition-statistics":{"snapshot-id":1}}`, fault.Invalid,
 		"Invalid partition-statistics: missing field statistics-path")
-	checkRefused(t, base, `{"action":"set-partition-statistics"}`, fault.Invalid, "missing field partition-statistics")
+	checkRejected(t, base, `{"action":"set-partition-statistics"}`, fault.Invalid, "missing field partition-statistics")
 
 	partition := `{"action":"set-partition-statistics","partition-statistics":{"snapshot-id":1,"statistics-path":"p","file-size-in-bytes":1}}`
 	created = apply(t, created, partition)
@@ -124,8 +124,8 @@ func TestEncryptionKeys(t *testing.T) {
 	created := apply(t, base, join(add("b", "CCCC"), `{"action":"remove-encryption-key","key-id":"a"}`))
 	expect(t, created, `"b"`, "encryption-keys", 0, "key-id")
 	checkUnchanged(t, created, `{"action":"remove-encryption-key","key-id":"a"}`)
-	checkRefused(t, create(t, 2), add("a", "AAAA"), fault.Invalid, "Encryption keys are not supported until v3")
-	checkRefused(t, base, `{"action":"add-encryption-key","encryption-key":{"key-id":"x"}}`, fault.Invalid, "missing field encrypted-key-metadata")
+	checkRejected(t, create(t, 2), add("a", "AAAA"), fault.Invalid, "Encryption keys are not supported until v3")
+	checkRejected(t, base, `{"action":"add-encryption-key","encryption-key":{"key-id":"x"}}`, fault.Invalid, "missing field encrypted-key-metadata")
 }
 
 func TestMetadataLog(t *testing.T) {
@@ -162,7 +162,7 @@ func TestMetadataLog(t *testing.T) {
 	created := apply(t, base, `{"action":"set-properties","updates":{"write.metadata.previous-versions-max":"0"}}`)
 	expect(t, created, fmt.Sprintf("%q", base.MetadataLocation), "metadata-log", 0, "metadata-file")
 	expect(t, created, "", "metadata-log", 1)
-	checkRefused(t, base, `{"action":"set-properties","updates":{"write.metadata.previous-versions-max":"x"}}`, fault.Invalid,
+	checkRejected(t, base, `{"action":"set-properties","updates":{"write.metadata.previous-versions-max":"x"}}`, fault.Invalid,
 		"Property write.metadata.previous-versions-max must have integer value: x")
 }
 
@@ -186,7 +186,7 @@ func TestUpgradeChecksSnapshots(t *testing.T) {
 	t.Parallel()
 	base := stored(strings.Replace(string(create(t, 1).Metadata), `"snapshots":[]`,
 		`"snapshots":[{"snapshot-id":1,"sequence-number":5,"timestamp-ms":1,"manifest-list":"l"}]`, 1))
-	checkRefused(t, base, `{"action":"upgrade-format-version","format-version":2}`, fault.Invalid, "greater than last-sequence-number 0")
+	checkRejected(t, base, `{"action":"upgrade-format-version","format-version":2}`, fault.Invalid, "greater than last-sequence-number 0")
 }
 
 func TestTimeDoesNotDecrease(t *testing.T) {

@@ -13,8 +13,8 @@ import (
 // The tests in this file check that the engine accepts all commits that Apache's CatalogHandlers, ViewMetadata.Builder and
 // MetadataUpdateParser accept. The commit of Apache's code is 7f879b1.
 
-// optionalMembers has updates with as few members as Apache accepts. Some optional members are null.
-var optionalMembers = []string{
+// optionalFields has updates with as few members as Apache accepts. Some optional members are null.
+var optionalFields = []string{
 	`{"action":"ADD-schema","last-column-id":null,"schema":{"schema-id":null,"identifier-field-ids":null,"type":"struct","fields":[
 		{"id":1,"name":"a","required":true,"type":"long","doc":null}]}}`,
 	`{"action":"add-view-version","view-version":{"version-id":2,"schema-id":0,"timestamp-ms":1700000000000,"summary":{},
@@ -30,7 +30,7 @@ var optionalMembers = []string{
 func TestOptionalMembers(t *testing.T) {
 	t.Parallel()
 	base := create(t, `,"properties":{"owner":"x"}`)
-	for _, update := range optionalMembers {
+	for _, update := range optionalFields {
 		absent, err := rawjson.Canonical([]byte(update))
 		if err != nil {
 			t.Fatal(err)

@@ -91,9 +91,9 @@ func TestHistoryLimit(t *testing.T) {
 	expect(t, created, "4", "versions", 0, "version-id")
 	expect(t, created, "6", "versions", 2, "version-id")
 	expect(t, created, `[{"timestamp-ms":1700000000001,"version-id":4}]`, "version-log")
-	checkRefused(t, base, fault.IllegalArgument, "version.history.num-entries must be positive but was 0",
+	checkRejected(t, base, fault.IllegalArgument, "version.history.num-entries must be positive but was 0",
 		`{"action":"set-properties","updates":{"version.history.num-entries":"0"}}`)
-	checkRefused(t, base, fault.Invalid, "Property version.history.num-entries must have integer value: many",
+	checkRejected(t, base, fault.Invalid, "Property version.history.num-entries must have integer value: many",
 		`{"action":"set-properties","updates":{"version.history.num-entries":"many"}}`)
 }
 
@@ -101,7 +101,7 @@ func TestMissingDialects(t *testing.T) {
 	t.Parallel()
 	base := create(t, "")
 	drop := []string{addVersion(version(2, 0, "SPARK:select 3")), setCurrent(-1)}
-	checkRefused(t, base, fault.IllegalArgument, "Cannot replace view due to loss of view dialects (replace.drop-dialect.allowed=false):\n"+
+	checkRejected(t, base, fault.IllegalArgument, "Cannot replace view due to loss of view dialects (replace.drop-dialect.allowed=false):\n"+
 		"Previous dialects: [spark trino]\nNew dialects: [spark]", drop...)
 	apply(t, base, append(drop, dropAllowed)...)
 	apply(t, base, addVersion(version(2, 0, "Trino:x", "SPARK:y", "presto:z")), setCurrent(-1))
@@ -130,7 +130,7 @@ func TestInvalidCommits(t *testing.T) {
 		`{"action":"set-snapshot-ref"}`:                                                    {fault.Invalid, "Unknown update action for a view: set-snapshot-ref"},
 		`{"action":"set-properties","updates":{"write.metadata.compression-codec":"lz4"}}`: {fault.IllegalArgument, "Invalid codec name: lz4"},
 	} {
-		checkRefused(t, base, c.kind, c.text, update)
+		checkRejected(t, base, c.kind, c.text, update)
 	}
 	_, err := tryApply(base, `{"requirements":[{"type":"assert-view-uuid","uuid":"x"}]}`)
 	metadatatest.CheckError(t, err, fault.CommitFailed, "Requirement failed: view UUID does not match: expected 00000000-0000-4000-8000-000000000001 != x")

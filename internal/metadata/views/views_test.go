@@ -92,7 +92,7 @@ func checkUnchanged(t testing.TB, base *views.View, updates ...string) {
 	}
 }
 
-func checkRefused(t testing.TB, base *views.View, kind fault.Kind, text string, updates ...string) {
+func checkRejected(t testing.TB, base *views.View, kind fault.Kind, text string, updates ...string) {
 	t.Helper()
 	_, err := tryApply(base, `{"updates":[`+strings.Join(updates, ",")+`]}`)
 	metadatatest.CheckError(t, err, kind, text)
