@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// send sends a mutation, and retries it if it has a key.
+// send sends a mutation, retrying it only if it has a key.
 func (l *retryLoop) send() (*http.Response, error) {
 	if l.keyed {
 		return l.sendUntilFinal()
@@ -22,7 +22,7 @@ func (l *retryLoop) send() (*http.Response, error) {
 	return l.sendWithoutKey()
 }
 
-// sendWithoutKey sends a mutation once, to a server that would apply a retry again.
+// sendWithoutKey sends a mutation exactly once, since the server would apply a retry a second time.
 func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	if err := l.bufferIfPossible(); err != nil {
 		return nil, l.newError(0, nil, err)
@@ -32,7 +32,7 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 		return a.response, nil
 	}
 	if statusErr, ok := errors.AsType[*StatusError](a.err); ok && !l.unprotected {
-		// Iceberg's clients have their own errors for a 5xx of the catalog.
+		// Iceberg clients map a 5xx from the catalog to their own errors, so pass it through.
 		isCatalogFailure := statusErr.Status >= 500 && statusErr.Type+statusErr.Message != "" && !l.options.ResolveCommits
 		if isCatalogFailure || !l.mayHaveApplied {
 			return a.response, nil
@@ -44,7 +44,8 @@ func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	return nil, l.newError(1, l.request.Context().Err(), a.err)
 }
 
-// bufferIfPossible keeps the body of a request that is sent once. The request can then move to another connection before it is sent.
+// bufferIfPossible buffers the body of a single-attempt request, so that the request can still
+// switch connections if connectionFilter rejects one.
 func (l *retryLoop) bufferIfPossible() error {
 	if l.buffered || !l.options.mayRejectConnections() || !fitsBuffer(l.request, l.options.MaxBuffer) {
 		return nil
@@ -57,10 +58,11 @@ func (l *retryLoop) bufferIfPossible() error {
 	return nil
 }
 
-// forwardOnce sends a request that is neither a known mutation nor harmless, and returns the result of Options.Base unchanged.
-// It avoids idle connections, because an engine behind the proxy cannot do that itself.
+// forwardOnce sends a request that is neither a known mutation nor harmless, and returns the result
+// from Options.Base unchanged. It avoids idle connections on behalf of the engine behind the proxy,
+// which can't do so itself.
 func (t *Transport) forwardOnce(r *http.Request) (*http.Response, error) {
-	if hasKeyHeader(r) { // net/http sends such a request again if an idle connection was closed
+	if hasKeyHeader(r) { // net/http resends these itself if an idle connection was closed
 		return t.options.Base.RoundTrip(r)
 	}
 	l := &retryLoop{options: &t.options, request: r.Clone(r.Context())}
@@ -89,7 +91,8 @@ func (l *retryLoop) sendOnce() (a attempt) {
 	defer l.record(&a)
 	isSentOnce := !l.keyed && !l.changesNothing && !isRead(l.request.Method)
 	for {
-		// Each round takes a connection out of the pool, so the loop ends at the latest with a new connection.
+		// Each iteration removes a connection from the pool, so the loop eventually dials a new one
+		// and ends.
 		conns := &connectionFilter{rejectsIdle: isSentOnce && l.buffered && l.options.mayRejectConnections()}
 		a = l.sendFiltered(conns)
 		if a.err == nil || !conns.hasRejectedAll() {
@@ -98,13 +101,14 @@ func (l *retryLoop) sendOnce() (a attempt) {
 	}
 }
 
-// sendFiltered is sendOnce on a connection that the filter accepts.
+// sendFiltered sends a copy of the request on a connection that conns accepts.
 func (l *retryLoop) sendFiltered(conns *connectionFilter) (a attempt) {
 	var sent atomic.Int32
 	trace := conns.trace()
 	trace.WroteHeaders = func() { sent.Add(1) }
 	ctx, cancel := context.WithCancelCause(httptrace.WithClientTrace(l.request.Context(), trace))
-	if timeout := l.timeout; timeout > 0 { // it ends with this call, because a large response may take longer
+	// The timeout ends with this call, because streaming a large response may take longer.
+	if timeout := l.timeout; timeout > 0 {
 		defer time.AfterFunc(timeout, func() { cancel(timeoutError{timeout}) }).Stop()
 	}
 	request, err := l.copyRequest(ctx)
@@ -117,8 +121,8 @@ func (l *retryLoop) sendFiltered(conns *connectionFilter) (a attempt) {
 		cancel(nil)
 		return networkFailure(err, conns.hasAccepted.Load())
 	}
-	// net/http itself repeats a request with a key if a reused connection breaks. It
-	// returns only the result of the last repetition.
+	// net/http transparently resends a keyed request when a reused connection breaks, and returns
+	// only the last result.
 	if a = l.read(response, l.keyed && sent.Load() > 1); a.err == nil {
 		cancelAfterBody(response, func() { cancel(nil) })
 	} else {
@@ -128,7 +132,7 @@ func (l *retryLoop) sendFiltered(conns *connectionFilter) (a attempt) {
 	return a
 }
 
-// record keeps the result of an attempt for later decisions.
+// record updates the loop's state with the result of an attempt.
 func (l *retryLoop) record(a *attempt) {
 	if l.changesNothing {
 		l.recordHarmless(a)
@@ -161,8 +165,8 @@ func (l *retryLoop) copyRequest(ctx context.Context) (*http.Request, error) {
 	return request, nil
 }
 
-// preventResend keeps net/http from sending a request again when a reused connection breaks. It does
-// that if the request has one of two headers, and if it can send the body again.
+// preventResend stops net/http from resending r when a reused connection breaks, which it does if
+// the request has an idempotency key header and a replayable body.
 func preventResend(r *http.Request) {
 	if !hasKeyHeader(r) {
 		return
@@ -173,21 +177,22 @@ func preventResend(r *http.Request) {
 	}
 }
 
-// hasKeyHeader reports whether a request has one of the two headers that net/http takes for an idempotency key.
+// hasKeyHeader reports whether r has either header that net/http treats as an idempotency key.
 func hasKeyHeader(r *http.Request) bool {
 	_, hasKey := r.Header["Idempotency-Key"]
 	_, hasOldKey := r.Header["X-Idempotency-Key"]
 	return hasKey || hasOldKey
 }
 
-// read classifies a response. repeated is true if the request was sent more than once for it.
+// read reads and classifies a response. repeated reports whether net/http sent the request more
+// than once to get it.
 func (l *retryLoop) read(response *http.Response, repeated bool) attempt {
 	switch {
 	case l.op == getConfig:
 		return readResponse(response, maxConfigSize, classifyConfig)
 	case l.op == anyRead:
 		return l.readLoad(response)
-	case !l.op.Idempotent && !l.changesNothing && isSuccess(response.StatusCode): // an extension of the spec may send a stream
+	case !l.op.Idempotent && !l.changesNothing && isSuccess(response.StatusCode): // a spec extension may stream its response
 		response.Body = streamedBody{response.Body, response.Body.Close}
 		return attempt{response: response}
 	}
@@ -197,7 +202,7 @@ func (l *retryLoop) read(response *http.Response, repeated bool) attempt {
 			return
 		}
 		if l.unprotected && !isReplayed(response) {
-			a.err = newStatusError(response, text) // the earlier request may be the reason for this refusal
+			a.err = newStatusError(response, text) // the earlier request may have caused this rejection
 		}
 	})
 	a.mayHaveApplied = a.mayHaveApplied || repeated
@@ -205,7 +210,7 @@ func (l *retryLoop) read(response *http.Response, repeated bool) attempt {
 	return a
 }
 
-// timeoutError ends an attempt after Options.AttemptTimeout.
+// timeoutError is the error for an attempt or load that timed out.
 type timeoutError struct{ after time.Duration }
 
 func (e timeoutError) Error() string { return fmt.Sprintf("no response within %v", e.after) }

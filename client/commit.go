@@ -12,21 +12,25 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// checksBeforeBlindResend is the number of failed loads after which a commit is sent again without one.
+// checksBeforeBlindResend is the number of table checks after which a commit may be resent even
+// though its tables failed to load.
 const checksBeforeBlindResend = 3
 
-// commitLoop sends a commit, and loads its tables until they prove the outcome.
+// commitLoop sends a commit and, if that doesn't succeed, checks its tables until they prove the
+// outcome.
 type commitLoop struct {
 	*retryLoop
 	lookup    *commitLookup
 	transport *Transport
 	digest    string
-	// isRepeated is true if the caller has sent the commit before, as engines do after a timeout or a 5xx.
+	// isRepeated is true if the caller sent this commit before, as engines do after a timeout or a
+	// 5xx.
 	isRepeated bool
 	history    commitcheck.Attempts
-	// pending is the last response, if it refuses or declines the commit. The caller gets it only after a load.
+	// pending is the last response, if it rejected or declined the commit. It is normally withheld
+	// from the caller until the tables have been checked.
 	pending *http.Response
-	cause   error // why the last attempt was no success
+	cause   error // why the last attempt failed
 }
 
 func (t *Transport) newCommitLoop(l *retryLoop, lookup *commitLookup, digest string) *commitLoop {
@@ -36,7 +40,7 @@ func (t *Transport) newCommitLoop(l *retryLoop, lookup *commitLookup, digest str
 
 var errSentBefore = errors.New("the same commit was sent before")
 
-// resolve returns the response of the catalog, or a response that the tables prove.
+// resolve returns the catalog's response, or one synthesized from what the tables prove.
 func (c *commitLoop) resolve() (*http.Response, error) {
 	hasSameKey := c.register()
 	if c.isRepeated && c.forDuckDB && c.keyed {
@@ -57,8 +61,9 @@ func (c *commitLoop) resolve() (*http.Response, error) {
 	return c.pollUntilResolved()
 }
 
-// register registers the commit, and sets the history from the caller's earlier requests with
-// it. hasSameKey is true if the server can recognise all requests with this commit by their key.
+// register records the commit as sent, and initializes c.history from the caller's earlier requests
+// for the same commit. hasSameKey reports whether the server can tie all of those requests together
+// by their key.
 func (c *commitLoop) register() (hasSameKey bool) {
 	c.isRepeated = c.transport.sentCommits.add(c.digest)
 	c.mayHaveApplied = c.mayHaveApplied || c.isRepeated
@@ -70,8 +75,9 @@ func (c *commitLoop) register() (hasSameKey bool) {
 	return hasSameKey
 }
 
-// needsNoLoad reports whether a failed commit was not applied, and no load can tell more. The commit has
-// not reached the catalog, or the loads would be denied or redirected too.
+// needsNoLoad reports whether a failed commit is known not to have been applied and loading its
+// tables would add nothing: either it never reached the catalog, or the loads would be denied or
+// redirected as well.
 func (c *commitLoop) needsNoLoad() bool {
 	if c.mayHaveApplied {
 		return false
@@ -79,8 +85,8 @@ func (c *commitLoop) needsNoLoad() bool {
 	return c.pending == nil || isDenied(c.cause) || isRedirect(c.pending)
 }
 
-// unregister removes a commit that was not applied from the sent commits. It returns false if the caller
-// has repeated the commit meanwhile, because that request may apply it.
+// unregister removes an unapplied commit from the set of sent commits. It returns false if the
+// caller has resent the commit in the meantime, because that request may still apply it.
 func (c *commitLoop) unregister() bool {
 	if c.transport.sentCommits.removeIfSingle(c.digest) || c.isRepeated || c.history.MayHaveApplied {
 		return true
@@ -89,7 +95,8 @@ func (c *commitLoop) unregister() bool {
 	return false
 }
 
-// sendCommit returns the response after a success. Otherwise it records the failure.
+// sendCommit sends the commit and returns a successful response. On failure it records the result
+// and returns nil.
 func (c *commitLoop) sendCommit() *http.Response {
 	response, err := c.sendAndWatch()
 	if err == nil && isSuccess(response.StatusCode) {
@@ -106,7 +113,7 @@ func (c *commitLoop) sendCommit() *http.Response {
 	}
 
 	switch {
-	case err == nil && isReplayed(response) && c.history.AreKnown: // the outcome of all attempts
+	case err == nil && isReplayed(response) && c.history.AreKnown: // covers all attempts
 		c.history.MayHaveApplied = false
 	case err != nil || c.keyed:
 		c.history.MayHaveApplied = c.mayHaveApplied
@@ -115,7 +122,8 @@ func (c *commitLoop) sendCommit() *http.Response {
 	return nil
 }
 
-// pollUntilResolved resolves a commit that may have been applied, or may still be applied.
+// pollUntilResolved checks the tables, with backoff, for a commit that may have been applied or may
+// still be in flight. Between checks it resends the commit when maySend allows.
 func (c *commitLoop) pollUntilResolved() (*http.Response, error) {
 	ctx := c.request.Context()
 	c.mayHaveApplied = true
@@ -144,20 +152,20 @@ func (c *commitLoop) pollUntilResolved() (*http.Response, error) {
 	}
 }
 
-// isLastCheck reports whether further looks are useless, after a look without proof.
+// isLastCheck reports whether, after an inconclusive check, further checks would be pointless.
 func (c *commitLoop) isLastCheck(found finding, maySend bool) bool {
 	switch {
-	case isDenied(found.err): // the next loads have the same credentials
+	case isDenied(found.err): // later loads would use the same credentials
 		return true
-	case c.truncatedSuccess != nil: // DuckDB accepts this part of a success, and must get it before its timeout
+	case c.truncatedSuccess != nil: // DuckDB accepts a truncated 200 and must get it before its timeout
 		return true
 	}
-	// The tables may use the files, and no attempt is going to complete the proof.
+	// Give up if the tables may reference the files and no attempt could still settle the outcome.
 	mayUseFiles := found.KeepFiles && found.err == nil
 	return mayUseFiles && !maySend && !c.mayBeMidTransaction(found)
 }
 
-// giveUp returns the result for the caller if a limit ends the loop after look number n.
+// giveUp returns the caller's result when a limit ends the loop after the nth check.
 func (c *commitLoop) giveUp(found finding, n int, limit error) (*http.Response, error) {
 	switch {
 	case c.isDeclined() && !found.KeepFiles:
@@ -168,14 +176,16 @@ func (c *commitLoop) giveUp(found finding, n int, limit error) (*http.Response, 
 	return nil, c.unresolved(fmt.Errorf("after check %d, %w", n, limit), c.cause)
 }
 
-// mayBeMidTransaction reports whether a running attempt may be between two tables of a transaction.
+// mayBeMidTransaction reports whether an in-flight attempt may have updated only some of a
+// transaction's tables so far.
 func (c *commitLoop) mayBeMidTransaction(found finding) bool {
 	return c.history.MayHaveApplied && len(c.lookup.commit.Changes) > 1 && found.hasAnyPart()
 }
 
 func (c *commitLoop) isDeclined() bool { return c.pending != nil && isDeclined(c.pending) }
 
-// conclude returns the response for the caller after look number n, or nil without proof.
+// conclude returns the response to give the caller after the nth check, or nil if the outcome is
+// still unproven.
 func (c *commitLoop) conclude(found finding, n int) *http.Response {
 	isRejected := c.pending != nil && !c.isDeclined()
 	switch {
@@ -191,8 +201,9 @@ func (c *commitLoop) conclude(found finding, n int) *http.Response {
 
 	c.history.IsConflict = c.pending.StatusCode == http.StatusConflict
 	history := c.history
-	// A gateway may have declined an attempt that was applied, and a load that lags hides this. The conflict of
-	// the loop's own repetition must not delete files that a direct connection would have kept.
+	// A gateway may have declined an attempt that was in fact applied, and a stale load would hide
+	// that. A conflict caused by our own resend must not make the caller delete files that it would
+	// have kept on a direct connection.
 	if history.IsConflict && !c.keyed && c.attempts > 1 {
 		history.MayHaveApplied = true
 	}
@@ -202,15 +213,15 @@ func (c *commitLoop) conclude(found finding, n int) *http.Response {
 	return nil
 }
 
-// concludeDeclined is conclude for a pending response that asks for a later retry.
+// concludeDeclined is conclude for a pending response that asks the client to retry later.
 func (c *commitLoop) concludeDeclined(found finding, n int) *http.Response {
 	switch {
-	case found.err != nil && !isDenied(found.err) && n < checksBeforeBlindResend: // the next look may succeed
+	case found.err != nil && !isDenied(found.err) && n < checksBeforeBlindResend: // the next check may succeed
 		return nil
 	case found.State == commitcheck.NotApplied && c.pending.StatusCode == http.StatusServiceUnavailable && c.attempts == 1:
-		return nil // after the first 503, the loop itself may send the commit again
+		return nil // after the first 503, the loop may resend the commit itself
 	}
-	// The caller decides about a retry, as on a direct connection.
+	// Leave the decision to retry to the caller, as on a direct connection.
 	isSameTable := found.State == commitcheck.NotApplied || found.KeepFiles
 	if isSameTable && !c.history.MayHaveApplied {
 		c.transport.declinedCommits.add(c.digest)
@@ -218,34 +229,34 @@ func (c *commitLoop) concludeDeclined(found finding, n int) *http.Response {
 	return c.pending
 }
 
-// maySend reports whether the commit may be sent again after look number n.
+// maySend reports whether the commit may be resent after the nth check.
 func (c *commitLoop) maySend(found finding, n int) bool {
 	isAbsent := found.State == commitcheck.NotApplied
 	switch {
 	case found.hasAnyPart(), found.err != nil && n < checksBeforeBlindResend:
 		return false
-	case c.attempts == 0: // on a direct connection, the catalog would get the caller's repetition
+	case c.attempts == 0: // on a direct connection, the caller's retry would reach the catalog
 		return !found.KeepFiles || c.history.AreKnown
-	case c.keyed: // retries with a key are used up
+	case c.keyed: // keyed retries are exhausted
 		return false
 	case isFinalFailure(c.cause):
 		return false
 	case c.pending != nil:
 		return isAbsent && c.isDeclined()
-	case c.forDuckDB && c.attempts == 1 && !c.isRepeated: // it would repeat the commit after the last look
+	case c.forDuckDB && c.attempts == 1 && !c.isRepeated: // DuckDB would resend it after the last check
 		return !found.KeepFiles
 	}
 	mayBeAbsent := isAbsent || found.err != nil
 	return c.lookup.commit.IsSafeToRepeat() && mayBeAbsent
 }
 
-// isFinalFailure reports whether err is an error response of the catalog that a retry would get again.
+// isFinalFailure reports whether err is a catalog error response that a retry would only repeat.
 func isFinalFailure(err error) bool {
 	failure, hasStatus := errors.AsType[*StatusError](err)
 	return hasStatus && !isTemporary(failure.Status) && !failure.Unrecognized
 }
 
-// unresolved returns the error for a request without proof. limit may be nil.
+// unresolved returns an ErrUnresolved error for the request. limit may be nil.
 func (l *retryLoop) unresolved(limit, cause error) error {
 	if limit == nil {
 		return l.newError(l.attempts, ErrUnresolved, causeOf(cause))
@@ -261,8 +272,9 @@ func causeOf(err error) error {
 	return err
 }
 
-// sendAndWatch sends the commit. If the response is late, it loads the tables meanwhile. A short
-// timeout would not do: many catalogs abort a slow commit when its connection closes.
+// sendAndWatch sends the commit and polls its tables while the response is outstanding. A short
+// timeout would not work instead, because many catalogs abort a slow commit when its connection
+// closes.
 func (c *commitLoop) sendAndWatch() (*http.Response, error) {
 	request := c.request
 	sending, stopSending := context.WithCancel(request.Context())
@@ -290,7 +302,7 @@ func (c *commitLoop) sendAndWatch() (*http.Response, error) {
 	return response, err
 }
 
-// watch loads the tables until they have the commit, or until ctx ends.
+// watch polls the tables until the commit is in effect or ctx is done.
 func (c *commitLoop) watch(ctx context.Context) finding {
 	for wait.For(ctx, c.options.CheckInterval) == nil {
 		if found := c.lookup.check(ctx); found.InEffect {
@@ -300,7 +312,7 @@ func (c *commitLoop) watch(ctx context.Context) finding {
 	return finding{}
 }
 
-// respond returns the response for a commit that is applied or superseded.
+// respond synthesizes the response for a commit that was applied or superseded.
 func (c *commitLoop) respond(found finding) *http.Response {
 	if c.options.OnResolve != nil {
 		c.options.OnResolve(c.request, !found.Superseded)

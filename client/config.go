@@ -28,22 +28,22 @@ const (
 
 var getConfig = &runtime.Operation{ID: "getConfig", Method: http.MethodGet, Path: configPath}
 
-// catalogConfig has the parts of a catalog's configuration that the Transport needs.
+// catalogConfig holds the parts of a catalog's configuration that the Transport needs.
 type catalogConfig struct {
 	lifetime  time.Duration // 0 if the server does not support keys
 	err       error         // set if the advertised lifetime is invalid
 	prefix    string
-	separator string // of the levels of a namespace; empty for the default
+	separator string // between namespace levels; empty for the default
 }
 
-// catalogID identifies one of the catalogs of a server.
+// catalogID identifies one catalog on a server.
 type catalogID struct{ server, prefix string }
 
 func newCatalogID(server, prefix string) catalogID {
 	return catalogID{server, unescape(strings.Trim(prefix, "/"))}
 }
 
-// unescape decodes a value of the configuration, which servers send with or without percent-encoding.
+// unescape decodes a configuration value, which servers may or may not percent-encode.
 func unescape(text string) string {
 	if decoded, err := url.PathUnescape(text); err == nil {
 		return decoded
@@ -51,8 +51,8 @@ func unescape(text string) string {
 	return text
 }
 
-// loadConfig returns the cached configuration of a catalog, or requests it. Responses
-// other than a valid configuration are not cached.
+// loadConfig returns a catalog's configuration, fetching it if it isn't cached. Only responses that
+// contain a configuration are cached.
 func (t *Transport) loadConfig(r *http.Request, m match) (catalogConfig, error) {
 	cached, ok := t.catalogs.Load(newCatalogID(m.server, m.prefix))
 	if !ok {
@@ -71,7 +71,7 @@ func (t *Transport) loadConfig(r *http.Request, m match) (catalogConfig, error) 
 	l := &retryLoop{options: &t.options, op: getConfig, request: request, timeout: t.options.AttemptTimeout}
 	response, err := l.sendUntilFinal()
 	if statusErr, ok := errors.AsType[*StatusError](err); ok && t.options.ResolveCommits && !isTemporary(statusErr.Status) {
-		return catalogConfig{}, nil // it may need a warehouse; the mutation is safe without a key too
+		return catalogConfig{}, nil // it may need a warehouse; the mutation is still safe without a key
 	}
 	if err != nil {
 		if !slices.ContainsFunc(t.options.Operations, func(op *runtime.Operation) bool { return op.Path == configPath }) {
@@ -94,7 +94,7 @@ func (t *Transport) storeConfig(server string, config catalogConfig) {
 	t.catalogs.Store(newCatalogID(server, config.prefix), config)
 }
 
-// newRead returns a GET request with the credentials of a mutation.
+// newRead returns a GET request that carries the mutation's credentials.
 func newRead(ctx context.Context, mutation *http.Request, op *runtime.Operation, target string) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, target, http.NoBody)
 	if err != nil {
@@ -111,8 +111,8 @@ func newRead(ctx context.Context, mutation *http.Request, op *runtime.Operation,
 	return request, nil
 }
 
-// cacheConfig caches the configuration in the response to a caller's request. The caller
-// can still read the complete body.
+// cacheConfig caches the configuration if response answers the caller's own GET /v1/config. The
+// caller can still read the whole body.
 func (t *Transport) cacheConfig(r *http.Request, response *http.Response) {
 	isGet := r.Method == http.MethodGet || r.Method == ""
 	if !isGet || response.StatusCode != http.StatusOK {
@@ -120,7 +120,8 @@ func (t *Transport) cacheConfig(r *http.Request, response *http.Response) {
 	}
 
 	var servers []string
-	// After a redirect, mutations go to the URL of the first request.
+	// Even after a redirect, mutations go to the original URL, so cache under every URL in the
+	// chain.
 	for first := r; first != nil && first.URL != nil; first = previousRequest(first) {
 		if path, ok := strings.CutSuffix(first.URL.EscapedPath(), configPath); ok {
 			servers = append(servers, origin(first)+path)
@@ -163,7 +164,7 @@ func isConfig(text []byte) bool {
 	return len(fields) == 0
 }
 
-// parseConfig reads the response to GET /v1/config.
+// parseConfig parses the response to GET /v1/config.
 func parseConfig(text []byte) catalogConfig {
 	var properties struct {
 		Defaults, Overrides struct {
@@ -171,7 +172,7 @@ func parseConfig(text []byte) catalogConfig {
 			Separator string `json:"namespace-separator"`
 		}
 	}
-	_ = json.Unmarshal(text, &properties) // keys do not depend on them
+	_ = json.Unmarshal(text, &properties) // not needed for keys, so errors are ignored
 	config := catalogConfig{
 		prefix:    cmp.Or(properties.Overrides.Prefix, properties.Defaults.Prefix),
 		separator: cmp.Or(properties.Overrides.Separator, properties.Defaults.Separator),
@@ -189,7 +190,7 @@ func parseConfig(text []byte) catalogConfig {
 	return config
 }
 
-// parseLifetime parses an ISO 8601 duration. Like Java, it accepts lower case.
+// parseLifetime parses an ISO 8601 duration. Like Java, it accepts lowercase.
 func parseLifetime(text string) (time.Duration, error) {
 	d, err := duration.Parse(strings.ToUpper(text))
 	switch {

@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// getConfig requests the configuration as clients do when they start.
+// getConfig fetches the configuration, as clients do at startup.
 func (t *testTransport) getConfig(tt *testing.T, url string) (string, error) {
 	tt.Helper()
 	response, err := (&http.Client{Transport: t.Transport}).Do(newRequest(tt, http.MethodGet, url, ""))

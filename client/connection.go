@@ -11,8 +11,9 @@ import (
 	"time"
 )
 
-// roundTrip sends a request with Options.Base. If the response is late, later requests get new
-// connections: a NAT or a load balancer may have forgotten the old ones. The request itself continues.
+// roundTrip sends a request through Options.Base. If the response is slow, it lets the request
+// continue but moves later requests to new connections, because a NAT or load balancer may have
+// silently dropped the existing ones.
 func (o *Options) roundTrip(r *http.Request) (*http.Response, error) {
 	var isHTTP2 atomic.Bool
 	ctx := httptrace.WithClientTrace(r.Context(), &httptrace.ClientTrace{
@@ -23,8 +24,8 @@ func (o *Options) roundTrip(r *http.Request) (*http.Response, error) {
 			}
 		},
 	})
-	// The connections must be gone before the next check or attempt, but not much earlier: a healthy catalog can need
-	// two seconds to check a token and load a large table.
+	// Retire the connections before the next check or attempt, but not much earlier: a healthy
+	// catalog can take two seconds to verify a token and load a large table.
 	stallTimeout := min(o.CheckInterval, o.AttemptTimeout, firstLoadTimeout) * 3 / 4
 	server := origin(r)
 	host := r.Host
@@ -54,8 +55,9 @@ func (o *Options) closeIdleConnections() {
 	}
 }
 
-// retireHTTP2Connection keeps new requests off the connection that all requests to a server share.
-// Closing it would abort slow commits. net/http has only one other way: a request with Close.
+// retireHTTP2Connection keeps new requests off the HTTP/2 connection shared by all requests to a
+// server. Closing the connection would abort slow commits, and the only alternative in net/http is
+// to send a request with Close set.
 func (o *Options) retireHTTP2Connection(server, host string, timeout time.Duration) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
@@ -70,8 +72,8 @@ func (o *Options) retireHTTP2Connection(server, host string, timeout time.Durati
 	}
 }
 
-// isHTTP2Field reports whether a header field is one of those that begin each request in HTTP/2.
-// Without TLS, a trace has no earlier sign of the protocol.
+// isHTTP2Field reports whether name is an HTTP/2 pseudo-header. Without TLS, that is a trace's
+// first indication of the protocol.
 func isHTTP2Field(name string) bool { return strings.HasPrefix(name, ":") }
 
 func hasNegotiatedHTTP2(info httptrace.GotConnInfo) bool {
@@ -79,30 +81,33 @@ func hasNegotiatedHTTP2(info httptrace.GotConnInfo) bool {
 	return ok && conn.ConnectionState().NegotiatedProtocol == "h2"
 }
 
-// maxIdleTime leaves half a second for the network if a gateway closes its connections after one idle second.
+// maxIdleTime allows half a second of network latency for a gateway that closes connections after
+// one idle second.
 const maxIdleTime = 500 * time.Millisecond
 
-// connectionFilter keeps a mutation without a key off a connection that the server may be closing as idle. With HTTP/1,
-// that close looks like a lost response, so the outcome would be unknown. HTTP/2 names the requests that it has not processed.
+// connectionFilter keeps an unkeyed mutation off a connection that the server may be about to close
+// as idle. Over HTTP/1, that close is indistinguishable from a lost response, leaving the outcome
+// unknown. HTTP/2 needs no filtering, because the server reports which requests it didn't process.
 type connectionFilter struct {
 	rejectsIdle              bool
-	idle                     atomic.Pointer[net.Conn] // until its protocol is known
+	idle                     atomic.Pointer[net.Conn] // held until its protocol is known
 	hasAccepted, hasRejected atomic.Bool
 }
 
-// mayRejectConnections reports whether a closed connection is harmless to Base. Another RoundTripper
-// could count it as a failure, or send requests of its own with the same context.
+// mayRejectConnections reports whether it is safe to close a connection underneath Base. A custom
+// RoundTripper might count that as a failure, or send its own requests with the same context.
 func (o *Options) mayRejectConnections() bool {
 	_, isStandard := o.Base.(*http.Transport)
 	return isStandard
 }
 
-// trace returns the hooks with which a request applies the filter.
+// trace returns the hooks that apply the filter to a request.
 func (f *connectionFilter) trace() *httptrace.ClientTrace {
 	return &httptrace.ClientTrace{GotConn: f.checkIdleTime, WroteHeaderField: f.checkProtocol}
 }
 
-// checkIdleTime accepts a connection, or leaves the decision to checkProtocol.
+// checkIdleTime accepts the connection, unless it has been idle for too long; checkProtocol then
+// decides.
 func (f *connectionFilter) checkIdleTime(info httptrace.GotConnInfo) {
 	if f.rejectsIdle && info.IdleTime > maxIdleTime && !f.hasAccepted.Load() {
 		f.idle.Store(&info.Conn)
@@ -112,8 +117,9 @@ func (f *connectionFilter) checkIdleTime(info httptrace.GotConnInfo) {
 	f.hasAccepted.Store(true)
 }
 
-// checkProtocol decides at the first header field, when no server can act on the request yet. net/http owns the connection,
-// but a request has no other way to refuse it than to close it. net/http treats that like any broken connection.
+// checkProtocol accepts or rejects an idle connection at the first header field, before any server
+// can act on the request. net/http owns the connection, but closing it is the only way for a
+// request to reject it, and net/http handles that like any other broken connection.
 func (f *connectionFilter) checkProtocol(field string, _ []string) {
 	conn := f.idle.Swap(nil)
 	if conn == nil {
@@ -124,10 +130,11 @@ func (f *connectionFilter) checkProtocol(field string, _ []string) {
 		return
 	}
 	f.hasRejected.Store(true)
-	_ = (*conn).Close() // it is unusable after an error too
+	_ = (*conn).Close() // unusable even if Close fails
 }
 
-// hasRejectedAll reports whether the request has got only closed connections, so that the server cannot have processed it.
+// hasRejectedAll reports whether every connection offered to the request was rejected, in which
+// case the server can't have processed it.
 func (f *connectionFilter) hasRejectedAll() bool {
 	return f.hasRejected.Load() && !f.hasAccepted.Load()
 }

@@ -11,14 +11,14 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// The times of a healthy catalog in production.
+// Typical latencies of a healthy production catalog.
 const (
 	authenticationTime = 500 * time.Millisecond
 	loadTime           = 1500 * time.Millisecond
 	transferTime       = 400 * time.Millisecond // of 4 MB
 )
 
-// highLatencyNetwork delays each response like that of a large table.
+// highLatencyNetwork delays each response as if it contained a large table.
 type highLatencyNetwork struct {
 	http.RoundTripper
 	closings atomic.Int32

@@ -11,14 +11,17 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// DuckDB repeats every mutation without a key, unless it gets a 502. It also renews its token after
-// a 401, and accepts a commit's 200 without its body. Behind a proxy it must succeed wherever these
-// habits let it succeed on a direct connection, but it must not drop or overwrite newer work.
+// DuckDB retries every mutation without a key, unless it gets a 502. It also renews its token after
+// a 401, and accepts a 200 for a commit without reading the body. Behind the proxy, DuckDB must
+// succeed wherever this behavior would let it succeed on a direct connection, but without dropping
+// or overwriting newer work.
 
-// duckDBRetryBudget ends retries before DuckDB's timeout of 30 seconds, after which it repeats a request.
+// duckDBRetryBudget ends our retries before DuckDB's own 30-second timeout makes it resend the
+// request.
 const duckDBRetryBudget = 15 * time.Second
 
-// duckDBRetries reports whether DuckDB would repeat a request after its first attempt, or has repeated it.
+// duckDBRetries reports whether DuckDB would retry the request given the result of its first
+// attempt, or has already done so.
 func (l *retryLoop) duckDBRetries() bool {
 	a := l.first
 	if a.response == nil {
@@ -27,7 +30,8 @@ func (l *retryLoop) duckDBRetries() bool {
 	return l.hasCallerKey || a.wasResent || slices.Contains([]int{408, 429, 500, 503, 504}, a.response.StatusCode)
 }
 
-// respondToDuckDB replaces the error of a mutation with a response that lets DuckDB continue.
+// respondToDuckDB converts a mutation's error into a response that lets DuckDB continue, if there
+// is one.
 func (l *retryLoop) respondToDuckDB(err error, isProtected bool) (*http.Response, error) {
 	switch {
 	case l.truncatedSuccess != nil:
@@ -38,8 +42,8 @@ func (l *retryLoop) respondToDuckDB(err error, isProtected bool) (*http.Response
 	return nil, err
 }
 
-// askForNewToken replaces an error with a 401 if the token has expired. It is for engines that then
-// renew their token and repeat the request. Java would delete the files of its commit.
+// askForNewToken converts err into a 401 response if the token has expired. Use it only for engines
+// that then renew their token and retry; Java would delete its commit's files instead.
 func (l *retryLoop) askForNewToken(err error) (*http.Response, error) {
 	if statusErr, ok := errors.AsType[*StatusError](err); !ok || statusErr.Status != http.StatusUnauthorized {
 		return nil, err
@@ -48,8 +52,9 @@ func (l *retryLoop) askForNewToken(err error) (*http.Response, error) {
 		`"message":"The catalog no longer accepts the token. The request may have been applied."}}`)), nil
 }
 
-// resendForDuckDB sends DuckDB's repetition of a commit to a server with keys. Only a success saves
-// the files. So if the key brings none, the server gets the commit as on a direct connection.
+// resendForDuckDB handles DuckDB's retry of a commit on a server that supports keys. DuckDB keeps
+// the commit's files only after a success, so if the key doesn't produce one, the commit is sent
+// without a key, as on a direct connection.
 func (c *commitLoop) resendForDuckDB(hasSameKey bool) (*http.Response, error) {
 	if hasSameKey {
 		c.stopAt = c.options.Clock.Now()
@@ -72,8 +77,8 @@ func (c *commitLoop) resendForDuckDB(hasSameKey bool) (*http.Response, error) {
 	return c.pollUntilResolved()
 }
 
-// sendForDuckDB sends a mutation that no snapshot identifies. If the outcome is unknown and a
-// repetition is harmless, the error has the reason ErrUnresolved.
+// sendForDuckDB sends a mutation that can't be identified by a snapshot. If the outcome is unknown
+// but a retry would be harmless, the error's reason is ErrUnresolved.
 func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error) {
 	ctx := l.request.Context()
 	var targets []target
@@ -87,24 +92,25 @@ func (l *retryLoop) sendForDuckDB(r *reader, body []byte) (*http.Response, error
 	}
 
 	l.stopAt = l.options.Clock.Now().Add(duckDBRetryBudget)
-	l.awaitsRestart = l.keyed // if DuckDB reaches its timeout meanwhile, its repetition gets the same key
+	l.awaitsRestart = l.keyed // if DuckDB times out meanwhile, its retry reuses the key
 	response, err := l.send()
 	if err == nil || !l.mayHaveApplied || !l.duckDBRetries() {
 		return response, err
 	}
-	if !mayRunAgain && targets == nil { // no load can show that a repetition is harmless
+	if !mayRunAgain && targets == nil { // no load could show that a retry is harmless
 		return response, err
 	}
 	return nil, l.checkRetry(r, targets, start, body, err)
 }
 
-// checkRetry returns the error for a mutation that has failed with cause. It has the reason ErrUnresolved,
-// which lets DuckDB repeat the mutation, unless a load shows that the repetition could destroy newer work.
+// checkRetry returns the error for a mutation that failed with cause. The error's reason is
+// ErrUnresolved, which lets DuckDB retry, unless reloading the targets fails or shows that a retry
+// could destroy newer work.
 func (l *retryLoop) checkRetry(r *reader, targets []target, start time.Time, body []byte, cause error) error {
 	for _, s := range targets {
 		now, err := r.loadWithRetries(l.request.Context(), s.path)
 		switch {
-		case err != nil && !isDenied(err) && !s.before.exists(): // a table that never loads must still be dropped
+		case err != nil && !isDenied(err) && !s.before.exists(): // an unloadable table must stay droppable
 		case err != nil:
 			return l.newError(l.attempts, err, causeOf(cause))
 		case s.mayBeUnchanged(now, start), now.isUnchanged(s.before, l.standard.ID, body):
@@ -123,14 +129,16 @@ type target struct {
 	isInEffect func(loadedObject) bool // optional
 }
 
-// isUnchanged also needs the same metadata file, because a client cannot look right after the attempt.
+// isUnchanged reports whether o has the same footprint as before. It also requires the same
+// metadata file, because a client can't check immediately after the attempt.
 func (o loadedObject) isUnchanged(before loadedObject, operation string, body []byte) bool {
 	footprint := o.footprint(operation, body)
 	return footprint != "" && footprint == before.footprint(operation, body) && bytes.Equal(o.Location, before.Location)
 }
 
-// mayBeUnchanged replaces isUnchanged if the load before the mutation has failed, or was too old to have the
-// object. The object must be still missing, or older than start. A namespace has no age.
+// mayBeUnchanged is the fallback for isUnchanged when the load before the mutation failed or was
+// too stale to find the object. The object must still be missing, or be older than start.
+// Namespaces have no timestamps, so they always pass.
 func (s target) mayBeUnchanged(now loadedObject, start time.Time) bool {
 	if !now.exists() {
 		return !s.before.exists() && s.beforeErr == nil
@@ -150,8 +158,8 @@ func (o loadedObject) footprint(operation string, body []byte) string {
 	return commitcheck.Object{Location: o.Location, Metadata: o.Metadata, Properties: o.Properties}.Footprint(operation, body)
 }
 
-// targetsOf returns the objects of a commit, a drop, a rename or a change of properties. For other
-// operations it returns nil, so the caller is not invited to repeat them.
+// targetsOf returns the objects changed by a commit, drop, rename or property update. It returns
+// nil for other operations, so the caller is never invited to retry those.
 func (r *reader) targetsOf(body []byte) (targets []target) {
 	if commit := parseCommit(r.standard.Rule, body); commit != nil {
 		for _, change := range commit.Changes {

@@ -32,7 +32,7 @@ type reply struct {
 	incomplete bool // reading the body ends with an error
 }
 
-// icebergError returns an error in Iceberg's format. header has names and values in turn.
+// icebergError returns an error in Iceberg's format. header holds alternating names and values.
 func icebergError(status int, errorType string, header ...string) reply {
 	r := reply{
 		status: status, header: http.Header{},
@@ -44,7 +44,7 @@ func icebergError(status int, errorType string, header ...string) reply {
 	return r
 }
 
-// htmlPage returns the response of a proxy.
+// htmlPage returns an HTML response, as a proxy would send.
 func htmlPage(status int) reply {
 	return reply{
 		status: status, header: http.Header{"Content-Type": {"text/html"}},
@@ -124,7 +124,7 @@ type failingReader struct{ error }
 
 func (f failingReader) Read([]byte) (int, error) { return 0, f.error }
 
-// fakeClock advances when Wait is called, without waiting.
+// fakeClock advances instantly when Wait is called.
 type fakeClock struct {
 	mu     sync.Mutex
 	now    time.Time
@@ -159,8 +159,8 @@ type testTransport struct {
 	attempts []client.Attempt
 }
 
-// newTransport returns a Transport for a server that supports keys and sends the replies
-// to mutations.
+// newTransport returns a Transport for a fake server that supports keys and answers mutations with
+// replies.
 func newTransport(t *testing.T, replies ...reply) *testTransport {
 	t.Helper()
 	return newTransportWith(t, func(*client.Options) {}, replies...)

@@ -38,7 +38,6 @@ func newBackend() *backend {
 	return &backend{exists: map[string]bool{}, applied: map[string]int{}, requests: map[string]*requests{}}
 }
 
-// handler serves the backend.
 func (b *backend) handler(guard *runtime.Guard) http.Handler {
 	router := codec.NewRouter(generated.Routes(generated.API{
 		CreateNamespace: func(ctx context.Context, in generated.CreateNamespaceInput) (*generated.CreateNamespaceResponse, error) {
@@ -86,7 +85,7 @@ func (b *backend) count(mutation string) int {
 	return b.applied[mutation]
 }
 
-// catalog is a server with a fault proxy, and a client.
+// catalog is a server behind a fault proxy, together with a client.
 type catalog struct {
 	*backend
 	client *http.Client
@@ -94,14 +93,14 @@ type catalog struct {
 	close  func()
 }
 
-// requests follows the requests of one mutation in the server, so that a test can wait for them.
+// requests tracks one mutation's requests in the server, so that a test can wait for them.
 type requests struct {
 	running      sync.RWMutex  // each request holds the read lock
 	responded    chan struct{} // closed when the first of them has ended
 	setResponded func()
 }
 
-// requestsOf returns the requests of the mutation with a text such as "create db".
+// requestsOf returns the requests for a mutation such as "create db".
 func (b *backend) requestsOf(mutation string) *requests {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -112,14 +111,14 @@ func (b *backend) requestsOf(mutation string) *requests {
 	return b.requests[mutation]
 }
 
-// awaitEnd waits for the requests that are running.
+// awaitEnd waits for in-flight requests to finish.
 func (r *requests) awaitEnd() {
 	r.running.Lock()
 	defer r.running.Unlock()
 }
 
-// newCatalog starts a catalog. The server waits up to waitTimeout for a running attempt before
-// it refuses a retry.
+// newCatalog starts a catalog that waits up to waitTimeout for a running attempt before rejecting a
+// retry.
 func newCatalog(
 	t testing.TB, waitTimeout time.Duration, choose func(*http.Request) clienttest.Fault, change func(*client.Options),
 ) *catalog {
@@ -310,7 +309,7 @@ func TestServerWithoutKeys(t *testing.T) {
 	}
 }
 
-// mutation creates or drops a namespace. The faults happen to its first attempts.
+// mutation creates or drops a namespace, with faults injected into its first attempts.
 type mutation struct {
 	name        string
 	drop        bool
@@ -332,7 +331,7 @@ const (
 	slowHeader     = "X-Slow"     // marks a request whose handler waits for the response to another request
 )
 
-// maxFaults is the number of attempts of a mutation that can have a fault.
+// maxFaults is the maximum number of faulty attempts per mutation.
 const maxFaults = 6
 
 func (m *mutation) send(ctx context.Context, c *catalog) (int, error) {
@@ -353,8 +352,8 @@ func (m *mutation) send(ctx context.Context, c *catalog) (int, error) {
 	return response.StatusCode, response.Body.Close()
 }
 
-// checkMutations sends random mutations at the same time, with random faults, and calls check
-// with each result and the number of times that the mutation was applied.
+// checkMutations sends random mutations concurrently with random faults, and calls check with each
+// result and the number of times that the mutation was applied.
 func checkMutations(
 	rt *rapid.T, t testing.TB, faults []clienttest.Fault, maxAttempts int,
 	check func(m *mutation, status int, err error, applied int) (want string),

@@ -10,13 +10,16 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// A harmless request changes nothing in the catalog, so Options.ResolveCommits repeats it without a key. Each statement
-// of an engine begins with such requests, and fails if one of them meets a restart of the catalog.
+// A harmless request changes nothing in the catalog, so Options.ResolveCommits retries it without a
+// key. Every statement that an engine runs starts with such requests, and would fail if one of them
+// hit a catalog restart.
 
-// anyRead stands for the operation of each GET and HEAD. HTTP defines these methods as safe, also on unknown routes.
+// anyRead is the placeholder operation for every GET and HEAD. HTTP defines these methods as safe,
+// even on unknown routes.
 var anyRead = &runtime.Operation{ID: "read"}
 
-// harmlessOperation returns the operation of a request that is no mutation, or nil if the request must be sent only once.
+// harmlessOperation returns the operation of a non-mutating request, or nil if the request must not
+// be retried.
 func harmlessOperation(r *http.Request, m match) *runtime.Operation {
 	if isRead(r.Method) {
 		return anyRead
@@ -24,14 +27,14 @@ func harmlessOperation(r *http.Request, m match) *runtime.Operation {
 	if m.op == nil {
 		return nil
 	}
-	// The catalog would count a repeated report of metrics twice, and no statement depends on that report.
+	// The catalog would count a retried metrics report twice, and no statement depends on it.
 	if m.op.ID == "reportMetrics" {
 		return nil
 	}
 	return m.op
 }
 
-// retryHarmless sends a request that is no mutation until it has a final response.
+// retryHarmless sends a non-mutating request until it gets a final response.
 func (t *Transport) retryHarmless(r *http.Request, op *runtime.Operation) (*http.Response, error) {
 	l := t.newRetryLoop(r, op, 0)
 	l.forDuckDB = iceberg.EngineOf(r.Header).RepeatsWithoutKey()
@@ -41,8 +44,8 @@ func (t *Transport) retryHarmless(r *http.Request, op *runtime.Operation) (*http
 	return l.sendHarmless()
 }
 
-// sendHarmless sends the request until a response is final or a limit is reached. If the last response was a temporary
-// failure, the caller gets that response.
+// sendHarmless retries the request until it gets a final response or reaches a limit. If the last
+// response was a temporary failure, that response is returned.
 func (l *retryLoop) sendHarmless() (*http.Response, error) {
 	l.changesNothing = true
 	l.mayHaveApplied = false
@@ -55,7 +58,7 @@ func (l *retryLoop) sendHarmless() (*http.Response, error) {
 	if err == nil || l.lastResponse == nil {
 		return response, err
 	}
-	// DuckDB must make the remaining attempts itself, but it would give up after a gateway's 502.
+	// DuckDB has to make the remaining attempts itself, but a gateway's 502 would make it give up.
 	isDuckDBsTurn := l.forDuckDB && errors.Is(err, errDeadline)
 	if isTemporary(l.lastResponse.StatusCode) && !isDuckDBsTurn {
 		return l.lastResponse, nil
@@ -63,22 +66,24 @@ func (l *retryLoop) sendHarmless() (*http.Response, error) {
 	return nil, err
 }
 
-// recordHarmless adapts the result of an attempt to a request that changes nothing.
+// recordHarmless adjusts an attempt's result for a request that changes nothing.
 func (l *retryLoop) recordHarmless(a *attempt) {
 	a.mayHaveApplied = false
 	if a.response != nil && !l.mayBeShortOutage(a.response) {
 		a.retry = false
 	}
 	if l.op == anyRead && errors.Is(a.err, timeoutError{l.timeout}) {
-		l.timeout *= 2 // the connection may be dead, but a large table may also need more time
+		l.timeout *= 2 // the connection may be dead, but a large table may just need longer
 	}
 }
 
-// maxServerErrors is the number of responses with the status 500 after which the caller gets one. These attempts take
-// about five seconds. Many catalogs send 500 while their database restarts, but also for a table that is damaged.
+// maxServerErrors is the number of 500 responses after which the caller gets one. That many
+// attempts take about five seconds. Many catalogs return 500 while their database restarts, but
+// also for a corrupt table.
 const maxServerErrors = 7
 
-// mayBeShortOutage reports whether the loop should wait after a failure. Otherwise the engine decides that.
+// mayBeShortOutage reports whether a failure is worth waiting out here rather than leaving the
+// decision to the engine.
 func (l *retryLoop) mayBeShortOutage(response *http.Response) bool {
 	if response.StatusCode == http.StatusInternalServerError {
 		l.serverErrors++
@@ -90,14 +95,15 @@ func (l *retryLoop) mayBeShortOutage(response *http.Response) bool {
 	return wait <= l.options.MaxBackoff
 }
 
-// readLoad reads the response to a GET or a HEAD, so that the caller never gets only a part of it. A refusal is final
-// even without Iceberg's format, because many catalogs respond like that on a route that they lack.
+// readLoad buffers the response to a GET or HEAD, so that a truncated one is retried instead of
+// reaching the caller. A rejection is final even if it isn't in Iceberg's error format, because
+// many catalogs answer that way for routes they don't implement.
 func (l *retryLoop) readLoad(response *http.Response) attempt {
 	mediaType, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
 	isJSON := mediaType == "application/json"
 	hasContent := response.StatusCode == http.StatusOK && l.request.Method != http.MethodHead
 	if hasContent && !isJSON && response.ContentLength < 0 {
-		return attempt{response: response} // an extension of the spec may send a stream without an end
+		return attempt{response: response} // a spec extension may stream indefinitely
 	}
 	return readResponse(response, l.options.MaxBuffer, func(a *attempt, text []byte) {
 		if hasContent && isJSON {

@@ -66,7 +66,7 @@ func TestUnknownOperationWithKeyIsSentAgain(t *testing.T) {
 	})
 }
 
-// wrappedBase is a transport of the application.
+// wrappedBase stands in for an application's custom RoundTripper.
 type wrappedBase struct{ *http.Transport }
 
 // Only net/http's own HTTP/1 connections are replaced, and the server always gets Body.

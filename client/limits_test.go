@@ -162,8 +162,8 @@ func TestRetryAfter(t *testing.T) {
 	}
 }
 
-// pipeNetwork connects an HTTP client and server in memory. synctest needs it: it cannot
-// wait for TCP connections.
+// pipeNetwork connects an HTTP client and server in memory, because synctest can't wait on TCP
+// connections.
 type pipeNetwork struct {
 	conns  chan net.Conn
 	closed chan struct{}
@@ -176,7 +176,8 @@ func newPipeNetwork() *pipeNetwork {
 	return p
 }
 
-// Dial waits until the server accepts the connection. After Close it fails, as a refused connection does.
+// Dial waits until the server accepts the connection. After Close, it fails like a refused
+// connection.
 func (p *pipeNetwork) Dial(context.Context, string, string) (net.Conn, error) {
 	client, server := net.Pipe()
 	select {
@@ -200,13 +201,15 @@ func (p *pipeNetwork) Close() error { p.close(); return nil }
 
 func (p *pipeNetwork) Addr() net.Addr { return &net.UnixAddr{Name: "pipe", Net: "pipe"} }
 
-// newPipeTransport returns a Transport that is connected to the handler for mutations.
+// newPipeTransport returns a Transport connected to an in-memory server that passes mutations to
+// the given handler.
 func newPipeTransport(t *testing.T, mutation http.HandlerFunc, change func(*client.Options)) *client.Transport {
 	t.Helper()
 	return newNetworkTransport(t, servePipes(t, configWithKeys, mutation), change)
 }
 
-// servePipes starts a server with a configuration and a handler for mutations, and returns the network to it.
+// servePipes starts an in-memory server with the given configuration and mutation handler, and
+// returns a transport that reaches it.
 func servePipes(t *testing.T, config string, mutation http.HandlerFunc) *http.Transport {
 	t.Helper()
 	p := newPipeNetwork()
@@ -241,7 +244,7 @@ func newNetworkTransport(t *testing.T, network *http.Transport, change func(*cli
 	return transport
 }
 
-// hang sends no response, or only its beginning.
+// hang never responds, or stalls partway through the response.
 func hang(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Query().Has("begin") {
 		_, _ = io.WriteString(w, `{"namesp`)

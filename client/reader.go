@@ -18,35 +18,36 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// firstLoadTimeout lets three loads end within DuckDB's 30 seconds. The limit doubles after
-// each timeout, up to Options.AttemptTimeout.
+// firstLoadTimeout fits three loads into DuckDB's 30-second timeout. It doubles after each timeout,
+// up to Options.AttemptTimeout.
 const firstLoadTimeout = 4 * time.Second
 
-// reader loads the objects of a mutation, with its credentials. It is safe for concurrent use.
+// reader loads the objects that a mutation targets, using the mutation's credentials. It is safe
+// for concurrent use.
 type reader struct {
 	options   *Options
 	op        *runtime.Operation
 	standard  iceberg.Operation
 	mutation  *http.Request
-	separator iceberg.Separator // as the server advertises it
+	separator iceberg.Separator // as advertised by the server
 	timeouts  atomic.Int32
 }
 
-// splitPath splits the escaped path of the mutation after its prefix.
+// splitPath splits the mutation's escaped path after its prefix.
 func (r *reader) splitPath() (base string, segments []string) {
 	segments = strings.Split(r.mutation.URL.EscapedPath(), "/")
 	start := max(len(segments)-strings.Count(r.standard.Path, "/"), 1)
 	return strings.Join(segments[:start], "/"), segments[start:]
 }
 
-// objectPath returns the path that the object of the mutation has before the mutation.
+// objectPath returns the path of the mutation's object before the mutation is applied.
 func (r *reader) objectPath(body []byte) string {
 	base, segments := r.splitPath()
 	before, _ := r.standard.ObjectPaths(segments, func() []byte { return body }, r.separator)
 	return base + before
 }
 
-// pathOf returns the path of the table of a change.
+// pathOf returns the path of the table that change applies to.
 func (r *reader) pathOf(change commitcheck.Change) string {
 	if !r.standard.IsTransaction() {
 		return r.mutation.URL.EscapedPath()
@@ -62,7 +63,7 @@ type loadedObject struct {
 	Properties         map[string]string
 }
 
-// parseObject reads the response to a load. It neither decodes nor copies the metadata.
+// parseObject parses a load response without decoding or copying the metadata.
 func parseObject(text []byte) (object loadedObject, err error) {
 	d := jsonread.NewDecoder(text)
 	for name := range d.Members() {
@@ -101,13 +102,14 @@ func (r *reader) load(ctx context.Context, path string) (loadedObject, error) {
 	return loadedObject{}, fmt.Errorf("loading %s: %w", path, err)
 }
 
-// The limits of loadPatiently. They outlast a short outage, and leave time for DuckDB's repetition.
+// Limits for loadWithRetries: enough to outlast a short outage while leaving time for DuckDB's
+// retry.
 const (
 	maxLoadAttempts = 6
 	loadRetryBudget = 2 * time.Second
 )
 
-// loadWithRetries repeats a load that fails, at least once.
+// loadWithRetries is like load, but retries a failure at least once unless access was denied.
 func (r *reader) loadWithRetries(ctx context.Context, path string) (loadedObject, error) {
 	clock := r.options.Clock
 	end := clock.Now().Add(loadRetryBudget)
@@ -137,7 +139,7 @@ func (r *reader) get(ctx context.Context, path string) (object loadedObject, err
 	}
 	request.URL.RawQuery = r.mutation.URL.RawQuery // it may select the tenant
 	request.Header.Set("Cache-Control", "no-cache")
-	request.Header.Del("X-Iceberg-Access-Delegation") // storage credentials are slow to make
+	request.Header.Del("X-Iceberg-Access-Delegation") // vending storage credentials is slow
 	response, err := r.options.roundTrip(request)
 	if err != nil {
 		return object, err
@@ -148,7 +150,7 @@ func (r *reader) get(ctx context.Context, path string) (object loadedObject, err
 	case err != nil:
 		return object, err
 	case response.StatusCode != http.StatusOK:
-		// An ingress responds with its own 404 while the catalog restarts.
+		// An ingress may return its own 404 while the catalog restarts.
 		if statusErr := newStatusError(response, text); statusErr.Status != http.StatusNotFound || statusErr.Unrecognized {
 			return object, statusErr
 		}
@@ -162,13 +164,14 @@ func (r *reader) get(ctx context.Context, path string) (object loadedObject, err
 		return object, err
 	case object.Metadata == nil:
 		return object, errors.New("the response has no metadata")
-	case len(object.Location) == 0 || string(object.Location) == "null": // a staged table has the UUID of its commit
+	// A staged table already has its commit's UUID, but doesn't exist yet.
+	case len(object.Location) == 0 || string(object.Location) == "null":
 		return loadedObject{}, nil
 	}
 	return object, nil
 }
 
-// isDenied reports whether an error is a response that refuses the caller's credentials.
+// isDenied reports whether err is a response that rejects the caller's credentials.
 func isDenied(err error) bool {
 	statusErr, ok := errors.AsType[*StatusError](err)
 	return ok && isCallerSpecific(statusErr.Status)

@@ -2,17 +2,17 @@ package client
 
 import "sync"
 
-// recentLimit is the number of texts that a recentSet keeps at least.
+// recentLimit is the minimum number of items that a recentSet remembers.
 const recentLimit = 10_000
 
-// recentSet counts the texts that were added last. The zero value is empty. It is safe for
-// concurrent use.
+// recentSet is a bounded multiset of recently added strings. The zero value is empty. It is safe
+// for concurrent use.
 type recentSet struct {
 	mu           sync.Mutex
 	newer, older map[string]int
 }
 
-// add adds a text, and reports whether the set had it already.
+// add adds item and reports whether it was already present.
 func (s *recentSet) add(item string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -27,7 +27,7 @@ func (s *recentSet) add(item string) bool {
 	return count > 0
 }
 
-// removeIfSingle removes a text that was added only once. It returns false if the text stays.
+// removeIfSingle removes item unless it was added more than once, in which case it returns false.
 func (s *recentSet) removeIfSingle(item string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -45,7 +45,7 @@ func (s *recentSet) has(item string) bool {
 	return s.newer[item]+s.older[item] > 0
 }
 
-// remove removes a text, and reports whether the set had it.
+// remove removes item and reports whether it was present.
 func (s *recentSet) remove(item string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -7,15 +7,16 @@ import (
 	"time"
 )
 
-// retryWindow is the time within which DuckDB repeats a request. A later request with the
-// same content is a new mutation, and must not get the response of the earlier one.
+// retryWindow is how soon DuckDB retries a request. An identical request that arrives later is a
+// new mutation, and must not get the earlier one's response.
 const retryWindow = 2 * time.Second
 
-// renewalWindow replaces repetitionWindow after a 401, because the engine first asks its identity provider for a token.
+// renewalWindow replaces retryWindow after a 401, when the engine first has to get a new token from
+// its identity provider.
 const renewalWindow = 30 * time.Second
 
-// engineRetryWindow returns the time within which the engine repeats a request that may have been applied. It returns 0
-// if the engine does not repeat it. response is nil after an error.
+// engineRetryWindow returns how soon the engine will retry a request that may have been applied, or
+// 0 if it won't. response is nil if the request failed with an error.
 func (l *retryLoop) engineRetryWindow(response *http.Response) time.Duration {
 	disconnected := l.request.Context().Err() != nil
 	switch {
@@ -29,16 +30,17 @@ func (l *retryLoop) engineRetryWindow(response *http.Response) time.Duration {
 	return 0
 }
 
-// retryKeys gives a repetition by an engine the key of the request that it repeats. The zero value
-// is empty. It is safe for concurrent use.
+// retryKeys lets an engine's own retry reuse the key of the original request. The zero value is
+// empty. It is safe for concurrent use.
 type retryKeys struct{ byDigest sync.Map }
 
 type keyedCall struct {
 	key   string
-	ended context.Context // ends when the engine no longer waits for the response
+	ended context.Context // done once the engine stops waiting for the response
 }
 
-// begin registers a request with a key. The caller must call end, with the result of timeForRepetition.
+// begin registers a keyed request. If it retries an earlier request with the same digest, it takes
+// over that request's key. The caller must call end with the result of engineRetryWindow.
 func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Duration)) {
 	if earlier := k.takeEnded(digest); earlier != nil {
 		l.key = earlier.key
@@ -61,7 +63,8 @@ func (k *retryKeys) begin(l *retryLoop, digest string) (end func(window time.Dur
 	}
 }
 
-// takeEnded removes and returns the call with a digest, if that call has ended. Otherwise it returns nil.
+// takeEnded removes and returns the call with the given digest if it has ended, and returns nil
+// otherwise.
 func (k *retryKeys) takeEnded(digest string) *keyedCall {
 	stored, ok := k.byDigest.Load(digest)
 	if !ok {
@@ -73,7 +76,7 @@ func (k *retryKeys) takeEnded(digest string) *keyedCall {
 	}
 
 	isTaken := k.byDigest.CompareAndDelete(digest, call)
-	if !isTaken { // a concurrent request has taken the call, or it has expired
+	if !isTaken { // taken by a concurrent request, or expired
 		return nil
 	}
 	return call

@@ -16,16 +16,17 @@ import (
 )
 
 const (
-	// maxErrorSize is the number of bytes of an error response that are read.
+	// maxErrorSize is the number of bytes read from an error response.
 	maxErrorSize = 64 << 10
 	// statusClientClosedRequest is sent by gateways that stop waiting for the server.
 	statusClientClosedRequest = 499
 	// statusAuthenticationTimeout is defined by Iceberg's spec.
 	statusAuthenticationTimeout = 419
-	// keyReusedType is Iceberg's error type for a key that was already used for a different request.
+	// keyReusedType is Iceberg's error type for a key that was already used for a different
+	// request.
 	keyReusedType = "IdempotencyKeyReusedException"
-	// gravitinoConflictType is the error type of Apache Gravitino for a reused key and,
-	// together with Retry-After, for a request in progress.
+	// gravitinoConflictType is Apache Gravitino's error type for a reused key or, together with
+	// Retry-After, for a request in progress.
 	gravitinoConflictType = "IdempotencyConflictException"
 )
 
@@ -35,12 +36,13 @@ type attempt struct {
 	err              error          // why the response is not final; nil if it is
 	retry            bool           // a retry may succeed
 	mayHaveApplied   bool           // the server may have applied the mutation
-	wasResent        bool           // by net/http, after a broken connection
-	truncatedSuccess []byte         // the beginning of the JSON in an incomplete 200
+	wasResent        bool           // net/http resent it after a connection broke
+	truncatedSuccess []byte         // the JSON received before a 200 was cut off
 }
 
-// readResponse reads up to limit bytes of a response and calls classify. The body of a
-// final response stays readable; it is a streamedBody if it is larger than limit.
+// readResponse reads up to limit bytes of a response and calls classify, except for a temporary
+// status or a failed read, which are always retryable. The body of a final response remains
+// readable, as a streamedBody if it exceeds limit.
 func readResponse(response *http.Response, limit int64, classify func(a *attempt, text []byte)) attempt {
 	a := attempt{response: response}
 	status := response.StatusCode
@@ -81,9 +83,9 @@ func readResponse(response *http.Response, limit int64, classify func(a *attempt
 	return a
 }
 
-// classify decides whether the response to a mutation is final. If an earlier attempt may have been
-// applied, it is stricter: after a wrong error, clients would delete the files of an applied
-// commit.
+// classify decides whether the response to a mutation is final. It is stricter if an earlier
+// attempt may have been applied, because a misleading error would make the client delete the files
+// of an applied commit.
 func (a *attempt) classify(text []byte, mayHaveApplied bool) {
 	status := a.response.StatusCode
 	if isSuccess(status) {
@@ -103,7 +105,7 @@ func (a *attempt) classify(text []byte, mayHaveApplied bool) {
 	case !mayHaveApplied:
 	case status < 400 || status >= 500 || isCallerSpecific(status): // says nothing about the earlier attempt
 		a.err = statusErr
-	case statusErr.Type == keyReusedType, statusErr.Type == gravitinoConflictType: // refuses the key, not the mutation
+	case statusErr.Type == keyReusedType, statusErr.Type == gravitinoConflictType: // rejects the key, not the mutation
 		a.err = statusErr
 	case statusErr.Unrecognized && !isReplayed(a.response):
 		a.err = statusErr
@@ -111,8 +113,8 @@ func (a *attempt) classify(text []byte, mayHaveApplied bool) {
 	}
 }
 
-// classifyConfig decides whether the response to GET /v1/config is final. An error of the catalog
-// is final. An error of a proxy is retried.
+// classifyConfig decides whether the response to GET /v1/config is final. Errors from the catalog
+// are final, while errors from a proxy are retried.
 func classifyConfig(a *attempt, text []byte) {
 	status := a.response.StatusCode
 	if status == http.StatusOK && len(text) < maxConfigSize && isConfig(text) {
@@ -138,7 +140,8 @@ func isTemporary(status int) bool {
 	return status >= 500
 }
 
-// isDeclined reports whether a response allows a retry without a key, by Iceberg's spec or by HTTP.
+// isDeclined reports whether the Iceberg spec or HTTP allows retrying without a key after this
+// response.
 func isDeclined(response *http.Response) bool {
 	switch response.StatusCode {
 	case http.StatusTooEarly, http.StatusTooManyRequests:
@@ -149,13 +152,13 @@ func isDeclined(response *http.Response) bool {
 	return false
 }
 
-// isRedirect reports whether a response asks the caller to send the same request to another URL.
+// isRedirect reports whether response tells the caller to resend the same request to another URL.
 func isRedirect(response *http.Response) bool {
 	return response.StatusCode == http.StatusTemporaryRedirect || response.StatusCode == http.StatusPermanentRedirect
 }
 
-// isCallerSpecific reports whether a status depends on the credentials or the connection
-// of the request, and not on the operation.
+// isCallerSpecific reports whether a status depends on the request's credentials or connection
+// rather than on the operation.
 func isCallerSpecific(status int) bool {
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired,
@@ -167,15 +170,15 @@ func isCallerSpecific(status int) bool {
 
 func isSuccess(status int) bool { return status >= 200 && status <= 299 }
 
-// isReplayed reports whether the server has sent the stored response of an earlier attempt.
+// isReplayed reports whether the server replayed the stored response of an earlier attempt.
 func isReplayed(response *http.Response) bool {
 	return response.Header.Get("Idempotency-Replayed") == "true"
 }
 
-// isInProgress reports whether a response means that an earlier request with the
-// same key is still running. Servers use different error types for this: Lakekeeper sends
-// RequestInProgress. Any 409 with such a type counts, because clients delete the files
-// of a commit after a 409, while an unnecessary retry does no harm.
+// isInProgress reports whether response says that an earlier request with the same key is still
+// running. Servers name this error differently (Lakekeeper uses RequestInProgress), so any 409 with
+// a similar type counts: clients delete a commit's files after a 409, whereas an unnecessary retry
+// is harmless.
 func isInProgress(response *http.Response, errorType string) bool {
 	if response.StatusCode != http.StatusConflict {
 		return false
@@ -186,7 +189,7 @@ func isInProgress(response *http.Response, errorType string) bool {
 	return isInProgressType(errorType)
 }
 
-// isStillRunning reports whether an error is a response about a running attempt, with any status.
+// isStillRunning reports whether err is an in-progress response, whatever its status.
 func isStillRunning(err error) bool {
 	statusErr, ok := errors.AsType[*StatusError](err)
 	return ok && isInProgressType(statusErr.Type)
@@ -196,21 +199,21 @@ func isInProgressType(errorType string) bool {
 	return strings.Contains(strings.ToLower(strings.ReplaceAll(errorType, "_", "")), "inprogress")
 }
 
-// isCatalogBody reports whether the body of a success response is JSON or empty, as a catalog sends
-// it. It does not check compressed bodies.
+// isCatalogBody reports whether a successful response's body is JSON or empty, as a catalog's would
+// be. Compressed bodies are not checked.
 func isCatalogBody(response *http.Response, text []byte) bool {
 	if len(bytes.TrimSpace(text)) > 0 {
 		return response.Header.Get("Content-Encoding") != "" || jsonread.ValidStandard(text)
 	}
-	// If the end of the connection is the end of the body, empty JSON was cut off.
+	// If the body is delimited by closing the connection, an empty JSON body means truncation.
 	hasMarkedEnd := response.ContentLength >= 0 || len(response.TransferEncoding) > 0 || response.Uncompressed
 	untilClose := response.ProtoMajor == 1 && !hasMarkedEnd
 	return !untilClose || !strings.Contains(response.Header.Get("Content-Type"), "json")
 }
 
-// newStatusError parses an error response. It sets Unrecognized unless the body has
-// Iceberg's error format: an object "error" with a type, and the status as code. Some
-// catalogs send the code as a string, or leave it out.
+// newStatusError parses an error response. It sets Unrecognized unless the body is in Iceberg's
+// error format: an "error" object with a type, and a code equal to the status. Some catalogs send
+// the code as a string or omit it.
 func newStatusError(response *http.Response, text []byte) *StatusError {
 	e := &StatusError{Status: response.StatusCode, Unrecognized: true}
 	var body struct {
@@ -234,8 +237,8 @@ func newStatusError(response *http.Response, text []byte) *StatusError {
 	return e
 }
 
-// networkFailure returns the result of an attempt without a response. connected is true if the
-// request got a connection to the server.
+// networkFailure classifies an attempt that got no response. connected reports whether the request
+// obtained a connection to the server.
 func networkFailure(err error, connected bool) attempt {
 	var certificate *tls.CertificateVerificationError
 	var record tls.RecordHeaderError

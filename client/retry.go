@@ -16,42 +16,43 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// retryLoop sends a request until a response is final.
+// retryLoop holds the state of one request across its attempts.
 type retryLoop struct {
 	options *Options
-	op      *runtime.Operation // also getConfig or anyRead
+	op      *runtime.Operation // may be getConfig or anyRead
 	request *http.Request      // each attempt sends a copy
-	// standard has the rule of op; see standardOf.
+	// standard holds the rule for op; see standardOf.
 	standard iceberg.Operation
 	// buffered is true if each attempt gets its body from request.GetBody.
 	buffered bool
-	timeout  time.Duration // of an attempt; 0 is no limit
+	timeout  time.Duration // per attempt; 0 means no limit
 	key      string        // empty if the request has none
 	keyed    bool          // the server supports keys
-	expires  time.Time     // the end of the key's lifetime
-	// hasCallerKey is true if the caller has set the key, and so may have sent it before.
+	expires  time.Time     // when the key expires
+	// hasCallerKey is true if the caller supplied the key, and so may have sent it before.
 	hasCallerKey bool
 	// mayHaveApplied is true if any attempt may have been applied.
 	mayHaveApplied bool
-	// unprotected is true if an earlier call may have been applied, and the server has no record of its key.
+	// unprotected is true if an earlier call may have been applied but the server has no record of
+	// its key.
 	unprotected  bool
 	attempts     int
-	lastResponse *http.Response // of the last attempt; nil after a network error
+	lastResponse *http.Response // from the last attempt; nil after a network error
 	first        attempt
-	stopAt       time.Time // no attempt begins later; optional
-	// awaitsRunning lifts stopAt while the server still runs an earlier attempt.
+	stopAt       time.Time // if set, no attempt starts after this time
+	// awaitsRunning overrides stopAt while the server is still running an earlier attempt.
 	awaitsRunning bool
-	// awaitsRestart lifts stopAt while the catalog is unavailable.
+	// awaitsRestart overrides stopAt while the catalog is unavailable.
 	awaitsRestart bool
 	// changesNothing is true for a harmless request; see harmless.go.
 	changesNothing bool
-	serverErrors   int // the responses with the status 500 to a harmless request
-	// forDuckDB is true if ResolveCommits forwards a request of DuckDB.
+	serverErrors   int // number of 500 responses to a harmless request
+	// forDuckDB is true if ResolveCommits is set and the request comes from DuckDB.
 	forDuckDB        bool
-	truncatedSuccess []byte // of any attempt of DuckDB's commit
+	truncatedSuccess []byte // from any attempt of a DuckDB commit
 }
 
-// newRetryLoop prepares a mutation. lifetime is 0 if the server does not support keys.
+// newRetryLoop returns a loop for r. lifetime is 0 if the server does not support keys.
 func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetime time.Duration) *retryLoop {
 	now := t.options.Clock.Now()
 	l := &retryLoop{
@@ -71,7 +72,7 @@ func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetim
 		if created.Before(now) {
 			l.expires = created.Add(lifetime)
 		}
-		// A key that is older than the Transport may be from an earlier process.
+		// A key that predates the Transport may have been used by an earlier process.
 		mayBeFromEarlierProcess := l.keyed && created.UnixMilli() < t.created.UnixMilli()
 		l.mayHaveApplied = t.unknownKeys.has(l.key) || mayBeFromEarlierProcess
 		l.unprotected = l.mayHaveApplied && !now.Before(l.expires)
@@ -79,7 +80,7 @@ func (t *Transport) newRetryLoop(r *http.Request, op *runtime.Operation, lifetim
 	return l
 }
 
-// addKey adds a new key to a request that has none.
+// addKey generates a key unless the caller supplied one.
 func (l *retryLoop) addKey() {
 	if !l.hasCallerKey {
 		l.key = newKey(l.options.Clock.Now())
@@ -87,7 +88,7 @@ func (l *retryLoop) addKey() {
 	}
 }
 
-// sendUntilFinal sends the request until a response is final or a limit is reached.
+// sendUntilFinal retries the request until it gets a final response or reaches a limit.
 func (l *retryLoop) sendUntilFinal() (*http.Response, error) {
 	clock := l.options.Clock
 	for n := 1; ; n++ {
@@ -111,8 +112,8 @@ func (l *retryLoop) sendUntilFinal() (*http.Response, error) {
 	}
 }
 
-// nextPause returns the pause after attempt n. If a limit prevents the next attempt, it returns that
-// limit as an error. If a retry is useless, the pause is 0.
+// nextPause returns the delay after attempt n, or 0 if the attempt is not retryable. If a limit
+// prevents another attempt, it returns that limit as an error.
 func (l *retryLoop) nextPause(n int, a attempt) (time.Duration, error) {
 	ctx := l.request.Context()
 	switch {
@@ -126,8 +127,7 @@ func (l *retryLoop) nextPause(n int, a attempt) (time.Duration, error) {
 	now := l.options.Clock.Now()
 	pause := backoff(l.options, n)
 	if a.response != nil {
-		// Without the random part, clients that got the same Retry-After would retry at the same
-		// time.
+		// Add jitter so that clients that got the same Retry-After don't all retry at once.
 		wait, _ := retryafter.Parse(a.response.Header, now)
 		pause = max(pause, wait+rand.N(wait/10+1))
 	}
@@ -144,7 +144,7 @@ func (l *retryLoop) nextPause(n int, a attempt) (time.Duration, error) {
 	return pause, nil
 }
 
-// ignoresStopAt reports whether the loop continues after stopAt, because of the way in which an attempt has failed.
+// ignoresStopAt reports whether this kind of failure keeps the loop going past stopAt.
 func (l *retryLoop) ignoresStopAt(a attempt) bool {
 	if l.awaitsRunning && isStillRunning(a.err) {
 		return true
@@ -153,7 +153,6 @@ func (l *retryLoop) ignoresStopAt(a attempt) bool {
 	return l.awaitsRestart && isUnavailable
 }
 
-// keyExpired reports whether the lifetime of the key has ended at the given time.
 func (l *retryLoop) keyExpired(at time.Time) bool { return l.keyed && !at.Before(l.expires) }
 
 func (l *retryLoop) reportAttempt(n int, a attempt, pause time.Duration) {
@@ -177,7 +176,7 @@ func (l *retryLoop) newError(attempts int, reason, cause error) *Error {
 	}
 }
 
-// fitsBuffer reports whether the body of a request has a known size within the limit.
+// fitsBuffer reports whether r's body has a known size of at most limit bytes.
 func fitsBuffer(r *http.Request, limit int64) bool {
 	if r.Body == nil || r.Body == http.NoBody {
 		return true
@@ -185,8 +184,8 @@ func fitsBuffer(r *http.Request, limit int64) bool {
 	return r.ContentLength > 0 && r.ContentLength <= limit
 }
 
-// bufferBody sets GetBody, so that each attempt can send the same body. It reads the body
-// into memory if the caller has not set GetBody.
+// bufferBody ensures that every attempt can send the same body, by reading it into memory and
+// setting GetBody if the caller didn't.
 func bufferBody(r *http.Request, limit int64) error {
 	defer closeBody(r)
 	if r.Body == nil || r.Body == http.NoBody {
@@ -216,7 +215,7 @@ func bufferBody(r *http.Request, limit int64) error {
 	return nil
 }
 
-// newKey returns a new UUIDv7 that contains the time now.
+// newKey returns a UUIDv7 with the timestamp now.
 func newKey(now time.Time) string {
 	id := uuid.New()
 	millis := now.UnixMilli()
@@ -228,7 +227,7 @@ func newKey(now time.Time) string {
 	return id.String()
 }
 
-// keyTime returns the time in a UUIDv7. For other keys it returns a time in the future.
+// keyTime returns the timestamp of a UUIDv7, or a time in the far future for any other key.
 func keyTime(key string) time.Time {
 	if created, ok := keytime.Of(key); ok {
 		return created
@@ -236,7 +235,7 @@ func keyTime(key string) time.Time {
 	return time.Unix(1<<40, 0)
 }
 
-// backoff returns the pause after attempt n.
+// backoff returns the jittered exponential delay after attempt n.
 func backoff(o *Options, n int) time.Duration {
 	pause := o.MinBackoff
 	for ; n > 1 && pause < o.MaxBackoff; n-- {

@@ -14,8 +14,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/codec"
 )
 
-// route sends a request and returns the operation for which it got a key, and the server from
-// which the Transport requested the configuration. knownServer is optional.
+// route sends a request, and returns the operation that it was keyed for and the server that the
+// Transport fetched the configuration from. knownServer is optional.
 func route(t *testing.T, method, url, knownServer string) (operation, server string) {
 	t.Helper()
 	transport := newTransport(t, created)

@@ -18,12 +18,12 @@ import (
 type Transport struct {
 	options     Options
 	routes      []route
-	servers     sync.Map // server URL to the catalogConfig that was read last
+	servers     sync.Map // server URL to its most recently fetched catalogConfig
 	catalogs    sync.Map // catalogID to catalogConfig
 	created     time.Time
-	unknownKeys recentSet // keys of requests that have ended with StateUnknown
+	unknownKeys recentSet // keys of requests that ended with StateUnknown
 	sentCommits recentSet // digests of commits that may have been applied
-	// declinedCommits has the sent commits whose attempts have all ended with a request to retry later.
+	// declinedCommits holds the sent commits for which every attempt was told to retry later.
 	declinedCommits recentSet
 	retryKeys       retryKeys
 }
@@ -51,7 +51,8 @@ func (t *Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if !hasDeadline || r.Cancel == nil { //nolint:staticcheck // http.Client sets Cancel if it has a Timeout
 		return t.sendMutation(r, m)
 	}
-	// After its Timeout, http.Client would keep only the text of the *Error.
+	// Finish just before http.Client's Timeout, after which it would keep only the text of our
+	// *Error.
 	ctx, cancel := context.WithDeadline(r.Context(), deadline.Add(-min(time.Until(deadline)/10, 250*time.Millisecond)))
 	response, err := t.sendMutation(r.WithContext(ctx), m)
 	cancelAfterBody(response, cancel)
@@ -89,17 +90,18 @@ func (t *Transport) sendMutation(r *http.Request, m match) (*http.Response, erro
 	return response, err
 }
 
-// buffer prepares the request for several attempts, whose responses the loop reads.
+// buffer prepares the request to be sent repeatedly, and its responses to be inspected.
 func (l *retryLoop) buffer() error {
 	if err := bufferBody(l.request, l.options.MaxBuffer); err != nil {
 		return l.newError(0, nil, err)
 	}
 	l.buffered = true
-	l.request.Header.Del("Accept-Encoding") // net/http decompresses responses only without it
+	l.request.Header.Del("Accept-Encoding") // otherwise net/http won't decompress responses
 	return nil
 }
 
-// needsResolving reports whether Options.ResolveCommits may protect a mutation. That then depends on its body.
+// needsResolving reports whether Options.ResolveCommits may apply to the mutation. Whether it
+// actually does depends on the body.
 func (l *retryLoop) needsResolving() bool {
 	if !l.options.ResolveCommits {
 		return false
@@ -112,20 +114,20 @@ func (l *retryLoop) needsResolving() bool {
 	return mayBeHarmless && !l.keyed
 }
 
-// keepsKeyForRetry reports whether the engine may repeat the request without a key, so that the Transport must
-// give the repetition the key of this request.
+// keepsKeyForRetry reports whether the engine may retry the request without a key, in which case
+// the Transport must give the retry this request's key.
 func (l *retryLoop) keepsKeyForRetry() bool {
 	return l.keyed && !l.hasCallerKey && iceberg.EngineOf(l.request.Header).RenewsToken()
 }
 
-// configFor returns the server's configuration as it applies to a mutation. Its lifetime is 0 if the
+// configFor returns the server configuration that applies to a mutation. Its lifetime is 0 if the
 // mutation must not rely on a key.
 func (t *Transport) configFor(r *http.Request, m match) (catalogConfig, error) {
 	if !m.op.Idempotent {
 		return catalogConfig{}, nil
 	}
 	config, err := t.loadConfig(r, m)
-	if t.options.DisableKeys { // an invalid lifetime does not matter then
+	if t.options.DisableKeys { // an invalid lifetime is irrelevant without keys
 		config.lifetime = 0
 		config.err = nil
 	}
@@ -166,7 +168,7 @@ func (t *Transport) sendAndResolve(l *retryLoop, config catalogConfig) (response
 	return response, nil
 }
 
-// respondToEngine replaces an error with a response if that lets the engine continue safely.
+// respondToEngine converts err into a response if that lets the engine continue safely.
 func (l *retryLoop) respondToEngine(err error, isProtected bool) (*http.Response, error) {
 	switch {
 	case l.forDuckDB:
@@ -177,7 +179,7 @@ func (l *retryLoop) respondToEngine(err error, isProtected bool) (*http.Response
 	return nil, err
 }
 
-// readBuffered returns up to limit bytes of a request's body, after bufferBody.
+// readBuffered returns up to limit bytes of a body prepared by bufferBody.
 func readBuffered(r *http.Request, limit int64) ([]byte, error) {
 	if r.GetBody == nil {
 		return nil, nil
@@ -190,7 +192,8 @@ func readBuffered(r *http.Request, limit int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(body, limit))
 }
 
-// cancelAfterBody calls cancel as soon as the body of a response no longer needs the connection.
+// cancelAfterBody calls cancel once the response body no longer needs the connection: on Close if
+// it is streamed, and immediately otherwise.
 func cancelAfterBody(response *http.Response, cancel func()) {
 	if response != nil {
 		if body, ok := response.Body.(streamedBody); ok {
@@ -205,7 +208,7 @@ func cancelAfterBody(response *http.Response, cancel func()) {
 // http.Client.CloseIdleConnections calls it.
 func (t *Transport) CloseIdleConnections() { t.options.closeIdleConnections() }
 
-// sendOther sends a request that is no mutation, without adding a key. It caches the server's
+// sendOther sends a non-mutating request without adding a key, and caches the server's
 // configuration if the response contains it.
 func (t *Transport) sendOther(r *http.Request, m match) (response *http.Response, err error) {
 	switch op := harmlessOperation(r, m); {
@@ -222,15 +225,15 @@ func (t *Transport) sendOther(r *http.Request, m match) (response *http.Response
 	return response, err
 }
 
-// closeBody closes the body of a request that is not sent, as http.RoundTripper requires.
+// closeBody closes the body of an unsent request, as http.RoundTripper requires.
 func closeBody(r *http.Request) {
 	if r.Body != nil {
 		_ = r.Body.Close()
 	}
 }
 
-// streamedBody is the body of a response that is too large for the memory. Reader returns the part
-// that was read before, and then the rest.
+// streamedBody is a response body that still reads from the connection, typically because it is too
+// large to buffer. Reader yields any bytes already consumed, followed by the rest.
 type streamedBody struct {
 	io.Reader
 	close func() error

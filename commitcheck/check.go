@@ -13,8 +13,8 @@ const (
 	Unknown State = iota
 	// Applied means that the commit was applied. Later commits may have undone its changes.
 	Applied
-	// NotApplied means that the commit is not in the history of this version of the table. A request
-	// that is still running can apply it later, unless [Result.Superseded] is true.
+	// NotApplied means that the commit is not in the history of this version of the table. An
+	// in-flight request can still apply it, unless [Result.Superseded] is true.
 	NotApplied
 )
 
@@ -32,15 +32,17 @@ func (s State) String() string {
 // Result is the result of [Check].
 type Result struct {
 	State State
-	// KeepFiles is true if this table uses files of the commit, or may use them. A server must then
-	// not respond with a 4xx. It is true for [Applied]. It is true for [Unknown] if the snapshots that
-	// would decide the state have expired, or if the table has a different snapshot with the same ID.
+	// KeepFiles is true if the table references the commit's files, or may do so. A server must
+	// then not return a 4xx. It is always true for [Applied], and is true for [Unknown] if the
+	// snapshots that would decide the state have expired or the table has a different snapshot with
+	// the same ID.
 	KeepFiles bool
-	// Superseded is true if the state is [NotApplied] and cannot change, because another snapshot has
-	// the sequence number of the commit's snapshot.
+	// Superseded is true if the state is [NotApplied] and cannot change, because another snapshot
+	// has taken the sequence number of the commit's snapshot.
 	Superseded bool
-	// Partial is true if the table has a part of the commit, but lacks one of its snapshots. An earlier
-	// commit with fewer updates can cause this. The state is then [Unknown], and KeepFiles is true.
+	// Partial is true if the table contains part of the commit but lacks one of its snapshots,
+	// which an earlier commit with fewer updates can cause. The state is then [Unknown], and
+	// KeepFiles is true.
 	Partial bool
 }
 
@@ -53,11 +55,12 @@ func Check(commit, metadata []byte) (Result, error) {
 	return c.Check(metadata)
 }
 
-// Check looks for the commit in table metadata: the content of a metadata file, or the member
-// "metadata" of a loadTable response. It recognises an expired snapshot as long as another snapshot
-// has it as parent, or the snapshot log names it.
+// Check looks for the commit in table metadata: the content of a metadata file, or the "metadata"
+// field of a loadTable response. It recognizes an expired snapshot as long as another snapshot
+// names it as its parent or it appears in the snapshot log.
 //
-// Check decodes all snapshots. A server saves this time if it checks only commits that have failed.
+// Check decodes every snapshot, so a server can save time by checking only commits that have
+// failed.
 func (c *Commit) Check(metadata []byte) (Result, error) {
 	if !c.IsRecognizable() {
 		return Result{}, nil
@@ -69,7 +72,7 @@ func (c *Commit) Check(metadata []byte) (Result, error) {
 	return c.check(t), nil
 }
 
-// check looks for a recognisable commit in a table.
+// check looks for a recognizable commit in t.
 func (c *Commit) check(t *table) Result {
 	isMentioned := false
 	for _, added := range c.snapshots {
@@ -90,20 +93,20 @@ func (c *Commit) check(t *table) Result {
 		}
 		return Result{State: Applied, KeepFiles: true}
 	case c.creates, c.assertedUUID != "" && !strings.EqualFold(c.assertedUUID, t.UUID):
-		return Result{} // the commit's table may have another name now
+		return Result{} // the commit's table may have been renamed
 	}
 	return c.checkAbsent(t)
 }
 
-// checkAbsent returns the result for a commit whose snapshots the table does not mention. A commit
-// is atomic, so a proof for one of its snapshots is enough.
+// checkAbsent returns the result for a commit none of whose snapshots t mentions. Commits are
+// atomic, so proving one snapshot absent is enough.
 func (c *Commit) checkAbsent(t *table) Result {
 	isSameTable := c.assertedUUID != ""
 	var isAbsent, isSuperseded bool
 	for _, added := range c.snapshots {
 		isAbsent = isAbsent || t.neverHad(added)
 		if !added.hasParent() {
-			continue // Iceberg accepts a used sequence number from such a snapshot
+			continue // Iceberg lets a snapshot without a parent reuse a sequence number
 		}
 		isSameTable = isSameTable || t.mentions(*added.Parent)
 		if added.Sequence > 0 {
@@ -120,7 +123,7 @@ func (c *Commit) checkAbsent(t *table) Result {
 	return Result{State: NotApplied, Superseded: isSuperseded}
 }
 
-// neverHad reports whether a snapshot is absent, and cannot have expired.
+// neverHad reports whether added is absent from t and cannot have expired.
 func (t *table) neverHad(added snapshot) bool {
 	switch {
 	case t.mentions(*added.ID):

@@ -1,19 +1,21 @@
-// Package commitcheck has Iceberg's rules for retries. They need only the JSON of a request and of
-// the table's metadata. The guard, the client and the catalog server use them.
+// Package commitcheck determines whether an Iceberg commit was applied and whether a request is
+// safe to retry, using only the JSON of the request and of the table's metadata. The guard, the
+// client and the catalog server all use it.
 //
-//   - Was a commit applied? [Commit.Check], or [Request.Resolve] for a whole request.
-//   - May its files be deleted after a refusal? [Request.Find], and then [Finding.ConfirmsRefusal].
-//   - Is it still in effect? [Commit.IsInEffect].
-//   - May a request run again? [MayRunAgain] in a server, [Commit.IsSafeToRepeat] in a client.
-//     Otherwise only if [Object.Footprint] is unchanged.
+//   - Was a commit applied? Use [Commit.Check], or [Request.Resolve] for a whole request.
+//   - May its files be deleted after a rejection? Use [Request.Find], then
+//     [Finding.ConfirmsRefusal].
+//   - Is it still in effect? Use [Commit.IsInEffect].
+//   - May a request run again? Use [MayRunAgain] in a server and [Commit.IsSafeToRepeat] in a
+//     client. Any other request may run again only if [Object.Footprint] is unchanged.
 //
-// Some clients send a commit again without an Idempotency-Key after its response was lost. The
-// requirements of the commit then fail, because the commit itself has changed the table. After a
-// 409, the client deletes data files that the table uses. A server prevents this by calling [Check]
-// before it refuses a commit. A client can call it after a lost response.
+// Some clients resend a commit without an Idempotency-Key after losing its response. The commit's
+// requirements then fail, because the first attempt already changed the table, and the resulting
+// 409 makes the client delete data files that the table references. A server prevents this by
+// calling [Check] before it rejects a commit. A client can call it after a lost response.
 //
-// Snapshot IDs and table UUIDs are random, so they identify a commit. The state of a commit that
-// adds no snapshot and creates no table is always [Unknown].
+// Commits are identified by their snapshot IDs and table UUIDs, which are random. The state of a
+// commit that neither adds a snapshot nor creates a table is always [Unknown].
 package commitcheck
 
 import (
@@ -22,7 +24,7 @@ import (
 	"strings"
 )
 
-// Commit has the parts of a commit that identify it. It is safe for concurrent use.
+// Commit holds the parts of a commit that identify it. It is safe for concurrent use.
 type Commit struct {
 	creates      bool
 	assignedUUID string
@@ -30,12 +32,12 @@ type Commit struct {
 	snapshots    []snapshot
 	assertedRefs map[string]int64 // only refs that must exist
 	updatedRefs  map[string]int64
-	assertsState bool     // a requirement is about more than the UUID
-	actions      []string // of the updates, in lower case
-	texts        []string // the JSON; a transaction can have several changes of a table
+	assertsState bool     // some requirement asserts more than the UUID
+	actions      []string // the updates' actions, in lowercase
+	texts        []string // raw JSON; a transaction may change a table several times
 }
 
-// commitJSON has the members of a CommitTableRequest that Parse reads.
+// commitJSON holds the CommitTableRequest fields that Parse reads.
 type commitJSON struct {
 	Requirements []struct {
 		Type       string `json:"type"`
@@ -52,8 +54,8 @@ type commitJSON struct {
 	} `json:"updates"`
 }
 
-// Parse reads the body of an updateTable request, or an element of "table-changes" in a
-// commitTransaction request. It ignores requirements and updates that it does not know.
+// Parse parses the body of an updateTable request, or an element of "table-changes" in a
+// commitTransaction request. It ignores unknown requirements and updates.
 func Parse(commit []byte) (*Commit, error) {
 	c := &Commit{assertedRefs: map[string]int64{}, updatedRefs: map[string]int64{}}
 	if err := c.add(commit); err != nil {
@@ -62,7 +64,7 @@ func Parse(commit []byte) (*Commit, error) {
 	return c, nil
 }
 
-// add appends the requirements and updates in a JSON text to the commit.
+// add parses commit and appends its requirements and updates to c.
 func (c *Commit) add(commit []byte) error {
 	var body commitJSON
 	if err := json.Unmarshal(commit, &body); err != nil {
@@ -101,15 +103,16 @@ func (c *Commit) add(commit []byte) error {
 	return nil
 }
 
-// IsRecognizable reports whether the commit adds a snapshot, or creates a table with a UUID. For
+// IsRecognizable reports whether the commit adds a snapshot or creates a table with a UUID. For
 // other commits, [Commit.Check] always returns [Unknown].
 func (c *Commit) IsRecognizable() bool {
 	createsWithUUID := c.creates && c.assignedUUID != ""
 	return len(c.snapshots) > 0 || createsWithUUID
 }
 
-// FitsAnyTable reports whether the commit has updates, but requires neither a UUID, nor a snapshot of a ref, nor
-// that its table does not exist. A new table of the same name would then accept it too.
+// FitsAnyTable reports whether the commit has updates but nothing that ties it to one table: it
+// asserts no UUID or ref snapshot, and doesn't create the table. A new table with the same name
+// would accept such a commit too.
 func (c *Commit) FitsAnyTable() bool {
 	identifiesTable := c.assertedUUID != "" || len(c.assertedRefs) > 0 || c.creates
 	return len(c.actions) > 0 && !identifiesTable

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// IsInEffect reports whether the metadata of a table or view has the result of every update of the
-// commit. A branch may have moved on to a descendant of a snapshot that the commit adds. The result
-// is false after a rollback, after a newer value of a property, and for an unknown kind of update.
+// IsInEffect reports whether a table's or view's metadata reflects every update in the commit. A
+// branch may have advanced to a descendant of a snapshot that the commit adds. The result is false
+// after a rollback, after a property was overwritten, and for an unknown kind of update.
 func (c *Commit) IsInEffect(metadata []byte) (bool, error) {
 	t, err := parseTable(metadata)
 	if err != nil {
@@ -31,7 +31,8 @@ func (c *Commit) isFor(t *table) bool {
 	return c.assertedUUID == "" || strings.EqualFold(c.assertedUUID, cmp.Or(t.UUID, t.ViewUUID))
 }
 
-// compare compares the updates with a table. isKnown is false for an unknown kind of update.
+// compare reports whether t reflects all of the commit's updates. isKnown is false if the commit
+// contains an unknown kind of update.
 func (c *Commit) compare(t *table) (inEffect, isKnown bool) {
 	e := &effects{
 		commit: c, table: t, holds: map[[2]string]bool{},
@@ -63,19 +64,20 @@ func (c *Commit) compare(t *table) (inEffect, isKnown bool) {
 	return true, true
 }
 
-// effects compares the updates of a commit with metadata.
+// effects holds the state for comparing a commit's updates with a table's metadata.
 type effects struct {
 	commit *Commit
-	added  map[string]snapshot // the snapshots of the commit, by ID
+	added  map[string]snapshot // the commit's snapshots, by ID
 	table  *table
 	lists  map[string]*listState
-	// holds has a result for each value that the commit changes. The last update of a value counts.
+	// holds records, for each value that the commit changes, whether the table has the expected
+	// result. The last update to a value wins.
 	holds map[[2]string]bool
 }
 
 func (e *effects) set(field, key string, holds bool) { e.holds[[2]string{field, key}] = holds }
 
-// reservedProperties are accepted by catalogs, but need not be stored as properties.
+// reservedProperties are properties that catalogs accept but need not store.
 var reservedProperties = []string{
 	"format-version", "uuid", "snapshot-count", "current-snapshot-id", "current-snapshot-summary",
 	"current-snapshot-timestamp-ms", "current-schema", "default-partition-spec", "default-sort-order",
@@ -115,13 +117,13 @@ func (e *effects) compareUpdate(u value) bool {
 	return true
 }
 
-// hasLocation reports whether the update set-location is in effect. A catalog may choose the location of a
-// new table.
+// hasLocation reports whether a set-location update is in effect. A catalog may override the
+// location of a new table.
 func (e *effects) hasLocation(want string) bool {
 	return e.commit.creates || strings.TrimRight(want, "/") == strings.TrimRight(e.table.field("location").text(), "/")
 }
 
-// hasProperty reports whether the update set-properties is in effect for one property.
+// hasProperty reports whether a set-properties update is in effect for one property.
 func (e *effects) hasProperty(name, want string) bool {
 	have := e.table.field("properties").get(name)
 	if have.isNull() {
@@ -130,7 +132,7 @@ func (e *effects) hasProperty(name, want string) bool {
 	return have.text() == want
 }
 
-// hasRef reports whether the update set-snapshot-ref is in effect.
+// hasRef reports whether a set-snapshot-ref update is in effect.
 func (e *effects) hasRef(u value) bool {
 	name := u.get("ref-name").text()
 	id := u.get("snapshot-id").text()
@@ -139,7 +141,7 @@ func (e *effects) hasRef(u value) bool {
 	for _, setting := range []string{"max-ref-age-ms", "max-snapshot-age-ms", "min-snapshots-to-keep"} {
 		want := u.get(setting)
 		if isAdded && want.isNull() {
-			continue // some catalogs keep the settings of a branch if an append omits them
+			continue // some catalogs keep a branch's settings if an append omits them
 		}
 		if want.text() != ref.get(setting).text() {
 			return false
@@ -150,7 +152,9 @@ func (e *effects) hasRef(u value) bool {
 	if isTag != strings.EqualFold(ref.get("type").text(), "tag") {
 		return false
 	}
-	if isTag || !isAdded { // before a rollback, the branch is at a descendant too
+	// Require an exact match here, because a branch is also at a descendant before a rollback to
+	// this snapshot.
+	if isTag || !isAdded {
 		return id != "" && e.table.head(name) == id
 	}
 	head, err := strconv.ParseInt(e.table.head(name), 10, 64)

@@ -1,11 +1,11 @@
 package commitcheck
 
-// list describes a list in metadata, such as the schemas, and the updates that change it.
+// list describes a metadata list, such as the schemas, and the updates that change it.
 type list struct {
-	field, id, current string // the list, the ID in its elements, and the ID of the current element
-	add, added         string // the action that adds an element, and its member with the element
-	choose, chosen     string // the action that sets the current element, and its member with the ID
-	remove, removed    string // the action that removes elements, and its member with the IDs
+	field, id, current string // JSON fields: the list, an element's ID, the current element's ID
+	add, added         string // the action that adds an element, and its element field
+	choose, chosen     string // the action that sets the current element, and its ID field
+	remove, removed    string // the action that removes elements, and its IDs field
 }
 
 var lists = []list{
@@ -48,12 +48,12 @@ var lists = []list{
 	},
 }
 
-// listState has the definitions of the elements of a list.
+// listState indexes the definitions of a list's elements, and tracks what the commit adds to it.
 type listState struct {
 	byID      map[string]string
 	has       map[string]bool
-	additions int    // the number of elements that the updates so far have added
-	lastAdded string // the ID -1 refers to it
+	additions int    // number of elements added by the updates so far
+	lastAdded string // the definition that ID -1 refers to
 }
 
 func (e *effects) stateOf(l list) *listState {
@@ -69,9 +69,9 @@ func (e *effects) stateOf(l list) *listState {
 	return e.lists[l.field]
 }
 
-// compareListUpdate is compareUpdate for the actions in lists.
+// compareListUpdate is compareUpdate for the actions described in lists.
 func (e *effects) compareListUpdate(action string, u value) bool {
-	if action == "" { // it would match the actions that a list lacks
+	if action == "" { // would match a list's unset actions
 		return false
 	}
 	for _, l := range lists {
@@ -83,7 +83,7 @@ func (e *effects) compareListUpdate(action string, u value) bool {
 	return false
 }
 
-// compareList records whether an update of a list is in effect.
+// compareList records whether an update to a list is in effect.
 func (e *effects) compareList(l list, action string, u value) {
 	s := e.stateOf(l)
 	if action == l.add {
@@ -99,7 +99,8 @@ func (e *effects) compareList(l list, action string, u value) {
 		id := u.get(l.added).get(l.id).text()
 		e.set(l.field, id, s.byID[id] == s.lastAdded)
 	case e.commit.creates && e.commit.assignedUUID != "" && s.additions == 1:
-		// The UUID proves the first schema, spec and order. A catalog may give them new field IDs.
+		// The UUID already proves the first schema, spec and sort order, whose field IDs the
+		// catalog may have reassigned.
 	case action == l.add:
 		e.set(l.field, s.lastAdded, s.has[s.lastAdded])
 	default:

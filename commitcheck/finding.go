@@ -1,15 +1,17 @@
 package commitcheck
 
-// Finding is a [Resolution] with the tables from which it was made. It is not safe for concurrent use.
+// Finding is a [Resolution] together with the tables it was derived from. It is not safe for
+// concurrent use.
 type Finding struct {
 	Resolution
 	request *Request
 	tables  map[*Commit]*table
-	invalid map[*Commit]error // of metadata that could not be decoded
+	invalid map[*Commit]error // errors from decoding the metadata
 }
 
-// Find is [Request.Resolve] for a caller that may also have to confirm a refusal. Both steps together load and decode
-// each table once. The metadata must not change while the result is in use.
+// Find is like [Request.Resolve], for callers that may also need to confirm a rejection. Each table
+// is loaded and decoded only once across both steps. The metadata must not be modified while the
+// result is in use.
 func (r *Request) Find(load func(Change) (metadata []byte, err error)) (Finding, error) {
 	found := Finding{request: r, tables: map[*Commit]*table{}, invalid: map[*Commit]error{}}
 	resolution, err := r.resolve(func(change Change) (*table, error) {
@@ -24,13 +26,13 @@ func (r *Request) Find(load func(Change) (metadata []byte, err error)) (Finding,
 	return found, err
 }
 
-// ConfirmsRefusal is [Request.ConfirmsRefusal] for the tables that [Request.Find] has loaded. A table that could not
-// be loaded counts as missing, so check the error of Find first.
+// ConfirmsRefusal is like [Request.ConfirmsRefusal], but uses the tables that [Request.Find]
+// loaded. A table that failed to load counts as missing, so check Find's error first.
 func (f Finding) ConfirmsRefusal(attempts Attempts) bool {
 	if f.request == nil {
 		return false
 	}
-	isConfirmed, _ := f.request.confirmsRejection(attempts, f.tableOf) // Find has returned the error
+	isConfirmed, _ := f.request.confirmsRejection(attempts, f.tableOf) // already returned by Find
 	return isConfirmed
 }
 
@@ -38,7 +40,7 @@ func (f Finding) tableOf(change Change) (*table, error) {
 	return f.tables[change.Commit], f.invalid[change.Commit]
 }
 
-// tableLoader returns the table of a change, or nil if it does not exist.
+// tableLoader returns the table that a change applies to, or nil if it does not exist.
 type tableLoader func(Change) (*table, error)
 
 // newTableLoader returns a tableLoader that decodes the results of load.

@@ -1,16 +1,16 @@
 package commitcheck
 
-// A load can come from a replica or a cache that lags. Such a version of the table lacks a commit that was
-// applied, and it can fail the commit's requirements only because it is older than the version that the
-// commit's writer has loaded, which is called the base here. This file compares a version with the base.
+// A load may be served by a lagging replica or cache. Such a stale version of the table can lack a
+// commit that was applied, and can fail the commit's requirements merely because it is older than
+// the version that the writer loaded, called the base. This file compares a version with the base.
 
-// hasUsedSequence reports whether a table has given the sequence number of a snapshot to any snapshot. The
-// base has not, so the table is newer.
+// hasUsedSequence reports whether t has reached added's sequence number. The base had not, so t is
+// then newer than the base.
 func (t *table) hasUsedSequence(added snapshot) bool {
 	return added.Sequence > 0 && t.lastSequence() >= added.Sequence
 }
 
-// isBehindBase reports whether a version of the commit's table lacks snapshots that the base had.
+// isBehindBase reports whether t lacks snapshots that the commit's base had.
 func (c *Commit) isBehindBase(t *table) bool {
 	if len(c.snapshots) == 0 || t.hasUsedSequence(c.snapshots[0]) {
 		return false
@@ -20,9 +20,9 @@ func (c *Commit) isBehindBase(t *table) bool {
 	return lacksParent || t.lastSequence() < first.Sequence-1
 }
 
-// mayBeOlderThanBase reports whether a version of the commit's table may be older than the base. A version
-// from before a rollback has all snapshots of the base, so only its time shows its age: the writer has made
-// its snapshot after it has loaded the base.
+// mayBeOlderThanBase reports whether t may predate the commit's base. A version from before a
+// rollback has all of the base's snapshots, so only its timestamp reveals its age: the writer
+// created its snapshot after loading the base.
 func (c *Commit) mayBeOlderThanBase(t *table) bool {
 	if len(c.snapshots) == 0 || t.hasUsedSequence(c.snapshots[0]) {
 		return false

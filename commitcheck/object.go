@@ -11,18 +11,20 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// Object is a table, a view or a namespace, as a load returns it. Requests such as drops and renames
-// leave no history, so their rules compare the object before and after an attempt.
+// Object is a table, view or namespace as returned by a load. Requests such as drops and renames
+// leave no history, so they are checked by comparing the object before and after an attempt.
 type Object struct {
-	// Location and Metadata are the JSON of "metadata-location" and "metadata" of a table or view.
+	// Location and Metadata are the raw JSON of a table's or view's "metadata-location" and
+	// "metadata" fields.
 	Location, Metadata []byte
-	// Properties are those of a namespace.
+	// Properties holds a namespace's properties.
 	Properties map[string]string
 }
 
-// Footprint describes the part of an object that a request replaces or removes. If it is the same after
-// a failed attempt, a second run replaces no other state than the first would have. It is empty for
-// invalid metadata. It may contain secrets. operation and body are as for [MayRunAgain].
+// Footprint summarizes the part of the object that a request replaces or removes. If it is
+// unchanged after a failed attempt, a retry overwrites only what the first attempt would have. The
+// result is empty for invalid metadata, and may contain secrets. operation and body are as for
+// [MayRunAgain].
 func (o Object) Footprint(operation string, body []byte) string {
 	rule := iceberg.ByID(operation).Rule
 	switch {
@@ -47,7 +49,7 @@ func (o Object) Footprint(operation string, body []byte) string {
 	return uuid + " " + string(o.Location)
 }
 
-// uuidOf returns the UUID of a table or view in lower case. It is empty for invalid metadata.
+// uuidOf returns the lowercase UUID of a table or view, or "" if the metadata is invalid.
 func uuidOf(metadata []byte) string {
 	var tableUUID, viewUUID string
 	var updated *int64
@@ -69,7 +71,7 @@ func uuidOf(metadata []byte) string {
 	return strings.ToLower(cmp.Or(tableUUID, viewUUID))
 }
 
-// HasProperties reports whether a namespace has the result of the body of an updateProperties request.
+// HasProperties reports whether a namespace already reflects the updateProperties request in body.
 func (o Object) HasProperties(body []byte) bool {
 	request := iceberg.ParsePropertyChanges(body)
 	updated := maps.Collect(maps.All(o.Properties))

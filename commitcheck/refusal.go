@@ -6,21 +6,23 @@ import (
 	"strings"
 )
 
-// Attempts describes the attempts of a commit, up to the attempt that the catalog has refused.
+// Attempts describes a commit's attempts, up to the one that the catalog rejected.
 type Attempts struct {
 	// MayHaveApplied is true if an earlier attempt has an unknown outcome. It may still be running.
 	MayHaveApplied bool
-	// AreKnown is true if the catalog has accounted for all attempts: they had the same key, or it
-	// has declined the earlier ones. Its refusal then counts although snapshots have expired.
+	// AreKnown is true if the catalog has accounted for every attempt, because they shared a key or
+	// it declined the earlier ones. Its rejection is then trusted even if snapshots have expired.
 	AreKnown bool
-	// IsConflict is true if the refusal is a 409, for which the tables have existed.
+	// IsConflict is true if the rejection is a 409, which implies that the tables existed.
 	IsConflict bool
 }
 
-// ConfirmsRefusal reports whether a client may delete the files of a commit that the catalog has
-// refused. Even the refusal of a first attempt needs this check, because gateways repeat requests.
-// load is as for [Request.Resolve]. It may return an old version of a table, as a replica does: if an earlier
-// attempt may have been applied, only a version that is newer than the writer's confirms the refusal.
+// ConfirmsRefusal reports whether a client may delete the files of a commit that the catalog
+// rejected. Even a rejected first attempt needs this check, because gateways retry requests.
+//
+// load is as for [Request.Resolve], and may return a stale version of a table, as a replica would.
+// If an earlier attempt may have been applied, only a version newer than the writer's confirms the
+// rejection.
 func (r *Request) ConfirmsRefusal(attempts Attempts, load func(Change) (metadata []byte, err error)) (bool, error) {
 	return r.confirmsRejection(attempts, newTableLoader(load))
 }
@@ -32,7 +34,8 @@ func (r *Request) confirmsRejection(attempts Attempts, load tableLoader) (bool, 
 	return r.usesNoFiles(attempts, load)
 }
 
-// usesNoFiles reports whether no table uses a file of the refused request, and no running attempt can change that.
+// usesNoFiles reports whether no table references the rejected request's files, and no in-flight
+// attempt can change that.
 func (r *Request) usesNoFiles(attempts Attempts, load tableLoader) (bool, error) {
 	isFinal := !attempts.MayHaveApplied
 	for _, change := range r.Changes {
@@ -72,15 +75,16 @@ func (r *Request) isOutdated(load tableLoader) (bool, error) {
 	return false, nil
 }
 
-// isAbsent reports whether a table uses no file of a refused commit.
+// isAbsent reports whether t references none of the rejected commit's files.
 func (c *Commit) isAbsent(t *table, attempts Attempts) bool {
 	result := c.check(t)
 	switch {
 	case result.State == Applied || result.Partial:
 		return false
-	case result.State == Unknown && !result.KeepFiles: // another table has the name
+	case result.State == Unknown && !result.KeepFiles: // a different table now has this name
 		return !attempts.MayHaveApplied || attempts.AreKnown
-	case attempts.IsConflict && !attempts.AreKnown && c.isBehindBase(t): // the commit itself may be the conflict
+	// The commit may have conflicted with itself.
+	case attempts.IsConflict && !attempts.AreKnown && c.isBehindBase(t):
 		return false
 	case result.State == NotApplied:
 		return true
@@ -88,8 +92,8 @@ func (c *Commit) isAbsent(t *table, attempts Attempts) bool {
 	return !c.mayBeInGap(t, attempts)
 }
 
-// mayBeInGap reports whether a table may use the commit's files although its history has a gap, as always in
-// Nessie. Only a later snapshot can have inherited the files.
+// mayBeInGap reports whether t may reference the commit's files through a gap in its history;
+// Nessie's tables always have such gaps. Only a later snapshot can have inherited the files.
 func (c *Commit) mayBeInGap(t *table, attempts Attempts) bool {
 	return slices.ContainsFunc(c.snapshots, func(added snapshot) bool {
 		if t.mentions(*added.ID) {
@@ -100,15 +104,16 @@ func (c *Commit) mayBeInGap(t *table, attempts Attempts) bool {
 	})
 }
 
-// assertedFields maps requirements to the members of the metadata that they assert.
+// assertedFields maps each requirement type to the metadata field that it asserts.
 var assertedFields = map[string]string{
 	"assert-current-schema-id": "current-schema-id", "assert-last-assigned-field-id": "last-column-id",
 	"assert-default-spec-id": "default-spec-id", "assert-last-assigned-partition-id": "last-partition-id",
 	"assert-default-sort-order-id": "default-sort-order-id",
 }
 
-// isOutdated reports whether a table fails a requirement, so that a running attempt must fail too. A version
-// of the table that may be older than the commit's base fails requirements too, but proves nothing.
+// isOutdated reports whether t fails one of the commit's requirements, so that an in-flight attempt
+// must fail too. It returns false for a version that may predate the commit's base, whose failure
+// would prove nothing.
 func (c *Commit) isOutdated(t *table) bool {
 	if c.creates {
 		return true
@@ -116,7 +121,7 @@ func (c *Commit) isOutdated(t *table) bool {
 	if c.mayBeOlderThanBase(t) {
 		return false
 	}
-	// Further changes of the table assert the results of the first change.
+	// Only the first change counts: later changes to the same table assert its results.
 	return slices.ContainsFunc(decodeValue([]byte(c.texts[0])).get("requirements").elements(), func(requirement value) bool {
 		kind := strings.ToLower(requirement.get("type").text())
 		if kind == "assert-ref-snapshot-id" {
@@ -126,7 +131,8 @@ func (c *Commit) isOutdated(t *table) bool {
 			knowsBase := len(c.snapshots) > 0 || err != nil || t.mentions(id)
 			return have != "" && have != want && knowsBase
 		}
-		// New schemas, specs and orders get higher IDs, so a lower ID may be that of an older version.
+		// IDs of schemas, specs and sort orders only grow, so a lower ID may just mean a stale
+		// version.
 		have, haveErr := strconv.Atoi(t.field(assertedFields[kind]).text())
 		want, wantErr := strconv.Atoi(requirement.get(strings.TrimPrefix(kind, "assert-")).text())
 		return haveErr == nil && wantErr == nil && have > want

@@ -9,9 +9,9 @@ import (
 
 // Request is the body of an updateTable or commitTransaction request.
 type Request struct {
-	// Changes has an element for each table.
+	// Changes contains one element per table.
 	Changes []Change
-	// Start is optional. A server sets it to decide more commits; see [Commit.CheckSince].
+	// Start is optional. A server can set it to decide more commits; see [Commit.CheckSince].
 	Start time.Time
 }
 
@@ -20,11 +20,11 @@ type Change struct {
 	// Namespace and Name identify the table in a transaction. They are empty for updateTable.
 	Namespace []string
 	Name      string
-	// Commit has all requirements and updates of the table.
+	// Commit holds all requirements and updates for the table.
 	Commit *Commit
 }
 
-// ParseUpdateTable reads the body of an updateTable request.
+// ParseUpdateTable parses the body of an updateTable request.
 func ParseUpdateTable(body []byte) (*Request, error) {
 	commit, err := Parse(body)
 	if err != nil {
@@ -33,7 +33,8 @@ func ParseUpdateTable(body []byte) (*Request, error) {
 	return &Request{Changes: []Change{{Commit: commit}}}, nil
 }
 
-// ParseTransaction reads the body of a commitTransaction request. It joins the changes of each table.
+// ParseTransaction parses the body of a commitTransaction request, merging changes to the same
+// table.
 func ParseTransaction(body []byte) (*Request, error) {
 	var transaction struct {
 		Changes []json.RawMessage `json:"table-changes"`
@@ -78,13 +79,14 @@ func (r *Request) IsSafeToRepeat() bool {
 	return !slices.ContainsFunc(r.Changes, func(c Change) bool { return !c.Commit.IsSafeToRepeat() })
 }
 
-// Resolution is the state of a request in all of its tables.
+// Resolution is the state of a request across all of its tables.
 type Resolution struct {
-	// Result has the state [Unknown] unless the tables agree, because some catalogs apply a
-	// transaction table by table. It is Partial if only some tables have their change.
+	// Result's state is [Unknown] unless all tables agree, because some catalogs apply a
+	// transaction one table at a time. Partial is set if only some tables contain their change.
 	Result
-	// InEffect is true if the request was applied, and all updates of all tables are in effect.
-	// Only this proves a success: an earlier commit with fewer updates may have added the snapshots.
+	// InEffect is true if the request was applied and every update to every table is in effect.
+	// Only this proves success, since an earlier commit with fewer updates may have added the same
+	// snapshots.
 	InEffect bool
 }
 
@@ -124,7 +126,7 @@ func (r *Request) resolve(load tableLoader) (Resolution, error) {
 	return Resolution{Result{State: Applied, KeepFiles: true}, inEffect}, nil
 }
 
-// checkChange looks for a deciding change in its table, which is nil if it does not exist.
+// checkChange looks for a deciding change in its table. t is nil if the table does not exist.
 func (r *Request) checkChange(change Change, t *table) Result {
 	switch {
 	case t == nil:
@@ -135,8 +137,9 @@ func (r *Request) checkChange(change Change, t *table) Result {
 	return change.Commit.checkByTime(t, r.Start)
 }
 
-// splitChanges separates the changes whose tables can show whether the request was applied. These are the
-// recognisable changes. If there is none, [Request.Start] lets all changes decide.
+// splitChanges separates the deciding changes, whose tables can show whether the request was
+// applied, from the others. Normally these are the recognizable changes; if there are none and
+// [Request.Start] is set, all changes decide.
 func (r *Request) splitChanges() (deciding, others []Change) {
 	decidesByTime := !r.IsRecognizable() && !r.Start.IsZero()
 	for _, change := range r.Changes {
@@ -149,7 +152,7 @@ func (r *Request) splitChanges() (deciding, others []Change) {
 	return deciding, others
 }
 
-// areInEffect reports whether the table of each change exists and has the results of its updates.
+// areInEffect reports whether each change's table exists and reflects its updates.
 func areInEffect(changes []Change, load tableLoader) (bool, error) {
 	for _, change := range changes {
 		t, err := load(change)
@@ -163,10 +166,10 @@ func areInEffect(changes []Change, load tableLoader) (bool, error) {
 	return true, nil
 }
 
-// tally combines the results of the tables of a request.
+// tally combines the per-table results of a request.
 type tally struct {
 	states                             map[State]bool
-	keepFiles, isPartial, isSuperseded bool // true if it holds for any table
+	keepFiles, isPartial, isSuperseded bool // set if they hold for any table
 }
 
 func (t *tally) add(table Result) {
@@ -176,7 +179,7 @@ func (t *tally) add(table Result) {
 	t.isSuperseded = t.isSuperseded || table.Superseded
 }
 
-// undecided returns the resolution for tables that do not prove a common state.
+// undecided returns the resolution for tables that don't prove a common state.
 func (t *tally) undecided() Resolution {
 	return Resolution{Result: Result{KeepFiles: t.keepFiles, Partial: t.isPartial}}
 }

@@ -8,11 +8,12 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// MayRunAgain reports whether a server may run a request although an earlier attempt may have been
-// applied. operation is an operationId of Iceberg's spec.
+// MayRunAgain reports whether a server may run a request even though an earlier attempt may have
+// been applied. operation is an operationId from the Iceberg REST spec.
 //
-// The result is false if a second run could destroy newer work: it could drop, rename or replace a
-// new object of the same name, or overwrite a newer value. It is also false for unknown operations.
+// The result is false if a second run could destroy newer work, by dropping, renaming or replacing
+// a new object with the same name or by overwriting a newer value. It is also false for unknown
+// operations.
 func MayRunAgain(operation string, body []byte) bool {
 	switch rule := iceberg.ByID(operation).Rule; rule.Effect {
 	case iceberg.Create, iceberg.Plan:
@@ -26,8 +27,8 @@ func MayRunAgain(operation string, body []byte) bool {
 	return false
 }
 
-// mayCommitAgain reports whether a commit changes nothing, or whether one of its tables would refuse a
-// second application.
+// mayCommitAgain reports whether a commit changes nothing, or at least one of its tables would
+// reject it the second time.
 func mayCommitAgain(rule iceberg.Rule, body []byte) bool {
 	parse := ParseUpdateTable
 	if rule.IsTransaction() {
@@ -41,14 +42,14 @@ func mayCommitAgain(rule iceberg.Rule, body []byte) bool {
 	return !hasUpdates || slices.ContainsFunc(request.Changes, func(c Change) bool { return c.Commit.isConditional() })
 }
 
-// protectedActions change values that a requirement can assert, or have no effect the second time.
+// protectedActions either change values that a requirement can assert, or are idempotent.
 var protectedActions = []string{
 	"assign-uuid", "upgrade-format-version", "add-schema", "set-current-schema", "remove-schemas", "add-spec", "set-default-spec",
 	"remove-partition-specs", "add-sort-order", "set-default-sort-order", "set-snapshot-ref", "remove-snapshot-ref", "remove-snapshots",
 }
 
-// isConditional reports whether a commit applies only to the state that its client has seen. A table
-// accepts its creation and each snapshot once.
+// isConditional reports whether the commit applies only to the state that its client saw. A table
+// can be created only once, and accepts each snapshot only once.
 func (c *Commit) isConditional() bool {
 	if c.creates || len(c.snapshots) > 0 {
 		return true
@@ -57,11 +58,11 @@ func (c *Commit) isConditional() bool {
 		!slices.ContainsFunc(c.actions, func(action string) bool { return !slices.Contains(protectedActions, action) })
 }
 
-// IsSafeToRepeat reports whether the commit's requirements prevent a second application: it
-// requires that a ref is at a certain snapshot, and moves this ref to a new snapshot.
+// IsSafeToRepeat reports whether the commit's requirements prevent it from being applied twice: it
+// requires a ref to be at a specific snapshot, and moves that ref to a new one.
 //
-// The requirement that a ref or a table does not exist is not enough for a client, which
-// does not know its server. Nessie 0.99 ignores it for refs, and it holds again after a table is
+// Requiring that a ref or table doesn't exist is not enough for a client, which can't know how its
+// server behaves. Nessie 0.99 ignores that requirement for refs, and it holds again once a table is
 // renamed or dropped.
 func (c *Commit) IsSafeToRepeat() bool {
 	for ref, from := range c.assertedRefs {
@@ -75,11 +76,11 @@ func (c *Commit) IsSafeToRepeat() bool {
 	return false
 }
 
-// CheckSince is like [Commit.Check], and also decides commits that are not recognisable. start is
-// the time at which the server began the first attempt, by the clock that dates its metadata.
+// CheckSince is like [Commit.Check], but can also decide commits that aren't recognizable. start is
+// when the server began the first attempt, according to the clock that timestamps its metadata.
 //
-// Such a commit counts as applied if the table has changed since start and all updates are in effect.
-// It was not applied if no version of the table since start can be its result.
+// Such a commit counts as applied if the table has changed since start and all updates are in
+// effect. It was not applied if no version of the table since start can have resulted from it.
 func (c *Commit) CheckSince(metadata []byte, start time.Time) (Result, error) {
 	if c.IsRecognizable() || start.IsZero() {
 		return c.Check(metadata)
@@ -91,7 +92,7 @@ func (c *Commit) CheckSince(metadata []byte, start time.Time) (Result, error) {
 	return c.checkByTime(t, start), nil
 }
 
-// checkByTime is [Commit.CheckSince] for a commit that is not recognisable.
+// checkByTime implements [Commit.CheckSince] for a commit that isn't recognizable.
 func (c *Commit) checkByTime(t *table, start time.Time) Result {
 	if t.Updated == 0 || !c.isFor(t) {
 		return Result{}

@@ -2,7 +2,7 @@ package commitcheck
 
 import "slices"
 
-// snapshot is a snapshot of a commit or a table.
+// snapshot holds the fields that identify a snapshot in a commit or a table.
 type snapshot struct {
 	ID           *int64 `json:"snapshot-id"`
 	Parent       *int64 `json:"parent-snapshot-id"`
@@ -16,7 +16,7 @@ func (s snapshot) hasParent() bool { return isSnapshotID(s.Parent) }
 // isSnapshotID reports whether an optional ID is set. Some writers use -1 for "no snapshot".
 func isSnapshotID(id *int64) bool { return id != nil && *id != -1 }
 
-// table has the history of a table, and the text of each member of its metadata.
+// table holds a table's decoded history and the raw JSON of each top-level metadata field.
 type table struct {
 	FormatVersion int64
 	UUID          string
@@ -25,16 +25,17 @@ type table struct {
 	Log           []logEntry
 	ViewUUID      string
 	Updated       int64
-	Previous      []int64 // the times of the versions in the metadata log
+	Previous      []int64 // timestamps from the metadata log
 
 	fields  map[string][]byte
-	decoded map[string]value   // see member
-	index   map[int64]snapshot // see byID
+	decoded map[string]value   // cache for field
+	index   map[int64]snapshot // cache for byID
 }
 
 type logEntry struct{ ID int64 }
 
-// byID returns the snapshots by their IDs. It builds the map at the first call, because an ordinary conflict needs none.
+// byID returns the snapshots by ID. The map is built lazily, because an ordinary conflict doesn't
+// need it.
 func (t *table) byID() map[int64]snapshot {
 	if t.index == nil {
 		t.index = make(map[int64]snapshot, len(t.Snapshots))
@@ -45,7 +46,8 @@ func (t *table) byID() map[int64]snapshot {
 	return t.index
 }
 
-// head returns the ID of a ref's snapshot, or an empty string. Metadata need not list the main branch.
+// head returns the ID of the snapshot that ref points to, or "". Metadata may omit the main branch
+// from its refs.
 func (t *table) head(ref string) string {
 	id := t.field("refs").get(ref).get("snapshot-id").text()
 	if current := t.field("current-snapshot-id").text(); id == "" && ref == "main" && current != "-1" {
@@ -54,7 +56,7 @@ func (t *table) head(ref string) string {
 	return id
 }
 
-// mentions reports whether the table has a snapshot, or names it as a parent or in the log.
+// mentions reports whether id appears in t as a snapshot, a parent or a snapshot log entry.
 func (t *table) mentions(id int64) bool {
 	return slices.Contains(t.Log, logEntry{id}) || slices.ContainsFunc(t.Snapshots, func(s snapshot) bool {
 		isChild := s.hasParent() && *s.Parent == id
@@ -76,13 +78,13 @@ func (t *table) hasSequence(number int64) bool {
 	return slices.ContainsFunc(t.Snapshots, func(s snapshot) bool { return s.Sequence == number })
 }
 
-// maxClockSkew is the assumed limit, in milliseconds, for the difference between the clocks of
-// writers. Iceberg's Java library refuses more than a minute between two snapshots.
+// maxClockSkew is the largest assumed difference between writers' clocks, in milliseconds.
+// Iceberg's Java library tolerates only one minute of skew between two snapshots.
 const maxClockSkew = 60 * 60 * 1000
 
-// hasAllSnapshotsSince reports whether the history has no gap in which added could have expired.
-// It replaces sequence numbers in format version 1. A snapshot that was rolled back and has expired
-// leaves no gap, but the table does not use its files either.
+// hasAllSnapshotsSince reports whether the history has no gap in which added could have expired. It
+// stands in for sequence numbers in format version 1. A snapshot that was rolled back and then
+// expired leaves no gap, but the table no longer references its files either.
 func (t *table) hasAllSnapshotsSince(added snapshot) bool {
 	if added.hasParent() && !t.mentions(*added.Parent) {
 		return false
@@ -102,10 +104,10 @@ func (t *table) hasAllSnapshotsSince(added snapshot) bool {
 	return true
 }
 
-// descendsFrom reports whether the snapshot head is the snapshot added, or one of its descendants.
-// If the snapshots between them have expired, the snapshot log decides.
+// descendsFrom reports whether head is added or one of its descendants. If the snapshots in between
+// have expired, it falls back to the snapshot log.
 func (t *table) descendsFrom(head int64, added snapshot) bool {
-	for range len(t.Snapshots) + 1 { // clients can create a cycle
+	for range len(t.Snapshots) + 1 { // bounded, because clients can create a cycle
 		s, exists := t.byID()[head]
 		switch {
 		case head == *added.ID:

@@ -8,7 +8,8 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// parseTable reads metadata in one pass. It decodes only the history, and keeps the text of the other members.
+// parseTable reads metadata in one pass, decoding only the history and keeping the other fields as
+// raw JSON.
 func parseTable(metadata []byte) (*table, error) {
 	t := &table{fields: map[string][]byte{}, decoded: map[string]value{}}
 	d := jsonread.NewDecoder(metadata)
@@ -76,7 +77,7 @@ func (e *logEntry) read(d *jsonread.Decoder) {
 	}
 }
 
-// field returns a field of the metadata, which it decodes at the first call.
+// field returns a top-level metadata field, decoding it on first use.
 func (t *table) field(name string) value {
 	if _, ok := t.decoded[name]; !ok {
 		t.decoded[name] = decodeValue(t.fields[name])

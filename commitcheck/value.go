@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// value is a decoded JSON value. Its methods return zero values if it has another type, so an
-// update with a wrong form is simply not in effect.
+// value is a decoded JSON value. Its methods return zero values on a type mismatch, so a malformed
+// update is simply not in effect.
 type value struct{ decoded any }
 
 func decodeValue(text []byte) value {
@@ -27,7 +27,7 @@ func (v value) object() map[string]any {
 	return object
 }
 
-// get returns the first of the named members that is not null.
+// get returns the first of the named fields that is not null.
 func (v value) get(names ...string) value {
 	for _, name := range names {
 		if field := v.object()[name]; field != nil {
@@ -58,15 +58,16 @@ func (v value) text() string {
 	return ""
 }
 
-// definingFields are the members, at any depth, that distinguish schemas, partition specs, sort
-// orders, view versions, statistics and encryption keys. A catalog assigns or drops other members.
+// definingFields are the fields, at any depth, that distinguish schemas, partition specs, sort
+// orders, view versions, statistics and encryption keys. A catalog may assign or drop any other
+// field.
 var definingFields = strings.Fields(`fields identifier-field-ids id name type required doc initial-default write-default
 	element-id element element-required key-id key value-id value value-required keys values
 	source-id source-ids transform direction null-order
 	timestamp-ms representations sql dialect default-catalog default-namespace statistics-path encrypted-key-metadata`)
 
-// appendDefinition appends a text that is equal for values with equal definingMembers. member is the
-// name of the value in its object. An empty value equals an absent value.
+// appendDefinition appends a canonical encoding of v that covers only definingFields. field is v's
+// name in its parent object. Empty and absent values encode identically.
 func (v value) appendDefinition(out []byte, field string) []byte {
 	if v.object() != nil {
 		out = append(out, '{')
@@ -81,7 +82,7 @@ func (v value) appendDefinition(out []byte, field string) []byte {
 	case "identifier-field-ids":
 		slices.SortFunc(elements, func(a, b value) int { return strings.Compare(a.text(), b.text()) })
 	case "type", "element", "key", "value", "transform", "direction", "null-order":
-		// Writers differ in "decimal(9, 2)", and some omit the type of a schema.
+		// Writers differ on the space in "decimal(9, 2)", and some omit a schema's type.
 		text = strings.TrimPrefix(strings.ToLower(strings.ReplaceAll(text, " ", "")), "struct")
 	}
 	for _, element := range elements {

@@ -71,10 +71,11 @@ func OpenBucket(location string, bucket Bucket, previous *Warehouse) (*Warehouse
 	return newWarehouse(areas), nil
 }
 
-// bucketPattern matches the scheme and the bucket of a location. A bucket of Azure has the form CONTAINER@HOST.
+// bucketPattern matches a location's scheme and bucket. Azure buckets have the form CONTAINER@HOST.
 var bucketPattern = regexp.MustCompile(`^([a-z][a-z0-9+.-]*)://([\w.$@-]+)/`)
 
-// splitBucket splits a location into its bucket, such as "s3://lake", and its key. Both are empty if the location has no bucket.
+// splitBucket splits a location into its bucket, such as "s3://lake", and its key. Both are empty
+// if the location has no bucket.
 func splitBucket(location string) (root, key string) {
 	match := bucketPattern.FindStringSubmatch(location)
 	if match == nil {
@@ -86,11 +87,11 @@ func splitBucket(location string) (root, key string) {
 // bucketDir is a [storageArea] in a bucket.
 type bucketDir struct {
 	bucket Bucket
-	// base is the location of the folder, with the scheme that the catalog has chosen.
+	// base is the directory's location, using the scheme that the catalog chose.
 	base string
-	// root is the bucket, as splitBucket returns it.
+	// root is the bucket, as returned by splitBucket.
 	root string
-	// prefix is the start of all keys. It is empty, or ends with a slash.
+	// prefix is prepended to every key. It is empty or ends with a slash.
 	prefix string
 }
 
@@ -108,7 +109,8 @@ func (bucketDir) checkName(name string) error { return checkPortable(name) }
 
 var uuidText = regexp.MustCompile(`[[:xdigit:]]{8}(-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}`)
 
-// cacheRule saves the round trip for a unique name. A job can write a file such as v1.metadata.json again, and register it on another node.
+// cacheRule skips the round trip only for names that contain a UUID. A job can rewrite a file such
+// as v1.metadata.json and register it on another node.
 func (bucketDir) cacheRule(name string) cacheRule {
 	if uuidText.MatchString(path.Base(name)) {
 		return cacheByLocation
@@ -131,7 +133,7 @@ func (b bucketDir) get(key string) objects.Get {
 	}
 }
 
-// prepareTable does nothing, because the folders in a bucket need not exist.
+// prepareTable does nothing, because buckets have no real directories.
 func (bucketDir) prepareTable(string) error { return nil }
 
 func (b bucketDir) create(ctx context.Context, name string, content []byte, isNew bool) (mayDelete bool, err error) {
@@ -144,14 +146,17 @@ func (b bucketDir) create(ctx context.Context, name string, content []byte, isNe
 	if errors.Is(err, fs.ErrExist) || errors.Is(err, objects.ErrInvalidName) {
 		return false, err
 	}
-	// A failed upload may have arrived, and a success may have found the same content. So only a new name proves that no table uses the object.
+	// A failed upload may still have arrived, and a successful one may have found identical
+	// content, so only a new name proves that no table references the object.
 	return isNew, err
 }
 
-// deleteWait is short, because the response waits for the rollback, and a silent store may be the reason for that rollback.
+// deleteWait is short, because the response waits for the rollback, which an unresponsive store may
+// have caused in the first place.
 const deleteWait = 3 * time.Second
 
-// discard returns after deleteWait at the latest. A slower deletion continues until the time limit of all calls.
+// discard waits at most deleteWait. A slower deletion continues in the background for up to
+// objects.StallTimeout.
 func (b bucketDir) discard(ctx context.Context, name string) {
 	key := b.prefix + name
 	remove := func(ctx context.Context) error { return b.convertError(key, b.bucket.Delete(ctx, key)) }
@@ -167,23 +172,25 @@ func (b bucketDir) discard(ctx context.Context, name string) {
 	}
 }
 
-// convertError converts an error of a [Bucket] to an error that package storage understands. It returns nil for nil.
+// convertError translates a [Bucket] error into one that package storage understands. It returns
+// nil if err is nil.
 func (b bucketDir) convertError(key string, err error) error {
 	local, isLocal := errors.AsType[*fs.PathError](err)
-	if isLocal && !strings.HasSuffix(local.Path, path.Base(key)) { // such as a missing file with the SDK's credentials
+	if isLocal && !strings.HasSuffix(local.Path, path.Base(key)) { // such as the SDK's credentials file
 		return objects.Unknown(err)
 	}
 	code := objects.S3Code(err)
 	switch {
-	case code == "NoSuchBucket", code == "InvalidBucketName": // the server has chosen the bucket, so this is not the client's fault
+	// The server chose the bucket, so this is not the client's fault.
+	case code == "NoSuchBucket", code == "InvalidBucketName":
 		return fault.Wrap(err, fault.Denied, "The bucket does not exist: %s", b.root)
 	case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrExist), errors.Is(err, fs.ErrPermission):
-		return err // the Bucket has converted the error of another SDK, whose codes may differ from those of S3
+		return err // already converted from another SDK, whose codes may differ from S3's
 	case code != "":
 		return objects.S3Error(err)
 	}
 	_, hasURL := errors.AsType[*url.Error](err)
-	if hasURL && !errors.Is(err, context.Canceled) { // the URL may have a signature
+	if hasURL && !errors.Is(err, context.Canceled) { // the URL may contain a signature
 		return objects.Unknown(err)
 	}
 	return err

@@ -74,7 +74,8 @@ type undoList []func()
 
 func (l *undoList) OnRollback(undo func()) { *l = append(*l, undo) }
 
-// writeAndRollBack returns the status of a write in a request that is rolled back after its context has ended.
+// writeAndRollBack writes a table in a request that is canceled and then rolled back, and returns
+// the write's status.
 func writeAndRollBack(ctx context.Context, w *metadata.Warehouse, table *metadata.Table) int {
 	var list undoList
 	ctx, cancel := context.WithCancel(context.WithValue(ctx, rollback.Key{}, &list))
@@ -267,7 +268,7 @@ func TestWriteErrorIsAlwaysAResponse(t *testing.T) {
 	}
 }
 
-// codedError is the error of another SDK that has the same method as those of Amazon's SDK.
+// codedError mimics a non-AWS SDK error that has the same ErrorCode method as AWS errors.
 type codedError string
 
 func (e codedError) Error() string     { return string(e) }

@@ -30,7 +30,7 @@ func (d diskDir) nameOf(location string) string {
 }
 
 func (d diskDir) checkName(name string) error {
-	path := strings.ToLower(filepath.Join(d.path, name)) // some file systems ignore the case
+	path := strings.ToLower(filepath.Join(d.path, name)) // some file systems are case-insensitive
 	for _, start := range d.excluded {
 		if strings.HasPrefix(path, strings.ToLower(start)) {
 			return errors.New("must not name a file of the server")
@@ -43,7 +43,7 @@ func (diskDir) cacheRule(string) cacheRule { return cacheWhileUnchanged }
 
 func (d diskDir) open(_ context.Context, name string) (file fs.File, err error) {
 	err = d.withRoot(func(root *os.Root) error {
-		file, err = root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe would block
+		file, err = root.OpenFile(name, os.O_RDONLY|syscall.O_NONBLOCK, 0) // don't block on a pipe
 		return err
 	})
 	return file, err
@@ -57,7 +57,8 @@ func (d diskDir) prepareTable(name string) error {
 
 func (d diskDir) create(_ context.Context, name string, content []byte, _ bool) (isCreated bool, err error) {
 	err = d.withWritableRoot(func(root *os.Root) error {
-		if err := root.MkdirAll(filepath.Dir(name), 0o777); err != nil { // a property can name another folder
+		// A property can put the file in a different directory.
+		if err := root.MkdirAll(filepath.Dir(name), 0o777); err != nil {
 			return err
 		}
 		out, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
@@ -66,7 +67,7 @@ func (d diskDir) create(_ context.Context, name string, content []byte, _ bool) 
 		}
 		isCreated = true
 		_, err = out.Write(content)
-		// After a power failure, the database must not name a file that is missing or empty.
+		// Sync, so that after a power failure the database can't reference a missing or empty file.
 		return errors.Join(err, out.Sync(), out.Close(), syncDirs(root, name))
 	})
 	return isCreated, err
@@ -77,7 +78,8 @@ func (d diskDir) discard(ctx context.Context, name string) {
 	logIfNotDeleted(ctx, d, name, err)
 }
 
-// withRoot calls use with the folder. An os.Root follows no symbolic link out of its folder.
+// withRoot opens the directory and calls use. An os.Root never follows a symlink out of its
+// directory.
 func (d diskDir) withRoot(use func(*os.Root) error) error {
 	root, err := os.OpenRoot(d.path)
 	if err != nil {
@@ -87,7 +89,7 @@ func (d diskDir) withRoot(use func(*os.Root) error) error {
 	return use(root)
 }
 
-// withWritableRoot is access for a write. It creates the folder if it is missing.
+// withWritableRoot is like withRoot, but first creates the directory if it is missing.
 func (d diskDir) withWritableRoot(use func(*os.Root) error) error {
 	if err := os.MkdirAll(d.path, 0o777); err != nil {
 		return err
@@ -95,9 +97,9 @@ func (d diskDir) withWritableRoot(use func(*os.Root) error) error {
 	return d.withRoot(use)
 }
 
-// syncDirs writes the folders above a file to the disk.
+// syncDirs syncs each of a file's parent directories within root.
 func syncDirs(root *os.Root, name string) error {
-	for name != "." && runtime.GOOS != "windows" { // Windows cannot sync a folder
+	for name != "." && runtime.GOOS != "windows" { // Windows can't sync a directory
 		name = filepath.Dir(name)
 		dir, err := root.Open(name)
 		if err != nil {

@@ -55,7 +55,7 @@ func (w *Warehouse) CheckNamespaceLocation(location string) error {
 	if err == nil {
 		err = checkPortable(name)
 	}
-	if err == nil && dotSegment.MatchString(location) { // a name on a disk no longer has these segments
+	if err == nil && dotSegment.MatchString(location) { // nameOf strips these segments on disk
 		err = errDotSegment
 	}
 	if err != nil {
@@ -68,7 +68,7 @@ func newDirIn(parent string) string {
 	return strings.TrimRight(parent, "/") + "/" + uuid.NewString()
 }
 
-// locate returns the area of a file, and the file's name in that area. The error is a 400.
+// locate returns the area that contains a file, and the file's name within it. Errors are 400s.
 func (w *Warehouse) locate(location string) (storageArea, string, error) {
 	area, name, err := w.findArea(location)
 	if err != nil {
@@ -77,7 +77,7 @@ func (w *Warehouse) locate(location string) (storageArea, string, error) {
 	return area, name, nil
 }
 
-// locateDir is like locate for the location of a table or view, which may end with a slash.
+// locateDir is like locate for a table or view location, which may end with a slash.
 func (w *Warehouse) locateDir(location string) (storageArea, string, error) {
 	return w.locate(strings.TrimRight(location, "/"))
 }
@@ -87,7 +87,8 @@ var (
 	errDotSegment = errors.New(`must not have the segment "." or ".."`)
 )
 
-// findArea returns the innermost area that contains a location, and the name in that area. The error is a reason for refusal.
+// findArea returns the innermost area that contains location, and the name within that area. The
+// error is a reason to pass to locationError.
 func (w *Warehouse) findArea(location string) (area storageArea, name string, _ error) {
 	for _, candidate := range w.areas {
 		relative := candidate.nameOf(location)
@@ -110,7 +111,7 @@ func (w *Warehouse) findArea(location string) (area storageArea, name string, _ 
 	return area, name, area.checkName(name)
 }
 
-// locationError returns the 400 for a location. The message begins with subject.
+// locationError returns the 400 for a rejected location. The message begins with subject.
 func (w *Warehouse) locationError(subject, location string, reason error) error {
 	var allowed []string
 	for _, area := range w.areas {
@@ -125,7 +126,8 @@ func (w *Warehouse) locationError(subject, location string, reason error) error 
 
 var passwordInLocation = regexp.MustCompile(`^(\w+://[^/:]*:).*@`)
 
-// maskSecrets hides the password and the query of a location. Hadoop's locations can have an access key, and those of Azure a signature.
+// maskSecrets hides a location's password and query. Hadoop locations can contain an access key,
+// and Azure locations a signature.
 func maskSecrets(location string) string {
 	location = passwordInLocation.ReplaceAllString(location, "${1}xxxxx@")
 	start, _, hasQuery := strings.Cut(location, "?")
@@ -135,12 +137,14 @@ func maskSecrets(location string) string {
 	return location
 }
 
-// dotSegment matches the segments "." and "..". It also matches their escaped forms, which a client or a gateway may decode.
+// dotSegment matches "." and ".." segments, including escaped forms that a client or gateway may
+// decode.
 var dotSegment = regexp.MustCompile(`(?i)(^|/|%2f|%5c)(\.|%2e){1,2}($|/|%2f|%5c)`)
 
-// checkPortable refuses a relative path that does not name the same file for all engines and stores. PyIceberg cuts a location at
-// "#" or "?", so all files of a table would replace each other. Some stores read a backslash as a slash, or resolve "..".
-// A percent sign is an ordinary character, as in the file IO of Java and Python.
+// checkPortable rejects a relative path that wouldn't name the same file in every engine and store.
+// PyIceberg truncates a location at "#" or "?", so all of a table's files would overwrite each
+// other, and some stores treat a backslash as a slash or resolve "..". A percent sign is an
+// ordinary character, as it is in Java's and Python's FileIO.
 func checkPortable(path string) error {
 	switch {
 	case strings.ContainsAny(path, `#?\`), strings.ContainsFunc(path, unicode.IsControl):

@@ -42,14 +42,16 @@ import (
 type File struct {
 	fileLocation, location, uuid string
 	text                         []byte
-	// writes is nil unless this process has chosen the file's name. It counts how often a Warehouse has begun to write the file.
+	// writes counts the times that a Warehouse has started writing the file. It is nil unless this
+	// process chose the file's name.
 	writes *atomic.Int32
 }
 
-// beginWrite reports whether this is the first write of a file with a new name. No table can use such a file yet.
+// beginWrite counts a write, and reports whether it is the first for a newly named file, which no
+// table can reference yet.
 func (f *File) beginWrite() bool { return f.writes != nil && f.writes.Add(1) == 1 }
 
-// isWrittenAgain reports whether a Warehouse has begun more than one write of a file with a new name.
+// isWrittenAgain reports whether a Warehouse has started writing a newly named file more than once.
 func (f *File) isWrittenAgain() bool { return f.writes != nil && f.writes.Load() > 1 }
 
 // FileLocation returns the location of the metadata file, or an empty string for a staged table.
@@ -69,7 +71,7 @@ func (f *File) JSON() json.RawMessage { return f.text }
 // caller must not modify them.
 func (f *File) Content() []byte { return compression.Compress(f.fileLocation, f.text) }
 
-// parseRequest calls parse with the JSON of a request.
+// parseRequest calls parse with request's JSON encoding.
 func parseRequest[T any](request any, parse func([]byte) (*T, error)) (_ *T, err error) {
 	var text []byte
 	switch request := request.(type) {
@@ -85,7 +87,7 @@ func parseRequest[T any](request any, parse func([]byte) (*T, error)) (_ *T, err
 	return parse(text)
 }
 
-// parseFile calls parse with the text of a file that a client has named.
+// parseFile decompresses and parses a file that a client named.
 func parseFile[T any](location string, content []byte, parse func(string, []byte) (*T, error)) (*T, error) {
 	text, err := storage.Unpack(context.Background(), content, work.DefaultLimit)
 	if err != nil {
@@ -94,7 +96,7 @@ func parseFile[T any](location string, content []byte, parse func(string, []byte
 	return parse(location, text)
 }
 
-// loadFile calls parse with the text of a file that the catalog has stored.
+// loadFile decompresses and parses a file that the catalog stored.
 func loadFile[T any](location string, content []byte, parse func(string, []byte) (*T, error)) (*T, error) {
 	text, err := storage.Unpack(context.Background(), content, compression.MaxSize)
 	if err != nil {

@@ -31,7 +31,8 @@ func status[T any](_ T, err error) int {
 	return 200
 }
 
-// isStateUnknown reports whether a commit has failed with the error after which a client keeps its files.
+// isStateUnknown reports whether a commit failed with "commit state unknown", after which a client
+// keeps its files.
 func isStateUnknown(_ *metadata.Table, err error) bool {
 	response, ok := errors.AsType[*runtime.Error](err)
 	return ok && response.Status == 500 && response.Type == runtime.TypeStateUnknown

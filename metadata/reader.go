@@ -39,21 +39,22 @@ type Reader struct {
 type cacheRule int
 
 const (
-	// cacheWhileUnchanged opens the file for each request, and compares its size and its time.
+	// cacheWhileUnchanged opens the file on every request, and compares its size and modification
+	// time.
 	cacheWhileUnchanged cacheRule = iota
-	// cacheByLocation is for a file that never changes. The file is opened only if it is not cached.
+	// cacheByLocation is for immutable files, which are opened only on a cache miss.
 	cacheByLocation
-	// cacheNever is for a file whose changes the Reader cannot notice.
+	// cacheNever is for files whose changes the Reader can't detect.
 	cacheNever
 )
 
-// fileSlot is the place of a file in the cache.
+// fileSlot identifies a file's cache entry.
 type fileSlot struct {
 	location string
 	isView   bool
 }
 
-// fileVersion changes if another file replaces a metadata file.
+// fileVersion is a cache key that changes when the file is replaced.
 type fileVersion struct {
 	fileSlot
 	size, modified int64
@@ -152,14 +153,15 @@ func (r *Reader) CacheCommit(ctx context.Context, previous, next *Table) {
 	}
 }
 
-// openFile opens a regular file. Its errors are those of [storage.ReadError].
+// openFile opens a regular file. Errors are classified by [storage.ReadError].
 func (r *Reader) openFile(ctx context.Context, slot fileSlot) (fs.File, fileVersion, error) {
 	file, err := r.open(ctx, slot.location)
 	if err != nil {
 		return nil, fileVersion{}, storage.ReadError(slot.location, err)
 	}
 	info, err := file.Stat()
-	if err == nil && info.Mode().Type()&^fs.ModeIrregular != 0 { // the files of object stores are often irregular
+	// Object stores often report their files as irregular.
+	if err == nil && info.Mode().Type()&^fs.ModeIrregular != 0 {
 		err = storage.ErrNotAFile
 	}
 	if err != nil {
@@ -183,21 +185,22 @@ func (r *Reader) openLogged(ctx context.Context, location string) (fs.File, erro
 	return file, err
 }
 
-// readNew returns the text of a file that a client has named. It does not use the cache, which has unchecked files.
+// readNew returns the content of a file that a client named. It bypasses the cache, whose files
+// haven't been validated.
 func (r *Reader) readNew(ctx context.Context, location string) ([]byte, error) {
 	file, _, err := r.openFile(ctx, fileSlot{location: location})
 	if err != nil {
 		return nil, err
 	}
 	defer file.Close()
-	if r.ruleOf(location) == cacheByLocation { // somebody may have repaired the file
+	if r.ruleOf(location) == cacheByLocation { // the file may have been repaired
 		r.cached.Remove(fileSlot{location: location})
 		r.cached.Remove(fileSlot{location: location, isView: true})
 	}
 	return storage.Read(ctx, location, file, storage.MaxNewFile(ctx))
 }
 
-// load returns a stored file, or the response to a failure.
+// load returns a stored file, converting any failure into an error response.
 func (r *Reader) load(ctx context.Context, slot fileSlot, expectsNotFound bool) (storedFile, error) {
 	stored, err := r.loadCached(ctx, slot)
 	if fault.Is(err, fault.NotFound) {
@@ -259,14 +262,15 @@ func WriteError(location string, err error) error {
 	}
 	converted := storage.ResponseError(storage.WriteError(location, err))
 	known, ok := errors.AsType[*runtime.Error](converted)
-	if !ok { // the file exists, or the context was canceled; a retry writes a file with another name
+	if !ok { // the file exists or the context was canceled; a retry will use a new file name
 		return storage.ResponseError(fault.Wrap(converted, fault.Unavailable, "Cannot write file: %s: try again", location))
 	}
-	// A 4xx needs no mark. There the mark would also claim that no earlier request has applied the commit.
+	// Don't set NotApplied on a 4xx. It isn't needed there, and would also claim that no earlier
+	// request applied the commit.
 	if known.NotApplied || known.Status < http.StatusInternalServerError {
 		return converted
 	}
-	response := *known // the caller may use its error again
+	response := *known // copy it, because the caller may reuse its error
 	response.NotApplied = true
 	response.Cause = err
 	return &response

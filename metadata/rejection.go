@@ -17,7 +17,7 @@ import (
 func mayBeAppliedError(cause error) error {
 	const message = "The commit may have been applied before, but not all of its updates are in effect"
 	response := storage.Response(&fault.Error{Kind: fault.StateUnknown, Message: message})
-	response.Cause = cause // a fault would give way to a response in its cause
+	response.Cause = cause // set afterward: a response wrapped in a fault would override it
 	return response
 }
 

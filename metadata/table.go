@@ -35,7 +35,7 @@ func newTable(t *tables.Table, err error) (*Table, error) {
 	return &Table{File: file, engine: t}, nil
 }
 
-// withReader returns the table with r as the reader of its metadata log. It returns nil for nil.
+// withReader returns t with r as the reader for its metadata log. It returns nil if t is nil.
 func (t *Table) withReader(r *Reader) *Table {
 	if t == nil || t.reader == r {
 		return t
@@ -43,7 +43,7 @@ func (t *Table) withReader(r *Reader) *Table {
 	return &Table{File: t.File, engine: t.engine, reader: r}
 }
 
-// unwrittenTable is newTable for a version whose file has a new name.
+// unwrittenTable is like newTable, for a version whose file has a newly chosen name.
 func unwrittenTable(t *tables.Table, err error) (*Table, error) {
 	table, err := newTable(t, err)
 	if err == nil {

@@ -27,7 +27,7 @@ func newView(v *views.View, err error) (*View, error) {
 	return &View{File{fileLocation: v.MetadataLocation, location: identity.Location, uuid: identity.UUID, text: v.Metadata}}, nil
 }
 
-// unwrittenView is newView for a version whose file has a new name.
+// unwrittenView is like newView, for a version whose file has a newly chosen name.
 func unwrittenView(v *views.View, err error) (*View, error) {
 	view, err := newView(v, err)
 	if err == nil {
@@ -43,7 +43,7 @@ func CreateView(request any, defaultLocation string) (*View, error) {
 	if err != nil {
 		return nil, storage.ResponseError(err)
 	}
-	parsed.OmitZeroTime() // the generated models of version 1 encode a missing time as 0
+	parsed.OmitZeroTime() // version 1 generated models encode a missing timestamp as 0
 	return unwrittenView(parsed.Build(cmp.Or(parsed.Location, defaultLocation), time.Now(), uuid.NewString))
 }
 

@@ -20,25 +20,25 @@ import (
 // return its errors unchanged. A Warehouse is safe for concurrent use.
 type Warehouse struct {
 	*Reader
-	// areas has the folders that clients may use. New tables and views are in the first.
+	// areas lists the directories that clients may use. New tables and views go in the first.
 	areas []storageArea
 }
 
-// storageArea is a folder on a disk or in a bucket. A name is a path within that folder.
+// storageArea is a directory on disk or in a bucket. Names are paths relative to that directory.
 type storageArea interface {
 	location() string
-	// nameOf returns the name for a location below the folder, and "" for other locations.
+	// nameOf returns the name for a location under the directory, or "" for any other location.
 	nameOf(location string) string
-	// checkName returns the reason why clients may not use a name, or nil.
+	// checkName returns the reason that clients may not use name, or nil.
 	checkName(name string) error
 	cacheRule(name string) cacheRule
 	open(ctx context.Context, name string) (fs.File, error)
-	// prepareTable lets clients write files in the folder of a table.
+	// prepareTable makes a table's directory ready for clients to write files to.
 	prepareTable(name string) error
-	// create writes a file unless it exists. isNew means that nobody has used this name before.
-	// mayDelete is true, also with an error, if a file of this name can only be the result of this call.
+	// create writes a file unless it already exists. isNew means that the name has never been used.
+	// mayDelete is true, even on error, if a file with this name can only have come from this call.
 	create(ctx context.Context, name string, content []byte, isNew bool) (mayDelete bool, err error)
-	// discard deletes a file that no table uses, and logs a failure.
+	// discard deletes a file that no table references, and logs any failure.
 	discard(ctx context.Context, name string)
 }
 
@@ -132,14 +132,14 @@ func (w *Warehouse) Write(ctx context.Context, file *File) error {
 	if err != nil && mayDelete {
 		rollback.OnRollback(ctx, func() {
 			if !file.isWrittenAgain() { // a second Write may have succeeded
-				area.discard(context.WithoutCancel(ctx), name) // the end of the context may have caused the rollback
+				area.discard(context.WithoutCancel(ctx), name) // cancellation may have caused the rollback
 			}
 		})
 	}
 	return WriteError(location, err)
 }
 
-// logIfNotDeleted logs the error of a deletion. The file then stays, and no table uses it.
+// logIfNotDeleted logs a failed deletion, which leaves an orphaned file behind.
 func logIfNotDeleted(ctx context.Context, area storageArea, name string, err error) {
 	if err != nil && !storage.IsMissing(err) {
 		slog.WarnContext(ctx, "an unused metadata file could not be deleted",

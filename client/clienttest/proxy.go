@@ -1,6 +1,6 @@
-// Package clienttest provides a proxy that drops requests and responses. Use it to test
-// whether a client survives network failures: the server applies a mutation, but the client
-// gets no response, half of it, or the response of a gateway.
+// Package clienttest provides a fault-injecting proxy for testing how a client handles network
+// failures. For example, the server can apply a mutation while the client gets no response, a
+// truncated one, or a gateway error. Start with [NewProxy].
 package clienttest
 
 import (
@@ -17,9 +17,9 @@ import (
 type Kind int
 
 const (
-	// Forward causes no fault.
+	// Forward passes the request through without a fault.
 	Forward Kind = iota
-	// DropRequest closes the connection. The server does not get the request.
+	// DropRequest closes the connection without forwarding the request.
 	DropRequest
 	// DropResponse forwards the request and closes the connection instead of responding.
 	DropResponse
@@ -32,11 +32,11 @@ const (
 	CloseEarly
 	// DuplicateRequest sends the request to the server twice at the same time.
 	DuplicateRequest
-	// RejectRequest sends Fault.Status. The server does not get the request. An
-	// ingress does this while its server restarts.
+	// RejectRequest returns Fault.Status without forwarding the request, like an ingress whose
+	// server is restarting.
 	RejectRequest
-	// ReplaceResponse forwards the request and sends Fault.Status instead of the response,
-	// like a gateway that has lost its server.
+	// ReplaceResponse forwards the request but returns Fault.Status instead of the response, like a
+	// gateway that lost its upstream connection.
 	ReplaceResponse
 	// DelayResponse sends the response after Fault.Delay, or closes the connection as soon as
 	// the client does.
@@ -54,15 +54,15 @@ func (k Kind) String() string { return kindNames[k] }
 // Fault describes how the proxy handles a request. The zero value forwards it.
 type Fault struct {
 	Kind Kind
-	// Status, RetryAfter and Body are the response of RejectRequest and ReplaceResponse.
+	// Status, RetryAfter and Body make up the response for RejectRequest and ReplaceResponse.
 	// RetryAfter and Body are optional.
 	Status           int
 	RetryAfter, Body string
-	// Delay is the delay of DelayResponse.
+	// Delay is how long DelayResponse holds the response.
 	Delay time.Duration
 }
 
-// String describes the fault in the output of a test.
+// String describes the fault for test output.
 func (f Fault) String() string {
 	text := f.Kind.String()
 	if f.Status != 0 {
@@ -80,7 +80,7 @@ func (f Fault) String() string {
 	return text
 }
 
-// Proxy forwards HTTP requests to a server and causes faults.
+// Proxy forwards HTTP requests to a server and injects faults.
 type Proxy struct {
 	// URL is the address of the proxy.
 	URL string
@@ -88,9 +88,9 @@ type Proxy struct {
 	proxy *faultproxy.Proxy
 }
 
-// NewProxy starts a proxy for the server at target, a URL without path. choose returns the
-// fault for a request; it must be safe for concurrent use and may read the body. If it is
-// nil, the proxy causes no faults.
+// NewProxy starts a proxy for the server at target, a URL without a path. choose picks the fault
+// for each request; it must be safe for concurrent use and may read the body. If choose is nil, no
+// faults are injected.
 func NewProxy(target string, choose func(*http.Request) Fault) (*Proxy, error) {
 	if choose == nil {
 		choose = func(*http.Request) Fault { return Fault{} }
@@ -109,10 +109,9 @@ func NewProxy(target string, choose func(*http.Request) Fault) (*Proxy, error) {
 	return &Proxy{URL: proxy.URL, proxy: proxy}, nil
 }
 
-// Close closes all connections and waits until no request is running.
+// Close closes all connections and waits for in-flight requests to finish.
 func (p *Proxy) Close() error { return p.proxy.Close() }
 
-// handler returns the implementation of the fault.
 func (f Fault) handler() faultproxy.Fault {
 	response := faultproxy.Response{Status: f.Status, Body: []byte(f.Body)}
 	if f.RetryAfter != "" {

@@ -21,7 +21,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// echoServer responds with the text of the request.
+// echoServer echoes each request back in its response.
 type echoServer struct {
 	*httptest.Server
 	requests chan string
@@ -60,7 +60,7 @@ const (
 	want = "POST /a%2Fb+c?q=%20x y body"
 )
 
-// send sends a request on a new connection and returns everything that the proxy sends.
+// send sends a request on a new connection and returns everything that the proxy writes back.
 func send(t *testing.T, proxy *clienttest.Proxy, method string) (string, error) {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(proxy.URL, "http://"))

@@ -42,7 +42,8 @@ func startProxyOn(tb testing.TB, network network, catalog string, flags ...strin
 	return strings.TrimSpace(strings.TrimPrefix(line, "listening on "))
 }
 
-// reply is a response. The catalog closes the connection instead if the status is 0, and waits if it is -1.
+// reply is a scripted response. Status 0 makes the catalog close the connection instead, and -1
+// makes it hang.
 type reply struct {
 	status int
 	body   string
@@ -56,8 +57,8 @@ func failure(status int) reply {
 
 const token = "Bearer of-the-engine"
 
-// scriptedCatalog sends the replies to mutations and to other reads in order, and repeats the last.
-// It requires the engine's token, has the base path /api, and compresses its responses.
+// scriptedCatalog answers mutations and reads with scripted replies in order, repeating the last.
+// It requires the engine's token, serves under /api, and compresses its responses.
 type scriptedCatalog struct {
 	config           reply
 	mutations, loads []reply
@@ -109,11 +110,11 @@ func (c *scriptedCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// engineSockets replaces http.DefaultTransport. httptest.Server.Close closes the idle connections of
-// that pool, which can fail a parallel request whose response has no body.
+// engineSockets replaces http.DefaultTransport, whose idle connections httptest.Server.Close
+// closes. That can fail a parallel request whose response has no body.
 var engineSockets = &http.Transport{}
 
-// send sends a request as an engine, on pipes. header has names and values in turn.
+// send sends a request over pipes, as an engine would. header holds alternating names and values.
 func send(tb testing.TB, method, url, body string, header ...string) (reply, http.Header) {
 	tb.Helper()
 	transport := &http.Transport{DialContext: pipenet.Dial}
@@ -169,7 +170,7 @@ func table(snapshots ...string) reply {
 		current, strings.Join(snapshots, ","))}
 }
 
-// The table before the second append, after it, and after the append of another writer.
+// The table before the second append, after it, and after a concurrent writer's append.
 var (
 	firstAppend, secondAppend = appendCommit(10, "null"), appendCommit(20, "10")
 	twoTables                 = `{"table-changes":[` + secondAppend + "," + strings.Replace(secondAppend, "t/+", "other", 1) + "]}"

@@ -74,13 +74,13 @@ func main() {
 	os.Exit(run(ctx, sockets, os.Args[1:], os.Stdout, os.Stderr))
 }
 
-// settings are the flags.
+// settings holds the flag values.
 type settings struct {
 	catalog, listen string
 	options         client.Options
 }
 
-// run runs the command line until ctx ends, and returns the exit code.
+// run executes the command until ctx is done, and returns the exit code.
 func run(ctx context.Context, network network, args []string, stdout, stderr io.Writer) int {
 	var s settings
 	exitCode := exitBadInput
@@ -97,7 +97,7 @@ func run(ctx context.Context, network network, args []string, stdout, stderr io.
 			if err != nil {
 				return err
 			}
-			if strings.HasSuffix(catalog.Path, "/v1") { // no error, because a gateway may have such a base path
+			if strings.HasSuffix(catalog.Path, "/v1") { // only a warning: a gateway may use such a base path
 				fmt.Fprintln(stderr, "proxy: warning: --catalog ends in /v1, and engines add another /v1")
 			}
 			exitCode = exitFailure
@@ -129,7 +129,8 @@ func run(ctx context.Context, network network, args []string, stdout, stderr io.
 	return 0
 }
 
-// validate returns the URL of the catalog. Its errors do not quote the URL, which may contain a secret.
+// validate checks the flags and returns the catalog URL. Its errors never quote that URL, which may
+// contain a secret.
 func (s *settings) validate() (*url.URL, error) {
 	catalog, err := url.Parse(strings.TrimRight(s.catalog, "/"))
 	host, _, _ := net.SplitHostPort(s.listen)
@@ -152,7 +153,8 @@ func (s *settings) validate() (*url.URL, error) {
 	return catalog, nil
 }
 
-// network opens the proxy's connections. Tests use a network in memory, which works with a fake clock.
+// network opens the proxy's connections. Tests substitute an in-memory network that works with a
+// fake clock.
 type network struct {
 	listen  func(network, address string) (net.Listener, error)
 	newBase func() *http.Transport
@@ -160,7 +162,8 @@ type network struct {
 
 var sockets = network{listen: net.Listen, newBase: proxy.NewBase}
 
-// shutdownTimeout is the time for running commits after a signal. Ending them would lose their responses.
+// shutdownTimeout is how long in-flight commits get to finish after a signal. Aborting them would
+// lose their responses.
 const shutdownTimeout = 2 * time.Minute
 
 func serve(ctx context.Context, network network, address string, handler http.Handler, stdout io.Writer) error {
@@ -169,8 +172,8 @@ func serve(ctx context.Context, network network, address string, handler http.Ha
 		return fmt.Errorf("--listen: %w", err)
 	}
 	fmt.Fprintf(stdout, "listening on http://%s\n", listener.Addr())
-	// There is no idle timeout: an engine that reuses a connection at that moment could not tell
-	// whether its commit has arrived.
+	// Don't set an idle timeout: an engine that reused a connection just as it closed couldn't tell
+	// whether its commit had arrived.
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: time.Minute}
 	defer server.Close()
 	failed := make(chan error, 1)

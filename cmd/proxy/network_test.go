@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/pipenet"
 )
 
-// pipes is a network in memory. On it, the tests run in synctest.Test: the pauses between attempts take no
-// time, and a slow machine reaches no time limit.
+// pipes is an in-memory network that lets tests run under synctest.Test, so backoff takes no real
+// time and a slow machine can't trigger timeouts.
 var pipes = network{
 	listen: func(string, string) (net.Listener, error) { return pipenet.Listen(), nil },
 	newBase: func() *http.Transport {
@@ -20,7 +20,8 @@ var pipes = network{
 	},
 }
 
-// serveInMemory serves a catalog on pipes until the test ends, and returns its URL with the base path.
+// serveInMemory serves a catalog on pipes until the test ends, and returns its URL, including the
+// base path.
 func serveInMemory(tb testing.TB, catalog http.Handler) string {
 	return pipenet.Serve(tb, &http.Server{Handler: catalog}) + "/api"
 }

@@ -1,4 +1,4 @@
-// Package durations parses the durations in the settings and flags of all programs.
+// Package durations parses the durations used in every command's settings and flags.
 package durations
 
 import (
@@ -15,7 +15,7 @@ var durationPattern = regexp.MustCompile(`^P(?:(\d{1,9})W)?(?:(\d{1,9})D)?(?:T(?
 
 var errDuration = errors.New("write a duration such as 90s, 30m, PT30M or P7D, without years and months")
 
-// Parse parses a duration in a setting or a flag. It accepts ISO 8601, such as "PT1M30S", and Go's form, such as "1m30s".
+// Parse parses a duration in ISO 8601 format, such as "PT1M30S", or in Go's, such as "1m30s".
 func Parse(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(text); err == nil {
 		return d, nil
@@ -35,10 +35,10 @@ func Parse(text string) (time.Duration, error) {
 	return time.Duration(math.Round(seconds * float64(time.Second))), nil
 }
 
-// Flag is the value of a flag that accepts the forms of [Parse].
+// Flag is a flag value that accepts the same formats as [Parse].
 type Flag time.Duration
 
-// NewFlag stores a default in a variable, and returns the value of a flag that changes the variable.
+// NewFlag sets variable to defaultValue and returns a Flag that updates it.
 func NewFlag(variable *time.Duration, defaultValue time.Duration) *Flag {
 	*variable = defaultValue
 	return (*Flag)(variable)
@@ -51,7 +51,7 @@ func (f *Flag) Set(text string) error {
 	return err
 }
 
-// String implements pflag.Value. The help omits a default only if it is "0".
+// String implements pflag.Value. It formats zero as "0", so that the help omits it as a default.
 func (f *Flag) String() string {
 	if *f == 0 {
 		return "0"

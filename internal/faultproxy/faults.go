@@ -8,17 +8,17 @@ import (
 	"time"
 )
 
-// Fault handles a request to a proxy. It may pass the request on to next.
+// Fault handles a proxied request, and may forward it to next.
 type Fault func(w http.ResponseWriter, r *http.Request, next Upstream)
 
-// Forward causes no fault.
+// Forward streams the request and response without injecting a fault.
 func Forward(w http.ResponseWriter, r *http.Request, next Upstream) { next.ServeHTTP(w, r) }
 
-// Buffer forwards the request, and sends the response when it is complete. The server does not notice
+// Buffer forwards the request and sends the response once it is complete. The server doesn't notice
 // if the client disconnects.
 func Buffer(w http.ResponseWriter, r *http.Request, next Upstream) { mustFetch(r, next).Send(w) }
 
-// DropRequest closes the connection. The server does not get the request.
+// DropRequest closes the connection without forwarding the request.
 func DropRequest(http.ResponseWriter, *http.Request, Upstream) { panic(http.ErrAbortHandler) }
 
 // DropResponse forwards the request, and closes the connection instead of responding.
@@ -26,19 +26,19 @@ func DropResponse(w http.ResponseWriter, r *http.Request, next Upstream) {
 	ReplaceResponse(DropRequest)(w, r, next)
 }
 
-// StaySilent waits until the client disconnects. The server does not get the request.
+// StaySilent waits for the client to disconnect, without forwarding the request.
 func StaySilent(w http.ResponseWriter, r *http.Request, next Upstream) {
-	ReadBody(r) // net/http notices a disconnect only after the body
+	ReadBody(r) // net/http detects a disconnect only once the body is read
 	<-r.Context().Done()
 	DropRequest(w, r, next)
 }
 
-// Respond returns a fault that sends a response. The server does not get the request.
+// Respond returns a fault that sends response without forwarding the request.
 func Respond(response Response) Fault {
 	return func(w http.ResponseWriter, _ *http.Request, _ Upstream) { response.Send(w) }
 }
 
-// ReplaceResponse returns a fault that forwards the request, discards the response, and then runs another fault.
+// ReplaceResponse returns a fault that forwards the request, discards the response, and runs then.
 func ReplaceResponse(then Fault) Fault {
 	return func(w http.ResponseWriter, r *http.Request, next Upstream) {
 		mustFetch(r, next)
@@ -46,16 +46,18 @@ func ReplaceResponse(then Fault) Fault {
 	}
 }
 
-// SendCopy returns a fault that forwards the request in the background, and runs another fault at the same time.
+// SendCopy returns a fault that forwards a copy of the request in the background while it runs
+// then.
 func SendCopy(then Fault) Fault {
 	return func(w http.ResponseWriter, r *http.Request, next Upstream) {
 		detached := next.Detach(r)
-		next.proxy.running.Go(func() { _, _ = next.Fetch(detached) }) // no client waits for the response
+		next.proxy.running.Go(func() { _, _ = next.Fetch(detached) }) // nobody waits for the response
 		then(w, r, next)
 	}
 }
 
-// DelayResponse returns a fault that sends the response after a delay, unless the client has disconnected.
+// DelayResponse returns a fault that sends the response after delay, unless the client disconnects
+// first.
 func DelayResponse(delay time.Duration) Fault {
 	return func(w http.ResponseWriter, r *http.Request, next Upstream) {
 		response := mustFetch(r, next)
@@ -82,7 +84,8 @@ func ResetConnection(w http.ResponseWriter, r *http.Request, next Upstream) {
 	}
 }
 
-// sendHalf sends half of the body, or half of the header if there is no body. The caller closes the connection.
+// sendHalf sends half of the body, or half of the header if there is no body. The caller must close
+// the returned connection.
 func sendHalf(w http.ResponseWriter, r *http.Request, next Upstream) net.Conn {
 	got := mustFetch(r, next)
 	response := http.Response{
@@ -102,7 +105,7 @@ func sendHalf(w http.ResponseWriter, r *http.Request, next Upstream) net.Conn {
 	return conn
 }
 
-// mustFetch closes the client's connection if the server does not respond.
+// mustFetch is like Upstream.Fetch, but aborts the client's connection on error.
 func mustFetch(r *http.Request, next Upstream) Response {
 	response, err := next.Fetch(r)
 	disconnectOnError(err)

@@ -1,5 +1,5 @@
-// Package faultproxy is an HTTP proxy on 127.0.0.1 that causes faults. Package clienttest, conform engine
-// and the test kit are built on it.
+// Package faultproxy implements a fault-injecting HTTP proxy on 127.0.0.1. Package clienttest, the
+// conform engine command and the test kit are built on it. See [Start] and [Fault].
 package faultproxy
 
 import (
@@ -15,8 +15,8 @@ type Proxy struct {
 	URL string
 
 	server  *http.Server
-	network *http.Transport // the default transport of Upstream.Fetch
-	ctx     context.Context // ends at Close
+	network *http.Transport // default transport for Upstream.Fetch
+	ctx     context.Context // canceled by Close
 	cancel  context.CancelFunc
 	running sync.WaitGroup
 }
@@ -34,7 +34,7 @@ func Start(next Upstream, handle Fault) (*Proxy, error) {
 		BaseContext: func(net.Listener) context.Context { return p.ctx },
 		ConnState:   p.countConnection,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			p.running.Add(1) // a hijacked connection no longer counts
+			p.running.Add(1) // countConnection stops counting a hijacked connection
 			defer p.running.Done()
 			handle(w, r, next)
 		}),
@@ -52,7 +52,7 @@ func (p *Proxy) countConnection(_ net.Conn, state http.ConnState) {
 	}
 }
 
-// Close closes all connections and waits until no request is running.
+// Close closes all connections and waits for in-flight requests to finish.
 func (p *Proxy) Close() error {
 	err := p.server.Close()
 	p.cancel()

@@ -12,9 +12,11 @@ import (
 	"strconv"
 )
 
-// Upstream is the server behind a proxy. A Fault may change its copy to choose another server for one request.
+// Upstream is the server behind a proxy. A Fault may modify its copy to send one request to a
+// different server.
 //
-// Requests keep their Host header, because it may be signed. If Request.Host is empty, they get the host of URL.
+// The Host header is preserved, because it may be signed. If Request.Host is empty, URL's host is
+// used.
 type Upstream struct {
 	// URL may have a base path.
 	URL string
@@ -24,24 +26,27 @@ type Upstream struct {
 	proxy *Proxy
 }
 
-// ServeHTTP is like Stream. If the server does not respond, it closes the client's connection.
+// ServeHTTP is like Stream, but closes the client's connection if the server doesn't respond.
 func (u Upstream) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	disconnectOnError(u.Stream(w, r))
 }
 
-// Stream forwards a request and its response. The request ends if the client disconnects.
-// If Stream returns an error, it has written no response.
+// Stream forwards a request and streams back the response, canceling the request if the client
+// disconnects. If it returns an error, nothing has been written to w.
 func (u Upstream) Stream(w http.ResponseWriter, r *http.Request) error {
-	ReadBody(r) // net/http closes the body when the response begins, and the transport may still read it then
+	// Buffer the body: net/http closes it when the response starts, and the transport may still be
+	// reading it.
+	ReadBody(r)
 	if u.Transport == nil {
-		// net/http reuses a connection before it has delivered a response without a body. In a pool,
-		// the disconnect of one client could end the request of another.
+		// net/http reuses a connection before delivering a bodiless response, so with pooling, one
+		// client's disconnect could abort another's request.
 		u.Transport = &http.Transport{DisableCompression: true, DisableKeepAlives: true}
 	}
 	return u.forward(w, r, nil)
 }
 
-// Fetch forwards a request and returns the complete response. The request continues if the client disconnects.
+// Fetch forwards a request and returns the complete response. The request continues even if the
+// client disconnects.
 func (u Upstream) Fetch(r *http.Request) (response Response, err error) {
 	if u.Transport == nil {
 		u.Transport = u.proxy.network
@@ -54,11 +59,12 @@ func (u Upstream) Fetch(r *http.Request) (response Response, err error) {
 	return response, err
 }
 
-// Detach returns a copy of a request that stays valid until the proxy is closed.
+// Detach returns a copy of r that remains valid until the proxy is closed.
 func (u Upstream) Detach(r *http.Request) *http.Request {
 	body, detached := ReadBody(r), r.Clone(u.proxy.ctx)
 	detached.Body, detached.ContentLength, detached.TransferEncoding = newBody(body), int64(len(body)), nil
-	detached.GetBody = func() (io.ReadCloser, error) { return newBody(body), nil } // for a connection that the server has closed
+	// Let net/http resend the request if the server has closed a pooled connection.
+	detached.GetBody = func() (io.ReadCloser, error) { return newBody(body), nil }
 	return detached
 }
 
@@ -73,7 +79,8 @@ func (u Upstream) forward(w http.ResponseWriter, r *http.Request, onResponse fun
 		ErrorHandler:   func(_ http.ResponseWriter, _ *http.Request, failure error) { err = failure },
 		ErrorLog:       slog.NewLogLogger(slog.DiscardHandler, slog.LevelWarn), // connections break on purpose
 		Rewrite: func(p *httputil.ProxyRequest) {
-			// ReverseProxy has removed these headers, and parameters with a semicolon.
+			// Restore what ReverseProxy strips: these headers, and query parameters containing a
+			// semicolon.
 			for _, name := range []string{"Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto"} {
 				if values, ok := r.Header[name]; ok {
 					p.Out.Header[name] = values
@@ -88,8 +95,8 @@ func (u Upstream) forward(w http.ResponseWriter, r *http.Request, onResponse fun
 	return err
 }
 
-// ReadBody returns the body of a request, which can then be read again. If the body is incomplete,
-// ReadBody ends the handler and closes the client's connection.
+// ReadBody returns r's body and replaces it so that it can be read again. If the body is
+// incomplete, ReadBody aborts the handler and closes the client's connection.
 func ReadBody(r *http.Request) []byte {
 	body, err := io.ReadAll(r.Body)
 	disconnectOnError(err)
@@ -105,7 +112,7 @@ func disconnectOnError(err error) {
 	}
 }
 
-// Response is a complete response.
+// Response is a fully buffered HTTP response.
 type Response struct {
 	Status int
 	Header http.Header
@@ -117,7 +124,7 @@ func (r Response) Send(w http.ResponseWriter) {
 	header := w.Header()
 	header["Date"], header["Content-Type"] = nil, nil // net/http would add them
 	maps.Copy(header, r.Header)
-	// The response to a HEAD request has a length, but no body.
+	// A response to HEAD has a Content-Length but no body.
 	if len(r.Body) > 0 || header.Get("Content-Length") == "" {
 		header.Set("Content-Length", strconv.Itoa(len(r.Body)))
 	}

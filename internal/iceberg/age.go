@@ -7,9 +7,9 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// ExistedBefore reports whether the metadata of a table or view has a version that is older than t. That is
-// false for an object that was created since, and for metadata without any time. An older object may still
-// have got its name later, by a rename or a registration.
+// ExistedBefore reports whether a table's or view's metadata records a version older than t. It
+// returns false for an object created since then, and for metadata without timestamps. An older
+// object may still have acquired its current name later, through a rename or registration.
 func ExistedBefore(metadata []byte, t time.Time) bool {
 	var updated int64
 	var tableVersions, viewVersions []int64
@@ -32,7 +32,8 @@ func ExistedBefore(metadata []byte, t time.Time) bool {
 	})
 }
 
-// ReadVersionTime reads the time of an entry in the metadata log of a table, or in the version log of a view.
+// ReadVersionTime reads the timestamp of an entry in a table's metadata log or a view's version
+// log.
 func ReadVersionTime(millis *int64, d *jsonread.Decoder) {
 	for name := range d.Members() {
 		if jsonread.IsField(name, "timestamp-ms") {

@@ -6,21 +6,26 @@ import (
 	"strings"
 )
 
-// Contract has what Iceberg's clients expect of an operation, beyond the schemas of the spec. The facts come from
-// the spec's prose and examples, and from the source of the clients.
+// Contract describes what Iceberg clients expect of an operation beyond the spec's schemas. It is
+// derived from the spec's prose and examples, and from the clients' source code.
 type Contract struct {
-	// Errors lists the errors that clients recognise. The first error of each status is the default for that status.
+	// Errors lists the errors that clients recognize. The first error with each status is the
+	// default for that status.
 	Errors []ExpectedError
-	// List names an optional member of the response that must be an array also if it is empty. PyIceberg fails without it.
+	// List names an optional response field that must be an array even when empty, because
+	// PyIceberg fails without it.
 	List string
-	// HasParent is true if the query parameter "parent" names a namespace. An empty value counts as absent.
+	// HasParent is true if the "parent" query parameter names a namespace. An empty value counts as
+	// absent.
 	HasParent bool
-	// ChangesProperties is true if the body has "updates" and "removals", which must not share a key.
+	// ChangesProperties is true if the body has "updates" and "removals", which must not share a
+	// key.
 	ChangesProperties bool
 	// IsCommit is true if the body has requirements and updates, for one object or for several.
 	IsCommit bool
-	// NewName is the member of the body with the name that the object gets: "namespace", "name" or "destination". A path
-	// must be able to contain that name. It is empty for the creation of a table or view, which package metadata checks.
+	// NewName is the body field that holds the object's new name: "namespace", "name" or
+	// "destination". That name must be representable in a path. NewName is empty when creating a
+	// table or view, because package metadata checks those names.
 	NewName string
 	// NameFields lists the body fields that name the request's object.
 	NameFields []NameField
@@ -33,7 +38,7 @@ type NameField struct {
 	Parts []NameField
 }
 
-// ExpectedError is an error response that clients recognise.
+// ExpectedError is an error response that clients recognize.
 type ExpectedError struct {
 	Status int
 	Type   string
@@ -41,7 +46,7 @@ type ExpectedError struct {
 	Condition string
 }
 
-// DefaultType returns the type of the usual error with a status, or an empty string.
+// DefaultType returns the default error type for status, or "" if there is none.
 func (c Contract) DefaultType(status int) string {
 	if i := slices.IndexFunc(c.Errors, func(e ExpectedError) bool { return e.Status == status }); i >= 0 {
 		return c.Errors[i].Type
@@ -49,8 +54,8 @@ func (c Contract) DefaultType(status int) string {
 	return ""
 }
 
-// ContractOf returns the contract of an operation of Iceberg's spec, under any version or base path. It returns false
-// for any other operation.
+// ContractOf returns the contract of an Iceberg REST operation, under any version or base path. It
+// returns false for any other operation.
 func ContractOf(method, template string) (contract Contract, ok bool) {
 	if method == http.MethodGet && template == "/v1/config" {
 		return Contract{Errors: []ExpectedError{missing("Warehouse", "the warehouse")}}, true
@@ -62,17 +67,19 @@ func ContractOf(method, template string) (contract Contract, ok bool) {
 	return contract, ok
 }
 
-// HasNamespace reports whether a path template has a namespace as Iceberg's spec encodes it, also for an extension of that spec.
+// HasNamespace reports whether a path template contains an Iceberg-encoded namespace, as in the
+// spec and its extensions.
 func HasNamespace(template string) bool { return strings.Contains(template, "/{prefix}"+namespace) }
 
-// HasPrefix reports whether a path template has the prefix of Iceberg's spec, as the extensions of that spec do too.
+// HasPrefix reports whether a path template contains Iceberg's {prefix}, as in the spec and its
+// extensions.
 func HasPrefix(template string) bool { return strings.Contains(template, "/{prefix}/") }
 
 func missing(kind, object string) ExpectedError {
 	return ExpectedError{http.StatusNotFound, "NoSuch" + kind + "Exception", object + " does not exist"}
 }
 
-// contracts has the operations by their method and their path after the prefix, without the names of parameters.
+// contracts is keyed by the method and the path after the prefix, with parameter names removed.
 var contracts = func() map[string]Contract {
 	const get, head = http.MethodGet, http.MethodHead
 	var (

@@ -8,16 +8,17 @@ import (
 	"strings"
 )
 
-// Declared is a rule as generated code states it. It has the fields of runtime.Rule, which describes them.
+// Declared is a rule as written in generated code. It mirrors runtime.Rule, which documents the
+// fields.
 type Declared struct {
 	Effect, Name, Load, UUID string
 	Returns                  []string
 }
 
-// AllMembers in Declared.Returns means that a success has the same members as the load.
+// AllMembers in Declared.Returns means that a successful response has the same fields as a load.
 const AllMembers = "*"
 
-// The texts of effects and namings in generated code and in the generator's settings.
+// The spellings of effects and namings in generated code and generator settings.
 var (
 	effectTexts = []string{
 		Opaque: "unknown", Create: "create", Register: "register", Commit: "commit", Replace: "replace",
@@ -34,7 +35,7 @@ func (e Effect) String() string { return effectTexts[e] }
 // String returns the value of Declared.Name.
 func (n Naming) String() string { return namingTexts[n] }
 
-// ParseEffect returns the effect with a text.
+// ParseEffect is the inverse of [Effect.String].
 func ParseEffect(text string) (Effect, error) {
 	if i := slices.Index(effectTexts, text); i >= 0 {
 		return Effect(i), nil
@@ -42,8 +43,9 @@ func ParseEffect(text string) (Effect, error) {
 	return Opaque, fmt.Errorf("effect: %q is not one of %s", text, strings.Join(effectTexts, ", "))
 }
 
-// Resolve returns the operation that a declared rule describes, without an ID. template and status are the path and the
-// success status of the operation. If the rule is invalid, Resolve returns an error and an operation with the zero Rule.
+// Resolve returns the operation that d describes, without an ID. template and status are the
+// operation's path and success status. If the rule is invalid, Resolve returns an error and an
+// operation with the zero Rule.
 func (d Declared) Resolve(method, template string, status int) (Operation, error) {
 	_, path := SplitBase(template)
 	unknown := Operation{Method: method, Path: path}
@@ -84,7 +86,8 @@ func (r *Rule) setResponse(returns []string, status int) {
 	}
 }
 
-// checkEffect returns an error if the guard has no recovery for the combination of effect, object and name.
+// checkEffect returns an error if the guard has no recovery for this combination of effect, kind
+// and naming.
 func (r Rule) checkEffect() error {
 	isOther := r.Kind == Other && (r.Effect == Create && r.Name == InBody || r.Effect == Drop && r.Name == InPath ||
 		r.Effect == Rename && r.Name == InSourceAndDestination)
@@ -94,11 +97,12 @@ func (r Rule) checkEffect() error {
 	return fmt.Errorf("effect: %s with the name in %s is not possible for the object at %s", r.Effect, r.Name, r.Read)
 }
 
-// checkName returns an error if a request lacks the values for the path of the load.
+// checkName returns an error if a request doesn't supply the values needed to build the load's
+// path.
 func (op Operation) checkName() error {
 	last := strings.LastIndex(op.Read, "/")
 	collection, hasName := op.Read[:last], withoutNames(op.Read[last:]) == "/{}"
-	fits := strings.Count(op.Read, "{") == 2 && hasName // the body has the namespace and the name
+	fits := strings.Count(op.Read, "{") == 2 && hasName // the body supplies namespace and name
 	switch op.Name {
 	case InPath:
 		_, fits = cutSegments(op.Path, op.Read)
@@ -113,7 +117,8 @@ func (op Operation) checkName() error {
 	return nil
 }
 
-// SplitBase splits a path template after its version and prefix. Without {prefix}, the base ends before the namespaces.
+// SplitBase splits a path template after its version and prefix. Without {prefix}, the base ends
+// before /namespaces.
 func SplitBase(template string) (base, path string) {
 	const prefix = "/{prefix}"
 	if i := strings.Index(template+"/", prefix+"/"); i >= 0 {
@@ -123,7 +128,7 @@ func SplitBase(template string) (base, path string) {
 	return template[:i], template[i:]
 }
 
-// cutSegments returns the rest of a template that starts with the segments of start. The names of parameters may differ.
+// cutSegments is like strings.CutPrefix for whole path segments, ignoring parameter names.
 func cutSegments(template, start string) (rest string, ok bool) {
 	head := template
 	for range strings.Count(template, "/") - strings.Count(start, "/") {
@@ -135,12 +140,12 @@ func cutSegments(template, start string) (rest string, ok bool) {
 	return template[len(head):], true
 }
 
-// IsSamePath reports whether two path templates differ at most in the names of their parameters.
+// IsSamePath reports whether two path templates are equal apart from parameter names.
 func IsSamePath(a, b string) bool {
 	return a == b || strings.Count(a, "/") == strings.Count(b, "/") && withoutNames(a) == withoutNames(b)
 }
 
-// KindOf returns the kind of the object that a path template after the prefix loads.
+// KindOf returns the kind of object loaded by read, a path template relative to the prefix.
 func KindOf(read string) Kind {
 	switch {
 	case IsSamePath(read, namespace):

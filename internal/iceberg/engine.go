@@ -5,13 +5,13 @@ import (
 	"strings"
 )
 
-// Engine is the program that has sent a request. Each method reports a habit. An unknown program has
-// none of these habits.
+// Engine identifies the client that sent a request. Each exported method reports a known quirk; all
+// of them return false for an unrecognized client.
 //
-// tests/matrix has a model of each engine, and `make interop` confirms the habits with the real engines.
+// tests/matrix models each engine, and `make interop` verifies the quirks against the real ones.
 type Engine struct{ userAgent, clientVersion string }
 
-// EngineOf returns the engine that the headers of a request name.
+// EngineOf identifies the engine from a request's headers.
 func EngineOf(h http.Header) Engine {
 	return Engine{h.Get("User-Agent"), h.Get("X-Client-Version")}
 }
@@ -23,8 +23,9 @@ func (e Engine) isDuckDB() bool { return strings.Contains(strings.ToLower(e.user
 
 func (e Engine) isPyIceberg() bool { return strings.HasPrefix(e.userAgent, "PyIceberg/") }
 
-// DeletesAfterAnyError reports whether the engine keeps the files of a commit only after a success. Such
-// an engine ignores the body of that success, and repeats a commit after most errors but not after a 502.
+// DeletesAfterAnyError reports whether the engine deletes a commit's files unless the commit
+// succeeds. Such an engine ignores the body of a successful response, and retries a commit after
+// most errors but not after a 502.
 //
 // DuckDB 1.4 and 1.5 do this, in IcebergTransaction. The fix for later versions is
 // https://github.com/duckdb/duckdb-iceberg/pull/1120.
@@ -32,44 +33,44 @@ func (e Engine) DeletesAfterAnyError() bool {
 	return strings.HasPrefix(e.userAgent, "duckdb/v1.4.") || strings.HasPrefix(e.userAgent, "duckdb/v1.5.")
 }
 
-// RepeatsWithoutKey reports whether the engine repeats every mutation without a key: after a network
-// error, after 30 seconds without a response, and after 408, 429, 500, 503 and 504.
+// RepeatsWithoutKey reports whether the engine retries every mutation without a key: after a
+// network error, after 30 seconds without a response, and after 408, 429, 500, 503 and 504.
 //
 // DuckDB 1.5 does this, in HTTPUtil. The result is true for all versions of DuckDB.
 func (e Engine) RepeatsWithoutKey() bool { return e.isDuckDB() }
 
-// RenewsToken reports whether the engine is known to get a new token after a 401, and to send the
-// request again.
+// RenewsToken reports whether the engine is known to fetch a new token and retry after a 401.
 //
-// DuckDB 1.5 does this in OAuth2Authorization, and PyIceberg 0.12 in RestCatalog. The result is true for
-// all versions of both.
+// DuckDB 1.5 does this in OAuth2Authorization, and PyIceberg 0.12 in RestCatalog. The result is
+// true for all versions of both.
 func (e Engine) RenewsToken() bool { return e.isDuckDB() || e.isPyIceberg() }
 
-// DeletesAfterExpiredToken reports whether the engine takes a 401 as the failure of a commit, and deletes
-// the commit's files. Its retries keep the token of the first attempt.
+// DeletesAfterExpiredToken reports whether the engine treats a 401 as a failed commit and deletes
+// the commit's files. Its retries reuse the first attempt's token.
 //
-// Java 1.11 and 1.12 do this, in ErrorHandlers and SnapshotProducer. The result is true for all versions.
+// Java 1.11 and 1.12 do this, in ErrorHandlers and SnapshotProducer. The result is true for all
+// versions.
 func (e Engine) DeletesAfterExpiredToken() bool { return e.isJava() }
 
-// TakesConflictAsFinal reports whether the engine reads every 409 as "already exists" or "commit failed",
-// but retries after a 503 with Retry-After.
+// TakesConflictAsFinal reports whether the engine treats every 409 as "already exists" or "commit
+// failed", but retries after a 503 with Retry-After.
 //
-// Java 1.11 and 1.12 do this, in ErrorHandlers and ExponentialHttpRequestRetryStrategy. The result is
-// true for all versions.
+// Java 1.11 and 1.12 do this, in ErrorHandlers and ExponentialHttpRequestRetryStrategy. The result
+// is true for all versions.
 func (e Engine) TakesConflictAsFinal() bool { return e.isJava() }
 
-// HasFewRetries reports whether the engine gives up after five retries, and waits before each of them as
-// long as Retry-After says. So short pauses would use up its retries.
+// HasFewRetries reports whether the engine gives up after five retries and waits for Retry-After
+// before each, so that short delays would quickly exhaust them.
 //
-// Java 1.11 and 1.12 do this by default, in ExponentialHttpRequestRetryStrategy. The result is true for
-// all versions.
+// Java 1.11 and 1.12 do this by default, in ExponentialHttpRequestRetryStrategy. The result is true
+// for all versions.
 func (e Engine) HasFewRetries() bool { return e.isJava() }
 
-// EncodesSpaceAsPlus reports whether a "+" in the engine's paths means a space. In the paths of other
-// engines it means a plus.
+// EncodesSpaceAsPlus reports whether "+" means a space in the engine's paths. For other engines it
+// is a literal plus.
 //
-// Java does this, because RESTUtil.encodeString encodes names as HTML forms do. The result is true for
-// all versions.
+// Java does this, because RESTUtil.encodeString encodes names as HTML forms do. The result is true
+// for all versions.
 func (e Engine) EncodesSpaceAsPlus() bool { return e.isJava() }
 
 // DecodesSeparator reports whether the engine sends the advertised separator %2E as a plain dot.

@@ -14,20 +14,21 @@ type Identifier struct {
 	Name      string
 }
 
-// escape encodes both space and plus, because some servers read "+" as a space and others do not.
+// escape percent-encodes name, including both space and plus, because servers disagree on whether
+// "+" means a space.
 func escape(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
 
-// PathOf returns the escaped path that loads a table or view, after the prefix.
+// PathOf returns the escaped path for loading a table or view, relative to the prefix.
 func (r Rule) PathOf(id Identifier, separator Separator) string {
 	return Fill(r.Read, []string{separator.join(id.Namespace), escape(id.Name)})
 }
 
-// ObjectPaths returns the escaped paths that load the object of a request before and after the request.
-// They differ only for a rename. The object of a transaction is its first table. Both paths are empty if
-// the request names no object.
+// ObjectPaths returns the escaped paths for loading a request's object before and after the
+// request, which differ only for a rename. A transaction's object is its first table. Both paths
+// are empty if the request names no object.
 //
-// segments are the escaped segments of the request's path. Like the results, they start after the prefix.
-// body returns the body of the request, and is called only if the name is there.
+// segments holds the escaped segments of the request path and, like the results, is relative to the
+// prefix. body returns the request body, and is called only if the name is in the body.
 func (r Rule) ObjectPaths(segments []string, body func() []byte, separator Separator) (before, after string) {
 	switch r.Name {
 	case InPath:
@@ -45,7 +46,8 @@ func (r Rule) ObjectPaths(segments []string, body func() []byte, separator Separ
 	return after, after
 }
 
-// HasNamespaceInBody reports whether the path of the object needs a Separator, because the body has the levels of its namespace.
+// HasNamespaceInBody reports whether the body gives the object's namespace as a list of levels, so
+// that building its path requires a Separator.
 func (r Rule) HasNamespaceInBody() bool {
 	if r.Name == InBody {
 		return r.Kind == Namespace
@@ -57,13 +59,14 @@ type transaction struct {
 	Changes []struct{ Identifier Identifier } `json:"table-changes"`
 }
 
-// childPath returns the path of an object that a request adds below the parent in its path.
+// childPath returns the path of an object that a request creates under the parent named in its
+// path.
 func (r Rule) childPath(segments []string, child Identifier, separator Separator) string {
 	name, hasName := escape(child.Name), child.Name != ""
 	if r.Kind == Namespace {
 		name, hasName = separator.join(child.Namespace), len(child.Namespace) > 0
 	}
-	// The template of the load has the segments of the parent, then the collection, and then the name.
+	// The load's template consists of the parent's segments, the collection and the name.
 	template := strings.Split(r.Read, "/")[1:]
 	parent := len(template) - 2
 	if !hasName || parent < 0 {
@@ -72,7 +75,7 @@ func (r Rule) childPath(segments []string, child Identifier, separator Separator
 	return firstSegments(segments, parent) + "/" + template[parent] + "/" + name
 }
 
-// firstSegments returns the path that consists of at most n segments.
+// firstSegments joins at most the first n segments into a path.
 func firstSegments(segments []string, n int) string {
 	if n = min(n, len(segments)); n == 0 {
 		return ""
@@ -80,15 +83,16 @@ func firstSegments(segments []string, n int) string {
 	return "/" + strings.Join(segments[:n], "/")
 }
 
-// decode returns the members of a body that fit T. It reports no error, because the catalog refuses an
+// decode decodes as much of body as fits T. It ignores errors, because the catalog rejects an
 // invalid body.
 func decode[T any](body []byte) (fields T) {
 	_ = json.Unmarshal(body, &fields)
 	return fields
 }
 
-// PathsUp returns a path template and the templates above it, the nearest first. The first step from /tables/{table}:undrop
-// leads to /tables/{table}. A GET operation with such a path shows whether a caller still has its rights.
+// PathsUp returns template followed by its ancestors, nearest first. The parent of
+// /tables/{table}:undrop is /tables/{table}. A GET on one of these paths shows whether a caller is
+// still authorized.
 func PathsUp(template string) (templates []string) {
 	for strings.HasPrefix(template, "/") {
 		templates = append(templates, template)
@@ -101,15 +105,16 @@ func PathsUp(template string) (templates []string) {
 	return templates
 }
 
-// ObjectsUp is PathsUp for an API that is no catalog. It leaves out lists, because many APIs let a client add an object, but
-// not list all. After a DELETE it leaves out the deleted object, whose read says nothing about rights.
+// ObjectsUp is PathsUp for APIs other than catalogs. It omits collections, because many APIs let a
+// client create an object but not list them all. For a DELETE it also omits the deleted object,
+// since reading that says nothing about permissions.
 func ObjectsUp(method, template string) []string {
 	return slices.DeleteFunc(PathsUp(template), func(path string) bool {
 		return !strings.HasSuffix(path, "}") || method == http.MethodDelete && path == template
 	})
 }
 
-// Fill returns a path template with escaped values in place of its first parameters.
+// Fill substitutes values, which must already be escaped, for the template's parameters in order.
 func Fill(template string, values []string) string {
 	return parameter.ReplaceAllStringFunc(template, func(string) (value string) {
 		if len(values) > 0 {
@@ -119,9 +124,9 @@ func Fill(template string, values []string) string {
 	})
 }
 
-// EscapedPath returns the encoded path of a request. In the result, "+" means a space and "%2B" a
-// plus. Iceberg's Java client sends paths in this form. In the paths
-// of other clients, "+" means a plus, so EscapedPath replaces it with "%2B".
+// EscapedPath returns r's encoded path, normalized so that "+" means a space and "%2B" a plus.
+// Iceberg's Java client already sends paths in this form. Other clients use "+" literally, so for
+// them it is replaced with "%2B".
 func EscapedPath(r *http.Request) string {
 	path := r.URL.RawPath // as sent, even if net/url considers it invalid
 	if path == "" {

@@ -5,9 +5,11 @@ import (
 	"strings"
 )
 
-// The guard builds a read from the request of a mutation. The generator must know which parameters that read has.
+// The guard derives a read request from a mutation. The generator shares these rules, because it
+// must know which parameters that read will have.
 
-// IsHeaderOfRead reports whether a read keeps a header of the mutation. name is in canonical form.
+// IsHeaderOfRead reports whether the read inherits the named header from the mutation. name must be
+// in canonical form.
 func IsHeaderOfRead(name string) bool {
 	switch name {
 	case "Accept-Encoding", "Expect", "Range":
@@ -17,10 +19,11 @@ func IsHeaderOfRead(name string) bool {
 	return !describesMutation
 }
 
-// IsQueryOfRead reports whether a read keeps an entry in the query of the mutation.
+// IsQueryOfRead reports whether the read inherits the named query parameter from the mutation.
 func IsQueryOfRead(name string) bool { return name != "purgeRequested" && name != "snapshots" }
 
-// GuardLoadsTablesKey is the context key for [GuardLoadsTables]. The guard gives it a non-nil value.
+// GuardLoadsTablesKey is the context key for [GuardLoadsTables]. The guard sets it to a non-nil
+// value.
 type GuardLoadsTablesKey struct{}
 
 // GuardLoadsTables reports whether ctx belongs to a transaction whose tables the guard will load,

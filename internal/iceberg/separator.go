@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// Separator joins the levels of a namespace. It is URL-encoded, as a server advertises it.
+// Separator joins the levels of a namespace. It is URL-encoded, as advertised by the server.
 type Separator string
 
-// DefaultSeparator is the separator that applies if a server advertises no other. The spec requires every server
-// to accept it too. An empty Separator has the same meaning.
+// DefaultSeparator applies unless the server advertises another, and the spec requires every server
+// to accept it regardless. An empty Separator is equivalent.
 const DefaultSeparator Separator = "\x1f"
 
-// SeparatorWarning is the guard's message for a server that checks rights and advertises another separator.
+// SeparatorWarning is logged by the guard when a server performs authorization checks and
+// advertises a non-default separator.
 const SeparatorWarning = "the server advertises a namespace-separator, so a namespace has several spellings; " +
 	"if Config.Authorize reads one with req.PathValue or req.Query, use req.NamespaceLevels or req.ParentLevels instead (logged once)"
 
@@ -43,7 +44,8 @@ func upperEscapes(text string) string {
 	return percentEscape.ReplaceAllStringFunc(text, strings.ToUpper)
 }
 
-// join returns the escaped path segment of a namespace. It uses DefaultSeparator if s would also split a level.
+// join returns the escaped path segment for a namespace. It falls back to DefaultSeparator if s
+// would also split one of the levels.
 func (s Separator) join(levels []string) string {
 	escaped := make([]string, len(levels))
 	for i, level := range levels {
@@ -56,7 +58,8 @@ func (s Separator) join(levels []string) string {
 	return segment
 }
 
-// WithSeparator replaces DefaultSeparator in the namespace of a path that PathOf or ObjectPaths has returned.
+// WithSeparator replaces DefaultSeparator with separator in the namespace of a path returned by
+// PathOf or ObjectPaths.
 func (r Rule) WithSeparator(path string, separator Separator) string {
 	segments := strings.Split(path, "/")
 	i := slices.IndexFunc(strings.Split(r.Read, "/"), parameter.MatchString)
@@ -71,7 +74,8 @@ func (r Rule) WithSeparator(path string, separator Separator) string {
 	return strings.Join(segments, "/")
 }
 
-// Split returns the levels of a decoded namespace. Older clients use DefaultSeparator, whatever the server advertises.
+// Split returns the levels of a decoded namespace. It also accepts DefaultSeparator, which older
+// clients use whatever the server advertises.
 func (s Separator) Split(namespace string) []string {
 	if s.IsDefault() || strings.Contains(namespace, string(DefaultSeparator)) {
 		s = DefaultSeparator
@@ -79,8 +83,8 @@ func (s Separator) Split(namespace string) []string {
 	return strings.Split(namespace, s.decoded())
 }
 
-// SplitSegment returns the levels of a namespace in a validly escaped path segment. With the separator %2E, a plain
-// dot belongs to its level.
+// SplitSegment returns the levels of the namespace in a validly escaped path segment. With the
+// separator %2E, a literal dot is normally part of its level.
 func (s Separator) SplitSegment(segment string, engine Engine) []string {
 	segment = upperEscapes(segment)
 	if s.IsDefault() || strings.Contains(segment, DefaultSeparator.inPath()) {
@@ -97,5 +101,5 @@ func (s Separator) SplitSegment(segment string, engine Engine) []string {
 	if needsNoEscape && !engine.DecodesSeparator() {
 		return levels
 	}
-	return s.Split(levels[0]) // clients and proxies differ in the characters that they escape
+	return s.Split(levels[0]) // clients and proxies differ in which characters they escape
 }

@@ -1,5 +1,6 @@
-// Package isotime converts between Iceberg's dates and times and their text in JSON. It reads the forms of ISO 8601 that
-// Iceberg's Java library reads. Unlike package time, it allows years with a sign and times without seconds.
+// Package isotime parses and formats Iceberg's dates and times as they appear in JSON. It accepts
+// the same ISO 8601 forms as Iceberg's Java library, including signed years and times without
+// seconds, which package time does not.
 package isotime
 
 import (
@@ -20,7 +21,8 @@ const (
 
 var timestampPattern = regexp.MustCompile(`^` + datePattern + `[Tt]` + clockPattern + zonePattern + `$`)
 
-// ParseTimestamp parses a text such as "2024-01-15T10:30:00". It must end with an offset if, and only if, zoned is true.
+// ParseTimestamp parses a timestamp such as "2024-01-15T10:30:00". It must end with an offset if
+// and only if zoned is true.
 func ParseTimestamp(text string, zoned bool) (_ time.Time, ok bool) {
 	parts := timestampPattern.FindStringSubmatch(text)
 	if parts == nil || (parts[8] != "") != zoned {
@@ -40,27 +42,28 @@ func ParseTimestamp(text string, zoned bool) (_ time.Time, ok bool) {
 	return t, t.Month() == month && (year != 0 || text[0] != '-')
 }
 
-// ParseDate returns the days since 1970 of a text such as "2024-01-15".
+// ParseDate parses a date such as "2024-01-15" into days since the Unix epoch.
 func ParseDate(text string) (days int32, ok bool) {
 	t, ok := ParseTimestamp(text+"T00:00", false)
 	n := t.Unix() / daySeconds
 	return int32(n), ok && n >= math.MinInt32 && n <= math.MaxInt32
 }
 
-// ParseTime parses a text such as "10:30:00" as a time on the first day of 1970.
+// ParseTime parses a time of day such as "10:30:00" as a time on January 1, 1970.
 func ParseTime(text string) (_ time.Time, ok bool) { return ParseTimestamp("1970-01-01T"+text, false) }
 
-// Count returns the whole units, such as microseconds, since 1970. It returns false if they need more than 64 bits.
+// Count returns t as whole units, such as microseconds, since the Unix epoch. It returns false if
+// the result overflows an int64.
 func Count(t time.Time, unit time.Duration) (_ int64, ok bool) {
 	n := big.NewInt(t.Unix())
 	n.Mul(n, big.NewInt(int64(time.Second/unit))).Add(n, big.NewInt(int64(t.Nanosecond())/int64(unit)))
 	return n.Int64(), n.IsInt64()
 }
 
-// FormatDate returns the text for a number of days since 1970.
+// FormatDate formats a date given in days since the Unix epoch.
 func FormatDate(days int64) string { return format(time.Unix(days*daySeconds, 0), time.DateOnly) }
 
-// FormatTimestamp returns the text for a time in UTC, with an offset if zoned is true.
+// FormatTimestamp formats t in UTC, with an offset if zoned is true.
 func FormatTimestamp(t time.Time, zoned bool) string {
 	text := format(t, "2006-01-02T15:04:05.999999999")
 	if zoned {

@@ -9,18 +9,19 @@ import (
 	"unicode/utf8"
 )
 
-// Decoder reads a few members of a large text in one pass. It accepts the same texts as [encoding/json.Unmarshal], and
-// gives the same values, also for null and for a member that appears twice. It stops at its first error.
+// Decoder extracts a few fields from a large JSON document in one pass. It accepts the same input
+// as [encoding/json.Unmarshal] and produces the same values, including for nulls and duplicate
+// fields. It stops at the first error.
 type Decoder struct {
 	reader    Reader
-	lastName  []byte // the name that was read last
+	lastName  []byte // the most recently read field name
 	typeError error
 }
 
 // NewDecoder returns a decoder at the start of text.
 func NewDecoder(text []byte) *Decoder { return &Decoder{reader: NewStandard(text)} }
 
-// Finish returns the first error, or an error if a part of the text is left.
+// Finish returns the first error, or an error if any input remains.
 func (d *Decoder) Finish() error {
 	switch {
 	case d.typeError != nil:
@@ -45,7 +46,7 @@ func (d *Decoder) failWithType(expected string) {
 	}
 }
 
-// skipNull reads the next value if it is null, and reports whether it was.
+// skipNull consumes the next value if it is null, and reports whether it did.
 func (d *Decoder) skipNull() bool {
 	if d.reader.Peek() != 'n' {
 		return false
@@ -54,7 +55,7 @@ func (d *Decoder) skipNull() bool {
 	return true
 }
 
-// expect reports whether the next value begins with first. Another value is an error, unless it is null.
+// expect reports whether the next value starts with first. Any other value except null is an error.
 func (d *Decoder) expect(first byte, kind string) bool {
 	if d.reader.Peek() == first {
 		return true
@@ -65,7 +66,8 @@ func (d *Decoder) expect(first byte, kind string) bool {
 	return false
 }
 
-// Members reads an object, and yields the name of each member. It skips each value that the loop does not read.
+// Members reads an object, yielding each field name. Values that the loop body doesn't read are
+// skipped.
 func (d *Decoder) Members() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
 		if !d.expect('{', "an object") {
@@ -89,15 +91,16 @@ func (d *Decoder) Members() iter.Seq[[]byte] {
 	}
 }
 
-// IsField reports whether a member belongs to a field. Like encoding/json, it ignores case.
+// IsField reports whether name matches field. Like encoding/json, it ignores case.
 func IsField(name []byte, field string) bool {
 	return string(name) == field || bytes.EqualFold(name, []byte(field))
 }
 
-// Value reads the next value and returns its JSON text, which is a part of the whole text.
+// Value reads the next value and returns its raw JSON, which aliases the input.
 func (d *Decoder) Value() []byte { return d.reader.Value() }
 
-// ValueOf is like Value, but lets read decode the value in the same pass. read may leave the value unread.
+// ValueOf is like Value, but lets read decode the value in the same pass. read may leave the value
+// unread.
 func (d *Decoder) ValueOf(read func()) []byte {
 	d.reader.Peek()
 	start := d.reader.pos

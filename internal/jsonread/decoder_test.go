@@ -31,7 +31,8 @@ func (r *record) read(d *jsonread.Decoder) {
 	}
 }
 
-// compareDecoder checks that a Decoder accepts the same text as json.Unmarshal, and finds the same values.
+// compareDecoder checks that a Decoder accepts the same input as json.Unmarshal and produces the
+// same values.
 func compareDecoder(t *testing.T, text []byte) {
 	t.Helper()
 	var got, want record

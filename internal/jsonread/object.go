@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// SplitObject returns the text of each member of an object, or nil if the text of r is not a JSON object. The
-// result shares the memory of that text.
+// SplitObject returns the raw JSON of each field of an object, or nil if r's input is not a JSON
+// object. The values alias the input.
 func SplitObject[Text ~[]byte](r Reader) map[string]Text {
 	if r.Peek() != '{' {
 		return nil
@@ -24,7 +24,8 @@ func SplitObject[Text ~[]byte](r Reader) map[string]Text {
 	return fields
 }
 
-// JoinObject is the reverse of [SplitObject]. It sorts the members by name, and does not check their texts again.
+// JoinObject is the inverse of [SplitObject]. It sorts the fields by name and doesn't validate
+// their values.
 func JoinObject[Text ~[]byte](fields map[string]Text) []byte {
 	parts := [][]byte{[]byte("{")}
 	for i, name := range slices.Sorted(maps.Keys(fields)) {

@@ -1,8 +1,9 @@
-// Package jsonread reads the values of a JSON text, and checks the syntax in the same pass.
+// Package jsonread reads JSON values and validates their syntax in a single pass. [Reader] is the
+// low-level scanner, and [Decoder] builds on it to extract selected fields.
 //
-// Unlike the decoders of encoding/json, a Reader can return to an earlier position. Unions need
-// this, because a value is checked against one variant after the other. go-faster/jx is no faster, and it accepts
-// invalid UTF-8 and half a surrogate pair, which could give two different requests the same hash.
+// Unlike encoding/json's decoders, a Reader can backtrack, which unions need in order to try a
+// value against each variant in turn. go-faster/jx is no faster, and it accepts invalid UTF-8 and
+// unpaired surrogates, which could give two different requests the same hash.
 package jsonread
 
 import "bytes"
@@ -10,31 +11,31 @@ import "bytes"
 // maxDepth limits the nesting of arrays and objects. encoding/json has the same limit.
 const maxDepth = 10_000
 
-// Reader reads a JSON text in UTF-8. After a syntax error, it behaves as at the end of the text. A
-// copy of a Reader has its own position.
+// Reader scans UTF-8 encoded JSON. After a syntax error, it behaves as if at the end of the input.
+// A copy of a Reader has an independent position.
 type Reader struct {
 	text    []byte
 	pos     int
 	depth   int
 	failed  bool
 	lenient bool
-	// standard is true if strings may have invalid UTF-8 and half a surrogate pair.
+	// standard allows invalid UTF-8 and unpaired surrogates in strings.
 	standard bool
 }
 
 // New returns a reader at the start of text.
 func New(text []byte) Reader { return Reader{text: text} }
 
-// NewStandard returns a reader that accepts the same texts as encoding/json. It checks the whole syntax, but a string
-// may have invalid UTF-8 or half a surrogate pair.
+// NewStandard returns a reader that accepts the same input as encoding/json: it validates all
+// syntax, but allows invalid UTF-8 and unpaired surrogates in strings.
 func NewStandard(text []byte) Reader { return Reader{text: text, standard: true} }
 
-// NewLenient returns a reader for a text that is validated elsewhere. It does not check the content of strings, nor of
-// the arrays and objects that [Reader.Value] returns. Other writers of Iceberg's metadata may have stored half a
-// surrogate pair, which [Reader.Text] then returns as U+FFFD.
+// NewLenient returns a reader for input that is validated elsewhere. It doesn't check the contents
+// of strings, or of the arrays and objects that [Reader.Value] returns. Other Iceberg writers may
+// have stored unpaired surrogates in metadata, which [Reader.Text] returns as U+FFFD.
 func NewLenient(text []byte) Reader { return Reader{text: text, lenient: true} }
 
-// Valid reports whether text is a single JSON value in UTF-8, without half a surrogate pair.
+// Valid reports whether text is a single JSON value in valid UTF-8, with no unpaired surrogates.
 func Valid(text []byte) bool {
 	r := New(text)
 	r.Skip()
@@ -58,27 +59,28 @@ func IsNumber(text []byte) bool {
 // Failed reports whether the reader has found a syntax error.
 func (r *Reader) Failed() bool { return r.failed }
 
-// Done reports whether the whole text was read without a syntax error.
+// Done reports whether all input was read without a syntax error.
 func (r *Reader) Done() bool { return r.Peek() == 0 && r.pos == len(r.text) && !r.failed }
 
 // Offset returns the number of bytes read so far.
 func (r *Reader) Offset() int { return r.pos }
 
-// Remaining returns the number of bytes that are not read yet.
+// Remaining returns the number of unread bytes.
 func (r *Reader) Remaining() int { return len(r.text) - r.pos }
 
-// Since returns the text from an earlier offset to the current one.
+// Since returns the input between an earlier offset and the current one.
 func (r *Reader) Since(offset int) []byte { return r.text[offset:r.pos] }
 
-// Rest returns the text that is not read yet.
+// Rest returns the unread input.
 func (r *Reader) Rest() []byte { return r.text[r.pos:] }
 
-// Advance reads the first bytes of Rest. The caller must have checked their syntax.
+// Advance skips size bytes, whose syntax the caller must already have checked.
 func (r *Reader) Advance(size int) { r.pos += size }
 
 func (r *Reader) fail() { r.failed, r.pos = true, len(r.text) }
 
-// Peek skips white space and returns the next byte without reading it. At the end it returns 0.
+// Peek skips white space and returns the next byte without consuming it, or 0 at the end of the
+// input.
 func (r *Reader) Peek() byte {
 	for ; r.pos < len(r.text); r.pos++ {
 		if c := r.text[r.pos]; c > ' ' || c != ' ' && c != '\n' && c != '\t' && c != '\r' {
@@ -88,8 +90,8 @@ func (r *Reader) Peek() byte {
 	return 0
 }
 
-// Open reads the opening bracket that Peek has returned. It reports whether an element or a member
-// follows. If not, it also reads the closing bracket.
+// Open consumes the opening bracket that Peek returned, and reports whether an element or field
+// follows. If not, it also consumes the closing bracket.
 func (r *Reader) Open(closing byte) bool {
 	r.pos++
 	switch {
@@ -104,8 +106,8 @@ func (r *Reader) Open(closing byte) bool {
 	return true
 }
 
-// More reads the comma or the closing bracket after an element or a member. It returns true for a
-// comma.
+// More consumes the comma or closing bracket after an element or field, and reports whether it was
+// a comma.
 func (r *Reader) More(closing byte) bool {
 	switch r.Peek() {
 	case ',':
@@ -120,7 +122,7 @@ func (r *Reader) More(closing byte) bool {
 	return false
 }
 
-// Name reads the name of a member and the colon after it.
+// Name reads a field name and the colon after it.
 func (r *Reader) Name() []byte {
 	name := r.Text()
 	if r.Peek() != ':' {
@@ -131,8 +133,8 @@ func (r *Reader) Name() []byte {
 	return name
 }
 
-// Find reads an object up to the value of its first member with a name. It returns false if the next
-// value is not an object with such a member.
+// Find advances to the value of the first field called name. It returns false if the next value is
+// not an object with such a field.
 func (r *Reader) Find(name string) bool {
 	if r.Peek() != '{' {
 		return false
@@ -146,7 +148,7 @@ func (r *Reader) Find(name string) bool {
 	return false
 }
 
-// Skip reads the next value, including its elements or members.
+// Skip consumes the next value, including any nested values.
 func (r *Reader) Skip() {
 	switch r.Peek() {
 	case '"':
@@ -171,7 +173,7 @@ func (r *Reader) Skip() {
 	}
 }
 
-// Value reads the next value and returns its JSON text.
+// Value reads the next value and returns its raw JSON.
 func (r *Reader) Value() []byte {
 	first := r.Peek()
 	start := r.pos
@@ -183,7 +185,8 @@ func (r *Reader) Value() []byte {
 	return r.text[start:r.pos]
 }
 
-// skipBrackets reads an array or object without checking its content, which is faster than Skip.
+// skipBrackets consumes an array or object without validating its contents, which is faster than
+// Skip.
 func (r *Reader) skipBrackets() {
 	text, depth := r.text, 0
 	for i := r.pos; i < len(text); i++ {
@@ -208,8 +211,9 @@ func (r *Reader) skipBrackets() {
 	r.fail()
 }
 
-// Token reads the next bracket, comma, colon, string with its quotes, or word such as a number. At the end it returns
-// nil. It checks neither words nor the order of tokens, so a caller can measure a text of any depth before it is validated.
+// Token returns the next bracket, comma, colon, quoted string or bare word such as a number, or nil
+// at the end of the input. It validates neither bare words nor token order, so callers can measure
+// arbitrarily deep input before validating it.
 func (r *Reader) Token() []byte {
 	first := r.Peek()
 	start := r.pos
@@ -234,7 +238,7 @@ var endsWord = [256]bool{
 	'{': true, '}': true, '[': true, ']': true, ',': true, ':': true, '"': true, ' ': true, '\t': true, '\r': true, '\n': true,
 }
 
-// IsInteger reports whether the number that Peek has found has neither a fraction nor an exponent.
+// IsInteger reports whether the number found by Peek has neither a fraction nor an exponent.
 func (r *Reader) IsInteger() bool {
 	for _, c := range r.text[r.pos:] {
 		if c-'0' > 9 && c != '-' {
@@ -244,10 +248,10 @@ func (r *Reader) IsInteger() bool {
 	return true
 }
 
-// PeekNatural returns the value that Peek has found and the size of its text, without reading it. The size
-// is 0 unless the value is an integer without a sign that fits an int64.
+// PeekNatural returns the value found by Peek and its length in bytes, without consuming it. The
+// length is 0 unless the value is an unsigned integer that fits in an int64.
 func (r *Reader) PeekNatural() (number int64, size int) {
-	const maxDigits = 19 // an overflow with this many digits gives a negative number
+	const maxDigits = 19 // with this many digits, overflow yields a negative number
 	rest := r.Rest()
 	for _, c := range rest {
 		if c-'0' > 9 {
@@ -300,7 +304,7 @@ func (r *Reader) skipNumber() {
 	}
 }
 
-// skipByte reads the next byte if it is c, and reports whether it was.
+// skipByte consumes the next byte if it is c, and reports whether it did.
 func (r *Reader) skipByte(c byte) bool {
 	if r.pos == len(r.text) || r.text[r.pos] != c {
 		return false
@@ -309,7 +313,7 @@ func (r *Reader) skipByte(c byte) bool {
 	return true
 }
 
-// skipDigits reads at least one digit.
+// skipDigits consumes one or more digits.
 func (r *Reader) skipDigits() {
 	end := r.pos
 	for end < len(r.text) && r.text[end]-'0' <= 9 {

@@ -19,7 +19,8 @@ var (
 	surrogate = regexp.MustCompile(`(?i)\\ud[89a-f]`)
 )
 
-// compare checks that the reader agrees with encoding/json, which also accepts half a surrogate pair.
+// compare checks that the reader agrees with encoding/json, except that the latter also accepts
+// unpaired surrogates.
 func compare(t *testing.T, text []byte) {
 	t.Helper()
 	got, want := jsonread.Valid(text), json.Valid(text) && utf8.Valid(text)

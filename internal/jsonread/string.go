@@ -10,14 +10,14 @@ import (
 	"unicode/utf8"
 )
 
-// Text reads a string and returns its decoded text. The result may be a part of the JSON text.
+// Text reads a string and returns its decoded contents, which may alias the input.
 func (r *Reader) Text() []byte {
 	if r.Peek() != '"' {
 		r.fail()
 		return nil
 	}
 	start := r.pos + 1
-	// Most strings have only plain bytes.
+	// Fast path for strings that contain only plain bytes.
 	for text, i := r.text, start; i+8 <= len(text); i += 8 {
 		if special := specialBytes(binary.LittleEndian.Uint64(text[i : i+8])); special != 0 {
 			i += bits.TrailingZeros64(special) / 8
@@ -38,7 +38,7 @@ func (r *Reader) Text() []byte {
 	return r.text[start : r.pos-1]
 }
 
-// skipString reads the string that Peek has found, and reports whether it has an escape.
+// skipString consumes the string found by Peek, and reports whether it contains an escape.
 func (r *Reader) skipString() (escaped bool) {
 	text := r.text
 	for i := r.pos + 1; i < len(text); {
@@ -74,7 +74,8 @@ func (r *Reader) skipString() (escaped bool) {
 	return false
 }
 
-// tolerates reports whether the reader accepts the invalid character or escape at the start of rest.
+// tolerates reports whether the reader accepts the invalid character or escape at the start of
+// rest.
 func (r *Reader) tolerates(rest []byte) bool {
 	if r.standard {
 		return rest[0] >= utf8.RuneSelf || unicodeEscape(rest) >= 0
@@ -82,11 +83,12 @@ func (r *Reader) tolerates(rest []byte) bool {
 	return r.lenient
 }
 
-// IsPlain reports whether eight bytes have no quote, backslash, control character or byte outside ASCII.
+// IsPlain reports whether the eight bytes in word are free of quotes, backslashes, control
+// characters and non-ASCII bytes.
 func IsPlain(word uint64) bool { return specialBytes(word) == 0 }
 
-// specialBytes tests eight bytes in little-endian order at once. The lowest bit that is set in the result belongs
-// to the first byte that is not plain.
+// specialBytes tests eight little-endian bytes at once. The lowest set bit of the result falls in
+// the first byte that is not plain.
 func specialBytes(word uint64) uint64 {
 	const ones = 0x0101010101010101
 	// Each subtraction sets the high bit of a byte that is smaller than the subtrahend.
@@ -94,7 +96,7 @@ func specialBytes(word uint64) uint64 {
 	return special & (0x80 * ones)
 }
 
-// unescape decodes the escapes in the text of a string. An invalid escape becomes U+FFFD.
+// unescape decodes the escapes in a string's contents. An invalid escape becomes U+FFFD.
 func unescape(text []byte) []byte {
 	out := make([]byte, 0, len(text))
 	for {
@@ -133,7 +135,7 @@ func decodeEscape(text []byte) (char rune, size int) {
 	return char, 12
 }
 
-// unicodeEscape returns the code of the escape \uXXXX at the start of text, or -1.
+// unicodeEscape returns the code unit of the \uXXXX escape at the start of text, or -1.
 func unicodeEscape(text []byte) rune {
 	if len(text) < 6 || text[0] != '\\' || text[1] != 'u' {
 		return -1

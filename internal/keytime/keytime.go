@@ -8,8 +8,8 @@ import (
 	"github.com/google/uuid"
 )
 
-// Of returns the time in a UUID of version 7, and false for other keys. The client's clock determines the time, so it may
-// be wrong.
+// Of returns the timestamp of a UUIDv7, or false for any other key. The timestamp comes from the
+// client's clock, so it may be wrong.
 func Of(key string) (time.Time, bool) {
 	id, err := uuid.Parse(key)
 	if err != nil || id.Version() != 7 {

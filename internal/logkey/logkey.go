@@ -1,5 +1,5 @@
-// Package logkey writes idempotency keys into logs. The guard and the server both use it, so that one
-// search finds all lines of a request and its retries.
+// Package logkey formats idempotency keys for logs. The guard and the server share it, so that a
+// single search finds every line for a request and its retries.
 package logkey
 
 import (
@@ -10,20 +10,21 @@ import (
 	"strings"
 )
 
-// maxLength is the number of bytes of a key that a log shows. The guard accepts every length that an API's
-// spec allows. This limit is far above the usual 36 to 255 characters, and bounds the lines of refused keys.
+// maxLength is the number of key bytes that are logged. The guard accepts any length that the API's
+// spec allows, so this is far above the usual 36 to 255 characters while still bounding the lines
+// logged for rejected keys.
 const maxLength = 1024
 
-// Attr returns the field "key" with the [Text] of a key.
+// Attr returns a "key" attribute containing the key's [Text].
 func Attr(key string) slog.Attr { return slog.String("key", Text(key)) }
 
-// Text returns the form of an idempotency key for logs. key is the value of the request's header.
+// Text formats the value of an idempotency key header for logging.
 //
-// A UUID is written in lower case, because the guard ignores its case. Other keys stay unchanged if they
-// consist of visible ASCII characters. Quotes, backslashes, percent signs and all other bytes are written
-// as %XX, as in a URL. So a key cannot forge a line or a field, even if the log's handler escapes nothing.
+// UUIDs are lowercased, because the guard ignores their case. In other keys, quotes, backslashes,
+// percent signs and all bytes other than visible ASCII are percent-encoded, so a key can't forge a
+// line or field even if the log handler escapes nothing.
 //
-// A key of more than 1024 bytes is cut. It then ends with "%..." and a hash of the whole key.
+// A key longer than 1024 bytes is truncated, and ends with "%..." and a hash of the whole key.
 func Text(key string) string {
 	if uuidForm.MatchString(key) {
 		return strings.ToLower(key)
@@ -35,7 +36,7 @@ func Text(key string) string {
 	return fmt.Sprintf("%s%%...%x", escape(key[:maxLength]), hash[:8])
 }
 
-// uuidForm matches the UUIDs of RFC 9562. The guard treats other variants as text, in which case matters.
+// uuidForm matches RFC 9562 UUIDs. The guard treats other variants as case-sensitive text.
 var uuidForm = regexp.MustCompile(`^[[:xdigit:]]{8}-[[:xdigit:]]{4}-[[:xdigit:]]{4}-[89abAB][[:xdigit:]]{3}-[[:xdigit:]]{12}$`)
 
 func escape(key string) string {

@@ -9,26 +9,28 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// Commit is a parsed commit to a table or a view. The type S is the state that the commit changes.
+// Commit is a parsed table or view commit. S is the state that it changes.
 type Commit[S any] struct {
 	Requirements, Updates []Step[S]
 }
 
 // Step is a requirement or an update.
 type Step[S any] struct {
-	// Name is the type of the requirement or the action of the update, in lower case.
+	// Name is the requirement's type or the update's action, in lowercase.
 	Name string
-	// Members reads the arguments.
+	// Members reads the step's arguments.
 	Members *Reader
 	// Run checks the requirement or applies the update.
 	Run func(state S) error
 }
 
-// StepParser reads the arguments of a step and returns the function for [Step.Run]. The caller checks r for errors.
+// StepParser reads the arguments of a step and returns the function for [Step.Run]. The caller
+// checks r for errors.
 type StepParser[S any] func(r *Reader) func(state S) error
 
-// WithArgument returns the parser for a requirement or update that has one argument, called name. The step calls run with
-// this argument. Older clients may send it under one of the oldNames.
+// WithArgument returns a parser for a requirement or update whose only argument is the field called
+// name. The resulting step passes that argument to run. Older clients may send it under one of
+// oldNames.
 func WithArgument[S, T any](
 	name string, read func(rawjson.Value) (T, error), run func(state S, argument T) error, oldNames ...string,
 ) StepParser[S] {
@@ -44,8 +46,8 @@ func WithArgument[S, T any](
 	}
 }
 
-// ParseCommit parses a commit. It returns an error for unknown steps and for wrong arguments. The maps have a parser for
-// each type of requirement and each action of an update. The noun is "table" or "view".
+// ParseCommit parses a commit, rejecting unknown steps and invalid arguments. requirements and
+// updates map each requirement type and update action to its parser. noun is "table" or "view".
 func ParseCommit[S any](noun string, body []byte, requirements, updates map[string]StepParser[S]) (*Commit[S], error) {
 	r := ReadRequest("commit request", body)
 	r.checkJavaLimits()
@@ -56,8 +58,8 @@ func ParseCommit[S any](noun string, body []byte, requirements, updates map[stri
 	return commit, r.err
 }
 
-// readSteps reads a list of steps. Each step has its name in the member nameMember. unknownMessage is the error for a name
-// without a parser.
+// readSteps parses the steps in the array field list. nameField is the field that names each step,
+// and unknownMessage is the error for a name without a parser.
 func readSteps[S any](r *Reader, list, nameField, unknownMessage string, parsers map[string]StepParser[S]) []Step[S] {
 	var steps []Step[S]
 	for i, text := range ReadOr(r, list, rawjson.AsArray, nil) {
@@ -82,7 +84,8 @@ func readSteps[S any](r *Reader, list, nameField, unknownMessage string, parsers
 	return steps
 }
 
-// Run checks the requirements and applies the updates, until the first error or the end of the context.
+// Run checks the requirements and applies the updates, stopping at the first error or when ctx is
+// done.
 func (c *Commit[S]) Run(ctx context.Context, state S) error {
 	for _, steps := range [][]Step[S]{c.Requirements, c.Updates} {
 		for _, step := range steps {
@@ -97,7 +100,7 @@ func (c *Commit[S]) Run(ctx context.Context, state S) error {
 	return nil
 }
 
-// CreateRequest has the common part of the requests to create a table and a view.
+// CreateRequest holds the fields common to createTable and createView requests.
 type CreateRequest struct {
 	Name string
 	// Location is empty if the catalog chooses the location.
@@ -105,7 +108,7 @@ type CreateRequest struct {
 	Properties *rawjson.Object
 }
 
-// ReadCreateRequest reads the common part of a request.
+// ReadCreateRequest reads the fields of a [CreateRequest].
 func ReadCreateRequest(r *Reader) CreateRequest {
 	r.checkJavaLimits()
 	request := CreateRequest{
@@ -119,7 +122,7 @@ func ReadCreateRequest(r *Reader) CreateRequest {
 	return request
 }
 
-// Property returns a property, or an empty string.
+// Property returns the value of a property, or "" if it is not set.
 func (r *CreateRequest) Property(key string) string {
 	value, _ := rawjson.AsString(r.Properties.Get(key))
 	return value

@@ -9,15 +9,15 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// List is a list in metadata, such as the schemas or the snapshots. It keeps the text of its items. The zero value is an
-// empty list.
+// List is a metadata list, such as the schemas or snapshots, that preserves its items' raw JSON.
+// The zero value is an empty list.
 type List[ID comparable] struct {
 	items []Item[ID]
-	// positions are the indexes in items by ID. The map is nil until it is needed.
+	// positions maps each ID to its indexes in items. It is built lazily.
 	positions map[ID][]int
-	// searches counts the lookups without positions.
+	// searches counts the linear lookups made without positions.
 	searches int
-	// removed is the number of items whose text is nil. They are no longer part of the list.
+	// removed counts tombstones: items whose text is nil, which are no longer part of the list.
 	removed int
 	// changed is true if the list has changed since it was read.
 	changed bool
@@ -29,7 +29,8 @@ type Item[ID comparable] struct {
 	Text rawjson.Value
 }
 
-// ReadList reads the list in the optional member name. Each item has its ID in the member idName.
+// ReadList reads the list in the optional field name. idName is the field that holds each item's
+// ID.
 func ReadList[ID comparable](r *Reader, name, idName string, readID func(rawjson.Value) (ID, error)) *List[ID] {
 	read := rawjson.ArrayOf(func(text rawjson.Value) (Item[ID], error) {
 		id, err := readID(rawjson.Member(text, idName))
@@ -41,7 +42,7 @@ func ReadList[ID comparable](r *Reader, name, idName string, readID func(rawjson
 	return &List[ID]{items: ReadOr(r, name, read, nil)}
 }
 
-// Items returns the items in the order of the text. The slice must not be changed.
+// Items returns the items in order. The caller must not modify the slice.
 func (l *List[ID]) Items() []Item[ID] {
 	if l.removed > 0 {
 		l.items = slices.DeleteFunc(l.items, func(i Item[ID]) bool { return i.Text == nil })
@@ -63,12 +64,12 @@ func (l *List[ID]) positionsOf(id ID) []int {
 	return l.positions[id]
 }
 
-// Has reports whether there is an item with the ID.
+// Has reports whether the list contains an item with the given ID.
 func (l *List[ID]) Has(id ID) bool { return l.Find(id) != nil }
 
-// Find returns the text of the first item with the ID, or nil.
+// Find returns the JSON of the first item with the given ID, or nil.
 func (l *List[ID]) Find(id ID) rawjson.Value {
-	const maxSearches = 32 // an append needs fewer, and they take less time than building the map
+	const maxSearches = 32 // more than an append needs, yet cheaper than building the map
 	if l.positions == nil && l.searches < maxSearches {
 		l.searches++
 		for i := range l.Items() {
@@ -93,7 +94,8 @@ func (l *List[ID]) Add(id ID, text rawjson.Value) {
 	l.changed = true
 }
 
-// Put sets the text of the item with the ID, or appends a new item. It removes further items with the same ID.
+// Put replaces the item with the given ID and removes any duplicates, or appends a new item if
+// there is none.
 func (l *List[ID]) Put(id ID, text rawjson.Value) {
 	at := l.positionsOf(id)
 	if len(at) == 0 {
@@ -106,7 +108,7 @@ func (l *List[ID]) Put(id ID, text rawjson.Value) {
 	l.changed = true
 }
 
-// Remove removes all items with the IDs and reports whether there were any.
+// Remove removes all items with the given IDs, and reports whether there were any.
 func (l *List[ID]) Remove(ids ...ID) bool {
 	before := l.removed
 	for _, id := range ids {
@@ -126,10 +128,11 @@ func (l *List[ID]) removeAt(positions []int) {
 
 // SetItems replaces all items.
 func (l *List[ID]) SetItems(items []Item[ID]) {
-	*l = List[ID]{items: slices.Clone(items), changed: true} // a part of a slice would keep the other texts in memory
+	// Clone the items, because a subslice would keep the dropped ones in memory.
+	*l = List[ID]{items: slices.Clone(items), changed: true}
 }
 
-// Text returns the items as a JSON array. If include is not nil, the array has only the items for which it returns true.
+// Text returns the items as a JSON array, filtered by include if it is not nil.
 func (l *List[ID]) Text(include func(id ID) bool) rawjson.Value {
 	texts := make([]rawjson.Value, 0, l.Len())
 	for _, item := range l.Items() {
@@ -140,14 +143,16 @@ func (l *List[ID]) Text(include func(id ID) bool) rawjson.Value {
 	return rawjson.OfArray(texts)
 }
 
-// WriteTo writes the list to a member of an object. If the list has not changed, an existing member keeps its text.
+// WriteTo stores the list in the named field of object. If the list is unchanged, an existing field
+// keeps its original JSON.
 func (l *List[ID]) WriteTo(object *rawjson.Object, name string) {
 	if l.changed || object.Get(name) == nil {
 		object.Set(name, l.Text(nil))
 	}
 }
 
-// Check returns the first error of check for the text of an item. The name describes the list in the error.
+// Check calls check on each item and returns the first error, prefixed with name and the item's
+// index.
 func (l *List[ID]) Check(name string, check func(rawjson.Value) error) error {
 	for i, item := range l.Items() {
 		if err := check(item.Text); err != nil {
@@ -157,7 +162,7 @@ func (l *List[ID]) Check(name string, check func(rawjson.Value) error) error {
 	return nil
 }
 
-// CheckUnique returns an error if two items have the same ID. The name describes the list in the error.
+// CheckUnique returns an error, prefixed with name, if two items have the same ID.
 func (l *List[ID]) CheckUnique(name string) error {
 	for _, item := range l.Items() {
 		if len(l.positionsOf(item.ID)) > 1 {
@@ -167,7 +172,7 @@ func (l *List[ID]) CheckUnique(name string) error {
 	return nil
 }
 
-// Elements visits the texts of the items, for [rawjson.Object.Pack].
+// Elements iterates over the items' JSON, for [rawjson.Object.Pack].
 func (l *List[ID]) Elements(yield func(*rawjson.Value) bool) {
 	for i := range l.Items() {
 		if !yield(&l.items[i].Text) {
@@ -176,27 +181,29 @@ func (l *List[ID]) Elements(yield func(*rawjson.Value) bool) {
 	}
 }
 
-// Freeze frees the memory that only changes need. Until the next change, Clone, Items, Len and Text are safe for
-// concurrent use.
+// Freeze releases the memory needed only for modifications. Until the next modification, Clone,
+// Items, Len and Text are safe for concurrent use.
 func (l *List[ID]) Freeze() { *l = List[ID]{items: l.Items(), changed: l.changed} }
 
-// Clone returns a copy that can be changed independently. It has the capacity for one more item.
+// Clone returns an independent copy with capacity for one more item.
 func (l *List[ID]) Clone() *List[ID] {
 	return &List[ID]{items: append(make([]Item[ID], 0, l.Len()+1), l.Items()...), changed: l.changed}
 }
 
-// NumberedList is a list in which the catalog assigns the IDs: schemas, partition specs, sort orders, view versions. If
-// an item is added again, it keeps its ID.
+// NumberedList is a list whose IDs the catalog assigns: schemas, partition specs, sort orders or
+// view versions. Adding an existing item again reuses its ID.
 type NumberedList struct {
 	List[int]
-	// ids has the ID of each item by its key. next is higher than all IDs. Both are computed by the first AssignID.
+	// ids maps each item's key to its ID, and next is higher than every ID. The first call to
+	// AssignID computes both.
 	ids  map[string]int
 	next int
-	// Last is the ID of the item that the same commit added last, or nil. Updates refer to it by -1.
+	// Last is the ID of the item most recently added by this commit, or nil. Updates refer to it as
+	// -1.
 	Last *int
 }
 
-// ReadNumberedList reads the list in the optional member name. Each item has its ID in the member idName.
+// ReadNumberedList is like [ReadList] for a NumberedList.
 func ReadNumberedList(r *Reader, name, idName string) *NumberedList {
 	return &NumberedList{List: *ReadList(r, name, idName, rawjson.AsInt32)}
 }
@@ -210,9 +217,9 @@ func (l *NumberedList) Freeze() {
 // Clone returns a copy for another commit.
 func (l *NumberedList) Clone() *NumberedList { return &NumberedList{List: *l.List.Clone()} }
 
-// AssignID returns the ID for an item. If the list has an equal item, AssignID returns the ID of that item. Otherwise it
-// returns a new ID, which is higher than all others and at least minimum, and the caller must add the item. Two items are
-// equal if keyOf returns the same key for their texts.
+// AssignID returns the ID for an item. If the list contains an equal item, meaning one for which
+// keyOf returns the same key, its ID is reused. Otherwise AssignID returns a new ID that is higher
+// than all others and at least minimum, and the caller must add the item.
 func (l *NumberedList) AssignID(
 	text rawjson.Value, minimum int, keyOf func(rawjson.Value) (string, error),
 ) (id int, isNew bool, err error) {
@@ -244,8 +251,8 @@ func (l *NumberedList) AssignID(
 	return id, isNew, nil
 }
 
-// ResolveLastID returns id, or [NumberedList.Last] if id is -1. If the commit has not added an item, -1 is an error. The
-// noun describes an item in the error, as in "sort order".
+// ResolveLastID returns id, or [NumberedList.Last] if id is -1. It is an error to pass -1 before
+// the commit has added an item; noun, such as "sort order", names the item in that error.
 func (l *NumberedList) ResolveLastID(id int, noun string) (int, error) {
 	switch {
 	case id != -1:

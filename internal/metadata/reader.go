@@ -5,20 +5,21 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// Reader reads the members of a JSON object. It keeps the first error, so callers check [Reader.Err] only once.
+// Reader reads the fields of a JSON object. It records the first error, so callers need to check
+// [Reader.Err] only once.
 type Reader struct {
 	Object *rawjson.Object
 	noun   string
 	err    error
 }
 
-// NewReader returns a reader of a JSON object. The text must be valid JSON. The noun describes the object in errors, such as
-// "rename request" in "Invalid rename request: missing field source".
+// NewReader returns a reader for the object in text, which must be valid JSON. noun describes the
+// object in errors, such as "rename request" in "Invalid rename request: missing field source".
 func NewReader(noun string, text rawjson.Value) *Reader {
 	return newReaderWithParser(noun, text, rawjson.SplitObject)
 }
 
-// ReadRequest validates a request body and returns a reader of its object.
+// ReadRequest validates a request body and returns a reader for it.
 func ReadRequest(noun string, body []byte) *Reader {
 	return newReaderWithParser(noun, body, rawjson.Parse)
 }
@@ -36,18 +37,18 @@ func newReaderWithParser(noun string, text rawjson.Value, parse func(rawjson.Val
 // Err returns the first error, or nil. Its kind is [fault.Invalid].
 func (r *Reader) Err() error { return r.err }
 
-// Fail records an error.
+// Fail records an error, unless one is already recorded.
 func (r *Reader) Fail(format string, args ...any) {
 	if r.err == nil {
 		r.err = fault.New(fault.Invalid, "Invalid "+r.noun+": "+format, args...)
 	}
 }
 
-// Has reports whether a member exists and is not null.
+// Has reports whether a field exists and is not null.
 func (r *Reader) Has(name string) bool { return r.Object.Get(name) != nil }
 
-// RefuseNull records an error if one of the members is null. Java reads some optional members only if they are absent
-// or have a value.
+// RefuseNull records an error if any of the named fields is null. Java can read some optional
+// fields only if they are absent or non-null.
 func (r *Reader) RefuseNull(names ...string) {
 	for _, name := range names {
 		if r.Object.Has(name) && !r.Has(name) {
@@ -56,7 +57,8 @@ func (r *Reader) RefuseNull(names ...string) {
 	}
 }
 
-// checkJavaLimits records an error if Java could not parse metadata with a part of the object.
+// checkJavaLimits records an error if a field's value would make the metadata too large or deep for
+// Java to parse.
 func (r *Reader) checkJavaLimits() {
 	for name, value := range r.Object.All() {
 		if err := rawjson.CheckJavaLimits(value); err != nil {
@@ -65,7 +67,7 @@ func (r *Reader) checkJavaLimits() {
 	}
 }
 
-// Read reads a required member with a function such as [rawjson.AsInt64].
+// Read reads a required field with a function such as [rawjson.AsInt64].
 func Read[T any](r *Reader, name string, read func(rawjson.Value) (T, error)) T {
 	if !r.Has(name) {
 		r.Fail("missing field %s", name)
@@ -79,7 +81,7 @@ func Read[T any](r *Reader, name string, read func(rawjson.Value) (T, error)) T 
 	return value
 }
 
-// ReadOr reads an optional member, or returns a default.
+// ReadOr reads an optional field, or returns defaultValue.
 func ReadOr[T any](r *Reader, name string, read func(rawjson.Value) (T, error), defaultValue T) T {
 	if !r.Has(name) {
 		return defaultValue
@@ -87,7 +89,7 @@ func ReadOr[T any](r *Reader, name string, read func(rawjson.Value) (T, error), 
 	return Read(r, name, read)
 }
 
-// ReadOptional reads an optional member, or returns nil.
+// ReadOptional reads an optional field, or returns nil.
 func ReadOptional[T any](r *Reader, name string, read func(rawjson.Value) (T, error)) *T {
 	if !r.Has(name) {
 		return nil
@@ -99,7 +101,7 @@ func ReadOptional[T any](r *Reader, name string, read func(rawjson.Value) (T, er
 // Int64 reads a required integer.
 func (r *Reader) Int64(name string) int64 { return Read(r, name, rawjson.AsInt64) }
 
-// Int32 reads a required integer of 32 bits.
+// Int32 reads a required 32-bit integer.
 func (r *Reader) Int32(name string) int { return Read(r, name, rawjson.AsInt32) }
 
 // String reads a required string.
@@ -113,11 +115,12 @@ func (r *Reader) StringList(name string) []string {
 	return Read(r, name, rawjson.ArrayOf(rawjson.AsString))
 }
 
-// Value reads a required value of any type. It removes members as [WithoutNulls] does.
+// Value reads a required value of any type, removing null fields as [WithoutNulls] does.
 func (r *Reader) Value(name string) rawjson.Value { return Read(r, name, WithoutNulls) }
 
-// WithoutNulls removes members that are null. They mean the same as absent members, but some clients cannot load a
-// table that has them. Nulls in the default value of a column remain, because they are values of fields.
+// WithoutNulls removes null fields. They are equivalent to absent fields, but some clients can't
+// load a table that contains them. Nulls inside a column's default value are kept, because they are
+// data.
 func WithoutNulls(text rawjson.Value) (rawjson.Value, error) {
 	return rawjson.WithoutNulls(text, "initial-default", "write-default"), nil
 }

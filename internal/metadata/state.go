@@ -1,14 +1,14 @@
-// Package metadata has the common parts of tables and views in the metadata engine.
+// Package metadata contains the parts of the metadata engine that tables and views share.
 //
-// The engine reads and changes the metadata files of tables and views. It knows neither HTTP nor a database. To apply a
-// commit, a catalog
+// The engine reads and updates table and view metadata files, and knows nothing about HTTP or
+// databases. To apply a commit, a catalog
 //
 //   - reads the current metadata file,
 //   - parses the request with tables.ParseCommit and applies it with tables.Commit.Apply,
-//   - writes the new file,
-//   - changes the table's entry in its database by compare-and-swap.
+//   - writes the new file, and
+//   - updates the table's database entry with a compare-and-swap.
 //
-// After a conflict, it deletes the new file and applies the same commit to the table's new state.
+// After a conflict, it deletes the new file and reapplies the commit to the table's latest state.
 package metadata
 
 import (
@@ -25,14 +25,14 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/schemas"
 )
 
-// State is the common part of the metadata of a table and a view, while a request changes it.
+// State holds the metadata common to tables and views while a request modifies it.
 type State struct {
-	// Object has all members. Members without a field in a state keep their text.
+	// Object holds every JSON field. Those with no counterpart in the state are preserved verbatim.
 	Object         *rawjson.Object
 	UUID, Location string
 	Properties     *rawjson.Object
 	Schemas        *NumberedList
-	// Now is the time of the commit in milliseconds since 1970.
+	// Now is the commit time in Unix milliseconds.
 	Now int64
 	// New is true if the request creates the table or view.
 	New bool
@@ -40,7 +40,8 @@ type State struct {
 	Changed bool
 }
 
-// ReadState reads the common members. The member uuidName has the UUID, which old tables may lack.
+// ReadState reads the common fields. uuidName is the field that holds the UUID, which old tables
+// may lack.
 func ReadState(r *Reader, uuidName string) State {
 	return State{
 		Object:     r.Object,
@@ -70,8 +71,8 @@ func (s *State) CheckFile() error {
 	return cmp.Or(s.Schemas.CheckUnique("schemas"), s.Schemas.Check("schemas", schemas.CheckStored))
 }
 
-// AssignUUID sets the UUID. It cannot change later, because clients use it to notice that a table was dropped and
-// created again.
+// AssignUUID sets the UUID. It can't be changed later, because clients rely on it to detect that a
+// table was dropped and recreated.
 func (s *State) AssignUUID(id string) error {
 	if _, err := uuid.Parse(id); err != nil || len(id) != len(uuid.Nil.String()) {
 		return fault.New(fault.IllegalArgument, "Invalid uuid: %s", id)
@@ -96,7 +97,7 @@ func (s *State) SetLocation(location string) error {
 	return nil
 }
 
-// SetProperties adds and changes properties.
+// SetProperties adds or updates properties.
 func (s *State) SetProperties(updates *rawjson.Object) error {
 	for key, value := range updates.All() {
 		if old := s.Properties.Get(key); old == nil || !rawjson.Equal(old, value) {
@@ -107,7 +108,7 @@ func (s *State) SetProperties(updates *rawjson.Object) error {
 	return nil
 }
 
-// RemoveProperties removes the properties that exist.
+// RemoveProperties removes the given properties, ignoring any that don't exist.
 func (s *State) RemoveProperties(keys []string) error {
 	for _, key := range keys {
 		s.Changed = s.Properties.Delete(key) || s.Changed
@@ -115,7 +116,7 @@ func (s *State) RemoveProperties(keys []string) error {
 	return nil
 }
 
-// StringProperty returns a property, or a default.
+// StringProperty returns a property's value, or defaultValue if it is unset or empty.
 func (s *State) StringProperty(key, defaultValue string) string {
 	if value, err := rawjson.AsString(s.Properties.Get(key)); err == nil && value != "" {
 		return value
@@ -123,12 +124,13 @@ func (s *State) StringProperty(key, defaultValue string) string {
 	return defaultValue
 }
 
-// BoolProperty reports whether a property is "true". If the property is not set, it returns the default.
+// BoolProperty reports whether a property is "true". If the property is not set, it returns the
+// default.
 func (s *State) BoolProperty(key string, defaultValue bool) bool {
 	return strings.EqualFold(s.StringProperty(key, strconv.FormatBool(defaultValue)), "true")
 }
 
-// IntProperty returns a property that must be an integer, or a default.
+// IntProperty parses a property as an integer, or returns defaultValue if it is unset.
 func (s *State) IntProperty(key string, defaultValue int) (int, error) {
 	value, err := rawjson.AsString(s.Properties.Get(key))
 	if err != nil {
@@ -141,7 +143,8 @@ func (s *State) IntProperty(key string, defaultValue int) (int, error) {
 	return int(n), nil
 }
 
-// AddCheckedSchema adds a schema that was checked before. If an equal schema exists, it returns the ID of that schema.
+// AddCheckedSchema adds an already validated schema and returns its ID. If an equivalent schema
+// exists, its ID is reused.
 func (s *State) AddCheckedSchema(text rawjson.Value) (id int, isNew bool, err error) {
 	id, isNew, err = s.Schemas.AssignID(text, 0, schemas.EqualityKey)
 	if err != nil || !isNew {
@@ -157,9 +160,9 @@ func (s *State) AddCheckedSchema(text rawjson.Value) (id int, isNew bool, err er
 	return id, true, nil
 }
 
-// NextFileLocation returns the location of the next metadata file, such as
-// "s3://bucket/t/metadata/00002-<uuid>.metadata.json". The number follows that of the previous file, or is 0.
-// Properties can set the folder and the compression.
+// NextFileLocation returns the location for the next metadata file, such as
+// "s3://bucket/t/metadata/00002-<uuid>.metadata.json". The number is one more than the previous
+// file's, or 0. Properties can override the directory and the compression.
 func (s *State) NextFileLocation(previous, uuid string) (string, error) {
 	suffix := ".metadata.json"
 	switch codec := s.StringProperty("write.metadata.compression-codec", "none"); strings.ToLower(codec) {
@@ -178,11 +181,11 @@ func (s *State) NextFileLocation(previous, uuid string) (string, error) {
 	return fmt.Sprintf("%s/%05d-%s%s", strings.TrimRight(dir, "/"), number, uuid, suffix), nil
 }
 
-// Identity has the UUID and the location of a table or view.
+// Identity holds the UUID and location of a table or view.
 type Identity struct{ UUID, Location string }
 
-// ReadIdentity reads the UUID and the location in a metadata file. The member uuidName has the UUID, which old tables may
-// lack.
+// ReadIdentity reads the UUID and location from a metadata file. uuidName is the field that holds
+// the UUID, which old tables may lack.
 func ReadIdentity(metadataLocation string, metadata []byte, uuidName string) (*Identity, error) {
 	r := NewReader("metadata", metadata)
 	identity := &Identity{ReadOr(r, uuidName, rawjson.AsString, ""), r.String("location")}
@@ -192,8 +195,8 @@ func ReadIdentity(metadataLocation string, metadata []byte, uuidName string) (*I
 	return identity, nil
 }
 
-// FileError adds the location of a metadata file to an error in reading it. It removes the [fault.Kind], because the client
-// did not cause the error.
+// FileError annotates an error from reading a metadata file with the file's location. It drops the
+// [fault.Kind], because the client didn't cause the error.
 func FileError(location string, err error) error {
 	return fmt.Errorf("metadata file %s: %s", location, err.Error())
 }

@@ -1,4 +1,4 @@
-// Package paging divides a sorted list of names into the pages of Iceberg's list operations.
+// Package paging paginates a sorted list of names for Iceberg's list operations.
 package paging
 
 import (
@@ -11,21 +11,20 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Page is the part of a sorted list that a request asks for. It starts after the last name
-// of the previous page. So names that are added or removed between two requests do not make
-// the client skip or repeat names.
+// Page is the requested part of a sorted list. It starts after the previous page's last name, so
+// adding or removing names between requests never makes the client skip or repeat one.
 type Page struct {
 	// After is the last name of the previous page. It is empty for the first page.
 	After string
-	// list identifies the list. A token is valid for a single list.
+	// list identifies the list. A token is valid for only one list.
 	list string
-	// size is the largest number of names; 0 means all.
+	// size is the maximum number of names; 0 means all.
 	size int
 }
 
-// Parse parses the query parameters pageToken and pageSize. Without a token the
-// page contains the whole list: clients that support pages always send a token, which is empty
-// for the first page. The error is a 400.
+// Parse parses the pageToken and pageSize query parameters. Without a token, the page contains the
+// whole list, because clients that support paging always send one, even if it is empty for the
+// first page. Errors are 400s.
 func Parse(listID string, token *string, size *int64) (Page, error) {
 	p := Page{list: listID}
 	if size != nil && *size < 1 {
@@ -53,7 +52,7 @@ func (p Page) Limit() int {
 	if p.size == 0 {
 		return 0
 	}
-	return p.size + 1 // the additional name shows that this is not the last page
+	return p.size + 1 // one extra name reveals whether another page follows
 }
 
 // Select returns the names of the page, and the token for the next page, which is empty on the
@@ -72,8 +71,8 @@ func (p Page) Select(names []string) (_ []string, next string) {
 	return names[:p.size], base64.RawURLEncoding.EncodeToString(token)
 }
 
-// checksum returns the checksum in the token for the names greater than after. It detects
-// tokens that were cut off or that belong to another list.
+// checksum returns the checksum for a token that resumes at after. It detects tokens that were
+// truncated or belong to another list.
 func (p Page) checksum(after string) uint32 {
 	return crc32.ChecksumIEEE([]byte(p.list + "\x00" + after))
 }

@@ -1,4 +1,4 @@
-// Package proxy is the HTTP handler of cmd/proxy.
+// Package proxy implements the HTTP handler for cmd/proxy.
 package proxy
 
 import (
@@ -18,28 +18,29 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Handler forwards the requests of engines through a client.Transport.
+// Handler forwards engine requests to a catalog through a client.Transport.
 type Handler struct {
 	catalog   *url.URL
 	hidesKeys bool
 	log       *slog.Logger
 	forward   *httputil.ReverseProxy
 	origins   *http.CrossOriginProtection
-	// configCallsCatalog is true if the configuration lets the storage clients of all tables call the catalog.
+	// configCallsCatalog is true if the catalog-wide configuration may make any table's storage
+	// client call the catalog.
 	configCallsCatalog atomic.Bool
 }
 
-// NewBase returns the transport for the connections to the catalog. It uses HTTP/1.1, as engines do.
-// With HTTP/2, one dead connection would take the responses of all requests with it.
+// NewBase returns the transport for connections to the catalog. Like the engines, it uses HTTP/1.1;
+// with HTTP/2, one dead connection would lose the responses to all in-flight requests.
 func NewBase() *http.Transport {
 	base := http.DefaultTransport.(*http.Transport).Clone()
 	base.MaxIdleConnsPerHost = base.MaxIdleConns
-	base.Protocols, base.TLSClientConfig, base.TLSNextProto = &http.Protocols{}, nil, nil // the clone offers HTTP/2
+	base.Protocols, base.TLSClientConfig, base.TLSNextProto = &http.Protocols{}, nil, nil // disable HTTP/2
 	base.Protocols.SetHTTP1(true)
 	return base
 }
 
-// New returns the Handler for a catalog. The caller sets options.Base; see NewBase.
+// New returns a Handler for catalog. The caller should set options.Base; see [NewBase].
 func New(catalog *url.URL, options client.Options, log *slog.Logger) (*Handler, error) {
 	options.Operations, options.ResolveCommits = generated.Operations, true
 	options.OnAttempt = func(a client.Attempt) {
@@ -62,8 +63,9 @@ func New(catalog *url.URL, options client.Options, log *slog.Logger) (*Handler, 
 	return p, nil
 }
 
-// ServeHTTP refuses web pages, which could otherwise reach the catalog through the user's browser.
-// The check of the host covers a page whose name resolves to loopback (DNS rebinding).
+// ServeHTTP forwards r to the catalog. It rejects cross-origin requests, with which a web page
+// could reach the catalog through the user's browser, and checks the Host header to defeat DNS
+// rebinding. It also rejects SigV4-signed requests.
 func (p *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case p.origins.Check(r) != nil:
@@ -83,7 +85,7 @@ func IsLoopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
 }
 
-// writeFailure responds to a request that has no final response of the catalog.
+// writeFailure responds to a request that got no final response from the catalog.
 func (p *Handler) writeFailure(w http.ResponseWriter, r *http.Request, err error) {
 	p.log.Warn("request failed", "method", r.Method, "path", r.URL.EscapedPath(), "error", err)
 	message := "onceberg proxy: " + strings.TrimPrefix(err.Error(), "client: ")
@@ -91,9 +93,9 @@ func (p *Handler) writeFailure(w http.ResponseWriter, r *http.Request, err error
 	switch {
 	case !isFromRetries:
 		writeError(w, http.StatusBadGateway, "ServiceFailureException", message)
-	case errors.Is(err, client.ErrUnresolved): // a repetition by the engine is safe, and checks the table again
+	case errors.Is(err, client.ErrUnresolved): // the engine may safely retry, which rechecks the table
 		writeError(w, http.StatusInternalServerError, runtime.TypeStateUnknown, message)
-	case failure.StateUnknown: // DuckDB would repeat the request after a 500
+	case failure.StateUnknown: // a 500 would make DuckDB retry
 		writeError(w, http.StatusBadGateway, runtime.TypeStateUnknown, message)
 	case errors.Is(err, client.ErrBodyTooLarge):
 		writeError(w, http.StatusRequestEntityTooLarge, "BadRequestException", message)
@@ -107,5 +109,5 @@ func writeError(w http.ResponseWriter, status int, errorType, message string) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
 	body := map[string]generated.ErrorModel{"error": {Code: int64(status), Type: errorType, Message: message}}
-	_ = json.NewEncoder(w).Encode(body) // the engine may have gone
+	_ = json.NewEncoder(w).Encode(body) // the engine may have disconnected
 }

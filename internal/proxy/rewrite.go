@@ -15,14 +15,16 @@ import (
 const maxConfigSize = 1 << 20
 
 func (p *Handler) rewriteRequest(r *httputil.ProxyRequest) {
-	// Nessie's prefix contains "|". With it, net/url would encode the path anew, and turn %2F into "/".
+	// Nessie's prefix contains "|", which would make net/url re-encode the path and turn %2F into
+	// "/".
 	r.Out.URL.RawPath = strings.ReplaceAll(r.Out.URL.RawPath, "|", "%7C")
 	r.SetURL(p.catalog)
 	r.Out.URL.RawQuery = r.In.URL.RawQuery // ReverseProxy drops parameters with a semicolon
-	r.Out.Header.Del("Accept-Encoding")    // net/http then asks for gzip, and decompresses the response
+	r.Out.Header.Del("Accept-Encoding")    // let net/http negotiate gzip and decompress
 }
 
-// rewriteResponse keeps the engine on the proxy, and web pages away from the responses.
+// rewriteResponse keeps the engine pointed at the proxy, and stops web pages from reading
+// responses.
 func (p *Handler) rewriteResponse(response *http.Response) error {
 	response.Header.Del("Access-Control-Allow-Origin")
 	if target, err := response.Location(); err == nil && response.StatusCode/100 == 3 {
@@ -41,7 +43,8 @@ func (p *Handler) rewriteResponse(response *http.Response) error {
 	return nil
 }
 
-// rewriteConfig removes the property uri, with which Nessie and Lakekeeper send the engine to their own URL.
+// rewriteConfig removes the uri property, which Nessie and Lakekeeper use to send the engine to
+// their own URL.
 func (p *Handler) rewriteConfig(response *http.Response) error {
 	var config object
 	if err := json.NewDecoder(io.LimitReader(response.Body, maxConfigSize)).Decode(&config); err != nil {

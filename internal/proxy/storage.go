@@ -12,27 +12,27 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// The storage clients of an engine call the catalog to renew credentials, to sign requests and to get
-// tokens. They take its URL from the property uri, and they also run on machines without the proxy.
+// An engine's storage clients call the catalog to refresh credentials, sign requests and get
+// tokens. They take its URL from the uri property, and may run on machines that have no proxy.
 
 const (
 	refreshSuffix = "refresh-credentials-endpoint" // for S3, Google Cloud Storage and Azure
-	// maxTableSize limits the memory for a response. A larger response stays unchanged.
+	// maxTableSize limits the memory used for a response. Larger responses pass through unchanged.
 	maxTableSize = 1 << 30
-	// maxReservedSize limits the memory that a Content-Length reserves before the body has arrived.
+	// maxReservedSize limits how much is preallocated on the strength of Content-Length alone.
 	maxReservedSize = 32 << 20
 )
 
-// object is a JSON object whose members keep their values.
+// object is a JSON object whose values are kept as raw JSON.
 type object map[string]json.RawMessage
 
-// text returns a member that is a string, or "".
+// text returns the named field if it is a string, or "".
 func (o object) text(name string) (text string) {
 	_ = json.Unmarshal(o[name], &text)
 	return text
 }
 
-// child returns a member that is an object, or an empty object.
+// child returns the named field if it is an object, or an empty object.
 func (o object) child(name string) object {
 	var child object
 	if json.Unmarshal(o[name], &child) != nil || child == nil {
@@ -42,19 +42,20 @@ func (o object) child(name string) object {
 }
 
 func encode[T string | object | []object](value T) json.RawMessage {
-	text, _ := json.Marshal(value) // all members are valid JSON
+	text, _ := json.Marshal(value) // all values are valid JSON
 	return text
 }
 
-// callsCatalog reports whether a response may have settings with which storage clients call the catalog.
+// callsCatalog reports whether text may contain settings that make storage clients call the
+// catalog.
 func callsCatalog(text []byte) bool {
 	return slices.ContainsFunc([]string{refreshSuffix, "storage-credentials", "remote-signing", "signer"}, func(word string) bool {
 		return bytes.Contains(text, []byte(word))
 	})
 }
 
-// rewriteStorageSettings puts the catalog's own URL into the settings of a table, a scan or a
-// credential. Engines send no commits to this URL.
+// rewriteStorageSettings inserts the catalog's real URL into the settings of a table, scan or
+// credential. Engines don't send commits to that URL.
 func (p *Handler) rewriteStorageSettings(response *http.Response) error {
 	var buffer bytes.Buffer
 	buffer.Grow(int(min(max(response.ContentLength, 0), maxReservedSize)) + bytes.MinRead)
@@ -91,7 +92,8 @@ func (p *Handler) rewriteStorageSettings(response *http.Response) error {
 	return nil
 }
 
-// setURI sets uri in the member config, unless the catalog has set it. It returns the value.
+// setURI sets uri in parent's config field, unless the catalog already did, and returns the
+// effective value.
 func setURI(parent object, uri string) string {
 	config := parent.child("config")
 	if config.text("uri") == "" {
@@ -102,7 +104,7 @@ func setURI(parent object, uri string) string {
 	return config.text("uri")
 }
 
-// resolveEndpoints makes the endpoints for new credentials absolute, by the rule of Iceberg's Java library.
+// resolveEndpoints makes credential refresh endpoints absolute, as Iceberg's Java library does.
 func resolveEndpoints(properties object, uri string) {
 	for name := range properties {
 		path := properties.text(name)
@@ -112,7 +114,7 @@ func resolveEndpoints(properties object, uri string) {
 	}
 }
 
-// mayHaveStorageSettings is true for the requests about tables, except commits.
+// mayHaveStorageSettings reports whether r is a table request other than a commit.
 func mayHaveStorageSettings(r *http.Request) bool {
 	_, rest, _ := strings.Cut(r.URL.EscapedPath(), "/namespaces/")
 	segments := strings.Split(rest, "/")

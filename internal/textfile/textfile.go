@@ -1,4 +1,4 @@
-// Package textfile reads text files in the forms in which editors and shells save them.
+// Package textfile reads size-limited text files in the encodings that editors and shells produce.
 package textfile
 
 import (
@@ -10,7 +10,7 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Read returns the content of a file as [Decode] converts it. It enforces [MaxSize].
+// Read returns a file's content as converted by [Decode]. It enforces [MaxSize].
 func Read(path string) (string, error) {
 	content, err := ReadBytes(path)
 	if err != nil {
@@ -25,9 +25,9 @@ func Read(path string) (string, error) {
 
 var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 
-// Decode returns text without byte order marks, and with "\n" as the end of each line. It converts UTF-16
-// with a byte order mark, which PowerShell writes, to UTF-8. Other bytes that are not UTF-8 stay unchanged,
-// because they may be in a comment.
+// Decode strips byte order marks and normalizes line endings to "\n". It converts UTF-16 with a
+// byte order mark, as written by PowerShell, to UTF-8. Other invalid UTF-8 is left alone, because
+// it may be in a comment.
 func Decode(content []byte) (string, error) {
 	content, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), content)
 	if err != nil {
@@ -36,6 +36,6 @@ func Decode(content []byte) (string, error) {
 	if before, _, found := bytes.Cut(content, []byte{0}); found {
 		return "", fmt.Errorf("line %d has a zero byte; save the file as UTF-8", 1+bytes.Count(before, []byte("\n")))
 	}
-	// Concatenated files have further byte order marks at the start of lines.
+	// Concatenated files can have more byte order marks at the start of a line.
 	return strings.ReplaceAll(lineEnds.Replace(string(content)), "\n\ufeff", "\n"), nil
 }

@@ -1,4 +1,4 @@
-// Package version reports the version of onceberg's programs.
+// Package version reports the version of onceberg's binaries.
 package version
 
 import (
@@ -8,13 +8,15 @@ import (
 	"runtime/debug"
 )
 
-// release is the module version of a program in a release archive. scripts/dist sets it with the linker's flag -X.
+// release is the module version of a binary in a release archive. scripts/dist sets it with
+// -ldflags -X.
 var release string
 
-// checkout is the folder in which "make install" has run. It sets this variable because -trimpath hides the folder.
+// checkout is the directory where "make install" ran. The Makefile sets it, because -trimpath hides
+// that path.
 var checkout string
 
-// Checkout returns the folder of the source from which this program was built, or "" if it is unknown.
+// Checkout returns the source directory that this binary was built from, or "" if it is unknown.
 func Checkout() string {
 	if _, file, _, _ := runtime.Caller(0); checkout == "" && filepath.IsAbs(file) {
 		return filepath.Join(filepath.Dir(file), "..", "..")
@@ -22,17 +24,18 @@ func Checkout() string {
 	return checkout
 }
 
-// Module returns the version under which the go command can download the source of this program, such as
-// v0.2.0 or a pseudo-version. It returns "" for a program that was built in a checkout, because that source may
-// not be published.
+// Module returns the version at which the go command can download this binary's source, such as
+// v0.2.0 or a pseudo-version. It returns "" for a binary built from a checkout, whose source may be
+// unpublished.
 func Module() string {
-	if info, ok := debug.ReadBuildInfo(); ok && release == "" && info.Main.Sum != "" { // only a downloaded module has a checksum
+	// Only a downloaded module has a checksum.
+	if info, ok := debug.ReadBuildInfo(); ok && release == "" && info.Main.Sum != "" {
 		return info.Main.Version
 	}
 	return release
 }
 
-// String returns the version for the flag --version. It is "(devel)" if the build has recorded no version.
+// String returns the version to print for --version, or "(devel)" if the build recorded none.
 func String() string {
 	var recorded string
 	if info, ok := debug.ReadBuildInfo(); ok {

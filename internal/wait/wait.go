@@ -1,4 +1,4 @@
-// Package wait pauses a goroutine until a time has passed or its context is done.
+// Package wait provides cancelable sleeps and jitter.
 package wait
 
 import (
@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// For returns nil after d, or the error of ctx if ctx is done first.
+// For returns nil after d, or ctx.Err() if ctx is done first.
 func For(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

@@ -9,21 +9,23 @@ import (
 
 type limitKey struct{}
 
-// WithLimit returns a context in which [Hold] counts against a limit.
+// WithLimit returns a context in which [Hold] counts against l.
 func WithLimit(ctx context.Context, l *Limit) context.Context {
 	return context.WithValue(ctx, limitKey{}, l)
 }
 
-// HasReserved reports whether the work of ctx holds a part of the limit. Small metadata needs none.
+// HasReserved reports whether ctx's work holds any reservation. Small metadata doesn't need one.
 func HasReserved(ctx context.Context) bool {
 	r := reservationOf(ctx)
 	return r != nil && r.holdsAny()
 }
 
-// Hold calls read for work outside of a request, and keeps the bytes that read reserves until release is called. Call release
-// also after an error. Without [WithLimit], Hold only calls read.
+// Hold calls read for work outside a request, and keeps whatever read reserves until release is
+// called. The caller must call release even after an error. Without [WithLimit], Hold just calls
+// read.
 //
-// If the limit has no room, Hold frees the bytes and calls read again, until ctx ends. So two readers never wait for each other.
+// If the limit is exhausted, Hold releases the reservation and calls read again until ctx is done,
+// so two readers can't deadlock.
 func Hold[T any](ctx context.Context, read func(context.Context) (T, error)) (result T, release func(), err error) {
 	l, ok := ctx.Value(limitKey{}).(*Limit)
 	if !ok {

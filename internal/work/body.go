@@ -8,21 +8,22 @@ import (
 	"time"
 )
 
-// The server reads the rest of a refused body as long as drainChunk bytes arrive within each drainTimeout.
+// The server keeps draining a rejected body as long as drainChunk bytes arrive every drainTimeout.
 const (
 	drainChunk   = 512 << 10
 	drainTimeout = 10 * time.Second
 )
 
-// limitedBody is a request body that reserves its whole size when more than smallSize bytes have arrived. If bodies
-// reserved each part on arrival, incomplete bodies could fill the limit, and none would finish.
+// limitedBody is a request body that reserves its full size once more than smallSize bytes have
+// arrived. If bodies reserved memory incrementally, partial bodies could exhaust the limit and none
+// would finish.
 type limitedBody struct {
 	io.ReadCloser
 	ctx        context.Context
 	connection *http.ResponseController
-	header     http.Header // of the response
+	header     http.Header // response header
 	reserved   *reservation
-	size       int64 // announced, or else the largest possible size
+	size       int64 // Content-Length, or the maximum if unknown
 	received   int64
 	slowTimer  *time.Timer
 
@@ -34,10 +35,10 @@ type bodyState int
 
 const (
 	arriving       bodyState = iota
-	arrivingSlowly           // holds a part of Limit.slowBodies
+	arrivingSlowly           // counted in Limit.slowBodies
 	ended
-	rejected    // got no reservation
-	interrupted // is slow, and Limit.slowBodies is full
+	rejected    // failed to get a reservation
+	interrupted // slow while Limit.slowBodies was full
 )
 
 func newLimitedBody(w http.ResponseWriter, r *http.Request, reserved *reservation, maxBody int64) *limitedBody {
@@ -63,7 +64,8 @@ func (b *limitedBody) Read(p []byte) (int, error) {
 		b.slowTimer = time.AfterFunc(slowAfter, b.markSlow)
 	}
 	if err != nil && b.end(ended) != ended {
-		b.header.Set("Connection", "close") // an interrupted read cancels all later requests of the connection
+		// An interrupted read would cancel all later requests on this connection.
+		b.header.Set("Connection", "close")
 		return 0, BusyError()
 	}
 	return n, err
@@ -71,7 +73,8 @@ func (b *limitedBody) Read(p []byte) (int, error) {
 
 func (b *limitedBody) weight() int64 { return min(b.size, b.reserved.limit.largest) }
 
-// markSlow counts the body as slow. If slow bodies have their share already, it makes Read fail.
+// markSlow counts the body as slow. If slow bodies have already used up their share, it makes Read
+// fail.
 func (b *limitedBody) markSlow() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -98,8 +101,9 @@ func (b *limitedBody) end(state bodyState) bodyState {
 	return b.state
 }
 
-// finish runs after the handler. It discards the rest of a refused body, because many clients read the response
-// only after they have sent everything. They would otherwise see a broken connection and not the 503.
+// finish runs after the handler and drains the rest of a rejected body. Many clients read the
+// response only after sending everything, and would otherwise see a broken connection instead of
+// the 503.
 func (b *limitedBody) finish() {
 	if b.slowTimer != nil {
 		b.slowTimer.Stop()
@@ -109,7 +113,7 @@ func (b *limitedBody) finish() {
 	}
 	for left := b.size; left > 0 && b.connection.SetReadDeadline(time.Now().Add(drainTimeout)) == nil; left -= drainChunk {
 		if _, err := io.CopyN(io.Discard, b.ReadCloser, drainChunk); err != nil {
-			return // net/http closes the connection unless the body has ended
+			return // net/http closes the connection unless the body was fully read
 		}
 	}
 }

@@ -10,30 +10,31 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// The default limits of a request body.
+// Default limits for a request body.
 const (
-	// DefaultMaxBody is the size in bytes for operations that receive schemas, filters or files.
+	// DefaultMaxBody is the maximum size in bytes, for operations that receive schemas, filters or
+	// files.
 	DefaultMaxBody = 16 << 20
-	// DefaultMaxElements is the number of elements in each JSON array.
+	// DefaultMaxElements is the maximum number of elements in a JSON array.
 	DefaultMaxElements = 100_000
-	// DefaultMaxMembers is the number of members in each JSON object.
+	// DefaultMaxMembers is the maximum number of fields in a JSON object.
 	DefaultMaxMembers = 20_000
 )
 
 const (
-	// maxNesting is the limit of encoding/json.
+	// maxNesting matches encoding/json's limit.
 	maxNesting = 10_000
-	// maxDecodedEntries limits the elements and members of a whole body that is decoded into Go types. Each of them can
-	// need 200 bytes, although its text has only three.
+	// maxDecodedEntries limits the total elements and fields in a body that is decoded into Go
+	// types. Each can take 200 bytes in memory despite being only three bytes of JSON.
 	maxDecodedEntries = 1_000_000
-	// entryWeight is the reservation for each of these entries, in bytes of the limit.
+	// entryWeight is the number of bytes reserved for each such entry.
 	entryWeight = 32
 )
 
-// EntryCounter limits the entries of each array and object in a JSON text. It needs little memory, so it can run before the
-// text is decoded. It does not check that the text is JSON.
+// EntryCounter limits the number of entries in each JSON array and object. It uses little memory,
+// so it can run before decoding. It doesn't validate the JSON.
 type EntryCounter struct {
-	// MaxElements and MaxMembers are the limits for an array and for an object.
+	// MaxElements and MaxMembers are the limits per array and per object.
 	MaxElements, MaxMembers int
 
 	open              []container
@@ -46,7 +47,7 @@ type container struct {
 	noun           string
 }
 
-// Add counts the next part of the text. It returns an error if the text exceeds a limit.
+// Add counts the next chunk of input, and returns an error if a limit is exceeded.
 func (c *EntryCounter) Add(text []byte) error {
 	for _, b := range text {
 		switch {
@@ -89,25 +90,27 @@ func (c *EntryCounter) addEntry() error {
 	return nil
 }
 
-// DecodingHandler is [Limit.Handler] for a server that decodes JSON bodies into Go types. It applies the default limits
-// while the server reads a body, and reserves memory for the decoded values.
+// DecodingHandler is like [Limit.Handler], for a server that decodes JSON bodies into Go types. It
+// enforces the default limits as the body is read, and reserves memory for the decoded values.
 func (l *Limit) DecodingHandler(next http.Handler) http.Handler {
 	return l.Handler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ContentLength != 0 { // Handler has copied the request
+		if r.ContentLength != 0 { // r is Handler's copy, so it is safe to modify
 			r.Body = &decodedBody{
 				ReadCloser: http.MaxBytesReader(w, r.Body, DefaultMaxBody), ctx: r.Context(), announced: r.ContentLength,
 				isJSON:  strings.Contains(strings.ToLower(r.Header.Get("Content-Type")), "json"),
 				counter: EntryCounter{MaxElements: DefaultMaxElements, MaxMembers: DefaultMaxMembers},
 			}
-			// The guard refuses a length above its own limit without a read. Its error would then name that higher limit.
+			// The guard rejects a length above its own limit without reading the body, and its
+			// error would then cite that higher limit.
 			r.ContentLength = min(r.ContentLength, DefaultMaxBody+1)
 		}
 		next.ServeHTTP(w, r)
 	}), DefaultMaxBody)
 }
 
-// decodedBody is a request body that fails with a *runtime.Error or an *http.MaxBytesError if it exceeds a limit. The guard
-// then responds, so the refusal of a commit follows its rules.
+// decodedBody is a request body that fails with a *runtime.Error or *http.MaxBytesError when it
+// exceeds a limit. That leaves the response to the guard, so its rules for rejecting a commit still
+// apply.
 type decodedBody struct {
 	io.ReadCloser
 	ctx       context.Context
@@ -130,7 +133,8 @@ func (b *decodedBody) Read(p []byte) (int, error) {
 		return n, err
 	}
 	if b.rejection = b.check(p[:n], err == io.EOF); b.rejection != nil {
-		_, _ = io.Copy(io.Discard, b.ReadCloser) // many clients read the response only after they have sent everything
+		// Drain the body, because many clients read the response only after sending everything.
+		_, _ = io.Copy(io.Discard, b.ReadCloser)
 		return 0, b.rejection
 	}
 	return n, err

@@ -9,9 +9,10 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Reserve reserves bytes for metadata until the request of ctx ends. A later call increases the reservation to its size.
-// Call it before the request has changed anything: the error is a 503 that lets the client retry. Without [Limit.Handler],
-// Reserve has no effect.
+// Reserve reserves size bytes for metadata until ctx's request ends. Later calls grow the
+// reservation to their size rather than adding to it. Call it before the request changes anything,
+// because the error is a 503 that invites a retry. Outside [Limit.Handler] and [Hold], Reserve has
+// no effect.
 func Reserve(ctx context.Context, size int64) error {
 	if id, ok := ctx.Value(commitKey{}).(string); ok {
 		return ReserveCommit(ctx, id, size)
@@ -21,8 +22,8 @@ func Reserve(ctx context.Context, size int64) error {
 
 type commitKey struct{}
 
-// WithCommit returns a context in which [Reserve] has the effect of [ReserveCommit]. So the files that a transaction reads
-// at the same time count with their sum.
+// WithCommit returns a context in which [Reserve] behaves like [ReserveCommit], so that the sizes
+// of files that a transaction reads at the same time add up.
 func WithCommit(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, commitKey{}, id)
 }
@@ -36,7 +37,7 @@ func reserve(ctx context.Context, size int64) error {
 		if err := r.grow(ctx, r.limit.oversized, &r.oversized, 1); err != nil {
 			return err
 		}
-		goruntime.GC() // the process could otherwise hold the metadata of the previous such request too
+		goruntime.GC() // free the previous oversized request's metadata first
 	}
 	return r.grow(ctx, r.limit.metadata, &r.metadata, size)
 }
@@ -49,12 +50,13 @@ func MaxNewFile(ctx context.Context) int64 {
 	return DefaultLimit
 }
 
-// ReserveCommit is [Reserve] for a commit to metadata of the given size. It refuses metadata of more than twice
-// [MaxNewFile], because a commit needs the memory of two versions. That error is a 500: after a 4xx, the client would
-// delete the files of a commit that may have been applied before.
+// ReserveCommit is like [Reserve], for a commit to metadata of the given size. It rejects metadata
+// larger than twice [MaxNewFile], because a commit holds two versions in memory. That error is a
+// 500, since a 4xx would make the client delete the files of a commit that may already have been
+// applied.
 //
-// The sizes for different IDs add up, because a transaction may keep the metadata of all its tables. A caller that keeps
-// one table at a time passes an empty ID.
+// Sizes for different IDs add up, because a transaction may hold the metadata of all its tables. A
+// caller that holds one table at a time passes an empty ID.
 func ReserveCommit(ctx context.Context, id string, size int64) error {
 	r := reservationOf(ctx)
 	if r == nil {
@@ -70,7 +72,7 @@ func ReserveCommit(ctx context.Context, id string, size int64) error {
 	return reserve(ctx, size)
 }
 
-// addCommit records the size of one table or view, and returns the size of all that the request commits to.
+// addCommit records the size of one table or view, and returns the request's total.
 func (r *reservation) addCommit(id string, size int64) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -82,8 +84,9 @@ func (r *reservation) addCommit(id string, size int64) int64 {
 	return r.committed
 }
 
-// ReserveDecompression reserves bytes for a compressed file and its decoder, until release is called. The error is that of
-// [Reserve]. These bytes have their own pool, so that requests that hold them can still get the memory for the result.
+// ReserveDecompression reserves size bytes for a compressed file and its decoder until release is
+// called. Errors are as for [Reserve]. These bytes come from a separate pool, so that a request
+// holding them can still reserve memory for the result.
 func ReserveDecompression(ctx context.Context, size int64) (release func(), _ error) {
 	r := reservationOf(ctx)
 	if r == nil || size <= smallSize {

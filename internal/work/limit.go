@@ -1,11 +1,14 @@
-// Package work limits the bytes on which a server works at the same time, and so its memory.
+// Package work bounds a server's memory use by limiting how many bytes it processes at once. Start
+// with [Limit.Handler] and [Reserve].
 //
-// Half of a limit is for request bodies, and half for the metadata and plans that handlers read and write. The server holds
-// several copies of these bytes. Other large responses have one copy, and may have the size of the limit in addition.
+// Half of a limit is for request bodies, and half for the metadata and scan plans that handlers
+// read and write. The server holds several copies of those bytes. Other large responses exist in a
+// single copy, and may together use up to the limit again.
 //
-// A request reserves in the order body, decoded body, plan, compressed file, metadata, response. So two requests wait for each
-// other only if both increase a reservation, and then one of them gets a 503. Plans count as metadata too, but leave room for
-// the largest reservation.
+// A request reserves in a fixed order: body, decoded body, plan, compressed file, metadata,
+// response. Two requests can therefore block each other only if both grow an existing reservation,
+// in which case one of them gets a 503. Plans also count as metadata, but always leave room for the
+// largest reservation.
 package work
 
 import (
@@ -22,37 +25,41 @@ import (
 )
 
 const (
-	// DefaultLimit is the default for [NewLimit], in bytes. It suits a process with 1 GiB of memory.
+	// DefaultLimit is the default for [NewLimit], in bytes. It suits a process with 1 GiB of
+	// memory.
 	DefaultLimit = 128 << 20
 	// smallSize is the size up to which bodies and metadata need no reservation.
 	smallSize = 64 << 10
 	// maxWait is how long a request waits for a reservation.
 	maxWait = 2 * time.Second
-	// slowAfter is the time after which a client that still sends is slow. It is shorter than maxWait, so that
-	// a request behind a slow client still gets its reservation.
+	// slowAfter is how long a client may take to send its body before it counts as slow. It is
+	// shorter than maxWait, so that a request queued behind a slow client still gets its
+	// reservation.
 	slowAfter = time.Second
 )
 
-// Limit is the allowance of a server. It is safe for concurrent use.
+// Limit is a server's memory budget. It is safe for concurrent use.
 type Limit struct {
 	bodies, metadata *semaphore.Weighted
-	// slowBodies is the part of bodies that slow senders may keep.
+	// slowBodies is the share of bodies that slow senders may hold.
 	slowBodies *semaphore.Weighted
-	// decoded is for the Go values of bodies, and compressed for files while they are decompressed.
+	// decoded covers the Go values decoded from bodies, and compressed covers files being
+	// decompressed.
 	decoded, compressed *semaphore.Weighted
-	// oversized admits one request at a time whose metadata is larger than the whole pool for metadata.
+	// oversized admits one request at a time whose metadata exceeds the entire metadata pool.
 	oversized *semaphore.Weighted
-	// plans is the part of metadata that scans may use.
+	// plans is the share of metadata that scan planning may use.
 	plans *semaphore.Weighted
-	// responses is for the responses that no reservation for metadata covers.
+	// responses covers responses that aren't already covered by a metadata reservation.
 	responses *semaphore.Weighted
-	// waiting is the number of requests that wait for a reservation.
+	// waiting is the number of requests waiting for a reservation.
 	waiting atomic.Int64
-	// largest is the largest reservation. Larger work counts as this size, so that it can run too.
+	// largest caps a single reservation. Larger work is charged this much, so that it can still
+	// run.
 	largest int64
 
 	mu sync.Mutex
-	// readers has the number of responses that send each text. All loads of a cached table send the same memory.
+	// readers counts the responses sending each buffer. All loads of a cached table share one.
 	readers map[sharedText]int
 }
 
@@ -61,7 +68,7 @@ type sharedText struct {
 	size  int64
 }
 
-// NewLimit returns an allowance of the given number of bytes.
+// NewLimit returns a budget of the given number of bytes.
 func NewLimit(bytes int64) *Limit {
 	quarter := max(bytes/4, 1)
 	return &Limit{
@@ -73,8 +80,8 @@ func NewLimit(bytes int64) *Limit {
 	}
 }
 
-// Handler returns a handler whose requests count against the limit. maxBody is the largest body that next accepts. If a
-// body does not fit the limit, reading it fails with a *runtime.Error that has the status 503.
+// Handler wraps next so that its requests count against the limit. maxBody is the largest body that
+// next accepts. If a body doesn't fit in the limit, reading it fails with a 503 *runtime.Error.
 func (l *Limit) Handler(next http.Handler, maxBody int64) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		reserved := &reservation{limit: l}
@@ -92,7 +99,7 @@ func (l *Limit) Handler(next http.Handler, maxBody int64) http.Handler {
 	})
 }
 
-// acquire takes size bytes from a pool. After the timeout it returns a 503.
+// acquire takes size bytes from pool, or returns a 503 after timeout.
 func (l *Limit) acquire(ctx context.Context, pool *semaphore.Weighted, size int64, timeout time.Duration) error {
 	if pool.TryAcquire(size) {
 		return nil
@@ -107,7 +114,8 @@ func (l *Limit) acquire(ctx context.Context, pool *semaphore.Weighted, size int6
 	return nil
 }
 
-// reserveResponse reserves the text of a response. If other responses send the same memory, it counts once.
+// reserveResponse reserves memory for a response body. A buffer shared by several responses is
+// counted once.
 func (l *Limit) reserveResponse(ctx context.Context, text []byte) (release func(), _ error) {
 	shared := sharedText{&text[0], min(int64(len(text)), 2*l.largest)}
 	if err := l.acquire(ctx, l.responses, shared.size+connectionSize, maxWait); err != nil {
@@ -131,13 +139,13 @@ func (l *Limit) reserveResponse(ctx context.Context, text []byte) (release func(
 
 type reservationKey struct{}
 
-// reservationOf returns nil for a request without [Limit.Handler].
+// reservationOf returns ctx's reservation, or nil outside [Limit.Handler] and [Hold].
 func reservationOf(ctx context.Context) *reservation {
 	r, _ := ctx.Value(reservationKey{}).(*reservation)
 	return r
 }
 
-// reservation has the bytes that one request holds.
+// reservation tracks the bytes that one request holds.
 type reservation struct {
 	limit *Limit
 
@@ -150,7 +158,7 @@ type reservation struct {
 	released    bool
 }
 
-// grow increases held, the request's part of pool, to size.
+// grow raises *held, the request's share of pool, to size.
 func (r *reservation) grow(ctx context.Context, pool *semaphore.Weighted, held *int64, size int64) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -165,7 +173,8 @@ func (r *reservation) grow(ctx context.Context, pool *semaphore.Weighted, held *
 	return nil
 }
 
-// covers reports whether the reservation for metadata includes a response.
+// covers reports whether the plan and metadata reservations already account for a response of the
+// given size.
 func (r *reservation) covers(size int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -178,8 +187,8 @@ func (r *reservation) holdsAny() bool {
 	return r.body+r.decoded+r.plan+r.metadata > 0
 }
 
-// release frees the bytes of the request. The place of an oversized request remains until the request ends, because its
-// response has the same size.
+// release frees the request's bytes. An oversized request keeps its slot until it ends, because its
+// response is just as large.
 func (r *reservation) release() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -202,7 +211,7 @@ func (r *reservation) end() {
 
 const busyMessage = "The server is busy with other large requests (limits.work); this attempt has changed nothing"
 
-// errLimit is the cause of BusyError. The log shows a 503 only if it has a cause.
+// errLimit is the cause of BusyError. A 503 is logged only if it has a cause.
 var errLimit = errors.New("large requests have taken all memory that the setting limits.work allows")
 
 // BusyError returns the 503 for a request that does not fit the limit.

@@ -24,7 +24,7 @@ type request struct {
 	slowReader     bool // the client waits while it reads the response; otherwise the handler waits
 }
 
-// serve returns the error of the handler. The request ends when done is closed.
+// serve runs the request and returns the handler's error. The request ends when done is closed.
 func (q request) serve(t *testing.T, limit *work.Limit, done <-chan struct{}) (err error) {
 	body := bytes.NewReader(make([]byte, q.body))
 	r := httptest.NewRequest(http.MethodPost, "/", body)

@@ -6,15 +6,17 @@ import (
 )
 
 const (
-	// MaxPlanWait is how long a request for a scan waits for memory. It is long because one query sends many requests at
-	// once, and PyIceberg does not retry.
+	// MaxPlanWait is how long a scan request waits for memory. It is long because one query sends
+	// many requests at once, and PyIceberg doesn't retry.
 	MaxPlanWait = 30 * time.Second
-	// defaultPlanMemory is the result of PlanMemory without a limit, and minPlanMemory is its smallest result.
+	// PlanMemory returns defaultPlanMemory when there is no limit, and never less than
+	// minPlanMemory.
 	defaultPlanMemory, minPlanMemory = 64 << 20, 4 << 20
 )
 
-// ReservePlan is [Reserve] for a request that plans a scan. Such requests get at most half of the bytes for metadata, so that
-// commits continue. Only the first call of a request has an effect. A later Reserve counts in addition, and can use the other half.
+// ReservePlan is like [Reserve], for a request that plans a scan. Such requests share at most half
+// of the metadata pool, so that commits can proceed. Only a request's first call has an effect. A
+// later Reserve is counted on top, and can use the other half.
 func ReservePlan(ctx context.Context, size int64) error {
 	r := reservationOf(ctx)
 	if r == nil {
@@ -27,7 +29,7 @@ func ReservePlan(ctx context.Context, size int64) error {
 	}
 	l := r.limit
 	size = min(size+r.metadata, l.largest)
-	l.metadata.Release(r.metadata) // to keep the order of reservations
+	l.metadata.Release(r.metadata) // preserve the reservation order
 	r.metadata = 0
 	if err := l.acquire(ctx, l.plans, size, MaxPlanWait); err != nil {
 		return err
@@ -40,7 +42,7 @@ func ReservePlan(ctx context.Context, size int64) error {
 	return nil
 }
 
-// PlanMemory returns the number of bytes that all plans of the server may keep between their requests.
+// PlanMemory returns the total number of bytes that the server's plans may retain between requests.
 func PlanMemory(ctx context.Context) int64 {
 	if r := reservationOf(ctx); r != nil {
 		return max(2*r.limit.largest, minPlanMemory)

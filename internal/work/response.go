@@ -9,23 +9,25 @@ import (
 )
 
 const (
-	// A response is overdue after readingTime, plus one second for each readingRate bytes.
+	// A response is overdue after readingTime plus one second per readingRate bytes.
 	readingTime = 5 * time.Second
 	readingRate = 1 << 20
-	// connectionSize is the reservation for the buffers and the compressor of a large response.
+	// connectionSize is reserved for a large response's buffers and compressor.
 	connectionSize = 512 << 10
-	// maxPrefix is the number of bytes that a response keeps back until it knows whether large metadata follows.
+	// maxPrefix is how many bytes a response holds back until it is clear whether large metadata
+	// follows.
 	maxPrefix = 4 << 10
 )
 
-// limitedResponse counts a large response until the client has read it. If other requests wait for memory, it disconnects
-// a client whose response is overdue.
+// limitedResponse charges a large response against the limit until the client has read it. While
+// other requests are waiting for memory, it disconnects a client whose response is overdue.
 type limitedResponse struct {
 	http.ResponseWriter
 	request  *http.Request
 	reserved *reservation
-	// rejectable is true while a 503 can replace the response: the request has changed nothing, and nothing was sent.
-	// status and prefix then have the start of the response.
+	// rejectable is true while the response can still be replaced by a 503, because the request
+	// changed nothing and nothing has been sent. Until then, status and prefix buffer the start of
+	// the response.
 	rejectable bool
 	status     int
 	prefix     []byte
@@ -65,7 +67,7 @@ func (w *limitedResponse) Write(p []byte) (int, error) {
 		if err == nil {
 			defer release()
 		}
-		if w.rejectable { // a read holds only its response now
+		if w.rejectable { // from here on, a read holds only its response
 			w.reserved.release()
 		}
 	}
@@ -89,7 +91,7 @@ func (w *limitedResponse) sendPrefix() {
 	}
 }
 
-// watch gives the client the time for size further bytes.
+// watch extends the client's deadline to allow for size more bytes.
 func (w *limitedResponse) watch(size int, uncounted bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -107,9 +109,10 @@ func (w *limitedResponse) disconnectIfOverdue() {
 		return
 	}
 	if time.Now().After(w.due) && (w.uncounted || w.reserved.limit.waiting.Load() > 0) {
-		_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now()) // fails only if the connection is closed
+		// This fails only if the connection is already closed.
+		_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now())
 	}
-	w.timer.Reset(maxWait / 4) // so that the waiting request still gets the memory
+	w.timer.Reset(maxWait / 4) // recheck before a waiting request times out
 }
 
 func (w *limitedResponse) stopWatching() {
@@ -120,7 +123,7 @@ func (w *limitedResponse) stopWatching() {
 	}
 }
 
-// FlushError implements the Flush of http.ResponseController.
+// FlushError flushes the response, for http.ResponseController.
 func (w *limitedResponse) FlushError() error {
 	w.sendPrefix()
 	return http.NewResponseController(w.ResponseWriter).Flush()
@@ -129,5 +132,5 @@ func (w *limitedResponse) FlushError() error {
 // Flush implements http.Flusher.
 func (w *limitedResponse) Flush() { _ = w.FlushError() }
 
-// Unwrap returns the writer for http.ResponseController.
+// Unwrap returns the underlying writer, for http.ResponseController.
 func (w *limitedResponse) Unwrap() http.ResponseWriter { return w.ResponseWriter }

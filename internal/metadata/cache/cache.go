@@ -1,4 +1,4 @@
-// Package cache keeps the most recently used metadata files of a catalog in memory.
+// Package cache implements an in-memory LRU cache for a catalog's metadata files.
 package cache
 
 import (
@@ -9,11 +9,11 @@ import (
 )
 
 const (
-	// DefaultSize is the default limit of a cache in bytes.
+	// DefaultSize is the default cache capacity in bytes.
 	DefaultSize = 128 << 20
-	// itemOverhead estimates the bytes that an item needs besides its value.
+	// itemOverhead is the estimated size of an item excluding its value, in bytes.
 	itemOverhead = 1 << 10
-	// maxSharedWait is how long requests wait for the read of another request, which may have stalled.
+	// maxSharedWait is how long requests wait on another request's read before suspecting a stall.
 	maxSharedWait = 3 * time.Second
 )
 
@@ -23,8 +23,9 @@ type Key[S comparable] interface {
 	Slot() S
 }
 
-// Cache holds values by their keys. It never decides which file is current: each request reads that from the database. So
-// nodes need not tell each other about changes. It is safe for concurrent use.
+// Cache is a size-limited LRU cache. It never decides which file is current, since every request
+// reads that from the database, so nodes need no invalidation protocol. It is safe for concurrent
+// use.
 type Cache[S comparable, K Key[S], V any] struct {
 	limit  int64
 	sizeOf func(V) int64
@@ -32,7 +33,7 @@ type Cache[S comparable, K Key[S], V any] struct {
 	mu    sync.Mutex
 	size  int64
 	slots map[S]*list.Element
-	// recent has the items, the most recently used first.
+	// recent lists the items, most recently used first.
 	recent  list.List
 	pending map[K]*pendingRead[V]
 }
@@ -43,27 +44,30 @@ type item[K, V any] struct {
 	size  int64
 }
 
-// pendingRead lets concurrent requests for one key wait for the same read. If that read has not ended after maxSharedWait,
-// it may be stuck, so one of the waiting requests starts another. The older read continues, because it may only be slow.
-// The waiting requests get the value of the first read that succeeds. They get an error only if all reads have failed.
+// pendingRead lets concurrent requests for one key share a read. If the read hasn't finished after
+// maxSharedWait, it may be stuck, so one of the waiters starts another; the older read continues in
+// case it is merely slow. Waiters get the value of the first successful read, and get an error only
+// if every read fails.
 type pendingRead[V any] struct {
-	// started is the start of the latest read, and running is the number of reads that have not ended.
+	// started is when the latest read began, and running is the number of unfinished reads.
 	started time.Time
 	running int
 	done    chan struct{}
-	// The next fields are set before done is closed. shared is false if the last read has panicked, or has failed after its
-	// own request ended. That failure says nothing about the file, so the waiting requests try again.
+	// The following fields are set before done is closed. shared is false if the last read
+	// panicked, or failed after its own request was canceled. Such a failure says nothing about the
+	// file, so the waiters try again.
 	value  V
 	err    error
 	shared bool
 }
 
-// New returns a cache for at most limit bytes. sizeOf returns the bytes of a value.
+// New returns a cache that holds at most limit bytes, as measured by sizeOf.
 func New[S comparable, K Key[S], V any](limit int64, sizeOf func(V) int64) *Cache[S, K, V] {
 	return &Cache[S, K, V]{limit: limit, sizeOf: sizeOf, slots: map[S]*list.Element{}, pending: map[K]*pendingRead[V]{}}
 }
 
-// Get returns a cached value, or the result of read. Concurrent requests for a key share one read.
+// Get returns the cached value for key, or calls read and caches the result. Concurrent calls for
+// the same key share one read.
 func (c *Cache[S, K, V]) Get(ctx context.Context, key K, read func() (V, error)) (V, error) {
 	for {
 		c.mu.Lock()
@@ -89,7 +93,7 @@ func (c *Cache[S, K, V]) Get(ctx context.Context, key K, read func() (V, error))
 		case <-p.done:
 		case <-time.After(wait):
 		case <-ctx.Done():
-			return read() // fails at once, with the error that the storage has for this case
+			return read() // fails immediately, with the storage's own cancellation error
 		}
 		c.mu.Lock()
 		shared := p.shared
@@ -101,7 +105,7 @@ func (c *Cache[S, K, V]) Get(ctx context.Context, key K, read func() (V, error))
 }
 
 func (c *Cache[S, K, V]) runRead(ctx context.Context, key K, p *pendingRead[V], read func() (V, error)) (value V, err error) {
-	shared := false // also after a panic
+	shared := false // remains false if read panics
 	defer func() {
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -120,7 +124,7 @@ func (c *Cache[S, K, V]) runRead(ctx context.Context, key K, p *pendingRead[V], 
 
 // Put adds a value, unless it is larger than the whole cache.
 func (c *Cache[S, K, V]) Put(key K, value V) {
-	size := itemOverhead + c.sizeOf(value) // before the lock, because sizeOf may parse the value
+	size := itemOverhead + c.sizeOf(value) // outside the lock, since sizeOf may parse the value
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.removeLocked(key.Slot())
@@ -133,7 +137,7 @@ func (c *Cache[S, K, V]) Put(key K, value V) {
 	}
 }
 
-// Remove frees the memory of a slot.
+// Remove evicts the value in slot, if any.
 func (c *Cache[S, K, V]) Remove(slot S) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

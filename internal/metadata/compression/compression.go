@@ -17,30 +17,33 @@ const (
 	MaxSize = 512 << 20
 	// HeaderSize is the number of bytes that [DecoderMemory] needs.
 	HeaderSize = zstd.HeaderMaxSize
-	// A decoder of zstd allocates the window that the file announces. Levels up to 19 need at most usualWindow.
+	// A zstd decoder allocates whatever window the file declares. Levels up to 19 need at most
+	// usualWindow.
 	usualWindow, maxWindow = 8 << 20, 64 << 20
 	gzipWindow             = 32 << 10
 )
 
-// ErrTooLarge is the error of [Decompress] for a file that exceeds the limit.
+// ErrTooLarge is returned by [Decompress] for a file that exceeds the limit.
 var ErrTooLarge = errors.New("the file is too large")
 
 var gzipMagic, zstdMagic = []byte{0x1f, 0x8b}, []byte{0x28, 0xb5, 0x2f, 0xfd}
 
-// Compress returns the content of the file at a location. It compresses the text for names such as "t.gz.metadata.json".
+// Compress returns the bytes to store at location: text, gzipped if the name calls for it, as
+// "t.gz.metadata.json" does.
 func Compress(location string, text []byte) []byte {
 	if !strings.HasSuffix(location, ".gz.metadata.json") && !strings.HasSuffix(location, ".metadata.json.gz") {
 		return text
 	}
 	var compressed bytes.Buffer
 	encoder := gzip.NewWriter(&compressed)
-	_, _ = encoder.Write(text) // a buffer returns no errors
+	_, _ = encoder.Write(text) // writing to a buffer can't fail
 	_ = encoder.Close()
 	return compressed.Bytes()
 }
 
-// DecoderMemory returns the bytes that the decoder needs for a file with the given start, or 0 if the file is not compressed.
-// It looks at the content, because writers do not agree on the names of compressed files.
+// DecoderMemory returns the number of bytes needed to decode a file that begins with start, or 0 if
+// it isn't compressed. It sniffs the content, because writers don't agree on how to name compressed
+// files.
 func DecoderMemory(start []byte) int64 {
 	switch {
 	case bytes.HasPrefix(start, gzipMagic):
@@ -56,10 +59,12 @@ func DecoderMemory(start []byte) int64 {
 	return 0
 }
 
-// Decompress returns the text of a file. It returns ErrTooLarge if the compressed content and the text together have more than
-// limit bytes. It calls reserve with the size of the text before it allocates the text, and returns the error of reserve unchanged.
+// Decompress returns a file's decompressed content, or [ErrTooLarge] if the compressed and
+// decompressed sizes together exceed limit. Before allocating the result, it calls reserve with the
+// size and returns any error from it unchanged.
 //
-// Decompress decodes the content twice. The first pass only counts, so a file that is too large needs no memory.
+// The content is decoded twice. The first pass only measures it, so no buffer is allocated for an
+// oversized file.
 func Decompress(content []byte, limit int64, reserve func(size int64) error) ([]byte, error) {
 	if DecoderMemory(content) == 0 {
 		return content, nil
@@ -85,7 +90,7 @@ func Decompress(content []byte, limit int64, reserve func(size int64) error) ([]
 	})
 }
 
-// decode calls read with the text of a compressed file.
+// decode calls read with a reader that decompresses content.
 func decode(content []byte, read func(text io.Reader) error) error {
 	if bytes.HasPrefix(content, gzipMagic) {
 		decoder, err := gzip.NewReader(bytes.NewReader(content))

@@ -177,7 +177,7 @@ func (s search) scan(ctx context.Context, open Open) error {
 	return ErrUndecided
 }
 
-// prefetchedFile is a file whose start was read ahead.
+// prefetchedFile is a file whose first bytes were read ahead.
 type prefetchedFile struct {
 	fs.File
 	content io.Reader

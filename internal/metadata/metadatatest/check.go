@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// UUIDs returns a function that generates the same UUIDs in each test. They end with 1, 2 and so on.
+// UUIDs returns a deterministic UUID generator whose results end in 1, 2 and so on.
 func UUIDs() func() string {
 	n := 0
 	return func() string {
@@ -18,7 +18,7 @@ func UUIDs() func() string {
 	}
 }
 
-// CheckError checks that an error has a kind and contains a text.
+// CheckError checks that err has the given kind and that its message contains text.
 func CheckError(t testing.TB, err error, kind fault.Kind, text string) {
 	t.Helper()
 	if !fault.Is(err, kind) || !strings.Contains(err.Error(), text) {
@@ -26,7 +26,7 @@ func CheckError(t testing.TB, err error, kind fault.Kind, text string) {
 	}
 }
 
-// Decode returns a JSON object with exact numbers.
+// Decode decodes a JSON object, preserving the precision of numbers.
 func Decode(t testing.TB, text []byte) map[string]any {
 	t.Helper()
 	var object map[string]any
@@ -38,8 +38,8 @@ func Decode(t testing.TB, text []byte) map[string]any {
 	return object
 }
 
-// Member returns a member of a JSON object as JSON, or an empty string if it does not exist. The path has member names and
-// indexes.
+// Member returns the JSON at path within an object, or "" if it doesn't exist. The path consists of
+// field names and array indexes.
 func Member(t testing.TB, text []byte, path ...any) string {
 	t.Helper()
 	var value any = Decode(t, text)

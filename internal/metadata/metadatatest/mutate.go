@@ -1,4 +1,5 @@
-// Package metadatatest makes input for tests of the metadata engine: damaged requests and large tables.
+// Package metadatatest provides assertions and inputs, such as corrupted requests and large tables,
+// for testing the metadata engine.
 package metadatatest
 
 import (
@@ -10,8 +11,9 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Mutate returns a JSON text with one to three random changes: another value, a removed or copied member, or a repeated
-// element. Unlike random bytes, the result is JSON, and similar to a valid request.
+// Mutate applies one to three random changes to a JSON document: replacing a value, removing or
+// copying a field, or duplicating an element. Unlike random bytes, the result is valid JSON that
+// resembles a real request.
 func Mutate(t *rapid.T, text string) []byte {
 	var body any
 	decoder := json.NewDecoder(strings.NewReader(text))

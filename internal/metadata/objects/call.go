@@ -1,5 +1,5 @@
-// Package objects has the rules for calls to an object store that all catalogs share: the time limits, the handling of a
-// repeated upload, and the meaning of errors. It links no SDK.
+// Package objects implements the object store handling that all catalogs share: timeouts, retried
+// uploads and error classification. It doesn't import any SDK.
 package objects
 
 import (
@@ -10,15 +10,16 @@ import (
 )
 
 const (
-	// StallTimeout limits the wait for a response of an object store, and for each part of its body. Many requests and all
-	// deletions have no deadline of their own.
+	// StallTimeout limits the wait for an object store's response, and for each read of its body.
+	// Many requests, and all deletions, have no deadline of their own.
 	StallTimeout = 30 * time.Second
 	// minUploadRate, in bytes per second, gives a large upload more time than StallTimeout.
 	minUploadRate = 256 << 10
 )
 
-// CallWithin returns the result of call, or an error when the context ends or the limit has passed. It does not wait for a
-// call that ignores its context, as Google's SDK does while it renews a token. The goroutine then ends with that call.
+// CallWithin returns the result of call, or an error once ctx is done or limit has elapsed. It
+// doesn't wait for a call that ignores its context, as Google's SDK does while renewing a token;
+// the goroutine then lingers until that call returns.
 func CallWithin[T any](ctx context.Context, limit time.Duration, call func(context.Context) (T, error)) (T, error) {
 	limited, cancel := context.WithTimeoutCause(ctx, limit, ErrStalled)
 	defer cancel()
@@ -27,7 +28,7 @@ func CallWithin[T any](ctx context.Context, limit time.Duration, call func(conte
 	go func() {
 		var err error
 		defer func() {
-			if value := recover(); value != nil { // it would end the whole server
+			if value := recover(); value != nil { // a panic here would crash the server
 				err = fmt.Errorf("panic in the client of the object store: %v", value)
 			}
 			done <- err
@@ -36,7 +37,8 @@ func CallWithin[T any](ctx context.Context, limit time.Duration, call func(conte
 	}()
 	select {
 	case err := <-done:
-		// A call may use ctx itself, as a download does. Go ends ctx before limited, and the call can return in between.
+		// A call may use ctx directly, as a download does. ctx is canceled before limited, so the
+		// call can return in between.
 		if err != nil && ctx.Err() != nil {
 			return zero, endedError(ctx)
 		}
@@ -48,7 +50,7 @@ func CallWithin[T any](ctx context.Context, limit time.Duration, call func(conte
 	return zero, endedError(limited)
 }
 
-// endedError returns the error of a call whose context has ended.
+// endedError returns the error for a call whose context is done.
 func endedError(ctx context.Context) error {
 	if errors.Is(context.Cause(ctx), ErrStalled) {
 		return ErrStalled

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/objects"
 )
 
-// endingContext stays in the moment in which a context has ended, and the contexts derived from it have not.
+// endingContext freezes the moment when a context is done but those derived from it are not yet.
 type endingContext struct{ context.Context }
 
 // Value hides the inner context, so that derived contexts register with AfterFunc.

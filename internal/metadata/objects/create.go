@@ -9,8 +9,9 @@ import (
 	"time"
 )
 
-// Create calls upload, which must return [fs.ErrExist] instead of replacing an object. An object that exists with the same
-// content is no error: the SDKs repeat a request if its response is lost, and then find the object of their first request.
+// Create calls upload, which must return [fs.ErrExist] rather than overwrite an object. An existing
+// object with the same content counts as success, because SDKs retry a request whose response was
+// lost and then find the object from their first attempt.
 func Create(ctx context.Context, content []byte, upload func(context.Context) error, get Get) error {
 	limit := StallTimeout + time.Duration(len(content)/minUploadRate)*time.Second
 	if err := RunWithin(ctx, limit, upload); !errors.Is(err, fs.ErrExist) {

@@ -12,7 +12,8 @@ import (
 // Get requests the content of one object.
 type Get func(context.Context) (io.ReadCloser, fs.FileInfo, error)
 
-// Download is the body of a response of an object store. A read fails if it gets no data within StallTimeout.
+// Download is the body of an object store response. A read fails if no data arrives within
+// StallTimeout.
 type Download struct {
 	ctx    context.Context
 	cancel context.CancelCauseFunc
@@ -21,10 +22,10 @@ type Download struct {
 	Info fs.FileInfo
 }
 
-// StartDownload sends a request, and waits for the start of its response.
+// StartDownload calls get and waits for the response to begin.
 func StartDownload(ctx context.Context, get Get) (*Download, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	// The request gets the context of the download, because the context of the call ends before the body is read.
+	// Use the download's context, because the call's context ends before the body is read.
 	d, err := CallWithin(ctx, StallTimeout, func(context.Context) (*Download, error) {
 		body, info, err := get(ctx)
 		if err == nil && ctx.Err() != nil {
@@ -62,7 +63,7 @@ func (d *Download) Close() error {
 	return d.body.Close()
 }
 
-// NewInfo returns the description of an object.
+// NewInfo returns an [fs.FileInfo] for an object.
 func NewInfo(key string, size int64, modified time.Time) fs.FileInfo {
 	return objectInfo{key, size, modified}
 }

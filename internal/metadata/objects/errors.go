@@ -13,26 +13,26 @@ import (
 const (
 	// ErrInvalidName means that no object can have this name.
 	ErrInvalidName = storage.Refusal("the object store does not accept this name")
-	// ErrNoBucket does not prove that a file is missing: the server may have a wrong endpoint.
+	// ErrNoBucket doesn't prove that a file is missing, since the server's endpoint may be wrong.
 	ErrNoBucket = storage.Refusal("the bucket does not exist")
 )
 
-// ErrStalled is the error of a call that has exceeded its time limit.
+// ErrStalled is returned for a call that exceeded its time limit.
 var ErrStalled = errors.New("the object store does not respond")
 
-// Unknown marks a failure of an object store that says nothing about the file. It hides the cause from errors.Is:
-// a missing file with credentials, for example, is an fs.ErrNotExist too.
+// Unknown wraps an object store failure that says nothing about the file. It hides the cause from
+// errors.Is, because a missing credentials file, for example, also matches fs.ErrNotExist.
 func Unknown(cause error) error { return unknownError{cause} }
 
 type unknownError struct{ error }
 
 var queryOfURL = regexp.MustCompile(`(https?://[^\s"?]*)\?[^\s"]*`)
 
-// Error leaves out the query of each URL, because a SAS token of Azure is a part of that query.
+// Error strips the query from every URL, because that is where Azure puts SAS tokens.
 func (e unknownError) Error() string { return queryOfURL.ReplaceAllString(e.error.Error(), "$1") }
 
-// S3Code returns the error code in a response of S3, or an empty text. For a response without a code, the SDK uses the name
-// of the status, such as "NotFound".
+// S3Code returns the error code of an S3 response, or "". For a response without a code, the SDK
+// substitutes the status name, such as "NotFound".
 func S3Code(err error) string {
 	var coded interface{ ErrorCode() string }
 	if errors.As(err, &coded) {
@@ -41,7 +41,7 @@ func S3Code(err error) string {
 	return ""
 }
 
-// S3Error converts an error of Amazon's SDK to an error of this package or of package fs.
+// S3Error converts an AWS SDK error to one of the errors in this package or package fs.
 func S3Error(err error) error {
 	if err == nil {
 		return nil
@@ -57,10 +57,11 @@ func S3Error(err error) error {
 		return ErrInvalidName
 	case "AccessDenied", "AllAccessDisabled", "Forbidden", "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken",
 		"KMS.NotFoundException", "KMS.DisabledException",
-		"PermanentRedirect", "AuthorizationHeaderMalformed": // the last two mean a wrong region
+		"PermanentRedirect", "AuthorizationHeaderMalformed": // the last two indicate the wrong region
 		return fmt.Errorf("%w: %w", fs.ErrPermission, err)
+	// These are transient, even if their status suggests a permanent rejection.
 	case "RequestTimeout", "IncompleteBody", "BadDigest", "RequestTimeTooSkewed", "IDPCommunicationError",
-		"SlowDown", "Throttling", "ThrottlingException", "KMS.ThrottlingException": // these can have the status of a permanent refusal
+		"SlowDown", "Throttling", "ThrottlingException", "KMS.ThrottlingException":
 		return Unknown(err)
 	}
 	var response interface{ HTTPStatusCode() int }
@@ -70,8 +71,9 @@ func S3Error(err error) error {
 	return Unknown(err)
 }
 
-// StatusError converts an error without a known code by the status of its response. A permanent refusal is no outage,
-// because clients would repeat their request for ever. A 404 may come from a gateway while the store restarts.
+// StatusError classifies an error that has no known code by its HTTP status. A permanent rejection
+// must not be reported as an outage, or clients would retry forever. A 404 is inconclusive, because
+// a gateway may send it while the store restarts.
 func StatusError(status int, err error) error {
 	switch status {
 	case http.StatusUnauthorized, http.StatusForbidden:

@@ -2,7 +2,8 @@ package objects
 
 import "strings"
 
-// NormalScheme returns the same text for all schemes of one object store: "s3a" and "s3n" mean "s3".
+// NormalScheme returns the canonical form of a URL scheme: lowercase, with "s3a" and "s3n" mapped
+// to "s3".
 func NormalScheme(scheme string) string {
 	scheme = strings.ToLower(scheme)
 	if scheme == "s3a" || scheme == "s3n" {

@@ -7,20 +7,21 @@ import (
 )
 
 const (
-	// MaxTypeDepth is the maximum of [TypeDepth] in text that [Check] accepts.
+	// MaxTypeDepth is the largest [TypeDepth] that [Check] accepts.
 	MaxTypeDepth = 1000
-	// iceberg-go decodes nested types level by level, so it reads a byte at depth 10 ten times. To limit the time, the sum
-	// of the depths of all bytes must not exceed minDepthLimit + depthPerByte * length. A schema of 1 MiB then takes at
-	// most 2 seconds.
+	// iceberg-go decodes nested types one level at a time, so it reads a byte at depth 10 ten
+	// times. To bound that work, the sum of the depths of all bytes must not exceed minDepthLimit +
+	// depthPerByte * length. A 1 MiB schema then takes at most 2 seconds.
 	minDepthLimit = 8 << 20
 	depthPerByte  = 12
 )
 
 var errTooDeep = errors.New("the text is nested too deep for its size")
 
-// checkNesting returns an error if reading the text would take iceberg-go too long.
+// checkNesting returns an error if text is nested so deeply that iceberg-go would take too long to
+// read it.
 func checkNesting(text Value) error {
-	sum := 0 // the lengths of all arrays and objects add up to the depths of all bytes
+	sum := 0 // summing the lengths of all arrays and objects sums the depths of all bytes
 	r := jsonread.NewLenient(text)
 	for token := r.Token(); token != nil; token = r.Token() {
 		switch token[0] {
@@ -36,10 +37,11 @@ func checkNesting(text Value) error {
 	return nil
 }
 
-// TypeDepth returns how deeply the types in a schema are nested. Each struct, list or map adds a level. The text must
-// be valid JSON with the schema as a member, such as a request body: the schema alone gives one level less.
+// TypeDepth returns how deeply the types in a schema are nested, counting one level per struct,
+// list or map. text must be valid JSON that contains the schema as a field, such as a request body;
+// a bare schema yields one level less.
 func TypeDepth(text Value) int {
-	var isFieldValue []bool // for each object around the current token
+	var isFieldValue []bool // one entry per object enclosing the current token
 	depth, deepest := 0, 0
 	afterColon := false
 	r := jsonread.NewLenient(text)

@@ -8,15 +8,17 @@ import (
 
 // The limits of Jackson, the JSON parser of Iceberg's Java library.
 const (
-	// MaxNameLength is the maximum length of a member's name in bytes.
+	// MaxNameLength is the maximum length of a field name in bytes.
 	MaxNameLength   = 50_000
 	maxStringLength = 20_000_000
 	maxNumberLength = 1000
-	// maxNesting is lower than Jackson's 1000, because a response nests a value deeper than its request or file does.
+	// maxNesting is below Jackson's 1000, because a response nests a value more deeply than its
+	// request or file does.
 	maxNesting = 995
 )
 
-// CheckJavaLimits returns an error if valid JSON exceeds a limit of the parser in Iceberg's Java library.
+// CheckJavaLimits returns an error if text, which must be valid JSON, exceeds a parser limit of
+// Iceberg's Java library.
 func CheckJavaLimits(text Value) error {
 	depth := 0
 	r := jsonread.NewLenient(text)

@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// CheckNames returns an error if libraries would disagree about one of the known members of an object. Go's package json
-// reads "ID" as "id", and it decodes each copy of a repeated member, while Java reads only the last exact match.
+// CheckNames returns an error if libraries would disagree about one of an object's known fields.
+// encoding/json matches "ID" to "id" and decodes every copy of a duplicate field, whereas Java
+// reads only the last exact match.
 func CheckNames(text Value, known ...string) error {
 	var problem error
 	values := make([]Value, len(known))

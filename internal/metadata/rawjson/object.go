@@ -1,11 +1,12 @@
-// Package rawjson edits JSON objects and keeps the text of all members that it does not change.
+// Package rawjson edits JSON objects while preserving the exact bytes of unchanged fields.
 //
-// Table metadata can have members that only newer engines know. A commit must preserve them, and Go structs would lose
-// them. So the metadata engine changes single members of an [Object], and keeps the text of all other members.
+// Table metadata can contain fields that only newer engines know. A commit must preserve them, but
+// decoding into Go structs would drop them, so the metadata engine edits individual fields of an
+// [Object] instead.
 //
-// [Parse] and [Check] validate text of clients. The other functions expect valid JSON. For invalid text they return an
-// error or a wrong value, but they do not panic. All values share memory with the text that they were read from, which
-// must not be changed.
+// [Parse] and [Check] validate client input. All other functions expect valid JSON; given invalid
+// JSON, they return an error or a wrong value but never panic. Values alias the input they were
+// read from, which must not be modified.
 package rawjson
 
 import (
@@ -20,24 +21,25 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// Value is the text of a JSON value.
+// Value is a raw JSON value.
 type Value = json.RawMessage
 
-// Object is a JSON object that keeps the order and the text of its members. The zero value is an empty object.
+// Object is a JSON object that preserves the order and raw JSON of its fields. The zero value is an
+// empty object.
 type Object struct {
 	fields []field
-	// index has the position of each member. Deleted members remain in the slice, because moving all later members for
-	// each deletion would be slow.
+	// index maps each name to its position in fields. Deleted fields stay in the slice, because
+	// shifting the rest on every deletion would be slow.
 	index map[string]int
 }
 
 type field struct {
 	name  string
-	value Value // nil if the member was deleted
+	value Value // nil if deleted
 }
 
-// Parse validates text and splits it into the members of an object. If two members have the same name, the last one is
-// used, as in other JSON libraries.
+// Parse validates text and splits it into an object's fields. As in other JSON libraries, the last
+// of several fields with the same name wins.
 func Parse(text Value) (*Object, error) {
 	if err := Check(text); err != nil {
 		return nil, err
@@ -45,12 +47,13 @@ func Parse(text Value) (*Object, error) {
 	return SplitObject(text)
 }
 
-// Check returns an error unless the text is a JSON value in UTF-8 that is not nested too deep.
+// Check returns an error unless text is a UTF-8 encoded JSON value that isn't nested too deeply.
 func Check(text Value) error {
 	if jsonread.Valid(text) {
 		return checkNesting(text)
 	}
-	// Package json is slower, but it describes the error, and it accepts half a surrogate pair as Java does.
+	// encoding/json is slower, but it describes the error and, like Java, accepts unpaired
+	// surrogates.
 	if !utf8.Valid(text) {
 		return errors.New("the text is not valid UTF-8")
 	}
@@ -65,7 +68,7 @@ func Check(text Value) error {
 	return checkNesting(text)
 }
 
-// SplitObject splits an object into its members. The text must be valid JSON.
+// SplitObject splits an object into its fields. text must be valid JSON.
 func SplitObject(text Value) (*Object, error) {
 	if firstByte(text) != '{' {
 		return nil, errors.New("expected a JSON object")
@@ -77,7 +80,7 @@ func SplitObject(text Value) (*Object, error) {
 	return object, nil
 }
 
-// eachField calls visit with the decoded name and the value of each member of the object in text.
+// eachField calls visit with the decoded name and raw value of each field of the object in text.
 func eachField(text Value, visit func(name []byte, value Value)) error {
 	r := jsonread.NewLenient(text)
 	if r.Peek() != '{' {
@@ -89,7 +92,8 @@ func eachField(text Value, visit func(name []byte, value Value)) error {
 	return syntaxError(&r)
 }
 
-// Get returns the text of a member, or nil if it does not exist or is null. In Iceberg's metadata both mean the same.
+// Get returns a field's value, or nil if it is absent or null, which are equivalent in Iceberg
+// metadata.
 func (o *Object) Get(name string) Value {
 	if i, ok := o.index[name]; ok && !isNull(o.fields[i].value) {
 		return o.fields[i].value
@@ -97,13 +101,13 @@ func (o *Object) Get(name string) Value {
 	return nil
 }
 
-// Has reports whether a member exists, even if it is null.
+// Has reports whether a field exists, even if it is null.
 func (o *Object) Has(name string) bool {
 	_, ok := o.index[name]
 	return ok
 }
 
-// Set changes the value of a member. A new member is added at the end.
+// Set sets a field's value. New fields are appended.
 func (o *Object) Set(name string, value Value) {
 	if i, ok := o.index[name]; ok {
 		o.fields[i].value = value
@@ -116,14 +120,14 @@ func (o *Object) Set(name string, value Value) {
 	o.fields = append(o.fields, field{name, value})
 }
 
-// SetIfDifferent changes the value of a member, unless the old value is equal (see [Equal]). Then the old text remains.
+// SetIfDifferent is like Set, but keeps the existing JSON if it is [Equal] to value.
 func (o *Object) SetIfDifferent(name string, value Value) {
 	if old := o.Get(name); old == nil || !Equal(old, value) {
 		o.Set(name, value)
 	}
 }
 
-// Delete removes a member and reports whether it existed.
+// Delete removes a field and reports whether it existed.
 func (o *Object) Delete(name string) bool {
 	i, ok := o.index[name]
 	if ok {
@@ -133,10 +137,10 @@ func (o *Object) Delete(name string) bool {
 	return ok
 }
 
-// Len returns the number of members.
+// Len returns the number of fields.
 func (o *Object) Len() int { return len(o.index) }
 
-// All returns the names and values of all members in order. The loop may change and delete members.
+// All iterates over the fields in order. The loop body may modify or delete fields.
 func (o *Object) All() iter.Seq2[string, Value] {
 	return func(yield func(string, Value) bool) {
 		for _, m := range o.fields {
@@ -147,12 +151,12 @@ func (o *Object) All() iter.Seq2[string, Value] {
 	}
 }
 
-// Clone returns a copy that can be changed independently.
+// Clone returns an independent copy.
 func (o *Object) Clone() *Object {
 	if len(o.fields) == len(o.index) {
 		return &Object{slices.Clone(o.fields), maps.Clone(o.index)}
 	}
-	clone := &Object{} // without the deleted members, which would pile up in copies of copies
+	clone := &Object{} // drop deleted fields, or they would accumulate across clones
 	for name, value := range o.All() {
 		clone.Set(name, value)
 	}
@@ -162,15 +166,16 @@ func (o *Object) Clone() *Object {
 // Text returns the object as JSON.
 func (o *Object) Text() Value { return o.encode(nil, false) }
 
-// Elements visits the elements of an array in order. It can be used several times.
+// Elements is a reusable iterator over the elements of an array.
 type Elements = iter.Seq[*Value]
 
-// Pack returns the object as JSON. If arrays has the name of a member, its elements replace the member's value.
-// Afterwards all members and elements share memory with the result, so the texts that they came from can be freed.
+// Pack returns the object as JSON, taking the value of each field named in arrays from its
+// elements. Afterward, all fields and elements alias the result, so the buffers they came from can
+// be garbage collected.
 func (o *Object) Pack(arrays map[string]Elements) Value { return o.encode(arrays, true) }
 
-// encode returns the object as JSON, with a single allocation of its size. If share is true, it points the members to
-// the result.
+// encode returns the object as JSON, allocating the result once. If share is true, it repoints the
+// fields into the result.
 func (o *Object) encode(arrays map[string]Elements, share bool) Value {
 	size := len("{}")
 	var quoted Value
@@ -207,7 +212,7 @@ func (o *Object) encode(arrays map[string]Elements, share bool) Value {
 	return append(text, '}')
 }
 
-// moveElements appends an array to text, and points the elements to their copies.
+// moveElements appends a JSON array to text, and repoints the elements at their copies.
 func moveElements(text Value, elements Elements) Value {
 	text = append(text, '[')
 	first := len(text)

@@ -13,7 +13,8 @@ import (
 	"github.com/onceberg/onceberg/internal/jsonread"
 )
 
-// AsInt64 reads an integer. Numbers with a fraction or an exponent are errors, because IDs must not be rounded.
+// AsInt64 reads an integer. Numbers with a fraction or an exponent are errors, because IDs must not
+// be rounded.
 func AsInt64(text Value) (int64, error) {
 	n, err := strconv.ParseInt(string(bytes.TrimSpace(text)), 10, 64)
 	if err != nil {
@@ -22,7 +23,7 @@ func AsInt64(text Value) (int64, error) {
 	return n, nil
 }
 
-// AsInt32 reads an integer of 32 bits, the size of most of Iceberg's IDs.
+// AsInt32 reads a 32-bit integer, the size of most Iceberg IDs.
 func AsInt32(text Value) (int, error) {
 	n, err := AsInt64(text)
 	if err == nil && (n < math.MinInt32 || n > math.MaxInt32) {
@@ -63,7 +64,7 @@ func AsArray(text Value) ([]Value, error) {
 	return elements, syntaxError(&r)
 }
 
-// ArrayOf returns a function that reads an array. That function reads each element with read.
+// ArrayOf returns a function that reads an array by calling read on each element.
 func ArrayOf[T any](read func(Value) (T, error)) func(Value) ([]T, error) {
 	return func(text Value) ([]T, error) {
 		elements, err := AsArray(text)
@@ -86,8 +87,8 @@ func AsStringObject(text Value) (*Object, error) {
 	if err != nil {
 		return nil, typeError("an object", text)
 	}
-	// The text may repeat a key. Some libraries decode all of its values.
-	_ = eachField(text, func(key []byte, value Value) { // SplitObject has checked the text
+	// Check every copy of a duplicate key, because some libraries decode them all.
+	_ = eachField(text, func(key []byte, value Value) { // SplitObject validated the text
 		if err == nil && firstByte(value) != '"' {
 			err = fmt.Errorf("expected a string for key %q, got %s", key, shorten(value))
 		}
@@ -98,7 +99,8 @@ func AsStringObject(text Value) (*Object, error) {
 	return object, nil
 }
 
-// Member returns one member of an object, or nil if it does not exist or is null. It is faster than [SplitObject].
+// Member returns one field of an object, or nil if it is absent or null. It is faster than
+// [SplitObject].
 func Member(text Value, name string) Value {
 	var found Value
 	err := eachField(text, func(key []byte, value Value) {
@@ -129,7 +131,7 @@ func appendString(text Value, s string) Value {
 // OfInt returns an integer as JSON.
 func OfInt[N ~int | ~int64](n N) Value { return strconv.AppendInt(nil, int64(n), 10) }
 
-// OfArray returns an array of values.
+// OfArray returns elements as a JSON array.
 func OfArray(elements []Value) Value {
 	text := Value{'['}
 	for i, element := range elements {
@@ -141,7 +143,7 @@ func OfArray(elements []Value) Value {
 	return append(text, ']')
 }
 
-// Decode returns the value as maps, slices, strings, booleans and [json.Number]. It omits members that are null.
+// Decode decodes text into maps, slices, strings, booleans and [json.Number], omitting null fields.
 func Decode(text Value) (any, error) {
 	decoder := json.NewDecoder(bytes.NewReader(WithoutNulls(text)))
 	decoder.UseNumber()
@@ -150,7 +152,8 @@ func Decode(text Value) (any, error) {
 	return value, err
 }
 
-// Canonical returns a text that is the same for equal values (see [Equal]). Numbers keep their digits, so 1 and 1.0 differ.
+// Canonical returns an encoding that is identical for [Equal] values. Numbers keep their digits, so
+// 1 and 1.0 differ.
 func Canonical(text Value) (string, error) {
 	value, err := Decode(text)
 	if err != nil {
@@ -160,7 +163,7 @@ func Canonical(text Value) (string, error) {
 	return string(canonical), err
 }
 
-// Equal reports whether two values are equal. The order of members and members that are null do not matter.
+// Equal reports whether two values are equal, ignoring field order and null fields.
 func Equal(a, b Value) bool {
 	if bytes.Equal(a, b) {
 		return true
@@ -170,8 +173,8 @@ func Equal(a, b Value) bool {
 	return errX == nil && errY == nil && x == y
 }
 
-// WithoutNulls removes the members that are null, at all levels. It keeps array elements that are null. It does not change
-// the values of members whose names are in keep.
+// WithoutNulls removes null fields at every level, but keeps null array elements. It doesn't
+// descend into the fields named in keep.
 func WithoutNulls(text Value, keep ...string) Value {
 	if !bytes.Contains(text, []byte("null")) {
 		return text
@@ -205,7 +208,7 @@ func syntaxError(r *jsonread.Reader) error {
 
 func isNull(text Value) bool { return len(text) == 0 || string(bytes.TrimSpace(text)) == "null" }
 
-// firstByte returns the first byte after white space. It identifies the type of a value.
+// firstByte returns the first byte after any white space, which identifies the value's type.
 func firstByte(text Value) byte {
 	if text = bytes.TrimSpace(text); len(text) > 0 {
 		return text[0]
@@ -217,7 +220,7 @@ func typeError(expected string, text Value) error {
 	return fmt.Errorf("expected %s, got %s", expected, shorten(text))
 }
 
-// shorten returns the start of a value, for an error message.
+// shorten truncates a value for use in an error message.
 func shorten(text Value) string {
 	const maxLength = 40
 	text = bytes.TrimSpace(text)

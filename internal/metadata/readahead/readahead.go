@@ -1,5 +1,6 @@
-// Package readahead opens files before their turn. An object store takes longer to respond than a manifest takes to decode, so
-// a caller that reads many files in order would otherwise spend most of its time waiting.
+// Package readahead prefetches files that will be read in a known order. An object store takes
+// longer to respond than a manifest takes to decode, so a sequential reader would otherwise spend
+// most of its time waiting.
 package readahead
 
 import (
@@ -11,25 +12,30 @@ import (
 )
 
 const (
-	// The number of early downloads grows from minWindow to maxWindow, because many callers stop after a few files.
+	// The number of prefetches grows from minWindow to maxWindow, because many callers stop after a
+	// few files.
 	minWindow = 8
 	maxWindow = 64
-	// prefetchSize is the number of bytes that are read early from each file. So a Reader holds at most 2 MiB.
+	// prefetchSize is the number of bytes read ahead from each file, so a Reader holds at most 2
+	// MiB.
 	prefetchSize = 32 << 10
-	// maxPause is how long an incomplete download may wait for its turn. An object store closes connections that nobody reads.
+	// maxPause is how long a partial download may sit unread before it is reopened. Object stores
+	// close connections that nobody reads.
 	maxPause = 5 * time.Second
 )
 
 // Reader opens files in a known order. It is not safe for concurrent use.
 type Reader[F io.ReadCloser] struct {
 	open func(location string) (F, error)
-	// expected has the locations that the caller has not opened yet. The first of them have an element in downloads.
+	// expected lists the locations not yet opened by the caller. Its leading entries correspond to
+	// downloads.
 	expected  []string
 	downloads []chan download[F]
 	window    int
 }
 
-// New returns a Reader for files that the caller will open in this order. It sends no request before the first call of Open.
+// New returns a Reader for files that the caller will open in the given order. It sends no requests
+// until the first call to Open.
 func New[F io.ReadCloser](open func(location string) (F, error), locations []string) *Reader[F] {
 	return &Reader[F]{open: open, expected: locations, window: minWindow}
 }
@@ -63,7 +69,7 @@ func (r *Reader[F]) openNow(location string) (F, io.Reader, error) {
 	return file, file, err
 }
 
-// Close waits for the downloads that the caller has not used, and closes them.
+// Close waits for any unused downloads and closes them.
 func (r *Reader[F]) Close() {
 	for _, result := range r.downloads {
 		if d := <-result; d.err == nil {
@@ -74,19 +80,21 @@ func (r *Reader[F]) Close() {
 	r.expected = nil
 }
 
-// download is the result of opening a file and reading its start.
+// download is the result of opening a file and prefetching its first bytes.
 type download[F io.ReadCloser] struct {
 	file    F
 	content io.Reader
 	err     error
-	// pausedAt is zero unless a part of the file is still unread.
+	// pausedAt is when prefetching stopped, or zero if the whole file was read.
 	pausedAt time.Time
 }
 
 func (d download[F]) isStale() bool { return !d.pausedAt.IsZero() && time.Since(d.pausedAt) > maxPause }
 
 func (r *Reader[F]) startDownload(location string) (d download[F]) {
-	defer func() { // Open can call an authorizer, and the guard recovers only the panics of the request's own goroutine
+	// open may call an authorizer, and the guard recovers panics only on the request's own
+	// goroutine.
+	defer func() {
 		if cause := recover(); cause != nil {
 			d.err = fmt.Errorf("open %s: panic: %v\n%s", location, cause, debug.Stack())
 		}

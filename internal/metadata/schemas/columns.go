@@ -7,7 +7,8 @@ import (
 	"slices"
 )
 
-// Column is a field of a schema or of a nested struct, the element of a list, or the key or value of a map.
+// Column is a field of a schema or of a nested struct, the element of a list, or the key or value
+// of a map.
 type Column struct {
 	Field
 	// Parent is the column that contains this column, or nil.
@@ -16,7 +17,7 @@ type Column struct {
 	fullName string
 }
 
-// Column returns the column with an ID, or nil.
+// Column returns the column with the given ID, or nil.
 func (s *Schema) Column(id int) *Column { return s.columns[id] }
 
 func (s *Schema) sortedColumns() []*Column {
@@ -35,8 +36,8 @@ func (s *Schema) HighestFieldID() int {
 	return highest
 }
 
-// lengthOfNames returns the total length of the full names of the fields and all columns in them. prefix is the length of
-// the parent's full name with the dot after it.
+// lengthOfNames returns the total length of the full names of fields and their nested columns.
+// prefix is the length of the parent's full name, including the trailing dot.
 func lengthOfNames(fields []Field, prefix int) (total int) {
 	for _, field := range fields {
 		name := prefix + len(field.Name)
@@ -45,7 +46,8 @@ func lengthOfNames(fields []Field, prefix int) (total int) {
 	return total
 }
 
-// addColumns adds the fields, and all columns in them, to the indexes. prefix is the parent's full name with a dot.
+// addColumns indexes fields and their nested columns. prefix is the parent's full name, including
+// the trailing dot.
 func (s *Schema) addColumns(fields []Field, parent *Column, prefix string) error {
 	for _, field := range fields {
 		name := prefix + field.Name

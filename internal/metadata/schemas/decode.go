@@ -8,16 +8,19 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// decoder reads the types in a schema by the rules of Iceberg's Java library. It keeps its first error.
+// decoder parses a schema's types by the rules of Iceberg's Java library. It records the first
+// error.
 type decoder struct {
-	// isNew adds the rules of other libraries, because all of them must be able to read a schema that a request adds.
+	// isNew also enforces other libraries' rules, because all of them must be able to read a newly
+	// added schema.
 	isNew bool
 	err   error
-	// invalidDefault is the first error in a default value. The schema can be used in spite of it.
+	// invalidDefault is the first error found in a default value. It doesn't make the schema
+	// unusable.
 	invalidDefault error
 }
 
-// requiredProperty reads a required requiredProperty of an object.
+// requiredProperty reads a property of object, and records any error in d.
 func requiredProperty[T any](d *decoder, object *rawjson.Object, name string, read func(rawjson.Value) (T, error)) T {
 	value, err := read(object.Get(name))
 	if err != nil && d.err == nil {
@@ -26,7 +29,8 @@ func requiredProperty[T any](d *decoder, object *rawjson.Object, name string, re
 	return value
 }
 
-// optionalProperty returns the zero value if the member is missing or null.
+// optionalProperty is like requiredProperty, but returns the zero value if the property is absent
+// or null.
 func optionalProperty[T any](d *decoder, object *rawjson.Object, name string, read func(rawjson.Value) (T, error)) T {
 	if object.Get(name) == nil {
 		return *new(T)
@@ -34,7 +38,7 @@ func optionalProperty[T any](d *decoder, object *rawjson.Object, name string, re
 	return requiredProperty(d, object, name, read)
 }
 
-// checkNames applies [rawjson.CheckNames] to a part of a new schema.
+// checkNames applies [rawjson.CheckNames] to text if the schema is new.
 func (d *decoder) checkNames(text rawjson.Value, known ...string) {
 	if d.isNew && d.err == nil {
 		d.err = rawjson.CheckNames(text, known...)

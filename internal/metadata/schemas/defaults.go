@@ -19,11 +19,12 @@ import (
 
 var (
 	integerPattern = regexp.MustCompile(`^-?\d+$`)
-	// numberPattern has groups for the digits before and after the point, and for the exponent.
+	// numberPattern captures the integer digits, the fraction digits and the exponent.
 	numberPattern = regexp.MustCompile(`^[+-]?(\d*)(?:\.(\d*))?(?:[eE]([+-]?\d{1,9}))?$`)
 )
 
-// checkDefault returns an error if Java cannot read a default value of a column. Java then cannot load the table.
+// checkDefault returns an error if Java can't parse a column's default value, which would make the
+// whole table unloadable.
 func checkDefault(field Field, value rawjson.Value) error {
 	valid, expected := isValidDefault(field.Type, value)
 	if valid {
@@ -41,7 +42,7 @@ func formatDefault(value rawjson.Value) string {
 	return cmp.Or(string(value), "null")
 }
 
-// isValidDefault reports whether a value is a default for a type. It also describes the valid values.
+// isValidDefault reports whether value is a valid default for t, and describes what was expected.
 func isValidDefault(t *Type, value rawjson.Value) (valid bool, expected string) {
 	text, err := rawjson.AsString(value)
 	isString := err == nil
@@ -103,8 +104,9 @@ func isValidTimestamp(text string, zoned bool, unit time.Duration) (valid bool, 
 	return ok && offset == 0 && fits, "a string such as " + isotime.FormatTimestamp(time.Date(2024, 1, 15, 10, 30, 0, 0, time.UTC), zoned)
 }
 
-// withFloatDefaults returns a schema, or a part of it, with "1.0" in place of each default "1" of a float or a double.
-// Go and JavaScript write both numbers alike, but Java reads only the first form.
+// withFloatDefaults rewrites integer defaults of float and double columns, such as 1, to the form
+// 1.0 throughout a schema or part of one. Go and JavaScript encode both numbers as 1, but Java
+// accepts only 1.0.
 func withFloatDefaults(text rawjson.Value) rawjson.Value {
 	if !bytes.Contains(text, []byte(`-default"`)) {
 		return text

@@ -7,11 +7,11 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// NewIDs maps the column IDs in a request to the new IDs, which are 1 to len(NewIDs).
+// NewIDs maps a request's column IDs to the newly assigned ones, which run from 1 to len(NewIDs).
 type NewIDs map[int]int
 
-// AssignIDs assigns new IDs to all columns of a new table. As in Apache's implementation, all fields of a struct get IDs
-// before the columns that are nested in them.
+// AssignIDs assigns fresh IDs to all columns of a new table. As in Apache's implementation, all of
+// a struct's fields are numbered before any columns nested in them.
 func AssignIDs(text rawjson.Value) (rawjson.Value, NewIDs, error) {
 	ids := NewIDs{}
 	schema, err := rawjson.SplitObject(text)
@@ -41,7 +41,8 @@ func (ids NewIDs) Replace(text rawjson.Value) (rawjson.Value, error) {
 	return rawjson.OfInt(newID), nil
 }
 
-// ReplaceList replaces all column IDs in a member of an object by the new IDs. The member may be missing.
+// ReplaceList replaces each column ID in the named array property of object with its new ID. The
+// property may be absent.
 func (ids NewIDs) ReplaceList(object *rawjson.Object, name string) error {
 	if object.Get(name) == nil {
 		return nil
@@ -53,7 +54,8 @@ func (ids NewIDs) ReplaceList(object *rawjson.Object, name string) error {
 	return err
 }
 
-// assignFields assigns IDs to the fields of a struct, and then to the columns that are nested in them.
+// assignFields assigns IDs to the fields of a struct, and then to the columns that are nested in
+// them.
 func (ids NewIDs) assignFields(structType *rawjson.Object) error {
 	fields, err := rawjson.ArrayOf(rawjson.SplitObject)(structType.Get("fields"))
 	if err != nil {
@@ -75,12 +77,12 @@ func (ids NewIDs) assignFields(structType *rawjson.Object) error {
 	return nil
 }
 
-// assignNested assigns IDs to the columns in a struct, list or map. This type is a member of an object. Primitive types
-// have no columns.
+// assignNested assigns IDs to the columns of the struct, list or map type stored in the given
+// property of object. It does nothing for a primitive type.
 func (ids NewIDs) assignNested(object *rawjson.Object, property string) error {
 	nested, err := rawjson.SplitObject(object.Get(property))
 	if err != nil {
-		return nil // the name of a primitive type, or a value that Parse refuses
+		return nil // a primitive type name, or a value that Parse will reject
 	}
 	var parts []string
 	switch name, _ := rawjson.AsString(nested.Get("type")); name {
@@ -107,7 +109,7 @@ func (ids NewIDs) assignNested(object *rawjson.Object, property string) error {
 	return err
 }
 
-// assignID replaces the column ID in a member of an object by the next new ID.
+// assignID replaces the column ID in the given property of object with the next new ID.
 func (ids NewIDs) assignID(object *rawjson.Object, property string) error {
 	id, err := rawjson.AsInt32(object.Get(property))
 	if err != nil {

@@ -1,7 +1,9 @@
-// Package schemas checks, compares and numbers the schemas of tables and views.
+// Package schemas validates, compares and assigns IDs to table and view schemas. Start with
+// [Parse].
 //
-// A schema remains text, because its fields can have members that only newer engines know, and default values that are
-// too large for a float64. A new schema must be readable for Iceberg's Java library and for iceberg-go.
+// Schemas are kept as raw JSON, because their fields can have properties that only newer engines
+// know, and default values too large for a float64. A new schema must be readable by both Iceberg's
+// Java library and iceberg-go.
 package schemas
 
 import (
@@ -18,10 +20,11 @@ import (
 const (
 	// NewestVersion is the newest format version that the engine supports.
 	NewestVersion = 3
-	// maxNames limits the total length of the full names of all columns, in bytes. A full name includes the names of the
-	// parents, so a long name counts once for each nested column.
+	// maxNames limits the total length of all columns' full names, in bytes. A full name includes
+	// the parents' names, so a long name counts once for every column nested under it.
 	maxNames = 16 << 20
-	// rowIDColumn and lastUpdatedColumn are the IDs of the columns that row lineage adds to data files.
+	// rowIDColumn and lastUpdatedColumn are the IDs of the columns that row lineage adds to data
+	// files.
 	rowIDColumn, lastUpdatedColumn = 2147483540, 2147483539
 )
 
@@ -32,14 +35,15 @@ type Schema struct {
 	IdentifierFieldIDs []int
 
 	columns map[int]*Column
-	// names has the columns by their full names, and by names without "element" and "value" before the fields of a struct.
+	// names indexes the columns by full name, and by short names that omit "element" and "value"
+	// before a struct's fields.
 	names          map[string]*Column
 	text           rawjson.Value
 	invalidDefault error
 }
 
-// Parse parses a new schema and checks it by the rules of the table spec, and by rules that only other Iceberg libraries
-// enforce. The caller stores [Schema.Text].
+// Parse parses a new schema and validates it against the table spec and the additional rules that
+// some Iceberg libraries enforce. The caller should store [Schema.Text].
 func Parse(text rawjson.Value) (*Schema, error) {
 	s, err := (&decoder{isNew: true}).readSchema(withFloatDefaults(rawjson.WithoutNulls(text)))
 	if err != nil {
@@ -68,8 +72,8 @@ func CheckStored(text rawjson.Value) error {
 	return s.invalidDefault
 }
 
-// ParseStored parses a schema in a metadata file. It accepts invalid default values, so that a table with such a value
-// can still be used and repaired.
+// ParseStored parses a schema from a metadata file. It accepts invalid default values, so that a
+// table that has one can still be used and repaired.
 func ParseStored(text rawjson.Value) (*Schema, error) { return new(decoder).readSchema(text) }
 
 func (d *decoder) readSchema(text rawjson.Value) (*Schema, error) {
@@ -136,10 +140,10 @@ func (s *Schema) checkIdentifierField(id int) error {
 	return nil
 }
 
-// CheckFormatVersion returns an error if a table of a format version cannot have the schema. The error lists all types and
-// initial defaults that need a newer version.
+// CheckFormatVersion returns an error if the schema isn't valid in the given format version. The
+// error lists every type and initial default that needs a newer version.
 func (s *Schema) CheckFormatVersion(version int) error {
-	const firstVersion = 3 // of all types and defaults that version 1 does not have
+	const firstVersion = 3 // introduced every type and default that version 1 lacks
 	var problems []string
 	for _, column := range s.sortedColumns() {
 		if version >= firstVersion {
@@ -163,8 +167,8 @@ func (s *Schema) CheckFormatVersion(version int) error {
 	return nil
 }
 
-// EqualityKey returns a text that is the same for equal schemas. The ID of the schema, the order of identifier fields,
-// and spaces in the names of types do not matter.
+// EqualityKey returns a key that is identical for equivalent schemas. It ignores the schema ID, the
+// order of identifier fields, and spaces in type names.
 func EqualityKey(text rawjson.Value) (string, error) {
 	decoded, err := rawjson.Decode(text)
 	if err != nil {
@@ -185,7 +189,8 @@ func EqualityKey(text rawjson.Value) (string, error) {
 	return string(key), err
 }
 
-// removeSpacesFromTypes removes spaces from the names of types, such as "decimal(9, 2)". It does not change default values.
+// removeSpacesFromTypes strips spaces from type names such as "decimal(9, 2)", leaving default
+// values untouched.
 func removeSpacesFromTypes(decoded any) {
 	switch decoded := decoded.(type) {
 	case map[string]any:

@@ -18,8 +18,8 @@ const (
 
 var transformWithWidth = regexp.MustCompile(`^(\w+)\[(\d+)\]$`)
 
-// ParseTransform returns the usual spelling of a transform. An unknown transform keeps its name, because a newer engine
-// may know it.
+// ParseTransform returns a transform's canonical spelling. An unknown transform keeps its name,
+// because a newer engine may support it.
 func ParseTransform(name string) (Transform, error) {
 	lower := strings.ToLower(name)
 	switch t := Transform(lower); t {
@@ -42,7 +42,8 @@ func ParseTransform(name string) (Transform, error) {
 	}
 }
 
-// CanTransform reports whether the transform accepts values of a type. An unknown transform accepts all types.
+// CanTransform reports whether the transform accepts values of a type. An unknown transform accepts
+// all types.
 func (t Transform) CanTransform(source *Type) bool {
 	isTimestamp := source.Is(Timestamp, TimestampTz, TimestampNs, TimestampTzNs)
 	switch t {

@@ -14,7 +14,7 @@ import (
 // Kind is the name of a type without its parameters.
 type Kind string
 
-// The kinds of the table spec.
+// The kinds defined by the table spec.
 const (
 	Boolean       Kind = "boolean"
 	Int           Kind = "int"
@@ -48,13 +48,14 @@ type Type struct {
 	Size int
 	// Scale is the scale of a decimal.
 	Scale int
-	// CRS is the coordinate reference system of a geometry or geography. Only a geography has an Algorithm.
+	// CRS is the coordinate reference system of a geometry or geography. Only a geography has an
+	// Algorithm.
 	CRS, Algorithm string
-	// Fields has the fields of a struct, the element of a list, or the key and the value of a map.
+	// Fields holds a struct's fields, a list's element, or a map's key and value.
 	Fields []Field
 }
 
-// Field is a part of a nested type.
+// Field is a child of a nested type.
 type Field struct {
 	ID        int
 	Name, Doc string
@@ -64,7 +65,7 @@ type Field struct {
 	InitialDefault, WriteDefault rawjson.Value
 }
 
-// Is reports whether the type has one of the kinds.
+// Is reports whether the type is one of the given kinds.
 func (t *Type) Is(kinds ...Kind) bool { return slices.Contains(kinds, t.Kind) }
 
 // IsNested reports whether the type has fields.
@@ -119,8 +120,8 @@ var (
 	geographyName = regexp.MustCompile(`^(?i)geography\s*\(([^,]*)(?:,\s*(\w+)\s*)?\)$`)
 )
 
-// parseTypeName parses a type by the rules of Java. If other libraries refuse the name, as they refuse "INT", portable
-// is false.
+// parseTypeName parses a type name as Java does. portable is false if other libraries reject the
+// spelling, as they do "INT".
 func parseTypeName(name string) (t *Type, portable bool, err error) {
 	const maxDigits = 38
 	lower := strings.ToLower(name)
@@ -135,7 +136,7 @@ func parseTypeName(name string) (t *Type, portable bool, err error) {
 		return &Type{Kind: Fixed, Size: int(length)}, name == "fixed["+parts[1]+"]", err
 	}
 	if parts := decimalName.FindStringSubmatch(name); parts != nil {
-		precision, _ := strconv.Atoi(parts[1]) // the largest int after an overflow
+		precision, _ := strconv.Atoi(parts[1]) // saturates on overflow
 		scale, _ := strconv.Atoi(parts[2])
 		digits := max(precision, scale, 1) // only Java allows a lower precision
 		if digits > maxDigits {
@@ -152,7 +153,7 @@ func parseTypeName(name string) (t *Type, portable bool, err error) {
 	return nil, false, fmt.Errorf("unrecognized field type %.100q", name)
 }
 
-// newSpatialType returns a geometry or a geography, with the results of [parseTypeName].
+// newSpatialType returns a geometry or geography type. Its results are as for [parseTypeName].
 func newSpatialType(kind Kind, crs, algorithm string) (t *Type, portable bool, err error) {
 	t = &Type{Kind: kind, CRS: strings.TrimSpace(crs)}
 	if t.CRS == "" {

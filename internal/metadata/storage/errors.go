@@ -14,17 +14,17 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Refusal is the reason why the catalog can never use a location or a file. Clients see its text.
+// Refusal explains why the catalog can never use a location or file. Its text is shown to clients.
 type Refusal string
 
 // Error returns the reason.
 func (r Refusal) Error() string { return string(r) }
 
-// ErrNotAFile is the error for a folder, a pipe or a device.
+// ErrNotAFile is the error for a directory, pipe or device.
 const ErrNotAFile = Refusal("unreadable: it is not a regular file")
 
-// ErrRejected means that the storage works, but will never accept a request of this form. Unlike a [Refusal], this is not
-// the client's fault.
+// ErrRejected means that storage is working but will never accept this kind of request. Unlike a
+// [Refusal], it is not the client's fault.
 var ErrRejected = errors.New("the storage refuses the server's request")
 
 // IsMissing reports whether an error means that a file does not exist.
@@ -32,7 +32,8 @@ func IsMissing(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
 }
 
-// rejectionReason returns the reason if the storage can never accept a location, and nil for all other errors.
+// rejectionReason returns the reason if err means that storage can never accept the location, and
+// nil otherwise.
 func rejectionReason(err error) error {
 	if _, ok := errors.AsType[Refusal](err); ok {
 		return err
@@ -46,7 +47,7 @@ func rejectionReason(err error) error {
 	switch {
 	case !ok:
 		return nil
-	case strings.HasPrefix(path.Op, "mkdir") && errors.Is(err, fs.ErrExist): // MkdirAll has found a file or a broken link
+	case strings.HasPrefix(path.Op, "mkdir") && errors.Is(err, fs.ErrExist): // MkdirAll hit a file or a broken link
 		return syscall.ENOTDIR
 	case strings.HasSuffix(path.Err.Error(), "path escapes from parent"): // os.Root does not export this error
 		return Refusal("a link leads outside of the locations that this catalog may use")
@@ -54,7 +55,8 @@ func rejectionReason(err error) error {
 	return nil
 }
 
-// ReadError adds a [fault.Kind] to an error in reading a file. The message does not contain the error of the storage.
+// ReadError assigns a [fault.Kind] to an error from reading a file. The message omits the
+// underlying storage error.
 func ReadError(location string, err error) error {
 	if IsMissing(err) && !isClassified(err) {
 		return fault.Wrap(fs.ErrNotExist, fault.NotFound, "Failed to open input stream for file: %s", location)
@@ -62,7 +64,8 @@ func ReadError(location string, err error) error {
 	return AccessError("read", location, err)
 }
 
-// WriteError is like [ReadError] for writing a file or creating a folder. If the file exists, the error has no kind.
+// WriteError is like [ReadError] for writing a file or creating a directory. If the file already
+// exists, the error has no kind.
 func WriteError(location string, err error) error {
 	if errors.Is(err, fs.ErrExist) && rejectionReason(err) == nil {
 		return fmt.Errorf("write %s: %w", location, err)
@@ -70,7 +73,8 @@ func WriteError(location string, err error) error {
 	return AccessError("write", location, err)
 }
 
-// AccessError returns the error for storage that refuses a location, denies access or does not work. It returns nil for nil.
+// AccessError classifies a storage error as a rejected location, denied access or an outage. It
+// returns nil if err is nil.
 func AccessError(verb, location string, err error) error {
 	if err == nil || isClassified(err) {
 		return err
@@ -89,18 +93,19 @@ func AccessError(verb, location string, err error) error {
 	return fault.Wrap(cause, fault.Unavailable, "Cannot %s file: %s: the storage is unavailable", verb, location)
 }
 
-// isClassified reports whether an error determines its response already.
+// isClassified reports whether err already determines its HTTP response.
 func isClassified(err error) bool {
 	_, hasKind := errors.AsType[*fault.Error](err)
 	_, isResponse := errors.AsType[*runtime.Error](err)
 	return hasKind || isResponse
 }
 
-// StoredFileError returns the error for a file that the catalog has chosen to read. It is never the client's fault, and a
-// 400 would make the client delete the files of a commit that may have been applied before.
+// StoredFileError adjusts an error from reading a file that the catalog itself chose. Such a
+// failure is never the client's fault, and a 400 would make the client delete the files of a commit
+// that may already have been applied.
 func StoredFileError(location string, err error) error {
 	if response, ok := errors.AsType[*runtime.Error](err); ok && response.Status < http.StatusInternalServerError {
-		return fault.New(fault.Denied, "Cannot read file: %s: %s", location, response.Message) // from the function that opens files
+		return fault.New(fault.Denied, "Cannot read file: %s: %s", location, response.Message) // from the open function
 	}
 	if fault.Is(err, fault.Invalid) {
 		return fault.Wrap(fmt.Errorf("read %s: %w", location, err), fault.Denied, "%v", err)
@@ -108,10 +113,12 @@ func StoredFileError(location string, err error) error {
 	return err
 }
 
-// MissingMetadataError returns the error for a table or view whose current metadata file is missing.
+// MissingMetadataError returns the error for a table or view whose current metadata file is
+// missing.
 //
-// It is a 503, unless the client expects a 404. Most clients read every 404 as "no such table", and may then skip the table or
-// create it again. A 404 would also be replayed to every retry, although the storage may only be unmounted.
+// It is a 503 unless the client expects a 404. Most clients treat any 404 as "no such table", and
+// may then skip or recreate the table. A 404 would also be replayed to every retry, even though the
+// storage may just be unmounted.
 func MissingMetadataError(location string, expectsNotFound bool) error {
 	cause := fmt.Errorf("metadata file %s: %w", location, fs.ErrNotExist)
 	if expectsNotFound {
@@ -123,15 +130,17 @@ func MissingMetadataError(location string, expectsNotFound bool) error {
 // ClientHeader is the request header for [ExpectsNotFound].
 const ClientHeader = "X-Client-Version"
 
-// ExpectsNotFound reports whether a client expects a 404 from loadTable if the metadata file is missing. Iceberg's Java client
-// distinguishes NotFoundException from a missing table since version 1.11, and Apache's compatibility kit requires that error.
+// ExpectsNotFound reports whether a client expects a 404 from loadTable when the metadata file is
+// missing. Since version 1.11, Iceberg's Java client distinguishes NotFoundException from a missing
+// table, and Apache's compatibility kit requires that error.
 func ExpectsNotFound(client string) bool {
 	var major, minor int
 	_, err := fmt.Sscanf(client, "Apache Iceberg %d.%d", &major, &minor)
 	return err == nil && (major > 1 || major == 1 && minor >= 11)
 }
 
-// ResponseError converts an error with a [fault.Kind] to the response that clients expect. It returns other errors unchanged.
+// ResponseError converts an error with a [fault.Kind] into the response that clients expect. Other
+// errors are returned unchanged.
 func ResponseError(err error) error {
 	_, isResponse := errors.AsType[*runtime.Error](err)
 	if problem, ok := errors.AsType[*fault.Error](err); ok && !isResponse {
@@ -140,7 +149,7 @@ func ResponseError(err error) error {
 	return err
 }
 
-// Response returns the response to a problem. Only a 5xx has a cause.
+// Response converts problem into a response. The cause is kept only for a 5xx.
 func Response(problem *fault.Error) *runtime.Error {
 	response := runtime.Errorf(problem.Kind.Status(), problem.Kind.Type(), "%s", problem.Message)
 	response.NotApplied = problem.Kind == fault.Unavailable || problem.Kind == fault.Denied

@@ -1,5 +1,5 @@
-// Package storage has the rules for metadata files that all catalogs share: how much memory a file may need, and which
-// response a client gets for a failure of the storage.
+// Package storage implements the metadata file handling that all catalogs share: memory limits for
+// reading a file, and the mapping from storage failures to responses.
 package storage
 
 import (
@@ -19,18 +19,20 @@ import (
 )
 
 const (
-	// entrySize estimates the bytes of a parsed member or element. Its text may have only two bytes.
+	// entrySize is the estimated memory for one parsed field or element, whose JSON may be just two
+	// bytes.
 	entrySize = 128
-	// fewEntries is the number of entries up to which their memory does not matter.
+	// fewEntries is the number of entries up to which their memory is negligible.
 	fewEntries = 8 << 10
 )
 
-// MaxNewFile returns the limit of [Read] for a file that a client registers. Files that a catalog has stored have the
-// higher limit [compression.MaxSize], so that a table still loads after it has grown.
+// MaxNewFile returns the [Read] limit for a file that a client registers. Files that the catalog
+// has stored use the higher [compression.MaxSize], so that a table still loads after it has grown.
 func MaxNewFile(ctx context.Context) int64 { return min(work.MaxNewFile(ctx), compression.MaxSize) }
 
-// Read returns the content of a metadata file without compression. It refuses a file that needs more than limit bytes, and
-// reserves all memory with package work before it allocates it. The errors are those of [ReadError] and [work.Reserve].
+// Read returns the decompressed content of a metadata file, rejecting one that needs more than
+// limit bytes. It reserves memory through package work before allocating it. Errors are as for
+// [ReadError] and [work.Reserve].
 func Read(ctx context.Context, location string, file fs.File, limit int64) ([]byte, error) {
 	var size int64 // stays 0 if it is unknown
 	if info, err := file.Stat(); err == nil {
@@ -72,7 +74,8 @@ func read(ctx context.Context, file io.Reader, size, limit int64) ([]byte, error
 	return Unpack(ctx, content.Bytes(), limit)
 }
 
-// Unpack is the part of [Read] for content that is in memory already. Its error is a [Refusal] or that of [work.Reserve].
+// Unpack is like [Read] for content that is already in memory. Its error is a [Refusal] or comes
+// from [work.Reserve].
 func Unpack(ctx context.Context, content []byte, limit int64) ([]byte, error) {
 	text, err := compression.Decompress(content, limit, func(size int64) error { return work.Reserve(ctx, size) })
 	if _, isBusy := errors.AsType[*runtime.Error](err); isBusy {
@@ -89,7 +92,8 @@ func Unpack(ctx context.Context, content []byte, limit int64) ([]byte, error) {
 	return text, work.Reserve(ctx, max(int64(len(text)), entries*entrySize))
 }
 
-// limitError returns the error for a file that exceeds a limit. It names the setting if a higher value can help.
+// limitError returns the error for a file that exceeds a limit. It mentions the setting if raising
+// it would help.
 func limitError(limit int64, format string, count int64) Refusal {
 	if limit < compression.MaxSize {
 		format += "; to allow more, increase the server's limits.work"
@@ -97,8 +101,9 @@ func limitError(limit int64, format string, count int64) Refusal {
 	return Refusal(fmt.Sprintf(format, count))
 }
 
-// parsedEntries returns the number of members and elements that the parser of metadata holds at the same time. It splits
-// all lists and objects at the top level, such as the snapshots and the properties, but parses their items one after another.
+// parsedEntries returns the peak number of fields and elements that the metadata parser holds at
+// once. The parser splits every top-level list and object, such as the snapshots and properties,
+// but parses their items one at a time.
 func parsedEntries(text []byte) int64 {
 	if bytes.Count(text, []byte(",")) <= fewEntries {
 		return 0
@@ -122,8 +127,8 @@ func parsedEntries(text []byte) int64 {
 	return items + largestItem
 }
 
-// CheckStored returns an error unless the text of a stored file is JSON. Responses and later versions contain the text without
-// another check.
+// CheckStored returns an error unless a stored file is valid JSON. Its text is copied into
+// responses and later versions without further validation.
 func CheckStored(location string, text []byte) error {
 	if !json.Valid(text) {
 		return fmt.Errorf("metadata file %s is not valid JSON", location)

@@ -14,8 +14,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// The tests in this file check that the engine accepts all commits that Apache's CatalogHandlers, TableMetadata.Builder
-// and MetadataUpdateParser accept. The commit of Apache's code is 7f879b1.
+// The tests in this file check that the engine accepts every commit that Apache's CatalogHandlers,
+// TableMetadata.Builder and MetadataUpdateParser accept, as of Apache commit 7f879b1.
 
 const (
 	located      = `{"action":"set-location","location":"file:/tmp/new"}`
@@ -24,7 +24,7 @@ const (
 	sortedByID   = `{"action":"add-sort-order","sort-order":{"order-id":1,"fields":[` + byID + `]}}`
 )
 
-// duckCommits are the bodies that DuckDB 1.5.5 sent for these statements, a body in each line:
+// duckCommits holds the request bodies, one per line, that DuckDB 1.5.5 sent for these statements:
 //
 //	CREATE TABLE t(id BIGINT NOT NULL, ts TIMESTAMP, tags VARCHAR[]) PARTITIONED BY (day(ts));
 //	INSERT INTO t VALUES (1, TIMESTAMP '2026-01-01 00:00:00', ['a']);
@@ -56,8 +56,8 @@ func TestCommitsOfDuckDB(t *testing.T) {
 	}
 }
 
-// createOrders has the updates of commits that create a table, in other orders than those of the Java client. The numbers
-// are the expected current schema, default spec and default sort order.
+// createOrders lists table-creating commits whose updates are ordered differently from the Java
+// client's. The numbers are the expected current schema, default spec and default sort order.
 var createOrders = map[string]struct {
 	updates string
 	ids     [3]int
@@ -116,7 +116,7 @@ func TestCreateCommitInInvalidOrder(t *testing.T) {
 	}
 }
 
-// optionalFields has updates with as few members as Apache accepts. Some optional members are null.
+// optionalFields lists updates with as few fields as Apache accepts. Some optional fields are null.
 var optionalFields = []string{
 	`{"action":"ADD-Schema","last-column-id":null,"schema":{"schema-id":null,"identifier-field-ids":null,"x":null,"type":"struct","fields":[
 		{"id":1,"name":"id","required":true,"type":"long","doc":null,"initial-default":null,"write-default":null},

@@ -9,7 +9,6 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// tableWithSnapshots returns a table with n snapshots.
 func tableWithSnapshots(b *testing.B, snapshots int) *tables.Table {
 	b.Helper()
 	return register(b, string(metadatatest.WithSnapshots(location, 2, snapshots)))

@@ -45,7 +45,8 @@ var requirements = map[string]metadata.StepParser[*state]{
 		func(s *state) int { return s.defaultOrder }),
 }
 
-// newIDRequirement returns the parser for a requirement that an ID of the table is equal to the argument.
+// newIDRequirement returns a parser for a requirement that one of the table's IDs equals its
+// argument.
 func newIDRequirement(argument, message string, actual func(*state) int) metadata.StepParser[*state] {
 	return metadata.WithArgument(argument, rawjson.AsInt32, func(s *state, expected int) error {
 		if actual(s) == expected {
@@ -114,23 +115,24 @@ var updates = map[string]metadata.StepParser[*state]{
 	}),
 }
 
-// withoutNulls returns a function that removes the members that are null before it reads a value.
+// withoutNulls wraps read so that null fields are removed first.
 func withoutNulls[T any](read func(rawjson.Value) (T, error)) func(rawjson.Value) (T, error) {
 	return func(text rawjson.Value) (T, error) { return read(rawjson.WithoutNulls(text)) }
 }
 
-// removeItems removes the items that exist.
+// removeItems removes the given items from list, ignoring any that don't exist.
 func removeItems[ID comparable](s *state, list *metadata.List[ID], ids ...ID) error {
 	s.Changed = list.Remove(ids...) || s.Changed
 	return nil
 }
 
-// Commit is a parsed commit to a table. It can be applied several times, also concurrently.
+// Commit is a parsed table commit. It can be applied repeatedly and concurrently.
 type Commit struct {
 	parsed *metadata.Commit[*state]
 }
 
-// ParseCommit parses the body of an updateTable request, or an element of a commitTransaction request.
+// ParseCommit parses the body of an updateTable request, or an element of a commitTransaction
+// request.
 func ParseCommit(body []byte) (*Commit, error) {
 	parsed, err := metadata.ParseCommit("table", body, requirements, updates)
 	if err != nil {
@@ -159,30 +161,33 @@ func (c *Commit) Updates() int { return len(c.parsed.Updates) }
 
 // Result is the result of a commit.
 type Result struct {
-	// Table is the new version of the table. If Changed is false, it is the version before the commit.
+	// Table is the new version of the table. If Changed is false, it is the version before the
+	// commit.
 	Table *Table
 	// Changed is true if Table is new and must be written.
 	Changed bool
-	// Repeated is true if the commit was applied before. The table is then unchanged.
+	// Repeated is true if the commit had already been applied. The table is then unchanged.
 	Repeated bool
-	// Moved is true if the commit has changed the location of the table.
+	// Moved is true if the commit changed the table's location.
 	Moved bool
-	// Expired has the old metadata files that the table's properties say to delete after the commit.
+	// Expired lists the old metadata files to delete after the commit, as directed by the table's
+	// properties.
 	Expired []string
 }
 
-// Apply checks the requirements and applies the updates to the current version of a table. If the table does not exist,
-// current is nil. The caller must write the new metadata file and update the catalog.
+// Apply checks the requirements and applies the updates to current, which is nil if the table
+// doesn't exist. The caller must write the new metadata file and update the catalog.
 //
-// If the commit was applied to the table before, Apply does not check its requirements; see [Result.Repeated].
+// If the commit has already been applied, Apply skips its requirements; see [Result.Repeated].
 //
-// The error has one of these kinds:
-//   - [fault.CommitFailed]: a requirement is not met, a snapshot was made for an older version of the table, or
-//     a ref points to a snapshot that the commit removes.
-//   - [fault.StateUnknown]: the commit was applied before, and later commits have undone a part of it.
+// Errors have one of these kinds:
+//   - [fault.CommitFailed]: a requirement failed, a snapshot is based on an outdated version of the
+//     table, or a ref points to a snapshot that the commit removes.
+//   - [fault.StateUnknown]: the commit was already applied, and later commits have undone part of
+//     it.
 //   - [fault.Invalid] or [fault.IllegalArgument]: an update is invalid.
 //
-// An error without a kind is not caused by the commit.
+// An error without a kind was not caused by the commit.
 func (c *Commit) Apply(ctx context.Context, current *Table, now time.Time, newUUID func() string) (*Result, error) {
 	s, err := c.initialState(current)
 	if err != nil {
@@ -190,7 +195,7 @@ func (c *Commit) Apply(ctx context.Context, current *Table, now time.Time, newUU
 	}
 	s.newUUID, s.oldLocation, s.clock = newUUID, s.Location, now.UnixMilli()
 	s.overwrites = newOverwriteCheck(c)
-	s.Now = max(s.clock, s.lastUpdated, s.lastSnapshotLogTime()) // the clocks of servers and writers differ
+	s.Now = max(s.clock, s.lastUpdated, s.lastSnapshotLogTime()) // allow for clock skew
 	if current != nil {
 		if repeated, err := c.isRepeated(current, s); err != nil {
 			return nil, err

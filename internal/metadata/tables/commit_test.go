@@ -14,7 +14,7 @@ import (
 
 const createRequired = `"requirements":[{"type":"assert-create"}]`
 
-// createUpdates returns the updates of a Java client that creates a staged table.
+// createUpdates returns the updates that the Java client sends to create a staged table.
 func createUpdates(more ...string) string {
 	return `"updates":[` + join(append([]string{
 		`{"action":"assign-uuid","uuid":"11111111-1111-4111-8111-111111111111"}`,

@@ -32,7 +32,8 @@ func ParseCreate(body []byte) (*CreateRequest, error) {
 	return request, r.Err()
 }
 
-// Build returns the new table. Its columns have new IDs. A staged table has no metadata location.
+// Build returns the new table, with freshly assigned column IDs. A staged table has no metadata
+// location.
 func (r *CreateRequest) Build(location string, now time.Time, newUUID func() string) (*Table, error) {
 	version := defaultVersion
 	if text := r.Property("format-version"); r.Properties.Has("format-version") {
@@ -62,7 +63,6 @@ func (r *CreateRequest) Build(location string, now time.Time, newUUID func() str
 	return result.Table, nil
 }
 
-// addSchemaSpecAndOrder adds the schema, the partition spec and the sort order of the request.
 func (r *CreateRequest) addSchemaSpecAndOrder(s *state) error {
 	schema, ids, err := schemas.AssignIDs(r.schema)
 	if err != nil {
@@ -93,8 +93,8 @@ func (r *CreateRequest) addSchemaSpecAndOrder(s *state) error {
 	return s.setDefaultOrder(-1)
 }
 
-// replaceSourceIDs replaces the column IDs in the fields of a partition spec or a sort order. It removes the IDs of the
-// fields.
+// replaceSourceIDs maps the source columns of a partition spec or sort order to their new IDs, and
+// removes any field-id.
 func replaceSourceIDs(text rawjson.Value, ids schemas.NewIDs, noun string) (rawjson.Value, error) {
 	object, err := rawjson.SplitObject(text)
 	if err != nil {
@@ -122,8 +122,9 @@ func replaceSourceIDs(text rawjson.Value, ids schemas.NewIDs, noun string) (rawj
 	return object.Text(), nil
 }
 
-// addProperties sets the default properties of new tables and those of the request. Like Apache's implementation, it
-// checks the properties without which no client could commit or write.
+// addProperties sets the default properties for new tables, then the request's. Like Apache's
+// implementation, it validates the properties that, if invalid, would stop every client from
+// committing or writing.
 func (r *CreateRequest) addProperties(s *state, now time.Time) error {
 	s.Properties.Set("write.parquet.compression-codec", rawjson.OfString("zstd"))
 	if r.Stage {

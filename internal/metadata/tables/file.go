@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/schemas"
 )
 
-// ParseFile parses an existing metadata file, so that its table can be registered. It accepts the files that Iceberg's
-// Java library can read.
+// ParseFile parses and validates an existing metadata file for registration. It accepts the files
+// that Iceberg's Java library can read.
 func ParseFile(metadataLocation string, text []byte) (*Table, error) {
 	t := NewTable(metadataLocation, text)
 	err := rawjson.Check(text)
@@ -26,7 +26,7 @@ func ParseFile(metadataLocation string, text []byte) (*Table, error) {
 	return t, nil
 }
 
-// checkFile checks all parts of the metadata. A commit checks only the parts that it changes.
+// checkFile validates all of the metadata, unlike a commit, which validates only what it changes.
 func (t *Table) checkFile() error {
 	shared, err := t.content()
 	if err != nil {
@@ -62,7 +62,7 @@ func (t *Table) checkFile() error {
 		s.keys.Check("encryption-keys", errorOf(parseEncryptionKey)))
 }
 
-// errorOf returns a function that reads a value and returns only the error.
+// errorOf adapts read into a function that returns only the error.
 func errorOf[T any](read func(rawjson.Value) (T, error)) func(rawjson.Value) error {
 	return func(text rawjson.Value) error {
 		_, err := read(text)
@@ -107,8 +107,9 @@ func (s *state) checkRefsInFile() error {
 	return nil
 }
 
-// withCurrentIDs adds the IDs of the current schema, spec and sort order to metadata of version 1 that has the lists
-// without these IDs. The table spec allows this, but Java cannot read it. Other text is returned without parsing it.
+// withCurrentIDs fills in the current schema, spec and sort order IDs for version 1 metadata that
+// has the lists but omits those IDs. The table spec allows that, but Java can't read it. Metadata
+// that mentions all three is returned without being parsed.
 func withCurrentIDs(text []byte) []byte {
 	for _, part := range []struct{ current, list, id string }{
 		{"current-schema-id", "schemas", "schema-id"},

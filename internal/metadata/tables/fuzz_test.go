@@ -74,7 +74,7 @@ func TestMutatedUpdates(t *testing.T) {
 	})
 }
 
-// createRequests has valid requests.
+// createRequests lists valid createTable requests.
 var createRequests = []string{
 	`{"name":"t","schema":` + twoColumns + `,"properties":{"format-version":"3"}}`,
 	`{"name":"t","schema":` + threeColumns + `,"partition-spec":{"fields":[{"name":"p","transform":"identity","source-id":1}]},

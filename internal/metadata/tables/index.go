@@ -7,8 +7,9 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// index keeps the content of a table's text. A commit gives its content to the new table, so a series of commits parses
-// only the first file. All values in the content share memory with text, and none with the text of an earlier version.
+// index caches a table's parsed content. A commit hands its content on to the new table, so a
+// series of commits parses only the first file. Every value in the content aliases text, never the
+// text of an earlier version.
 type index struct {
 	text    []byte
 	once    sync.Once
@@ -19,12 +20,13 @@ type index struct {
 	checksum     uint64
 }
 
-// isIndexed reports whether the table has an index of its text. A caller may have assigned another text to Metadata.
+// isIndexed reports whether t's index matches Metadata, which a caller may have reassigned.
 func (t *Table) isIndexed() bool {
 	return t.index != nil && len(t.Metadata) > 0 && len(t.Metadata) == len(t.index.text) && &t.Metadata[0] == &t.index.text[0]
 }
 
-// content returns the parsed metadata. Other requests share it: see [metadata.List.Freeze] for the methods that are safe.
+// content returns the parsed metadata. It is shared with other requests; see [metadata.List.Freeze]
+// for which methods are safe.
 func (t *Table) content() (*content, error) {
 	i := t.index
 	if !t.isIndexed() {
@@ -39,7 +41,8 @@ func (t *Table) content() (*content, error) {
 	return i.content, i.err
 }
 
-// indexSize estimates the bytes of the parsed content. A short property needs ten times the memory of its text.
+// indexSize estimates the memory used by the parsed content. A short property takes ten times the
+// size of its JSON.
 func (t *Table) indexSize() int64 {
 	const fieldSize, itemSize = 128, 48
 	c, err := t.content()
@@ -53,7 +56,7 @@ func (t *Table) indexSize() int64 {
 	return size
 }
 
-// readTable returns a state that the caller may change.
+// readTable returns a mutable copy of t's state.
 func readTable(t *Table) (*state, error) {
 	shared, err := t.content()
 	if err != nil {
@@ -79,7 +82,7 @@ type list interface {
 	Len() int
 }
 
-// lists returns all lists by the names of their members.
+// lists returns all lists, keyed by their JSON field names.
 func (c *content) lists() map[string]list {
 	return map[string]list{
 		"schemas": c.Schemas, "partition-specs": c.specs, "sort-orders": c.orders,
@@ -88,7 +91,7 @@ func (c *content) lists() map[string]list {
 	}
 }
 
-// freeze returns the content for an index. The state must not be used afterwards.
+// freeze returns the content for an index. The state must not be used afterward.
 func (s *state) freeze() *content {
 	c := s.content
 	c.Now, c.New, c.Changed = 0, false, false
@@ -98,7 +101,8 @@ func (s *state) freeze() *content {
 	return &c
 }
 
-// toTable encodes the state. It copies the text of each item once. The state must not be changed afterwards.
+// toTable encodes the state, copying each item's JSON once. The state must not be modified
+// afterward.
 func (s *state) toTable(metadataLocation string) *Table {
 	s.writeFields()
 	arrays := map[string]rawjson.Elements{}
@@ -106,7 +110,7 @@ func (s *state) toTable(metadataLocation string) *Table {
 		arrays[name] = list.Elements
 	}
 	t := newIndexedTable(metadataLocation, s.Object.Pack(arrays))
-	// writeMembers has written both objects, so they are valid.
+	// Both objects were just written by writeFields, so they are valid.
 	s.Properties, _ = rawjson.SplitObject(s.Object.Get("properties"))
 	s.refs, _ = rawjson.SplitObject(s.Object.Get("refs"))
 	t.index.once.Do(func() { t.index.content = s.freeze() })

@@ -24,7 +24,7 @@ func readEncryptionKey(text rawjson.Value) (encryptionKey, error) {
 	return key, err
 }
 
-// parseEncryptionKey parses a key by the rules of Java.
+// parseEncryptionKey parses a key by Java's rules.
 func parseEncryptionKey(text rawjson.Value) (encryptionKey, error) {
 	r := metadata.NewReader("encryption key", text)
 	encoded, encoding := r.String("encrypted-key-metadata"), base64.RawStdEncoding

@@ -9,21 +9,22 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// maxClockSkew is how much older, in milliseconds, a snapshot may be than the snapshot before it, and how much newer
-// than the server's clock. The clocks of writers differ.
+// maxClockSkew is the tolerance for writers' clocks, in milliseconds: a snapshot may be this much
+// older than its predecessor, or this far ahead of the server's clock.
 const maxClockSkew = 60_000
 
-// isMuchEarlier reports whether the time a is more than maxClockSkew before b. Like Java, it also returns true if the
-// difference is too large for 64 bits.
+// isMuchEarlier reports whether a is more than maxClockSkew before b. As in Java, the subtraction
+// wraps around, so a difference that overflows 64 bits can also count as earlier.
 func isMuchEarlier(a, b int64) bool { return a-b < -maxClockSkew }
 
-// timeOf returns the time of an entry in a log.
+// timeOf returns a log entry's timestamp.
 func timeOf(entry rawjson.Value) int64 {
 	time, _ := rawjson.AsInt64(rawjson.Member(entry, "timestamp-ms"))
 	return time
 }
 
-// checkLog returns an error if the times in a log, followed by lastUpdated, are not in order.
+// checkLog returns an error unless a log's timestamps, followed by lastUpdated, are in order to
+// within maxClockSkew.
 func checkLog[ID comparable](name string, log *metadata.List[ID], lastUpdated int64) error {
 	next := lastUpdated
 	for i, entry := range slices.Backward(log.Items()) {
@@ -49,13 +50,13 @@ func (s *state) addToSnapshotLog(id int64) {
 	s.madeCurrent = append(s.madeCurrent, id)
 }
 
-// completeSnapshotLog corrects and checks the snapshot log at the end of a commit.
+// completeSnapshotLog repairs and validates the snapshot log at the end of a commit.
 func (s *state) completeSnapshotLog() error {
 	if len(s.madeCurrent) == 0 && !s.snapshotsRemoved {
 		return nil
 	}
 	if time, isNew := s.added[s.currentSnapshot]; isNew && isMuchEarlier(s.clock, time) {
-		// All other writers would be refused until that time.
+		// Accepting it would lock out all other writers until that time.
 		return fault.New(fault.IllegalArgument,
 			"Invalid snapshot timestamp %d: more than a minute after the time of the server, %d", time, s.clock)
 	}
@@ -76,10 +77,11 @@ func (s *state) completeSnapshotLog() error {
 	return nil
 }
 
-// hasFutureTime reports whether the stored table has a time in the future. Clients then refuse to add snapshots.
+// hasFutureTime reports whether the stored table has a timestamp in the future, which stops clients
+// from adding snapshots.
 func (s *state) hasFutureTime() bool { return isMuchEarlier(s.clock, s.Now) }
 
-// clampTimes replaces all times in a log that are after the limit by the limit.
+// clampTimes caps every timestamp in log at limit.
 func clampTimes[ID comparable](log *metadata.List[ID], limit int64) {
 	entries := slices.Clone(log.Items())
 	for i, entry := range entries {
@@ -100,9 +102,9 @@ func (s *state) lastSnapshotLogTime() int64 {
 	return timeOf(entries[len(entries)-1].Text)
 }
 
-// trimSnapshotLog corrects the snapshot log at the end of a commit. It removes new snapshots that were only current
-// between two updates of the commit. If a snapshot in the log was removed, it also removes all entries before it:
-// with a gap, time travel would find an older snapshot that was not current at that time.
+// trimSnapshotLog removes the entries for new snapshots that were current only between two of the
+// commit's updates. If a logged snapshot was removed, it also drops all earlier entries, because
+// with a gap, time travel would find an older snapshot that wasn't current at the requested time.
 func (s *state) trimSnapshotLog() error {
 	neverCurrent := map[int64]bool{}
 	for _, id := range s.madeCurrent {
@@ -130,8 +132,8 @@ func (s *state) trimSnapshotLog() error {
 	return nil
 }
 
-// addToMetadataLog adds the previous metadata file to the metadata log, and removes the oldest entries. If the table's
-// properties say to delete the files of removed entries, it returns these files.
+// addToMetadataLog appends the previous metadata file to the metadata log and drops the oldest
+// entries. It returns the dropped files if the table's properties call for deleting them.
 func (s *state) addToMetadataLog(previous string) (expired []string, err error) {
 	limit, err := s.IntProperty("write.metadata.previous-versions-max", 100)
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/schemas"
 )
 
-// unsorted is the sort order of a table that is not sorted. Its ID is always 0.
+// unsorted is the sort order of an unsorted table. Its ID is always 0.
 const unsorted = `{"order-id":0,"fields":[]}`
 
 // sortField is a field of a sort order.
@@ -19,7 +19,7 @@ type sortField struct {
 	transform schemas.Transform
 }
 
-// readOrder reads the fields of a sort order by the rules of Java.
+// readOrder reads a sort order's fields by Java's rules.
 func readOrder(text rawjson.Value) ([]sortField, error) {
 	r := metadata.NewReader("sort order", text)
 	fields := metadata.Read(r, "fields", rawjson.ArrayOf(readSortField))
@@ -40,7 +40,7 @@ func readSortField(text rawjson.Value) (sortField, error) {
 	return sortField{r.Int32("source-id"), metadata.Read(r, "transform", readTransform)}, r.Err()
 }
 
-// checkOrder returns an error if a sort order cannot sort rows of a schema.
+// checkOrder returns an error if a sort order is incompatible with schema.
 func checkOrder(text rawjson.Value, schema *schemas.Schema) error {
 	fields, err := readOrder(text)
 	if err != nil {
@@ -61,8 +61,8 @@ func checkOrder(text rawjson.Value, schema *schemas.Schema) error {
 	return nil
 }
 
-// parseOrder parses a new sort order and checks that it can sort rows of a schema. The order ID may be missing. For an order
-// without fields, parseOrder returns nil.
+// parseOrder parses a new sort order, whose ID is optional, and validates it against schema. It
+// returns nil for an order without fields.
 func parseOrder(text rawjson.Value, schema *schemas.Schema) (*rawjson.Object, error) {
 	r := metadata.NewReader("sort order", text)
 	fields := metadata.Read(r, "fields", rawjson.ArrayOf(readNewSortField))
@@ -80,7 +80,8 @@ func parseOrder(text rawjson.Value, schema *schemas.Schema) (*rawjson.Object, er
 	return r.Object, nil
 }
 
-// readNewSortField reads a field of a sort order that a request adds. Java and iceberg-go must be able to read it.
+// readNewSortField reads a field of a newly added sort order, which both Java and iceberg-go must
+// be able to read.
 func readNewSortField(text rawjson.Value) (sortField, error) {
 	r := metadata.NewReader("sort field", text)
 	for _, name := range []string{"direction", "null-order"} {
@@ -92,7 +93,7 @@ func readNewSortField(text rawjson.Value) (sortField, error) {
 	return field, cmp.Or(err, r.Err(), checkNewSource(r.Object, field.source, field.transform))
 }
 
-// orderEqualityKey returns a text that is the same for sort orders that are equal apart from the ID.
+// orderEqualityKey returns a key that is identical for sort orders that differ only in their ID.
 func orderEqualityKey(text rawjson.Value) (string, error) {
 	order, err := rawjson.SplitObject(text)
 	if err != nil {

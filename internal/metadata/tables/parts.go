@@ -8,8 +8,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/schemas"
 )
 
-// Parts reads single parts of a table, for planning a scan or purging its files. It decodes only the parts that are used.
-// It is not safe for concurrent use.
+// Parts gives access to individual parts of a table's metadata, for planning a scan or purging
+// files. It decodes only what is used, and is not safe for concurrent use.
 type Parts struct {
 	*metadata.State
 	Snapshots *metadata.List[int64]
@@ -28,7 +28,7 @@ func (t *Table) Parts() (*Parts, error) {
 // CurrentSchema returns the current schema.
 func (p *Parts) CurrentSchema() (*schemas.Schema, error) { return p.state.schema() }
 
-// CurrentSnapshotID returns the snapshot of main. For an empty table, ok is false.
+// CurrentSnapshotID returns the snapshot that main points to. ok is false for an empty table.
 func (p *Parts) CurrentSnapshotID() (id int64, ok bool) {
 	return p.state.currentSnapshot, p.state.currentSnapshot != noSnapshot
 }
@@ -58,7 +58,7 @@ func (p *Parts) AuxiliaryFiles() []string {
 	return append(locations, p.StatisticsFiles()...)
 }
 
-// StatisticsFiles returns the locations of the statistics of tables and of partitions.
+// StatisticsFiles returns the locations of the table and partition statistics files.
 func (p *Parts) StatisticsFiles() []string {
 	var locations []string
 	for _, file := range slices.Concat(p.state.statistics.Items(), p.state.partitionStatistics.Items()) {

@@ -9,12 +9,13 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// stored returns a table that an earlier release has stored without today's checks.
+// stored returns a table without validating it, as if an earlier, more lenient release had stored
+// it.
 func stored(text string) *tables.Table {
 	return tables.NewTable("file:/x/00003-a.metadata.json", []byte(text))
 }
 
-// withColumns returns a schema with the column id and further columns.
+// withColumns returns a schema with an id column followed by the given columns.
 func withColumns(columns ...string) string {
 	return `{"type":"struct","fields":[{"id":1,"name":"id","type":"long","required":true},` + join(columns...) + `]}`
 }

@@ -24,7 +24,7 @@ func parseRef(text rawjson.Value) (*ref, error) {
 	return &ref{r.Int64("snapshot-id"), r.String("type"), text}, r.Err()
 }
 
-// readRef reads the ref in a set-snapshot-ref update. It keeps the members that it does not know.
+// readRef reads the ref in a set-snapshot-ref update, preserving unknown fields.
 func readRef(r *metadata.Reader) *ref {
 	parsed := &ref{snapshot: r.Int64("snapshot-id"), kind: strings.ToLower(r.String("type"))}
 	isTag := parsed.kind == "tag"
@@ -56,7 +56,7 @@ func readRef(r *metadata.Reader) *ref {
 	return parsed
 }
 
-// ref returns a ref, or nil. All refs were checked when the metadata was read.
+// ref returns the named ref, or nil. All refs were validated when the metadata was read.
 func (c *content) ref(name string) *ref {
 	text := c.refs.Get(name)
 	if text == nil {
@@ -66,7 +66,8 @@ func (c *content) ref(name string) *ref {
 	return found
 }
 
-// checkRef returns an error unless a ref points to the expected snapshot. If expected is nil, the ref must not exist.
+// checkRef returns an error unless a ref points to the expected snapshot. If expected is nil, the
+// ref must not exist.
 func (s *state) checkRef(name string, expected *int64) error {
 	s.overwrites.require(name)
 	ref := s.ref(name)
@@ -107,7 +108,8 @@ func (s *state) setRef(name string, to *ref) error {
 	return nil
 }
 
-// checkKeepsRows returns an error if the writer has made a snapshot for an earlier state of a branch.
+// checkKeepsRows returns an error if moving the branch would lose rows, because the new snapshot is
+// based on an earlier state of it.
 func (s *state) checkKeepsRows(name string, to *ref) error {
 	from := s.ref(name)
 	if from == nil || from.kind != "branch" {
@@ -119,7 +121,8 @@ func (s *state) checkKeepsRows(name string, to *ref) error {
 	return nil
 }
 
-// removeRef removes a ref. Without main, the table has no current snapshot, but it keeps its history.
+// removeRef removes a ref. Without main, the table has no current snapshot, but it keeps its
+// history.
 func (s *state) removeRef(name string) {
 	if s.refs.Delete(name) {
 		s.Changed = true
@@ -129,9 +132,10 @@ func (s *state) removeRef(name string) {
 	}
 }
 
-// checkRefsOfRemovedSnapshots returns an error if the commit removes a snapshot, but keeps a ref to it. Clients remove
-// the refs that they know, so another writer has set this ref meanwhile, for example in a rollback. Apache's
-// implementation removes the ref, and the client then deletes files that the other writer wanted to keep.
+// checkRefsOfRemovedSnapshots returns an error if the commit removes a snapshot that a ref still
+// points to. Clients remove the refs they know about, so a concurrent writer must have set this
+// one, for example in a rollback. Apache's implementation drops the ref instead, and the client
+// then deletes files that the other writer wanted to keep.
 func (s *state) checkRefsOfRemovedSnapshots() error {
 	if !s.snapshotsRemoved {
 		return nil
@@ -144,7 +148,7 @@ func (s *state) checkRefsOfRemovedSnapshots() error {
 	return nil
 }
 
-// referencedSnapshots returns the IDs of the snapshots of all branches and tags.
+// referencedSnapshots returns the IDs of the snapshots that branches and tags point to.
 func (c *content) referencedSnapshots() map[int64]bool {
 	ids := map[int64]bool{}
 	for name := range c.refs.All() {

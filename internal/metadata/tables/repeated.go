@@ -13,7 +13,8 @@ import (
 
 type step = metadata.Step[*state]
 
-// Check looks for the commit in a version of a table. Package commitcheck explains why a catalog needs this.
+// Check looks for the commit in a version of a table. Package commitcheck explains why a catalog
+// needs this.
 func (c *Commit) Check(t *Table) (commitcheck.Result, error) {
 	return commitcheck.Check(c.text(), t.Metadata)
 }
@@ -30,7 +31,8 @@ func (c *Commit) text() []byte {
 	return fmt.Appendf(nil, `{"requirements":[%s],"updates":[%s]}`, join(c.parsed.Requirements), join(c.parsed.Updates))
 }
 
-// AppliedTo reports whether [Commit.Check] finds that the commit was applied. Later commits may have changed its effect.
+// AppliedTo reports whether [Commit.Check] finds that the commit was applied. Later commits may
+// have changed its effect.
 func (c *Commit) AppliedTo(t *Table) (bool, error) {
 	result, err := c.Check(t)
 	return result.State == commitcheck.Applied, err
@@ -42,7 +44,7 @@ func (c *Commit) NeverAppliedTo(t *Table) (bool, error) {
 	return result.State == commitcheck.NotApplied, err
 }
 
-// MayBeIn reports whether the table may use files of the commit; see [Commit.EvidenceIn].
+// MayBeIn reports whether t may reference the commit's files; see [Commit.EvidenceIn].
 func (c *Commit) MayBeIn(t *Table) (bool, error) {
 	evidence, err := c.EvidenceIn(t)
 	if err != nil {
@@ -51,8 +53,8 @@ func (c *Commit) MayBeIn(t *Table) (bool, error) {
 	return evidence == Present || evidence == Inconclusive, nil
 }
 
-// isRepeated reports whether the commit was applied to a table and is still in effect. s is the table's state. If only a
-// part of the commit is in the table, the error has the kind [fault.StateUnknown].
+// isRepeated reports whether the commit was already applied to t, whose state is s, and is still in
+// effect. If only part of the commit is present, it returns a [fault.StateUnknown] error.
 func (c *Commit) isRepeated(t *Table, s *state) (bool, error) {
 	if !c.needsCheck(s) {
 		return false, nil
@@ -70,7 +72,8 @@ func (c *Commit) isRepeated(t *Table, s *state) (bool, error) {
 	return found.InEffect, nil
 }
 
-// needsCheck returns false for a new commit and for an ordinary conflict, so that they do not decode all snapshots.
+// needsCheck reports whether the commit could be a retry of an applied one. It returns false for
+// new commits and ordinary conflicts, sparing them the cost of decoding every snapshot.
 func (c *Commit) needsCheck(s *state) bool {
 	return c.Creates() || c.addsSnapshot(func(added *snapshot) bool {
 		switch {
@@ -83,14 +86,15 @@ func (c *Commit) needsCheck(s *state) bool {
 	})
 }
 
-// addsSnapshot reports whether the commit adds a snapshot that matches.
+// addsSnapshot reports whether the commit adds a snapshot for which matches returns true.
 func (c *Commit) addsSnapshot(matches func(*snapshot) bool) bool {
 	return slices.ContainsFunc(c.parsed.Updates, func(update step) bool {
 		return update.Name == "add-snapshot" && matches(addedSnapshot(update))
 	})
 }
 
-// hasSequenceNumber reports whether a snapshot of the table has a sequence number. It begins with the newest snapshot.
+// hasSequenceNumber reports whether any snapshot has the given sequence number, searching from the
+// newest.
 func (s *state) hasSequenceNumber(number int64) bool {
 	for _, item := range slices.Backward(s.snapshots.Items()) {
 		if other, err := rawjson.AsInt64(rawjson.Member(item.Text, "sequence-number")); err == nil && other == number {

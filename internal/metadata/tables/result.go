@@ -12,7 +12,7 @@ func (s *state) buildResult(current *Table) (*Result, error) {
 	if err := s.checkRefsOfRemovedSnapshots(); err != nil {
 		return nil, err
 	}
-	if s.New || s.currentChanged || s.upgraded { // decoding the schema of each commit would take most of its time
+	if s.New || s.currentChanged || s.upgraded { // decoding the schema would dominate a typical commit
 		if err := s.completeAndCheckCurrentParts(); err != nil {
 			return nil, err
 		}
@@ -35,14 +35,15 @@ func (s *state) buildResult(current *Table) (*Result, error) {
 		return nil, err
 	}
 	result.Table = s.toTable(location)
-	if s.upgraded { // the rules of the new version also apply to the old parts of the table
+	if s.upgraded { // the new version's rules also apply to existing metadata
 		_, err = ParseFile(location, result.Table.Metadata)
 	}
 	return result, err
 }
 
-// completeAndCheckCurrentParts checks the current schema, spec and sort order. A commit may set them before it adds them,
-// so this must follow all updates. For a new table it adds what the commit may omit.
+// completeAndCheckCurrentParts fills in what a commit may omit for a new table, then validates the
+// current schema, spec and sort order. It must run after all updates, because a commit may select
+// them before adding them.
 func (s *state) completeAndCheckCurrentParts() error {
 	if s.New {
 		if s.Location == "" {
@@ -61,7 +62,8 @@ func (s *state) completeAndCheckCurrentParts() error {
 	return s.checkCurrentParts()
 }
 
-// checkCurrentParts checks the partition specs and the default sort order against the current schema.
+// checkCurrentParts checks the partition specs and the default sort order against the current
+// schema.
 func (s *state) checkCurrentParts() error {
 	schema, err := s.schema()
 	if err != nil {

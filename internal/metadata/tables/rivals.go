@@ -2,31 +2,34 @@ package tables
 
 import "slices"
 
-// Some engines move a branch without a requirement for it: ClickHouse with the first append to a table, and PyIceberg
-// if one commit changes several branches. If a rival has appended meanwhile, the branch would lose the rival's rows.
-// Apache's implementation notices that only by the sequence number of a snapshot with a parent. It accepts one without a
-// parent, because REPLACE TABLE adds such a snapshot too. Here the other parts of the commit tell the two apart.
+// Some engines move a branch without asserting its state: ClickHouse on the first append to a
+// table, and PyIceberg when one commit changes several branches. If a concurrent writer has
+// appended in the meantime, the branch would lose that writer's rows. Apache's implementation
+// detects this only through the sequence number of a snapshot that has a parent. It accepts a
+// snapshot without one, because REPLACE TABLE adds such a snapshot too. We use the rest of the
+// commit to tell the two cases apart.
 
-// overwriteCheck finds the snapshots of a commit that may lack the rows of a rival.
+// overwriteCheck detects snapshots in a commit that may omit a concurrent writer's rows.
 type overwriteCheck struct {
-	// replacesTable is true if the commit is meant to remove all rows, also those of concurrent writers.
+	// replacesTable is true if the commit is meant to remove all rows, including concurrent
+	// writers'.
 	replacesTable bool
-	// requiredRefs has the refs whose state the writer has seen.
+	// requiredRefs lists the refs whose state the commit asserts.
 	requiredRefs []string
 	// origins has an entry for each snapshot that the commit adds.
 	origins map[int64]origin
 }
 
-// origin is the state of the table for which a writer has made a snapshot.
+// origin describes the table state that a new snapshot was based on.
 type origin struct {
 	// ancestor is the nearest ancestor that is not from the same commit, or noSnapshot.
 	ancestor int64
-	// mayBeStale is false if an unused sequence number shows that the writer has seen the newest snapshot. Format version 1
-	// has no such proof, because all its numbers are 0.
+	// mayBeStale is false if an unused sequence number proves that the writer saw the latest
+	// snapshot. Format version 1 offers no such proof, because its sequence numbers are all 0.
 	mayBeStale bool
 }
 
-// newOverwriteCheck reads the writer's intention from a commit.
+// newOverwriteCheck infers from c whether the writer intends to replace the table.
 func newOverwriteCheck(c *Commit) overwriteCheck {
 	// Java sends these three updates with each REPLACE TABLE, even if they change nothing.
 	replacesTable := c.hasUpdate("set-current-schema") && c.hasUpdate("set-default-spec") && c.hasUpdate("set-default-sort-order")
@@ -37,10 +40,10 @@ func (c *Commit) hasUpdate(name string) bool {
 	return slices.ContainsFunc(c.parsed.Updates, func(update step) bool { return update.Name == name })
 }
 
-// require notes that the commit has a requirement for a ref.
+// require records that the commit has a requirement on ref.
 func (r *overwriteCheck) require(ref string) { r.requiredRefs = append(r.requiredRefs, ref) }
 
-// add notes a snapshot of the commit.
+// add records a snapshot that the commit adds.
 func (r *overwriteCheck) add(added *snapshot, lastSequence int64) {
 	parent := noSnapshot
 	if added.parent != nil {
@@ -53,7 +56,8 @@ func (r *overwriteCheck) add(added *snapshot, lastSequence int64) {
 	r.origins[added.id] = made
 }
 
-// losesRows reports whether a branch would lose the rows of another writer if it moved between two snapshots.
+// losesRows reports whether moving branch between the two snapshots would lose another writer's
+// rows.
 func (r *overwriteCheck) losesRows(branch string, from, to int64) bool {
 	if r.replacesTable || slices.Contains(r.requiredRefs, branch) {
 		return false

@@ -24,7 +24,8 @@ func readSnapshot(text rawjson.Value) (*snapshot, error) {
 	if err != nil {
 		return s, err
 	}
-	// Go's package json also reads repeated members, and names in another case. Their values must have these types too.
+	// encoding/json also decodes duplicate fields and matches names case-insensitively, so those
+	// values must have the right types too.
 	var decoded struct {
 		ID           int64             `json:"snapshot-id"`
 		Parent       int64             `json:"parent-snapshot-id"`
@@ -46,7 +47,7 @@ func readSnapshot(text rawjson.Value) (*snapshot, error) {
 	return s, nil
 }
 
-// parseSnapshot parses a snapshot by the rules of Java.
+// parseSnapshot parses a snapshot by Java's rules.
 func parseSnapshot(text rawjson.Value) (*snapshot, error) {
 	r := metadata.NewReader("snapshot", text)
 	s := &snapshot{
@@ -87,7 +88,7 @@ func (s *state) addSnapshot(added *snapshot) error {
 		return fault.New(fault.Invalid, "Attempting to add a snapshot before a partition spec is added")
 	case s.orders.Len() == 0:
 		return fault.New(fault.Invalid, "Attempting to add a snapshot before a sort order is added")
-	case s.snapshots.Has(added.id): // the commit adds it twice; clients keep the files after this kind of error
+	case s.snapshots.Has(added.id): // added twice; this error kind makes clients keep the files
 		return fault.New(fault.IllegalArgument, "Snapshot already exists for id: %d", added.id)
 	case s.version == 1 && added.sequence != 0:
 		return fault.New(fault.Invalid, "Sequence number must be 0 in v1: %d", added.sequence)
@@ -112,7 +113,7 @@ func (s *state) addSnapshot(added *snapshot) error {
 	return nil
 }
 
-// advanceRowID increases the next row ID by the rows of a snapshot.
+// advanceRowID moves the next row ID past the rows that a snapshot adds.
 func (s *state) advanceRowID(added *snapshot) error {
 	switch {
 	case added.firstRow == nil:
@@ -126,8 +127,9 @@ func (s *state) advanceRowID(added *snapshot) error {
 	return nil
 }
 
-// outdatedError returns the error for a snapshot whose numbers are too low. If the table exists, the snapshot was made for
-// an older version of it, and the client must create it again. For a new table, the snapshot is invalid.
+// outdatedError returns the error for an update based on an outdated version of the table, such as
+// a snapshot whose sequence number is too low. For an existing table, the client must rebuild the
+// commit and retry. For a new table, the request is simply invalid.
 func (s *state) outdatedError(format string, a ...any) error {
 	if s.New {
 		return fault.New(fault.Invalid, format, a...)

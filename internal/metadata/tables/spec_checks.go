@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/schemas"
 )
 
-// checkFields returns an error if Java cannot read the spec with any schema.
+// checkFields returns an error if Java can't read the spec, whatever the schema.
 func (s *spec) checkFields() error {
 	names := map[string]bool{}
 	for _, field := range s.fields {
@@ -48,7 +48,8 @@ func (s *spec) checkAsNewSpec() error {
 	return nil
 }
 
-// checkNewSource returns an error if iceberg-go cannot read the source or the transform of a partition field or sort field.
+// checkNewSource returns an error if iceberg-go can't read the source or transform of a partition
+// or sort field.
 func checkNewSource(field *rawjson.Object, source int, transform schemas.Transform) error {
 	switch {
 	case field.Has("source-id") && field.Has("source-ids"):
@@ -61,8 +62,8 @@ func checkNewSource(field *rawjson.Object, source int, transform schemas.Transfo
 	return nil
 }
 
-// checkAllSpecs checks each spec against the current schema. Java also binds the old specs to this schema when it loads
-// the table.
+// checkAllSpecs checks every spec against the current schema, because Java binds even old specs to
+// that schema when it loads the table.
 func (s *state) checkAllSpecs(check func(*spec, *schemas.Schema) error) error {
 	schema, err := s.schema()
 	if err != nil {
@@ -95,8 +96,8 @@ func (s *spec) checkNames(schema *schemas.Schema) error {
 	return nil
 }
 
-// checkAsOldSpec returns an error if Java cannot load a table with the schema and the spec, even if the spec is not the
-// default. The source columns of an old spec may be missing.
+// checkAsOldSpec returns an error if the spec would stop Java from loading a table with this
+// schema, even when it isn't the default spec. An old spec's source columns may be missing.
 func (s *spec) checkAsOldSpec(schema *schemas.Schema) error {
 	for _, field := range s.fields {
 		column := schema.Column(field.sourceID())
@@ -111,7 +112,7 @@ func (s *spec) checkAsOldSpec(schema *schemas.Schema) error {
 	return s.checkNames(schema)
 }
 
-// checkSchema returns an error if the spec cannot partition rows of a schema.
+// checkSchema returns an error if the spec can't be used to partition data with this schema.
 func (s *spec) checkSchema(schema *schemas.Schema) error {
 	if err := s.checkNames(schema); err != nil {
 		return err

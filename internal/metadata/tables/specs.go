@@ -39,7 +39,8 @@ func (f *specField) sourceID() int {
 	return f.SourceIDs[0]
 }
 
-// parseSpec parses a partition spec. It accepts all specs that a stored table can have; see [spec.checkFields].
+// parseSpec parses a partition spec, accepting any that a stored table can contain; see
+// [spec.checkFields].
 func parseSpec(text rawjson.Value) (*spec, error) {
 	r := metadata.NewReader("partition spec", text)
 	return &spec{r.Object, metadata.Read(r, "fields", rawjson.ArrayOf(parseSpecField))}, r.Err()
@@ -78,7 +79,7 @@ func parseNewSpec(text rawjson.Value) (*spec, error) {
 	return spec, spec.checkFields()
 }
 
-// specEqualityKey returns a text that is the same for specs with equal fields, apart from the IDs.
+// specEqualityKey returns a key that is identical for specs whose fields differ only in their IDs.
 func specEqualityKey(text rawjson.Value) (string, error) {
 	spec, err := parseSpec(text)
 	if err != nil {
@@ -128,9 +129,9 @@ func (s *state) addSpec(text rawjson.Value) error {
 	return nil
 }
 
-// assignFieldIDs assigns IDs to the fields without an ID. A field gets the ID of an earlier spec's field with the
-// same source and transform, so that readers find its values in old manifests. In version 1, the IDs of each spec
-// must be 1000, 1001 and so on.
+// assignFieldIDs assigns IDs to the fields that lack one. A field reuses the ID of an earlier
+// spec's field with the same source and transform, so that readers can find its values in old
+// manifests. In version 1, each spec's IDs must be sequential from 1000.
 func (s *state) assignFieldIDs(spec *spec) error {
 	if s.version == 1 {
 		for i, field := range spec.fields {
@@ -179,8 +180,8 @@ func (s *state) assignFieldIDs(spec *spec) error {
 	return nil
 }
 
-// indexPartitionFields adds fields to partitionFields. It also corrects lastPartition, which other writers may have set
-// too low.
+// indexPartitionFields adds spec's fields to partitionFields. It also corrects lastPartition, which
+// other writers may have set too low.
 func (s *state) indexPartitionFields(spec *spec) {
 	for _, field := range spec.fields {
 		s.partitionFields[field.sourceKey()] = append(s.partitionFields[field.sourceKey()], field.ID)
@@ -188,7 +189,7 @@ func (s *state) indexPartitionFields(spec *spec) {
 	}
 }
 
-// sourceKey returns a text that is the same for fields with the same source columns and transform.
+// sourceKey returns a key that is identical for fields with the same source columns and transform.
 func (f *specField) sourceKey() string { return fmt.Sprint(f.SourceIDs, f.Transform) }
 
 func (s *state) setDefaultSpec(id int) error {

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// noSnapshot is the current snapshot ID of an empty table. Versions 1 and 2 also store it.
+	// noSnapshot is the current snapshot ID of an empty table. Versions 1 and 2 store it
+	// explicitly.
 	noSnapshot int64 = -1
 	// mainBranch is the ref of the current snapshot.
 	mainBranch = "main"
@@ -23,7 +24,7 @@ const (
 	defaultVersion    = 2
 )
 
-// content is the parsed text of a metadata file.
+// content is a parsed metadata file.
 type content struct {
 	metadata.State
 	version                                             int
@@ -38,33 +39,33 @@ type content struct {
 	refs                            *rawjson.Object
 }
 
-// state is the metadata of a table while a request changes it.
+// state is a table's metadata while a request modifies it.
 type state struct {
 	content
 	newUUID func() string
 	// oldLocation is the location before the request.
 	oldLocation string
-	// clock is the time of the server. Now is later if the table has a later time.
+	// clock is the server's time. Now is later if the table contains a later timestamp.
 	clock int64
-	// added has the time of each snapshot that the commit adds.
+	// added maps each snapshot that the commit adds to its timestamp.
 	added map[int64]int64
-	// madeCurrent has the snapshots that main was set to, in order.
+	// madeCurrent lists the snapshots that main was set to, in order.
 	madeCurrent      []int64
 	overwrites       overwriteCheck
 	snapshotsRemoved bool
 	upgraded         bool
 	// currentChanged is true if the current schema, spec or sort order changes.
 	currentChanged bool
-	// parsed has the schemas that were parsed, by ID.
+	// parsed caches parsed schemas by ID.
 	parsed map[int]*schemas.Schema
-	// parsedSpecs has the partition specs that were parsed, by ID.
+	// parsedSpecs caches parsed partition specs by ID.
 	parsedSpecs map[int]*spec
-	// partitionFields has the IDs of partition fields by their source and transform. It is nil until the first use.
+	// partitionFields maps a sourceKey to the IDs of matching partition fields. It is built lazily.
 	partitionFields map[string][]int
 }
 
-// newState returns the state of a table that does not exist yet. As in Apache's implementation, the schema, spec and
-// sort order with ID 0 are the current ones, even before they are added.
+// newState returns the state of a table that does not exist yet. As in Apache's implementation, the
+// schema, spec and sort order with ID 0 are the current ones, even before they are added.
 func newState(version int) (*state, error) {
 	if version < 1 || version > schemas.NewestVersion {
 		return nil, fault.New(fault.IllegalArgument, "Unsupported format version: v%d (supported: v%d)", version, schemas.NewestVersion)
@@ -110,7 +111,7 @@ func readState(text []byte) (*state, error) {
 	if r.Err() != nil {
 		return nil, r.Err()
 	}
-	if s.lastUpdated < 0 { // iceberg-go refuses later metadata of this table
+	if s.lastUpdated < 0 { // iceberg-go would reject later versions of this table
 		r.Fail("last-updated-ms %d is before 1970", s.lastUpdated)
 	}
 	s.readCurrentParts(r)
@@ -125,8 +126,8 @@ func readState(text []byte) (*state, error) {
 	return s, r.Err()
 }
 
-// readCurrentParts reads the current schema, spec and sort order. The first writers of version 1 stored one schema and
-// the fields of one spec, without IDs.
+// readCurrentParts reads the current schema, spec and sort order. The earliest version 1 writers
+// stored a single schema and the fields of a single spec, without IDs.
 func (s *state) readCurrentParts(r *metadata.Reader) {
 	if r.Has("schemas") || s.version > 1 {
 		s.currentSchema = r.Int32("current-schema-id")
@@ -170,7 +171,7 @@ func (s *state) readCurrentParts(r *metadata.Reader) {
 	}
 }
 
-// writeFields writes the state to its object, except for the items of lists.
+// writeFields writes the state back to s.Object, except for list items.
 func (s *state) writeFields() {
 	if s.UUID != "" {
 		s.Object.SetIfDifferent("table-uuid", rawjson.OfString(s.UUID))
@@ -200,7 +201,7 @@ func (s *state) writeFields() {
 			s.Object.Set(name, rawjson.OfArray(nil))
 		}
 	}
-	if s.version == 1 { // members for old readers
+	if s.version == 1 { // fields for old readers
 		s.Object.SetIfDifferent("schema", s.Schemas.Find(s.currentSchema))
 		s.Object.SetIfDifferent("partition-spec", rawjson.Member(s.specs.Find(s.defaultSpec), "fields"))
 	} else {
@@ -209,20 +210,21 @@ func (s *state) writeFields() {
 	}
 }
 
-// setCurrentID sets the field current to id. The field is currentSchema, defaultSpec or defaultOrder.
+// setCurrentID sets *current, which is currentSchema, defaultSpec or defaultOrder, and records any
+// change.
 func (s *state) setCurrentID(current *int, id int) {
 	if *current != id {
 		*current, s.Changed, s.currentChanged = id, true, true
 	}
 }
 
-// reservedProperties are properties that clients send as parameters of a request. They are not stored.
+// reservedProperties are request parameters that clients send as properties. They are not stored.
 var reservedProperties = []string{
 	"format-version", "uuid", "snapshot-count", "current-snapshot-id", "current-snapshot-summary",
 	"current-snapshot-timestamp-ms", "current-schema", "default-partition-spec", "default-sort-order",
 }
 
-// setUnreservedProperties adds and changes properties. It ignores the reserved ones.
+// setUnreservedProperties adds or updates properties, ignoring reserved ones.
 func (s *state) setUnreservedProperties(updates *rawjson.Object) error {
 	stored := updates.Clone()
 	for _, key := range reservedProperties {

@@ -11,7 +11,8 @@ type statisticsFile struct {
 	text     rawjson.Value
 }
 
-// readStatistics reads a statistics file of the table. It requires the members without which Java cannot read the table.
+// readStatistics reads a table statistics entry, requiring the fields that Java needs to load the
+// table.
 func readStatistics(text rawjson.Value) (statisticsFile, error) {
 	file, r := readStatisticsFile("statistics", text)
 	r.Int64("file-footer-size-in-bytes")

@@ -1,11 +1,13 @@
 // Package tables creates tables, applies commits to them, and registers existing metadata files.
+// Start with [ParseCreate], [Commit.Apply] and [ParseFile].
 //
-// The package works on the JSON text of the metadata (see package rawjson). iceberg-go has a metadata builder, but it
-// decodes the text into structs and loses the members that it does not know. A commit checks only what it changes. Tests
-// check that Iceberg's Java library and iceberg-go can read all results.
+// It edits the metadata's raw JSON (see package rawjson) rather than using iceberg-go's metadata
+// builder, which decodes into structs and drops unknown fields. A commit validates only what it
+// changes. Tests verify that Iceberg's Java library and iceberg-go can read every result.
 //
-// The rules and the error messages are those of Apache's implementation, because compatibility tests compare them. Where
-// iceberg-go's builder differs, this package follows Apache. docs/server/metadata.md lists the deliberate differences.
+// The rules and error messages match Apache's implementation, because compatibility tests compare
+// them. Where iceberg-go's builder differs, this package follows Apache. docs/server/metadata.md
+// lists the deliberate deviations.
 package tables
 
 import (
@@ -19,20 +21,20 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// Table is one version of a table's metadata. A commit does not change it, but returns a new Table. It is safe for
-// concurrent use, and parses its text at most once, so it is the value for a cache.
+// Table is one immutable version of a table's metadata; a commit returns a new Table. It is safe
+// for concurrent use and parses its JSON at most once, which makes it suitable for caching.
 type Table struct {
 	// MetadataLocation is the location of the metadata file. It is empty for a staged table.
 	MetadataLocation string
-	// Metadata is the content of the file without compression. Clients get the same text. If a file of version 1
-	// omits the IDs of the current schema, spec or sort order, [NewTable] adds them.
+	// Metadata is the file's decompressed content, exactly as clients receive it. If a version 1
+	// file omits the ID of the current schema, spec or sort order, [NewTable] adds it.
 	Metadata []byte
-	// index is nil in a Table that is written as a literal. Each use of such a table parses its text.
+	// index is nil in a Table built as a struct literal, which is reparsed on every use.
 	index *index
 }
 
-// NewTable returns the table of a metadata file that the catalog has stored. It does not check the text, which must not
-// be changed afterwards.
+// NewTable returns the table for a metadata file that the catalog has stored. It doesn't validate
+// text, which must not be modified afterward.
 func NewTable(metadataLocation string, text []byte) *Table {
 	return newIndexedTable(metadataLocation, withCurrentIDs(text))
 }
@@ -41,12 +43,13 @@ func newIndexedTable(metadataLocation string, text []byte) *Table {
 	return &Table{MetadataLocation: metadataLocation, Metadata: text, index: &index{text: text}}
 }
 
-// Size returns an estimate of the table's memory in bytes. It never changes, because it parses the text first.
+// Size estimates the table's memory use in bytes. It parses the metadata first, so the result never
+// changes.
 func (t *Table) Size() int64 {
 	return int64(cap(t.Metadata)+len(t.MetadataLocation)+4096) + max(int64(len(t.Metadata)/4), t.indexSize())
 }
 
-// CopySize returns the bytes that a commit reserves for its copy of the table.
+// CopySize returns the number of bytes that a commit reserves for its copy of the table.
 func (t *Table) CopySize() int64 { return max(int64(len(t.Metadata)), t.indexSize()) }
 
 // Identity returns the UUID and the location of the table.
@@ -59,7 +62,7 @@ func (t *Table) Identity() (*metadata.Identity, error) {
 	return metadata.ReadIdentity(t.MetadataLocation, t.Metadata, "table-uuid")
 }
 
-// Property returns a property of the table. It is empty if the table does not have it, or if the metadata is damaged.
+// Property returns a table property, or "" if it is unset or the metadata is corrupt.
 func (t *Table) Property(key string) string {
 	c, err := t.content()
 	if err != nil {
@@ -68,7 +71,7 @@ func (t *Table) Property(key string) string {
 	return c.StringProperty(key, "")
 }
 
-// PreviousLocations returns the locations of the earlier metadata files in the table's log, the latest first.
+// PreviousLocations returns the locations in the table's metadata log, newest first.
 func (t *Table) PreviousLocations() ([]string, error) {
 	c, err := t.content()
 	if err != nil {
@@ -81,17 +84,17 @@ func (t *Table) PreviousLocations() ([]string, error) {
 	return locations, nil
 }
 
-// SnapshotMode selects the snapshots in a response of loadTable.
+// SnapshotMode selects which snapshots a loadTable response includes.
 type SnapshotMode string
 
-// The values of the query parameter "snapshots".
+// Values of the "snapshots" query parameter.
 const (
 	AllSnapshots SnapshotMode = "all"
-	// ReferencedSnapshots selects the snapshots of branches and tags.
+	// ReferencedSnapshots selects only the snapshots that branches and tags point to.
 	ReferencedSnapshots SnapshotMode = "refs"
 )
 
-// ParseSnapshotMode parses the query parameter. An empty text means all snapshots.
+// ParseSnapshotMode parses the "snapshots" query parameter. An empty value means all snapshots.
 func ParseSnapshotMode(text string) (SnapshotMode, error) {
 	switch mode := SnapshotMode(text); mode {
 	case "", AllSnapshots:
@@ -102,7 +105,8 @@ func ParseSnapshotMode(text string) (SnapshotMode, error) {
 	return "", fault.New(fault.IllegalArgument, "Invalid snapshot mode: %s", text)
 }
 
-// MetadataFor returns the metadata with the snapshots of a mode. The snapshot log remains complete.
+// MetadataFor returns the metadata with only the snapshots that mode selects. The snapshot log is
+// left complete.
 func (t *Table) MetadataFor(mode SnapshotMode) ([]byte, error) {
 	if mode != ReferencedSnapshots {
 		return t.Metadata, nil
@@ -120,16 +124,16 @@ func (t *Table) MetadataFor(mode SnapshotMode) ([]byte, error) {
 	return object.Text(), nil
 }
 
-// ETag returns the quoted entity tag of the metadata in a mode. It depends on the text too, because a user can repair a file
-// and register it again.
+// ETag returns the quoted entity tag for the metadata in the given mode. It covers the content as
+// well as the location, because a user can repair a file and register it again.
 func (t *Table) ETag(mode SnapshotMode) string {
 	i := t.index
 	if !t.isIndexed() {
 		i = &index{text: t.Metadata}
 	}
 	i.checksumOnce.Do(func() {
-		// Each commit needs a tag, and processors compute both CRCs much faster than SHA-256. Only a writer of the file could
-		// cause a collision on purpose.
+		// Every commit needs a tag, and CPUs compute these two CRCs much faster than SHA-256. Only
+		// someone who can write the file could force a collision.
 		i.checksum = uint64(crc32.ChecksumIEEE(i.text))<<32 | uint64(crc32.Checksum(i.text, crc32.MakeTable(crc32.Castagnoli)))
 	})
 	return ETag(fmt.Sprintf("%s\n%x", t.MetadataLocation, i.checksum), mode)

@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// start is the time at which tests create tables, in milliseconds since 1970.
+// start is the creation time of test tables, in Unix milliseconds.
 const start = int64(1_700_000_000_000)
 
 func at(ms int64) time.Time { return time.UnixMilli(ms) }
@@ -44,7 +44,7 @@ func build(t testing.TB, body string) *tables.Table {
 	return created
 }
 
-// mustParse checks all parts of a table.
+// mustParse validates all of a table's metadata.
 func mustParse(t testing.TB, created *tables.Table) {
 	t.Helper()
 	if _, err := tables.ParseFile("result", created.Metadata); err != nil {
@@ -52,7 +52,7 @@ func mustParse(t testing.TB, created *tables.Table) {
 	}
 }
 
-// apply applies updates, a second after the creation of the table.
+// apply applies updates one second after the table's creation.
 func apply(t testing.TB, base *tables.Table, updates string) *tables.Table {
 	t.Helper()
 	result, err := tryApply(base, `{"requirements":[],"updates":[`+updates+`]}`)
@@ -86,7 +86,7 @@ func checkUnchanged(t testing.TB, base *tables.Table, updates string) {
 	}
 }
 
-// checkRejected checks that updates fail with an error of a kind.
+// checkRejected checks that updates fail with an error of the given kind.
 func checkRejected(t testing.TB, base *tables.Table, updates string, kind fault.Kind, text string) {
 	t.Helper()
 	_, err := tryApply(base, `{"updates":[`+updates+`]}`)
@@ -121,7 +121,7 @@ func setRef(name string, id int64, more string) string {
 
 func join(updates ...string) string { return strings.Join(updates, ",") }
 
-// expect checks a member of a table's metadata.
+// expect checks one field of a table's metadata.
 func expect(t testing.TB, created *tables.Table, want string, path ...any) {
 	t.Helper()
 	metadatatest.CheckMember(t, created.Metadata, want, path...)

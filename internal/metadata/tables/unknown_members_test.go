@@ -125,7 +125,7 @@ func decodeField(t *rapid.T, created *tables.Table, name string) string {
 	return string(members[name])
 }
 
-// createWithUnknownField creates a table and adds the member x-unknown to its metadata.
+// createWithUnknownField creates a table and adds an x-unknown field to its metadata.
 func createWithUnknownField(t *rapid.T, version int) *tables.Table {
 	request, err := tables.ParseCreate(fmt.Appendf(nil, `{"name":"t","schema":%s,"properties":{"format-version":"%d"}}`, twoColumns, version))
 	if err != nil {
@@ -139,7 +139,8 @@ func createWithUnknownField(t *rapid.T, version int) *tables.Table {
 	return created
 }
 
-// drawUpdate returns random updates for a table of a format version. It appends the IDs of new snapshots to snapshots.
+// drawUpdate returns random updates for a table of the given format version, and appends the IDs of
+// new snapshots to snapshots.
 func drawUpdate(t *rapid.T, base *tables.Table, i, version int, sequence, next *int64, snapshots *[]int64) string {
 	column := rapid.IntRange(1, 9).Draw(t, "column")
 	pick := func() int64 {
@@ -190,8 +191,8 @@ func drawUpdate(t *rapid.T, base *tables.Table, i, version int, sequence, next *
 	return join(snapshot(id, 0, *sequence, start+int64(i)), setRef("main", id, ""))
 }
 
-// oldest is metadata in the form of the first writers of version 1. It has one schema, a spec without IDs, a snapshot with
-// its manifests, and a snapshot ID for a table without snapshots. It has no sort orders, no refs and no UUID.
+// oldest is metadata as the earliest version 1 writers produced it. It has one schema, a spec
+// without IDs, and a snapshot that lists its manifests. It has no sort orders, refs or UUID.
 const oldest = `{
   "format-version": 1,
   "location": "s3://bucket/old",
@@ -209,7 +210,7 @@ const oldest = `{
   "vendor-extension": {"a": [1, 2.50, 1e3]}
 }`
 
-// newest is metadata of version 3 with unknown members at all levels, as a newer engine could write it.
+// newest is version 3 metadata with unknown fields at every level, as a newer engine might write.
 const newest = `{
   "format-version": 3,
   "table-uuid": "9C12D441-03FE-4693-9A96-A0705DDF69C1",

@@ -10,10 +10,10 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// The tests in this file check that the engine accepts all commits that Apache's CatalogHandlers, ViewMetadata.Builder and
-// MetadataUpdateParser accept. The commit of Apache's code is 7f879b1.
+// The tests in this file check that the engine accepts every commit that Apache's CatalogHandlers,
+// ViewMetadata.Builder and MetadataUpdateParser accept, as of Apache commit 7f879b1.
 
-// optionalFields has updates with as few members as Apache accepts. Some optional members are null.
+// optionalFields lists updates with as few fields as Apache accepts. Some optional fields are null.
 var optionalFields = []string{
 	`{"action":"ADD-schema","last-column-id":null,"schema":{"schema-id":null,"identifier-field-ids":null,"type":"struct","fields":[
 		{"id":1,"name":"a","required":true,"type":"long","doc":null}]}}`,

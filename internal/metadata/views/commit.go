@@ -17,7 +17,7 @@ import (
 // formatVersion is the only format version of views.
 const formatVersion = 1
 
-// state is the metadata of a view while a request changes it.
+// state is a view's metadata while a request modifies it.
 type state struct {
 	metadata.State
 	currentVersion int
@@ -25,9 +25,9 @@ type state struct {
 	log            *metadata.List[int]
 	// before is the current version before the request, or nil.
 	before *version
-	// added has the time of each version that the request adds.
+	// added maps each version that the request adds to its timestamp.
 	added map[int]int64
-	// logEntry is the new entry of the version log. It is nil if the current version does not change.
+	// logEntry is the new version log entry, or nil if the current version doesn't change.
 	logEntry *metadata.Item[int]
 }
 
@@ -69,7 +69,7 @@ var updates = map[string]metadata.StepParser[*state]{
 	"set-current-view-version": metadata.WithArgument("view-version-id", rawjson.AsInt32, (*state).setCurrentVersion),
 }
 
-// Commit is a parsed commit to a view. It can be applied several times, also concurrently.
+// Commit is a parsed view commit. It can be applied repeatedly and concurrently.
 type Commit struct {
 	parsed *metadata.Commit[*state]
 }
@@ -85,17 +85,19 @@ func ParseCommit(body []byte) (*Commit, error) {
 
 // Result is the result of a commit.
 type Result struct {
-	// View is the new version of the view. If Changed is false, it is the version before the commit.
+	// View is the new version of the view. If Changed is false, it is the version before the
+	// commit.
 	View *View
 	// Changed is true if View is new and must be written.
 	Changed bool
 }
 
-// Apply checks the requirements and applies the updates to the current version of a view. The caller must write the new
+// Apply checks the requirements and applies the updates to current. The caller must write the new
 // metadata file and update the catalog.
 //
-// The kind of the error is [fault.CommitFailed] for a failed requirement, and [fault.Invalid] or [fault.IllegalArgument]
-// for invalid updates. An error without a kind is not caused by the commit.
+// The error's kind is [fault.CommitFailed] for a failed requirement, and [fault.Invalid] or
+// [fault.IllegalArgument] for an invalid update. An error without a kind was not caused by the
+// commit.
 func (c *Commit) Apply(ctx context.Context, current *View, now time.Time, newUUID func() string) (*Result, error) {
 	s, err := readState(current.Metadata)
 	if err != nil {
@@ -133,8 +135,8 @@ func (s *state) addSchema(text rawjson.Value) error {
 	return err
 }
 
-// addVersion adds a version. It keeps the ID of the client if that is higher than all others. A client that has read an
-// older version of the view gets the next free ID.
+// addVersion adds a version, keeping the client's ID if it is higher than all others. A client
+// working from an outdated version of the view gets the next free ID instead.
 func (s *state) addVersion(text rawjson.Value) error {
 	v, err := parseVersion(text)
 	if err != nil {
@@ -222,8 +224,8 @@ func (s *state) buildView(previous *View, uuid string) (*View, error) {
 	return &View{location, s.Object.Text()}, nil
 }
 
-// checkDialects returns an error if the new version lacks a SQL dialect of the old version, because engines with that
-// dialect could no longer read the view. A property can allow this.
+// checkDialects returns an error if the new version drops a SQL dialect that the old one had,
+// because engines using that dialect could no longer read the view. A property can allow this.
 func (s *state) checkDialects() error {
 	const property = "replace.drop-dialect.allowed"
 	if s.before == nil || s.BoolProperty(property, false) {
@@ -242,9 +244,9 @@ func (s *state) checkDialects() error {
 	return nil
 }
 
-// removeOldVersions removes the versions with the lowest IDs if there are more than a property allows. It keeps the
-// current version and all versions that the commit adds. In the version log, it removes the last entry of a removed version
-// and all entries before it.
+// removeOldVersions drops the lowest-numbered versions beyond the configured limit, always keeping
+// the current version and any that the commit adds. From the version log, it removes the last entry
+// for a dropped version and everything before it.
 func (s *state) removeOldVersions() error {
 	const property = "version.history.num-entries"
 	limit, err := s.IntProperty(property, 10)

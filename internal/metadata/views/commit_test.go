@@ -141,7 +141,7 @@ func TestInvalidCommits(t *testing.T) {
 	metadatatest.CheckError(t, err, fault.Invalid, "Unknown requirement type for a view: assert-table-uuid")
 }
 
-// newest is metadata with unknown members at all levels, as a newer engine could write it.
+// newest is metadata with unknown fields at every level, as a newer engine might write.
 const newest = `{
   "view-uuid": "FA6506C3-7681-40C8-86DC-E36561F83385", "format-version": 1, "location": "s3://b/v", "x-view": [1.0],
   "current-version-id": 3,

@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/schemas"
 )
 
-// ParseFile parses an existing metadata file, so that its view can be registered. It accepts the files that Iceberg's
-// Java library can read.
+// ParseFile parses and validates an existing metadata file for registration. It accepts the files
+// that Iceberg's Java library can read.
 func ParseFile(metadataLocation string, text []byte) (*View, error) {
 	if err := checkFile(text); err != nil {
 		return nil, fault.New(fault.Invalid, "Invalid view metadata in %s: %w", metadataLocation, err)
@@ -52,8 +52,8 @@ func (s *state) checkCurrentVersion() error {
 	return err
 }
 
-// removeUnreadableSchemas removes the schemas that Java cannot read and no version uses. Views have no update that removes
-// a schema, so a stored view could not be repaired otherwise.
+// removeUnreadableSchemas removes unused schemas that Java can't read. Views have no update for
+// removing a schema, so a stored view couldn't be repaired otherwise.
 func (s *state) removeUnreadableSchemas() {
 	used := map[int]bool{}
 	for _, version := range s.versions.Items() {

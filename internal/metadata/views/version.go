@@ -13,9 +13,9 @@ import (
 type version struct {
 	object     *rawjson.Object
 	id, schema int
-	// dialects has the SQL dialects in lower case.
+	// dialects lists the SQL dialects, in lowercase.
 	dialects []string
-	// otherTypes has the types of representations that are not SQL.
+	// otherTypes lists the types of any non-SQL representations.
 	otherTypes []string
 }
 
@@ -33,7 +33,8 @@ func parseVersion(text rawjson.Value) (*version, error) {
 	return v, r.Err()
 }
 
-// readRepresentation reads a representation. It returns its JSON with the type in lower case, as clients expect it.
+// readRepresentation records a representation in v and returns its JSON, with the "sql" type
+// lowercased as clients expect.
 func (v *version) readRepresentation(text rawjson.Value) (rawjson.Value, error) {
 	r := metadata.NewReader("view representation", text)
 	kind := r.String("type")
@@ -67,7 +68,7 @@ func (v *version) check() error {
 func (v *version) checkAsNewVersion() error {
 	err := rawjson.CheckNames(v.object.Text(),
 		"version-id", "schema-id", "timestamp-ms", "summary", "representations", "default-namespace", "default-catalog")
-	representations, _ := rawjson.AsArray(v.object.Get("representations")) // parseVersion has written the array
+	representations, _ := rawjson.AsArray(v.object.Get("representations")) // written by parseVersion
 	for _, text := range representations {
 		r := metadata.NewReader("view representation", text)
 		for _, name := range []string{"sql", "dialect"} {
@@ -83,7 +84,8 @@ func (v *version) checkAsNewVersion() error {
 	return nil
 }
 
-// versionEqualityKey returns a text that is the same for versions that are equal apart from the ID and the time.
+// versionEqualityKey returns a key that is identical for versions that differ only in ID and
+// timestamp.
 func versionEqualityKey(text rawjson.Value) (string, error) {
 	v, err := parseVersion(text)
 	if err != nil {

@@ -1,7 +1,8 @@
 // Package views creates views, applies commits to them, and registers existing metadata files.
 //
-// Like package tables, it works on the JSON text of the metadata. The rules are
-// those of Apache's implementation. A commit to an older version of a view succeeds, and its view version gets a new ID.
+// Like package tables, it edits the metadata's raw JSON and follows the rules of Apache's
+// implementation. A commit based on an outdated version of a view succeeds, and its view version
+// gets a new ID.
 package views
 
 import (
@@ -12,11 +13,11 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// View is one version of a view's metadata. A commit does not change it, but returns a new View.
+// View is one immutable version of a view's metadata; a commit returns a new View.
 type View struct {
 	// MetadataLocation is the location of the metadata file.
 	MetadataLocation string
-	// Metadata is the content of the file without compression. Clients get the same text.
+	// Metadata is the file's decompressed content, exactly as clients receive it.
 	Metadata []byte
 }
 
@@ -38,7 +39,7 @@ func ParseCreate(body []byte) (*CreateRequest, error) {
 	return request, r.Err()
 }
 
-// OmitZeroTime makes Build treat the time 0 of the view's version as a missing time.
+// OmitZeroTime makes Build treat a zero timestamp in the view version as missing.
 func (r *CreateRequest) OmitZeroTime() {
 	object, err := rawjson.SplitObject(r.version) // Build reports the error
 	if err == nil && string(object.Get("timestamp-ms")) == "0" {

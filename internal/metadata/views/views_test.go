@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/views"
 )
 
-// start is the time at which tests create views, in milliseconds since 1970.
+// start is the creation time of test views, in Unix milliseconds.
 const start = int64(1_700_000_000_000)
 
 func at(ms int64) time.Time { return time.UnixMilli(ms) }
@@ -98,7 +98,7 @@ func checkRejected(t testing.TB, base *views.View, kind fault.Kind, text string,
 	metadatatest.CheckError(t, err, kind, text)
 }
 
-// expect checks a member of a view's metadata.
+// expect checks one field of a view's metadata.
 func expect(t testing.TB, created *views.View, want string, path ...any) {
 	t.Helper()
 	metadatatest.CheckMember(t, created.Metadata, want, path...)

@@ -56,7 +56,8 @@ func canShareRequest(a, b []string) bool {
 	return true
 }
 
-// canShareSegment reports whether some text matches both segments, judging by how they begin and end.
+// canShareSegment reports whether some text matches both segments, judging by how they begin and
+// end.
 func canShareSegment(a, b string) bool {
 	x, y := parameter.Split(a, -1), parameter.Split(b, -1)
 	if len(x) > len(y) {
@@ -73,8 +74,8 @@ func canShareSegment(a, b string) bool {
 		(strings.HasSuffix(xEnd, yEnd) || strings.HasSuffix(yEnd, xEnd))
 }
 
-// SharesRoute reports whether routers see r and other as one route, as they do /jobs/{id}:cancel and
-// /jobs/{id}.
+// SharesRoute reports whether routers see r and other as one route, as they do /jobs/{id}:cancel
+// and /jobs/{id}.
 func (r Route) SharesRoute(other Route) bool {
 	a, b := strings.Split(r.Path, "/"), strings.Split(other.Path, "/")
 	return r.Method == other.Method && len(a) == len(b) && Compare(a, b) == 0 && canShareRequest(a, b)
@@ -112,7 +113,8 @@ func (r Route) Hides(other Route, routes []Route) bool {
 }
 
 // Swallows reports whether Echo would choose r for a request to the longer route other. Echo lets a
-// trailing parameter match the rest of the path, unless some route continues after it; see IsContinuedBy.
+// trailing parameter match the rest of the path, unless some route continues after it; see
+// IsContinuedBy.
 func (r Route) Swallows(other Route) bool {
 	if r.Method != other.Method || !strings.HasSuffix(r.Path, "}") || strings.Count(other.Path, "/") <= strings.Count(r.Path, "/") {
 		return false

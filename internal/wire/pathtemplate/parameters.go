@@ -2,7 +2,7 @@ package pathtemplate
 
 import "strings"
 
-// WithoutNames replaces each parameter in a template by {}.
+// WithoutNames replaces each parameter in a template with {}.
 func WithoutNames(template string) string { return replaceParameters(template, "{}") }
 
 // TextLength returns the length of the text around the parameters of a template. If several

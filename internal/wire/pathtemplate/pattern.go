@@ -2,8 +2,8 @@ package pathtemplate
 
 import "strings"
 
-// LooksMistaken reports whether a template lacks its leading slash, or seems to use a router's syntax
-// instead of OpenAPI's, as /:id, /files/* and /{rest...} do.
+// LooksMistaken reports whether a template lacks its leading slash, or seems to use a router's
+// syntax instead of OpenAPI's, as /:id, /files/* and /{rest...} do.
 func LooksMistaken(template string) bool {
 	for segment := range strings.SplitSeq(template, "/") {
 		text := segment

@@ -32,7 +32,7 @@ func needsEscape(r rune) bool {
 	return r <= ' ' || r > '~' || r == '<' || r == '>' || r == '\\' || r == '^' || r == '|'
 }
 
-// escapeWith returns a function that percent-encodes text, and keeps what is encoded already.
+// escapeWith returns a function that percent-encodes text, leaving existing escapes intact.
 func escapeWith(format string) func(string) string {
 	return func(text string) string {
 		var escaped []byte

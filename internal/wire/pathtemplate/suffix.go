@@ -7,14 +7,15 @@ import (
 )
 
 // Suffix is a template as the guard's middleware sees it. The middleware doesn't know the server's
-// base path, so it matches the end of a request's path, and lets {prefix} span any number of segments.
+// base path, so it matches the end of a request's path, and lets {prefix} span any number of
+// segments.
 type Suffix struct {
 	// Head and Tail are the segments before and after {prefix}. Without it, all are in Tail.
 	Head, Tail []string
 	HasPrefix  bool
 
 	segments   []string // Head followed by Tail
-	textLength int      // of segments
+	textLength int      // TextLength of segments
 }
 
 func isLiteral(segment string) bool { return !hasParameter(segment) }
@@ -32,8 +33,9 @@ func NewSuffix(template string) Suffix {
 }
 
 // Compare orders templates as the middleware tries them. The longest come first, or a commit to a
-// table named "namespaces" would look like createNamespace with a long prefix. Those of equal length
-// are in the order in which routers try them, so /v1/things comes before /v1/{prefix}/things.
+// table named "namespaces" would look like createNamespace with a long prefix. Those of equal
+// length are in the order in which routers try them, so /v1/things comes before
+// /v1/{prefix}/things.
 func (s Suffix) Compare(other Suffix) int {
 	return cmp.Or(
 		len(other.segments)-len(s.segments),
@@ -70,7 +72,8 @@ func (s Suffix) Captures(other Suffix) bool {
 	return false
 }
 
-// capturesWithPrefix is Captures for one length of the prefix of s, and one route of the other template.
+// capturesWithPrefix is Captures for one length of the prefix of s, and one route of the other
+// template.
 func (s Suffix) capturesWithPrefix(length int, request []string) bool {
 	own := s.withPrefix(length)
 	shared := min(len(own), len(request))

@@ -1,4 +1,4 @@
-// Package retryafter reads the header Retry-After (RFC 9110, section 10.2.3).
+// Package retryafter parses the Retry-After header (RFC 9110, section 10.2.3).
 package retryafter
 
 import (
@@ -9,11 +9,12 @@ import (
 	"time"
 )
 
-// longest limits the result, so that sums of durations do not overflow.
+// longest caps the result, so that sums of durations don't overflow.
 const longest = 100 * 365 * 24 * time.Hour
 
-// Parse returns the pause that a response asks for, or false if the header is missing or invalid. A date is compared
-// with the server's own clock in the header Date, or else with now. A time in the past gives 0.
+// Parse returns the delay that a response requests, or false if the header is missing or invalid. A
+// date is measured against the server's clock in the Date header, falling back to now. A time in
+// the past yields 0.
 func Parse(header http.Header, now time.Time) (pause time.Duration, ok bool) {
 	text := strings.TrimSpace(header.Get("Retry-After"))
 	seconds, err := strconv.ParseInt(text, 10, 64)

@@ -1,4 +1,4 @@
-// Package secretname recognises the settings, headers and URLs that contain secrets.
+// Package secretname recognizes settings, headers and URLs that contain secrets.
 package secretname
 
 import (
@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// secretWords are parts of names of settings with secrets. Removing too much loses a setting
-// in the replay. Removing too little stores a credential in the database.
+// secretWords are substrings that mark a setting's name as secret. Matching too much drops a
+// setting from the replay, while matching too little stores a credential in the database.
 var secretWords = []string{
 	"token", "secret", "password", "passwd", "passphrase", "credential", "private", "session", "signature", "bearer",
 	"authorization", "accesskey", "accountkey", "sharedkey", "apikey", "encryptionkey", "decryptionkey", "signingkey",
@@ -17,8 +17,8 @@ var secretWords = []string{
 	"roleexternalid", "connectionstring", "cookie",
 }
 
-// harmlessNames are settings of Iceberg's libraries that contain one of secretWords, but no secret.
-// The guard must not take them for the credentials that a replay needs.
+// harmlessNames are Iceberg library settings that contain one of secretWords but hold no secret.
+// The guard must not mistake them for credentials that a replay needs.
 var harmlessNames = []string{
 	"adls.refresh-credentials-enabled", "adls.refresh-credentials-endpoint", "adls.token-credential-provider",
 	"auth.session-timeout-ms", "client.assume-role.session-name", "client.credentials-provider",
@@ -39,10 +39,10 @@ var columnPrefixes = []string{
 	"write.parquet.stats-enabled.column.",
 }
 
-// Matches reports whether a setting contains a secret, judging by the names that the
-// clients of object stores use: s3.secret-access-key, gcs.oauth2.token, adls.sas-token.account.
+// Matches reports whether a setting holds a secret, judging by the names that object store clients
+// use, such as s3.secret-access-key, gcs.oauth2.token and adls.sas-token.account.
 func Matches(name string) bool {
-	if name == "auth" || name == "rest.remote-signing.config" { // groups of settings, with passwords or headers
+	if name == "auth" || name == "rest.remote-signing.config" { // may contain passwords or headers
 		return true
 	}
 	if slices.ContainsFunc(columnPrefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
@@ -66,15 +66,16 @@ func Matches(name string) bool {
 	return false
 }
 
-// settingName matches the settings of Iceberg's and Hadoop's libraries, and other names that end like a secret.
+// settingName matches Iceberg and Hadoop settings, and other dotted names with a secret-like
+// ending.
 var settingName = regexp.MustCompile(`(?i)^(s3a?|gcs|gcp|adls|azure|aws|oss|ecs|hf|fs|hadoop|client|rest|header|jdbc)\.[\w.-]+$|` +
 	`^[\w.-]+\.[\w-]*(token|secret|password|passwd|passphrase|credentials?|key|ur[il])$`)
 
-// IsSetting reports whether a name is that of a setting which may have a secret, even outside a map of settings.
-// A dot is not enough: tokenizer.json is a file, and session.example.com is a host.
+// IsSetting reports whether name looks like a setting that may hold a secret, even outside a
+// settings map. A dot is not enough: tokenizer.json is a file, and session.example.com is a host.
 func IsSetting(name []byte) bool { return bytes.IndexByte(name, '.') > 0 && settingName.Match(name) }
 
-// url.Parse cannot find these parts in JDBC URLs. A user without a password is no secret: in
+// url.Parse can't find these parts in JDBC URLs. A user name without a password is not a secret: in
 // abfss://container@account, it is the container.
 var (
 	urlPassword  = regexp.MustCompile(`://[^/?#@:]*:[^/?#]+@`)
@@ -88,8 +89,8 @@ func InURL(value string) bool {
 		slices.ContainsFunc(urlParameter.FindAllStringSubmatch(value, -1), func(match []string) bool { return Matches(match[1]) }))
 }
 
-// signatureName matches the parameters that sign a URL for S3, Google Cloud Storage, Azure, and the stores that imitate
-// them. The separators match also with the escapes of XML, JSON and forms.
+// signatureName matches the parameters that sign a URL for S3, Google Cloud Storage, Azure and
+// compatible stores. Separators also match in their XML-, JSON- and form-escaped variants.
 const (
 	signatureName = `(?:sig|(?:[\w-]+-)?(?:signature|security-token))(?:=|%3D)`
 	separator     = `[&;]|\\u0026|%26`
@@ -100,19 +101,20 @@ var (
 	signature = regexp.MustCompile(`(?i)((?:\?|%3F|` + separator + `)` + signatureName + `)(?:[^&\s"'<>\\]|\\/)+`)
 )
 
-// HasSignedURL reports whether a text contains a URL with a signature. Such a URL gives access to its file.
+// HasSignedURL reports whether text contains a signed URL, which grants access to its file.
 func HasSignedURL(text []byte) bool {
 	hasQuery := bytes.IndexByte(text, '?') >= 0 || bytes.Contains(text, []byte("%3F")) || bytes.Contains(text, []byte("%3f"))
 	return hasQuery && hasSignatureName(bytes.ToLower(text)) && signedURL.Match(text)
 }
 
-// hasSignatureName spares most texts the regular expression, which is slow for a long text such as the SQL of a view.
+// hasSignatureName is a cheap prefilter for the regular expression, which is slow on long input
+// such as a view's SQL.
 func hasSignatureName(lower []byte) bool {
 	return slices.ContainsFunc([]string{"sig=", "sig%3d", "signature=", "signature%3d", "-token=", "-token%3d"},
 		func(name string) bool { return bytes.Contains(lower, []byte(name)) })
 }
 
-// WithoutSignatures returns a text in which the word REMOVED replaces the signatures of all URLs.
+// WithoutSignatures returns text with every URL signature replaced by REMOVED.
 func WithoutSignatures(text []byte) []byte {
 	if !HasSignedURL(text) {
 		return text
