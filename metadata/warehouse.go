@@ -20,25 +20,25 @@ import (
 // return its errors unchanged. A Warehouse is safe for concurrent use.
 type Warehouse struct {
 	*Reader
-	// areas has the folders that clients may use. New tables and views are in the first.
+	// areas lists the directories that clients may use. New tables and views go in the first.
 	areas []storageArea
 }
 
-// storageArea is a folder on a disk or in a bucket. A name is a path within that folder.
+// storageArea is a directory on disk or in a bucket. Names are paths relative to that directory.
 type storageArea interface {
 	location() string
-	// nameOf returns the name for a location below the folder, and "" for other locations.
+	// nameOf returns the name for a location under the directory, or "" for any other location.
 	nameOf(location string) string
-	// checkName returns the reason why clients may not use a name, or nil.
+	// checkName returns the reason that clients may not use name, or nil.
 	checkName(name string) error
 	cacheRule(name string) cacheRule
 	open(ctx context.Context, name string) (fs.File, error)
-	// prepareTable lets clients write files in the folder of a table.
+	// prepareTable makes a table's directory ready for clients to write files to.
 	prepareTable(name string) error
-	// create writes a file unless it exists. isNew means that nobody has used this name before.
-	// mayDelete is true, also with an error, if a file of this name can only be the result of this call.
+	// create writes a file unless it already exists. isNew means that the name has never been used.
+	// mayDelete is true, even on error, if a file with this name can only have come from this call.
 	create(ctx context.Context, name string, content []byte, isNew bool) (mayDelete bool, err error)
-	// discard deletes a file that no table uses, and logs a failure.
+	// discard deletes a file that no table references, and logs any failure.
 	discard(ctx context.Context, name string)
 }
 
@@ -54,11 +54,11 @@ func newWarehouse(areas []storageArea) *Warehouse {
 // directories. New tables and views go in the first directory, which OpenWarehouse creates. Paths
 // starting with a prefix in excluded are rejected; use this to protect a SQLite database inside one
 // of the directories.
-func OpenWarehouse(folders []string, excluded ...string) (*Warehouse, error) {
-	if len(folders) == 0 {
+func OpenWarehouse(dirs []string, excluded ...string) (*Warehouse, error) {
+	if len(dirs) == 0 {
 		return nil, errors.New("open a warehouse: it needs at least one folder")
 	}
-	paths := slices.Concat(folders, excluded)
+	paths := slices.Concat(dirs, excluded)
 	for i, path := range paths {
 		var err error
 		if paths[i], err = filepath.Abs(path); err != nil {
@@ -69,8 +69,8 @@ func OpenWarehouse(folders []string, excluded ...string) (*Warehouse, error) {
 		return nil, fmt.Errorf("open a warehouse: %w", err)
 	}
 	var areas []storageArea
-	for _, path := range paths[:len(folders)] {
-		areas = append(areas, diskFolder{path: path, excluded: paths[len(folders):]})
+	for _, path := range paths[:len(dirs)] {
+		areas = append(areas, diskDir{path: path, excluded: paths[len(dirs):]})
 	}
 	return newWarehouse(areas), nil
 }
@@ -82,7 +82,7 @@ func (w *Warehouse) ParseTable(ctx context.Context, fileLocation string) (*Table
 	if err != nil {
 		return nil, err
 	}
-	if _, _, err := w.locateFolder(table.Location()); err != nil {
+	if _, _, err := w.locateDir(table.Location()); err != nil {
 		return nil, err
 	}
 	return table, nil
@@ -95,7 +95,7 @@ func (w *Warehouse) ParseView(ctx context.Context, fileLocation string) (*View, 
 	if err != nil {
 		return nil, err
 	}
-	if _, _, err := w.locateFolder(view.Location()); err != nil {
+	if _, _, err := w.locateDir(view.Location()); err != nil {
 		return nil, err
 	}
 	return view, nil
@@ -112,7 +112,7 @@ func (w *Warehouse) ParseView(ctx context.Context, fileLocation string) (*View, 
 // the table's files to, with permissions determined by the umask. For a staged table, which has no
 // file yet, it only creates the directories.
 func (w *Warehouse) Write(ctx context.Context, file *File) error {
-	area, name, err := w.locateFolder(file.Location())
+	area, name, err := w.locateDir(file.Location())
 	if err != nil {
 		return err
 	}
@@ -132,14 +132,14 @@ func (w *Warehouse) Write(ctx context.Context, file *File) error {
 	if err != nil && mayDelete {
 		rollback.OnRollback(ctx, func() {
 			if !file.isWrittenAgain() { // a second Write may have succeeded
-				area.discard(context.WithoutCancel(ctx), name) // the end of the context may have caused the rollback
+				area.discard(context.WithoutCancel(ctx), name) // cancellation may have caused the rollback
 			}
 		})
 	}
 	return WriteError(location, err)
 }
 
-// logIfNotDeleted logs the error of a deletion. The file then stays, and no table uses it.
+// logIfNotDeleted logs a failed deletion, which leaves an orphaned file behind.
 func logIfNotDeleted(ctx context.Context, area storageArea, name string, err error) {
 	if err != nil && !storage.IsMissing(err) {
 		slog.WarnContext(ctx, "an unused metadata file could not be deleted",

@@ -9,27 +9,29 @@ import (
 )
 
 const (
-	// A response is overdue after readingTime, plus one second for each readingRate bytes.
+	// A response is overdue after readingTime plus one second per readingRate bytes.
 	readingTime = 5 * time.Second
 	readingRate = 1 << 20
-	// connectionSize is the reservation for the buffers and the compressor of a large response.
+	// connectionSize is reserved for a large response's buffers and compressor.
 	connectionSize = 512 << 10
-	// maxPrefix is the number of bytes that a response keeps back until it knows whether large metadata follows.
+	// maxPrefix is how many bytes a response holds back until it is clear whether large metadata
+	// follows.
 	maxPrefix = 4 << 10
 )
 
-// limitedResponse counts a large response until the client has read it. If other requests wait for memory, it disconnects
-// a client whose response is overdue.
+// limitedResponse charges a large response against the limit until the client has read it. While
+// other requests are waiting for memory, it disconnects a client whose response is overdue.
 type limitedResponse struct {
 	http.ResponseWriter
 	request  *http.Request
 	reserved *reservation
-	// refusable is true while a 503 can replace the response: the request has changed nothing, and nothing was sent.
-	// status and prefix then have the start of the response.
-	refusable bool
-	status    int
-	prefix    []byte
-	refusal   error
+	// rejectable is true while the response can still be replaced by a 503, because the request
+	// changed nothing and nothing has been sent. Until then, status and prefix buffer the start of
+	// the response.
+	rejectable bool
+	status     int
+	prefix     []byte
+	rejection  error
 
 	mu        sync.Mutex
 	timer     *time.Timer
@@ -40,32 +42,32 @@ type limitedResponse struct {
 
 // WriteHeader implements http.ResponseWriter.
 func (w *limitedResponse) WriteHeader(status int) {
-	if w.status = status; !w.refusable {
+	if w.status = status; !w.rejectable {
 		w.ResponseWriter.WriteHeader(status)
 	}
 }
 
 // Write implements io.Writer.
 func (w *limitedResponse) Write(p []byte) (int, error) {
-	if w.refusal != nil {
-		return 0, w.refusal
+	if w.rejection != nil {
+		return 0, w.rejection
 	}
-	if w.refusable && len(w.prefix)+len(p) <= maxPrefix {
+	if w.rejectable && len(w.prefix)+len(p) <= maxPrefix {
 		w.prefix = append(w.prefix, p...)
 		return len(p), nil
 	}
 	isLarge, uncounted := len(p) > smallSize, false
-	if isLarge && (w.refusable || !w.reserved.covers(int64(len(p)))) {
+	if isLarge && (w.rejectable || !w.reserved.covers(int64(len(p)))) {
 		release, err := w.reserved.limit.reserveResponse(w.request.Context(), p)
-		if uncounted = err != nil; uncounted && w.refusable {
-			w.refusable, w.refusal = false, err
+		if uncounted = err != nil; uncounted && w.rejectable {
+			w.rejectable, w.rejection = false, err
 			runtime.WriteError(w.ResponseWriter, w.request, err)
 			return 0, err
 		}
 		if err == nil {
 			defer release()
 		}
-		if w.refusable { // a read holds only its response now
+		if w.rejectable { // from here on, a read holds only its response
 			w.reserved.release()
 		}
 	}
@@ -77,10 +79,10 @@ func (w *limitedResponse) Write(p []byte) (int, error) {
 }
 
 func (w *limitedResponse) sendPrefix() {
-	if !w.refusable {
+	if !w.rejectable {
 		return
 	}
-	w.refusable = false
+	w.rejectable = false
 	if w.status != 0 {
 		w.ResponseWriter.WriteHeader(w.status)
 	}
@@ -89,7 +91,7 @@ func (w *limitedResponse) sendPrefix() {
 	}
 }
 
-// watch gives the client the time for size further bytes.
+// watch extends the client's deadline to allow for size more bytes.
 func (w *limitedResponse) watch(size int, uncounted bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -107,9 +109,10 @@ func (w *limitedResponse) disconnectIfOverdue() {
 		return
 	}
 	if time.Now().After(w.due) && (w.uncounted || w.reserved.limit.waiting.Load() > 0) {
-		_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now()) // fails only if the connection is closed
+		// This fails only if the connection is already closed.
+		_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now())
 	}
-	w.timer.Reset(maxWait / 4) // so that the waiting request still gets the memory
+	w.timer.Reset(maxWait / 4) // recheck before a waiting request times out
 }
 
 func (w *limitedResponse) stopWatching() {
@@ -120,7 +123,7 @@ func (w *limitedResponse) stopWatching() {
 	}
 }
 
-// FlushError implements the Flush of http.ResponseController.
+// FlushError flushes the response, for http.ResponseController.
 func (w *limitedResponse) FlushError() error {
 	w.sendPrefix()
 	return http.NewResponseController(w.ResponseWriter).Flush()
@@ -129,5 +132,5 @@ func (w *limitedResponse) FlushError() error {
 // Flush implements http.Flusher.
 func (w *limitedResponse) Flush() { _ = w.FlushError() }
 
-// Unwrap returns the writer for http.ResponseController.
+// Unwrap returns the underlying writer, for http.ResponseController.
 func (w *limitedResponse) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -14,8 +14,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// The tests in this file check that the engine accepts all commits that Apache's CatalogHandlers, TableMetadata.Builder
-// and MetadataUpdateParser accept. The commit of Apache's code is 7f879b1.
+// The tests in this file check that the engine accepts every commit that Apache's CatalogHandlers,
+// TableMetadata.Builder and MetadataUpdateParser accept, as of Apache commit 7f879b1.
 
 const (
 	located      = `{"action":"set-location","location":"file:/tmp/new"}`
@@ -24,7 +24,7 @@ const (
 	sortedByID   = `{"action":"add-sort-order","sort-order":{"order-id":1,"fields":[` + byID + `]}}`
 )
 
-// duckCommits are the bodies that DuckDB 1.5.5 sent for these statements, a body in each line:
+// duckCommits holds the request bodies, one per line, that DuckDB 1.5.5 sent for these statements:
 //
 //	CREATE TABLE t(id BIGINT NOT NULL, ts TIMESTAMP, tags VARCHAR[]) PARTITIONED BY (day(ts));
 //	INSERT INTO t VALUES (1, TIMESTAMP '2026-01-01 00:00:00', ['a']);
@@ -56,8 +56,8 @@ func TestCommitsOfDuckDB(t *testing.T) {
 	}
 }
 
-// createOrders has the updates of commits that create a table, in other orders than those of the Java client. The numbers
-// are the expected current schema, default spec and default sort order.
+// createOrders lists table-creating commits whose updates are ordered differently from the Java
+// client's. The numbers are the expected current schema, default spec and default sort order.
 var createOrders = map[string]struct {
 	updates string
 	ids     [3]int
@@ -116,8 +116,8 @@ func TestCreateCommitInInvalidOrder(t *testing.T) {
 	}
 }
 
-// optionalMembers has updates with as few members as Apache accepts. Some optional members are null.
-var optionalMembers = []string{
+// optionalFields lists updates with as few fields as Apache accepts. Some optional fields are null.
+var optionalFields = []string{
 	`{"action":"ADD-Schema","last-column-id":null,"schema":{"schema-id":null,"identifier-field-ids":null,"x":null,"type":"struct","fields":[
 		{"id":1,"name":"id","required":true,"type":"long","doc":null,"initial-default":null,"write-default":null},
 		{"id":2,"name":"ts","required":false,"type":{"type":"list","element-id":5,"element":"int","element-required":false,"x":null}},
@@ -156,7 +156,7 @@ func TestOptionalMembers(t *testing.T) {
 	t.Parallel()
 	base := apply(t, build(t, `{"name":"t","schema":`+twoColumns+`,"properties":{"format-version":"3","owner":"x"}}`),
 		join(snapshotV3(1, 0, 1, start, 0, 0), snapshotV3(2, 0, 1, start, 0, 0), setRef("main", 1, "")))
-	for _, update := range optionalMembers {
+	for _, update := range optionalFields {
 		absent, err := rawjson.Canonical([]byte(update))
 		if err != nil {
 			t.Fatal(err)
@@ -196,7 +196,7 @@ func TestStricterThanApache(t *testing.T) {
 	} {
 		t.Run(reason, func(t *testing.T) {
 			t.Parallel()
-			checkRefused(t, base, c.update, c.kind, c.text)
+			checkRejected(t, base, c.update, c.kind, c.text)
 		})
 	}
 }
