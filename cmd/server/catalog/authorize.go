@@ -122,15 +122,15 @@ func rulesOf(a Authorizer) *claims.Rules {
 	if a == nil {
 		return nil
 	}
-	rules := &claims.Rules{Allows: decideBy(a.Allows)}
+	rules := &claims.Rules{Allows: adaptAuthorizer(a.Allows)}
 	if patterns, ok := a.(PatternAuthorizer); ok {
-		rules.AllowsAll = decideBy(patterns.AllowsAll)
+		rules.AllowsAll = adaptAuthorizer(patterns.AllowsAll)
 	}
 	return rules
 }
 
-// decideBy returns a function of claims.Rules. Only a failure of the authorizer with a 5xx is an error.
-func decideBy(allows func(context.Context, string, Access) (bool, error)) func(context.Context, claims.Right) (bool, error) {
+// adaptAuthorizer returns a function of claims.Rules. Only a failure of the authorizer with a 5xx is an error.
+func adaptAuthorizer(allows func(context.Context, string, Access) (bool, error)) func(context.Context, claims.Right) (bool, error) {
 	return func(ctx context.Context, r claims.Right) (bool, error) {
 		allowed, err := allows(ctx, runtime.Principal(ctx), Access{Action(r.Action), string(r.Kind), r.Namespace, r.Name})
 		if response, ok := errors.AsType[*runtime.Error](err); ok && !isClientError(response) {

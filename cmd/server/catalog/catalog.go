@@ -150,11 +150,11 @@ func New(config Config) (*Catalog, error) {
 	}
 	c.claims = claims.NewKeeper(db, store, claims.Config{
 		Warehouse: config.Warehouse, Credentials: issuerOf(config), Logger: config.Logger, Now: config.Now,
-		AwaitPurges: func(ctx context.Context, r *database.Reader, folder database.Claim) error {
-			return c.deletions.AwaitPurges(ctx, r, folder)
+		AwaitPurges: func(ctx context.Context, r *database.Reader, dir database.Claim) error {
+			return c.deletions.AwaitPurges(ctx, r, dir)
 		},
-		PrepareRegistration: func(ctx context.Context, r *database.Reader, file entry.File, folders []database.Claim) (claims.LockFunc, error) {
-			return c.deletions.PrepareRegistration(ctx, r, file, folders)
+		PrepareRegistration: func(ctx context.Context, r *database.Reader, file entry.File, dirs []database.Claim) (claims.LockFunc, error) {
+			return c.deletions.PrepareRegistration(ctx, r, file, dirs)
 		},
 	})
 	c.deletions = deletions.NewQueue(deletions.Config{DB: db, Pool: config.DB, Files: store, Claims: c.claims, Logger: config.Logger, Now: config.Now})

@@ -21,8 +21,8 @@ type change struct {
 	// next is the entry after the change, or nil if it stays as it is.
 	next *database.Entry
 	file entry.File
-	// lacksFile is true until the metadata file is written.
-	lacksFile bool
+	// needsWrite is true until the metadata file is written.
+	needsWrite bool
 	// claims is nil if the folders stay the same.
 	claims *claims.Plan
 	// expired has the metadata files that the table does not need any more.

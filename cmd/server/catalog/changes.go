@@ -17,9 +17,9 @@ import (
 // transaction. If an entry has changed in between, the request starts again.
 
 const (
-	// maxLostRuns is the number of new starts after which a request locks its entries before it prepares the changes.
+	// maxOptimisticRuns is the number of new starts after which a request locks its entries before it prepares the changes.
 	// Otherwise it would never win against a busy writer on another node, whose own commits take less time.
-	maxLostRuns = 2
+	maxOptimisticRuns = 2
 	// concurrentEntries is the number of connections with which a request reads its entries.
 	concurrentEntries = 4
 )
@@ -28,16 +28,16 @@ const (
 func (c *Catalog) changeEntries(ctx context.Context, ids []entry.Identifier, prepare func(*database.Tx, *changeSet) error) error {
 	ids = slices.SortedFunc(slices.Values(ids), entry.CompareIdentifiers)
 	ids = slices.CompactFunc(ids, func(a, b entry.Identifier) bool { return entry.CompareIdentifiers(a, b) == 0 })
-	lostRuns := 0
+	staleRuns := 0
 	concurrentReads := concurrentEntries
 	if outer := sqltx.From(ctx); outer != nil { // the guard starts the whole handler again
-		lostRuns = outer.StaleRuns()
+		staleRuns = outer.StaleRuns()
 		if outer.HasChanges() {
 			concurrentReads = 1
 		}
 	}
 	return c.inTransaction(ctx, func(tx *database.Tx) (err error) {
-		defer func() { lostRuns++ }()
+		defer func() { staleRuns++ }()
 		for _, id := range ids {
 			if err := tx.AwaitTurn(ctx, id.Namespace, id.Name); err != nil {
 				return err
@@ -45,7 +45,7 @@ func (c *Catalog) changeEntries(ctx context.Context, ids []entry.Identifier, pre
 		}
 		set := &changeSet{ids: ids, concurrentReads: concurrentReads}
 		set.read, err = set.readEntries(ctx, tx)
-		if err == nil && lostRuns >= maxLostRuns {
+		if err == nil && staleRuns >= maxOptimisticRuns {
 			set.read, err = set.lockEntries(ctx, tx)
 		}
 		if err != nil {
@@ -74,7 +74,7 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 	if err := c.writeFiles(ctx, tx, set.changes); err != nil {
 		return err
 	}
-	if err := c.keepForeignFiles(ctx, tx, set); err != nil {
+	if err := c.excludeForeignFiles(ctx, tx, set); err != nil {
 		return err
 	}
 	plans := make([]*claims.Plan, len(set.changes))
@@ -89,7 +89,7 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 	if !isSingle {
 		err := set.verify(ctx, tx, set.lockEntries)
 		if err == nil {
-			remaining, err = c.swapTogether(ctx, tx, set)
+			remaining, err = c.swapBatch(ctx, tx, set)
 		}
 		if err != nil {
 			return err
@@ -107,8 +107,8 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 	return nil
 }
 
-// swapTogether stores the ordinary commits to locked entries with one statement, and returns the other changes.
-func (c *Catalog) swapTogether(ctx context.Context, tx *database.Tx, set *changeSet) (remaining []change, _ error) {
+// swapBatch stores the ordinary commits to locked entries with one statement, and returns the other changes.
+func (c *Catalog) swapBatch(ctx context.Context, tx *database.Tx, set *changeSet) (remaining []change, _ error) {
 	if len(set.changes) > len(set.ids) { // an entry has several changes, which must keep their order
 		return set.changes, nil
 	}

@@ -55,24 +55,24 @@ func TestNoConnectionDuringStorageCalls(t *testing.T) {
 				t.Parallel()
 				bucket, warehouse := newBucket(t)
 				config := newConfig(t, catalog.Config{Warehouse: warehouse, CacheSize: -1}, kind)
-				n, rival := newNode(t, config, mode), newNode(t, config, mode)
+				n, other := newNode(t, config, mode), newNode(t, config, mode)
 				n.createTables("a", "b")
 				var interferes atomic.Bool
-				var rivalsTurn sync.Mutex // the rival uses the same pool, and a transaction calls for both tables at once
-				rivalCommits := 0
+				var otherMu sync.Mutex // the rival uses the same pool, and a transaction calls for both tables at once
+				otherCommits := 0
 				bucket.onCall.Store(new(func(name string) {
 					isOfA := strings.Contains(name, "/ns/a")
 					commits := !isOfA && interferes.Swap(false)
 					if isOfA || commits {
-						rivalsTurn.Lock()
-						defer rivalsTurn.Unlock()
+						otherMu.Lock()
+						defer otherMu.Unlock()
 					}
 					if inUse := config.DB.Stats().InUse; inUse > 0 {
 						t.Errorf("%d connections are in use during the call for %s", inUse, name)
 					}
 					if commits {
-						rivalCommits++
-						rival.post(tablePath("b"), setProperty("rival", fmt.Sprint(rivalCommits)))
+						otherCommits++
+						other.post(tablePath("b"), setProperty("rival", fmt.Sprint(otherCommits)))
 					}
 				}))
 				defer bucket.onCall.Store(nil)
@@ -99,13 +99,13 @@ func TestRenameDuringChange(t *testing.T) {
 	t.Parallel()
 	bucket, warehouse := newBucket(t)
 	config := newConfig(t, catalog.Config{Warehouse: warehouse}, "sqlite")
-	n, rival := newNode(t, config, ""), newNode(t, config, "")
+	n, other := newNode(t, config, ""), newNode(t, config, "")
 	n.createTables("t")
 	old := n.post(tablePath("t"), setProperty("p", "old"))
 	n.post(tablePath("t"), setProperty("p", "new"))
 	bucket.onCall.Store(new(func(string) {
 		bucket.onCall.Store(nil)
-		rival.post("/v1/tables/rename", `{"source":{"namespace":["ns"],"name":"t"},"destination":{"namespace":["ns"],"name":"backup"}}`)
+		other.post("/v1/tables/rename", `{"source":{"namespace":["ns"],"name":"t"},"destination":{"namespace":["ns"],"name":"backup"}}`)
 	}))
 	n.post("/v1/namespaces/ns/register", registration("t", old.metadataLocation(), `"overwrite":true`))
 	for name, want := range map[string]string{"t": "old", "backup": "new"} {

@@ -66,15 +66,15 @@ func TestDeletionsInReusedFolder(t *testing.T) {
 		{"reader", "new", false, false},
 		{"reader", "new", true, false},
 	} {
-		folder, old, name := fmt.Sprint(c.config.Warehouse, "/", i), fmt.Sprint("old", i), fmt.Sprint(test.name, i)
-		foreign := c.expect(200, "", "owner", "/owner/tables", newTable(old, inFolder(folder))).metadataLocation()
+		dir, old, name := fmt.Sprint(c.config.Warehouse, "/", i), fmt.Sprint("old", i), fmt.Sprint(test.name, i)
+		foreign := c.expect(200, "", "owner", "/owner/tables", newTable(old, inDir(dir))).metadataLocation()
 		if test.isMoved {
-			c.expect(200, "", "owner", "/owner/tables/"+old, setLocation(folder+"-moved"))
+			c.expect(200, "", "owner", "/owner/tables/"+old, setLocation(dir+"-moved"))
 		} else {
 			c.drop("owner", "/owner/tables/"+old)
 		}
 		table := "/" + test.who + "/tables/" + name
-		first := c.expect(200, "", test.who, "/"+test.who+"/tables", newTable(name, inFolder(folder), deletes)).metadataLocation()
+		first := c.expect(200, "", test.who, "/"+test.who+"/tables", newTable(name, inDir(dir), deletes)).metadataLocation()
 		c.expect(200, "", test.who, table, setProperty("a", "1"))
 		last := c.expect(200, "", test.who, table, setProperty("a", "2")).metadataLocation()
 		c.finishPurges()
@@ -93,7 +93,7 @@ func TestDeletionsInReusedFolder(t *testing.T) {
 func TestPurgeKeepsClaimOfPredecessor(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
-	table := newTable("t", inFolder(c.config.Warehouse+"/t"))
+	table := newTable("t", inDir(c.config.Warehouse+"/t"))
 	kept := c.expect(200, "", "owner", "/owner/tables", table).metadataLocation()
 	c.drop("owner", "/owner/tables/t")
 	purged := c.expect(200, "", "owner", "/owner/tables", table).metadataLocation()
@@ -117,15 +117,15 @@ func TestFoldersStayReserved(t *testing.T) {
 		w, key := c.config.Warehouse, newKey()
 		c.expect(200, "write", "stranger", "/stranger/tables", newTable("own"))
 		for _, name := range []string{"purged", "divided", "late", "staged"} {
-			c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(w+"/"+name)))
+			c.expect(200, "write", "owner", "/owner/tables", newTable(name, inDir(w+"/"+name)))
 			c.drop("owner", "/owner/tables/"+name+"?purgeRequested=true")
 		}
-		c.expect(200, "write", "owner", "/owner/tables", newTable("replayed", inFolder(w+"/replayed")), key...)
+		c.expect(200, "write", "owner", "/owner/tables", newTable("replayed", inDir(w+"/replayed")), key...)
 		c.drop("owner", "/owner/tables/replayed")
-		c.expect(200, "", "owner", "/owner/tables", newTable("replayed", inFolder(w+"/replayed")), key...)
+		c.expect(200, "", "owner", "/owner/tables", newTable("replayed", inDir(w+"/replayed")), key...)
 		c.finishPurges()
-		c.expect(200, "write", "owner", "/owner/tables", newTable("part", inFolder(w+"/divided/a")))
-		first := c.expect(200, "write", "owner", "/owner/tables", newTable("moved", inFolder(w+"/released"))).metadataLocation()
+		c.expect(200, "write", "owner", "/owner/tables", newTable("part", inDir(w+"/divided/a")))
+		first := c.expect(200, "write", "owner", "/owner/tables", newTable("moved", inDir(w+"/released"))).metadataLocation()
 		c.expect(200, "", "owner", "/owner/tables/moved", setLocation(w+"/moved"))
 		_, err := c.catalog.ReleaseClaim(t.Context(), w+"/released")
 		c.check(err)
@@ -133,15 +133,15 @@ func TestFoldersStayReserved(t *testing.T) {
 
 		reserved := []string{"/purged", "/divided/b", "/released/a"}
 		early := c.after(59 * time.Minute)
-		for _, folder := range reserved {
-			early.expectRefused("stranger", w+folder)
+		for _, dir := range reserved {
+			early.expectRejected("stranger", w+dir)
 		}
-		if r := c.expect(403, "", "admin", "/stranger/tables", newTable("t", inFolder(w+"/purged"))); !strings.Contains(r.text, "until then") {
+		if r := c.expect(403, "", "admin", "/stranger/tables", newTable("t", inDir(w+"/purged"))); !strings.Contains(r.text, "until then") {
 			t.Error(r.text)
 		}
-		c.expect(200, "write", "admin", "/owner/tables", newTable("staged", inFolder(w+"/staged"), stageCreate))
-		c.expect(403, "", "admin", "/stranger/tables", newTable("t", inFolder(w+"/staged")))
-		c.expect(200, "", "hr", "", `{"namespace":["hr"],"properties":{`+inFolder(w+"/purged")+`}}`)
+		c.expect(200, "write", "admin", "/owner/tables", newTable("staged", inDir(w+"/staged"), stageCreate))
+		c.expect(403, "", "admin", "/stranger/tables", newTable("t", inDir(w+"/staged")))
+		c.expect(200, "", "hr", "", `{"namespace":["hr"],"properties":{`+inDir(w+"/purged")+`}}`)
 		c.expect(403, "", "hr", "/hr/tables", newTable("t"))
 		c.expect(200, "", "late", "", `{"namespace":["late"]}`)
 		if location := c.expect(200, "write", "late", "/late/tables", newTable("t")).metadata()["location"].(string); strings.HasPrefix(location, w+"/late/") {
@@ -150,8 +150,8 @@ func TestFoldersStayReserved(t *testing.T) {
 
 		c = c.after(62 * time.Minute)
 		c.expect(200, "write", "hr", "/hr/tables", newTable("t"))
-		for i, folder := range reserved[1:] {
-			c.expect(200, "write", "stranger", "/stranger/tables", newTable(fmt.Sprint("t", i), inFolder(w+folder)))
+		for i, dir := range reserved[1:] {
+			c.expect(200, "write", "stranger", "/stranger/tables", newTable(fmt.Sprint("t", i), inDir(w+dir)))
 		}
 	})
 }
@@ -200,19 +200,19 @@ func TestCostOfHistory(t *testing.T) {
 			t.Errorf("the view has %d claims", n)
 		}
 
-		c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(w+"/first")))
+		c.expect(200, "write", "owner", "/owner/tables", newTable("t", inDir(w+"/first")))
 		plain.expectConstantCost("table", func(c tenants, i int) {
 			c.expect(200, "", "owner", "/owner/tables/t", setLocation(fmt.Sprint(w, "/t-", i)))
 		})
 		// The oldest folder follows the table through a rename, a drop and a registration.
 		plain.rename(204, "admin", "owner.t", "stranger.t")
-		plain.expect(403, "", "owner", "/owner/tables", newTable("other", inFolder(w+"/first")))
+		plain.expect(403, "", "owner", "/owner/tables", newTable("other", inDir(w+"/first")))
 		file := plain.expect(200, "", "stranger", "/stranger/tables/t", "").metadataLocation()
 		plain.drop("stranger", "/stranger/tables/t")
-		plain.expect(403, "", "owner", "/owner/tables", newTable("other", inFolder(w+"/first")))
+		plain.expect(403, "", "owner", "/owner/tables", newTable("other", inDir(w+"/first")))
 		plain.expect(200, "", "admin", "/owner/register", registration("t", file))
-		plain.expect(403, "", "stranger", "/stranger/tables", newTable("other", inFolder(w+"/first")))
-		plain.expect(200, "", "owner", "/owner/tables", newTable("other", inFolder(w+"/first")))
+		plain.expect(403, "", "stranger", "/stranger/tables", newTable("other", inDir(w+"/first")))
+		plain.expect(200, "", "owner", "/owner/tables", newTable("other", inDir(w+"/first")))
 
 		shared := withProperty("write.data.path", w+"/shared")
 		c.expect(200, "write", "owner", "/owner/tables", newTable("stays", shared))

@@ -19,14 +19,14 @@ func TestClaimsAreAtomic(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		nodes := []tenants{c, c.start()}
 		for round := range 12 {
-			folder, name := fmt.Sprint(c.config.Warehouse, "/race-", round), fmt.Sprint("t", round)
+			dir, name := fmt.Sprint(c.config.Warehouse, "/race-", round), fmt.Sprint("t", round)
 			c.expect(200, "write", "reader", "/reader/tables", newTable(name))
 			var winners atomic.Int32
 			var requests sync.WaitGroup
 			for i, r := range [][3]string{
-				{"owner", "/owner/tables", newTable(name, inFolder(folder))},
-				{"stranger", "/stranger/tables", newTable(name, inFolder(folder+"/a"), stageCreate)},
-				{"reader", "/reader/tables/" + name, setProperty("write.data.path", folder+"/a/b")},
+				{"owner", "/owner/tables", newTable(name, inDir(dir))},
+				{"stranger", "/stranger/tables", newTable(name, inDir(dir+"/a"), stageCreate)},
+				{"reader", "/reader/tables/" + name, setProperty("write.data.path", dir+"/a/b")},
 			} {
 				requests.Go(func() {
 					switch got := send(nodes[(i+round)%2].handler, r[0], "POST", "/v1/namespaces"+r[1], r[2], wantCredentials...); got.status {
@@ -49,13 +49,13 @@ func TestClaimsAreAtomic(t *testing.T) {
 // A rival claims the folder after the check, while the first request writes its metadata file.
 func TestClaimAfterCheck(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
-		folder := c.config.Warehouse + "/contested"
-		rival := func(string) {
+		dir := c.config.Warehouse + "/contested"
+		concurrentRequest := func(string) {
 			c.bucket.onCall.Store(nil)
-			c.expect(200, "write", "stranger", "/stranger/tables", newTable("t", inFolder(folder+"/data"), stageCreate))
+			c.expect(200, "write", "stranger", "/stranger/tables", newTable("t", inDir(dir+"/data"), stageCreate))
 		}
-		c.bucket.onCall.Store(&rival)
-		c.expect(403, "", "owner", "/owner/tables", newTable("t", inFolder(folder)))
+		c.bucket.onCall.Store(&concurrentRequest)
+		c.expect(403, "", "owner", "/owner/tables", newTable("t", inDir(dir)))
 	})
 }
 
@@ -64,13 +64,13 @@ func TestFoldersOfEarlierReleases(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w := c.config.Warehouse
 		c.expect(200, "write", "stranger", "/stranger/tables", newTable("own"))
-		c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(w+"/first"), withProperty("write.data.path", w+"/data")))
+		c.expect(200, "write", "owner", "/owner/tables", newTable("t", inDir(w+"/first"), withProperty("write.data.path", w+"/data")))
 		c.expect(200, "", "owner", "/owner/tables/t", setLocation(w+"/second"))
-		c.expect(200, "", "owner", "/owner/views", newView("v", inFolder(w+"/view")))
+		c.expect(200, "", "owner", "/owner/views", newView("v", inDir(w+"/view")))
 		for _, forgotten := range [][]string{{"iceberg_claims"}, {"iceberg_claims", "iceberg_folders"}} {
 			c.forget(forgotten...)
 			if len(forgotten) == 1 { // as while a node of that release runs
-				c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/second/data")))
+				c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(w+"/second/data")))
 			}
 			c.expect(200, "", "owner", "/owner/tables/t", "") // nobody has checked its write.data.path yet
 			for range 2 {
@@ -79,8 +79,8 @@ func TestFoldersOfEarlierReleases(t *testing.T) {
 					t.Errorf("without %s: credentials for %s", forgotten, got)
 				}
 			}
-			for _, folder := range []string{"/first/data", "/second/data", "/data", "/view/new", "/owner/new"} {
-				c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+folder)))
+			for _, dir := range []string{"/first/data", "/second/data", "/data", "/view/new", "/owner/new"} {
+				c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(w+dir)))
 			}
 		}
 		c.forget("iceberg_claims")
@@ -91,8 +91,8 @@ func TestFoldersOfEarlierReleases(t *testing.T) {
 		// An earlier release drops a table and leaves its claims.
 		_, err := c.config.DB.ExecContext(t.Context(), "DELETE FROM iceberg_tables WHERE name = 't'")
 		c.check(err)
-		c.expectRefused("stranger", w+"/second/data")
-		c.expect(200, "write", "admin", "/stranger/tables", newTable("t", inFolder(w+"/second")))
+		c.expectRejected("stranger", w+"/second/data")
+		c.expect(200, "write", "admin", "/stranger/tables", newTable("t", inDir(w+"/second")))
 		c.expect(200, "write", "stranger", "/stranger/tables/t", "")
 	})
 }
@@ -140,31 +140,31 @@ func TestClaimsEnd(t *testing.T) {
 	c := newTenants(t, "sqlite")
 	w := c.config.Warehouse
 	for _, name := range []string{"failed", "unused"} {
-		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(w+"/"+name), stageCreate))
+		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inDir(w+"/"+name), stageCreate))
 	}
 	c.put(w + "/failed/data/1")
 	for range 3 {
-		c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(w+"/daily")))
+		c.expect(200, "write", "owner", "/owner/tables", newTable("t", inDir(w+"/daily")))
 		c.rename(204, "admin", "owner.t", "owner.daily")
 		c.drop("owner", "/owner/tables/daily")
 	}
 	for _, name := range []string{"purged", "reused"} {
-		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(w+"/"+name)))
+		c.expect(200, "write", "owner", "/owner/tables", newTable(name, inDir(w+"/"+name)))
 		c.drop("owner", "/owner/tables/"+name+"?purgeRequested=true")
 	}
-	c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/reused")))
+	c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(w+"/reused")))
 	c.finishPurges()
-	c.after(62*time.Minute).expect(200, "write", "stranger", "/stranger/tables", newTable("own", inFolder(w+"/reused")))
+	c.after(62*time.Minute).expect(200, "write", "stranger", "/stranger/tables", newTable("own", inDir(w+"/reused")))
 
 	c = c.after(25 * time.Hour)
 	c.runUntil(func() bool { return c.countClaims("review_at > 0") == 0 })
 	if n := c.countClaims("state <> 'current'"); n != 2 {
 		t.Errorf("%d claims remain, not those on failed and daily", n)
 	}
-	c.expectRefused("stranger", w+"/failed")
-	c.expectRefused("stranger", w+"/daily")
-	c.expect(200, "write", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/unused")))
-	c.expect(200, "write", "owner", "/owner/tables", newTable("failed", inFolder(w+"/failed"), stageCreate))
+	c.expectRejected("stranger", w+"/failed")
+	c.expectRejected("stranger", w+"/daily")
+	c.expect(200, "write", "stranger", "/stranger/tables", newTable("t", inDir(w+"/unused")))
+	c.expect(200, "write", "owner", "/owner/tables", newTable("failed", inDir(w+"/failed"), stageCreate))
 }
 
 // A move is refused if credentials could not cover the table afterwards. An administrator can release an earlier folder.
@@ -172,12 +172,12 @@ func TestTooManyFolders(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w, table := c.config.Warehouse, "/owner/tables/t"
-	c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(w+"/0")))
+	c.expect(200, "write", "owner", "/owner/tables", newTable("t", inDir(w+"/0")))
 	for i := 1; i < 5; i++ {
 		c.expect(200, "", "owner", table, setLocation(fmt.Sprint(w, "/", i)))
 	}
 	c.expect(400, "", "owner", table, setLocation(w+"/5"))
-	staged := c.expect(200, "write", "owner", "/owner/tables", newTable("s", inFolder(w+"/other"), stageCreate))
+	staged := c.expect(200, "write", "owner", "/owner/tables", newTable("s", inDir(w+"/other"), stageCreate))
 	c.check(c.bucket.WriteFile(w+"/other/1.metadata.json", []byte(toJSON(staged.metadata()))))
 	c.expect(400, "", "owner", "/owner/register", registration("t", w+"/other/1.metadata.json", `"overwrite":true`))
 	c.expect(200, "", "owner", table, setLocation(w+"/1"))
@@ -186,7 +186,7 @@ func TestTooManyFolders(t *testing.T) {
 			t.Errorf("%s: %v", argument, err)
 		}
 	}
-	_, id, _ := strings.Cut(c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/2"))).message(), "(claim ")
+	_, id, _ := strings.Cut(c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(w+"/2"))).message(), "(claim ")
 	for _, argument := range []string{w + "/0", strings.TrimSuffix(id, ")")} {
 		_, err := c.catalog.ReleaseClaim(t.Context(), argument)
 		c.check(err)
@@ -203,12 +203,12 @@ func TestPurgeInFoldersOfOthers(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
 	w := c.config.Warehouse
-	purge := func(who, folder string) (isKept bool) {
-		members := []string{inFolder(folder)}
-		if folder == "" {
-			members = nil
+	purge := func(who, dir string) (isKept bool) {
+		fields := []string{inDir(dir)}
+		if dir == "" {
+			fields = nil
 		}
-		file := c.expect(200, "", who, "/"+who+"/tables", newTable("purged", members...)).metadata()["location"].(string) + "/1"
+		file := c.expect(200, "", who, "/"+who+"/tables", newTable("purged", fields...)).metadata()["location"].(string) + "/1"
 		c.put(file)
 		c.expect(200, "", who, "/"+who+"/tables/purged", update(setStatistics("statistics", file)))
 		c.drop(who, "/"+who+"/tables/purged?purgeRequested=true")
@@ -216,21 +216,21 @@ func TestPurgeInFoldersOfOthers(t *testing.T) {
 		_, err := c.bucket.Open(file)
 		return err == nil
 	}
-	c.expect(200, "", "owner", "/owner/tables", newTable("t", inFolder(w+"/first"), withProperty("write.data.path", w+"/data")))
+	c.expect(200, "", "owner", "/owner/tables", newTable("t", inDir(w+"/first"), withProperty("write.data.path", w+"/data")))
 	c.expect(200, "", "owner", "/owner/tables/t", setLocation(w+"/second"))
 	for _, isDropped := range []bool{false, true} {
 		if isDropped {
 			c.drop("owner", "/owner/tables/t")
 		}
-		for _, folder := range []string{"/first", "/second", "/data", "/data/day=1"} {
-			if !purge("reader", w+folder) {
-				t.Errorf("a file in %s was deleted; dropped: %v", folder, isDropped)
+		for _, dir := range []string{"/first", "/second", "/data", "/data/day=1"} {
+			if !purge("reader", w+dir) {
+				t.Errorf("a file in %s was deleted; dropped: %v", dir, isDropped)
 			}
 		}
 	}
-	c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/second")))
+	c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(w+"/second")))
 	c.expect(200, "", "stranger", "/stranger/tables", newTable("t", withProperty("write.data.path", w+"/owner")))
-	c.expect(200, "", "owner", "/owner/tables", newTable("purged", inFolder(w+"/again")))
+	c.expect(200, "", "owner", "/owner/tables", newTable("purged", inDir(w+"/again")))
 	c.drop("owner", "/owner/tables/purged")
 	if purge("owner", "") || purge("owner", w+"/again") {
 		t.Error("the owner cannot purge its table")
@@ -242,33 +242,33 @@ func TestFoldersThatWereNotChecked(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w := c.config.Warehouse
-	c.expect(200, "write", "stranger", "/stranger/tables", newTable("own", inFolder(w+"//later")))
-	for _, folder := range []string{"/foreign", "/later"} {
-		c.put(w + folder + "/1")
+	c.expect(200, "write", "stranger", "/stranger/tables", newTable("own", inDir(w+"//later")))
+	for _, dir := range []string{"/foreign", "/later"} {
+		c.put(w + dir + "/1")
 	}
-	for _, folder := range []string{w + "//foreign", w + "/foreign", w + "/later"} {
-		c.expectRefused("stranger", folder)
+	for _, dir := range []string{w + "//foreign", w + "/foreign", w + "/later"} {
+		c.expectRejected("stranger", dir)
 	}
 	c.expect(403, "", "stranger", "/stranger/tables/own", setProperty("write.data.path", "test://not-allowed-yet/finance"))
-	c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(w+"/external/t")))
-	c.expect(403, "", "stranger", "/stranger/properties", `{"updates":{`+inFolder(w+"/external")+`}}`)
+	c.expect(200, "write", "owner", "/owner/tables", newTable("t", inDir(w+"/external/t")))
+	c.expect(403, "", "stranger", "/stranger/properties", `{"updates":{`+inDir(w+"/external")+`}}`)
 }
 
 // The metadata file of an attempt that has not committed does not keep its retry out of the folder.
 func TestFileOfFailedAttempt(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
-	folder, table := c.config.Warehouse+"/new", "/owner/tables/t"
+	dir, table := c.config.Warehouse+"/new", "/owner/tables/t"
 	c.expect(200, "write", "owner", "/owner/tables", newTable("t"))
 	other := c.start()
-	rival := func(name string) {
-		if strings.HasPrefix(name, folder) {
+	concurrentRequest := func(name string) {
+		if strings.HasPrefix(name, dir) {
 			c.bucket.onCall.Store(nil)
 			other.expect(200, "", "owner", table, setProperty("a", "b"))
 		}
 	}
-	c.bucket.onCall.Store(&rival)
-	c.expect(200, "", "owner", table, setLocation(folder)) // nothing deletes the file of its first run
+	c.bucket.onCall.Store(&concurrentRequest)
+	c.expect(200, "", "owner", table, setLocation(dir)) // nothing deletes the file of its first run
 	if c.bucket.onCall.Load() != nil {
 		t.Error("the rival has not committed")
 	}

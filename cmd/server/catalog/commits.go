@@ -119,7 +119,7 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, set *change
 	}
 	result, err := commit.Apply(ctx, base.Table, c.config.Now(), c.claims.UUIDSource(ctx))
 	if isClientError(err) {
-		err = c.refusalUnlessApplied(ctx, commit.Commit, base.Table, err)
+		err = c.rejectUnlessApplied(ctx, commit.Commit, base.Table, err)
 	}
 	if err != nil || !result.Changed {
 		return result, change{base: e}, err
@@ -136,7 +136,7 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, set *change
 
 // applyToView applies a commit to a view.
 func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, id entry.Identifier, e *database.Entry, commit *views.Commit) (*views.View, change, error) {
-	base, err := c.baseOfCommit(ctx, e)
+	base, err := c.commitBase(ctx, e)
 	if err != nil {
 		return nil, change{}, readErrorUnlessChanged(ctx, tx, e, err)
 	}
@@ -167,8 +167,8 @@ func readErrorUnlessChanged(ctx context.Context, tx *database.Tx, e *database.En
 	return missingMetadataError(ctx, e.MetadataLocation)
 }
 
-// keepForeignFiles removes the files of others from the expired files of all changes. Call it before the changes take their locks.
-func (c *Catalog) keepForeignFiles(ctx context.Context, tx *database.Tx, set *changeSet) error {
+// excludeForeignFiles removes the files of others from the expired files of all changes. Call it before the changes take their locks.
+func (c *Catalog) excludeForeignFiles(ctx context.Context, tx *database.Tx, set *changeSet) error {
 	return forEach(len(set.changes), set.concurrentReads, func(i int) (err error) {
 		ch := &set.changes[i]
 		if len(ch.expired) > 0 {

@@ -21,10 +21,10 @@ import (
 func TestPurgeUnderFullLimit(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
-	folder := c.config.Warehouse + "/t"
-	c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(folder)))
-	c.put(folder + "/1")
-	c.expect(200, "", "owner", "/owner/tables/t", update(setStatistics("statistics", folder+"/1")))
+	dir := c.config.Warehouse + "/t"
+	c.expect(200, "write", "owner", "/owner/tables", newTable("t", inDir(dir)))
+	c.put(dir + "/1")
+	c.expect(200, "", "owner", "/owner/tables/t", update(setStatistics("statistics", dir+"/1")))
 	for _, key := range []string{"a", "b", "c"} { // small metadata needs no room
 		c.expect(200, "", "owner", "/owner/tables/t", setProperty(key, strings.Repeat("x", 30<<10)))
 	}
@@ -46,7 +46,7 @@ func TestPurgeUnderFullLimit(t *testing.T) {
 	running.Go(func() { c.catalog.RunDeletions(ctx) })
 
 	isDeleted := func() bool {
-		_, err := c.bucket.MemFS.Open(folder + "/1")
+		_, err := c.bucket.MemFS.Open(dir + "/1")
 		return err != nil
 	}
 	testkit.Wait(t, "the second read of the metadata file", func() bool { return reads.Load() > 1 })
@@ -58,13 +58,13 @@ func TestPurgeUnderFullLimit(t *testing.T) {
 }
 
 // purge creates a table with a file in a folder, and drops it with a purge. It returns the file.
-func (c tenants) purge(folder string, members ...string) string {
+func (c tenants) purge(dir string, fields ...string) string {
 	c.t.Helper()
-	c.expectWithoutCredentials(200, "/owner/tables", newTable("purged", append(members, inFolder(folder))...))
-	c.put(folder + "/data/1")
-	c.expectWithoutCredentials(200, "/owner/tables/purged", update(setStatistics("statistics", folder+"/data/1")))
+	c.expectWithoutCredentials(200, "/owner/tables", newTable("purged", append(fields, inDir(dir))...))
+	c.put(dir + "/data/1")
+	c.expectWithoutCredentials(200, "/owner/tables/purged", update(setStatistics("statistics", dir+"/data/1")))
 	c.drop("owner", "/owner/tables/purged?purgeRequested=true")
-	return folder + "/data/1"
+	return dir + "/data/1"
 }
 
 func (c tenants) expectWithoutCredentials(status int, path, body string) response {
@@ -87,20 +87,20 @@ func TestNewFolderAfterPurge(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		for n, c := range []tenants{c, c.withoutCredentials()} {
 			for i, request := range [][2]string{
-				{"/tables", newTable("NAME", inFolder("FOLDER/t"))},
-				{"/tables", newTable("NAME", inFolder("FOLDER/t"), stageCreate)},
-				{"/tables", newTable("NAME", inFolder("FOLDER"), stageCreate)},
-				{"/tables", newTable("NAME", inFolder("FOLDER//t/data/"))},
+				{"/tables", newTable("NAME", inDir("FOLDER/t"))},
+				{"/tables", newTable("NAME", inDir("FOLDER/t"), stageCreate)},
+				{"/tables", newTable("NAME", inDir("FOLDER"), stageCreate)},
+				{"/tables", newTable("NAME", inDir("FOLDER//t/data/"))},
 				{"/tables", newTable("NAME", withProperty("write.data.path", "FOLDER/t/data"))},
-				{"/views", newView("NAME", inFolder("FOLDER/t"))},
+				{"/views", newView("NAME", inDir("FOLDER/t"))},
 				{"/tables/NAME-live", setLocation("FOLDER/t")},
 			} {
 				name := fmt.Sprint("t", n, i)
-				folder := c.config.Warehouse + "/ü" + name
-				fill := strings.NewReplacer("NAME", name, "FOLDER", folder).Replace
+				dir := c.config.Warehouse + "/ü" + name
+				fill := strings.NewReplacer("NAME", name, "FOLDER", dir).Replace
 				c.expectWithoutCredentials(200, "/owner/tables", newTable(name+"-live"))
-				file := c.purge(folder+"/t", withProperty("write.metadata.path", folder+"-metadata"))
-				c.expectWithoutCredentials(200, "/owner/tables", newTable(name+"-beside", inFolder(folder+"2")))
+				file := c.purge(dir+"/t", withProperty("write.metadata.path", dir+"-metadata"))
+				c.expectWithoutCredentials(200, "/owner/tables", newTable(name+"-beside", inDir(dir+"2")))
 				if !c.exists(file) {
 					t.Fatal("a table in another folder has waited for the purge")
 				}
@@ -121,8 +121,8 @@ func TestCreationDuringPurge(t *testing.T) {
 	c := newTenants(t, "sqlite")
 	for _, stops := range []bool{false, true} {
 		name := fmt.Sprint("t-", stops)
-		folder := c.config.Warehouse + "/" + name
-		file := c.purge(folder)
+		dir := c.config.Warehouse + "/" + name
+		file := c.purge(dir)
 		p := &pause{make(chan struct{}), make(chan struct{})}
 		c.bucket.pause.Store(p)
 		ctx, stop := context.WithCancel(t.Context())
@@ -139,7 +139,7 @@ func TestCreationDuringPurge(t *testing.T) {
 		go func() {
 			r := response{status: 503}
 			for r.status == 503 { // the machine may stall
-				r = send(waiting.handler, "owner", "POST", "/v1/namespaces/owner/tables", newTable(name, inFolder(folder), stageCreate))
+				r = send(waiting.handler, "owner", "POST", "/v1/namespaces/owner/tables", newTable(name, inDir(dir), stageCreate))
 			}
 			done <- r
 		}()
@@ -163,8 +163,8 @@ func TestCreationAfterFailedPurge(t *testing.T) {
 	c, log := newTenants(t, "sqlite").withLog()
 	for _, failure := range []error{errUnreachable, os.ErrPermission} {
 		name := map[bool]string{false: "outage", true: "denied"}[errors.Is(failure, os.ErrPermission)]
-		folder := c.config.Warehouse + "/" + name
-		file, table := c.purge(folder), newTable(name, inFolder(folder))
+		dir := c.config.Warehouse + "/" + name
+		file, table := c.purge(dir), newTable(name, inDir(dir))
 		c.bucket.fail(failure)
 		for _, node := range []tenants{c, c.after(16 * time.Minute)} {
 			if r := node.expectWithoutCredentials(503, "/owner/tables", table); r.header.Get("Retry-After") == "" || !strings.Contains(r.text, "purged") {
@@ -191,12 +191,12 @@ func TestEndOfFolderLock(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newTenants(t, "sqlite")
-			folder := c.config.Warehouse + "/t"
-			c.purge(folder)
+			dir := c.config.Warehouse + "/t"
+			c.purge(dir)
 			_, err := c.config.DB.ExecContext(t.Context(), "UPDATE iceberg_deletions SET attempts = 20")
 			c.check(err)
 			c.bucket.onOpen.Store(new(func(string) error { return test.failure }))
-			table := newTable("t", inFolder(folder), stageCreate)
+			table := newTable("t", inDir(dir), stageCreate)
 			c.after(test.lock-10*time.Minute).expectWithoutCredentials(503, "/owner/tables", table)
 			later := c.after(test.lock + time.Second)
 			later.expectWithoutCredentials(503, "/owner/tables", table) // this request makes the last attempt
@@ -208,13 +208,13 @@ func TestEndOfFolderLock(t *testing.T) {
 // A creation also waits for a purge that a node of release 0.5 has scheduled without its folder.
 func TestPurgeOfEarlierRelease(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
-		folder := c.config.Warehouse + "/t"
-		file := c.purge(folder)
+		dir := c.config.Warehouse + "/t"
+		file := c.purge(dir)
 		c.forget("iceberg_folders")
-		if c.expectWithoutCredentials(200, "/owner/tables", newTable("beside", inFolder(folder+"2"))); !c.exists(file) {
+		if c.expectWithoutCredentials(200, "/owner/tables", newTable("beside", inDir(dir+"2"))); !c.exists(file) {
 			t.Fatal("a table in another folder has waited for the purge")
 		}
-		if c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inFolder(folder))); c.exists(file) {
+		if c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inDir(dir))); c.exists(file) {
 			t.Error("the purge has not ended")
 		}
 	})
@@ -224,9 +224,9 @@ func TestPurgeOfEarlierRelease(t *testing.T) {
 func TestPurgeBehindSlowPurge(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
-	slow, folder := c.config.Warehouse+"/slow", c.config.Warehouse+"/t"
+	slow, dir := c.config.Warehouse+"/slow", c.config.Warehouse+"/t"
 	c.purge(slow)
-	file := c.purge(folder)
+	file := c.purge(dir)
 	var isBusy atomic.Bool
 	resume := make(chan struct{})
 	c.bucket.onCall.Store(new(func(name string) {
@@ -240,7 +240,7 @@ func TestPurgeBehindSlowPurge(t *testing.T) {
 			return false
 		}
 		defer close(resume)
-		if c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inFolder(folder))); c.exists(file) {
+		if c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inDir(dir))); c.exists(file) {
 			t.Error("the purge has not ended")
 		}
 		return true
@@ -253,7 +253,7 @@ func TestLogOfIncompletePurge(t *testing.T) {
 	c, log := newTenants(t, "sqlite").withLog()
 	for _, name := range []string{"manifests", "metadata", "registered"} {
 		table := "/owner/tables/" + name
-		c.expectWithoutCredentials(200, "/owner/tables", newTable(name, inFolder(c.config.Warehouse+"/"+name)))
+		c.expectWithoutCredentials(200, "/owner/tables", newTable(name, inDir(c.config.Warehouse+"/"+name)))
 		file := c.expectWithoutCredentials(200, table, appendSnapshot(1)).metadataLocation() // the manifest list does not exist
 		c.drop("owner", table+"?purgeRequested=true")
 		switch name {

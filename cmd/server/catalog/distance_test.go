@@ -21,7 +21,7 @@ func onFakeClock(t *testing.T, test func(t *testing.T, c tenants)) {
 	synctest.Test(t, func(t *testing.T) { test(t, newTenants(t, "sqlite")) })
 }
 
-func (c tenants) setDistance(d time.Duration) {
+func (c tenants) setLatency(d time.Duration) {
 	delay := func(string) error {
 		<-time.After(d)
 		return nil
@@ -34,7 +34,7 @@ func (c tenants) setDistance(d time.Duration) {
 // expectRoundTrips limits the number of calls to the storage that follow one another.
 func (c tenants) expectRoundTrips(limit int, do func()) {
 	c.t.Helper()
-	c.setDistance(roundTrip)
+	c.setLatency(roundTrip)
 	start := time.Now()
 	do()
 	if count := int(time.Since(start) / roundTrip); count > limit {
@@ -43,15 +43,15 @@ func (c tenants) expectRoundTrips(limit int, do func()) {
 }
 
 // withAppends creates the table owner.t, and returns its folder, its metadata file and its other files.
-func (c tenants) withAppends(appends testtable.Appends) (folder, metadata string, others []string) {
-	folder = c.config.Warehouse + "/t"
-	c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inFolder(folder)))
-	files, commit := appends.Build(c.t, folder)
+func (c tenants) withAppends(appends testtable.Appends) (dir, metadata string, others []string) {
+	dir = c.config.Warehouse + "/t"
+	c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inDir(dir)))
+	files, commit := appends.Build(c.t, dir)
 	for file, content := range files {
 		c.check(c.bucket.WriteFile(file, content))
 		others = append(others, file)
 	}
-	return folder, c.expectWithoutCredentials(200, "/owner/tables/t", commit).metadataLocation(), others
+	return dir, c.expectWithoutCredentials(200, "/owner/tables/t", commit).metadataLocation(), others
 }
 
 func (c tenants) countExisting(files ...string) (count int) {
@@ -75,9 +75,9 @@ func (c tenants) startDeletions() (stop func()) {
 
 func TestDistantPurge(t *testing.T) {
 	onFakeClock(t, func(t *testing.T, c tenants) {
-		folder, _, files := c.withAppends(testtable.Appends{Count: 200})
+		dir, _, files := c.withAppends(testtable.Appends{Count: 200})
 		c.drop("owner", "/owner/tables/t?purgeRequested=true")
-		c.expectRoundTrips(30, func() { c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inFolder(folder))) })
+		c.expectRoundTrips(30, func() { c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inDir(dir))) })
 		if count := c.countExisting(files...); count > 0 {
 			t.Errorf("%d files remain", count)
 		}
@@ -112,7 +112,7 @@ func TestDistantSearchForImportedFile(t *testing.T) {
 
 		// If the time runs out, the client gets 503, and its retry continues the search.
 		c = c.start()
-		c.setDistance(3 * time.Second)
+		c.setLatency(3 * time.Second)
 		c.expect(503, "", "owner", "/owner/tables/t", "")
 		c.expect(200, "", "owner", "/owner/tables/t", "")
 	})
@@ -133,12 +133,12 @@ func TestDistantReleaseOfFolder(t *testing.T) {
 
 func TestDistantFoldersOfDroppedTables(t *testing.T) {
 	onFakeClock(t, func(_ *testing.T, c tenants) {
-		folder := c.config.Warehouse + "/many"
+		dir := c.config.Warehouse + "/many"
 		for i := range 30 {
-			c.purge(fmt.Sprint(folder, "/", i))
+			c.purge(fmt.Sprint(dir, "/", i))
 		}
 		c.finishPurges()
-		c.expectRoundTrips(4, func() { c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inFolder(folder))) })
+		c.expectRoundTrips(4, func() { c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inDir(dir))) })
 	})
 }
 
@@ -153,7 +153,7 @@ func TestDistantOldMetadataFiles(t *testing.T) {
 		for i := range 120 {
 			files = append(files, c.expectWithoutCredentials(200, "/owner/tables/t", setProperty("n", fmt.Sprint(i))).metadataLocation())
 		}
-		c.setDistance(roundTrip)
+		c.setLatency(roundTrip)
 		stop := c.startDeletions()
 		defer stop()
 		<-time.After(2*roundTrip + roundTrip/2)
@@ -168,11 +168,11 @@ func TestDistantOldMetadataFiles(t *testing.T) {
 func TestCreationAfterCrashDuringPurge(t *testing.T) {
 	onFakeClock(t, func(t *testing.T, c tenants) {
 		for name, lease := range map[string]time.Duration{"short": 5 * time.Second, "long": 10 * time.Minute} {
-			folder := c.config.Warehouse + "/" + name
-			file := c.purge(folder)
+			dir := c.config.Warehouse + "/" + name
+			file := c.purge(dir)
 			_, err := c.config.DB.ExecContext(t.Context(), "UPDATE iceberg_deletions SET attempts = 1, due_at = ?", time.Now().Add(lease).UnixMilli())
 			c.check(err)
-			c.expectWithoutCredentials(200, "/owner/tables", newTable(name, inFolder(folder)))
+			c.expectWithoutCredentials(200, "/owner/tables", newTable(name, inDir(dir)))
 			if c.exists(file) {
 				t.Errorf("%s: the purge has not ended", name)
 			}
@@ -183,7 +183,7 @@ func TestCreationAfterCrashDuringPurge(t *testing.T) {
 func TestSlowPurgeKeepsItsLease(t *testing.T) {
 	onFakeClock(t, func(t *testing.T, c tenants) {
 		c.purge(c.config.Warehouse + "/t")
-		c.setDistance(20 * time.Second)
+		c.setLatency(20 * time.Second)
 		for _, node := range []tenants{c, c.start()} {
 			stop := node.startDeletions()
 			defer stop()

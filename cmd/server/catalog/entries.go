@@ -46,7 +46,7 @@ func getNamespaceForNewEntry(ctx context.Context, r *database.Reader, id entry.I
 func (c *Catalog) prepareInsert(p *claims.Plan) change {
 	file := p.File
 	e := &database.Entry{Name: p.ID.Name, Kind: file.Kind, MetadataLocation: file.MetadataLocation, UUID: file.UUID, Folders: c.claims.StoredFolders(file)}
-	return change{id: p.ID, next: e, file: file, claims: p, lacksFile: !file.IsWritten}
+	return change{id: p.ID, next: e, file: file, claims: p, needsWrite: !file.IsWritten}
 }
 
 // createEntry adds a table or view. It returns an error if the name is taken.
@@ -85,7 +85,7 @@ func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, id entry.Ide
 		return change{}, err
 	}
 	ch := change{base: e, file: file, next: &database.Entry{ID: e.ID, Kind: e.Kind, Version: e.Version + 1, MetadataLocation: file.MetadataLocation}}
-	ch.lacksFile = true
+	ch.needsWrite = true
 	if claims.HasSameFolders(baseFile, file) {
 		err = c.claims.CheckLocation(file.Location)
 	} else {

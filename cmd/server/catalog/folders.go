@@ -28,8 +28,8 @@ type RefusedFolder struct {
 // refused folders again. If the storage fails for a folder, it checks the others, and then returns that error.
 func (c *Catalog) CheckFolders(ctx context.Context) (refused []RefusedFolder, err error) {
 	found, err := c.claims.CheckFolders(ctx)
-	for _, folder := range found {
-		refused = append(refused, RefusedFolder(folder))
+	for _, dir := range found {
+		refused = append(refused, RefusedFolder(dir))
 	}
 	return refused, err
 }
@@ -38,6 +38,6 @@ func (c *Catalog) CheckFolders(ctx context.Context) (refused []RefusedFolder, er
 // claim, or a folder with only one such claim. ReleaseClaim deletes no file and checks no right: it is for administrators.
 //
 // The folder stays reserved for the table's namespace until the last credentials for it have expired. A second call ends that too.
-func (c *Catalog) ReleaseClaim(ctx context.Context, idOrFolder string) (claim database.Claim, err error) {
-	return c.claims.ReleaseClaim(ctx, idOrFolder)
+func (c *Catalog) ReleaseClaim(ctx context.Context, idOrDir string) (claim database.Claim, err error) {
+	return c.claims.ReleaseClaim(ctx, idOrDir)
 }

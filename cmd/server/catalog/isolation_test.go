@@ -20,8 +20,8 @@ type accessAsSecret struct{}
 func (accessAsSecret) Vend(_ context.Context, s catalog.Storage) ([]generated.StorageCredential, error) {
 	secret := map[bool]string{false: "read", true: "write"}[s.Writable]
 	var issued []generated.StorageCredential
-	for _, folder := range append([]string{s.Location}, s.Folders...) {
-		issued = append(issued, generated.StorageCredential{Prefix: folder, Config: map[string]string{"s3.secret-access-key": secret, "s3.session-token": "t"}})
+	for _, dir := range append([]string{s.Location}, s.Folders...) {
+		issued = append(issued, generated.StorageCredential{Prefix: dir, Config: map[string]string{"s3.secret-access-key": secret, "s3.session-token": "t"}})
 	}
 	return issued, nil
 }
@@ -36,11 +36,11 @@ func (accessAsSecret) Check(s catalog.Storage) error {
 }
 
 // prefixes returns the sorted folders of the credentials in a response, relative to a folder.
-func (r response) prefixes(folder string) string {
+func (r response) prefixes(dir string) string {
 	var all []string
 	issued, _ := r.body["storage-credentials"].([]any)
 	for _, credential := range issued {
-		all = append(all, strings.TrimPrefix(credential.(map[string]any)["prefix"].(string), folder))
+		all = append(all, strings.TrimPrefix(credential.(map[string]any)["prefix"].(string), dir))
 	}
 	slices.Sort(all)
 	return strings.Join(all, " ")
@@ -155,7 +155,7 @@ func (c tenants) expect(status int, access, who, path, body string, headers ...s
 	return r
 }
 
-func inFolder(location string) string { return `"location":` + toJSON(location) }
+func inDir(location string) string { return `"location":` + toJSON(location) }
 
 const stageCreate = `"stage-create":true`
 
@@ -163,17 +163,17 @@ func withProperty(key, value string) string {
 	return `"properties":` + toJSON(map[string]string{key: value})
 }
 
-// expectRefused sends all requests by which a principal could get a folder. It needs the table "own".
-func (c tenants) expectRefused(who, folder string) {
+// expectRejected sends all requests by which a principal could get a folder. It needs the table "own".
+func (c tenants) expectRejected(who, dir string) {
 	c.t.Helper()
 	tables := "/" + who + "/tables"
-	c.expect(403, "", who, tables, newTable("t", inFolder(folder)))
-	c.expect(403, "", who, tables, newTable("t", inFolder(folder), stageCreate))
-	c.expect(403, "", who, tables+"/own", setLocation(folder))
-	c.expect(403, "", who, "/"+who+"/views", newView("v", inFolder(folder)))
+	c.expect(403, "", who, tables, newTable("t", inDir(dir)))
+	c.expect(403, "", who, tables, newTable("t", inDir(dir), stageCreate))
+	c.expect(403, "", who, tables+"/own", setLocation(dir))
+	c.expect(403, "", who, "/"+who+"/views", newView("v", inDir(dir)))
 	for _, key := range []string{"write.data.path", "write.metadata.path", "write.object-storage.path", "write.folder-storage.path"} {
-		c.expect(403, "", who, tables+"/own", setProperty(key, folder))
-		c.expect(403, "", who, tables, newTable("t", withProperty(key, folder), stageCreate))
+		c.expect(403, "", who, tables+"/own", setProperty(key, dir))
+		c.expect(403, "", who, tables, newTable("t", withProperty(key, dir), stageCreate))
 	}
 }
 
@@ -182,41 +182,41 @@ func TestOverlappingLocationsAreRefused(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		w := c.config.Warehouse
 		for _, location := range []string{w, strings.TrimSuffix(w, "/w")} { // still without tables
-			c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(location)))
+			c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(location)))
 		}
 		home, long := w+"/ü/t", w+"/"+strings.Repeat("long/", 250)
-		file := c.expect(200, "write", "owner", "/owner/tables", newTable("t", inFolder(home))).metadataLocation()
+		file := c.expect(200, "write", "owner", "/owner/tables", newTable("t", inDir(home))).metadataLocation()
 		c.expect(200, "write", "owner", "/owner/tables", newTable("apart", withProperty("write.metadata.path", w+"/apart/m")))
 		c.expect(200, "write", "owner", "/owner/tables", newTable("data", withProperty("write.data.path", w+"/data/d")))
-		c.expect(200, "write", "owner", "/owner/tables", newTable("staged", inFolder(w+"/staged"), stageCreate))
-		c.expect(200, "write", "owner", "/owner/tables", newTable("long", inFolder(long+"t")))
-		c.expect(200, "", "owner", "/owner/properties", `{"updates":{`+inFolder(w+"/future/tables")+`}}`)
+		c.expect(200, "write", "owner", "/owner/tables", newTable("staged", inDir(w+"/staged"), stageCreate))
+		c.expect(200, "write", "owner", "/owner/tables", newTable("long", inDir(long+"t")))
+		c.expect(200, "", "owner", "/owner/properties", `{"updates":{`+inDir(w+"/future/tables")+`}}`)
 		c.put(w + "/foreign/a/file")
 		for _, who := range []string{"reader", "stranger"} {
 			tables := "/" + who + "/tables"
-			c.expect(200, "write", who, tables, newTable("own", inFolder(home+who)))
+			c.expect(200, "write", who, tables, newTable("own", inDir(home+who)))
 			for _, location := range []string{home, w + "/data/d/new", w + "/staged"} {
-				c.expectRefused(who, location)
+				c.expectRejected(who, location)
 			}
 			for _, location := range []string{
 				home + "/", home + "/data", w + "/ü", w + "//ü", w + "/apart", w + "/data", w + "/future", w + "/future/tables/new",
 				w + "/foreign", w + "/foreign/a", long, long + "t/data", w + "/long",
 			} {
-				c.expect(403, "", who, tables, newTable("t", inFolder(location), stageCreate))
+				c.expect(403, "", who, tables, newTable("t", inDir(location), stageCreate))
 			}
 			c.expect(403, "", who, "/"+who+"/register", registration("t", file))
-			c.expect(403, "", who, "/"+who+"/properties", `{"updates":{`+inFolder(w+"/future/tables")+`}}`)
+			c.expect(403, "", who, "/"+who+"/properties", `{"updates":{`+inDir(w+"/future/tables")+`}}`)
 		}
-		c.expect(200, "", "stranger", "/stranger/properties", `{"updates":{`+inFolder(home)+`}}`)
-		c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(home+"/data")))
+		c.expect(200, "", "stranger", "/stranger/properties", `{"updates":{`+inDir(home)+`}}`)
+		c.expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(home+"/data")))
 		c.expect(403, "", "stranger", "/stranger/tables", newTable("t"))
 		// These are other folders, although a collation may find them equal.
-		for i, folder := range []string{w + "/u/t", w + "/Ü/t", w + "/u\u0308/t", home + " ", home + "0", home + ".", long + "u", w + "/foreign/b"} {
-			c.expect(200, "write", "stranger", "/stranger/tables", newTable(strings.Repeat("t", i+1), inFolder(folder)))
+		for i, dir := range []string{w + "/u/t", w + "/Ü/t", w + "/u\u0308/t", home + " ", home + "0", home + ".", long + "u", w + "/foreign/b"} {
+			c.expect(200, "write", "stranger", "/stranger/tables", newTable(strings.Repeat("t", i+1), inDir(dir)))
 		}
 		c.expect(200, "write", "owner", "/owner/tables/t", "")
 		c.expect(200, "read", "reader", "/owner/tables/t", "")
-		c.expect(200, "write", "admin", "/owner/tables", newTable("imported", inFolder(w+"/foreign/a")))
+		c.expect(200, "write", "admin", "/owner/tables", newTable("imported", inDir(w+"/foreign/a")))
 	})
 }
 
@@ -225,7 +225,7 @@ func TestFoldersOfNamespaces(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	w := c.config.Warehouse
-	c.expect(200, "write", "stranger", "/stranger/tables", newTable("own", inFolder(w+"/late"), stageCreate))
+	c.expect(200, "write", "stranger", "/stranger/tables", newTable("own", inDir(w+"/late"), stageCreate))
 	c.expect(200, "write", "stranger", "/stranger/tables", newTable("own"))
 	for _, name := range []string{`"late"`, `"owner","child"`} {
 		c.expect(200, "", "admin", "", `{"namespace":[`+name+`]}`)
@@ -237,16 +237,16 @@ func TestFoldersOfNamespaces(t *testing.T) {
 			t.Errorf("%s: the location is %s, with the table %s", who, location, table)
 		}
 		// These are Trino's requests.
-		staged := c.expect(200, "write", who, "/"+want[0]+"/tables", newTable("s", inFolder(want[1]+"/s-1"), stageCreate))
+		staged := c.expect(200, "write", who, "/"+want[0]+"/tables", newTable("s", inDir(want[1]+"/s-1"), stageCreate))
 		c.put(want[1] + "/s-1/data/1")
 		c.expect(200, "", who, "/"+want[0]+"/tables/s", creationOf(staged))
 	}
-	for _, folder := range []string{"/owner", "/owner/new", "/owner/child/new"} {
-		c.expectRefused("stranger", w+folder)
+	for _, dir := range []string{"/owner", "/owner/new", "/owner/child/new"} {
+		c.expectRejected("stranger", w+dir)
 	}
-	c.expect(200, "write", "admin", "/stranger/tables", newTable("guest", inFolder(w+"/owner/guest")))
+	c.expect(200, "write", "admin", "/stranger/tables", newTable("guest", inDir(w+"/owner/guest")))
 	c.drop("admin", "/reader")
-	c.expect(200, "write", "stranger", "/stranger/tables", newTable("free", inFolder(w+"/reader")))
+	c.expect(200, "write", "stranger", "/stranger/tables", newTable("free", inDir(w+"/reader")))
 }
 
 // If tables overlap, credentials allow only what the principal may do with all of them.
@@ -254,12 +254,12 @@ func TestCredentialsOfOverlappingTables(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	before := c.withoutCredentials()
-	for name, folders := range map[string][2]string{"same": {"/a", "/a"}, "above": {"/b", "/b/t"}, "inside": {"/c/data", "/c"}} {
+	for name, dirs := range map[string][2]string{"same": {"/a", "/a"}, "above": {"/b", "/b/t"}, "inside": {"/c/data", "/c"}} {
 		for who, access := range map[string]string{"reader": "read", "stranger": ""} {
 			root, table := c.config.Warehouse+"/"+who, "/"+who+"/tables/"+name
-			c.expect(200, "write", who, "/"+who+"/tables", newTable(name, inFolder(root+folders[0])))
+			c.expect(200, "write", who, "/"+who+"/tables", newTable(name, inDir(root+dirs[0])))
 			c.expect(200, "write", who, table, "")
-			other := newTable(name+who, inFolder(root+folders[1]))
+			other := newTable(name+who, inDir(root+dirs[1]))
 			c.expect(403, "", "admin", "/owner/tables", other) // it would take the credentials from the first table
 			before.expect(200, "", "admin", "/owner/tables", other)
 			c.expect(200, access, who, table, "")
@@ -342,17 +342,17 @@ func TestCredentialsOfChangedFile(t *testing.T) {
 func TestEarlierLocationsAreProtected(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, table := c.config.Warehouse, "/owner/tables/t"
-		key, body := newKey(), newTable("t", inFolder(w+"/ü/first"), stageCreate)
+		key, body := newKey(), newTable("t", inDir(w+"/ü/first"), stageCreate)
 		first := c.expect(200, "", "creator", table, creationOf(c.expect(200, "write", "creator", "/owner/tables", body, key...)))
 		c.forget("iceberg_folders", "iceberg_claims")
 		second := c.expect(200, "", "owner", table, setLocation(w+"/second"))
 		c.expect(200, "", "owner", table, setLocation(w+"/third"))
 		registered := c.expect(200, "write", "owner", "/owner/register", registration("t", second.metadataLocation(), `"overwrite":true`))
-		c.expect(200, "write", "reader", "/reader/tables", newTable("own", inFolder(w+"/third2")))
+		c.expect(200, "write", "reader", "/reader/tables", newTable("own", inDir(w+"/third2")))
 		expectProtected := func() {
 			t.Helper()
 			for _, location := range []string{w + "/ü", w + "/ü/first", w + "/ü/first/data", w + "/third"} {
-				c.expect(403, "", "reader", "/reader/tables", newTable("t", inFolder(location), stageCreate))
+				c.expect(403, "", "reader", "/reader/tables", newTable("t", inDir(location), stageCreate))
 				c.expect(403, "", "reader", "/reader/tables/own", setLocation(location))
 			}
 			c.expect(403, "", "stranger", "/stranger/register", registration("t", first.metadataLocation()))
@@ -361,7 +361,7 @@ func TestEarlierLocationsAreProtected(t *testing.T) {
 		expectProtected()
 		c.drop("owner", table)
 		expectProtected()
-		c.expect(403, "", "admin", "/stranger/tables", newTable("t", inFolder(w+"/second")))
+		c.expect(403, "", "admin", "/stranger/tables", newTable("t", inDir(w+"/second")))
 
 		again := c.expect(200, "write", "owner", "/owner/register", registration("again", second.metadataLocation()))
 		c.drop("owner", "/owner/tables/again")

@@ -17,7 +17,7 @@ func TestLockedRunNeedsOneConnection(t *testing.T) {
 			bucket, warehouse := newBucket(t)
 			config := newConfig(t, catalog.Config{Warehouse: warehouse}, "postgres")
 			n := newNode(t, config, "")
-			rival := newNode(t, config, "")
+			other := newNode(t, config, "")
 			n.createTables("t", "other")
 			file := send(n, "", "GET", tablePath("other"), "").metadataLocation()
 			config.DB.SetMaxOpenConns(1)
@@ -25,7 +25,7 @@ func TestLockedRunNeedsOneConnection(t *testing.T) {
 			bucket.onCall.Store(new(func(name string) {
 				isLocked := config.DB.Stats().InUse > 0
 				if strings.Contains(name, "/other") && !isLocked {
-					rival.post(tablePath("t"), setProperty("rival", fmt.Sprint(commits.Add(1))))
+					other.post(tablePath("t"), setProperty("rival", fmt.Sprint(commits.Add(1))))
 				}
 			}))
 			if operation == "move" {

@@ -49,7 +49,7 @@ func TestLocationOfNamespace(t *testing.T) {
 	s := start(t, catalog.Config{}).withNamespace()
 	for i, c := range [][2]string{
 		{`{}`, "/ns"},
-		{`{"updates":{` + inFolder(s.warehouse+"/own") + `}}`, "/own"},
+		{`{"updates":{` + inDir(s.warehouse+"/own") + `}}`, "/own"},
 		{`{"removals":["location"]}`, "/ns"},
 		{`{"updates":{"location":""}}`, "/ns"},
 	} {

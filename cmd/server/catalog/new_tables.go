@@ -102,19 +102,19 @@ func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *a
 // stageTable prepares the storage for a table that a later commit creates. If clients can get credentials, it claims the folders.
 // On a local disk it creates the folder for metadata, because clients write manifests there before they commit.
 func (c *Catalog) stageTable(ctx context.Context, tx *database.Tx, p *claims.Plan) error {
-	folder := cmp.Or(p.File.Content.Property("write.metadata.path"), strings.TrimRight(p.File.Location, "/")+"/metadata")
-	if err := c.files.MakeFolder(ctx, folder); err != nil {
+	dir := cmp.Or(p.File.Content.Property("write.metadata.path"), strings.TrimRight(p.File.Location, "/")+"/metadata")
+	if err := c.files.MakeFolder(ctx, dir); err != nil {
 		return err
 	}
 	if c.claims.NeedsStagedClaims(p) {
-		if err := c.claimStagedFolders(ctx, tx, p); err != nil {
+		if err := c.claimStagedDirs(ctx, tx, p); err != nil {
 			return err
 		}
 	}
 	return staged.Add(ctx, tx, p.Namespace, p.ID.Name, c.config.Now())
 }
 
-func (c *Catalog) claimStagedFolders(ctx context.Context, tx *database.Tx, p *claims.Plan) error {
+func (c *Catalog) claimStagedDirs(ctx context.Context, tx *database.Tx, p *claims.Plan) error {
 	if err := c.claims.Lock(ctx, tx, p); err != nil {
 		return err
 	}

@@ -30,8 +30,8 @@ func importFile(t *testing.T, c tenants) *table.Table {
 	return l.append(l.commit(tx), row(1, "a", "2024-01-01"))
 }
 
-// includeImportedFolder gives ns.t an earlier folder. A folder stays with the table after it has left the property.
-func (c tenants) includeImportedFolder() {
+// includeImportedDir gives ns.t an earlier folder. A folder stays with the table after it has left the property.
+func (c tenants) includeImportedDir() {
 	c.expect(200, "", "admin", "/ns/tables/t", setProperty("write.data.path", c.config.Warehouse+"/hive"))
 	c.expect(200, "", "admin", "/ns/tables/t", update(`{"action":"remove-properties","removals":["write.data.path"]}`))
 }
@@ -48,7 +48,7 @@ func TestFilesOutsideOfFolders(t *testing.T) {
 		t.Error(r.text)
 	}
 	c.expect(200, "write", "admin", "/ns/tables/t/credentials", "")
-	c.includeImportedFolder()
+	c.includeImportedDir()
 	if r := c.expect(200, "write", "admin", "/ns/tables/t", ""); r.body["config"] == nil {
 		t.Error(r.text)
 	}
@@ -75,9 +75,9 @@ func TestFilesOutsideOnSlowStorage(t *testing.T) {
 func TestFilesOutsideAfterFailedRead(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
-	folder, _, _ := c.withAppends(testtable.Appends{Count: 1})
-	files, _ := testtable.Appends{Count: 1}.Build(t, folder)
-	for _, file := range []string{folder + "/metadata/list-1.avro", folder + "/metadata/manifest-1.avro"} {
+	dir, _, _ := c.withAppends(testtable.Appends{Count: 1})
+	files, _ := testtable.Appends{Count: 1}.Build(t, dir)
+	for _, file := range []string{dir + "/metadata/list-1.avro", dir + "/metadata/manifest-1.avro"} {
 		c = c.start()
 		for failure, status := range map[error]int{errUnreachable: 503, os.ErrPermission: 200} {
 			c.failFrom(file, failure)
@@ -96,8 +96,8 @@ func TestFilesOutsideAfterFailedRead(t *testing.T) {
 func TestFilesOutsideAfterRestore(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
-	folder, _, _ := c.withAppends(testtable.Appends{Count: 1, FirstFile: c.config.Warehouse + "/hive/1.parquet"})
-	c.failFrom(folder+"/metadata/manifest-1.avro", os.ErrNotExist)
+	dir, _, _ := c.withAppends(testtable.Appends{Count: 1, FirstFile: c.config.Warehouse + "/hive/1.parquet"})
+	c.failFrom(dir+"/metadata/manifest-1.avro", os.ErrNotExist)
 	c.expect(200, "write", "owner", "/owner/tables/t", "")
 	c.restoreBucket()
 	c.expect(200, "", "owner", "/owner/tables/t", "")
@@ -121,27 +121,27 @@ func (c tenants) restoreBucket() {
 func TestReleaseOfFolderWithData(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
-	folder, imported := c.config.Warehouse+"/hive", importFile(t, c)
-	c.includeImportedFolder()
-	expectRefusal := func(want string) {
+	dir, imported := c.config.Warehouse+"/hive", importFile(t, c)
+	c.includeImportedDir()
+	expectRejection := func(want string) {
 		t.Helper()
-		if _, err := c.catalog.ReleaseClaim(t.Context(), folder); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := c.catalog.ReleaseClaim(t.Context(), dir); err == nil || !strings.Contains(err.Error(), want) {
 			t.Fatalf("got %v, want an error with %q", err, want)
 		}
 	}
-	expectRefusal("still uses " + folder + "/1.parquet")
+	expectRejection("still uses " + dir + "/1.parquet")
 
 	list := imported.CurrentSnapshot().ManifestList
 	for _, failure := range []error{errUnreachable, os.ErrPermission, os.ErrNotExist} {
 		c.failFrom(list, failure)
-		expectRefusal("read " + list)
+		expectRejection("read " + list)
 		c.restoreBucket()
 	}
 
 	snapshots := imported.Metadata().Snapshots()
 	c.expect(200, "", "admin", "/ns/tables/t",
 		update(fmt.Sprintf(`{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%d}`, snapshots[0].SnapshotID)))
-	expectRefusal("still uses " + folder + "/1.parquet")
+	expectRejection("still uses " + dir + "/1.parquet")
 
 	c.expect(200, "", "admin", "/ns/tables/t",
 		update(fmt.Sprintf(`{"action":"remove-snapshots","snapshot-ids":[%d,%d]}`, snapshots[1].SnapshotID, snapshots[2].SnapshotID)))
@@ -156,11 +156,11 @@ func TestReleaseOfFolderWithData(t *testing.T) {
 		}))
 	}
 	commitDuringCheck(update(fmt.Sprintf(`{"action":"set-statistics","statistics":{"snapshot-id":%d,"statistics-path":%q,`+
-		`"file-size-in-bytes":9,"file-footer-size-in-bytes":1,"blob-metadata":[]}}`, snapshots[0].SnapshotID, folder+"/1.stats")))
-	expectRefusal("still uses " + folder + "/1.stats")
+		`"file-size-in-bytes":9,"file-footer-size-in-bytes":1,"blob-metadata":[]}}`, snapshots[0].SnapshotID, dir+"/1.stats")))
+	expectRejection("still uses " + dir + "/1.stats")
 
 	c.expect(200, "", "admin", "/ns/tables/t", update(fmt.Sprintf(`{"action":"remove-statistics","snapshot-id":%d}`, snapshots[0].SnapshotID)))
 	commitDuringCheck(setProperty("a", "b"))
-	_, err := c.catalog.ReleaseClaim(t.Context(), folder)
+	_, err := c.catalog.ReleaseClaim(t.Context(), dir)
 	c.check(err)
 }

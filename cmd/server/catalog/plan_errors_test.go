@@ -399,13 +399,13 @@ func (l *lake) removeDataFileNames(from *table.Table) {
 func TestPlanAfterRepairedSpec(t *testing.T) {
 	t.Parallel()
 	l := newLake(t, start(t, catalog.Config{}).withNamespace())
-	folder := diskPath(l.table("old", false, nil).Location()) + "-large"
-	if err := os.MkdirAll(folder, 0o700); err != nil {
+	dir := diskPath(l.table("old", false, nil).Location()) + "-large"
+	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	text := testtable.Shape{Files: 2001, PerManifest: 2001, Columns: 2}.Write(t, folder)
+	text := testtable.Shape{Files: 2001, PerManifest: 2001, Columns: 2}.Write(t, dir)
 	for _, c := range []struct{ source, residual string }{{"1", "true"}, {"2", `{"type":"eq","term":"c1","value":7}`}} {
-		file := folder + "/" + c.source + ".metadata.json"
+		file := dir + "/" + c.source + ".metadata.json"
 		if err := os.WriteFile(file, []byte(strings.Replace(text, `"source-id":1`, `"source-id":`+c.source, 1)), 0o600); err != nil {
 			t.Fatal(err)
 		}

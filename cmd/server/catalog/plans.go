@@ -84,8 +84,8 @@ func (c *Catalog) planScanWithID(ctx context.Context, t plannedTable, scan *plan
 	})
 }
 
-// sourceOfPlan describes the table and the client of the request for the planner.
-func (c *Catalog) sourceOfPlan(ctx context.Context, t plannedTable) planning.Source {
+// planSource describes the table and the client of the request for the planner.
+func (c *Catalog) planSource(ctx context.Context, t plannedTable) planning.Source {
 	manifests, authorize := c.claims.ManifestIO(ctx, t.metadata.Location())
 	return planning.Source{
 		Table: t.metadata, Files: manifests, Authorize: authorize,
@@ -96,7 +96,7 @@ func (c *Catalog) sourceOfPlan(ctx context.Context, t plannedTable) planning.Sou
 
 func (c *Catalog) planScan(ctx context.Context, t plannedTable, scan *planning.Scan, credentials bool) (generated.CompletedPlanningResult, error) {
 	result := generated.CompletedPlanningResult{Status: generated.PlanStatusCompleted}
-	first, err := c.planner.FirstPart(ctx, scan, c.sourceOfPlan(ctx, t))
+	first, err := c.planner.FirstPart(ctx, scan, c.planSource(ctx, t))
 	if err != nil {
 		return result, err
 	}
@@ -168,7 +168,7 @@ func (c *Catalog) fetchScanTasks(ctx context.Context, in generated.FetchScanTask
 	if !ok {
 		return nil, noSuchPlanTask("it was not made by this server")
 	}
-	body, err := c.filesOfPlanTask(ctx, t, task)
+	body, err := c.planTaskFiles(ctx, t, task)
 	if isExpiredPlan(err) {
 		return nil, noSuchPlanTask(err.Error())
 	}
@@ -179,8 +179,8 @@ func (c *Catalog) fetchScanTasks(ctx context.Context, in generated.FetchScanTask
 	return body, nil
 }
 
-func (c *Catalog) filesOfPlanTask(ctx context.Context, t plannedTable, task *planning.Task) (*generated.ScanTasks, error) {
-	part, err := c.planner.Part(ctx, task, c.sourceOfPlan(ctx, t))
+func (c *Catalog) planTaskFiles(ctx context.Context, t plannedTable, task *planning.Task) (*generated.ScanTasks, error) {
+	part, err := c.planner.Part(ctx, task, c.planSource(ctx, t))
 	return &part, err
 }
 

@@ -108,11 +108,11 @@ func TestPlannedFile(t *testing.T) {
 	created := l.append(l.table(name, false, iceberg.Properties{"format-version": "3"}), row(1, "a", "2024-01-01"), row(258, "b", "2024-01-02"))
 	l.must(406, l.post(tablePath(name)+"/plan", `{"select":["_last_updated_sequence_number"]}`))
 	file := l.plan(name, `{}`).Tasks[0].File
-	for member, want := range map[string]string{
+	for field, want := range map[string]string{
 		"content": `"data"`, "file-format": `"parquet"`, "spec-id": `0`, "partition": `[]`, "record-count": `2`, "first-row-id": `0`,
 	} {
-		if string(file[member]) != want {
-			t.Errorf("%s is %s, want %s", member, file[member], want)
+		if string(file[field]) != want {
+			t.Errorf("%s is %s, want %s", field, file[field], want)
 		}
 	}
 	if !strings.Contains(string(file["file-path"]), diskPath(created.Location())) || !strings.Contains(created.Location(), name) {
@@ -124,13 +124,13 @@ func TestPlannedFile(t *testing.T) {
 		}
 	}
 	file = l.plan(name, `{"stats-fields":["id","kind"]}`).Tasks[0].File
-	for member, want := range map[string]string{
+	for field, want := range map[string]string{
 		"value-counts": `{"keys":[1,2],"values":[2,2]}`, "null-value-counts": `{"keys":[1,2],"values":[0,0]}`,
 		"lower-bounds": `{"keys":[1,2],"values":["0100000000000000","61"]}`,
 		"upper-bounds": `{"keys":[1,2],"values":["0201000000000000","62"]}`,
 	} {
-		if string(file[member]) != want {
-			t.Errorf("%s is %s, want %s", member, file[member], want)
+		if string(file[field]) != want {
+			t.Errorf("%s is %s, want %s", field, file[field], want)
 		}
 	}
 }

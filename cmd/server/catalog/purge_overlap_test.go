@@ -23,7 +23,7 @@ func TestRegistrationDuringLatePurge(t *testing.T) {
 				// The ID has the time of the drop. The generator of IDs ignores a fake clock that is behind its last ID.
 				_, err := c.config.DB.ExecContext(t.Context(), "UPDATE iceberg_deletions SET id = '00dc0000-0000-7000-8000-000000000000'")
 				c.check(err)
-				c.setDistance(roundTrip)
+				c.setLatency(roundTrip)
 				c.bucket.onOpen.Store(nil)
 				stop := c.startDeletions()
 				defer stop()
@@ -45,7 +45,7 @@ func TestRegistrationDuringLatePurge(t *testing.T) {
 func TestOvertakenPurgeStops(t *testing.T) {
 	onFakeClock(t, func(t *testing.T, c tenants) {
 		const count = 300
-		folder, _, _ := c.withAppends(testtable.Appends{Count: count})
+		dir, _, _ := c.withAppends(testtable.Appends{Count: count})
 		c.drop("owner", "/owner/tables/t?purgeRequested=true")
 		resume := make(chan struct{})
 		var isDeleting atomic.Bool
@@ -63,7 +63,7 @@ func TestOvertakenPurgeStops(t *testing.T) {
 		c.bucket.onRemove.Store(nil)
 		c.after(time.Minute).finishPurges()
 
-		last := fmt.Sprintf("%s/data/%d.parquet", folder, count)
+		last := fmt.Sprintf("%s/data/%d.parquet", dir, count)
 		c.put(last)
 		close(resume)
 		synctest.Wait()

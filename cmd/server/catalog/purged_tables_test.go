@@ -17,17 +17,17 @@ import (
 // purgedTable is the table owner.t after a drop with a purge.
 type purgedTable struct {
 	tenants
-	folder, olderFile, lastFile string
-	metadata                    map[string]any
-	backup                      map[string][]byte
+	dir, olderFile, lastFile string
+	metadata                 map[string]any
+	backup                   map[string][]byte
 }
 
 // dropWithBackup creates a table with a number of data files, and schedules its purge.
 func (c tenants) dropWithBackup(count int) purgedTable {
 	c = c.withoutCredentials()
-	folder, older, files := c.withAppends(testtable.Appends{Count: count})
+	dir, older, files := c.withAppends(testtable.Appends{Count: count})
 	last := c.expectWithoutCredentials(200, "/owner/tables/t", setProperty("a", "b"))
-	p := purgedTable{c, folder, older, last.metadataLocation(), last.metadata(), map[string][]byte{}}
+	p := purgedTable{c, dir, older, last.metadataLocation(), last.metadata(), map[string][]byte{}}
 	for _, name := range append(files, p.olderFile, p.lastFile) {
 		file, err := c.bucket.MemFS.Open(name)
 		c.check(err)
@@ -46,7 +46,7 @@ func (p purgedTable) failAttempt(after time.Duration) {
 		}
 		return nil
 	}))
-	p.after(after).expectWithoutCredentials(503, "/owner/tables", newTable("next", inFolder(p.folder)))
+	p.after(after).expectWithoutCredentials(503, "/owner/tables", newTable("next", inDir(p.dir)))
 }
 
 func (p purgedTable) restore() {
@@ -65,22 +65,22 @@ func (p purgedTable) expectAllFiles() {
 }
 
 // copyWith writes a copy of the metadata with one changed member, and returns its location.
-func (p purgedTable) copyWith(member string, value any) string {
+func (p purgedTable) copyWith(field string, value any) string {
 	metadata := maps.Clone(p.metadata)
-	metadata[member] = value
+	metadata[field] = value
 	file := p.config.Warehouse + "/copies/" + uuid.NewString() + ".metadata.json"
 	p.check(p.bucket.WriteFile(file, []byte(toJSON(metadata))))
 	return file
 }
 
-// expectRefusals registers the table in several ways on a new node.
-func (p purgedTable) expectRefusals(after time.Duration) {
+// expectRejections registers the table in several ways on a new node.
+func (p purgedTable) expectRejections(after time.Duration) {
 	p.t.Helper()
 	node := p.after(after)
 	live := uuid.NewString()
 	node.expectWithoutCredentials(200, "/owner/tables", newTable(live))
 	for _, file := range []string{
-		p.lastFile, p.olderFile, p.copyWith("location", p.folder+"/"), p.copyWith("location", p.folder+"-moved"),
+		p.lastFile, p.olderFile, p.copyWith("location", p.dir+"/"), p.copyWith("location", p.dir+"-moved"),
 		p.copyWith("table-uuid", uuid.NewString()), p.copyWith("table-uuid", strings.ToUpper(p.metadata["table-uuid"].(string))),
 	} {
 		for _, body := range []string{registration("again", file), registration(live, file, `"overwrite":true`)} {
@@ -101,7 +101,7 @@ func (p purgedTable) followManual(table string) {
 	page, err := os.ReadFile("../../../docs/server/storage.md")
 	p.check(err)
 	statement := regexp.MustCompile(`DELETE FROM ` + table + ` .*;`).Find(page)
-	values := strings.NewReplacer("METADATA_FILE", p.lastFile, "TABLE_UUID", p.metadata["table-uuid"].(string), "LOCATION", p.folder)
+	values := strings.NewReplacer("METADATA_FILE", p.lastFile, "TABLE_UUID", p.metadata["table-uuid"].(string), "LOCATION", p.dir)
 	p.execute(values.Replace(string(statement)))
 }
 
@@ -109,11 +109,11 @@ func TestRegistrationBetweenAttemptsOfPurge(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		p := c.dropWithBackup(3)
 		p.failAttempt(0)
-		p.expectRefusals(0)
+		p.expectRejections(0)
 
 		p.execute("UPDATE iceberg_deletions SET attempts = 9")
 		p.failAttempt(time.Hour) // it opens the folder
-		p.expectRefusals(time.Hour)
+		p.expectRejections(time.Hour)
 
 		p.forget("iceberg_purges") // as if nodes of release 0.7 had run all attempts
 		p.after(time.Hour).expectWithoutCredentials(404, "/owner/register", registration("again", p.lastFile))
@@ -127,7 +127,7 @@ func TestRegistrationAfterCrashInPurge(t *testing.T) {
 	p.failAttempt(0)
 	p.execute("UPDATE iceberg_deletions SET attempts = attempts + 1, due_at = 0")
 	p.bucket.onRemove.Store(nil)
-	p.start().expect(404, "", "admin", "/owner/register", registration("again", p.copyWith("location", p.folder+"-moved")))
+	p.start().expect(404, "", "admin", "/owner/register", registration("again", p.copyWith("location", p.dir+"-moved")))
 }
 
 // A new table in the opened folder ends the purge, which leaves the manifests and the metadata files.
@@ -136,12 +136,12 @@ func TestRegistrationAfterIncompletePurge(t *testing.T) {
 	p := newTenants(t, "sqlite").dropWithBackup(3)
 	p.failAttempt(time.Hour)
 	later := p.after(2 * time.Hour)
-	later.expectWithoutCredentials(200, "/owner/tables", newTable("next", inFolder(p.folder)))
+	later.expectWithoutCredentials(200, "/owner/tables", newTable("next", inDir(p.dir)))
 	later.finishPurges()
-	p.expectRefusals(2 * time.Hour)
+	p.expectRejections(2 * time.Hour)
 
 	// The purge has not caused the missing manifest list of the new table.
-	later.expectWithoutCredentials(200, "/owner/tables/next", update(addSnapshot(1, p.folder+"/none.avro")))
+	later.expectWithoutCredentials(200, "/owner/tables/next", update(addSnapshot(1, p.dir+"/none.avro")))
 	file := later.expectWithoutCredentials(200, "/owner/tables/next", setProperty("a", "b")).metadataLocation()
 	later.expectWithoutCredentials(200, "/owner/register", registration("twin", file))
 }
@@ -152,8 +152,8 @@ func TestRegistrationOfRestoredTable(t *testing.T) {
 		p.finishPurges()
 		for _, missing := range []string{"/data/2.parquet", "/metadata/manifest-2.avro", "/metadata/list-1.avro"} {
 			p.restore()
-			p.check(p.bucket.Remove(p.folder + missing))
-			p.expectRefusals(0)
+			p.check(p.bucket.Remove(p.dir + missing))
+			p.expectRejections(0)
 		}
 		p.restore()
 		p.expectWithoutCredentials(200, "/owner/register", registration("again", p.lastFile))
@@ -180,14 +180,14 @@ func TestManualForPurgedTable(t *testing.T) {
 		p := c.dropWithBackup(3)
 		p.failAttempt(0)
 		p.followManual("iceberg_deletions")
-		p.expectRefusals(0)
+		p.expectRejections(0)
 		p.restore()
 		p.bucket.onRemove.Store(nil)
 		p.after(time.Hour).finishPurges()
 		p.expectWithoutCredentials(200, "/owner/register", registration("restored", p.lastFile))
 		p.expectAllFiles()
 
-		p.check(p.bucket.Remove(p.folder + "/data/2.parquet"))
+		p.check(p.bucket.Remove(p.dir + "/data/2.parquet"))
 		p.followManual("iceberg_purges")
 		p.expectWithoutCredentials(200, "/owner/register", registration("incomplete", p.lastFile))
 	})

@@ -82,17 +82,17 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 	}
 }
 
-// refusalUnlessApplied returns the 4xx error for a commit, unless the commit may have been applied
+// rejectUnlessApplied returns the 4xx error for a commit, unless the commit may have been applied
 // before and its snapshot has expired. Clients delete the files of a commit after a 4xx.
-func (c *Catalog) refusalUnlessApplied(ctx context.Context, commit *tables.Commit, current *tables.Table, refusal error) error {
+func (c *Catalog) rejectUnlessApplied(ctx context.Context, commit *tables.Commit, current *tables.Table, rejection error) error {
 	if err := c.ruleOut(ctx, commit, current); err != nil {
 		return fault.Wrap(err, fault.StateUnknown, "This commit may have been applied before: the snapshots of its time have expired")
 	}
-	if response, ok := errors.AsType[*runtime.Error](responseError(refusal)); ok {
+	if response, ok := errors.AsType[*runtime.Error](responseError(rejection)); ok {
 		response.NotApplied = true // the guard cannot read earlier metadata files
 		return response
 	}
-	return refusal
+	return rejection
 }
 
 // ruleOut calls [history.RuleOut] with the catalog's storage.

@@ -20,11 +20,11 @@ func TestRegistrationDuringPurge(t *testing.T) {
 		t.Run(fmt.Sprint(step), func(t *testing.T) {
 			onFakeClock(t, func(t *testing.T, c tenants) {
 				c = c.withoutCredentials()
-				folder, metadata, files := c.withAppends(testtable.Appends{Count: 3})
-				copied := folder + "/metadata/copy.metadata.json"
+				dir, metadata, files := c.withAppends(testtable.Appends{Count: 3})
+				copied := dir + "/metadata/copy.metadata.json"
 				c.check(c.bucket.WriteFile(copied, []byte(toJSON(c.expect(200, "", "owner", "/owner/tables/t", "").body["metadata"]))))
 				c.drop("owner", "/owner/tables/t?purgeRequested=true")
-				c.setDistance(roundTrip)
+				c.setLatency(roundTrip)
 				stop := c.start().startDeletions()
 				defer stop()
 				<-time.After(time.Duration(step)*roundTrip + roundTrip/2)
@@ -92,7 +92,7 @@ func TestRegistrationDuringDeletionOfOldFile(t *testing.T) {
 		for _, value := range strings.Fields("a b") {
 			c.expectWithoutCredentials(200, "/owner/tables/t", setProperty("n", value))
 		}
-		c.setDistance(roundTrip)
+		c.setLatency(roundTrip)
 		c.bucket.onOpen.Store(nil)
 		stop := c.startDeletions()
 		defer stop()

@@ -139,7 +139,7 @@ func (c *Catalog) replayPlan(ctx context.Context, operation string, s replaySumm
 		if err := json.Unmarshal(s.Plan, task); err != nil {
 			return nil, fmt.Errorf("cannot read the plan task in the summary: %w", err)
 		}
-		return c.filesOfPlanTask(ctx, planned, task)
+		return c.planTaskFiles(ctx, planned, task)
 	}
 	scan := new(planning.Scan)
 	if err := json.Unmarshal(s.Plan, scan); err != nil {

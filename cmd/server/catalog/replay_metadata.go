@@ -49,7 +49,7 @@ func (c *Catalog) metadataForReplay(ctx context.Context, s replaySummary, kind d
 	if s.Copy != nil && !s.LacksSecrets {
 		return s.readCopy(ctx, kind)
 	}
-	file, err := c.readFirstOrCurrentFile(ctx, s, kind)
+	file, err := c.readOriginalOrCurrentFile(ctx, s, kind)
 	if s.Copy != nil && errors.Is(err, errNoFile) {
 		return s.readCopy(ctx, kind)
 	}
@@ -97,13 +97,13 @@ func (s replaySummary) stagedTable(body []byte) (*tables.Table, error) {
 	return creation.Build(identity.Location, time.UnixMilli(created), func() string { return identity.UUID })
 }
 
-// readFirstOrCurrentFile returns the metadata file of the first attempt. If a later commit has
-// deleted it, readFirstOrCurrentFile returns the current one. The spec allows a replay to
+// readOriginalOrCurrentFile returns the metadata file of the first attempt. If a later commit has
+// deleted it, readOriginalOrCurrentFile returns the current one. The spec allows a replay to
 // show later changes.
 //
 // It looks for the current file only under the name in the request, because rights depend on
 // names: after a rename, the principal may not be allowed to read the table.
-func (c *Catalog) readFirstOrCurrentFile(ctx context.Context, s replaySummary, kind database.Kind) (entry.Content, error) {
+func (c *Catalog) readOriginalOrCurrentFile(ctx context.Context, s replaySummary, kind database.Kind) (entry.Content, error) {
 	// The cache has the file if it is still current. A replay does not depend on this entry otherwise.
 	var file entry.Content
 	e, err := entry.Find(ctx, c.db.Read(), s.id())

@@ -19,8 +19,8 @@ func withComment(body string, size int) string {
 	return strings.Replace(body, `"name":"id"`, `"name":"id","doc":"`+strings.Repeat("x", size)+`"`, 1)
 }
 
-func newLargeTable(name string, members ...string) string {
-	return withComment(newTable(name, members...), largeMetadata)
+func newLargeTable(name string, fields ...string) string {
+	return withComment(newTable(name, fields...), largeMetadata)
 }
 
 // postWithKey sends a request that must succeed. retry sends it again.
@@ -130,7 +130,7 @@ func checkRecordsLack(t *testing.T, s server, secret string) {
 func TestReplayWithCredentialsAfterPurge(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
-	folder, metadata, _ := c.withAppends(testtable.Appends{Count: 2})
+	dir, metadata, _ := c.withAppends(testtable.Appends{Count: 2})
 	c.drop("owner", "/owner/tables/t")
 	key := newKey()
 	c.expect(200, "write", "owner", "/owner/register", registration("t", metadata), key...)
@@ -141,7 +141,7 @@ func TestReplayWithCredentialsAfterPurge(t *testing.T) {
 	}
 
 	c.expect(200, "", "admin", "", `{"namespace":["next"]}`)
-	c.withoutCredentials().expect(200, "", "admin", "/next/tables", newTable("t", inFolder(folder)))
+	c.withoutCredentials().expect(200, "", "admin", "/next/tables", newTable("t", inDir(dir)))
 	c.expect(200, "", "owner", "/owner/register", registration("t", metadata), key...)
 }
 

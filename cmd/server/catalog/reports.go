@@ -26,7 +26,7 @@ func (c *Catalog) reportMetrics(ctx context.Context, in generated.ReportMetricsI
 // reports before the commit.
 func (c *Catalog) checkReportedTable(ctx context.Context, name string) error {
 	id, _, err := c.loadEntry(ctx, name, database.Table)
-	if refusal, ok := errors.AsType[*runtime.Error](err); !ok || refusal.Status != http.StatusNotFound {
+	if response, ok := errors.AsType[*runtime.Error](err); !ok || response.Status != http.StatusNotFound {
 		return err
 	}
 	_, n, err := c.loadNamespace(ctx)

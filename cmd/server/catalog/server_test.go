@@ -393,17 +393,17 @@ func (s server) createView(name string, headers ...string) response {
 const idSchema = `{"type":"struct","schema-id":0,"fields":[{"id":1,"name":"id","required":false,"type":"long"}]}`
 
 // newTable returns the body of createTable. The members are JSON text such as `"stage-create":true`.
-func newTable(name string, members ...string) string {
-	return "{" + strings.Join(append(members, `"name":`+toJSON(name), `"schema":`+idSchema), ",") + "}"
+func newTable(name string, fields ...string) string {
+	return "{" + strings.Join(append(fields, `"name":`+toJSON(name), `"schema":`+idSchema), ",") + "}"
 }
 
-func newView(name string, members ...string) string {
-	return newTable(name, append(members, `"properties":{},"view-version":{"version-id":1,"timestamp-ms":1,"schema-id":0,"summary":{},`+
+func newView(name string, fields ...string) string {
+	return newTable(name, append(fields, `"properties":{},"view-version":{"version-id":1,"timestamp-ms":1,"schema-id":0,"summary":{},`+
 		`"default-namespace":["ns"],"representations":[{"type":"sql","sql":"select 1 as id","dialect":"trino"}]}`)...)
 }
 
-func registration(name, location string, members ...string) string {
-	return "{" + strings.Join(append(members, `"name":`+toJSON(name), `"metadata-location":`+toJSON(location)), ",") + "}"
+func registration(name, location string, fields ...string) string {
+	return "{" + strings.Join(append(fields, `"name":`+toJSON(name), `"metadata-location":`+toJSON(location)), ",") + "}"
 }
 
 func renaming(from, to string) string {

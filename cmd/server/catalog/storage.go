@@ -34,8 +34,8 @@ func (c *Catalog) contentOf(ctx context.Context, e *database.Entry) (entry.Conte
 	return c.cache.Get(ctx, key, func() (entry.Content, error) { return entry.Read(ctx, c.files, e.Kind, e.MetadataLocation) })
 }
 
-// baseOfCommit is contentOf for a commit. It reserves memory for the new version, which has about the same size.
-func (c *Catalog) baseOfCommit(ctx context.Context, e *database.Entry) (entry.Content, error) {
+// commitBase is contentOf for a commit. It reserves memory for the new version, which has about the same size.
+func (c *Catalog) commitBase(ctx context.Context, e *database.Entry) (entry.Content, error) {
 	base, err := c.contentOf(ctx, e)
 	if err != nil {
 		return entry.Content{}, err
@@ -91,10 +91,10 @@ func (c *Catalog) writeFiles(ctx context.Context, tx *database.Tx, changes []cha
 	mayExist := make([]bool, len(changes))
 	err := forEach(len(changes), concurrentFiles, func(i int) error {
 		ch := &changes[i]
-		if !ch.lacksFile {
+		if !ch.needsWrite {
 			return nil
 		}
-		ch.lacksFile = false
+		ch.needsWrite = false
 		err := c.files.Write(ctx, ch.file.MetadataLocation, ch.file.Content.Text())
 		mayExist[i] = !errors.Is(err, fs.ErrExist) && !fault.Is(err, fault.Invalid) // in these cases the file was not written
 		return err

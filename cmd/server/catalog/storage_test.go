@@ -237,18 +237,18 @@ func checkOutside(t *testing.T, outside string) {
 	}
 }
 
-// checkLocationRefused sends all requests that contain a location, and fails the test unless they get a 400
+// checkLocationRejected sends all requests that contain a location, and fails the test unless they get a 400
 // with a message.
-func (s server) checkLocationRefused(t *testing.T, location, message string) {
+func (s server) checkLocationRejected(t *testing.T, location, message string) {
 	t.Helper()
-	member := `"location":` + toJSON(location)
+	field := `"location":` + toJSON(location)
 	for name, r := range map[string]response{
-		"create":                 s.post(tablesPath, newTable("x", member)),
-		"stage":                  s.post(tablesPath, newTable("x", member, `"stage-create":true`)),
+		"create":                 s.post(tablesPath, newTable("x", field)),
+		"stage":                  s.post(tablesPath, newTable("x", field, `"stage-create":true`)),
 		"create with metadata":   s.post(tablesPath, newTable("x", `"properties":{"write.metadata.path":`+toJSON(location)+`}`)),
 		"move":                   s.post(tablePath("t"), setLocation(location)),
 		"change metadata folder": s.post(tablePath("t"), setProperty("write.metadata.path", location)),
-		"create view":            s.post(viewsPath, newView("x", member)),
+		"create view":            s.post(viewsPath, newView("x", field)),
 		"register":               s.post("/v1/namespaces/ns/register", registration("x", location+"/m.metadata.json")),
 		"register view":          s.post("/v1/namespaces/ns/register-view", registration("x", location+"/m.metadata.json")),
 	} {
@@ -264,7 +264,7 @@ func TestLocationsOutside(t *testing.T) {
 	var log testLog
 	s, more, outside := startConfined(t, &log)
 	for _, location := range []string{outside, "file://" + outside, more + "beside", "s3://bucket/x", diskPath(s.warehouse) + "/link"} {
-		s.checkLocationRefused(t, location, "outside of the locations that this catalog may use (the warehouse and the setting catalog.locations)")
+		s.checkLocationRejected(t, location, "outside of the locations that this catalog may use (the warehouse and the setting catalog.locations)")
 	}
 	s.must(400, s.post(tablePath("t"), update(`{"action":"set-location","location":`+toJSON(outside)+`}`,
 		setProperties(map[string]string{"write.metadata.path": more + "/m"}))))
@@ -284,11 +284,11 @@ func TestInvalidLocations(t *testing.T) {
 	s := start(t, catalog.Config{Logger: log.logger()}).withNamespace()
 	s.must(200, s.createTable("t"))
 	_, bucket := newBucket(t)
-	folder := diskPath(s.warehouse)
+	dir := diskPath(s.warehouse)
 	for _, location := range []string{
-		folder + "/a/../x", "file:" + folder + "/./x", bucket + "/a/../x", bucket + "/./x", "relative", "mem://x/y",
+		dir + "/a/../x", "file:" + dir + "/./x", bucket + "/a/../x", bucket + "/./x", "relative", "mem://x/y",
 	} {
-		s.checkLocationRefused(t, location, location)
+		s.checkLocationRejected(t, location, location)
 	}
 	s.must(400, s.post(tablesPath, newTable("x", `"location":"gopher://x/y"`)))
 	s.must(400, s.post(tablePath("t"), setLocation("gopher://x/y")))
@@ -319,9 +319,9 @@ func (s server) purge(t *testing.T, table string) {
 // A purge deletes the files that the table's metadata contains, and keeps other files in the folder.
 func TestPurge(t *testing.T) {
 	onAllDatabases(t, modes, func(t *testing.T, s server) {
-		folder := filepath.Dir(diskPath(s.must(200, s.createTable("t")).metadataLocation()))
+		dir := filepath.Dir(diskPath(s.must(200, s.createTable("t")).metadataLocation()))
 		s.must(200, s.post(tablePath("t"), setProperty("a", "b")))
-		if err := os.WriteFile(folder+"/other.txt", []byte("x"), 0o600); err != nil {
+		if err := os.WriteFile(dir+"/other.txt", []byte("x"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		kept := s.must(200, s.createTable("kept")).metadataLocation()
@@ -330,7 +330,7 @@ func TestPurge(t *testing.T) {
 		if left := s.metadataFiles(); len(left) != 1 || left[0] != diskPath(kept) {
 			t.Errorf("left over: %q", left)
 		}
-		if _, err := os.Stat(folder + "/other.txt"); err != nil {
+		if _, err := os.Stat(dir + "/other.txt"); err != nil {
 			t.Error(err)
 		}
 	})

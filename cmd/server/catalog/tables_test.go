@@ -271,8 +271,8 @@ func TestStagedCreate(t *testing.T) {
 		}
 		s.must(404, s.get(tablePath("n")))
 		// Before the commit, clients write manifests and report metrics.
-		folder, _ := staged.metadata()["location"].(string)
-		if info, err := os.Stat(diskPath(folder) + "/metadata"); err != nil || !info.IsDir() {
+		dir, _ := staged.metadata()["location"].(string)
+		if info, err := os.Stat(diskPath(dir) + "/metadata"); err != nil || !info.IsDir() {
 			t.Errorf("the folder for manifests is missing: %v", err)
 		}
 		s.must(204, s.post(tablePath("n")+"/metrics", scanReport))

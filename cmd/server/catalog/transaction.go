@@ -78,7 +78,7 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 // anyApplied reports whether one of the commits after a rejected one was applied before. If
 // the tables cannot tell, the error has the kind fault.StateUnknown.
 func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSet, rest []tableCommit) (bool, error) {
-	var doubt error
+	var inconclusive error
 	for _, commit := range rest {
 		stored, err := c.storedTable(ctx, tx, set, commit.id)
 		if err != nil {
@@ -91,12 +91,12 @@ func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSe
 		if errors.Is(err, history.ErrApplied) {
 			return true, nil
 		}
-		doubt = cmp.Or(doubt, err)
+		inconclusive = cmp.Or(inconclusive, err)
 	}
-	if doubt == nil {
+	if inconclusive == nil {
 		return false, nil
 	}
-	return false, fault.Wrap(doubt, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
+	return false, fault.Wrap(inconclusive, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
 }
 
 // storedTable returns a table as it was before the transaction, or nil if it didn't exist.
@@ -119,7 +119,7 @@ func (c *Catalog) readBases(ctx context.Context, tx *database.Tx, set *changeSet
 	err := forEach(len(set.read), concurrentFiles, func(i int) error {
 		e := set.read[i]
 		if e != nil && e.Kind == database.Table {
-			set.bases[i], failures[i] = c.baseOfCommit(work.WithCommit(ctx, e.ID), e)
+			set.bases[i], failures[i] = c.commitBase(work.WithCommit(ctx, e.ID), e)
 		}
 		return failures[i]
 	})
@@ -141,5 +141,5 @@ func (c *Catalog) baseIn(ctx context.Context, tx *database.Tx, set *changeSet, e
 	if err := c.writeFiles(ctx, tx, set.changes); err != nil {
 		return entry.Content{}, err
 	}
-	return c.baseOfCommit(ctx, e)
+	return c.commitBase(ctx, e)
 }

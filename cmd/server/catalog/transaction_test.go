@@ -41,24 +41,24 @@ func TestTransactionWinsAgainstABusyWriter(t *testing.T) {
 				bucket, warehouse := newBucket(t)
 				config := newConfig(t, catalog.Config{Warehouse: warehouse}, kind)
 				n := newNode(t, config, mode)
-				rival := newNode(t, config, mode)
+				other := newNode(t, config, mode)
 				names := numberedTables(3)
 				n.createTables(names...)
-				var rivalCommits atomic.Int32
+				var otherCommits atomic.Int32
 				bucket.onCall.Store(new(func(name string) {
 					isLocked := config.DB.Stats().InUse > 0
 					if strings.Contains(name, "/t00") && !isLocked {
-						rival.post(tablePath("t01"), setProperty("rival", fmt.Sprint(rivalCommits.Add(1))))
+						other.post(tablePath("t01"), setProperty("rival", fmt.Sprint(otherCommits.Add(1))))
 					}
 				}))
 				n.setInAll(names, "first")
 				bucket.onCall.Store(nil)
 				for _, name := range names {
-					got := send(rival, "", "GET", tablePath(name), "").properties()
+					got := send(other, "", "GET", tablePath(name), "").properties()
 					if got["p"] != "first"+name {
 						t.Errorf("%s lacks the transaction: %v", name, got)
 					}
-					if name == "t01" && got["rival"] != fmt.Sprint(rivalCommits.Load()) {
+					if name == "t01" && got["rival"] != fmt.Sprint(otherCommits.Load()) {
 						t.Errorf("the rival's last commit is lost: %v", got)
 					}
 				}
@@ -78,12 +78,12 @@ func TestTransactionNoticesThatATableIsGone(t *testing.T) {
 				bucket, warehouse := newBucket(t)
 				config := newConfig(t, catalog.Config{Warehouse: warehouse}, kind)
 				n := newNode(t, config, "")
-				rival := newNode(t, config, "")
+				other := newNode(t, config, "")
 				n.createTables("a", "b")
 				var hasInterfered atomic.Bool
 				bucket.onCall.Store(new(func(string) {
 					if hasInterfered.CompareAndSwap(false, true) {
-						send(rival, "", method, path, rename)
+						send(other, "", method, path, rename)
 					}
 				}))
 				changes := tableChange("a", setProperty("p", "1")) + "," + tableChange("b", setProperty("p", "1"))

@@ -22,16 +22,16 @@ func TestUncheckedFolders(t *testing.T) {
 func testUncheckedFolders(t *testing.T, upgrade func(c tenants)) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, before := c.config.Warehouse, c.withoutCredentials()
-		create := func(who, name, folder string, files ...string) {
-			before.expect(200, "", who, "/"+who+"/tables", newTable(name, withProperty("write.data.path", w+folder)))
+		create := func(who, name, dir string, files ...string) {
+			before.expect(200, "", who, "/"+who+"/tables", newTable(name, withProperty("write.data.path", w+dir)))
 			for _, file := range files {
-				c.put(w + folder + file)
-				before.expect(200, "", who, "/"+who+"/tables/"+name, update(setStatistics("statistics", w+folder+file)))
+				c.put(w + dir + file)
+				before.expect(200, "", who, "/"+who+"/tables/"+name, update(setStatistics("statistics", w+dir+file)))
 			}
 		}
-		before.expect(200, "", "owner", "/owner/tables", newTable("pay", inFolder(w+"/gold/pay")))
+		before.expect(200, "", "owner", "/owner/tables", newTable("pay", inDir(w+"/gold/pay")))
 		for _, name := range []string{"archive/leavers", "gone"} {
-			before.expect(200, "", "owner", "/owner/tables", newTable("dropped", inFolder(w+"/"+name)))
+			before.expect(200, "", "owner", "/owner/tables", newTable("dropped", inDir(w+"/"+name)))
 			before.drop("owner", "/owner/tables/dropped")
 		}
 		c.put(w + "/raw/1")
@@ -40,8 +40,8 @@ func testUncheckedFolders(t *testing.T, upgrade func(c tenants)) {
 			"above_live": "/gold", "inside_live": "/gold/pay/data", "above_dropped": "/archive", "inside_dropped": "/gone/data",
 			"common": "/common", "namespace": "/reader", "warehouse": "",
 		}
-		for name, folder := range refused {
-			create("stranger", name, folder, "/"+name)
+		for name, dir := range refused {
+			create("stranger", name, dir, "/"+name)
 		}
 		create("stranger", "raw", "/raw")
 		refused["raw"] = "/raw"
@@ -64,17 +64,17 @@ func testUncheckedFolders(t *testing.T, upgrade func(c tenants)) {
 				}
 				c.expect(200, "", "stranger", "/stranger/tables/"+name, setProperty("a", newKey()[1]))
 			}
-			for name, folder := range map[string]string{"empty": "/empty", "without_files": "/used", "with_files": "/used"} {
-				if got := c.expect(200, "write", "stranger", "/stranger/tables/"+name, "").prefixes(w); !slices.Contains(strings.Fields(got), folder) {
+			for name, dir := range map[string]string{"empty": "/empty", "without_files": "/used", "with_files": "/used"} {
+				if got := c.expect(200, "write", "stranger", "/stranger/tables/"+name, "").prefixes(w); !slices.Contains(strings.Fields(got), dir) {
 					t.Errorf("%s has credentials for %s", name, got)
 				}
 			}
 			listed, err := c.catalog.CheckFolders(t.Context())
 			c.check(err)
-			for _, folder := range listed {
-				_, name, _ := strings.Cut(folder.Owner, ".")
-				if want, ok := refused[name]; !ok || folder.Location != w+want || len(listed) != len(refused)+1 {
-					t.Errorf("%d folders are listed, among them %+v", len(listed), folder)
+			for _, dir := range listed {
+				_, name, _ := strings.Cut(dir.Owner, ".")
+				if want, ok := refused[name]; !ok || dir.Location != w+want || len(listed) != len(refused)+1 {
+					t.Errorf("%d folders are listed, among them %+v", len(listed), dir)
 				}
 			}
 			if len(listed) == 0 {
@@ -83,7 +83,7 @@ func testUncheckedFolders(t *testing.T, upgrade func(c tenants)) {
 		}
 
 		// A refused folder keeps nobody out, and an administrator can grant it.
-		c.expect(200, "write", "owner", "/owner/tables", newTable("new", inFolder(w+"/gold/new")))
+		c.expect(200, "write", "owner", "/owner/tables", newTable("new", inDir(w+"/gold/new")))
 		c.expect(200, "", "stranger", "/stranger/tables/raw", update(`{"action":"remove-properties","removals":["write.data.path"]}`))
 		c.expect(403, "", "stranger", "/stranger/tables/raw", setProperty("write.data.path", w+"/raw"))
 		c.expect(200, "", "admin", "/stranger/tables/raw", setProperty("write.data.path", w+"/raw"))
@@ -103,12 +103,12 @@ func (c tenants) updateClaims(change string) {
 func TestClaimsOfRelease04(t *testing.T) {
 	onAllTenants(t, func(t *testing.T, c tenants) {
 		w, trusting := c.config.Warehouse, c.withoutCredentials()
-		dataIn := func(folder string) string { return withProperty("write.data.path", w+folder) }
+		dataIn := func(dir string) string { return withProperty("write.data.path", w+dir) }
 		for _, name := range []string{"a", "b"} {
-			c.expect(200, "write", "owner", "/owner/tables", newTable(name, inFolder(w+"/shared/"+name), dataIn("/shared")))
+			c.expect(200, "write", "owner", "/owner/tables", newTable(name, inDir(w+"/shared/"+name), dataIn("/shared")))
 			c.put(w + "/shared/uncommitted")
 		}
-		c.expect(200, "write", "owner", "/owner/tables", newTable("pay", inFolder(w+"/gold/pay")))
+		c.expect(200, "write", "owner", "/owner/tables", newTable("pay", inDir(w+"/gold/pay")))
 		c.put(w + "/archive/leavers/metadata/1.metadata.json")
 		for _, name := range []string{"gold", "archive"} {
 			trusting.expect(200, "", "stranger", "/stranger/tables", newTable(name, dataIn("/"+name)))
@@ -142,9 +142,9 @@ func TestClaimsOfRelease04(t *testing.T) {
 }
 
 // covers reports whether the credentials for a table of the principal's namespace cover a folder.
-func (c tenants) covers(who, table, folder string) bool {
+func (c tenants) covers(who, table, dir string) bool {
 	r := send(c.handler, who, "GET", "/v1/namespaces/"+who+"/tables/"+table, "", wantCredentials...)
-	return slices.Contains(strings.Fields(r.prefixes("")), folder)
+	return slices.Contains(strings.Fields(r.prefixes("")), dir)
 }
 
 // A node serves before the check. Until then, an unchecked claim gives no credentials, and no right to another folder.
@@ -165,7 +165,7 @@ func TestRequestsBeforeCheck(t *testing.T) {
 				}
 			}
 			expectUncovered()
-			c.expect(503, "", "stranger", "/stranger/tables", newTable("other", inFolder(w+"/archive/leavers")))
+			c.expect(503, "", "stranger", "/stranger/tables", newTable("other", inDir(w+"/archive/leavers")))
 			c.expect(503, "", "stranger", table, setLocation(w+"/archive"))
 			file := c.expect(200, "", "stranger", table, setLocation(w+"/moved")).metadataLocation()
 			c.expect(200, "", "stranger", "/stranger/register", registration("t", file, `"overwrite":true`))
@@ -203,8 +203,8 @@ func TestDropBeforeCheck(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newTenants(t, "sqlite")
-			folder := c.config.Warehouse + "/data"
-			c.createWithData("owner", "t", folder)
+			dir := c.config.Warehouse + "/data"
+			c.createWithData("owner", "t", dir)
 			c.forget(forgotten...)
 			c = c.start()
 			drop := func() response { return send(c.handler, "owner", "DELETE", "/v1/namespaces/owner/tables/t", "") }
@@ -212,16 +212,16 @@ func TestDropBeforeCheck(t *testing.T) {
 				t.Fatalf("got %d %s", r.status, r.text)
 			}
 			c.runUntil(func() bool { return drop().status == 204 })
-			c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", folder)))
+			c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", dir)))
 		})
 	}
 }
 
 // createWithData creates a table with one file in its data path, on a node without credentials.
-func (c tenants) createWithData(who, name, folder string) {
+func (c tenants) createWithData(who, name, dir string) {
 	c.t.Helper()
-	before, file := c.withoutCredentials(), folder+"/"+who+name
-	before.expect(200, "", who, "/"+who+"/tables", newTable(name, withProperty("write.data.path", folder)))
+	before, file := c.withoutCredentials(), dir+"/"+who+name
+	before.expect(200, "", who, "/"+who+"/tables", newTable(name, withProperty("write.data.path", dir)))
 	c.put(file)
 	before.expect(200, "", who, "/"+who+"/tables/"+name, update(setStatistics("statistics", file)))
 }
@@ -263,8 +263,8 @@ func TestCheckWithUnavailableMetadata(t *testing.T) {
 func TestCredentialsWhileListingIsDenied(t *testing.T) {
 	t.Parallel()
 	c, log := newTenants(t, "sqlite").withLog()
-	folder := c.config.Warehouse + "/data"
-	c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", folder)))
+	dir := c.config.Warehouse + "/data"
+	c.expect(200, "write", "owner", "/owner/tables", newTable("t", withProperty("write.data.path", dir)))
 	c.updateClaims("check_result = ''")
 	c.bucket.onList.Store(new(func(string) error { return os.ErrPermission }))
 	c.runUntil(func() bool {
@@ -276,19 +276,19 @@ func TestCredentialsWhileListingIsDenied(t *testing.T) {
 		return strings.Contains(log.String(), "allow the server to list")
 	})
 	c.bucket.onList.Store(nil)
-	c.runUntil(func() bool { return c.covers("owner", "t", folder) })
+	c.runUntil(func() bool { return c.covers("owner", "t", dir) })
 }
 
 // A new node protects the locations of a release without claims from its first request on.
 func TestRequestsBeforeRecord(t *testing.T) {
 	onAllTenants(t, func(_ *testing.T, c tenants) {
 		w, before := c.config.Warehouse, c.withoutCredentials()
-		before.expect(200, "", "owner", "/owner/tables", newTable("pay", inFolder(w+"/gold/pay")))
-		before.expect(200, "", "admin", "/stranger/tables", newTable("above", inFolder(w+"/gold")))
+		before.expect(200, "", "owner", "/owner/tables", newTable("pay", inDir(w+"/gold/pay")))
+		before.expect(200, "", "admin", "/stranger/tables", newTable("above", inDir(w+"/gold")))
 		c.forget("iceberg_claims")
 		c.start().expect(403, "", "stranger", "/stranger/tables/above/credentials", "")
 		c.forget("iceberg_claims")
-		c.start().expect(403, "", "stranger", "/stranger/tables", newTable("t", inFolder(w+"/owner/new")))
+		c.start().expect(403, "", "stranger", "/stranger/tables", newTable("t", inDir(w+"/owner/new")))
 	})
 }
 

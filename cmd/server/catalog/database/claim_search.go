@@ -25,9 +25,9 @@ func pathKey(path string) string {
 }
 
 // IsWithin reports whether a path is a folder or is below it. Both must come from files.Store.Resolve.
-func IsWithin(path, folder string) bool {
-	rest, ok := strings.CutPrefix(path, folder)
-	return ok && (rest == "" || rest[0] == '/' || folder == "/")
+func IsWithin(path, dir string) bool {
+	rest, ok := strings.CutPrefix(path, dir)
+	return ok && (rest == "" || rest[0] == '/' || dir == "/")
 }
 
 // ClaimsAbove returns the claims that contain at least one of the resolved paths, sorted by ID.

@@ -15,13 +15,13 @@ import (
 // which the first release has created; their Location is empty. It reads the whole table iceberg_folders.
 //
 // Deprecated: Use [Reader.ClaimsAround], which uses an index.
-func (r *Reader) EntriesAround(ctx context.Context, folder string, parents []string) ([]*LocatedEntry, error) {
-	below := strings.TrimSuffix(folder, "/") + "/"
+func (r *Reader) EntriesAround(ctx context.Context, dir string, parents []string) ([]*LocatedEntry, error) {
+	below := strings.TrimSuffix(dir, "/") + "/"
 	var entries []*LocatedEntry
 	err := r.db.NewSelect().TableExpr("iceberg_tables AS e").
 		Join("JOIN iceberg_namespaces AS n ON n.id = e.namespace_id").Join("LEFT JOIN iceberg_folders AS f ON f.entry_id = e.id").
 		ColumnExpr("e.id, e.kind, e.name, e.metadata_location, f.location, n.name AS namespace").
-		Where("f.location IS NULL OR f.location IN (?) OR f.metadata_folder = ?", bun.List(append([]string{folder}, parents...)), folder).
+		Where("f.location IS NULL OR f.location IN (?) OR f.metadata_folder = ?", bun.List(append([]string{dir}, parents...)), dir).
 		WhereOr("substr(f.location, 1, ?0) = ?1 OR substr(f.metadata_folder, 1, ?0) = ?1", utf8.RuneCountInString(below), below).
 		Scan(ctx, &entries)
 	if err != nil {
@@ -55,13 +55,13 @@ func (r *Reader) NamespaceLocations(ctx context.Context) ([]string, error) {
 // of its parents. Their Location is that earlier location. It reads the whole table iceberg_folders.
 //
 // Deprecated: Use [Reader.ClaimsAround], which uses an index.
-func (r *Reader) EntriesMovedFrom(ctx context.Context, folder string, parents []string) ([]*LocatedEntry, error) {
+func (r *Reader) EntriesMovedFrom(ctx context.Context, dir string, parents []string) ([]*LocatedEntry, error) {
 	var entries []*LocatedEntry
 	err := r.db.NewSelect().TableExpr("iceberg_folders AS f").
 		Join("JOIN iceberg_tables AS e ON e.id = f.metadata_folder").Join("JOIN iceberg_namespaces AS n ON n.id = e.namespace_id").
 		ColumnExpr("e.id, e.kind, e.name, e.metadata_location, f.location, n.name AS namespace").
-		Where("f.location IN (?)", bun.List(append([]string{folder}, parents...))).
-		WhereOr("substr(f.location, 1, ?) = ?", utf8.RuneCountInString(folder)+1, folder+"/").
+		Where("f.location IN (?)", bun.List(append([]string{dir}, parents...))).
+		WhereOr("substr(f.location, 1, ?) = ?", utf8.RuneCountInString(dir)+1, dir+"/").
 		Scan(ctx, &entries)
 	if err != nil {
 		return nil, r.WrapError("look for the tables and views that have left a folder", err)

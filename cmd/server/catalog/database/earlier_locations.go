@@ -23,7 +23,7 @@ func (tx *Tx) AddEarlierLocation(ctx context.Context, e *Entry, location string)
 	if err != nil || slices.ContainsFunc(rows, func(row Folders) bool { return row.Location == location }) {
 		return err
 	}
-	return tx.insertFolders(ctx, &Entry{ID: newID(), Folders: Folders{Location: location, Metadata: e.ID}})
+	return tx.insertDirs(ctx, &Entry{ID: newID(), Folders: Folders{Location: location, Metadata: e.ID}})
 }
 
 // EarlierLocations returns the rows of [Tx.AddEarlierLocation].
@@ -45,7 +45,7 @@ func (tx *Tx) RemoveEarlierLocation(ctx context.Context, entryID, location strin
 		if location != "" && row.Location != location {
 			continue
 		}
-		if err := tx.removeFolders(ctx, &Entry{ID: row.EntryID}); err != nil {
+		if err := tx.removeDirs(ctx, &Entry{ID: row.EntryID}); err != nil {
 			return err
 		}
 	}

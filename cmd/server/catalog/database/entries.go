@@ -133,7 +133,7 @@ func (tx *Tx) Insert(ctx context.Context, e *Entry) (bool, error) {
 	if !inserted || e.Folders.Location == "" {
 		return inserted, nil
 	}
-	return true, tx.insertFolders(ctx, e)
+	return true, tx.insertDirs(ctx, e)
 }
 
 // Rename changes the namespace and the name of an entry. The caller must have locked the entry and the new namespace as
@@ -155,7 +155,7 @@ func (tx *Tx) Delete(ctx context.Context, e *Entry) error {
 	if err := tx.RemoveEarlierLocation(ctx, e.ID, ""); err != nil {
 		return err
 	}
-	return tx.removeFolders(ctx, e)
+	return tx.removeDirs(ctx, e)
 }
 
 // Folders has the folders of a table or view. Their paths come from files.Store.Resolve.
@@ -184,11 +184,11 @@ func (e *LocatedEntry) Namespace() []string { return strings.Split(e.EncodedName
 
 // EntriesInFolders returns the tables and views whose location or metadata folder is one of the folders. If below is not
 // empty, it also returns those with a location below that folder, for which it reads the whole table iceberg_folders.
-func (r *Reader) EntriesInFolders(ctx context.Context, folders []string, below string) ([]*LocatedEntry, error) {
+func (r *Reader) EntriesInFolders(ctx context.Context, dirs []string, below string) ([]*LocatedEntry, error) {
 	q := r.db.NewSelect().TableExpr("iceberg_folders AS f").
 		Join("JOIN iceberg_tables AS e ON e.id = f.entry_id").Join("JOIN iceberg_namespaces AS n ON n.id = e.namespace_id").
 		ColumnExpr("e.id, e.kind, e.name, e.metadata_location, f.location, n.name AS namespace").
-		Where("f.location IN (?) OR f.metadata_folder IN (?)", bun.List(folders), bun.List(folders))
+		Where("f.location IN (?) OR f.metadata_folder IN (?)", bun.List(dirs), bun.List(dirs))
 	if below != "" {
 		below = strings.TrimSuffix(below, "/") + "/"
 		q = q.WhereOr("substr(f.location, 1, ?) = ?", utf8.RuneCountInString(below), below)
@@ -200,7 +200,7 @@ func (r *Reader) EntriesInFolders(ctx context.Context, folders []string, below s
 	return entries, nil
 }
 
-func (tx *Tx) insertFolders(ctx context.Context, e *Entry) error {
+func (tx *Tx) insertDirs(ctx context.Context, e *Entry) error {
 	e.Folders.EntryID = e.ID
 	if _, err := tx.writer.NewInsert().Model(&e.Folders).Exec(ctx); err != nil {
 		return tx.WrapError("insert folders", err)
@@ -213,13 +213,13 @@ func (tx *Tx) ReplaceFolders(ctx context.Context, e *Entry) error {
 	if e.Folders.Location == "" {
 		return nil
 	}
-	if err := tx.removeFolders(ctx, e); err != nil {
+	if err := tx.removeDirs(ctx, e); err != nil {
 		return err
 	}
-	return tx.insertFolders(ctx, e)
+	return tx.insertDirs(ctx, e)
 }
 
-func (tx *Tx) removeFolders(ctx context.Context, e *Entry) error {
+func (tx *Tx) removeDirs(ctx context.Context, e *Entry) error {
 	if _, err := tx.writer.NewDelete().Table("iceberg_folders").Where("entry_id = ?", e.ID).Exec(ctx); err != nil {
 		return tx.WrapError("delete folders", err)
 	}

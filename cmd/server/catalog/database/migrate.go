@@ -51,7 +51,7 @@ func checkNoJDBCCatalog(ctx context.Context, db *bun.DB) error {
 	if err != nil {
 		return fmt.Errorf("catalog: %w", err)
 	}
-	columns, err := columnsOfTables(ctx, db)
+	columns, err := icebergTablesColumns(ctx, db)
 	switch {
 	case err != nil && !d.IsMissingTable(err):
 		return fmt.Errorf("catalog: read the columns of iceberg_tables: %w", err)
@@ -62,8 +62,8 @@ func checkNoJDBCCatalog(ctx context.Context, db *bun.DB) error {
 	return nil
 }
 
-// columnsOfTables returns the names of the columns of iceberg_tables.
-func columnsOfTables(ctx context.Context, db *bun.DB) ([]string, error) {
+// icebergTablesColumns returns the names of the columns of iceberg_tables.
+func icebergTablesColumns(ctx context.Context, db *bun.DB) ([]string, error) {
 	rows, err := db.QueryContext(ctx, "SELECT t.* FROM iceberg_tables AS t WHERE 1 = 0")
 	if err != nil {
 		return nil, err

@@ -200,7 +200,7 @@ func (l *lease) tryReserve(size int64) (ok bool, _ error) {
 }
 
 func (l *lease) tooLargeError() error {
-	return refusal("it needs more than %d MiB of memory (half of limits.work)", l.capacity>>20)
+	return unsupportedError("it needs more than %d MiB of memory (half of limits.work)", l.capacity>>20)
 }
 
 // startLargeRead waits until no other request holds a large block or manifest list.

@@ -57,7 +57,7 @@ func (p *Plan) checkRewrite(e *expression, spec *partitioning, evaluate evaluato
 		maySkip = !isNested || p.columns.required[e.source.ID] && bytes.Contains(e.text, []byte(`"is-null"`))
 	}
 	if maySkip {
-		return refusal("Java may skip a planned file by the filter on %q, and a scan of all columns may be a rewrite that loses these rows",
+		return unsupportedError("Java may skip a planned file by the filter on %q, and a scan of all columns may be a rewrite that loses these rows",
 			p.columns.fullName(e.source))
 	}
 	return nil
@@ -89,13 +89,13 @@ func (p *Plan) checkResidual(e *expression, spec *partitioning) error {
 	current, err := p.currentColumns.find(name)
 	switch isIdentity := spec.identityOf(old.ID) != nil; {
 	case err != nil || current.ID != old.ID:
-		return refusal("the column %q of the filter was renamed or dropped later, and Java looks for it in the current schema", name)
+		return unsupportedError("the column %q of the filter was renamed or dropped later, and Java looks for it in the current schema", name)
 	case p.currentColumns.required[old.ID] && !p.columns.required[old.ID]:
-		return refusal("the column %q of the filter became required later, and Java would ignore its nulls", name)
+		return unsupportedError("the column %q of the filter became required later, and Java would ignore its nulls", name)
 	case isIdentity && isFloat(old.Type) && old.Type != current.Type:
-		return refusal("the partition column %q of the filter became a double later, and Java would round the filter differently", name)
+		return unsupportedError("the partition column %q of the filter became a double later, and Java would round the filter differently", name)
 	case isIdentity && e.transformed:
-		return refusal("Java ignores a transform in a filter on the partition column %q, also in its own plans; compare the column itself", name)
+		return unsupportedError("Java ignores a transform in a filter on the partition column %q, also in its own plans; compare the column itself", name)
 	}
 	return nil
 }
@@ -104,7 +104,7 @@ func (p *Plan) checkResidual(e *expression, spec *partitioning) error {
 // store these nulls.
 func (p *Plan) checkLineage(data *entry) error {
 	if p.scan.Lineage && data.file.FirstRowID() != nil {
-		return refusal("the column %s needs the sequence numbers of files, which a plan cannot contain", iceberg.LastUpdatedSequenceNumberColumnName)
+		return unsupportedError("the column %s needs the sequence numbers of files, which a plan cannot contain", iceberg.LastUpdatedSequenceNumberColumnName)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func (p *Plan) checkLineage(data *entry) error {
 func checkDeleteKeys(keys []int, data *entry) error {
 	for _, id := range keys {
 		if field := data.spec.identityOf(id); field != nil && field.clientType == nil && data.partition[field.FieldID] != nil {
-			return refusal("equality deletes use the dropped column of the partition field %q", field.Name)
+			return unsupportedError("equality deletes use the dropped column of the partition field %q", field.Name)
 		}
 	}
 	return nil
@@ -145,7 +145,7 @@ func (p *Plan) safePartitionValues(data *entry) (int, error) {
 		if lacksCounts {
 			return i, nil
 		}
-		return 0, refusal("the file %s lacks the column of the partition field %q, and PyIceberg misreads partition values of type %s",
+		return 0, unsupportedError("the file %s lacks the column of the partition field %q, and PyIceberg misreads partition values of type %s",
 			data.file.FilePath(), field.Name, field.clientType)
 	}
 	return len(data.spec.fields), nil

@@ -72,7 +72,7 @@ type deleteFile struct {
 func encodeDeleteFile(of *entry) *plannedDelete {
 	file := of.file
 	partition, problem := encodePartition(of.spec.fields, of)
-	members := deleteFile{
+	encoded := deleteFile{
 		PositionDeleteFile: generated.PositionDeleteFile{
 			Content:            generated.PositionDeleteFileContentPositionDeletes,
 			FilePath:           file.FilePath(),
@@ -90,10 +90,10 @@ func encodeDeleteFile(of *entry) *plannedDelete {
 		ReferencedDataFile: file.ReferencedDataFile(),
 	}
 	if file.ContentType() == iceberg.EntryContentEqDeletes {
-		members.Content = generated.PositionDeleteFileContent(generated.EqualityDeleteFileContentEqualityDeletes)
-		members.EqualityIDs = file.EqualityFieldIDs()
+		encoded.Content = generated.PositionDeleteFileContent(generated.EqualityDeleteFileContentEqualityDeletes)
+		encoded.EqualityIDs = file.EqualityFieldIDs()
 	}
-	return &plannedDelete{members, problem}
+	return &plannedDelete{encoded, problem}
 }
 
 func (f *deleteFile) toUnion() (encoded generated.DeleteFile, _ error) {

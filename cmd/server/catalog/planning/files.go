@@ -74,7 +74,7 @@ func (p *Plan) findFiles(ctx context.Context, data []manifest) (*fileList, error
 		}
 		filter := files.residuals[file.Residual]
 		if residualsSize += int64(filter.size); residualsSize > maxResiduals {
-			return refusal("the plan would repeat the filter for each file, in more than %d MiB", maxResiduals>>20)
+			return unsupportedError("the plan would repeat the filter for each file, in more than %d MiB", maxResiduals>>20)
 		}
 		if err := files.add(ctx, p.memory, file); err != nil {
 			return err
@@ -97,7 +97,7 @@ func (p *Plan) findFiles(ctx context.Context, data []manifest) (*fileList, error
 // addResidual returns the position of a file's residual filter. Files share the text of equal filters.
 func (p *Plan) addResidual(ctx context.Context, files *fileList, e *entry) (int, error) {
 	const overhead = 160
-	evaluate, results := e.spec.ofPartition(e.partition), binary.AppendVarint(nil, int64(e.spec.id))
+	evaluate, results := e.spec.partitionEvaluator(e.partition), binary.AppendVarint(nil, int64(e.spec.id))
 	filter := p.filter.root.residual(func(c *comparison) outcomes {
 		result := evaluate(c)
 		results = append(results, byte(slices.Index([]outcomes{{match: true}, {fail: true}, {match: true, fail: true}}, result)+1))
@@ -150,7 +150,7 @@ func (p *Plan) selectEntry(m manifest, spec *partitioning, read iceberg.Manifest
 		r.cautious = isDelete
 		return c.outcomesFor(r)
 	}
-	if !p.filter.root.mayMatch(spec.ofPartition(partition), false) || !p.filter.root.mayMatch(byStatistics, false) {
+	if !p.filter.root.mayMatch(spec.partitionEvaluator(partition), false) || !p.filter.root.mayMatch(byStatistics, false) {
 		return nil
 	}
 	e := &entry{file: file, spec: spec, stats: stats, partition: partition, sequence: read.SequenceNum()}

@@ -35,7 +35,7 @@ type filter struct {
 // countLiterals returns an error if the filter has too many literals with n further ones.
 func (f *filter) countLiterals(n int) error {
 	if f.literals += n; f.literals > maxLiterals {
-		return refusal("the filter has more than %d literals, with those for partition fields", maxLiterals)
+		return unsupportedError("the filter has more than %d literals, with those for partition fields", maxLiterals)
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (f *filter) parseExpression(value any, depth int) (*expression, error) {
 	case value == false, kind == "false", kind == "literal" && predicate["value"] == false:
 		return alwaysFalse, nil
 	case !isObject:
-		return nil, fmt.Errorf("expected a predicate, got %s", quoteStart(value))
+		return nil, fmt.Errorf("expected a predicate, got %s", truncatedJSON(value))
 	case kind == "not":
 		child, err := f.parseExpression(predicate["child"], depth+1)
 		return negate(child), err
@@ -100,9 +100,9 @@ func (f *filter) parseExpression(value any, depth int) (*expression, error) {
 		right, err := f.parseExpression(predicate["right"], depth+1)
 		return combine(kind, left, right), err
 	}
-	values := firstMember(predicate, "value", "values", "right")
+	values := firstField(predicate, "value", "values", "right")
 	if object, ok := values.(map[string]any); ok {
-		values = firstMember(object, "value", "values")
+		values = firstField(object, "value", "values")
 	}
 	list, _ := values.([]any)
 	if err := f.countLiterals(len(list)); err != nil {
@@ -137,7 +137,7 @@ func (f *filter) parseOther(operation iceberg.Operation, predicate map[string]an
 		return e
 	}
 	c := &comparison{column: &column{NestedField: iceberg.NestedField{Type: result}}, transform: transform, operation: operation}
-	if _, err := c.parseLiterals(firstMember(predicate, "value", "values")); err == nil {
+	if _, err := c.parseLiterals(firstField(predicate, "value", "values")); err == nil {
 		e.comparison = c
 		f.comparisons[e.source.ID] = append(f.comparisons[e.source.ID], c)
 	}
@@ -149,29 +149,29 @@ func (f *filter) parseOther(operation iceberg.Operation, predicate map[string]an
 func (f *filter) parseComparison(kind string, predicate map[string]any) (*expression, error) {
 	operation, known := operations[kind]
 	if !known {
-		return nil, fmt.Errorf("unknown type %s", quoteStart(predicate["type"]))
+		return nil, fmt.Errorf("unknown type %s", truncatedJSON(predicate["type"]))
 	}
 	field, err := f.columns.findOperand(predicate)
 	if err != nil || field == nil || f.columns.comparable[field.ID] == nil {
 		return nil, err
 	}
-	value := firstMember(predicate, "value", "values", "right")
+	value := firstField(predicate, "value", "values", "right")
 	if object, ok := value.(map[string]any); ok {
 		dataType := object["data-type"]
 		isLiteral := object["type"] == "literal" || object["type"] == "literals"
 		if !isLiteral || dataType != nil && dataType != field.Type.String() {
 			return nil, nil
 		}
-		value = firstMember(object, "value", "values")
+		value = firstField(object, "value", "values")
 	}
 	c, name := &comparison{column: f.columns.comparable[field.ID], operation: operation}, f.columns.fullName(field)
-	member, err := c.parseLiterals(value)
+	literalsJSON, err := c.parseLiterals(value)
 	if err != nil {
 		return nil, fmt.Errorf("column %q: %w", name, err)
 	}
 	c.matching, c.failing = newCondition(operation, c.literals), newCondition(operation.Negate(), c.literals)
 	f.comparisons[field.ID] = append(f.comparisons[field.ID], c)
-	return &expression{comparison: c, source: field, text: f.residualText(c, kind, name, member)}, nil
+	return &expression{comparison: c, source: field, text: f.residualText(c, kind, name, literalsJSON)}, nil
 }
 
 // residualText returns the JSON of a comparison in a residual filter.
@@ -196,7 +196,7 @@ func (f *filter) residualText(c *comparison, kind, name, literals string) []byte
 
 // parseLiterals sets the literals of the comparison. It returns them as a member of the residual filter, after a comma.
 // They keep the form in which the client sent them, so that it converts them as it does without the server.
-func (c *comparison) parseLiterals(value any) (member string, _ error) {
+func (c *comparison) parseLiterals(value any) (literalsJSON string, _ error) {
 	values, isList := []any{value}, false
 	switch c.operation {
 	case iceberg.OpIsNull, iceberg.OpNotNull, iceberg.OpIsNan, iceberg.OpNotNan:
@@ -207,7 +207,7 @@ func (c *comparison) parseLiterals(value any) (member string, _ error) {
 		}
 	case iceberg.OpIn, iceberg.OpNotIn:
 		if values, isList = value.([]any); !isList {
-			return "", fmt.Errorf("expected a list of literals, got %s", quoteStart(value))
+			return "", fmt.Errorf("expected a list of literals, got %s", truncatedJSON(value))
 		}
 	}
 	texts := make([]rawjson.Value, len(values))
@@ -235,7 +235,7 @@ func (c *columns) findOperand(predicate map[string]any) (*iceberg.NestedField, e
 	if name, ok := predicate["term"].(string); ok {
 		return c.find(name)
 	}
-	operand := firstMember(predicate, "term", "child", "left")
+	operand := firstField(predicate, "term", "child", "left")
 	if operand == nil {
 		return nil, errors.New("a predicate has no operand")
 	}
@@ -250,12 +250,12 @@ func (c *columns) findOperand(predicate map[string]any) (*iceberg.NestedField, e
 		}
 		return nil, fmt.Errorf("column %s does not exist in schema %d", number, c.schema.ID)
 	}
-	name, _ := firstMember(reference, "name", "term").(string)
+	name, _ := firstField(reference, "name", "term").(string)
 	return c.find(name)
 }
 
-// firstMember returns the first value that is not null among the named members of a JSON object.
-func firstMember(object map[string]any, names ...string) any {
+// firstField returns the first value that is not null among the named members of a JSON object.
+func firstField(object map[string]any, names ...string) any {
 	for _, name := range names {
 		if value := object[name]; value != nil {
 			return value

@@ -99,11 +99,11 @@ func (index *scanIndex) sections(filterSize int) (sections [][2]int) {
 // addSample returns the bytes that it has added.
 func (index *scanIndex) addSample(location string) (size int) {
 	const perEntry = 64
-	folder, _ := path.Split(location)
-	if _, exists := index.samples[folder]; exists || location == "" {
+	dir, _ := path.Split(location)
+	if _, exists := index.samples[dir]; exists || location == "" {
 		return 0
 	}
-	index.samples[folder] = location
+	index.samples[dir] = location
 	return perEntry + len(location)
 }
 
@@ -160,11 +160,11 @@ func checkCounts(all []manifest, limit int64, noun string) error {
 	var total int64
 	for _, m := range all {
 		if total += m.files(); m.files() > manifests.MaxRecords {
-			return refusal("the manifest %s has more than %d files", m.FilePath(), manifests.MaxRecords)
+			return unsupportedError("the manifest %s has more than %d files", m.FilePath(), manifests.MaxRecords)
 		}
 	}
 	if total > limit {
-		return refusal("its manifests have %d files, and the limit is %d %s", total, limit, noun)
+		return unsupportedError("its manifests have %d files, and the limit is %d %s", total, limit, noun)
 	}
 	return nil
 }
@@ -190,7 +190,7 @@ func (p *Plan) findManifests(ctx context.Context, files iceio.IO, snapshot *tabl
 		if err := cmp.Or(err, ctx.Err()); err != nil {
 			return nil, err
 		}
-		if p.filter.root.mayMatch(spec.ofManifest(file), false) {
+		if p.filter.root.mayMatch(spec.manifestEvaluator(file), false) {
 			found = append(found, manifest{file, addedBy})
 		}
 	}

@@ -36,7 +36,7 @@ func parseLiteral(value any, t iceberg.Type) (l literal, err error) {
 		l, ok = parseString(value, t)
 	}
 	if !ok {
-		return l, fmt.Errorf("%s is not a value of type %s", quoteStart(value), t)
+		return l, fmt.Errorf("%s is not a value of type %s", truncatedJSON(value), t)
 	}
 	return l, nil
 }
@@ -157,8 +157,8 @@ func fromUnits(units *big.Int, t iceberg.Type) iceberg.Literal {
 	return value
 }
 
-// quoteStart returns the first bytes of a value's JSON, for an error message.
-func quoteStart(value any) string {
+// truncatedJSON returns the first bytes of a value's JSON, for an error message.
+func truncatedJSON(value any) string {
 	const maxLength = 64
 	text, _ := json.Marshal(value)
 	if len(text) > maxLength {

@@ -42,7 +42,7 @@ func (r *manifestReader) readList(ctx context.Context, files iceio.IO, snapshot 
 		}
 	}
 	if len(list) > r.maxManifests {
-		return nil, refusal("it has %d manifests, more than %d", len(list), r.maxManifests)
+		return nil, unsupportedError("it has %d manifests, more than %d", len(list), r.maxManifests)
 	}
 	return list, err
 }
@@ -98,7 +98,7 @@ func (r *manifestReader) decode(ctx context.Context, noun string, files iceio.IO
 		_, isStorage := errors.AsType[*fault.Error](err)
 		_, isBusy := errors.AsType[*runtime.Error](err)
 		if limit, ok := errors.AsType[*manifests.LimitError](err); ok {
-			err = refusal("the %s %s has more than %d %s", noun, location, limit.Limit, limit.Unit)
+			err = unsupportedError("the %s %s has more than %d %s", noun, location, limit.Limit, limit.Unit)
 		} else if err != nil && !isStorage && !isBusy {
 			err = cmp.Or(ctx.Err(), fault.Wrap(err, fault.Unsupported, "the %s %s cannot be decoded", noun, location))
 		}

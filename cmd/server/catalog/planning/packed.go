@@ -61,7 +61,7 @@ func (p *packed[T]) add(ctx context.Context, memory *lease, value *T) error {
 		return fmt.Errorf("encode a file: %w", err)
 	}
 	if len(line) > maxPartSize {
-		return refusal("the description of one file has more than %d MiB", maxPartSize>>20)
+		return unsupportedError("the description of one file has more than %d MiB", maxPartSize>>20)
 	}
 	p.count++
 	if p.pending = append(append(p.pending, line...), '\n'); len(p.pending) < blockSize {

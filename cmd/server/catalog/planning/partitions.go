@@ -105,8 +105,8 @@ func (p *partitioning) isUnpartitioned() bool {
 	return !slices.ContainsFunc(p.fields, func(f *partitionField) bool { return f.Transform != iceberg.VoidTransform{} })
 }
 
-// ofManifest returns the evaluator for the rows in a manifest.
-func (p *partitioning) ofManifest(manifest iceberg.ManifestFile) evaluator {
+// manifestEvaluator returns the evaluator for the rows in a manifest.
+func (p *partitioning) manifestEvaluator(manifest iceberg.ManifestFile) evaluator {
 	summaries := manifest.Partitions()
 	return p.evaluator(func(position int) valueRange {
 		if len(summaries) != len(p.fields) {
@@ -118,8 +118,8 @@ func (p *partitioning) ofManifest(manifest iceberg.ManifestFile) evaluator {
 	})
 }
 
-// ofPartition returns the evaluator for the rows in a partition. Its values are by field ID.
-func (p *partitioning) ofPartition(values map[int]any) evaluator {
+// partitionEvaluator returns the evaluator for the rows in a partition. Its values are by field ID.
+func (p *partitioning) partitionEvaluator(values map[int]any) evaluator {
 	return p.evaluator(func(position int) valueRange {
 		if value, ok := values[p.fields[position].FieldID]; ok {
 			return rangeOfValue(p.fields[position].valueType, value)

@@ -63,8 +63,8 @@ func parseScan(m table.Metadata, body string) (*planning.Scan, error) {
 }
 
 // predicate returns the JSON of a predicate about a column. members are further members of the JSON object.
-func predicate(kind, column, members string) string {
-	return fmt.Sprintf(`{"type":%q,"term":%q%s}`, kind, column, members)
+func predicate(kind, column, fields string) string {
+	return fmt.Sprintf(`{"type":%q,"term":%q%s}`, kind, column, fields)
 }
 
 // validFilters has filters of all types for columns of all types.

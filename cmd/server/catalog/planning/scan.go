@@ -106,8 +106,10 @@ func (s *Scan) findSchemaAndSnapshot(metadata Table) (schema *iceberg.Schema, sn
 // useClientPlanning ends the message of each refusal.
 const useClientPlanning = "Use client planning: set scan-planning-mode to client"
 
-// refusal returns the error for a scan that the server does not plan.
-func refusal(reason string, args ...any) error { return fault.New(fault.Unsupported, reason, args...) }
+// unsupportedError returns the error for a scan that the server does not plan.
+func unsupportedError(reason string, args ...any) error {
+	return fault.New(fault.Unsupported, reason, args...)
+}
 
 // planError converts an error of planning to an error for the client. The message omits the text of iceberg-go's errors,
 // which can contain parts of a file that the client may not read.

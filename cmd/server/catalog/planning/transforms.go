@@ -22,7 +22,7 @@ func project(transform iceberg.Transform, operation iceberg.Operation, literals 
 		if isBucket {
 			return nil
 		}
-		operation, literals = withEquality(operation, literals[0])
+		operation, literals = makeInclusive(operation, literals[0])
 	case iceberg.OpNotStartsWith:
 		if isBucket {
 			return nil
@@ -48,19 +48,19 @@ func project(transform iceberg.Transform, operation iceberg.Operation, literals 
 	return newCondition(operation, projected)
 }
 
-// withEquality replaces < by <=, and > by >=, because a transform gives neighbouring values the same result.
-func withEquality(operation iceberg.Operation, l literal) (iceberg.Operation, []literal) {
+// makeInclusive replaces < by <=, and > by >=, because a transform gives neighbouring values the same result.
+func makeInclusive(operation iceberg.Operation, l literal) (iceberg.Operation, []literal) {
 	switch operation {
 	case iceberg.OpLT:
-		return iceberg.OpLTEQ, []literal{exactly(neighbour(l.high, -1))}
+		return iceberg.OpLTEQ, []literal{exactly(neighbor(l.high, -1))}
 	case iceberg.OpGT:
-		return iceberg.OpGTEQ, []literal{exactly(neighbour(l.low, 1))}
+		return iceberg.OpGTEQ, []literal{exactly(neighbor(l.low, 1))}
 	}
 	return operation, []literal{l}
 }
 
-// neighbour returns the next value of a type in a direction, or the value itself if there is no such value.
-func neighbour(value iceberg.Literal, direction int64) iceberg.Literal {
+// neighbor returns the next value of a type in a direction, or the value itself if there is no such value.
+func neighbor(value iceberg.Literal, direction int64) iceberg.Literal {
 	if value == nil {
 		return nil
 	}

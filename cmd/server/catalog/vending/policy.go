@@ -39,8 +39,8 @@ type statement struct {
 
 type condition struct{ StringLike map[string][]string }
 
-// folder is a folder in S3. An empty key is the whole bucket.
-type folder struct{ location, bucket, key string }
+// directory is a directory in S3. An empty key is the whole bucket.
+type directory struct{ location, bucket, key string }
 
 var (
 	bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]*$`)
@@ -50,9 +50,9 @@ var (
 )
 
 // policy returns the session policy for the objects in some folders.
-func (d policyDialect) policy(folders []folder, writable bool) (string, error) {
+func (d policyDialect) policy(dirs []directory, writable bool) (string, error) {
 	keys := map[string][]string{} // by the ARN of the bucket
-	for _, f := range folders {
+	for _, f := range dirs {
 		pattern, err := d.keyPattern(f)
 		if err != nil {
 			return "", err
@@ -73,7 +73,7 @@ func (d policyDialect) policy(folders []folder, writable bool) (string, error) {
 }
 
 // keyPattern returns the pattern for the keys in a folder.
-func (d policyDialect) keyPattern(f folder) (string, error) {
+func (d policyDialect) keyPattern(f directory) (string, error) {
 	switch {
 	case !bucketName.MatchString(f.bucket):
 		return "", errors.New("the name of the bucket is invalid")

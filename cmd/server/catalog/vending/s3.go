@@ -111,19 +111,19 @@ func clientSettings(region, endpoint string, fileIO map[string]string) map[strin
 
 var s3Location = regexp.MustCompile(`(?s)^(?i:s3[an]?)://([^/]*)/?(.*)$`)
 
-// foldersInS3 returns the folders of a table that are in S3.
-func foldersInS3(storage catalog.Storage) (folders []folder) {
+// s3Dirs returns the folders of a table that are in S3.
+func s3Dirs(storage catalog.Storage) (dirs []directory) {
 	for _, location := range append([]string{storage.Location}, storage.Folders...) {
 		if match := s3Location.FindStringSubmatch(strings.TrimRight(location, "/")); match != nil {
-			folders = append(folders, folder{location: match[0], bucket: match[1], key: match[2]})
+			dirs = append(dirs, directory{location: match[0], bucket: match[1], key: match[2]})
 		}
 	}
-	return folders
+	return dirs
 }
 
 // Check implements catalog.LimitedCredentials. It returns an error if no policy can describe the folders of a table.
 func (s *S3) Check(storage catalog.Storage) error {
-	_, err := s.dialect.policy(foldersInS3(storage), storage.Writable)
+	_, err := s.dialect.policy(s3Dirs(storage), storage.Writable)
 	return err
 }
 
@@ -133,17 +133,17 @@ func (s *S3) Lifetime() time.Duration { return s.config.Lifetime }
 // Vend returns the same credentials for each folder of a table that is in S3. Each prefix ends with a slash, because clients
 // use a credential for every path that begins with its prefix.
 func (s *S3) Vend(ctx context.Context, storage catalog.Storage) ([]generated.StorageCredential, error) {
-	folders := foldersInS3(storage)
-	if len(folders) == 0 {
+	dirs := s3Dirs(storage)
+	if len(dirs) == 0 {
 		return nil, nil
 	}
-	policy, err := s.dialect.policy(folders, storage.Writable)
+	policy, err := s.dialect.policy(dirs, storage.Writable)
 	if err != nil {
-		return nil, refusal(folders[0].location, err)
+		return nil, forbiddenError(dirs[0].location, err)
 	}
 	issued, err := s.session(ctx, sessionKey{runtime.Principal(ctx), policy})
 	if err != nil {
-		return nil, stsError(folders[0].location, err)
+		return nil, stsError(dirs[0].location, err)
 	}
 	config := map[string]string{
 		iceio.S3AccessKeyID: issued.accessKey, iceio.S3SecretAccessKey: issued.secretKey, iceio.S3SessionToken: issued.token,
@@ -151,8 +151,8 @@ func (s *S3) Vend(ctx context.Context, storage catalog.Storage) ([]generated.Sto
 		"client.refresh-credentials-endpoint": storage.CredentialsPath(),
 	}
 	maps.Copy(config, s.settings)
-	credentials := make([]generated.StorageCredential, len(folders))
-	for i, f := range folders {
+	credentials := make([]generated.StorageCredential, len(dirs))
+	for i, f := range dirs {
 		credentials[i] = generated.StorageCredential{Prefix: f.location + "/", Config: config}
 	}
 	return credentials, nil

@@ -64,8 +64,8 @@ func sessionName(principal string) string {
 	return name[:min(len(name), 64)]
 }
 
-// refusal returns the error for a location that no policy can describe.
-func refusal(location string, reason error) error {
+// forbiddenError returns the error for a location that no policy can describe.
+func forbiddenError(location string, reason error) error {
 	return fault.New(fault.Forbidden, "Cannot issue credentials for %s: %w", location, reason)
 }
 
@@ -91,7 +91,7 @@ func stsError(location string, err error) error {
 	}
 	switch code {
 	case "PackedPolicyTooLarge":
-		return refusal(location, packedSizeError(err))
+		return forbiddenError(location, packedSizeError(err))
 	case "AccessDenied", "InvalidClientTokenId", "SignatureDoesNotMatch", "ExpiredToken", "RegionDisabledException",
 		"ValidationError", "InvalidParameterValue", "MalformedPolicyDocument":
 		return fault.Wrap(err, fault.Denied, "Cannot issue credentials for %s: the token service refuses this server (%s)", location, code)

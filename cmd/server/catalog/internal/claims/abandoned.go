@@ -16,7 +16,7 @@ const concurrentListings = 32
 type abandonedClaims struct {
 	keeper *Keeper
 	// upcoming has the claims of dropped tables whose folders may be needed next.
-	upcoming folderList
+	upcoming claimList
 	listings map[string]*listing
 }
 
@@ -25,8 +25,8 @@ type listing struct {
 	err     error
 }
 
-func (k *Keeper) abandonedAmong(claims folderList) *abandonedClaims {
-	return &abandonedClaims{k, slices.DeleteFunc(claims.inState(database.Dropped), isOfNamespace), map[string]*listing{}}
+func (k *Keeper) abandonedAmong(claims claimList) *abandonedClaims {
+	return &abandonedClaims{k, slices.DeleteFunc(claims.inState(database.Dropped), isNamespaceClaim), map[string]*listing{}}
 }
 
 // has reports whether a claim is abandoned.
@@ -36,14 +36,14 @@ func (a *abandonedClaims) has(ctx context.Context, claim database.Claim) (bool, 
 	}
 	if a.listings[listingKey(claim)] == nil {
 		count := min(len(a.upcoming), concurrentListings)
-		a.list(ctx, append(folderList{claim}, a.upcoming[:count]...))
+		a.list(ctx, append(claimList{claim}, a.upcoming[:count]...))
 		a.upcoming = a.upcoming[count:]
 	}
 	result := a.listings[listingKey(claim)]
 	return result.isEmpty, result.err
 }
 
-func (a *abandonedClaims) list(ctx context.Context, claims folderList) {
+func (a *abandonedClaims) list(ctx context.Context, claims claimList) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, claim := range claims {

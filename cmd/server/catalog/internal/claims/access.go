@@ -47,19 +47,19 @@ func (k *Keeper) SetRules(rules *Rules) { k.rules.Store(rules) }
 func (k *Keeper) hasRules() bool { return k.rules.Load() != nil }
 
 // allows reports whether the principal has a right.
-func (k *Keeper) allows(ctx context.Context, right Right) (bool, error) {
+func (k *Keeper) allows(ctx context.Context, perm Right) (bool, error) {
 	if rules := k.rules.Load(); rules != nil {
-		return rules.Allows(ctx, right)
+		return rules.Allows(ctx, perm)
 	}
 	return true, nil
 }
 
 // allowsAll is allows for the pattern of a merged claim. If the rules know no patterns, the result is false: they could
 // allow the text "tmp_*" although they deny one of the names.
-func (k *Keeper) allowsAll(ctx context.Context, right Right) (bool, error) {
+func (k *Keeper) allowsAll(ctx context.Context, perm Right) (bool, error) {
 	rules := k.rules.Load()
 	if rules != nil && rules.AllowsAll != nil {
-		return rules.AllowsAll(ctx, right)
+		return rules.AllowsAll(ctx, perm)
 	}
 	return rules == nil, nil
 }
@@ -90,7 +90,7 @@ func (k *Keeper) accessToClaim(ctx context.Context, claim database.Claim) (fileA
 	if claim.Name == "" {
 		return k.accessToRoot(ctx)
 	}
-	if claim.Principal == ofMergedClaim {
+	if claim.Principal == mergedPrincipal {
 		return greatestAccess(ctx, k.allowsAll, claim.Kind, entry.Identifier{Namespace: claim.Namespace, Name: claim.Name})
 	}
 	if claim.Principal == principalID(ctx) { // the right to create a table includes its first files

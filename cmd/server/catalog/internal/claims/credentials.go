@@ -24,7 +24,7 @@ type Storage struct {
 	Folders                          []string
 }
 
-func (s Storage) allFolders() []string { return append([]string{s.Location}, s.Folders...) }
+func (s Storage) allDirs() []string { return append([]string{s.Location}, s.Folders...) }
 
 // Issuer has the methods of catalog.Credentials. Check and Lifetime are optional.
 type Issuer struct {

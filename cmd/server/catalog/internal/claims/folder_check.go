@@ -14,9 +14,9 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// folderCheck accepts or refuses all claims on one resolved folder. Thousands of tables can have the same data path, so it reads
+// dirCheck accepts or refuses all claims on one resolved folder. Thousands of tables can have the same data path, so it reads
 // the claims around the folder once, and searches the storage once.
-type folderCheck struct {
+type dirCheck struct {
 	keeper  *Keeper
 	path    string
 	selects func(database.Claim) bool
@@ -24,20 +24,20 @@ type folderCheck struct {
 	// a table of its namespace may get the folder in the meantime, and then shares it.
 	isFinal bool
 
-	around folderList
-	// rivals has the few claims of around that decide about overlaps.
-	rivals folderList
+	around claimList
+	// contenders has the few claims of around that decide about overlaps.
+	contenders claimList
 	// accepted has the spellings of the folder that a table of the namespace may use for certain.
 	accepted map[string]bool
-	contents map[string]*folderContent
+	contents map[string]*dirContent
 	// unknownTables has the results of findUnknownTable by spelling.
 	unknownTables map[string]string
 	// isTaken is true if an effective claim keeps other namespaces out of the folder.
 	isTaken bool
 
 	refused []RefusedFolder
-	// isOpen is true if a claim needs another turn.
-	isOpen bool
+	// isPending is true if a claim needs another turn.
+	isPending bool
 }
 
 // verdict is the result of the check of a claim.
@@ -49,12 +49,12 @@ type verdict struct {
 }
 
 // run checks the claims. If the storage fails for a table, run continues with the others, and returns that error at the end.
-func (f *folderCheck) run(ctx context.Context) (failure error) {
-	f.accepted, f.contents, f.unknownTables = map[string]bool{}, map[string]*folderContent{}, map[string]string{}
+func (f *dirCheck) run(ctx context.Context) (failure error) {
+	f.accepted, f.contents, f.unknownTables = map[string]bool{}, map[string]*dirContent{}, map[string]string{}
 	if err := f.readAround(ctx, f.keeper.db.Read()); err != nil {
 		return err
 	}
-	var queue folderList
+	var queue claimList
 	for _, claim := range f.around {
 		if claim.Path == f.path && f.selects(claim) && awaitsVerdict(claim) {
 			queue = append(queue, claim)
@@ -72,7 +72,7 @@ func (f *folderCheck) run(ctx context.Context) (failure error) {
 				return cmp.Or(f.store(ctx, verdicts), err)
 			case v.reason == awaitsOthers: // Run repeats the check until it has read all metadata
 			case v.reason == noOwnFiles && !f.isFinal, v.reason != "" && f.isEvidence(claim):
-				f.isOpen = true
+				f.isPending = true
 			default:
 				verdicts = append(verdicts, v)
 			}
@@ -95,13 +95,13 @@ func isStorageFailure(err error) bool {
 
 // isEvidence reports whether the checks of live tables may still need the claim of a staged or dropped table. A refusal
 // deletes such a claim, so it waits for those checks.
-func (f *folderCheck) isEvidence(claim database.Claim) bool {
+func (f *dirCheck) isEvidence(claim database.Claim) bool {
 	return isEffective(claim) && !claim.IsLive() && (f.keeper.hasUnreadMetadata.Load() || slices.ContainsFunc(f.around, func(o database.Claim) bool {
 		return o.State == database.Unchecked || o.IsLive() && needsCheck(o)
 	}))
 }
 
-func (f *folderCheck) readAround(ctx context.Context, r *database.Reader) (err error) {
+func (f *dirCheck) readAround(ctx context.Context, r *database.Reader) (err error) {
 	if f.around, err = r.ClaimsAround(ctx, f.path); err != nil {
 		return err
 	}
@@ -110,28 +110,28 @@ func (f *folderCheck) readAround(ctx context.Context, r *database.Reader) (err e
 		isLocation bool
 	}
 	owners := map[group][]string{}
-	f.rivals = nil
+	f.contenders = nil
 	for _, o := range f.around {
 		// Of two owners, at least one differs from the owner of the checked claim.
 		g := group{database.EncodeNamespace(o.Namespace), o.Purpose == database.ForLocation}
 		if len(owners[g]) < 2 && !slices.Contains(owners[g], o.OwnerID) && f.counts(o) {
-			owners[g], f.rivals = append(owners[g], o.OwnerID), append(f.rivals, o)
+			owners[g], f.contenders = append(owners[g], o.OwnerID), append(f.contenders, o)
 		}
 	}
 	return distrustOldClaims(ctx, r, f.around)
 }
 
 // counts reports whether a claim around the folder can show an owner of its files.
-func (f *folderCheck) counts(o database.Claim) bool {
-	return !f.keeper.containsWarehouse(o) && (!isOfNamespace(o) || database.IsWithin(o.Path, f.path))
+func (f *dirCheck) counts(o database.Claim) bool {
+	return !f.keeper.containsWarehouse(o) && (!isNamespaceClaim(o) || database.IsWithin(o.Path, f.path))
 }
 
 // findOverlap returns the reason why the claims of others forbid the folder, or an empty text.
-func (f *folderCheck) findOverlap(claim database.Claim) string {
+func (f *dirCheck) findOverlap(claim database.Claim) string {
 	if f.keeper.containsWarehouse(claim) {
 		return "it contains the warehouse"
 	}
-	for _, other := range f.rivals {
+	for _, other := range f.contenders {
 		isShared := slices.Equal(other.Namespace, claim.Namespace) && (other.Purpose != database.ForLocation || wasProbablyChecked(claim))
 		if other.OwnerID != claim.OwnerID && !isShared {
 			return fmt.Sprintf("it overlaps with %s of the %s %s", other.Location, other.Kind, cmp.Or(ownerName(other), "that was dropped"))
@@ -141,7 +141,7 @@ func (f *folderCheck) findOverlap(claim database.Claim) string {
 }
 
 // judge returns the verdict of the database and the storage on a claim.
-func (f *folderCheck) judge(ctx context.Context, claim database.Claim) (v verdict, err error) {
+func (f *dirCheck) judge(ctx context.Context, claim database.Claim) (v verdict, err error) {
 	if v = (verdict{claim: claim, reason: f.findOverlap(claim)}); v.reason != "" {
 		return v, nil
 	}
@@ -177,18 +177,18 @@ func (f *folderCheck) judge(ctx context.Context, claim database.Claim) (v verdic
 }
 
 // findUnknownTable describes a table in the storage that has none of the claims around the folder, or returns an empty text.
-func (f *folderCheck) findUnknownTable(claim database.Claim) string {
+func (f *dirCheck) findUnknownTable(claim database.Claim) string {
 	if _, isKnown := f.unknownTables[claim.Location]; !isKnown {
 		known := slices.DeleteFunc(f.around.held(), func(o database.Claim) bool { return isDistrusted(o) || !f.counts(o) })
-		f.unknownTables[claim.Location] = f.contents[claim.Location].otherTable(func(folder string) bool {
-			return slices.ContainsFunc(known, func(o database.Claim) bool { return hasMetadataIn(o, folder) })
+		f.unknownTables[claim.Location] = f.contents[claim.Location].otherTable(func(dir string) bool {
+			return slices.ContainsFunc(known, func(o database.Claim) bool { return hasMetadataIn(o, dir) })
 		})
 	}
 	return f.unknownTables[claim.Location]
 }
 
 // judgeByMetadata compares the content of the folder with the metadata of a claim's owner.
-func (f *folderCheck) judgeByMetadata(ctx context.Context, e *database.Entry, claim database.Claim) (state database.ClaimState, reason string, err error) {
+func (f *dirCheck) judgeByMetadata(ctx context.Context, e *database.Entry, claim database.Claim) (state database.ClaimState, reason string, err error) {
 	k := f.keeper
 	stored, release, err := entry.ReadInBackground(ctx, k.files, e.Kind, e.MetadataLocation)
 	defer release()
@@ -199,7 +199,7 @@ func (f *folderCheck) judgeByMetadata(ctx context.Context, e *database.Entry, cl
 	if err != nil {
 		return "", "", err
 	}
-	if state = database.Earlier; k.foldersOf(file).index(claim.Location) >= 0 {
+	if state = database.Earlier; k.dirsOf(file).index(claim.Location) >= 0 {
 		state = database.Current
 	}
 	if f.accepted[claim.Location] {
@@ -215,7 +215,7 @@ func (f *folderCheck) judgeByMetadata(ctx context.Context, e *database.Entry, cl
 }
 
 // store stores verdicts, and reports the refusals.
-func (f *folderCheck) store(ctx context.Context, verdicts []verdict) error {
+func (f *dirCheck) store(ctx context.Context, verdicts []verdict) error {
 	if len(verdicts) == 0 {
 		return nil
 	}
@@ -257,7 +257,7 @@ func (f *folderCheck) store(ctx context.Context, verdicts []verdict) error {
 }
 
 // storeVerdict returns false if the verdict no longer applies, because a request or another node has changed the claim.
-func (f *folderCheck) storeVerdict(ctx context.Context, tx *database.Tx, v *verdict) (bool, error) {
+func (f *dirCheck) storeVerdict(ctx context.Context, tx *database.Tx, v *verdict) (bool, error) {
 	e, err := tx.LockEntry(ctx, v.claim.OwnerID)
 	if err != nil {
 		return false, err

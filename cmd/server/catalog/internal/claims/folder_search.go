@@ -22,9 +22,9 @@ const (
 	awaitsOthers  = "it may have files of a table whose metadata is unread"
 )
 
-// folderContent is the result of a search in the storage. Releases without claims kept no record of dropped tables, so only
+// dirContent is the result of a search in the storage. Releases without claims kept no record of dropped tables, so only
 // their metadata files show them.
-type folderContent struct {
+type dirContent struct {
 	isIncomplete bool
 	// files has the locations of the files in the searched folder.
 	files []string
@@ -33,23 +33,23 @@ type folderContent struct {
 }
 
 // search lists a folder, and the usual metadata folders of tables that would contain it.
-func (k *Keeper) search(ctx context.Context, claim database.Claim) (*folderContent, error) {
+func (k *Keeper) search(ctx context.Context, claim database.Claim) (*dirContent, error) {
 	scheme, rest, _ := strings.Cut(claim.Path, "://")
 	name, _, _ := strings.Cut(rest, "/")
 	bucket := scheme + "://" + name + "/"
-	content := &folderContent{metadata: map[string]string{}}
-	list := func(folder database.Claim, isAround bool) error {
+	content := &dirContent{metadata: map[string]string{}}
+	list := func(dir database.Claim, isAround bool) error {
 		var mu sync.Mutex // the listing can outlast a call that has timed out
 		var listed []string
 		metadata := map[string]string{}
-		isCut, err := k.hasFiles(ctx, folder, func(key string) bool {
+		truncated, err := k.hasFiles(ctx, dir, func(key string) bool {
 			mu.Lock()
 			defer mu.Unlock()
 			location := bucket + strings.TrimPrefix(key, bucket)
 			if strings.Contains(key, metadataSuffix) {
 				if file, err := k.files.Resolve(location); err != nil {
 					metadata[""] = key
-				} else if parent := files.ParentFolder(file); !isAround || parent == folder.Path {
+				} else if parent := files.ParentFolder(file); !isAround || parent == dir.Path {
 					metadata[parent] = key
 				}
 			}
@@ -59,7 +59,7 @@ func (k *Keeper) search(ctx context.Context, claim database.Claim) (*folderConte
 		mu.Lock()
 		defer mu.Unlock()
 		maps.Copy(content.metadata, metadata)
-		content.files, content.isIncomplete = listed, content.isIncomplete || isCut
+		content.files, content.isIncomplete = listed, content.isIncomplete || truncated
 		return err
 	}
 	for _, parent := range files.ParentFolders(claim.Path) {
@@ -76,9 +76,9 @@ func (k *Keeper) search(ctx context.Context, claim database.Claim) (*folderConte
 }
 
 // otherTable describes a table whose metadata is in a folder for which isKnown returns false. Without one, the result is empty.
-func (f *folderContent) otherTable(isKnown func(folder string) bool) string {
-	for folder, file := range f.metadata {
-		if !isKnown(folder) {
+func (f *dirContent) otherTable(isKnown func(dir string) bool) string {
+	for dir, file := range f.metadata {
+		if !isKnown(dir) {
 			return "it overlaps with the table that has the metadata file " + file
 		}
 	}
@@ -86,28 +86,28 @@ func (f *folderContent) otherTable(isKnown func(folder string) bool) string {
 }
 
 // hasMetadataIn reports whether a claim explains the metadata files in a resolved folder.
-func hasMetadataIn(claim database.Claim, folder string) bool {
+func hasMetadataIn(claim database.Claim, dir string) bool {
 	switch claim.Purpose {
 	case database.ForLocation:
-		return !isOfNamespace(claim) && database.IsWithin(folder, claim.Path)
+		return !isNamespaceClaim(claim) && database.IsWithin(dir, claim.Path)
 	case database.ForMetadata:
-		return folder == claim.Path || folder == claim.Path+"/metadata"
+		return dir == claim.Path || dir == claim.Path+"/metadata"
 	case database.ForFile:
-		return folder == files.ParentFolder(claim.Path)
+		return dir == files.ParentFolder(claim.Path)
 	default:
 		return false
 	}
 }
 
 // checkContent returns the reason why the content of a folder forbids it for a table or view that no release has checked.
-func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim database.Claim, content *folderContent) (reason string, err error) {
-	own := k.metadataFolders(file)
-	switch reason := content.otherTable(func(folder string) bool { return slices.Contains(own, folder) }); {
+func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim database.Claim, content *dirContent) (reason string, err error) {
+	own := k.metadataDirs(file)
+	switch reason := content.otherTable(func(dir string) bool { return slices.Contains(own, dir) }); {
 	case reason != "":
 		return reason, nil
 	case content.isIncomplete:
 		return notSearchable, nil
-	case len(content.files) == 0, slices.ContainsFunc(own, func(folder string) bool { return database.IsWithin(folder, claim.Path) }):
+	case len(content.files) == 0, slices.ContainsFunc(own, func(dir string) bool { return database.IsWithin(dir, claim.Path) }):
 		return "", nil
 	}
 	if t := file.Content.Table; t != nil {
@@ -120,7 +120,7 @@ func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim databa
 
 // ownsAllFiles reports whether a table or view refers to each file in a folder that checkContent has accepted. That function
 // has already judged the metadata files.
-func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *folderContent) bool {
+func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *dirContent) bool {
 	unknown := map[string]bool{}
 	for _, location := range content.files {
 		if !strings.Contains(location, metadataSuffix) {
@@ -143,16 +143,16 @@ func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *fol
 	return len(unknown) == 0
 }
 
-// metadataFolders returns the resolved folders of a metadata file and of the files in its log.
-func (k *Keeper) metadataFolders(file entry.File) (folders []string) {
+// metadataDirs returns the resolved folders of a metadata file and of the files in its log.
+func (k *Keeper) metadataDirs(file entry.File) (dirs []string) {
 	var previous []string
 	if file.Content.Table != nil {
 		previous, _ = file.Content.Table.PreviousLocations() // a damaged log shows none
 	}
 	for _, location := range append([]string{file.MetadataLocation, file.Location + "/metadata/file"}, previous...) {
 		if resolved, err := k.files.Resolve(location); err == nil {
-			folders = append(folders, files.ParentFolder(resolved))
+			dirs = append(dirs, files.ParentFolder(resolved))
 		}
 	}
-	return folders
+	return dirs
 }

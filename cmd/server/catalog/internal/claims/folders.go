@@ -11,8 +11,8 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
 
-// folderProperties has the properties that send new files to another folder than the location.
-var folderProperties = []struct {
+// dirProperties has the properties that send new files to another folder than the location.
+var dirProperties = []struct {
 	key     string
 	purpose database.Purpose
 }{
@@ -27,7 +27,7 @@ const metadataSuffix = ".metadata.json"
 
 // HasSameFolders reports whether two versions of a table or view put their files into the same folders.
 func HasSameFolders(a, b entry.File) bool {
-	for _, p := range folderProperties {
+	for _, p := range dirProperties {
 		if a.Content.Property(p.key) != b.Content.Property(p.key) {
 			return false
 		}
@@ -35,35 +35,35 @@ func HasSameFolders(a, b entry.File) bool {
 	return a.Location == b.Location && path.Dir(a.MetadataLocation) == path.Dir(b.MetadataLocation)
 }
 
-// folderList has the folders of a table, view or namespace. A folder has an ID only if it is stored in the database.
-type folderList []database.Claim
+// claimList has the folders of a table, view or namespace. A folder has an ID only if it is stored in the database.
+type claimList []database.Claim
 
 // contains reports whether a resolved path is in one of the folders.
-func (l folderList) contains(resolved string) bool {
+func (l claimList) contains(resolved string) bool {
 	return slices.ContainsFunc(l, func(f database.Claim) bool { return database.IsWithin(resolved, f.Path) })
 }
 
 // index returns the position of the folder with exactly this spelling, or -1. Clients find their credentials by the spelling.
-func (l folderList) index(location string) int {
+func (l claimList) index(location string) int {
 	return slices.IndexFunc(l, func(f database.Claim) bool { return f.Location == location })
 }
 
 // held returns the folders that their owner may use.
-func (l folderList) held() folderList {
+func (l claimList) held() claimList {
 	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return !isEffective(f) })
 }
 
 // stored returns the folders that have a row in the database.
-func (l folderList) stored() folderList {
+func (l claimList) stored() claimList {
 	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return f.ID == "" })
 }
 
-func (l folderList) inState(state database.ClaimState) folderList {
+func (l claimList) inState(state database.ClaimState) claimList {
 	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return f.State != state })
 }
 
 // version returns the newest version of the owner that the claims reflect, or 0 if its metadata was never read.
-func (l folderList) version() (version int64) {
+func (l claimList) version() (version int64) {
 	for _, f := range l {
 		version = max(version, f.Version)
 	}
@@ -90,7 +90,7 @@ func keepsOthersOut(claim database.Claim) bool {
 	return claim.State != database.Unchecked && claim.State != database.Refused
 }
 
-func (l folderList) paths() []string {
+func (l claimList) paths() []string {
 	paths := make([]string, len(l))
 	for i, f := range l {
 		paths[i] = f.Path
@@ -115,8 +115,8 @@ func overlaps(a, b database.Claim) bool {
 	return database.IsWithin(a.Path, b.Path) || database.IsWithin(b.Path, a.Path)
 }
 
-// addFolder appends a folder, unless the list has its spelling or the catalog may not use it.
-func (k *Keeper) addFolder(l folderList, location string, purpose database.Purpose) folderList {
+// addDir appends a folder, unless the list has its spelling or the catalog may not use it.
+func (k *Keeper) addDir(l claimList, location string, purpose database.Purpose) claimList {
 	if location == "" || k.files.CheckLocation(location) != nil {
 		return l
 	}
@@ -127,54 +127,54 @@ func (k *Keeper) addFolder(l folderList, location string, purpose database.Purpo
 	return append(l, database.Claim{Path: resolved, Location: location, Purpose: purpose})
 }
 
-// addFolderOutside is addFolder, but skips a folder that the list already covers.
-func (k *Keeper) addFolderOutside(l folderList, location string, purpose database.Purpose) folderList {
+// addUncoveredDir is addFolder, but skips a folder that the list already covers.
+func (k *Keeper) addUncoveredDir(l claimList, location string, purpose database.Purpose) claimList {
 	if slices.ContainsFunc(l, func(f database.Claim) bool { return database.IsWithin(location, f.Location) }) {
 		return l
 	}
-	return k.addFolder(l, location, purpose)
+	return k.addDir(l, location, purpose)
 }
 
-// foldersOf returns the folders that a metadata file names, and the file itself if it is elsewhere.
-func (k *Keeper) foldersOf(file entry.File) folderList {
-	l := k.addFolder(nil, file.Location, database.ForLocation)
-	for _, p := range folderProperties {
-		l = k.addFolderOutside(l, file.Content.Property(p.key), p.purpose)
+// dirsOf returns the folders that a metadata file names, and the file itself if it is elsewhere.
+func (k *Keeper) dirsOf(file entry.File) claimList {
+	l := k.addDir(nil, file.Location, database.ForLocation)
+	for _, p := range dirProperties {
+		l = k.addUncoveredDir(l, file.Content.Property(p.key), p.purpose)
 	}
-	return k.addFolderOutside(l, file.MetadataLocation, database.ForFile)
+	return k.addUncoveredDir(l, file.MetadataLocation, database.ForFile)
 }
 
-// addLoggedFolders appends the locations that the log of earlier metadata files shows.
-func (k *Keeper) addLoggedFolders(l folderList, file entry.File) folderList {
+// addLoggedDirs appends the locations that the log of earlier metadata files shows.
+func (k *Keeper) addLoggedDirs(l claimList, file entry.File) claimList {
 	if file.Content.Table == nil {
 		return l
 	}
 	previous, _ := file.Content.Table.PreviousLocations() // a damaged log shows none
 	for _, logged := range previous {
 		if location, ok := strings.CutSuffix(logged[:max(strings.LastIndex(logged, "/"), 0)], "/metadata"); ok {
-			l = k.addFolderOutside(l, location, database.ForMetadata)
+			l = k.addUncoveredDir(l, location, database.ForMetadata)
 		}
 	}
 	return l
 }
 
 // containsWarehouse reports whether a folder contains all tables with a default location, also future ones.
-func (k *Keeper) containsWarehouse(folder database.Claim) bool {
+func (k *Keeper) containsWarehouse(dir database.Claim) bool {
 	warehouse, err := k.files.Resolve(k.config.Warehouse)
-	return err == nil && database.IsWithin(warehouse, folder.Path)
+	return err == nil && database.IsWithin(warehouse, dir.Path)
 }
 
-// heldFolders returns the folders that an entry may use. file is the entry's metadata file, or nil if it was not read.
-func (k *Keeper) heldFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *entry.File) (folderList, error) {
-	known, err := k.knownFolders(ctx, r, e, file)
+// heldDirs returns the folders that an entry may use. file is the entry's metadata file, or nil if it was not read.
+func (k *Keeper) heldDirs(ctx context.Context, r *database.Reader, e *database.Entry, file *entry.File) (claimList, error) {
+	known, err := k.knownDirs(ctx, r, e, file)
 	return known.held(), err
 }
 
-// knownFolders returns the claims of an entry, and the folders that a node without claims has given it. Such a node has checked
+// knownDirs returns the claims of an entry, and the folders that a node without claims has given it. Such a node has checked
 // only locations. So the other folders in the metadata file are database.Unchecked.
-func (k *Keeper) knownFolders(ctx context.Context, r *database.Reader, e *database.Entry, file *entry.File) (folderList, error) {
+func (k *Keeper) knownDirs(ctx context.Context, r *database.Reader, e *database.Entry, file *entry.File) (claimList, error) {
 	claims, err := r.ClaimsOf(ctx, e.ID)
-	known := folderList(claims)
+	known := claimList(claims)
 	if err != nil || len(known) > 0 && known.version() == e.Version {
 		return known, err
 	}
@@ -185,7 +185,7 @@ func (k *Keeper) knownFolders(ctx context.Context, r *database.Reader, e *databa
 	isTrusted := file != nil && strings.HasSuffix(file.MetadataLocation, metadataSuffix) // a client may have replaced any other file
 	if isTrusted {
 		if resolved, _ := k.files.Resolve(file.Location); location == "" || location == resolved {
-			known = k.addFolder(known, file.Location, database.ForLocation)
+			known = k.addDir(known, file.Location, database.ForLocation)
 		}
 	}
 	earlier, err := r.EarlierLocations(ctx, e)
@@ -194,28 +194,28 @@ func (k *Keeper) knownFolders(ctx context.Context, r *database.Reader, e *databa
 	}
 	for _, row := range append(earlier, database.Folders{Location: location}) {
 		if !slices.Contains(known.paths(), row.Location) {
-			known = k.addFolder(known, row.Location, database.ForLocation)
+			known = k.addDir(known, row.Location, database.ForLocation)
 		}
 	}
 	if isTrusted {
-		known = k.addUncheckedFolders(known, *file)
+		known = k.addUncheckedDirs(known, *file)
 	}
 	if resolved, err := k.files.Resolve(e.MetadataLocation); err == nil && !known.held().contains(resolved) {
-		known = k.addFolder(known, e.MetadataLocation, database.ForFile)
+		known = k.addDir(known, e.MetadataLocation, database.ForFile)
 	}
 	return known, nil
 }
 
-// addUncheckedFolders appends the folders in the properties and in the log of a metadata file.
-func (k *Keeper) addUncheckedFolders(known folderList, file entry.File) folderList {
+// addUncheckedDirs appends the folders in the properties and in the log of a metadata file.
+func (k *Keeper) addUncheckedDirs(known claimList, file entry.File) claimList {
 	count := len(known)
-	for _, f := range k.foldersOf(file) {
+	for _, f := range k.dirsOf(file) {
 		if isFromProperty(f) {
-			known = k.addFolder(known, f.Location, f.Purpose)
+			known = k.addDir(known, f.Location, f.Purpose)
 		}
 	}
 	if known.version() == 0 { // not all releases have stored the earlier locations
-		known = k.addLoggedFolders(known, file)
+		known = k.addLoggedDirs(known, file)
 	}
 	for i := count; i < len(known); i++ {
 		known[i].State = database.Unchecked
@@ -229,7 +229,7 @@ func (k *Keeper) claimsAbove(ctx context.Context, r *database.Reader, paths ...s
 	if err != nil {
 		return nil, err
 	}
-	return k.addUnrecordedClaims(ctx, r, slices.DeleteFunc(folderList(claims).held(), isOfNamespace), paths)
+	return k.addUnrecordedClaims(ctx, r, slices.DeleteFunc(claimList(claims).held(), isNamespaceClaim), paths)
 }
 
 // claimsAround returns the effective and the released claims that overlap with one of the resolved paths, also those of namespaces.
@@ -242,24 +242,24 @@ func (k *Keeper) claimsAround(ctx context.Context, r *database.Reader, paths ...
 	return k.addUnrecordedClaims(ctx, r, claims, paths)
 }
 
-func isOfNamespace(claim database.Claim) bool { return claim.Kind == database.NamespaceKind }
+func isNamespaceClaim(claim database.Claim) bool { return claim.Kind == database.NamespaceKind }
 
 // addUnrecordedClaims adds the locations and metadata files that contain one of the paths but have no claim. A node without
 // claims can write them during an upgrade. They get their claims from Run when the next node starts.
 func (k *Keeper) addUnrecordedClaims(ctx context.Context, r *database.Reader, claims []database.Claim, paths []string) ([]database.Claim, error) {
 	isAbove, recorded := map[string]bool{}, map[[2]string]bool{}
-	var folders []string
+	var dirs []string
 	for _, p := range paths {
-		for _, folder := range append(files.ParentFolders(p), p) {
-			if !isAbove[folder] {
-				isAbove[folder], folders = true, append(folders, folder)
+		for _, dir := range append(files.ParentFolders(p), p) {
+			if !isAbove[dir] {
+				isAbove[dir], dirs = true, append(dirs, dir)
 			}
 		}
 	}
 	for _, claim := range claims {
 		recorded[[2]string{claim.OwnerID, claim.Path}] = true
 	}
-	for chunk := range slices.Chunk(folders, 500) {
+	for chunk := range slices.Chunk(dirs, 500) {
 		entries, err := r.EntriesInFolders(ctx, chunk, "")
 		if err != nil {
 			return nil, err

@@ -30,9 +30,9 @@ const (
 	maxEarlier, maxEarlierWithCredentials = 8, 64
 	// maxPurged is the number of claims that the purged tables of a namespace have on one folder.
 	maxPurged = 8
-	// ofMergedClaim is the Principal of a claim that stands for several purged tables. A star in the name does not show that,
+	// mergedPrincipal is the Principal of a claim that stands for several purged tables. A star in the name does not show that,
 	// because a table can have any name.
-	ofMergedClaim = "*"
+	mergedPrincipal = "*"
 )
 
 func (k *Keeper) nextReview() int64 { return k.config.Now().Add(reviewDelay).UnixMilli() }
@@ -79,7 +79,7 @@ func (k *Keeper) shortenHistory(ctx context.Context, tx *database.Tx, e *databas
 	if err != nil {
 		return err
 	}
-	earlier, limit := folderList(stored).inState(database.Earlier), maxEarlier
+	earlier, limit := claimList(stored).inState(database.Earlier), maxEarlier
 	if slices.ContainsFunc(earlier, func(f database.Claim) bool { return f.Kind == database.Table && k.vends(f.Path) }) {
 		limit = maxEarlierWithCredentials
 	}
@@ -108,7 +108,7 @@ func (k *Keeper) shortenHistory(ctx context.Context, tx *database.Tx, e *databas
 
 // KeepDropped marks the claims of an entry as dropped. Call it before the entry is deleted.
 func (k *Keeper) KeepDropped(ctx context.Context, tx *database.Tx, id entry.Identifier, e *database.Entry, purges bool) error {
-	known, err := k.knownFolders(ctx, &tx.Reader, e, nil)
+	known, err := k.knownDirs(ctx, &tx.Reader, e, nil)
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (k *Keeper) KeepDropped(ctx context.Context, tx *database.Tx, id entry.Iden
 	if purges { // only credentials must be kept away from the remains of a purged table
 		owner.UUID, held = "", slices.DeleteFunc(held, func(f database.Claim) bool { return !k.vends(f.Path) })
 	}
-	if err := tx.DeleteClaims(ctx, slices.Concat(repeated, folderList(claimsExcept(known, held)).stored())...); err != nil {
+	if err := tx.DeleteClaims(ctx, slices.Concat(repeated, claimList(claimsExcept(known, held)).stored())...); err != nil {
 		return err
 	}
 	for _, f := range held {
@@ -150,7 +150,7 @@ func (k *Keeper) KeepDropped(ctx context.Context, tx *database.Tx, id entry.Iden
 
 // hasName reports whether a claim belongs to a single table or view with a name.
 func hasName(claim database.Claim, name string) bool {
-	return claim.Name == name && claim.Principal != ofMergedClaim
+	return claim.Name == name && claim.Principal != mergedPrincipal
 }
 
 // mergeOldestClaims makes room for one more claim of a purged table on a folder. A purge leaves the files in a shared folder, so
@@ -161,7 +161,7 @@ func (k *Keeper) mergeOldestClaims(ctx context.Context, tx *database.Tx, purged 
 	}
 	oldest := purged[:len(purged)-maxPurged+2]
 	merged := oldest[0]
-	merged.ID, merged.OwnerID, merged.Principal = "", uuid.NewString(), ofMergedClaim // a concurrent request may replace an old row
+	merged.ID, merged.OwnerID, merged.Principal = "", uuid.NewString(), mergedPrincipal // a concurrent request may replace an old row
 	for _, claim := range oldest[1:] {
 		merged.Name, merged.ReviewAt = commonPattern(merged.Name, claim.Name), max(merged.ReviewAt, claim.ReviewAt)
 	}

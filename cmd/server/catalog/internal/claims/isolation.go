@@ -29,14 +29,14 @@ func (k *Keeper) isolates(location string) bool {
 	return k.hasRules() && k.vends(location)
 }
 
-// authorizeFolders returns an error unless the principal may add folders to a plan.
-func (k *Keeper) authorizeFolders(ctx context.Context, r *database.Reader, p *Plan, folders folderList) error {
-	for _, f := range folders {
+// authorizeDirs returns an error unless the principal may add folders to a plan.
+func (k *Keeper) authorizeDirs(ctx context.Context, r *database.Reader, p *Plan, dirs claimList) error {
+	for _, f := range dirs {
 		var err error
 		switch {
 		case k.isolates(f.Path):
 			if !k.isHeld(p, f) {
-				err = k.authorizeIsolatedFolder(ctx, r, p, f)
+				err = k.authorizeIsolatedDir(ctx, r, p, f)
 			}
 		case k.hasRules() && f.Purpose == database.ForLocation && !p.IsRandom:
 			err = k.authorizeLocation(ctx, r, p, f)
@@ -57,23 +57,23 @@ func (k *Keeper) isHeld(p *Plan, f database.Claim) bool {
 	})
 }
 
-func (k *Keeper) authorizeIsolatedFolder(ctx context.Context, r *database.Reader, p *Plan, f database.Claim) error {
+func (k *Keeper) authorizeIsolatedDir(ctx context.Context, r *database.Reader, p *Plan, f database.Claim) error {
 	if k.containsWarehouse(f) {
-		return defaultFolderError(f)
+		return defaultDirError(f)
 	}
 	around, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return k.claimsAround(ctx, r, f.Path) })
 	if err != nil {
 		return err
 	}
 	isRandom := p.IsRandom && f.Purpose == database.ForLocation
-	if isRandom && !slices.ContainsFunc(around, func(o database.Claim) bool { return !isOfNamespace(o) }) {
+	if isRandom && !slices.ContainsFunc(around, func(o database.Claim) bool { return !isNamespaceClaim(o) }) {
 		return nil
 	}
 	p.checked, p.seen = append(p.checked, f), append(p.seen, around...)
-	var owners folderList
+	var owners claimList
 	abandoned := k.abandonedAmong(around)
 	for _, other := range around {
-		if isOfNamespace(other) {
+		if isNamespaceClaim(other) {
 			continue
 		}
 		counts, err := k.authorizeSharing(ctx, p, f, other, abandoned)
@@ -91,17 +91,17 @@ func (k *Keeper) authorizeIsolatedFolder(ctx context.Context, r *database.Reader
 		return unprovenError(f)
 	}
 	if slices.ContainsFunc(around, func(o database.Claim) bool {
-		return isOfNamespace(o) && o.IsLive() && database.IsWithin(o.Path, f.Path)
+		return isNamespaceClaim(o) && o.IsLive() && database.IsWithin(o.Path, f.Path)
 	}) {
-		return defaultFolderError(f)
+		return defaultDirError(f)
 	}
-	if err := k.authorizeInNamespaceFolder(ctx, p.ID, p.File.Kind, f, around); err != nil {
+	if err := k.authorizeInNamespaceDir(ctx, p.ID, p.File.Kind, f, around); err != nil {
 		return err
 	}
 	if err = k.authorizeFilesWithoutOwner(ctx, f); fault.Is(err, fault.Forbidden) {
 		// A concurrent request may have claimed the folder, and its client may have written the files since.
 		if latest, _ := k.claimsAround(ctx, r, f.Path); len(claimsExcept(latest, around)) > 0 {
-			return k.authorizeIsolatedFolder(ctx, r, p, f)
+			return k.authorizeIsolatedDir(ctx, r, p, f)
 		}
 	}
 	return err
@@ -126,7 +126,7 @@ func (k *Keeper) authorizeSharing(ctx context.Context, p *Plan, f, other databas
 		return false, err
 	case access < writeAccess:
 		return false, overlapError(f, other)
-	case succeeds(ctx, p, other) && database.IsWithin(other.Path, f.Path):
+	case isSuccessor(ctx, p, other) && database.IsWithin(other.Path, f.Path):
 		p.replaced = append(p.replaced, other)
 	case !slices.Equal(other.Namespace, p.ID.Namespace) && !k.containsWarehouse(other):
 		return false, otherNamespaceError(f, other)
@@ -144,8 +144,8 @@ func (k *Keeper) replaceAbandoned(p *Plan, f, other database.Claim) error {
 	return nil
 }
 
-// succeeds reports whether the table of a plan takes over the files of a staged or dropped table.
-func succeeds(ctx context.Context, p *Plan, other database.Claim) bool {
+// isSuccessor reports whether the table of a plan takes over the files of a staged or dropped table.
+func isSuccessor(ctx context.Context, p *Plan, other database.Claim) bool {
 	switch {
 	case other.IsLive():
 		return false
@@ -186,13 +186,13 @@ func (k *Keeper) authorizeFilesWithoutOwner(ctx context.Context, f database.Clai
 		"Not authorized to use %s: it has files that belong to no table. Taking them needs read and write on the root namespace", f.Location)
 }
 
-// authorizeUnreachableFolders refuses a new folder outside of the allowed locations, unless the principal may take any files. The catalog
+// authorizeDisallowedDirs refuses a new folder outside of the allowed locations, unless the principal may take any files. The catalog
 // cannot check such a folder, and the table would get it if an administrator allowed it later.
-func (k *Keeper) authorizeUnreachableFolders(ctx context.Context, p *Plan) error {
-	for _, property := range folderProperties {
-		folder := p.File.Content.Property(property.key)
-		err := k.files.CheckLocation(folder)
-		if !errors.Is(err, files.ErrNotAllowed) || !k.isolates(folder) || p.BaseFile != nil && p.BaseFile.Content.Property(property.key) == folder {
+func (k *Keeper) authorizeDisallowedDirs(ctx context.Context, p *Plan) error {
+	for _, property := range dirProperties {
+		dir := p.File.Content.Property(property.key)
+		err := k.files.CheckLocation(dir)
+		if !errors.Is(err, files.ErrNotAllowed) || !k.isolates(dir) || p.BaseFile != nil && p.BaseFile.Content.Property(property.key) == dir {
 			continue
 		}
 		if access, failed := k.accessToRoot(ctx); access < writeAccess {
@@ -214,7 +214,7 @@ func (k *Keeper) PlanRename(ctx context.Context, r *database.Reader, from, to en
 	if err := k.AwaitRecord(ctx); err != nil {
 		return nil, err
 	}
-	held, err := k.heldFolders(ctx, r, e, nil)
+	held, err := k.heldDirs(ctx, r, e, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -225,7 +225,7 @@ func (k *Keeper) PlanRename(ctx context.Context, r *database.Reader, from, to en
 	}
 	abandoned := k.abandonedAmong(p.seen)
 	for _, other := range p.seen {
-		if isOfNamespace(other) || p.isOwn(other) || !slices.Equal(other.Namespace, from.Namespace) || k.containsWarehouse(other) {
+		if isNamespaceClaim(other) || p.isOwn(other) || !slices.Equal(other.Namespace, from.Namespace) || k.containsWarehouse(other) {
 			continue
 		}
 		if empty, err := abandoned.has(ctx, other); err != nil {
@@ -249,7 +249,7 @@ func describeOwner(claim database.Claim) string {
 		owner = "a dropped table or view"
 	case claim.State == database.Released:
 		owner = "a former folder of a table"
-	case isOfNamespace(claim):
+	case isNamespaceClaim(claim):
 		owner = "another namespace"
 	}
 	if claim.ID == "" {
@@ -267,6 +267,6 @@ func otherNamespaceError(f, other database.Claim) error {
 		f.Location, describeOwner(other))
 }
 
-func defaultFolderError(f database.Claim) error {
+func defaultDirError(f database.Claim) error {
 	return fault.New(fault.Forbidden, "Not authorized to use %s: the catalog creates other tables there", f.Location)
 }

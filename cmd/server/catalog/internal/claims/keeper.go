@@ -24,9 +24,9 @@ type Config struct {
 	Warehouse   string
 	Credentials *Issuer
 	// AwaitPurges returns when a new claim on a folder would stop no purge.
-	AwaitPurges func(ctx context.Context, r *database.Reader, folder database.Claim) error
+	AwaitPurges func(ctx context.Context, r *database.Reader, dir database.Claim) error
 	// PrepareRegistration returns when no deletion is removing the files of an existing metadata file with these folders.
-	PrepareRegistration func(ctx context.Context, r *database.Reader, file entry.File, folders []database.Claim) (LockFunc, error)
+	PrepareRegistration func(ctx context.Context, r *database.Reader, file entry.File, dirs []database.Claim) (LockFunc, error)
 	Logger              *slog.Logger
 	Now                 func() time.Time
 }
@@ -49,20 +49,20 @@ type Keeper struct {
 	hasUnreadMetadata atomic.Bool
 	// resumeAfter has, for a database.Lag, the ID of the entry at which recordEntries has given up.
 	resumeAfter sync.Map
-	// firstReading is closed by endFirstReading, after the first attempt to read the metadata of all tables.
-	firstReading    chan struct{}
-	endFirstReading func()
-	urgentChecks    chan urgentCheck
-	// hasOpenCheck is true if an urgent check has left a claim for the next turn of Run.
-	hasOpenCheck atomic.Bool
+	// firstScan is closed by endFirstReading, after the first attempt to read the metadata of all tables.
+	firstScan    chan struct{}
+	endFirstScan func()
+	urgentChecks chan urgentCheck
+	// hasPendingCheck is true if an urgent check has left a claim for the next turn of Run.
+	hasPendingCheck atomic.Bool
 }
 
 // NewKeeper returns a Keeper. It reads neither the database nor the storage.
 func NewKeeper(db *database.DB, store *files.Store, config Config) *Keeper {
-	firstReading := make(chan struct{})
+	firstScan := make(chan struct{})
 	return &Keeper{
 		config: config, db: db, files: store, outside: outside.NewFinder(),
 		recording: make(chan struct{}, 1), urgentChecks: make(chan urgentCheck),
-		firstReading: firstReading, endFirstReading: sync.OnceFunc(func() { close(firstReading) }),
+		firstScan: firstScan, endFirstScan: sync.OnceFunc(func() { close(firstScan) }),
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// maxIsolatedFolder and maxIsolatedName limit the parts of a default location, because STS limits the size of a policy.
-const maxIsolatedFolder, maxIsolatedName = 100, 100
+// maxIsolatedDir and maxIsolatedName limit the parts of a default location, because STS limits the size of a policy.
+const maxIsolatedDir, maxIsolatedName = 100, 100
 
 // ChooseLocation returns the location in the request. If it is empty, ChooseLocation returns
 // a new folder that was never used before.
@@ -22,30 +22,30 @@ func (k *Keeper) ChooseLocation(ctx context.Context, r *database.Reader, request
 	if requested != "" {
 		return requested, nil
 	}
-	folder, err := k.FolderForNewTables(ctx, r, id.Namespace, n)
-	name := folderName(id.Name)
-	if k.isolates(folder) {
+	dir, err := k.FolderForNewTables(ctx, r, id.Namespace, n)
+	name := dirName(id.Name)
+	if k.isolates(dir) {
 		name = name[:min(len(name), maxIsolatedName)]
 	}
-	return folder + "/" + name + "-" + uuid.NewString(), err
+	return dir + "/" + name + "-" + uuid.NewString(), err
 }
 
 // FolderForNewTables returns the location of a namespace. It is the warehouse itself if credentials for another table would
 // cover the default folder.
 func (k *Keeper) FolderForNewTables(ctx context.Context, r *database.Reader, name entry.Levels, n *database.Namespace) (string, error) {
-	folder := k.defaultFolder(name, n)
-	if NamespaceLocation(n) != "" || !k.isolates(folder) {
-		return folder, nil
+	dir := k.defaultDir(name, n)
+	if NamespaceLocation(n) != "" || !k.isolates(dir) {
+		return dir, nil
 	}
-	paths := k.addFolder(nil, folder, database.ForLocation).paths()
+	paths := k.addDir(nil, dir, database.ForLocation).paths()
 	claims, err := r.ClaimsAbove(ctx, paths...)
 	if err == nil { // unlike claimsAbove, this keeps the released claims
-		claims, err = k.addUnrecordedClaims(ctx, r, slices.DeleteFunc(claims, isOfNamespace), paths)
+		claims, err = k.addUnrecordedClaims(ctx, r, slices.DeleteFunc(claims, isNamespaceClaim), paths)
 	}
-	if slices.ContainsFunc(claims, keepsOthersOut) || len(folder) > len(k.config.Warehouse)+maxIsolatedFolder {
+	if slices.ContainsFunc(claims, keepsOthersOut) || len(dir) > len(k.config.Warehouse)+maxIsolatedDir {
 		return k.config.Warehouse, err
 	}
-	return folder, err
+	return dir, err
 }
 
 // NamespaceLocation returns the property "location" of a namespace, or an empty text.
@@ -53,21 +53,21 @@ func NamespaceLocation(n *database.Namespace) string {
 	return strings.TrimRight(n.Properties["location"], "/")
 }
 
-// defaultFolder returns the property "location" of a namespace, or else its folder in the warehouse.
-func (k *Keeper) defaultFolder(name entry.Levels, n *database.Namespace) string {
-	if folder := NamespaceLocation(n); folder != "" {
-		return folder
+// defaultDir returns the property "location" of a namespace, or else its folder in the warehouse.
+func (k *Keeper) defaultDir(name entry.Levels, n *database.Namespace) string {
+	if dir := NamespaceLocation(n); dir != "" {
+		return dir
 	}
-	folder := k.config.Warehouse
+	dir := k.config.Warehouse
 	for _, level := range name {
-		folder += "/" + folderName(level)
+		dir += "/" + dirName(level)
 	}
-	return folder
+	return dir
 }
 
-// folderName returns a name that every file system and object store accepts. Different
+// dirName returns a name that every file system and object store accepts. Different
 // names can have the same folder name.
-func folderName(name string) string {
+func dirName(name string) string {
 	name = strings.ReplaceAll(url.PathEscape(name), "%", "_")
 	if strings.HasPrefix(name, ".") {
 		name = "_" + name

@@ -13,12 +13,12 @@ import (
 
 // namespaceClaim returns the folder that a namespace claims. The result is empty for a local folder, because no credentials
 // reach it. It is also empty for a folder that contains the warehouse.
-func (k *Keeper) namespaceClaim(name entry.Levels, n *database.Namespace) folderList {
-	folder := k.defaultFolder(name, n)
-	if files.IsLocal(folder) {
+func (k *Keeper) namespaceClaim(name entry.Levels, n *database.Namespace) claimList {
+	dir := k.defaultDir(name, n)
+	if files.IsLocal(dir) {
 		return nil
 	}
-	return slices.DeleteFunc(k.addFolder(nil, folder, database.ForLocation), k.containsWarehouse)
+	return slices.DeleteFunc(k.addDir(nil, dir, database.ForLocation), k.containsWarehouse)
 }
 
 // HasNamespaceFolder reports whether a namespace with these properties claims a folder.
@@ -37,52 +37,52 @@ func (k *Keeper) LockNamespaceFolder(ctx context.Context, tx *database.Tx, name 
 		return err
 	}
 	if properties["location"] != "" {
-		if err := k.authorizeNamespaceFolder(ctx, &tx.Reader, name, claim[0]); err != nil {
+		if err := k.authorizeNamespaceDir(ctx, &tx.Reader, name, claim[0]); err != nil {
 			return err
 		}
 	}
 	return tx.LockClaims(ctx)
 }
 
-// authorizeNamespaceFolder refuses a folder with foreign tables, or inside the folder of a foreign namespace.
-func (k *Keeper) authorizeNamespaceFolder(ctx context.Context, r *database.Reader, name entry.Levels, f database.Claim) error {
+// authorizeNamespaceDir refuses a folder with foreign tables, or inside the folder of a foreign namespace.
+func (k *Keeper) authorizeNamespaceDir(ctx context.Context, r *database.Reader, name entry.Levels, f database.Claim) error {
 	around, err := r.ClaimsAround(ctx, f.Path)
 	if err != nil {
 		return err
 	}
 	around = append(around, asNamespaceClaims("", name, k.namespaceClaim(name, &database.Namespace{}))...) // it may return to its default
 	if slices.ContainsFunc(around, func(o database.Claim) bool {
-		return isOfNamespace(o) && o.Path == f.Path && slices.Equal(o.Namespace, name)
+		return isNamespaceClaim(o) && o.Path == f.Path && slices.Equal(o.Namespace, name)
 	}) {
 		return nil
 	}
 	for _, other := range around {
-		if isOfNamespace(other) || !other.IsLive() || database.IsWithin(f.Path, other.Path) || slices.Equal(other.Namespace, name) {
+		if isNamespaceClaim(other) || !other.IsLive() || database.IsWithin(f.Path, other.Path) || slices.Equal(other.Namespace, name) {
 			continue
 		}
 		if access, err := k.accessToClaim(ctx, other); access < writeAccess {
 			return cmp.Or(err, overlapError(f, other))
 		}
 	}
-	return k.authorizeInNamespaceFolder(ctx, entry.Identifier{Namespace: name}, database.Table, f, around)
+	return k.authorizeInNamespaceDir(ctx, entry.Identifier{Namespace: name}, database.Table, f, around)
 }
 
 // asNamespaceClaims makes a namespace the owner of folders.
-func asNamespaceClaims(id string, name entry.Levels, folders folderList) folderList {
-	for i := range folders {
-		f := &folders[i]
+func asNamespaceClaims(id string, name entry.Levels, dirs claimList) claimList {
+	for i := range dirs {
+		f := &dirs[i]
 		f.OwnerID, f.Kind, f.State, f.Namespace = id, database.NamespaceKind, database.Current, name
 	}
-	return folders
+	return dirs
 }
 
-// authorizeInNamespaceFolder checks a folder inside the folder of another namespace. The principal needs the right
+// authorizeInNamespaceDir checks a folder inside the folder of another namespace. The principal needs the right
 // to create the table or view in that namespace. If the folders of namespaces are nested, the innermost folder counts.
-func (k *Keeper) authorizeInNamespaceFolder(ctx context.Context, id entry.Identifier, kind database.Kind, f database.Claim, claims []database.Claim) error {
+func (k *Keeper) authorizeInNamespaceDir(ctx context.Context, id entry.Identifier, kind database.Kind, f database.Claim, claims []database.Claim) error {
 	var innermost []database.Claim
 	for _, claim := range claims {
 		switch {
-		case !isOfNamespace(claim) || !claim.IsLive() || !database.IsWithin(f.Path, claim.Path):
+		case !isNamespaceClaim(claim) || !claim.IsLive() || !database.IsWithin(f.Path, claim.Path):
 		case len(innermost) == 0 || len(claim.Path) > len(innermost[0].Path):
 			innermost = []database.Claim{claim}
 		case claim.Path == innermost[0].Path:

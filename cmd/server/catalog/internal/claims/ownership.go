@@ -41,7 +41,7 @@ func (k *Keeper) FilterDeletable(ctx context.Context, r *database.Reader, d Dele
 	if err != nil {
 		return nil, err
 	}
-	var foreign folderList
+	var foreign claimList
 	for _, claim := range claims {
 		if claim.OwnerID == d.EntryID || !k.Protects(claim, own) {
 			continue
@@ -111,7 +111,7 @@ func (k *Keeper) KindOfPurge(ctx context.Context, r *database.Reader, e *databas
 	around, err := k.claimsAround(ctx, r, location)
 	kind := database.DeleteTable
 	for _, other := range around {
-		if isOfNamespace(other) || other.OwnerID == e.ID || !isEffective(other) || !k.Protects(other, location) {
+		if isNamespaceClaim(other) || other.OwnerID == e.ID || !isEffective(other) || !k.Protects(other, location) {
 			continue
 		}
 		if access, err := k.accessToClaim(ctx, other); access < writeAccess { // also for a live table, which may be dropped before the purge

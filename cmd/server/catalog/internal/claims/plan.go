@@ -35,9 +35,9 @@ func (r Request) isStaged() bool { return r.File.MetadataLocation == "" }
 type Plan struct {
 	Request
 	// current has the folders in the metadata file. held has those that the table or view may use without a check.
-	current, held folderList
+	current, held claimList
 	// unchecked has the folders of an earlier release that still wait for their check.
-	unchecked folderList
+	unchecked claimList
 	// replaced has the claims of staged and dropped tables that end.
 	replaced []database.Claim
 	// abandoned has the IDs of the replaced claims that have no files. They give no right on the files of others.
@@ -45,7 +45,7 @@ type Plan struct {
 	// formerIDs has the IDs that a registered table had before it was dropped.
 	formerIDs []string
 	// checked has the folders that were compared with the claims of others, and seen has these claims.
-	checked folderList
+	checked claimList
 	seen    []database.Claim
 	// lockDeletions is nil unless the metadata file exists already.
 	lockDeletions LockFunc
@@ -72,12 +72,12 @@ func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) 
 			return nil, err
 		}
 	}
-	p = &Plan{Request: request, current: k.foldersOf(file)}
-	if err := k.authorizeUnreachableFolders(ctx, p); err != nil {
+	p = &Plan{Request: request, current: k.dirsOf(file)}
+	if err := k.authorizeDisallowedDirs(ctx, p); err != nil {
 		return nil, err
 	}
 	if request.Base != nil && request.Base.ID != "" { // without an ID, an earlier commit of the same request creates it
-		known, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return k.knownFolders(ctx, r, request.Base, request.BaseFile) })
+		known, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return k.knownDirs(ctx, r, request.Base, request.BaseFile) })
 		if err != nil {
 			return nil, err
 		}
@@ -88,8 +88,8 @@ func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) 
 		if err == nil {
 			p.lockDeletions, err = k.config.PrepareRegistration(ctx, r, file, slices.Concat(p.current, p.held[:min(len(p.held), maxEarlierWithCredentials)]))
 		}
-	} else if err = k.awaitPurgesInNewFolders(ctx, r, p); err == nil {
-		err = k.authorizeFolders(ctx, r, p, p.current)
+	} else if err = k.awaitPurgesInNewDirs(ctx, r, p); err == nil {
+		err = k.authorizeDirs(ctx, r, p, p.current)
 	}
 	if err != nil {
 		return nil, err
@@ -97,9 +97,9 @@ func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) 
 	return p, k.checkCredentialsFit(p)
 }
 
-// awaitPurgesInNewFolders waits for the purges that a plan would stop. A registration must not call it, because its table
+// awaitPurgesInNewDirs waits for the purges that a plan would stop. A registration must not call it, because its table
 // can be the purged one, or can use the same files.
-func (k *Keeper) awaitPurgesInNewFolders(ctx context.Context, r *database.Reader, p *Plan) error {
+func (k *Keeper) awaitPurgesInNewDirs(ctx context.Context, r *database.Reader, p *Plan) error {
 	for _, f := range p.current {
 		if p.held.contains(f.Path) || p.IsRandom && f.Purpose == database.ForLocation {
 			continue
@@ -113,7 +113,7 @@ func (k *Keeper) awaitPurgesInNewFolders(ctx context.Context, r *database.Reader
 
 // planRegistration plans the claims for an existing metadata file. A table that was dropped gets its folders back.
 func (k *Keeper) planRegistration(ctx context.Context, r *database.Reader, p *Plan) error {
-	named := k.addLoggedFolders(slices.Clone(p.current), p.File)
+	named := k.addLoggedDirs(slices.Clone(p.current), p.File)
 	above, err := r.ClaimsAbove(ctx, named.paths()...)
 	if err == nil {
 		err = k.findDroppedClaims(ctx, r, p, above)
@@ -121,13 +121,13 @@ func (k *Keeper) planRegistration(ctx context.Context, r *database.Reader, p *Pl
 	if err != nil {
 		return err
 	}
-	former := folderList(slices.DeleteFunc(above, func(o database.Claim) bool { return !slices.Contains(p.formerIDs, o.OwnerID) }))
-	var unchanged, handedOver folderList
+	former := claimList(slices.DeleteFunc(above, func(o database.Claim) bool { return !slices.Contains(p.formerIDs, o.OwnerID) }))
+	var unchanged, handedOver claimList
 	for _, claim := range p.replaced {
 		if slices.Equal(claim.Namespace, p.ID.Namespace) { // it shares no more folders than before
-			unchanged = k.addFolder(unchanged, claim.Location, claim.Purpose)
+			unchanged = k.addDir(unchanged, claim.Location, claim.Purpose)
 		} else {
-			handedOver = k.addFolder(handedOver, claim.Location, claim.Purpose)
+			handedOver = k.addDir(handedOver, claim.Location, claim.Purpose)
 		}
 	}
 	p.held = append(p.held, unchanged...)
@@ -138,7 +138,7 @@ func (k *Keeper) planRegistration(ctx context.Context, r *database.Reader, p *Pl
 		}
 		p.checked, p.seen = unchanged, around
 	}
-	if err := k.authorizeFolders(ctx, r, p, slices.Concat(p.current, handedOver)); err != nil {
+	if err := k.authorizeDirs(ctx, r, p, slices.Concat(p.current, handedOver)); err != nil {
 		return err
 	}
 	p.held = append(p.held, handedOver...)
@@ -147,8 +147,8 @@ func (k *Keeper) planRegistration(ctx context.Context, r *database.Reader, p *Pl
 			continue
 		}
 		extended := *p
-		if err := k.authorizeFolders(ctx, r, &extended, folderList{logged}); err == nil {
-			extended.held = k.addFolder(p.held, logged.Location, logged.Purpose)
+		if err := k.authorizeDirs(ctx, r, &extended, claimList{logged}); err == nil {
+			extended.held = k.addDir(p.held, logged.Location, logged.Purpose)
 			*p = extended
 		} else if !fault.Is(err, fault.Forbidden) {
 			return err
@@ -231,7 +231,7 @@ func (k *Keeper) isStillValid(ctx context.Context, r *database.Reader, p *Plan) 
 		return false, err
 	}
 	for _, other := range claimsExcept(claims, p.seen) {
-		if isOfNamespace(other) || k.isolates(other.Path) && !slices.Equal(other.Namespace, p.ID.Namespace) {
+		if isNamespaceClaim(other) || k.isolates(other.Path) && !slices.Equal(other.Namespace, p.ID.Namespace) {
 			return false, nil
 		}
 		if access, err := k.accessToClaim(ctx, other); access < writeAccess {
@@ -262,7 +262,7 @@ func claimsExcept(claims, others []database.Claim) []database.Claim {
 
 // Store stores a plan for the next version of an entry.
 func (k *Keeper) Store(ctx context.Context, tx *database.Tx, p *Plan, next *database.Entry) (err error) {
-	var stored folderList
+	var stored claimList
 	if p.Base != nil {
 		if stored, err = tx.ClaimsOf(ctx, next.ID); err != nil {
 			return err
@@ -284,7 +284,7 @@ func (k *Keeper) Store(ctx context.Context, tx *database.Tx, p *Plan, next *data
 			return err
 		}
 	}
-	owner := database.Claim{OwnerID: next.ID, Kind: p.File.Kind, State: database.Current, Version: next.Version, Check: k.checkOfNewClaims()}
+	owner := database.Claim{OwnerID: next.ID, Kind: p.File.Kind, State: database.Current, Version: next.Version, Check: k.initialCheck()}
 	if err := k.putClaims(ctx, tx, owner, claimsExcept(stored, refused), p.current, slices.Concat(p.held, p.unchecked)); err != nil {
 		return err
 	}
@@ -306,12 +306,12 @@ func (k *Keeper) StoreStaged(ctx context.Context, tx *database.Tx, p *Plan) erro
 	}
 	return k.putClaims(ctx, tx, database.Claim{
 		OwnerID: uuid.NewString(), Kind: database.Table, State: database.Staged, Namespace: p.ID.Namespace, Name: p.ID.Name,
-		Principal: principalID(ctx), ReviewAt: k.nextReview(), Check: k.checkOfNewClaims(),
+		Principal: principalID(ctx), ReviewAt: k.nextReview(), Check: k.initialCheck(),
 	}, nil, p.current, nil)
 }
 
-// checkOfNewClaims returns the check of the claims that a request adds.
-func (k *Keeper) checkOfNewClaims() database.Check {
+// initialCheck returns the check of the claims that a request adds.
+func (k *Keeper) initialCheck() database.Check {
 	if k.config.Credentials == nil {
 		return database.CheckSkipped
 	}
@@ -319,8 +319,8 @@ func (k *Keeper) checkOfNewClaims() database.Check {
 }
 
 // putClaims makes the stored claims of an owner equal to its current and held folders. The claims get their other fields from owner.
-func (k *Keeper) putClaims(ctx context.Context, tx *database.Tx, owner database.Claim, stored, current, held folderList) error {
-	var done folderList
+func (k *Keeper) putClaims(ctx context.Context, tx *database.Tx, owner database.Claim, stored, current, held claimList) error {
+	var done claimList
 	for i, f := range slices.Concat(current, stored, held) {
 		if done.index(f.Location) >= 0 {
 			continue
@@ -356,11 +356,11 @@ func (k *Keeper) putClaims(ctx context.Context, tx *database.Tx, owner database.
 }
 
 // keptCheck returns the check of a stored claim that is written again. A request does not check a folder that its table has already.
-func keptCheck(stored database.Claim, ofRequest database.Check) database.Check {
+func keptCheck(stored database.Claim, requested database.Check) database.Check {
 	if isEffective(stored) && isFromProperty(stored) {
 		return stored.Check
 	}
-	return ofRequest
+	return requested
 }
 
 // deservesClaim returns false for an earlier metadata file. It also returns false for a folder that would keep everybody out of the

@@ -73,13 +73,13 @@ func (k *Keeper) authorizeLocation(ctx context.Context, r *database.Reader, p *P
 		return err
 	}
 	p.checked, p.seen = append(p.checked, f), append(p.seen, around...)
-	isUsual := false
+	inNamespaceDir := false
 	if p.Namespace != nil {
-		parent, err := k.files.Resolve(k.defaultFolder(p.ID.Namespace, p.Namespace))
-		isUsual = err == nil && files.ParentFolder(f.Path) == parent
+		parent, err := k.files.Resolve(k.defaultDir(p.ID.Namespace, p.Namespace))
+		inNamespaceDir = err == nil && files.ParentFolder(f.Path) == parent
 	}
 	return k.authorizeReading(ctx, f.Location, slices.DeleteFunc(around, func(other database.Claim) bool {
-		return isOfNamespace(other) || p.isOwn(other) || other.Purpose != database.ForLocation || isUsual && other.Path != f.Path
+		return isNamespaceClaim(other) || p.isOwn(other) || other.Purpose != database.ForLocation || inNamespaceDir && other.Path != f.Path
 	}))
 }
 
@@ -111,14 +111,14 @@ func (s *authorizedIO) authorize(location string) error {
 	if err != nil {
 		return nil // Open returns the error for the client
 	}
-	folder := files.ParentFolder(file)
+	dir := files.ParentFolder(file)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.checked[folder] && !slices.Contains(files.ParentFolders(file), s.own) {
+	if !s.checked[dir] && !slices.Contains(files.ParentFolders(file), s.own) {
 		if err := s.keeper.AuthorizeReadingFile(s.ctx, s.keeper.db.Read(), "", location); err != nil {
 			return err
 		}
-		s.checked[folder] = true
+		s.checked[dir] = true
 	}
 	return nil
 }

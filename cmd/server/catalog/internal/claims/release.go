@@ -22,8 +22,8 @@ const releaseAttempts = 20
 var errChangedDuringCheck = errors.New("the table has changed during each check: pause its writers, and try again")
 
 // ReleaseClaim ends the claim with an ID or on a folder, unless its table still uses the folder. It checks no right.
-func (k *Keeper) ReleaseClaim(ctx context.Context, idOrFolder string) (claim database.Claim, err error) {
-	if claim, err = k.findReleasable(ctx, k.db.Read(), idOrFolder); err != nil {
+func (k *Keeper) ReleaseClaim(ctx context.Context, idOrDir string) (claim database.Claim, err error) {
+	if claim, err = k.findReleasable(ctx, k.db.Read(), idOrDir); err != nil {
 		return claim, err
 	}
 	finder := outside.NewHistoryFinder()
@@ -76,15 +76,15 @@ func (k *Keeper) releaseIfUnused(ctx context.Context, finder outside.HistoryFind
 	})
 }
 
-func (k *Keeper) findReleasable(ctx context.Context, r *database.Reader, idOrFolder string) (database.Claim, error) {
+func (k *Keeper) findReleasable(ctx context.Context, r *database.Reader, idOrDir string) (database.Claim, error) {
 	var claims []database.Claim
-	folder, err := k.files.Resolve(idOrFolder)
+	dir, err := k.files.Resolve(idOrDir)
 	if err != nil {
-		claims, err = r.ClaimsWithID(ctx, idOrFolder)
+		claims, err = r.ClaimsWithID(ctx, idOrDir)
 	} else {
-		claims, err = r.ClaimsAbove(ctx, folder)
-		claims = slices.DeleteFunc(claims, func(claim database.Claim) bool { return claim.Path != folder })
-		if held := folderList(claims).held(); slices.ContainsFunc(held, func(o database.Claim) bool { return o.State != database.Current }) {
+		claims, err = r.ClaimsAbove(ctx, dir)
+		claims = slices.DeleteFunc(claims, func(claim database.Claim) bool { return claim.Path != dir })
+		if held := claimList(claims).held(); slices.ContainsFunc(held, func(o database.Claim) bool { return o.State != database.Current }) {
 			claims = held // the reservation from an earlier call is no second candidate
 		}
 	}
@@ -92,7 +92,7 @@ func (k *Keeper) findReleasable(ctx context.Context, r *database.Reader, idOrFol
 		return database.Claim{}, err
 	}
 	if len(claims) == 0 {
-		return database.Claim{}, fmt.Errorf("no claim has the ID or the folder %q", idOrFolder)
+		return database.Claim{}, fmt.Errorf("no claim has the ID or the folder %q", idOrDir)
 	}
 	var candidates []string
 	var found database.Claim
@@ -120,7 +120,7 @@ func (k *Keeper) checkUnused(ctx context.Context, finder outside.HistoryFinder, 
 	if err != nil {
 		return err
 	}
-	remaining := folderList(slices.DeleteFunc(claims, func(other database.Claim) bool { return other.ID == claim.ID })).held()
+	remaining := claimList(slices.DeleteFunc(claims, func(other database.Claim) bool { return other.ID == claim.ID })).held()
 	file, err := k.findFileIn(ctx, finder, stored.Table, claim, remaining)
 	if err != nil {
 		return fmt.Errorf("check whether the table %s still uses %s: %w", ownerName(claim), claim.Location, err)
@@ -132,7 +132,7 @@ func (k *Keeper) checkUnused(ctx context.Context, finder outside.HistoryFinder, 
 }
 
 // findFileIn returns a file of any snapshot that is in the folder of a claim and in none of the other folders, or an empty text.
-func (k *Keeper) findFileIn(ctx context.Context, finder outside.HistoryFinder, t *tables.Table, claim database.Claim, others folderList) (string, error) {
+func (k *Keeper) findFileIn(ctx context.Context, finder outside.HistoryFinder, t *tables.Table, claim database.Claim, others claimList) (string, error) {
 	place := func(location string) outside.Place {
 		switch resolved, err := k.files.Resolve(location); {
 		case err != nil:

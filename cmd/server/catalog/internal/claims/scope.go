@@ -38,7 +38,7 @@ func (k *Keeper) storageOf(ctx context.Context, r *database.Reader, id entry.Ide
 		}
 	}
 	if p == nil {
-		if p, err = k.planOfExisting(ctx, r, id, file); err != nil {
+		if p, err = k.planForExisting(ctx, r, id, file); err != nil {
 			return Storage{}, err
 		}
 	}
@@ -46,13 +46,13 @@ func (k *Keeper) storageOf(ctx context.Context, r *database.Reader, id entry.Ide
 		i := p.held.index(f.Location)
 		return i >= 0 && f.Purpose != database.ForLocation && k.isUnproven(p.held[i])
 	})
-	named := k.foldersOf(file)
+	named := k.dirsOf(file)
 	if p.Base != nil { // a property from an earlier release can name a folder that the table has not got
 		named = slices.DeleteFunc(named, func(f database.Claim) bool {
 			return f.Purpose != database.ForLocation && k.isolates(f.Path) && !own.contains(f.Path)
 		})
 	}
-	current, earlier := k.foldersForCredentials(named, own)
+	current, earlier := k.dirsForCredentials(named, own)
 	if earlier, access, err = k.limitBySharing(ctx, r, p, own, current, earlier, access); err != nil {
 		return Storage{}, err
 	}
@@ -65,9 +65,9 @@ func (k *Keeper) storageOf(ctx context.Context, r *database.Reader, id entry.Ide
 	return storage, nil
 }
 
-// planOfExisting returns the held folders of a table as a plan. In a replay, the table may no longer have its name. The plan then
+// planForExisting returns the held folders of a table as a plan. In a replay, the table may no longer have its name. The plan then
 // has no folders.
-func (k *Keeper) planOfExisting(ctx context.Context, r *database.Reader, id entry.Identifier, file entry.File) (*Plan, error) {
+func (k *Keeper) planForExisting(ctx context.Context, r *database.Reader, id entry.Identifier, file entry.File) (*Plan, error) {
 	p := &Plan{Request: Request{ID: id, File: file}}
 	e, err := entry.Find(ctx, r, id)
 	if e == nil || e.Kind != database.Table || !strings.EqualFold(e.UUID, file.UUID) || p.isStaged() {
@@ -76,7 +76,7 @@ func (k *Keeper) planOfExisting(ctx context.Context, r *database.Reader, id entr
 	if p.Base = e; e.MetadataLocation == file.MetadataLocation {
 		p.BaseFile = &file
 	}
-	known, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return k.knownFolders(ctx, r, e, p.BaseFile) })
+	known, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return k.knownDirs(ctx, r, e, p.BaseFile) })
 	p.held = known.held()
 	// The table had credentials for such a folder before the upgrade, and its client would fail without them.
 	if i := slices.IndexFunc(p.held, func(f database.Claim) bool { return k.isUnproven(f) && wasProbablyChecked(f) }); i >= 0 && err == nil {
@@ -85,15 +85,15 @@ func (k *Keeper) planOfExisting(ctx context.Context, r *database.Reader, id entr
 	return p, err
 }
 
-// foldersForCredentials returns the current folders and the other own folders that credentials can cover. The location is first.
-func (k *Keeper) foldersForCredentials(named, own folderList) (current, earlier folderList) {
+// dirsForCredentials returns the current folders and the other own folders that credentials can cover. The location is first.
+func (k *Keeper) dirsForCredentials(named, own claimList) (current, earlier claimList) {
 	for i, f := range slices.Concat(named, own) {
 		switch {
 		case f.Purpose == database.ForFile, i > 0 && k.containsWarehouse(f):
 		case i < len(named):
 			current = append(current, f)
 		case !slices.ContainsFunc(slices.Concat(current, earlier), func(o database.Claim) bool { return database.IsWithin(f.Location, o.Location) }):
-			earlier = k.addFolder(earlier, f.Location, f.Purpose)
+			earlier = k.addDir(earlier, f.Location, f.Purpose)
 		}
 	}
 	return current, earlier
@@ -102,16 +102,16 @@ func (k *Keeper) foldersForCredentials(named, own folderList) (current, earlier 
 // limitBySharing reduces an access to what the principal may do with all tables and views that share the current folders. It
 // returns the earlier folders that allow this access too.
 func (k *Keeper) limitBySharing(
-	ctx context.Context, r *database.Reader, p *Plan, own, current, earlier folderList, access fileAccess,
-) (folderList, fileAccess, error) {
+	ctx context.Context, r *database.Reader, p *Plan, own, current, earlier claimList, access fileAccess,
+) (claimList, fileAccess, error) {
 	all := slices.Concat(current, earlier)
 	isolated := slices.DeleteFunc(all.paths(), func(path string) bool { return !k.isolates(path) })
 	if slices.ContainsFunc(all, func(f database.Claim) bool { return k.isolates(f.Path) && k.containsWarehouse(f) }) {
-		return nil, noAccess, defaultFolderError(current[0])
+		return nil, noAccess, defaultDirError(current[0])
 	}
 	others, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) {
 		around, err := k.claimsAround(ctx, r, isolated...)
-		return slices.DeleteFunc(around, func(o database.Claim) bool { return isOfNamespace(o) || p.isOwn(o) || !isEffective(o) }), err
+		return slices.DeleteFunc(around, func(o database.Claim) bool { return isNamespaceClaim(o) || p.isOwn(o) || !isEffective(o) }), err
 	})
 	if err != nil {
 		return nil, noAccess, err
@@ -126,13 +126,13 @@ func (k *Keeper) limitBySharing(
 		if !own.contains(f.Path) && (p.Base != nil || !inUse.contains(f.Path)) {
 			return nil, noAccess, fault.New(fault.Forbidden, "Not authorized to use %s: the table has no claim on it", f.Location)
 		}
-		if access, err = k.accessToFolder(ctx, f, others, access); err != nil {
+		if access, err = k.accessToDir(ctx, f, others, access); err != nil {
 			return nil, noAccess, err
 		}
 	}
-	var allowed folderList
+	var allowed claimList
 	for _, f := range earlier {
-		shared, err := k.accessToFolder(ctx, f, others, access)
+		shared, err := k.accessToDir(ctx, f, others, access)
 		if shared == access {
 			allowed = append(allowed, f)
 		} else if err != nil && !fault.Is(err, fault.Forbidden) {
@@ -142,8 +142,8 @@ func (k *Keeper) limitBySharing(
 	return allowed, access, nil
 }
 
-// accessToFolder reduces an access by the claims that overlap with a folder. For noAccess it returns an error.
-func (k *Keeper) accessToFolder(ctx context.Context, f database.Claim, others []database.Claim, access fileAccess) (fileAccess, error) {
+// accessToDir reduces an access by the claims that overlap with a folder. For noAccess it returns an error.
+func (k *Keeper) accessToDir(ctx context.Context, f database.Claim, others []database.Claim, access fileAccess) (fileAccess, error) {
 	abandoned := k.abandonedAmong(others)
 	for _, other := range others {
 		if !overlaps(f, other) {
@@ -170,12 +170,12 @@ func (k *Keeper) accessToFolder(ctx context.Context, f database.Claim, others []
 }
 
 // newStorage returns the storage for folders, of which the first is the location.
-func (k *Keeper) newStorage(id entry.Identifier, file entry.File, folders folderList) Storage {
+func (k *Keeper) newStorage(id entry.Identifier, file entry.File, dirs claimList) Storage {
 	s := Storage{
 		Namespace: id.Namespace, Name: id.Name, Location: file.Location, MetadataLocation: file.MetadataLocation,
 		Writable: true,
 	}
-	for _, f := range folders[min(1, len(folders)):] {
+	for _, f := range dirs[min(1, len(dirs)):] {
 		s.Folders = append(s.Folders, f.Location)
 	}
 	return s
@@ -193,8 +193,8 @@ func (k *Keeper) checkCredentialsFit(p *Plan) error {
 	if len(p.held) == 0 || p.File.Kind != database.Table {
 		return nil
 	}
-	check := func(named folderList) error {
-		current, earlier := k.foldersForCredentials(named, p.held)
+	check := func(named claimList) error {
+		current, earlier := k.dirsForCredentials(named, p.held)
 		all := slices.Concat(current, earlier)
 		if len(all) == 0 {
 			return nil
@@ -213,8 +213,8 @@ func (k *Keeper) findFileOutside(ctx context.Context, t *tables.Table, storage S
 	var covered []string
 	stores := map[string]bool{}
 	scheme := func(resolved string) string { return resolved[:max(strings.Index(resolved, "://"), 0)] }
-	for _, folder := range storage.allFolders() {
-		if resolved, err := k.files.Resolve(folder); err == nil && !files.IsLocal(resolved) {
+	for _, dir := range storage.allDirs() {
+		if resolved, err := k.files.Resolve(dir); err == nil && !files.IsLocal(resolved) {
 			covered, stores[scheme(resolved)] = append(covered, resolved), true
 		}
 	}
@@ -225,7 +225,7 @@ func (k *Keeper) findFileOutside(ctx context.Context, t *tables.Table, storage S
 		switch resolved, err := k.files.Resolve(location); {
 		case err != nil || !stores[scheme(resolved)]:
 			return outside.OtherStore
-		case slices.ContainsFunc(covered, func(folder string) bool { return database.IsWithin(resolved, folder) }):
+		case slices.ContainsFunc(covered, func(dir string) bool { return database.IsWithin(resolved, dir) }):
 			return outside.Covered
 		}
 		return outside.Uncovered
@@ -233,9 +233,9 @@ func (k *Keeper) findFileOutside(ctx context.Context, t *tables.Table, storage S
 	if len(covered) == 0 {
 		return "", nil
 	}
-	for _, p := range folderProperties {
-		if folder := t.Property(p.key); place(folder) == outside.Uncovered {
-			return folder, nil
+	for _, p := range dirProperties {
+		if dir := t.Property(p.key); place(dir) == outside.Uncovered {
+			return dir, nil
 		}
 	}
 	return k.outside.Find(ctx, t, outside.Scope{Name: strings.Join(covered, "\x00"), Place: place, Open: k.files.IO})

@@ -62,21 +62,21 @@ func (k *Keeper) CheckFolders(ctx context.Context) ([]RefusedFolder, error) {
 	return k.readAndCheck(ctx, database.Changed, func(database.Claim) bool { return true })
 }
 
-// adviceForDenial tells an operator what to do if the storage denies a request of the check.
-const adviceForDenial = "allow the server to list and read this folder and the metadata folders above it; " +
+// deniedAdvice tells an operator what to do if the storage denies a request of the check.
+const deniedAdvice = "allow the server to list and read this folder and the metadata folders above it; " +
 	"until then, requests for the credentials of its tables and for their drop can get 503"
 
 const (
 	// maxFailures is the number of failed folders or files in a row after which a turn ends, because the whole storage fails.
 	maxFailures = 16
-	// checkTurns allows a second turn for tables without files, and a third one for the dropped tables that wait for them.
-	checkTurns = 3
+	// checkPasses allows a second turn for tables without files, and a third one for the dropped tables that wait for them.
+	checkPasses = 3
 	// maxCheckWait is how long a request waits for the check of the folders that it needs, and maxUrgentChecks limits their number.
 	maxCheckWait, maxUrgentChecks = 2 * time.Second, 8
 )
 
-// worseFailure returns the first error, unless it only reports that the storage refuses the server's keys.
-func worseFailure(a, b error) error {
+// worseError returns the first error, unless it only reports that the storage refuses the server's keys.
+func worseError(a, b error) error {
 	if b != nil && fault.Is(a, fault.Denied) {
 		return b
 	}
@@ -88,8 +88,8 @@ func (k *Keeper) isDue(claim database.Claim) bool {
 	return claim.State == database.Unchecked || k.config.Credentials != nil && needsCheck(claim)
 }
 
-// checkFolders accepts or refuses the selected claims. If a folder fails, it continues with the others, and returns that error.
-func (k *Keeper) checkFolders(ctx context.Context, selects func(database.Claim) bool) (refused []RefusedFolder, failure error) {
+// checkDirs accepts or refuses the selected claims. If a folder fails, it continues with the others, and returns that error.
+func (k *Keeper) checkDirs(ctx context.Context, selects func(database.Claim) bool) (refused []RefusedFolder, failure error) {
 	claims, err := k.db.Read().ClaimsWithoutCheck(ctx)
 	if err != nil {
 		return nil, err
@@ -101,37 +101,37 @@ func (k *Keeper) checkFolders(ctx context.Context, selects func(database.Claim) 
 		}
 	}
 	var mu sync.Mutex
-	var failuresInRow atomic.Int32
-	for turn := 0; turn < checkTurns && len(open) > 0; turn++ {
+	var consecutiveFailures atomic.Int32
+	for pass := 0; pass < checkPasses && len(open) > 0; pass++ {
 		var checks errgroup.Group
 		checks.SetLimit(upkeepReads)
 		paths, reported := slices.Collect(maps.Keys(open)), map[[2]string]bool{}
-		for _, folder := range refused {
-			reported[[2]string{folder.Owner, folder.Location}] = true
+		for _, dir := range refused {
+			reported[[2]string{dir.Owner, dir.Location}] = true
 		}
-		isOpen := func(claim database.Claim) bool {
+		isPending := func(claim database.Claim) bool {
 			return selects(claim) && !reported[[2]string{ownerName(claim), claim.Location}]
 		}
 		for i, path := range paths {
-			if failuresInRow.Load() >= maxFailures || ctx.Err() != nil {
+			if consecutiveFailures.Load() >= maxFailures || ctx.Err() != nil {
 				break
 			}
 			if i%(10*upkeepBatch) == 0 {
 				k.config.Logger.InfoContext(ctx, "checking the folders of existing tables and views", slog.Int("done", i), slog.Int("total", len(paths)))
 			}
 			checks.Go(func() error {
-				check := &folderCheck{keeper: k, path: path, selects: isOpen, isFinal: turn > 0}
+				check := &dirCheck{keeper: k, path: path, selects: isPending, isFinal: pass > 0}
 				err := check.run(ctx)
 				mu.Lock()
 				defer mu.Unlock()
 				refused = append(refused, check.refused...)
-				if err != nil || !check.isOpen {
+				if err != nil || !check.isPending {
 					delete(open, path)
 				}
-				if failuresInRow.Add(1); err == nil {
-					failuresInRow.Store(0)
+				if consecutiveFailures.Add(1); err == nil {
+					consecutiveFailures.Store(0)
 				}
-				failure = worseFailure(failure, err)
+				failure = worseError(failure, err)
 				return nil
 			})
 		}
@@ -211,20 +211,20 @@ func (k *Keeper) AwaitCheck(ctx context.Context, id entry.Identifier, kind datab
 // error, because the drop of its table may be the only way to end that failure.
 func (k *Keeper) recordIfUnread(ctx context.Context, e *database.Entry) error {
 	claims, err := k.db.Read().ClaimsOf(ctx, e.ID)
-	if err != nil || folderList(claims).version() > 0 {
+	if err != nil || claimList(claims).version() > 0 {
 		return err
 	}
-	found, err := k.findFolders(ctx, e, true)
+	found, err := k.findDirs(ctx, e, true)
 	if isStorageFailure(err) {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	apart, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
+	detached, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	return k.db.Write(apart, func(tx *database.Tx) error { return k.storeFoundFolders(apart, tx, []*entryFolders{found}) })
+	return k.db.Write(detached, func(tx *database.Tx) error { return k.storeFoundDirs(detached, tx, []*entryDirs{found}) })
 }
 
 // urgentCheck asks Run to check a folder before all others, because a request needs it.
@@ -234,7 +234,7 @@ type urgentCheck struct {
 }
 
 // readAfterChecks returns the result of read. If some of these claims await their check, it first waits a short time for it.
-func (k *Keeper) readAfterChecks(ctx context.Context, read func() ([]database.Claim, error)) (folderList, error) {
+func (k *Keeper) readAfterChecks(ctx context.Context, read func() ([]database.Claim, error)) (claimList, error) {
 	claims, err := read()
 	var checks []urgentCheck
 	for _, claim := range claims {
@@ -269,7 +269,7 @@ func (k *Keeper) runUrgentChecks(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 		return
-	case <-k.firstReading: // another table may name the same folder
+	case <-k.firstScan: // another table may name the same folder
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -282,9 +282,9 @@ func (k *Keeper) runUrgentChecks(ctx context.Context) {
 			running.Go(func() {
 				defer close(check.done)
 				_, _, _ = calls.Do(check.path, func() (any, error) {
-					folder := &folderCheck{keeper: k, path: check.path, selects: k.isDue}
-					if folder.run(ctx) != nil || folder.isOpen { // the claim stays due, and Run reports a failure
-						k.hasOpenCheck.Store(true)
+					dir := &dirCheck{keeper: k, path: check.path, selects: k.isDue}
+					if dir.run(ctx) != nil || dir.isPending { // the claim stays due, and Run reports a failure
+						k.hasPendingCheck.Store(true)
 					}
 					return nil, nil
 				})

@@ -77,10 +77,10 @@ func (k *Keeper) AwaitRecord(ctx context.Context) error {
 	if k.isRecorded.Load() {
 		return nil
 	}
-	apart, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
+	detached, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	if err := k.RecordOnce(apart); err != nil {
+	if err := k.RecordOnce(detached); err != nil {
 		return fault.Wrap(fmt.Errorf("record the folders of tables: %w", err), fault.Unavailable,
 			"The server is still recording the folders of existing tables; nothing was changed")
 	}
@@ -98,15 +98,15 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 	for isComplete := false; ; {
 		err := k.RecordOnce(ctx)
-		if err == nil && (k.hasOpenCheck.Swap(false) || !isComplete) {
+		if err == nil && (k.hasPendingCheck.Swap(false) || !isComplete) {
 			for _, lag := range lags {
 				_, failure := k.readAndCheck(ctx, lag, k.isDue)
-				err = worseFailure(err, failure)
+				err = worseError(err, failure)
 			}
 			isComplete = err == nil
 		}
 		if fault.Is(err, fault.Denied) {
-			err = fmt.Errorf("%w; %s", err, adviceForDenial)
+			err = fmt.Errorf("%w; %s", err, deniedAdvice)
 		}
 		if err = errors.Join(err, k.reviewClaims(ctx)); err != nil && ctx.Err() == nil {
 			k.config.Logger.WarnContext(ctx, "the record of folders could not be updated; the server will try again", slog.Any("cause", err))
@@ -120,14 +120,14 @@ func (k *Keeper) Run(ctx context.Context) {
 // readAndCheck records the folders in the metadata files of entries with a lag, and then checks the selected claims. It also checks
 // them if the storage has not returned all files.
 func (k *Keeper) readAndCheck(ctx context.Context, lag database.Lag, selects func(database.Claim) bool) ([]RefusedFolder, error) {
-	ofReading := k.recordEntries(ctx, lag)
-	k.hasUnreadMetadata.Store(ofReading != nil && !fault.Is(ofReading, fault.Denied))
-	k.endFirstReading()
-	if ofReading != nil && !isStorageFailure(ofReading) {
-		return nil, ofReading
+	readErr := k.recordEntries(ctx, lag)
+	k.hasUnreadMetadata.Store(readErr != nil && !fault.Is(readErr, fault.Denied))
+	k.endFirstScan()
+	if readErr != nil && !isStorageFailure(readErr) {
+		return nil, readErr
 	}
-	refused, err := k.checkFolders(ctx, selects)
-	return refused, worseFailure(err, ofReading)
+	refused, err := k.checkDirs(ctx, selects)
+	return refused, worseError(err, readErr)
 }
 
 // recordNamespaces corrects the claims of namespaces. They also change with Config.Warehouse.
@@ -177,7 +177,7 @@ func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure e
 	if id, ok := k.resumeAfter.LoadAndDelete(lag); ok {
 		after, skipsSome = id.(string)
 	}
-	var failuresInRow atomic.Int32
+	var consecutiveFailures atomic.Int32
 	for count := 0; ; count += upkeepBatch {
 		entries, err := k.db.Read().LaggingEntries(ctx, lag, after, upkeepBatch)
 		if err != nil || len(entries) == 0 && !skipsSome {
@@ -190,19 +190,19 @@ func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure e
 		if count%(100*upkeepBatch) == upkeepBatch {
 			k.config.Logger.InfoContext(ctx, "recording the folders of existing tables and views", slog.Int("done", count))
 		}
-		found, failures := make([]*entryFolders, len(entries)), make([]error, len(entries))
+		found, failures := make([]*entryDirs, len(entries)), make([]error, len(entries))
 		reads, readCtx := errgroup.WithContext(ctx)
 		reads.SetLimit(upkeepReads)
 		givesUp := false
 		for i, e := range entries {
-			if givesUp = failuresInRow.Load() >= maxFailures; givesUp {
+			if givesUp = consecutiveFailures.Load() >= maxFailures; givesUp {
 				break
 			}
 			after = e.ID
 			reads.Go(func() (err error) {
-				found[i], err = k.findFolders(readCtx, e, lag != database.Unclaimed)
-				if failuresInRow.Add(1); !fault.Is(err, fault.Unavailable) {
-					failuresInRow.Store(0)
+				found[i], err = k.findDirs(readCtx, e, lag != database.Unclaimed)
+				if consecutiveFailures.Add(1); !fault.Is(err, fault.Unavailable) {
+					consecutiveFailures.Store(0)
 				}
 				if lag != database.Unclaimed && isStorageFailure(err) {
 					found[i], failures[i], err = nil, err, nil
@@ -213,11 +213,11 @@ func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure e
 		if err := reads.Wait(); err != nil {
 			return err
 		}
-		if err := k.db.Write(ctx, func(tx *database.Tx) error { return k.storeFoundFolders(ctx, tx, found) }); err != nil {
+		if err := k.db.Write(ctx, func(tx *database.Tx) error { return k.storeFoundDirs(ctx, tx, found) }); err != nil {
 			return err
 		}
 		for _, err := range failures {
-			failure = worseFailure(failure, err)
+			failure = worseError(failure, err)
 		}
 		if givesUp {
 			k.resumeAfter.Store(lag, after)
@@ -226,18 +226,18 @@ func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure e
 	}
 }
 
-// entryFolders has the folders of a version of an entry.
-type entryFolders struct {
+// entryDirs has the folders of a version of an entry.
+type entryDirs struct {
 	entry          *database.Entry
-	current, known folderList
+	current, known claimList
 	wasRead        bool
 }
 
-// findFolders returns nil if it should read the metadata file, and that file is missing or damaged.
-func (k *Keeper) findFolders(ctx context.Context, e *database.Entry, read bool) (*entryFolders, error) {
+// findDirs returns nil if it should read the metadata file, and that file is missing or damaged.
+func (k *Keeper) findDirs(ctx context.Context, e *database.Entry, read bool) (*entryDirs, error) {
 	if !read {
-		held, err := k.heldFolders(ctx, k.db.Read(), e, nil)
-		return &entryFolders{entry: e, current: held}, err
+		held, err := k.heldDirs(ctx, k.db.Read(), e, nil)
+		return &entryDirs{entry: e, current: held}, err
 	}
 	var file entry.File
 	stored, release, err := entry.ReadInBackground(ctx, k.files, e.Kind, e.MetadataLocation)
@@ -253,13 +253,13 @@ func (k *Keeper) findFolders(ctx context.Context, e *database.Entry, read bool) 
 			slog.String("location", e.MetadataLocation), slog.Any("cause", err))
 		return nil, nil
 	}
-	known, err := k.knownFolders(ctx, k.db.Read(), e, &file)
+	known, err := k.knownDirs(ctx, k.db.Read(), e, &file)
 	held := known.held()
-	current := slices.DeleteFunc(k.foldersOf(file), func(f database.Claim) bool { return !held.contains(f.Path) })
-	return &entryFolders{e, current, known, true}, err
+	current := slices.DeleteFunc(k.dirsOf(file), func(f database.Claim) bool { return !held.contains(f.Path) })
+	return &entryDirs{e, current, known, true}, err
 }
 
-func (k *Keeper) storeFoundFolders(ctx context.Context, tx *database.Tx, all []*entryFolders) error {
+func (k *Keeper) storeFoundDirs(ctx context.Context, tx *database.Tx, all []*entryDirs) error {
 	for _, found := range all {
 		if found == nil {
 			continue
@@ -272,7 +272,7 @@ func (k *Keeper) storeFoundFolders(ctx context.Context, tx *database.Tx, all []*
 		if err != nil {
 			return err
 		}
-		if e == nil || len(stored) > 0 && (!found.wasRead || folderList(stored).version() >= found.entry.Version) { // others were faster
+		if e == nil || len(stored) > 0 && (!found.wasRead || claimList(stored).version() >= found.entry.Version) { // others were faster
 			continue
 		}
 		owner := database.Claim{OwnerID: e.ID, Kind: e.Kind, State: database.Current}

@@ -15,12 +15,12 @@ import (
 //
 // SeaweedFS and Azure store a backslash as a slash. Package files treats such a key as missing there, because it could lead to the
 // file of another table. With slashes, the caller can check the owner of the file as usual, and then delete it.
-func (q *Queue) storedLocations(ctx context.Context, folder string, locations []string) ([]string, error) {
+func (q *Queue) storedLocations(ctx context.Context, dir string, locations []string) ([]string, error) {
 	stored := slices.Clone(locations)
 	checks, ctx := errgroup.WithContext(ctx)
 	checks.SetLimit(concurrentFiles)
 	for i, location := range locations {
-		name := strings.TrimPrefix(location, folder)
+		name := strings.TrimPrefix(location, dir)
 		if files.IsLocal(location) || !strings.Contains(name, `\`) {
 			continue
 		}

@@ -34,13 +34,13 @@ func canonicalUUID(text string) string {
 	return id.String()
 }
 
-// recordBeginning must succeed before a purge deletes its first file.
-func (q *Queue) recordBeginning(ctx context.Context, d *database.Deletion, tableUUID, location string) error {
-	folder, err := q.config.Files.Resolve(location)
+// recordStart must succeed before a purge deletes its first file.
+func (q *Queue) recordStart(ctx context.Context, d *database.Deletion, tableUUID, location string) error {
+	dir, err := q.config.Files.Resolve(location)
 	if err != nil {
 		return err
 	}
-	row := &begunPurge{ID: d.ID, TableUUID: canonicalUUID(tableUUID), Folder: folder, BegunAt: q.config.Now().UnixMilli()}
+	row := &begunPurge{ID: d.ID, TableUUID: canonicalUUID(tableUUID), Folder: dir, BegunAt: q.config.Now().UnixMilli()}
 	if _, err := q.config.Pool.NewInsert().Model(row).Ignore().Exec(ctx); err != nil {
 		return fmt.Errorf("record the beginning of a purge: %w", err)
 	}
@@ -57,17 +57,17 @@ func (q *Queue) recordFailedAttempt(ctx context.Context, d *database.Deletion) e
 	return nil
 }
 
-// purgedFolders returns the folders in which purges may have deleted files of a table. A table with another UUID or
+// purgedDirs returns the folders in which purges may have deleted files of a table. A table with another UUID or
 // without one can share these files too, if it was in the same folder before the purge.
-func (q *Queue) purgedFolders(ctx context.Context, r *database.Reader, file entry.File) (folders []string, _ error) {
+func (q *Queue) purgedDirs(ctx context.Context, r *database.Reader, file entry.File) (dirs []string, _ error) {
 	updated, _ := rawjson.AsInt64(rawjson.Member(file.Content.Text(), "last-updated-ms")) // 0 is before each purge
 	err := r.Conn().NewSelect().Table("iceberg_purges").Distinct().Column("folder").
 		Where("table_uuid = ? AND table_uuid <> ''", canonicalUUID(file.UUID)).
-		WhereOr("folder = ? AND begun_at >= ?", q.config.Claims.StoredFolders(file).Location, updated).Scan(ctx, &folders)
+		WhereOr("folder = ? AND begun_at >= ?", q.config.Claims.StoredFolders(file).Location, updated).Scan(ctx, &dirs)
 	if err != nil {
 		return nil, fmt.Errorf("read the begun purges: %w: %w", database.ErrUnreachable, err)
 	}
-	return folders, nil
+	return dirs, nil
 }
 
 // unfinishedPurges returns the purges of a table that have begun and are still scheduled, whatever their folder is.

@@ -27,7 +27,7 @@ func (q *Queue) checkUndamaged(ctx context.Context, file entry.File, purged []st
 		return nil
 	}
 	err := purge.NeededFiles(ctx, file.Content.Table, q.config.Files.IO(ctx), func(needed []string) error {
-		needed = slices.DeleteFunc(needed, func(location string) bool { return !q.isInFolders(location, purged...) })
+		needed = slices.DeleteFunc(needed, func(location string) bool { return !q.isInDirs(location, purged...) })
 		needed, err := q.storedLocations(ctx, file.Location, needed)
 		if err != nil {
 			return err
@@ -41,23 +41,23 @@ func (q *Queue) checkUndamaged(ctx context.Context, file entry.File, purged []st
 		return err
 	}
 
-	const refusal = "Cannot register %s: this catalog has run a purge of the table's files, and "
+	const prefix = "Cannot register %s: this catalog has run a purge of the table's files, and "
 	if missing, ok := errors.AsType[missingFileError](err); ok {
-		if !q.isInFolders(string(missing), q.config.Claims.StoredFolders(file).Location) {
+		if !q.isInDirs(string(missing), q.config.Claims.StoredFolders(file).Location) {
 			missing = "a file outside of its location" // the principal may not be allowed to see the name
 		}
-		return fault.Wrap(err, fault.NotFound, refusal+"%v. Restore all files of the table, and register it again", file.MetadataLocation, missing)
+		return fault.Wrap(err, fault.NotFound, prefix+"%v. Restore all files of the table, and register it again", file.MetadataLocation, missing)
 	}
-	return fault.Wrap(err, fault.Unavailable, refusal+"cannot check that they all exist; the server's log has the reason", file.MetadataLocation)
+	return fault.Wrap(err, fault.Unavailable, prefix+"cannot check that they all exist; the server's log has the reason", file.MetadataLocation)
 }
 
-// isInFolders reports whether a purge in one of the resolved folders can have deleted a file.
-func (q *Queue) isInFolders(location string, folders ...string) bool {
+// isInDirs reports whether a purge in one of the resolved folders can have deleted a file.
+func (q *Queue) isInDirs(location string, dirs ...string) bool {
 	resolved, err := q.config.Files.Resolve(location)
 	if err != nil || q.config.Files.CheckLocation(location) != nil {
 		return false
 	}
-	return slices.ContainsFunc(folders, func(folder string) bool { return database.IsWithin(resolved, folder) })
+	return slices.ContainsFunc(dirs, func(dir string) bool { return database.IsWithin(resolved, dir) })
 }
 
 // checkExistence returns a missingFileError if one of the files does not exist.

@@ -44,7 +44,7 @@ func (q *Queue) leaseDue(ctx context.Context, condition string, limit int64) ([]
 
 // lease counts an attempt for the deletions that still meet a condition. It returns false if others were faster for all of them.
 func (q *Queue) lease(ctx context.Context, all []*database.Deletion, condition string, value int64) (bool, error) {
-	result, err := q.update(all).Set("due_at = ?", q.endOfLease()).Set("attempts = attempts + 1").Where(condition, value).Exec(ctx)
+	result, err := q.update(all).Set("due_at = ?", q.leaseExpiry()).Set("attempts = attempts + 1").Where(condition, value).Exec(ctx)
 	if err != nil {
 		return false, fmt.Errorf("lease deletions: %w", err)
 	}
@@ -62,7 +62,7 @@ func (q *Queue) keepLeased(all ...*database.Deletion) (stop func()) {
 	renewals.Go(func() {
 		for wait.For(running, renewalInterval) == nil {
 			ctx, cancelRenewal := recordContext()
-			end := q.endOfLease()
+			end := q.leaseExpiry()
 			_, _ = q.update(all).Set("due_at = ?", end).Where("due_at < ?", end).Exec(ctx) // after a failure, the next renewal may succeed
 			cancelRenewal()
 		}
@@ -79,7 +79,7 @@ func recordContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), recordTimeout)
 }
 
-func (q *Queue) endOfLease() int64 { return q.config.Now().Add(deletionstate.Lease).UnixMilli() }
+func (q *Queue) leaseExpiry() int64 { return q.config.Now().Add(deletionstate.Lease).UnixMilli() }
 
 func (q *Queue) update(all []*database.Deletion) *bun.UpdateQuery {
 	return q.config.Pool.NewUpdate().Table("iceberg_deletions").Where("id IN (?)", bun.List(idsOf(all)))

@@ -72,18 +72,18 @@ func (q *Queue) deleteOldFiles(ctx context.Context, batch []*database.Deletion) 
 	defer stop()
 	failures = make([]error, len(batch))
 	resolved := make([]string, len(batch))
-	var folders []string
+	var dirs []string
 	for i, d := range batch {
 		resolved[i], failures[i] = q.config.Files.Resolve(d.Location)
 		if failures[i] == nil {
-			folders = append(folders, files.ParentFolder(resolved[i]))
+			dirs = append(dirs, files.ParentFolder(resolved[i]))
 		}
 	}
-	if len(folders) == 0 {
+	if len(dirs) == 0 {
 		return failures, nil
 	}
 
-	entries, err := q.config.DB.Read().EntriesInFolders(ctx, folders, "")
+	entries, err := q.config.DB.Read().EntriesInFolders(ctx, dirs, "")
 	if err != nil {
 		return nil, err
 	}

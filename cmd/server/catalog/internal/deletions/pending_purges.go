@@ -47,8 +47,8 @@ func (q *Queue) SchedulePurge(ctx context.Context, tx *database.Tx, e *database.
 	return tx.AddEarlierLocation(ctx, &database.Entry{ID: e.MetadataLocation}, location)
 }
 
-// openFolder lets new tables use the folder of a purge.
-func (q *Queue) openFolder(ctx context.Context, d *database.Deletion) error {
+// unblockDir lets new tables use the folder of a purge.
+func (q *Queue) unblockDir(ctx context.Context, d *database.Deletion) error {
 	return q.config.DB.Write(ctx, func(tx *database.Tx) error { return tx.RemoveEarlierLocation(ctx, d.Location, "") })
 }
 
@@ -58,7 +58,7 @@ func (q *Queue) AwaitPurges(ctx context.Context, r *database.Reader, f database.
 	return q.await(ctx, f.Location, func(ctx context.Context) (blocking []*database.Deletion, _ error) {
 		pending, err := q.pendingPurges(ctx, r, f)
 		for _, p := range pending {
-			if !q.hasOpenedFolder(p) {
+			if !q.hasUnblockedDir(p) {
 				blocking = append(blocking, &p.Deletion)
 			}
 		}
@@ -68,7 +68,7 @@ func (q *Queue) AwaitPurges(ctx context.Context, r *database.Reader, f database.
 
 // await returns when find returns no deletion. It waits only for deletions that a node is running. It runs the others itself,
 // because the queue can be long, their node may have crashed, or their next attempt may be hours away.
-func (q *Queue) await(ctx context.Context, folder string, find func(context.Context) ([]*database.Deletion, error)) error {
+func (q *Queue) await(ctx context.Context, dir string, find func(context.Context) ([]*database.Deletion, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, maxPurgeWait)
 	defer cancel()
 	for {
@@ -83,8 +83,8 @@ func (q *Queue) await(ctx context.Context, folder string, find func(context.Cont
 			err = wait.For(ctx, purgePoll)
 		}
 		if err != nil {
-			return fault.Wrap(fmt.Errorf("wait for a purge in %s: %w", folder, err), fault.Unavailable,
-				"Cannot use %s yet: the files of a dropped table there are still being purged. Try again later, or choose another folder", folder)
+			return fault.Wrap(fmt.Errorf("wait for a purge in %s: %w", dir, err), fault.Unavailable,
+				"Cannot use %s yet: the files of a dropped table there are still being purged. Try again later, or choose another folder", dir)
 		}
 	}
 }
@@ -100,10 +100,10 @@ type pendingDeletion struct {
 const deletionColumns = "d.id, d.what, d.location, d.attempts, d.due_at"
 
 // pendingPurges returns the purges whose files a claim on one of the folders would protect.
-func (q *Queue) pendingPurges(ctx context.Context, r *database.Reader, folders ...database.Claim) (pending []pendingDeletion, err error) {
-	mayOverlap := "f.location IS NULL" + strings.Repeat(" OR f.location IN (?) OR substr(f.location, 1, ?) = ?", len(folders))
+func (q *Queue) pendingPurges(ctx context.Context, r *database.Reader, dirs ...database.Claim) (pending []pendingDeletion, err error) {
+	mayOverlap := "f.location IS NULL" + strings.Repeat(" OR f.location IN (?) OR substr(f.location, 1, ?) = ?", len(dirs))
 	var args []any
-	for _, f := range folders {
+	for _, f := range dirs {
 		above := append(files.ParentFolders(f.Path), f.Path)
 		below := f.Path + "/"
 		args = append(args, bun.List(above), utf8.RuneCountInString(below), below)
@@ -116,22 +116,22 @@ func (q *Queue) pendingPurges(ctx context.Context, r *database.Reader, folders .
 		return nil, fmt.Errorf("read the pending purges: %w: %w", database.ErrUnreachable, err)
 	}
 	return slices.DeleteFunc(pending, func(p pendingDeletion) bool {
-		purged := q.folderOf(p)
-		return purged == "" || !slices.ContainsFunc(folders, func(f database.Claim) bool {
+		purged := q.dirOf(p)
+		return purged == "" || !slices.ContainsFunc(dirs, func(f database.Claim) bool {
 			overlaps := database.IsWithin(purged, f.Path) || database.IsWithin(f.Path, purged)
 			return overlaps && q.config.Claims.Protects(f, purged)
 		})
 	}), nil
 }
 
-// hasOpenedFolder reports whether a deletion is too old to keep new tables out of its folder.
-func (q *Queue) hasOpenedFolder(p pendingDeletion) bool {
-	return p.Folder == "" && q.ageOf(&p.Deletion) >= maxFolderLock
+// hasUnblockedDir reports whether a deletion is too old to keep new tables out of its folder.
+func (q *Queue) hasUnblockedDir(p pendingDeletion) bool {
+	return p.Folder == "" && q.ageOf(&p.Deletion) >= maxDirLock
 }
 
-// folderOf returns the folder of a purge, or an empty text. A node of an earlier release stores no folder, and openFolder
+// dirOf returns the folder of a purge, or an empty text. A node of an earlier release stores no folder, and openFolder
 // removes it. The usual place of a metadata file must then show it.
-func (q *Queue) folderOf(p pendingDeletion) string {
+func (q *Queue) dirOf(p pendingDeletion) string {
 	if p.Folder != "" {
 		return p.Folder
 	}

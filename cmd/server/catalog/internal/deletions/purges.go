@@ -34,10 +34,10 @@ var errOvertaken = errors.New("another attempt has completed the purge")
 // No further purge begins while a purge holds a part of the limit for work. Two such purges could wait for each other's memory.
 func (q *Queue) runDuePurges(ctx context.Context) error {
 	var running errgroup.Group
-	places := make(chan struct{}, concurrentPurges)
+	slots := make(chan struct{}, concurrentPurges)
 	for {
 		// The place comes first. A leased purge looks begun, so a creation would wait for it and not run it.
-		places <- struct{}{}
+		slots <- struct{}{}
 		due, err := q.leaseDue(ctx, isPurge, 1)
 		if err != nil || len(due) == 0 {
 			return cmp.Or(err, running.Wait())
@@ -45,7 +45,7 @@ func (q *Queue) runDuePurges(ctx context.Context) error {
 		mayContinue := make(chan struct{})
 		admitNext := sync.OnceFunc(func() { close(mayContinue) })
 		running.Go(func() error {
-			defer func() { <-places }()
+			defer func() { <-slots }()
 			defer admitNext()
 			return q.recordPurge(ctx, due[0], q.purgeTable(ctx, due[0], admitNext))
 		})
@@ -59,7 +59,7 @@ func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failu
 	defer cancel()
 	now := q.config.Now()
 	if failure == nil {
-		if err := q.openFolder(ctx, d); err != nil {
+		if err := q.unblockDir(ctx, d); err != nil {
 			return err
 		}
 		return q.config.DB.RemoveDeletion(ctx, d)
@@ -73,7 +73,7 @@ func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failu
 		return err
 	}
 	delay := retryDelay(d)
-	lock := maxFolderLock
+	lock := maxDirLock
 	delayInLock := delay
 	if fault.Is(failure, fault.Unavailable) {
 		lock = maxOutageLock
@@ -81,7 +81,7 @@ func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failu
 	}
 	if rest := lock - q.ageOf(d); rest > 0 {
 		delay = min(delayInLock, rest)
-	} else if err := q.openFolder(ctx, d); err != nil {
+	} else if err := q.unblockDir(ctx, d); err != nil {
 		return err
 	}
 	q.logFailure(attempt, d, delay, failure)
@@ -126,7 +126,7 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 		return err
 	}
 	if !inUse || d.Attempts > 1 { // a node of release 0.7 may have run an earlier attempt, and has not recorded it
-		if err := q.recordBeginning(ctx, d, identity.UUID, identity.Location); err != nil {
+		if err := q.recordStart(ctx, d, identity.UUID, identity.Location); err != nil {
 			return err
 		}
 	}
@@ -136,12 +136,12 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 		return nil
 	}
 	by := claims.Deleter{Location: identity.Location, MayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
-	err = purge.Table(ctx, file.Table, q.config.Files.IO(ctx), onSkip, func(useless []string) error {
-		useless, err := q.storedLocations(ctx, identity.Location, useless)
+	err = purge.Table(ctx, file.Table, q.config.Files.IO(ctx), onSkip, func(obsolete []string) error {
+		obsolete, err := q.storedLocations(ctx, identity.Location, obsolete)
 		if err != nil {
 			return err
 		}
-		return q.deleteInSteps(ctx, d, by, useless)
+		return q.deleteInSteps(ctx, d, by, obsolete)
 	})
 	if errors.Is(err, errOvertaken) {
 		return nil
@@ -151,13 +151,13 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 
 // deleteInSteps deletes the files of a purge that belong to no other table. It repeats its checks for each step, because another
 // attempt can end the purge or open its folder at any time. New files can then have the same names.
-func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by claims.Deleter, useless []string) error {
-	useless, err := q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, useless) // one warning covers all foreign files
+func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by claims.Deleter, obsolete []string) error {
+	obsolete, err := q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, obsolete) // one warning covers all foreign files
 	if err != nil {
 		return err
 	}
 	var failure error
-	for step := range slices.Chunk(useless, filesPerStep) {
+	for step := range slices.Chunk(obsolete, filesPerStep) {
 		isScheduled, err := q.config.Pool.NewSelect().Table("iceberg_deletions").Where("id = ?", d.ID).Exists(ctx)
 		if err != nil {
 			return fmt.Errorf("read the scheduled deletion: %w", err)

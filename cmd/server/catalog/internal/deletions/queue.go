@@ -24,10 +24,10 @@ const (
 	// on up to lastRetry.
 	firstRetry = time.Minute
 	lastRetry  = 6 * time.Hour
-	// maxFolderLock is the age at which a failing purge stops keeping new tables out of its folder. It may never succeed, for
+	// maxDirLock is the age at which a failing purge stops keeping new tables out of its folder. It may never succeed, for
 	// example if a manifest is damaged. maxOutageLock applies instead if the storage is unavailable, which can be permanent
 	// too, for example for an archived file.
-	maxFolderLock = 15 * time.Minute
+	maxDirLock    = 15 * time.Minute
 	maxOutageLock = 2 * time.Hour
 	// recordTimeout limits the statements that record an attempt, which also run after the attempt's context has ended.
 	recordTimeout = 5 * time.Second
@@ -122,7 +122,7 @@ func retryDelay(d *database.Deletion) time.Duration {
 
 func (q *Queue) logFailure(ctx context.Context, d *database.Deletion, delay time.Duration, failure error) {
 	level := slog.LevelWarn
-	if d.Attempts > 1 && q.ageOf(d) >= maxFolderLock { // the failure will probably not end without an operator
+	if d.Attempts > 1 && q.ageOf(d) >= maxDirLock { // the failure will probably not end without an operator
 		level = slog.LevelError
 	}
 	q.config.Logger.Log(ctx, level, "files could not be deleted; the server will try again",

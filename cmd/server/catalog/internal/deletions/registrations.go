@@ -22,13 +22,13 @@ import (
 
 // PrepareRegistration waits for the deletions that are running in the folders of an existing metadata file. The error has the kind
 // fault.NotFound if the table lacks a file after a purge. The transaction of the registration must call the result.
-func (q *Queue) PrepareRegistration(ctx context.Context, r *database.Reader, file entry.File, folders []database.Claim) (claims.LockFunc, error) {
+func (q *Queue) PrepareRegistration(ctx context.Context, r *database.Reader, file entry.File, dirs []database.Claim) (claims.LockFunc, error) {
 	// A table is first an entry, then a pending purge, and then only a begunPurge. The reads have the same order, so one of them finds it.
 	sameTables, err := q.entriesOfSameTable(ctx, r, file)
 	if err != nil {
 		return nil, err
 	}
-	found, err := q.awaitAttempts(ctx, r, file, folders)
+	found, err := q.awaitAttempts(ctx, r, file, dirs)
 	if err != nil {
 		return nil, err
 	}
@@ -36,11 +36,11 @@ func (q *Queue) PrepareRegistration(ctx context.Context, r *database.Reader, fil
 		return nil, err
 	}
 	if file.Kind == database.Table {
-		purged, err := q.purgedFolders(ctx, r, file)
+		purged, err := q.purgedDirs(ctx, r, file)
 		if err != nil {
 			return nil, err
 		}
-		if err := q.checkUndamaged(ctx, file, append(purged, found.purgedFolders...)); err != nil {
+		if err := q.checkUndamaged(ctx, file, append(purged, found.purgedDirs...)); err != nil {
 			return nil, err
 		}
 	}
@@ -49,7 +49,7 @@ func (q *Queue) PrepareRegistration(ctx context.Context, r *database.Reader, fil
 		if err := lockUnchanged(ctx, tx, sameTables, found.idle); err != nil {
 			return err
 		}
-		return cancelPurges(ctx, tx, found.ofSameTable)
+		return cancelPurges(ctx, tx, found.sameTable)
 	}, nil
 }
 
@@ -57,34 +57,34 @@ func (q *Queue) PrepareRegistration(ctx context.Context, r *database.Reader, fil
 type relatedDeletions struct {
 	// idle has the deletions that wait for their next attempt.
 	idle []*database.Deletion
-	// ofSameTable has those of them that have begun to purge the registered table.
-	ofSameTable []pendingDeletion
-	// purgedFolders has the folders of the purges that have had an attempt. A node of release 0.7 leaves no other sign of it.
-	purgedFolders []string
+	// sameTable has those of them that have begun to purge the registered table.
+	sameTable []pendingDeletion
+	// purgedDirs has the folders of the purges that have had an attempt. A node of release 0.7 leaves no other sign of it.
+	purgedDirs []string
 }
 
 // awaitAttempts returns when no attempt is deleting files that a metadata file may use.
-func (q *Queue) awaitAttempts(ctx context.Context, r *database.Reader, file entry.File, folders []database.Claim) (relatedDeletions, error) {
+func (q *Queue) awaitAttempts(ctx context.Context, r *database.Reader, file entry.File, dirs []database.Claim) (relatedDeletions, error) {
 	var found relatedDeletions
 	err := q.await(ctx, file.Location, func(ctx context.Context) (running []*database.Deletion, _ error) {
-		all, err := q.deletionsOfFiles(ctx, r, file, folders)
+		all, err := q.deletionsOfFiles(ctx, r, file, dirs)
 		if err != nil {
 			return nil, err
 		}
-		if found.ofSameTable, err = q.unfinishedPurges(ctx, r, file); err != nil {
+		if found.sameTable, err = q.unfinishedPurges(ctx, r, file); err != nil {
 			return nil, err
 		}
 
 		found.idle = nil
-		for _, d := range slices.Concat(all, found.ofSameTable) { // a purge can be in both lists, which does no harm
+		for _, d := range slices.Concat(all, found.sameTable) { // a purge can be in both lists, which does no harm
 			if q.blocksRegistration(d) {
 				running = append(running, &d.Deletion)
 			} else {
 				found.idle = append(found.idle, &d.Deletion)
 			}
 			isBegunPurge := d.Kind != database.DeleteFile && d.Attempts > 0
-			if folder := q.folderOf(d); isBegunPurge && !slices.Contains(found.purgedFolders, folder) {
-				found.purgedFolders = append(found.purgedFolders, folder)
+			if dir := q.dirOf(d); isBegunPurge && !slices.Contains(found.purgedDirs, dir) {
+				found.purgedDirs = append(found.purgedDirs, dir)
 			}
 		}
 		return running, nil
@@ -98,7 +98,7 @@ func (q *Queue) blocksRegistration(d pendingDeletion) bool {
 	if d.Attempts == d.FailedAttempt { // both are 0 before the first attempt
 		return false
 	}
-	if q.hasOpenedFolder(d) {
+	if q.hasUnblockedDir(d) {
 		return deletionstate.MayBeRunning(&d.Deletion, q.config.Now())
 	}
 	return true
@@ -115,17 +115,17 @@ func (q *Queue) entriesOfSameTable(ctx context.Context, r *database.Reader, file
 	return ids, nil
 }
 
-// unusualText matches the parts of a file's name that may have a meaning in a pattern of SQL.
-var unusualText = regexp.MustCompile(`[^\w.-]+`)
+// unsafeInLike matches the parts of a file's name that may have a meaning in a pattern of SQL.
+var unsafeInLike = regexp.MustCompile(`[^\w.-]+`)
 
 // deletionsOfFiles returns the purges in the folders of a table, and the deletions of its metadata file.
-func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file entry.File, folders []database.Claim) ([]pendingDeletion, error) {
+func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file entry.File, dirs []database.Claim) ([]pendingDeletion, error) {
 	resolved, err := q.config.Files.Resolve(file.MetadataLocation)
 	if err != nil {
 		return nil, err
 	}
 	var ofFile []pendingDeletion
-	sameName := "%" + unusualText.ReplaceAllString(path.Base(resolved), "%") // a folder can have several spellings
+	sameName := "%" + unsafeInLike.ReplaceAllString(path.Base(resolved), "%") // a folder can have several spellings
 	err = r.Conn().NewSelect().
 		TableExpr("iceberg_deletions AS d").ColumnExpr(deletionColumns).
 		Where(isOldFile).Where("location LIKE ?", sameName).Scan(ctx, &ofFile)
@@ -136,7 +136,7 @@ func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file e
 		other, err := q.config.Files.Resolve(d.Location)
 		return err != nil || other != resolved
 	})
-	purges, err := q.pendingPurges(ctx, r, folders...)
+	purges, err := q.pendingPurges(ctx, r, dirs...)
 	return append(purges, ofFile...), err
 }
 

@@ -95,7 +95,7 @@ func (f *Finder) findInCurrentSnapshot(ctx context.Context, t *tables.Table, sco
 	snapshot := parts.Snapshots.Find(id)
 	list := snapshots.ManifestList(snapshot)
 	if list != "" {
-		if found, isKnown := s.lookUp(list); isKnown {
+		if found, isKnown := s.lookup(list); isKnown {
 			return found, nil
 		}
 	}

@@ -40,8 +40,8 @@ func (s *search) keyOf(location string) [sha256.Size]byte {
 	return sha256.Sum256([]byte(s.scope.Name + "\x00\x00" + location))
 }
 
-// lookUp returns the result for a manifest or a manifest list, if it is known without reading that file.
-func (s *search) lookUp(location string) (found string, isKnown bool) {
+// lookup returns the result for a manifest or a manifest list, if it is known without reading that file.
+func (s *search) lookup(location string) (found string, isKnown bool) {
 	place := s.scope.Place(location)
 	if place == Uncovered {
 		return location, true
@@ -60,7 +60,7 @@ func (s *search) remember(location, found string) {
 func (s *search) inLists(ctx context.Context, lists []string) (string, error) {
 	var unread []string
 	for _, list := range lists {
-		found, isKnown := s.lookUp(list)
+		found, isKnown := s.lookup(list)
 		if found != "" {
 			return found, nil
 		}
@@ -109,7 +109,7 @@ func (s *search) queueLists(ctx context.Context, lists []string) (found string, 
 // queue looks up the results of manifests, and leaves the others to inQueue.
 func (s *search) queue(list []iceberg.ManifestFile) string {
 	for _, manifest := range list {
-		found, isKnown := s.lookUp(manifest.FilePath())
+		found, isKnown := s.lookup(manifest.FilePath())
 		if found != "" {
 			return found
 		}
@@ -140,7 +140,7 @@ func (s *search) inQueue(ctx context.Context) (string, error) {
 }
 
 func (s *search) inManifest(ctx context.Context, files iceio.IO, manifest iceberg.ManifestFile) (string, error) {
-	found, isKnown := s.lookUp(manifest.FilePath()) // the search for another snapshot may have been faster
+	found, isKnown := s.lookup(manifest.FilePath()) // the search for another snapshot may have been faster
 	limits := manifests.Limits{Size: manifests.MaxSize, Records: manifests.MaxRecords}
 	exists, err := s.read(ctx, files, manifest.FilePath(), limits, func(plain io.Reader) (err error) {
 		if !isKnown {

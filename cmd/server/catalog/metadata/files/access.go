@@ -21,16 +21,16 @@ var ErrNotAllowed = fmt.Errorf("%w: it is outside of the locations that this cat
 
 // AllowOnly restricts the store to files in the given folders. Otherwise, clients could make the server read and delete
 // any file. Links must also lead to a file in one of the folders. Call it before using the store.
-func (s *Store) AllowOnly(folders ...string) error {
-	if len(folders) == 0 {
+func (s *Store) AllowOnly(dirs ...string) error {
+	if len(dirs) == 0 {
 		return errors.New("the list of allowed locations is empty")
 	}
 	s.allowed = nil
-	if slices.Contains(folders, Anywhere) {
+	if slices.Contains(dirs, Anywhere) {
 		return nil
 	}
-	for _, folder := range folders {
-		parsed, err := parseLocation(folder)
+	for _, dir := range dirs {
+		parsed, err := parseLocation(dir)
 		if err != nil {
 			return err
 		}
@@ -54,7 +54,7 @@ func (s *Store) parseAllowed(location string) (parsedLocation, error) {
 		return parsed, err
 	}
 	file := parsed.normalized()
-	if !slices.ContainsFunc(s.allowed, func(folder parsedLocation) bool { return contains(folder, file) }) {
+	if !slices.ContainsFunc(s.allowed, func(dir parsedLocation) bool { return contains(dir, file) }) {
 		return parsed, fmt.Errorf("%w: %q", ErrNotAllowed, location)
 	}
 	if !file.isLocal() {
@@ -63,11 +63,11 @@ func (s *Store) parseAllowed(location string) (parsedLocation, error) {
 	if file.path, err = followLinks(file.path); err != nil {
 		return parsed, err
 	}
-	for _, folder := range s.allowed {
-		if !folder.isLocal() {
+	for _, dir := range s.allowed {
+		if !dir.isLocal() {
 			continue
 		}
-		if folder.path, err = followLinks(folder.path); err == nil && contains(folder, file) {
+		if dir.path, err = followLinks(dir.path); err == nil && contains(dir, file) {
 			return parsed, nil
 		}
 	}
@@ -75,9 +75,9 @@ func (s *Store) parseAllowed(location string) (parsedLocation, error) {
 }
 
 // contains reports whether a file is in a folder or is the folder itself. Both locations must be normalized.
-func contains(folder, file parsedLocation) bool {
-	return folder.bucket == file.bucket &&
-		(folder.path == file.path || strings.HasPrefix(file.path, strings.TrimSuffix(folder.path, "/")+"/"))
+func contains(dir, file parsedLocation) bool {
+	return dir.bucket == file.bucket &&
+		(dir.path == file.path || strings.HasPrefix(file.path, strings.TrimSuffix(dir.path, "/")+"/"))
 }
 
 // followLinks replaces the symbolic links in a path by their targets. The last parts of the path need not exist.
@@ -133,13 +133,13 @@ func ParentFolders(resolved string) []string {
 		name, _, _ := strings.Cut(resolved[start:], "/")
 		bucket = resolved[:start] + name
 	}
-	var folders []string
+	var dirs []string
 	for file := resolved[len(bucket):]; file != "" && file != "/"; {
 		file = path.Dir(file)
-		folders = append(folders, bucket+file)
+		dirs = append(dirs, bucket+file)
 	}
-	if bucket != "" && len(folders) > 0 { // the bucket itself has no slash at the end
-		folders[len(folders)-1] = bucket
+	if bucket != "" && len(dirs) > 0 { // the bucket itself has no slash at the end
+		dirs[len(dirs)-1] = bucket
 	}
-	return folders
+	return dirs
 }

@@ -29,17 +29,17 @@ var (
 )
 
 func init() {
-	newAzureBucket = func(kit *blob.Bucket, name string) bucket {
+	newAzureBucket = func(cdk *blob.Bucket, name string) bucket {
 		var client *container.Client
-		if !kit.As(&client) {
-			return newBlobBucket(kit, name)
+		if !cdk.As(&client) {
+			return newBlobBucket(cdk, name)
 		}
-		return keyedBucket{azureBucket{client}, escapedInAzure, azureKeeps}
+		return keyedBucket{azureBucket{client}, escapedInAzure, azurePreserves}
 	}
 }
 
-// azureKeeps is for [keyedBucket]. Azure reads a backslash as a slash, and refuses control characters.
-func azureKeeps(_ context.Context, key string) (bool, error) {
+// azurePreserves is for [keyedBucket]. Azure reads a backslash as a slash, and refuses control characters.
+func azurePreserves(_ context.Context, key string) (bool, error) {
 	return !forbiddenInAzure.MatchString(key), nil
 }
 

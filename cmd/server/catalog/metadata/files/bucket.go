@@ -62,7 +62,7 @@ func connectBucket(ctx context.Context, root string, properties map[string]strin
 			return nil, fmt.Errorf("%w: %w", fs.ErrPermission, err)
 		case isS3 && s3Root.MatchString(root):
 			b := &s3Bucket{client: client, name: name, encryption: sse}
-			return keyedBucket{b, escapedInS3, b.keeps}, nil
+			return keyedBucket{b, escapedInS3, b.preserves}, nil
 		case isS3 && sse != encryption{}: // the file IO would not encrypt
 			return nil, errInvalidName
 		case gcsRoot.MatchString(root):

@@ -57,7 +57,7 @@ func TestResolve(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	link(t, home, filepath.Join(home, "alias"))
-	for _, c := range []struct{ location, resolved, folder string }{
+	for _, c := range []struct{ location, resolved, dir string }{
 		{"file://" + home + "//a/b/", home + "/a/b", home + "/a"},
 		{home + "/alias/a", home + "/a", home},
 		{"/", "/", "/"},
@@ -66,7 +66,7 @@ func TestResolve(t *testing.T) {
 		{"s3n://bucket/", "s3://bucket", "s3://bucket"},
 	} {
 		got, err := files.NewStore(nil).Resolve(c.location)
-		if err != nil || got != c.resolved || files.ParentFolder(got) != c.folder {
+		if err != nil || got != c.resolved || files.ParentFolder(got) != c.dir {
 			t.Errorf("%s: %s in %s, %v", c.location, got, files.ParentFolder(got), err)
 		}
 	}
@@ -87,8 +87,8 @@ func TestAllowOnly(t *testing.T) {
 	_, readErr := store.Read(t.Context(), outside)
 	_, statErr := store.Stat(t.Context(), outside)
 	writeErr := store.Write(t.Context(), outside+"2", []byte(text))
-	folderErr := store.MakeFolder(t.Context(), outside+"3")
-	for what, err := range map[string]error{"read": readErr, "stat": statErr, "write": writeErr, "make a folder": folderErr} {
+	dirErr := store.MakeFolder(t.Context(), outside+"3")
+	for what, err := range map[string]error{"read": readErr, "stat": statErr, "write": writeErr, "make a folder": dirErr} {
 		if !fault.Is(err, fault.Invalid) || !errors.Is(err, files.ErrNotAllowed) {
 			t.Errorf("%s: %v", what, err)
 		}
@@ -133,8 +133,8 @@ func TestLinks(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()
 	in := func(names ...string) string { return filepath.Join(append([]string{home}, names...)...) }
-	for _, folder := range []string{"real/w/t", "more", "outside"} {
-		if err := os.MkdirAll(in(folder), 0o755); err != nil {
+	for _, dir := range []string{"real/w/t", "more", "outside"} {
+		if err := os.MkdirAll(in(dir), 0o755); err != nil {
 			t.Fatal(err)
 		}
 	}

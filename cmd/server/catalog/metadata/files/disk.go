@@ -37,11 +37,11 @@ func (disk) remove(_ context.Context, file parsedLocation) error {
 // create writes a temporary file and links it to the path. This is atomic, and fails if the path exists.
 func (disk) create(_ context.Context, location parsedLocation, text []byte) (err error) {
 	path := location.path
-	folder := filepath.Dir(path)
-	if err := os.MkdirAll(folder, 0o777); err != nil {
+	dir := filepath.Dir(path)
+	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return err
 	}
-	file, err := os.CreateTemp(folder, "."+filepath.Base(path)+".*.tmp")
+	file, err := os.CreateTemp(dir, "."+filepath.Base(path)+".*.tmp")
 	if err != nil {
 		return err
 	}
@@ -59,7 +59,7 @@ func (disk) create(_ context.Context, location parsedLocation, text []byte) (err
 	if err := os.Link(file.Name(), path); err != nil {
 		return err
 	}
-	parent, err := os.Open(folder)
+	parent, err := os.Open(dir)
 	if err != nil {
 		return err
 	}

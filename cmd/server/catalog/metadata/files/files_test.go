@@ -52,9 +52,9 @@ func put(t *testing.T, path string, content []byte) {
 func TestReadLocations(t *testing.T) {
 	t.Parallel()
 	store := files.NewStore(nil)
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for _, name := range []string{"plain", "with space", "per%20cent", "a+b", "uml\u00e4ut", "que?ry#frag"} {
-		path := filepath.Join(folder, name)
+		path := filepath.Join(dir, name)
 		put(t, path, []byte(text))
 		for _, location := range []string{path, "file:" + path, "file://" + path, "FILE:" + path, "file://localhost" + path} {
 			got, err := store.Read(t.Context(), location)
@@ -68,28 +68,28 @@ func TestReadLocations(t *testing.T) {
 func TestReadErrors(t *testing.T) {
 	t.Parallel()
 	store := files.NewStore(nil)
-	folder := t.TempDir()
-	put(t, filepath.Join(folder, "broken.gz"), []byte{0x1f, 0x8b, 1, 2})
-	put(t, filepath.Join(folder, "broken.zstd"), []byte{0x28, 0xb5, 0x2f, 0xfd, 9})
+	dir := t.TempDir()
+	put(t, filepath.Join(dir, "broken.gz"), []byte{0x1f, 0x8b, 1, 2})
+	put(t, filepath.Join(dir, "broken.zstd"), []byte{0x28, 0xb5, 0x2f, 0xfd, 9})
 	for location, c := range map[string]struct {
 		kind fault.Kind
 		text string
 	}{
-		"file:" + folder + "/none":         {fault.NotFound, "Failed to open input stream for file: file:" + folder + "/none"},
-		folder + "/broken.gz/under-a-file": {fault.NotFound, "Failed to open input stream for file: " + folder + "/broken.gz/under-a-file"},
-		folder:                             {fault.Invalid, "it is not a regular file"},
-		folder + "/broken.gz":              {fault.Invalid, "unreadable: decompress"},
-		folder + "/broken.zstd":            {fault.Invalid, "unreadable: decompress"},
-		"":                                 {fault.Invalid, "is not an absolute path"},
-		"relative/path":                    {fault.Invalid, "is not an absolute path"},
-		"file:relative":                    {fault.Invalid, "is not an absolute path"},
-		"file://elsewhere/x":               {fault.Invalid, "is not an absolute path"},
-		"/zero\x00byte":                    {fault.Invalid, "zero byte"},
-		"gopher://b/x":                     {fault.Invalid, "no file IO for gopher://b"},
-		"s3:///x":                          {fault.Invalid, "has no bucket"},
-		"s3:x":                             {fault.Invalid, "has no bucket"},
-		"mem://b/x":                        {fault.Invalid, "is in memory"},
-		"bucket://b/none":                  {fault.NotFound, "Failed to open input stream for file: bucket://b/none"},
+		"file:" + dir + "/none":         {fault.NotFound, "Failed to open input stream for file: file:" + dir + "/none"},
+		dir + "/broken.gz/under-a-file": {fault.NotFound, "Failed to open input stream for file: " + dir + "/broken.gz/under-a-file"},
+		dir:                             {fault.Invalid, "it is not a regular file"},
+		dir + "/broken.gz":              {fault.Invalid, "unreadable: decompress"},
+		dir + "/broken.zstd":            {fault.Invalid, "unreadable: decompress"},
+		"":                              {fault.Invalid, "is not an absolute path"},
+		"relative/path":                 {fault.Invalid, "is not an absolute path"},
+		"file:relative":                 {fault.Invalid, "is not an absolute path"},
+		"file://elsewhere/x":            {fault.Invalid, "is not an absolute path"},
+		"/zero\x00byte":                 {fault.Invalid, "zero byte"},
+		"gopher://b/x":                  {fault.Invalid, "no file IO for gopher://b"},
+		"s3:///x":                       {fault.Invalid, "has no bucket"},
+		"s3:x":                          {fault.Invalid, "has no bucket"},
+		"mem://b/x":                     {fault.Invalid, "is in memory"},
+		"bucket://b/none":               {fault.NotFound, "Failed to open input stream for file: bucket://b/none"},
 	} {
 		_, err := store.Read(t.Context(), location)
 		if !fault.Is(err, c.kind) || !strings.Contains(err.Error(), c.text) {
@@ -98,7 +98,7 @@ func TestReadErrors(t *testing.T) {
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := store.Read(canceled, folder); !errors.Is(err, context.Canceled) {
+	if _, err := store.Read(canceled, dir); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a canceled context: %v", err)
 	}
 }
@@ -130,10 +130,10 @@ func TestReadCompressed(t *testing.T) {
 func TestWrite(t *testing.T) {
 	t.Parallel()
 	store := files.NewStore(nil)
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for _, location := range []string{
-		"file:" + folder + "/new/folder/00000-a.metadata.json", folder + "/00000-b.gz.metadata.json",
-		folder + "/c.metadata.json.gz", "bucket://b/t/00000-d.metadata.json", "bucket://b/t/00000-e.gz.metadata.json",
+		"file:" + dir + "/new/folder/00000-a.metadata.json", dir + "/00000-b.gz.metadata.json",
+		dir + "/c.metadata.json.gz", "bucket://b/t/00000-d.metadata.json", "bucket://b/t/00000-e.gz.metadata.json",
 	} {
 		if err := store.Write(t.Context(), location, []byte(text)); err != nil {
 			t.Fatal(err)
@@ -148,15 +148,15 @@ func TestWrite(t *testing.T) {
 			t.Errorf("%s: %s, %v", location, got, err)
 		}
 	}
-	raw, err := os.ReadFile(folder + "/00000-b.gz.metadata.json")
+	raw, err := os.ReadFile(dir + "/00000-b.gz.metadata.json")
 	if err != nil || !bytes.HasPrefix(raw, []byte{0x1f, 0x8b}) {
 		t.Errorf("the file is not compressed: %v", err)
 	}
-	entries, err := os.ReadDir(folder + "/new/folder")
+	entries, err := os.ReadDir(dir + "/new/folder")
 	if err != nil || len(entries) != 1 {
 		t.Errorf("temporary files remain: %v, %v", entries, err)
 	}
-	info, err := os.Stat(folder + "/new/folder/00000-a.metadata.json")
+	info, err := os.Stat(dir + "/new/folder/00000-a.metadata.json")
 	if err != nil || info.Mode().Perm() != 0o644 {
 		t.Errorf("other users cannot read the file: %v, %v", info.Mode(), err)
 	}
@@ -209,30 +209,30 @@ func TestConcurrentWrites(t *testing.T) {
 func TestDelete(t *testing.T) {
 	t.Parallel()
 	store := files.NewStore(nil)
-	folder := t.TempDir()
-	put(t, folder+"/a", nil)
-	put(t, folder+"/full/b", nil)
+	dir := t.TempDir()
+	put(t, dir+"/a", nil)
+	put(t, dir+"/full/b", nil)
 	if err := store.Write(t.Context(), "bucket://d/x", nil); err != nil {
 		t.Fatal(err)
 	}
-	if err := store.Delete(t.Context(), "file:"+folder+"/a", folder+"/none", "bucket://d/x", "bucket://d/none"); err != nil {
+	if err := store.Delete(t.Context(), "file:"+dir+"/a", dir+"/none", "bucket://d/x", "bucket://d/none"); err != nil {
 		t.Error(err)
 	}
-	if _, err := os.Stat(folder + "/a"); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(dir + "/a"); !errors.Is(err, fs.ErrNotExist) {
 		t.Error("file a was not deleted")
 	}
-	put(t, folder+"/c", nil)
-	if err := os.Mkdir(folder+"/empty", 0o755); err != nil {
+	put(t, dir+"/c", nil)
+	if err := os.Mkdir(dir+"/empty", 0o755); err != nil {
 		t.Fatal(err)
 	}
-	err := store.Delete(t.Context(), folder+"/empty", "relative", folder+"/c")
+	err := store.Delete(t.Context(), dir+"/empty", "relative", dir+"/c")
 	if err == nil || !strings.Contains(err.Error(), "/empty") || !strings.Contains(err.Error(), "relative") {
 		t.Errorf("the error lacks a failure: %v", err)
 	}
-	if _, err := os.Stat(folder + "/empty"); err != nil {
+	if _, err := os.Stat(dir + "/empty"); err != nil {
 		t.Error("the folder was deleted")
 	}
-	if _, err := os.Stat(folder + "/c"); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(dir + "/c"); !errors.Is(err, fs.ErrNotExist) {
 		t.Error("file c was not deleted after an error")
 	}
 	if err := store.Delete(t.Context()); err != nil {
@@ -262,13 +262,13 @@ func TestBucketsAreOpenedOnce(t *testing.T) {
 func TestIO(t *testing.T) {
 	t.Parallel()
 	store := files.NewStore(nil)
-	folder := t.TempDir()
-	put(t, folder+"/a", []byte(text))
+	dir := t.TempDir()
+	put(t, dir+"/a", []byte(text))
 	if err := store.Write(t.Context(), "bucket://io/a", []byte(text)); err != nil {
 		t.Fatal(err)
 	}
 	all := store.IO(t.Context())
-	for _, location := range []string{"file:" + folder + "/a", "bucket://io/a"} {
+	for _, location := range []string{"file:" + dir + "/a", "bucket://io/a"} {
 		file, err := all.Open(location)
 		if err != nil {
 			t.Fatal(err)
@@ -296,12 +296,12 @@ func TestIO(t *testing.T) {
 func TestStat(t *testing.T) {
 	t.Parallel()
 	store := files.NewStore(nil)
-	folder := t.TempDir()
-	put(t, folder+"/a", []byte(text))
+	dir := t.TempDir()
+	put(t, dir+"/a", []byte(text))
 	if err := store.Write(t.Context(), "bucket://b/stat", []byte(text)); err != nil {
 		t.Fatal(err)
 	}
-	for _, location := range []string{folder + "/a", "file://" + folder + "/a", "bucket://b/stat"} {
+	for _, location := range []string{dir + "/a", "file://" + dir + "/a", "bucket://b/stat"} {
 		one, err := store.Stat(t.Context(), location)
 		if err != nil {
 			t.Fatal(err)
@@ -310,16 +310,16 @@ func TestStat(t *testing.T) {
 			t.Errorf("%s: %v, then %v, %v", location, one, two, err)
 		}
 	}
-	before, err := store.Stat(t.Context(), folder+"/a")
+	before, err := store.Stat(t.Context(), dir+"/a")
 	if err != nil {
 		t.Fatal(err)
 	}
-	put(t, folder+"/a", []byte(text+" "))
-	if after, err := store.Stat(t.Context(), folder+"/a"); err != nil || before == after {
+	put(t, dir+"/a", []byte(text+" "))
+	if after, err := store.Stat(t.Context(), dir+"/a"); err != nil || before == after {
 		t.Errorf("the changed file has the same fingerprint %v, %v", after, err)
 	}
 	for _, location := range []string{
-		folder + "/none", folder + "/a/under-a-file", folder, "relative", "gopher://b/x", "bucket://b/none",
+		dir + "/none", dir + "/a/under-a-file", dir, "relative", "gopher://b/x", "bucket://b/none",
 	} {
 		_, want := store.Read(t.Context(), location)
 		if _, got := store.Stat(t.Context(), location); got == nil || want == nil || got.Error() != want.Error() {
@@ -328,7 +328,7 @@ func TestStat(t *testing.T) {
 	}
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, err := store.Stat(canceled, folder+"/a"); !errors.Is(err, context.Canceled) {
+	if _, err := store.Stat(canceled, dir+"/a"); !errors.Is(err, context.Canceled) {
 		t.Errorf("with a canceled context: %v", err)
 	}
 }

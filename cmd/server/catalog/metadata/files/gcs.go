@@ -24,17 +24,17 @@ import (
 var escapedInGCS = regexp.MustCompile(`[\r\n]|\.\./`)
 
 func init() {
-	newGCSBucket = func(kit *blob.Bucket, name string) bucket {
+	newGCSBucket = func(cdk *blob.Bucket, name string) bucket {
 		var client *gcs.Client
-		if !kit.As(&client) {
-			return newBlobBucket(kit, name)
+		if !cdk.As(&client) {
+			return newBlobBucket(cdk, name)
 		}
-		return keyedBucket{gcsBucket{client.Bucket(name)}, escapedInGCS, gcsKeeps}
+		return keyedBucket{gcsBucket{client.Bucket(name)}, escapedInGCS, gcsPreserves}
 	}
 }
 
-// gcsKeeps is for [keyedBucket]. Google Cloud Storage refuses line breaks.
-func gcsKeeps(_ context.Context, key string) (bool, error) {
+// gcsPreserves is for [keyedBucket]. Google Cloud Storage refuses line breaks.
+func gcsPreserves(_ context.Context, key string) (bool, error) {
 	return !strings.ContainsAny(key, "\r\n"), nil
 }
 

@@ -20,9 +20,9 @@ type keyedBucket struct {
 	exact bucket
 	// escaped matches the parts of a key whose last character the kit escapes for this store.
 	escaped *regexp.Regexp
-	// keeps reports whether the store keeps a key or a prefix as it is. If it does not, the key may lead to the file of another
+	// preserves reports whether the store preserves a key or a prefix as it is. If it does not, the key may lead to the file of another
 	// table, and is never sent.
-	keeps func(ctx context.Context, key string) (bool, error)
+	preserves func(ctx context.Context, key string) (bool, error)
 }
 
 func (b keyedBucket) escape(key string) string {
@@ -35,9 +35,9 @@ func (b keyedBucket) escape(key string) string {
 // candidates returns the keys that a file may have, with the exact key first.
 func (b keyedBucket) candidates(ctx context.Context, key string) (keys []string, err error) {
 	for _, candidate := range slices.Compact([]string{key, b.escape(key)}) {
-		if isKept, err := b.keeps(ctx, candidate); err != nil {
+		if preserved, err := b.preserves(ctx, candidate); err != nil {
 			return nil, err
-		} else if isKept {
+		} else if preserved {
 			keys = append(keys, candidate)
 		}
 	}
@@ -80,11 +80,11 @@ func (b keyedBucket) create(ctx context.Context, key string, content []byte) err
 	case keys[0] == key:
 		return b.exact.create(ctx, key, content)
 	}
-	folder := key[:strings.LastIndex(key, "/")+1]
-	if b.escape(folder) == folder {
+	dir := key[:strings.LastIndex(key, "/")+1]
+	if b.escape(dir) == dir {
 		return errInvalidName
 	}
-	if isEarlier, err := b.exact.hasObjects(ctx, b.escape(folder), anyKey); !isEarlier {
+	if isEarlier, err := b.exact.hasObjects(ctx, b.escape(dir), anyKey); !isEarlier {
 		return cmp.Or(err, errInvalidName)
 	}
 	return b.exact.create(ctx, b.escape(key), content)

@@ -20,13 +20,13 @@ func (s *Store) HasFiles(ctx context.Context, location string, ignore func(name 
 	counts := func(name string) bool { // Hadoop and the consoles of object stores mark a folder by a key that ends with a slash
 		return !strings.HasSuffix(name, "/") && (ignore == nil || !ignore(name))
 	}
-	folder, err := s.parseAllowed(location)
+	dir, err := s.parseAllowed(location)
 	switch {
 	case err != nil:
-	case folder.isLocal():
-		found, err = hasLocalFiles(folder.path, counts)
+	case dir.isLocal():
+		found, err = hasLocalFiles(dir.path, counts)
 	default:
-		found, err = s.hasObjects(ctx, folder, counts)
+		found, err = s.hasObjects(ctx, dir, counts)
 	}
 	if err != nil {
 		return false, storage.AccessError("list", location, err)
@@ -34,9 +34,9 @@ func (s *Store) HasFiles(ctx context.Context, location string, ignore func(name 
 	return found, nil
 }
 
-func hasLocalFiles(folder string, counts func(string) bool) (found bool, err error) {
+func hasLocalFiles(dir string, counts func(string) bool) (found bool, err error) {
 	// The slash makes WalkDir follow a folder that is a link.
-	err = filepath.WalkDir(folder+"/", func(name string, entry fs.DirEntry, err error) error {
+	err = filepath.WalkDir(dir+"/", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() && counts(name) {
 			found = true
 			return fs.SkipAll
@@ -49,12 +49,12 @@ func hasLocalFiles(folder string, counts func(string) bool) (found bool, err err
 	return found, err
 }
 
-func (s *Store) hasObjects(ctx context.Context, folder parsedLocation, counts func(string) bool) (bool, error) {
-	prefix := strings.TrimRight(folder.key(), "/")
+func (s *Store) hasObjects(ctx context.Context, dir parsedLocation, counts func(string) bool) (bool, error) {
+	prefix := strings.TrimRight(dir.key(), "/")
 	if prefix != "" {
 		prefix += "/"
 	}
-	connect := s.connector(ctx, folder.bucket)
+	connect := s.connector(ctx, dir.bucket)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(objects.StallTimeout, func() { cancel(objects.ErrStalled) })

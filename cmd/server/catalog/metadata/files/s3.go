@@ -29,10 +29,10 @@ type s3Bucket struct {
 	encryption encryption
 	// unconditional is true if the store does not support If-None-Match for uploads.
 	unconditional atomic.Bool
-	// keepsBackslashes is true once the store has listed a key with a backslash.
-	keepsBackslashes atomic.Bool
-	// storedFolders has the folders with a backslash in which the catalog already has a table or view.
-	storedFolders sync.Map
+	// preservesBackslashes is true once the store has listed a key with a backslash.
+	preservesBackslashes atomic.Bool
+	// storedDirs has the folders with a backslash in which the catalog already has a table or view.
+	storedDirs sync.Map
 }
 
 func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {

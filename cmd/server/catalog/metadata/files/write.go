@@ -30,9 +30,9 @@ func (s *Store) Write(ctx context.Context, location string, text []byte) error {
 // MakeFolder creates a local folder and its parents. It ignores locations in object stores, because folders need
 // not exist there. The umask decides who may write there, because engines may run as other users. Its errors are those of Write.
 func (s *Store) MakeFolder(ctx context.Context, location string) error {
-	folder, err := s.parseAllowed(location)
-	if err == nil && folder.isLocal() {
-		err = os.MkdirAll(folder.path, 0o777)
+	dir, err := s.parseAllowed(location)
+	if err == nil && dir.isLocal() {
+		err = os.MkdirAll(dir.path, 0o777)
 	}
 	return storage.WriteError(location, err)
 }

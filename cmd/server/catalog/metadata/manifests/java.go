@@ -70,8 +70,8 @@ func withASCIINames(schema []byte) []byte {
 	if !bytes.ContainsFunc(schema, func(r rune) bool { return r >= utf8.RuneSelf }) && !bytes.Contains(schema, []byte(`\u`)) {
 		return schema
 	}
-	return avroName.ReplaceAllFunc(schema, func(member []byte) (replaced []byte) {
-		for _, b := range member {
+	return avroName.ReplaceAllFunc(schema, func(field []byte) (replaced []byte) {
+		for _, b := range field {
 			if b < utf8.RuneSelf && b != '\\' {
 				replaced = append(replaced, b)
 			} else {

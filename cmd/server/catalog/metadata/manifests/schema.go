@@ -67,8 +67,8 @@ func (s *schemaSummary) addObject(node map[string]any, levels int) {
 		s.records[withoutNamespace(name)] = true
 	}
 	s.add(node["type"], levels)
-	for _, member := range []string{"fields", "items", "values"} {
-		if inner := node[member]; inner != nil {
+	for _, field := range []string{"fields", "items", "values"} {
+		if inner := node[field]; inner != nil {
 			s.add(inner, levels-1)
 		}
 	}

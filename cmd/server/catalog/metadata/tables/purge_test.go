@@ -25,20 +25,20 @@ import (
 
 // diskTable is a table with manifests on the disk.
 type diskTable struct {
-	folder string
-	table  *tables.Table
+	dir   string
+	table *tables.Table
 }
 
 // newDiskTable returns a table with two snapshots. The first snapshot adds data-1 and data-2. The second one deletes data-1
 // and data-0, which is a file of an expired snapshot, and adds a position delete file.
 func newDiskTable(t *testing.T, properties string) *diskTable {
 	t.Helper()
-	l := &diskTable{folder: t.TempDir()}
+	l := &diskTable{dir: t.TempDir()}
 	request, err := tables.ParseCreate([]byte(`{"name":"t","schema":` + twoColumns + `,"properties":` + properties + `}`))
 	if err != nil {
 		t.Fatal(err)
 	}
-	base, err := request.Build("file:"+l.folder, at(start), metadatatest.UUIDs())
+	base, err := request.Build("file:"+l.dir, at(start), metadatatest.UUIDs())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -65,7 +65,7 @@ func newDiskTable(t *testing.T, properties string) *diskTable {
 	return l
 }
 
-func (l *diskTable) uri(name string) string { return "file:" + filepath.Join(l.folder, name) }
+func (l *diskTable) uri(name string) string { return "file:" + filepath.Join(l.dir, name) }
 
 func (l *diskTable) snapshot(id, parent int64) string {
 	more := ""
@@ -127,14 +127,14 @@ func (l *diskTable) list(t *testing.T, name string, id int64, manifests ...icebe
 
 func (l *diskTable) put(t *testing.T, name string, content []byte) {
 	t.Helper()
-	if err := os.WriteFile(filepath.Join(l.folder, name), content, 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(l.dir, name), content, 0o600); err != nil {
 		t.Fatal(err)
 	}
 }
 
 func (l *diskTable) get(t *testing.T, name string) []byte {
 	t.Helper()
-	content, err := os.ReadFile(filepath.Join(l.folder, name))
+	content, err := os.ReadFile(filepath.Join(l.dir, name))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -216,7 +216,7 @@ func TestPurgeWithMissingManifests(t *testing.T) {
 	t.Parallel()
 	l := newDiskTable(t, `{}`)
 	for _, name := range []string{"list-2.avro", "m-added.avro"} {
-		if err := os.Remove(filepath.Join(l.folder, name)); err != nil {
+		if err := os.Remove(filepath.Join(l.dir, name)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -250,7 +250,7 @@ func TestPurgeAfterFailure(t *testing.T) {
 				t.Errorf("%s: got %v, want %v", busy, err, want)
 			}
 		}
-		if left := filesUnder(t, l.folder); len(left) > 0 {
+		if left := filesUnder(t, l.dir); len(left) > 0 {
 			t.Errorf("%s: left over: %q", busy, left)
 		}
 	}
@@ -269,7 +269,7 @@ func TestPurgeWithoutManifestList(t *testing.T) {
 	l.put(t, "old.avro", out.Bytes())
 	old := tables.NewTable(l.uri("v1.json"), fmt.Appendf(nil, `{"format-version":1,"location":%q,"last-updated-ms":1,"last-column-id":2,
 		"schema":%s,"partition-spec":[],"snapshots":[{"snapshot-id":1,"timestamp-ms":1,"manifests":[%q,%q]}]}`,
-		l.folder, twoColumns, l.uri("none.avro"), l.uri("old.avro")))
+		l.dir, twoColumns, l.uri("none.avro"), l.uri("old.avro")))
 	got, err := purge(t.Context(), old, files.NewStore(nil).IO(t.Context()))
 	if want := []string{l.uri("old.parquet"), l.uri("none.avro"), l.uri("old.avro"), l.uri("v1.json")}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("got %q, %v", got, err)
@@ -290,10 +290,10 @@ func TestPurgeErrors(t *testing.T) {
 	}
 }
 
-func filesUnder(t *testing.T, folder string) []string {
+func filesUnder(t *testing.T, dir string) []string {
 	t.Helper()
 	var found []string
-	err := filepath.WalkDir(folder, func(path string, entry os.DirEntry, err error) error {
+	err := filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			found = append(found, path)
 		}
