@@ -7,15 +7,15 @@ import (
 	"strings"
 )
 
-// minBatch is the smallest number of names that a query of Children reads.
+// minBatch is the minimum number of names that Children reads per query.
 const minBatch = 16
 
-// Children returns the sorted last levels of the namespaces directly below a parent. A child that was
-// never created is included if it has descendants. Children returns up to limit names that are greater
-// than after. A limit of 0 means all. An empty parent is the root.
+// Children returns the last level of each direct child of parent, sorted. A child that was never
+// created is included if it has descendants. It returns up to limit names greater than after; a
+// limit of 0 means no limit. An empty parent is the root.
 //
-// The cost does not depend on the number of descendants, because each query continues in the index
-// behind the descendants of the last child.
+// The cost doesn't depend on the number of descendants, because each query seeks past the
+// descendants of the last child it saw.
 func (r *Reader) Children(ctx context.Context, parent []string, after string, limit int) ([]string, error) {
 	children := map[string]bool{}
 	from, batch := after, 4*minBatch
@@ -54,8 +54,8 @@ func (r *Reader) Children(ctx context.Context, parent []string, after string, li
 	return sorted, nil
 }
 
-// addLateChildren adds the children that are less than last, but follow it in the index. For
-// example, the descendants of "a" follow "a\tb", because a tab is less than the separator.
+// addLateChildren adds the children that sort before last but whose rows follow it in the index.
+// For example, the descendants of "a" follow "a\tb", because a tab sorts before the separator.
 func (r *Reader) addLateChildren(ctx context.Context, children map[string]bool, parent []string, after, last string) error {
 	for i := range len(last) {
 		if child := last[:i]; last[i] < separator[0] && child > after && !children[child] {

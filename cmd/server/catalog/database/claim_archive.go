@@ -5,24 +5,27 @@ import (
 	"strings"
 )
 
-// archiveMark replaces the hyphens in the column owner_id of an archived claim. The index on that column then separates the long
-// history of an owner from the few claims that its requests need.
+// archiveMark replaces the hyphens in an archived claim's owner_id. That lets the index on the
+// column separate an owner's long history from the few claims that its requests need.
 const archiveMark = "_"
 
 func archiveID(ownerID string) string { return strings.ReplaceAll(ownerID, "-", archiveMark) }
 
-// ArchiveClaim hides a stored claim from [Reader.ClaimsOf]. A search by path still returns the claim with its owner.
+// ArchiveClaim hides a stored claim from [Reader.ClaimsOf]. Searches by path still return it, with
+// its owner.
 func (tx *Tx) ArchiveClaim(ctx context.Context, c Claim) error {
 	c.OwnerID = archiveID(c.OwnerID)
 	return tx.PutClaim(ctx, c)
 }
 
-// TransferArchivedClaims gives all archived claims of an owner the owner, state, name, UUID and ReviewAt of another claim.
+// TransferArchivedClaims copies the owner, state, name, UUID and ReviewAt of to into all archived
+// claims of ownerID.
 func (tx *Tx) TransferArchivedClaims(ctx context.Context, ownerID string, to Claim) error {
 	if err := tx.beginOnce(); err != nil {
 		return err
 	}
-	// Few owners have such claims, and MySQL may lock a range of the index for an update that finds no row.
+	// Check first: few owners have archived claims, and MySQL may take a gap lock for an update
+	// that matches no rows.
 	exists, err := tx.writer.NewSelect().Table("iceberg_claims").Where("owner_id = ?", archiveID(ownerID)).Exists(ctx)
 	if exists {
 		row := newClaimRow(to)

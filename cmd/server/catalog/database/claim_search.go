@@ -11,31 +11,33 @@ import (
 )
 
 const (
-	// maxPathKey is the number of bytes of a path in the index. All databases can index keys of this length.
+	// maxPathKey is the number of bytes of a path that are indexed. Every supported database can
+	// index keys of this length.
 	maxPathKey = 1024
-	// maxListLength limits the values after IN.
+	// maxListLength is the maximum number of values in an IN list.
 	maxListLength = 500
 )
 
-// pathKey returns the indexed form of a path. The keys of all paths in a folder begin with the key of the folder. Long paths
-// can have the same key.
+// pathKey returns the indexed form of a path. A directory's key is a prefix of the keys of all
+// paths inside it. Keys are truncated, so long paths can share one.
 func pathKey(path string) string {
 	key := strings.TrimSuffix(path, "/") + "/"
 	return key[:min(len(key), maxPathKey)]
 }
 
-// IsWithin reports whether a path is a folder or is below it. Both must come from files.Store.Resolve.
+// IsWithin reports whether path equals dir or is below it. Both must come from files.Store.Resolve.
 func IsWithin(path, dir string) bool {
 	rest, ok := strings.CutPrefix(path, dir)
 	return ok && (rest == "" || rest[0] == '/' || dir == "/")
 }
 
-// ClaimsAbove returns the claims that contain at least one of the resolved paths, sorted by ID.
+// ClaimsAbove returns the claims that contain any of the resolved paths, sorted by ID.
 func (r *Reader) ClaimsAbove(ctx context.Context, paths ...string) ([]Claim, error) {
 	return r.searchClaims(ctx, paths, false)
 }
 
-// ClaimsAround returns the claims that contain at least one of the resolved paths or are inside of one, sorted by ID.
+// ClaimsAround returns the claims that contain or are inside any of the resolved paths, sorted by
+// ID.
 func (r *Reader) ClaimsAround(ctx context.Context, paths ...string) ([]Claim, error) {
 	return r.searchClaims(ctx, paths, true)
 }
@@ -58,7 +60,8 @@ func (r *Reader) searchClaims(ctx context.Context, paths []string, alsoInside bo
 	}
 	for _, path := range paths {
 		if key := pathKey(path); alsoInside && len(key) < maxPathKey {
-			// "0" is the byte after "/". With OR, databases would choose between the index and the whole table less reliably.
+			// "0" is the byte after "/". Each range gets its own query, because with OR, query
+			// planners choose less reliably between the index and a full scan.
 			if err := search("c.path_key > ? AND c.path_key < ?", []byte(key), []byte(key[:len(key)-1]+"0")); err != nil {
 				return nil, err
 			}
@@ -67,7 +70,7 @@ func (r *Reader) searchClaims(ctx context.Context, paths []string, alsoInside bo
 	return slices.SortedFunc(maps.Values(found), func(a, b Claim) int { return strings.Compare(a.ID, b.ID) }), nil
 }
 
-// keysAbove returns the keys of the paths and of all their parents.
+// keysAbove returns the keys of the paths and all their ancestors.
 func keysAbove(paths []string) (keys [][]byte) {
 	seen := map[string]bool{}
 	for _, path := range paths {
@@ -82,12 +85,12 @@ func keysAbove(paths []string) (keys [][]byte) {
 	return keys
 }
 
-// ClaimsOf returns the claims of an owner, sorted by ID. It omits those of [Tx.ArchiveClaim].
+// ClaimsOf returns an owner's claims, sorted by ID, omitting those archived by [Tx.ArchiveClaim].
 func (r *Reader) ClaimsOf(ctx context.Context, ownerID string) ([]Claim, error) {
 	return r.selectClaims(ctx, 0, "c.owner_id = ?", ownerID)
 }
 
-// ClaimsWithID returns the claim with an ID, or an empty list.
+// ClaimsWithID returns the claim with the given ID, or an empty slice.
 func (r *Reader) ClaimsWithID(ctx context.Context, id string) ([]Claim, error) {
 	return r.selectClaims(ctx, 0, "c.id = ?", id)
 }
@@ -97,17 +100,19 @@ func (r *Reader) ClaimsToReview(ctx context.Context, now time.Time, limit int) (
 	return r.selectClaims(ctx, limit, "c.review_at > 0 AND c.review_at <= ?", now.UnixMilli())
 }
 
-// NamespaceClaims returns the claims of all namespaces. It reads the whole table.
+// NamespaceClaims returns the claims of all namespaces. It scans the whole table.
 func (r *Reader) NamespaceClaims(ctx context.Context) ([]Claim, error) {
 	return r.selectClaims(ctx, 0, "c.kind = ?", NamespaceKind)
 }
 
-// ClaimsWithoutCheck returns the claims on the folders in properties that have not passed a check. It reads the whole table.
+// ClaimsWithoutCheck returns the ForData and ForMetadata claims that haven't passed a check. It
+// scans the whole table.
 func (r *Reader) ClaimsWithoutCheck(ctx context.Context) ([]Claim, error) {
 	return r.selectClaims(ctx, 0, "c.purpose IN (?, ?) AND c.check_result <> ?", ForData, ForMetadata, CheckPassed)
 }
 
-// OldestClaimID returns the smallest ID of all claims, or an empty text. IDs increase with time, also those of entries.
+// OldestClaimID returns the smallest claim ID, or "" if there are no claims. Claim and entry IDs
+// are both time-ordered, so they can be compared.
 func (r *Reader) OldestClaimID(ctx context.Context) (id string, err error) {
 	if err := r.db.NewRaw("SELECT COALESCE(MIN(id), '') FROM iceberg_claims LIMIT 1").Scan(ctx, &id); err != nil {
 		return "", r.WrapError("read the oldest claim", err)
@@ -115,11 +120,11 @@ func (r *Reader) OldestClaimID(ctx context.Context) (id string, err error) {
 	return id, nil
 }
 
-// selectClaims returns up to limit claims, sorted by ID. A limit of 0 means all.
+// selectClaims returns up to limit claims, sorted by ID. A limit of 0 means no limit.
 func (r *Reader) selectClaims(ctx context.Context, limit int, where string, args ...any) ([]Claim, error) {
 	var rows []claimRow
 	const owner = "REPLACE(c.owner_id, '" + archiveMark + "', '-')"
-	// Subqueries keep the plan independent of the statistics of the other tables.
+	// Subqueries keep the query plan independent of the other tables' statistics.
 	err := r.db.NewSelect().Model(&rows).ColumnExpr("?TableColumns").
 		ColumnExpr("(SELECT e.name FROM iceberg_tables AS e WHERE e.id = "+owner+") AS live_name").
 		ColumnExpr("(SELECT n.name FROM iceberg_namespaces AS n WHERE n.id = "+
@@ -136,20 +141,22 @@ func (r *Reader) selectClaims(ctx context.Context, limit int, where string, args
 	return claims, nil
 }
 
-// Lag describes entries whose claims may be incomplete, because a node that knows no claims has written them.
+// Lag selects entries whose claims may be incomplete because they were written by a node whose
+// release predates claims.
 type Lag string
 
-// The lags, each as a condition that no claim of such an entry meets.
+// Each Lag is an SQL condition. An entry lags if none of its claims satisfies it.
 const (
 	// Unclaimed entries have no claim.
 	Unclaimed Lag = "1 = 1"
-	// Unread entries have no claim that comes from their metadata.
+	// Unread entries have no claim that was derived from their metadata.
 	Unread Lag = "c.version > 0"
 	// Changed entries have had a commit since their claims were compared with their metadata.
 	Changed Lag = "c.version = e.version"
 )
 
-// LaggingEntries returns up to limit entries with a lag whose IDs are greater than after, sorted by ID.
+// LaggingEntries returns up to limit entries that have the given lag and an ID greater than after,
+// sorted by ID.
 func (r *Reader) LaggingEntries(ctx context.Context, lag Lag, after string, limit int) ([]*Entry, error) {
 	var entries []*Entry
 	q := r.db.NewSelect().Model(&entries).

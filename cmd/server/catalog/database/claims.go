@@ -8,28 +8,29 @@ import (
 	"github.com/uptrace/bun"
 )
 
-// NamespaceKind is the Kind in the claim of a namespace. No entry has it.
+// NamespaceKind is the Kind of a namespace's claim. It is never the Kind of an entry.
 const NamespaceKind Kind = "namespace"
 
-// ClaimState is the relation between a claim and its owner.
+// ClaimState describes how a claim relates to its owner.
 type ClaimState string
 
 // The states of a claim.
 const (
-	// Current means that the owner puts new files into the folder.
+	// Current means that the owner writes new files to the directory.
 	Current ClaimState = "current"
-	// Earlier means that the owner has left the folder. Its files are still there.
+	// Earlier means that the owner has moved on from the directory, but its files are still there.
 	Earlier ClaimState = "earlier"
 	// Staged means that the owner is a table that no commit has created yet.
 	Staged ClaimState = "staged"
-	// Dropped means that the owner has left the catalog. It can be registered again.
+	// Dropped means that the owner was removed from the catalog. It may be registered again.
 	Dropped ClaimState = "dropped"
-	// Released means that the claim has ended, but credentials for the folder may still be valid.
+	// Released means that the claim has ended, but credentials for the directory may still be
+	// valid.
 	Released ClaimState = "released"
-	// Unchecked means that the owner's metadata names the folder, and that no release has checked whether the owner may use it.
-	// The claim has no effect.
+	// Unchecked means that the owner's metadata names the directory, but no release has checked
+	// whether the owner may use it. The claim has no effect.
 	Unchecked ClaimState = "unchecked"
-	// Refused means that an Unchecked claim has failed the check. It has no effect either.
+	// Refused means that an Unchecked claim failed the check. It has no effect either.
 	Refused ClaimState = "refused"
 )
 
@@ -40,30 +41,31 @@ type Purpose string
 const (
 	// ForLocation is the location of a table, view or namespace.
 	ForLocation Purpose = "location"
-	// ForData is a folder for data files, such as write.data.path.
+	// ForData is a directory for data files, such as write.data.path.
 	ForData Purpose = "data"
-	// ForMetadata is a folder for metadata files, such as write.metadata.path.
+	// ForMetadata is a directory for metadata files, such as write.metadata.path.
 	ForMetadata Purpose = "metadata"
-	// ForFile is a single metadata file outside of these folders.
+	// ForFile is a single metadata file outside those directories.
 	ForFile Purpose = "file"
 )
 
-// Check tells whether a server has made sure that the owner of a claim may use the folder. Only the folders in properties need
-// it, because all releases have checked locations.
+// Check records whether a server has verified that a claim's owner may use the directory. Only
+// directories from properties need this, because every release has checked locations.
 type Check string
 
 // The values of Check.
 const (
-	// CheckUnknown means that release 0.4 has written the claim. That release has checked new folders, but has trusted those of
-	// earlier releases.
+	// CheckUnknown marks a claim written by release 0.4, which checked new directories but trusted
+	// those inherited from earlier releases.
 	CheckUnknown Check = ""
-	// CheckSkipped means that no check has passed, for example because the server issued no credentials.
+	// CheckSkipped means that no check has passed, for example because the server issued no
+	// credentials.
 	CheckSkipped Check = "skipped"
-	// CheckPassed means that the owner may use the folder.
+	// CheckPassed means that the owner may use the directory.
 	CheckPassed Check = "passed"
 )
 
-// Claim records that a folder belongs to a table, view or namespace.
+// Claim records that a directory belongs to a table, view or namespace.
 type Claim struct {
 	ID string
 	// OwnerID is the ID of the entry or namespace. A staged table has a random ID.
@@ -72,26 +74,30 @@ type Claim struct {
 	State   ClaimState
 	Purpose Purpose
 	Check   Check
-	// Path is the folder, from files.Store.Resolve. Location is the same folder as the metadata spells it.
+	// Path is the directory as returned by files.Store.Resolve. Location is the same directory as
+	// spelled in the metadata.
 	Path, Location string
-	// Namespace and Name are the owner's name today, or its last name. They are empty if a node that knows no claims has
-	// dropped the owner. If the claim stands for several purged tables, Name has a star in place of their differences.
+	// Namespace and Name are the owner's current or last name. They are empty if the owner was
+	// dropped by a node whose release predates claims. In a merged claim, which stands for several
+	// purged tables, Name has a * where their names differ.
 	Namespace []string
 	Name      string
-	// UUID is the UUID of a dropped table or view. It is empty if the table is purged.
+	// UUID is the UUID of a dropped table or view. It is empty if the table was purged.
 	UUID string
-	// Principal identifies the principal that has staged a table. If the claim stands for several purged tables, it is a star.
+	// Principal identifies the principal that staged the table. It is "*" in a merged claim.
 	Principal string
-	// Version is the version of the entry whose metadata the claims reflect. It is 0 if the metadata was not read.
+	// Version is the entry version whose metadata the claims reflect, or 0 if the metadata hasn't
+	// been read.
 	Version int64
-	// ReviewAt is the time at which [Reader.ClaimsToReview] returns the claim, in milliseconds since 1970. 0 means never.
+	// ReviewAt is when [Reader.ClaimsToReview] starts returning the claim, in Unix milliseconds.
+	// Zero means never.
 	ReviewAt int64
 }
 
 // IsLive reports whether the owner is in the catalog.
 func (c Claim) IsLive() bool { return c.State == Current || c.State == Earlier }
 
-// claimRow has bytes instead of text, so that no encoding or collation of the database applies.
+// claimRow stores bytes rather than text, so that database encodings and collations don't apply.
 type claimRow struct {
 	bun.BaseModel `bun:"table:iceberg_claims,alias:c"`
 
@@ -109,11 +115,12 @@ type claimRow struct {
 	Principal []byte     `bun:"principal"`
 	Version   int64      `bun:"version"`
 	ReviewAt  int64      `bun:"review_at"`
-	// CheckResult is a Check, or repeats the states Unchecked and Refused. A node of release 0.4 replaces these states in State
-	// when it changes the owner, but does not know this column.
+	// CheckResult holds a Check, or duplicates the Unchecked and Refused states. A 0.4 node
+	// overwrites those states in State when it changes the owner, but doesn't know about this
+	// column.
 	CheckResult string `bun:"check_result"`
 
-	// The name of a live owner comes from its own row, so a rename changes no claim.
+	// A live owner's name is read from its own row, so renames don't have to update claims.
 	LiveNamespace string `bun:"live_namespace,scanonly"`
 	LiveName      string `bun:"live_name,scanonly"`
 }
@@ -151,20 +158,21 @@ func (row *claimRow) claim() Claim {
 	return c
 }
 
-// LockClaims makes other transactions that call it wait until this one has ended. Overlapping folders share no row that could
-// be locked instead. Call it before any other lock.
+// LockClaims takes the global claims lock until the transaction ends. It is global because
+// overlapping directories have no common row to lock. Take it before any other lock.
 func (tx *Tx) LockClaims(ctx context.Context) error {
 	if err := tx.beginOnce(); err != nil {
 		return err
 	}
-	// After a lock without a change, a stricter isolation level would hide the claims of the previous holder.
+	// Update the row instead of only locking it. Otherwise a stricter isolation level would hide
+	// the previous holder's claims.
 	if _, err := tx.writer.ExecContext(ctx, "UPDATE iceberg_claim_lock SET changes = changes + 1 WHERE id = 1"); err != nil {
 		return tx.WrapError("lock the claims", err)
 	}
 	return nil
 }
 
-// PutClaim adds a claim without an ID, or replaces the claim with its ID.
+// PutClaim inserts c if it has no ID, and otherwise replaces the claim with that ID.
 func (tx *Tx) PutClaim(ctx context.Context, c Claim) (err error) {
 	if err := tx.beginOnce(); err != nil {
 		return err
@@ -181,7 +189,8 @@ func (tx *Tx) PutClaim(ctx context.Context, c Claim) (err error) {
 	return nil
 }
 
-// DeleteClaims deletes claims one by one, because MySQL may lock other rows too for a list of IDs.
+// DeleteClaims deletes claims one at a time, because MySQL may lock unrelated rows for a list of
+// IDs.
 func (tx *Tx) DeleteClaims(ctx context.Context, claims ...Claim) error {
 	for _, c := range claims {
 		if err := tx.beginOnce(); err != nil {

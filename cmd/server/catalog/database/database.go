@@ -1,31 +1,32 @@
-// Package database stores the namespaces, tables and views of the catalog in PostgreSQL, MySQL, MariaDB
-// or SQLite.
+// Package database stores the catalog's namespaces, tables and views in PostgreSQL, MySQL, MariaDB
+// or SQLite. Start with [DB.Read] and [DB.Write].
 //
-// The database has these tables:
+// The schema has these tables:
 //
-//   - iceberg_namespaces: the namespaces and their properties.
-//   - iceberg_tables: the tables and views, with the location of their current metadata files. They share
-//     a unique index, because a table and a view of a namespace cannot have the same name.
-//   - iceberg_claims: the folders that belong to each table, view and namespace; see [Claim].
-//   - iceberg_claim_lock: the row of [Tx.LockClaims].
-//   - iceberg_folders: the locations of the tables and views, for nodes of releases without claims. These nodes
-//     can run beside new ones. Further rows have the earlier locations; see [Tx.AddEarlierLocation].
-//   - iceberg_deletions: the files to delete. A transaction that makes files useless also schedules their
-//     deletion.
-//   - iceberg_purges: the purges that have begun. The registration of such a table checks its files.
-//   - iceberg_staged_names: the staged tables, for which clients may report metrics.
+//   - iceberg_namespaces: namespaces and their properties.
+//   - iceberg_tables: tables and views, with the location of their current metadata file. They
+//     share a unique index, because a table and a view in one namespace can't have the same name.
+//   - iceberg_claims: the directories that belong to each table, view and namespace; see [Claim].
+//   - iceberg_claim_lock: the row that [Tx.LockClaims] locks.
+//   - iceberg_folders: table and view locations, for nodes whose release predates claims, which can
+//     run alongside current ones. It also holds earlier locations; see [Tx.AddEarlierLocation].
+//   - iceberg_deletions: files to delete. The transaction that makes files obsolete also schedules
+//     their deletion.
+//   - iceberg_purges: purges that have started. Registering such a table verifies its files.
+//   - iceberg_staged_names: staged tables, for which clients may report metrics.
 //
-// All databases compare and sort names by their bytes.
+// Names are compared and sorted bytewise in every database.
 //
-// # Concurrent changes
+// # Concurrency
 //
-// The catalog uses row locks. After a lock, it must see the changes of the previous holder, so its transactions
-// on PostgreSQL are READ COMMITTED, whatever the database's default is. A transaction that adds an entry
-// to a namespace locks the namespace as [Shared]. A transaction that drops a namespace locks it as
-// [Exclusive]. A commit replaces the metadata location by a compare-and-swap on the version of the entry.
-// Within a process, changes of one entry take turns without a connection; see [Tx.AwaitTurn].
-// SQLite has no row locks. There a transaction must lock the whole database when it begins, as it does
-// after sqlstore.OpenDB.
+// The catalog uses row locks. After acquiring one it must see the previous holder's changes, so its
+// transactions on PostgreSQL are READ COMMITTED regardless of the database's default. Adding an
+// entry takes a [Shared] lock on the namespace, and dropping a namespace takes an [Exclusive] one.
+// A commit replaces the metadata location with a compare-and-swap on the entry's version. Within a
+// process, changes to the same entry queue up without holding a connection; see [Tx.AwaitTurn].
+//
+// SQLite has no row locks, so a transaction must lock the whole database when it begins, as it does
+// on a database opened with sqlstore.OpenDB.
 package database
 
 import (
@@ -42,31 +43,31 @@ import (
 )
 
 var (
-	// ErrUnknownOutcome means that the database did not confirm a commit. The transaction may or may not have
-	// been applied.
+	// ErrUnknownOutcome means that the database didn't confirm a commit. The transaction may or may
+	// not have been applied.
 	ErrUnknownOutcome = errors.New("catalog: outcome of the commit is unknown")
-	// ErrBusy means that the database rolled back all attempts because of conflicts, or that too many changes
-	// wait for the same table.
+	// ErrBusy means that every attempt was rolled back because of conflicts, or that too many
+	// changes are waiting for the same table.
 	ErrBusy = errors.New("catalog: too many conflicts with other transactions")
 	// ErrUnreachable means that the database is unavailable. The transaction was not applied.
 	ErrUnreachable = errors.New("catalog: the database is unavailable")
-	// ErrNotMigrated means that migrations of this release are missing. [Migrate] applies them.
+	// ErrNotMigrated means that this release's migrations are missing. [Migrate] applies them.
 	ErrNotMigrated = errors.New("catalog: the database has not been migrated")
 )
 
-// Config configures a DB. Only the field DB is required.
+// Config configures a DB. Only DB is required.
 type Config struct {
 	// DB is the migrated database.
 	DB *bun.DB
-	// Tx begins the transaction in ctx when it is first called, and returns it. If ctx has none, it returns
-	// fallback. With Tx, [DB.Write] uses the transaction of the idempotency record.
+	// Tx returns the transaction in ctx, beginning it on the first call, or fallback if ctx has
+	// none. Setting it makes [DB.Write] share the idempotency record's transaction.
 	Tx func(ctx context.Context, fallback bun.IDB) bun.IDB
-	// OnRollback registers a function that runs if the transaction in ctx is rolled back. It returns false if
-	// ctx has no transaction. It is required with Tx.
+	// OnRollback registers a function to run if the transaction in ctx is rolled back. It returns
+	// false if ctx has no transaction. It must be set together with Tx.
 	OnRollback func(ctx context.Context, undo func()) bool
 }
 
-// DB is the database of the catalog. It can be used concurrently.
+// DB is the catalog's database. It is safe for concurrent use.
 type DB struct {
 	config    Config
 	pool      *sqlpool.Pool
@@ -74,7 +75,7 @@ type DB struct {
 	scheduled chan struct{} // see DeletionsScheduled
 }
 
-// New returns the DB for a configuration.
+// New returns a DB.
 func New(config Config) (*DB, error) {
 	if config.DB == nil {
 		return nil, errors.New("catalog: Config.DB is missing")
@@ -89,7 +90,7 @@ func New(config Config) (*DB, error) {
 	return &DB{config: config, pool: pool, turns: &turns{queues: map[string]*queue{}}, scheduled: make(chan struct{}, 1)}, nil
 }
 
-// Reader reads the database, in a transaction or without.
+// Reader reads from the database, inside or outside a transaction.
 type Reader struct {
 	db   bun.IDB
 	pool *sqlpool.Pool
@@ -106,7 +107,7 @@ func (d *DB) Read() *Reader { return &Reader{db: d.config.DB, pool: d.pool} }
 // holds a connection must not wait for a second one, because the pool may have no other.
 func (r *Reader) Conn() bun.IDB { return r.db }
 
-// beginOnce begins the transaction of a Tx if it has not begun. All later statements belong to it.
+// beginOnce begins a Tx's transaction if it hasn't begun yet. All later statements run in it.
 func (r *Reader) beginOnce() error {
 	if r.writer != nil || r.begin == nil {
 		return nil
@@ -119,8 +120,8 @@ func (r *Reader) beginOnce() error {
 	return nil
 }
 
-// WrapError adds the failed action to an error of a statement. It also adds ErrUnreachable if the database
-// is unavailable.
+// WrapError prefixes a statement's error with the action that failed, and also wraps ErrUnreachable
+// if the database is unavailable.
 func (r *Reader) WrapError(action string, err error) error {
 	if d := r.pool.Dialect; d.IsUnavailable(err) || d.IsTransient(err) || d.IsUnprepared(err) || errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%s: %w: %w", action, ErrUnreachable, err)
@@ -128,7 +129,7 @@ func (r *Reader) WrapError(action string, err error) error {
 	return fmt.Errorf("%s: %w", action, err)
 }
 
-// Lock is a lock on a row until the end of the transaction.
+// Lock is the mode of a row lock, which is held until the transaction ends.
 type Lock int
 
 const (
@@ -140,8 +141,8 @@ const (
 	Exclusive
 )
 
-// find reads a row into model and locks it. It returns false if there is no such row. Without a lock, it uses a
-// query that can run on the read-only connections of SQLite.
+// find reads a row into model with the given lock, and reports whether it exists. An unlocked read
+// uses a query that can run on SQLite's read-only connections.
 func (r *Reader) find(ctx context.Context, model any, lock Lock, where string, args ...any) (bool, error) {
 	if lock != Unlocked {
 		if err := r.beginOnce(); err != nil {
@@ -149,7 +150,7 @@ func (r *Reader) find(ctx context.Context, model any, lock Lock, where string, a
 		}
 	}
 	suffix := map[Lock]string{Shared: r.pool.Dialect.ForShare, Exclusive: r.pool.Dialect.ForUpdate}[lock]
-	// The query names its columns, because a later release may add more.
+	// The query lists its columns explicitly, because a later release may add more.
 	query := r.db.NewSelect().Model(model).Where(where, args...)
 	var err error
 	if suffix == "" {
@@ -163,16 +164,17 @@ func (r *Reader) find(ctx context.Context, model any, lock Lock, where string, a
 	return err == nil, err
 }
 
-// Tx is a transaction. It begins with the first lock or change, so that a request does not block others while it reads
-// and writes files. Earlier reads are not part of the transaction.
+// Tx is a transaction. It begins lazily, with the first lock or write, so that a request doesn't
+// block others during file I/O. Earlier reads aren't part of the transaction.
 type Tx struct {
 	Reader
 	onRollback func(undo func())
 	deletions  []*Deletion
 	turns      *turns
-	// managed is nil if Config.Tx returns a transaction that no store of this project manages.
+	// managed is nil if Config.Tx returns a transaction that isn't managed by one of onceberg's
+	// stores.
 	managed  *sqltx.Tx
-	releases []func() // end the turns of such a transaction
+	releases []func() // end the turns of an unmanaged transaction
 }
 
 // Begin starts the transaction if necessary, and returns it for the caller's own statements.
@@ -182,13 +184,13 @@ func (tx *Tx) Begin() (bun.IDB, error) {
 	return tx.writer, err
 }
 
-// OnRollback registers a function that undoes an effect outside of the database. The functions run in reverse
-// order if the transaction is rolled back. They do not run if the outcome of the commit is unknown.
+// OnRollback registers a function that undoes an effect outside the database. Such functions run in
+// reverse order on rollback, and don't run if the commit's outcome is unknown.
 func (tx *Tx) OnRollback(undo func()) { tx.onRollback(undo) }
 
-// Write runs do in the transaction in ctx. Without one, Write begins a transaction, commits it, and runs do
-// again after a conflict. If do returns an error, the transaction is rolled back, and Write returns the error.
-// Write can also return ErrUnknownOutcome, ErrBusy and ErrUnreachable.
+// Write runs do in the transaction in ctx. If there is none, Write begins and commits its own,
+// rerunning do after a conflict. If do returns an error, the transaction is rolled back and Write
+// returns that error. Write can also return ErrUnknownOutcome, ErrBusy and ErrUnreachable.
 func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 	tx := &Tx{Reader: *d.Read(), turns: d.turns, managed: sqltx.From(ctx)}
 	var err error
@@ -198,8 +200,8 @@ func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 		defer tx.endTurns()
 		if tx.managed != nil {
 			tx.managed.UseReadCommitted()
-			if tx.managed.HasChanges() { // do must read the changes of an earlier call
-				_ = tx.beginOnce() // statements return the error
+			if tx.managed.HasChanges() { // do must see an earlier call's changes
+				_ = tx.beginOnce() // the next statement reports the error
 			}
 		}
 		err = tx.run(ctx, do)
@@ -218,7 +220,7 @@ func (d *DB) Write(ctx context.Context, do func(tx *Tx) error) error {
 	return err
 }
 
-// run calls do, and then sends the changes of ScheduleDeletion.
+// run calls do, then inserts the deletions that it scheduled.
 func (tx *Tx) run(ctx context.Context, do func(tx *Tx) error) error {
 	if err := do(tx); err != nil {
 		return err
@@ -226,7 +228,7 @@ func (tx *Tx) run(ctx context.Context, do func(tx *Tx) error) error {
 	return tx.sendDeletions(ctx)
 }
 
-// runTransaction runs do in a new transaction, and converts the result to an error of this package.
+// runTransaction runs do in a new transaction and maps the result to this package's errors.
 func (d *DB) runTransaction(ctx context.Context, do func(context.Context) error) error {
 	result, err := sqltx.Run(ctx, d.pool, sqltx.Work{Do: do, ReturnsAllErrors: true})
 	switch {
@@ -240,5 +242,5 @@ func (d *DB) runTransaction(ctx context.Context, do func(context.Context) error)
 	return err
 }
 
-// newID returns a random ID. IDs increase with time, which keeps the indexes compact.
+// newID returns a UUIDv7. Time-ordered IDs keep the indexes compact.
 func newID() string { return uuid.Must(uuid.NewV7()).String() }

@@ -24,7 +24,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
 
-// dsns returns the DSN of an empty database of each kind.
+// dsns maps each kind of database to a function that creates an empty one and returns its DSN.
 var dsns = map[string]func(*testing.T) string{
 	"sqlite":   func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "catalog.db") },
 	"postgres": func(t *testing.T) string { return testdb.Postgres(t).Database(t) },

@@ -17,11 +17,12 @@ const (
 	DeleteFile = "file"
 	// DeleteTable deletes the metadata file at the location and all files of its table.
 	DeleteTable = "table"
-	// DeleteTableBesideDropped is DeleteTable for a principal that may also write the dropped tables in the same folder.
+	// DeleteTableBesideDropped is like DeleteTable, but the principal that requested it may also
+	// write the dropped tables that share the directory.
 	DeleteTableBesideDropped = "beside"
 )
 
-// Deletion is a scheduled deletion of useless files.
+// Deletion is a scheduled deletion of obsolete files.
 type Deletion struct {
 	bun.BaseModel `bun:"table:iceberg_deletions,alias:d"`
 
@@ -29,7 +30,7 @@ type Deletion struct {
 	Kind     string `bun:"what"` // one of the kinds above
 	Location string `bun:"location"`
 	Attempts int    `bun:"attempts"`
-	// DueAt is the time of the next attempt, in milliseconds since 1970.
+	// DueAt is the time of the next attempt, in Unix milliseconds.
 	DueAt int64 `bun:"due_at"`
 }
 
@@ -42,7 +43,7 @@ func (tx *Tx) ScheduleDeletion(_ context.Context, kind, location string, now tim
 	return nil
 }
 
-// sendDeletions inserts the deletions of the transaction together.
+// sendDeletions inserts the transaction's deletions in batches.
 func (tx *Tx) sendDeletions(ctx context.Context) error {
 	for batch := range slices.Chunk(tx.deletions, maxListLength) {
 		if _, err := tx.writer.NewInsert().Model(&batch).Exec(ctx); err != nil {
@@ -52,8 +53,8 @@ func (tx *Tx) sendDeletions(ctx context.Context) error {
 	return nil
 }
 
-// DeletionsScheduled returns a channel that receives a value when this node has scheduled deletions. In transactional
-// mode, it receives the value shortly before the guard commits the transaction.
+// DeletionsScheduled returns a channel that is signaled when this node schedules deletions. In
+// transactional mode the signal arrives shortly before the guard commits the transaction.
 func (d *DB) DeletionsScheduled() <-chan struct{} { return d.scheduled }
 
 func (d *DB) signalScheduled() {
@@ -63,8 +64,9 @@ func (d *DB) signalScheduled() {
 	}
 }
 
-// LeaseDeletions returns up to limit deletions that are due. Other nodes cannot lease them before the lease has
-// expired. The catalog itself does not call it, because it needs one statement for each deletion.
+// LeaseDeletions leases and returns up to limit deletions that are due. Other nodes can't lease
+// them until the lease expires. The catalog itself doesn't use it, because it runs one statement
+// per deletion.
 func (d *DB) LeaseDeletions(ctx context.Context, limit int, now time.Time, lease time.Duration) ([]*Deletion, error) {
 	var due, leased []*Deletion
 	err := d.config.DB.NewSelect().Model(&due).Where("due_at <= ?", now.UnixMilli()).Order("due_at", "id").Limit(int64(limit)).Scan(ctx)
@@ -84,7 +86,7 @@ func (d *DB) LeaseDeletions(ctx context.Context, limit int, now time.Time, lease
 			leased = append(leased, deletion)
 		}
 	}
-	if len(due) > 0 && len(leased) == 0 { // other nodes were faster, but more deletions may be due
+	if len(due) > 0 && len(leased) == 0 { // other nodes got there first, but more may be due
 		return d.LeaseDeletions(ctx, limit, now, lease)
 	}
 	return leased, nil

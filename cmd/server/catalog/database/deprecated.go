@@ -10,9 +10,10 @@ import (
 	"github.com/uptrace/bun"
 )
 
-// EntriesAround returns the tables and views that may share files with a folder: their location or metadata folder is the
-// folder or is below it, or their location is one of its parents. The result also has all entries without a known location,
-// which the first release has created; their Location is empty. It reads the whole table iceberg_folders.
+// EntriesAround returns the tables and views that may share files with dir: those whose location or
+// metadata directory is at or below dir, and those whose location is one of its parents. It also
+// returns entries created by the first release, which stored no location; their Location is empty.
+// It scans all of iceberg_folders.
 //
 // Deprecated: Use [Reader.ClaimsAround], which uses an index.
 func (r *Reader) EntriesAround(ctx context.Context, dir string, parents []string) ([]*LocatedEntry, error) {
@@ -30,7 +31,7 @@ func (r *Reader) EntriesAround(ctx context.Context, dir string, parents []string
 	return entries, nil
 }
 
-// NamespaceLocations returns the property "location" of all namespaces that have it.
+// NamespaceLocations returns the "location" property of every namespace that has one.
 //
 // Deprecated: Use [Reader.NamespaceClaims].
 func (r *Reader) NamespaceLocations(ctx context.Context) ([]string, error) {
@@ -51,8 +52,9 @@ func (r *Reader) NamespaceLocations(ctx context.Context) ([]string, error) {
 	return locations, nil
 }
 
-// EntriesMovedFrom returns the tables and views with an earlier location that is a resolved folder, is below it, or is one
-// of its parents. Their Location is that earlier location. It reads the whole table iceberg_folders.
+// EntriesMovedFrom returns the tables and views with an earlier location that is at or below the
+// resolved directory dir, or is one of its parents. Their Location is that earlier location. It
+// scans all of iceberg_folders.
 //
 // Deprecated: Use [Reader.ClaimsAround], which uses an index.
 func (r *Reader) EntriesMovedFrom(ctx context.Context, dir string, parents []string) ([]*LocatedEntry, error) {

@@ -23,7 +23,7 @@ const (
 type Entry struct {
 	bun.BaseModel `bun:"table:iceberg_tables,alias:e"`
 
-	// ID is the ID of the entry. It never changes.
+	// ID never changes.
 	ID          string `bun:"id,pk"`
 	NamespaceID string `bun:"namespace_id"`
 	Name        string `bun:"name"`
@@ -34,7 +34,7 @@ type Entry struct {
 	UUID string `bun:"uuid"`
 	// Version increases when MetadataLocation changes.
 	Version int64 `bun:"version"`
-	// Folders is written by Insert and ReplaceFolders, and is empty after a read.
+	// Folders is written by Insert and ReplaceFolders. Reads leave it empty.
 	Folders Folders `bun:"-"`
 }
 
@@ -47,7 +47,7 @@ func (r *Reader) Entry(ctx context.Context, namespace []string, name string, loc
 		EncodeNamespace(namespace), name)
 }
 
-// readEntry is the most frequent query of the catalog, so it is a prepared statement.
+// readEntry uses a prepared statement, because it is the catalog's most frequent query.
 func (r *Reader) readEntry(ctx context.Context, namespace []string, name string) (*Entry, error) {
 	query := sqlpool.Statement{
 		Text: `SELECT id, namespace_id, name, kind, metadata_location, uuid, version FROM iceberg_tables
@@ -87,8 +87,8 @@ func (r *Reader) findEntry(ctx context.Context, lock Lock, where string, args ..
 	return e, nil
 }
 
-// IsMetadataUsed reports whether a table or view has the UUID or the metadata location. Two tables can have the same
-// UUID and location if one was registered with the metadata file of the other.
+// IsMetadataUsed reports whether any table or view has the given UUID or metadata location. Two
+// tables can share both if one was registered from the other's metadata file.
 func (r *Reader) IsMetadataUsed(ctx context.Context, uuid, metadataLocation string) (bool, error) {
 	exists, err := r.db.NewSelect().Model((*Entry)(nil)).
 		Where("uuid = ? AND uuid <> '' OR metadata_location = ?", uuid, metadataLocation).Exists(ctx)
@@ -98,8 +98,8 @@ func (r *Reader) IsMetadataUsed(ctx context.Context, uuid, metadataLocation stri
 	return exists, nil
 }
 
-// EntryNames returns the sorted names of the tables or views in a namespace. It returns up to limit names that are
-// greater than after. A limit of 0 means all.
+// EntryNames returns the sorted names of the tables or views in a namespace. It returns up to limit
+// names greater than after; a limit of 0 means no limit.
 func (r *Reader) EntryNames(ctx context.Context, n *Namespace, kind Kind, after string, limit int) ([]string, error) {
 	q := r.db.NewSelect().Model((*Entry)(nil)).Column("name").
 		Where("namespace_id = ?", n.ID).Where("kind = ?", kind).Where("name > ?", after).Order("name")
@@ -122,8 +122,8 @@ func (r *Reader) HasEntries(ctx context.Context, n *Namespace) (bool, error) {
 	return exists, nil
 }
 
-// Insert adds an entry with its folders, and sets its ID and Version. It returns false if the name is used. The caller
-// must have locked the namespace, at least as Shared.
+// Insert adds e and its Folders row, and sets e.ID and e.Version. It returns false if the name is
+// taken. The caller must hold at least a Shared lock on the namespace.
 func (tx *Tx) Insert(ctx context.Context, e *Entry) (bool, error) {
 	e.ID, e.Version = newID(), 1
 	inserted, err := sqlpool.HasChangedRow(tx.writer.NewInsert().Model(e).Ignore().Exec(ctx))
@@ -136,8 +136,8 @@ func (tx *Tx) Insert(ctx context.Context, e *Entry) (bool, error) {
 	return true, tx.insertDirs(ctx, e)
 }
 
-// Rename changes the namespace and the name of an entry. The caller must have locked the entry and the new namespace as
-// Exclusive, and checked that the name is free.
+// Rename changes an entry's namespace and name. The caller must hold Exclusive locks on the entry
+// and the new namespace, and must have checked that the name is free.
 func (tx *Tx) Rename(ctx context.Context, e *Entry, to *Namespace, name string) error {
 	_, err := tx.writer.NewUpdate().Table("iceberg_tables").
 		Set("namespace_id = ?", to.ID).Set("name = ?", name).Where("id = ?", e.ID).Exec(ctx)
@@ -147,7 +147,8 @@ func (tx *Tx) Rename(ctx context.Context, e *Entry, to *Namespace, name string) 
 	return nil
 }
 
-// Delete removes an entry and its folders, but not its claims. The caller must have locked the entry as Exclusive.
+// Delete removes an entry and its Folders rows, but not its claims. The caller must hold an
+// Exclusive lock on the entry.
 func (tx *Tx) Delete(ctx context.Context, e *Entry) error {
 	if _, err := tx.writer.NewDelete().Table("iceberg_tables").Where("id = ?", e.ID).Exec(ctx); err != nil {
 		return tx.WrapError("delete entry", err)
@@ -158,14 +159,14 @@ func (tx *Tx) Delete(ctx context.Context, e *Entry) error {
 	return tx.removeDirs(ctx, e)
 }
 
-// Folders has the folders of a table or view. Their paths come from files.Store.Resolve.
+// Folders holds the directories of a table or view, as returned by files.Store.Resolve.
 type Folders struct {
 	bun.BaseModel `bun:"table:iceberg_folders,alias:f"`
 
 	EntryID string `bun:"entry_id,pk"`
 	// Location is the location of the table or view.
 	Location string `bun:"location"`
-	// Metadata is the folder of the current metadata file.
+	// Metadata is the directory of the current metadata file.
 	Metadata string `bun:"metadata_folder"`
 }
 
@@ -182,8 +183,9 @@ type LocatedEntry struct {
 // Namespace returns the levels of the namespace.
 func (e *LocatedEntry) Namespace() []string { return strings.Split(e.EncodedNamespace, separator) }
 
-// EntriesInFolders returns the tables and views whose location or metadata folder is one of the folders. If below is not
-// empty, it also returns those with a location below that folder, for which it reads the whole table iceberg_folders.
+// EntriesInFolders returns the tables and views whose location or metadata directory is one of
+// dirs. If below is non-empty, it also returns those located under below, which requires a full
+// scan of iceberg_folders.
 func (r *Reader) EntriesInFolders(ctx context.Context, dirs []string, below string) ([]*LocatedEntry, error) {
 	q := r.db.NewSelect().TableExpr("iceberg_folders AS f").
 		Join("JOIN iceberg_tables AS e ON e.id = f.entry_id").Join("JOIN iceberg_namespaces AS n ON n.id = e.namespace_id").
@@ -208,7 +210,7 @@ func (tx *Tx) insertDirs(ctx context.Context, e *Entry) error {
 	return nil
 }
 
-// ReplaceFolders replaces the folders of an entry. It does nothing if e.Folders is empty.
+// ReplaceFolders replaces an entry's Folders row. It does nothing if e.Folders is empty.
 func (tx *Tx) ReplaceFolders(ctx context.Context, e *Entry) error {
 	if e.Folders.Location == "" {
 		return nil

@@ -25,9 +25,9 @@ var migrations = &migration.Set{
 	ErrNotMigrated: ErrNotMigrated,
 }
 
-// Migrate creates or upgrades the tables. Several nodes can call it at the same time: the first node migrates, and
-// the rest wait. It needs two connections and enlarges a smaller pool until it returns. It does not change a
-// database with the tables of Iceberg's JDBC catalog.
+// Migrate creates or upgrades the tables. Several nodes can call it concurrently: the first one
+// migrates while the rest wait. It needs two connections, and temporarily enlarges a smaller pool.
+// It leaves a database that holds the tables of Iceberg's JDBC catalog untouched.
 func Migrate(ctx context.Context, db *bun.DB) error {
 	if err := checkNoJDBCCatalog(ctx, db); err != nil {
 		return err
@@ -35,8 +35,9 @@ func Migrate(ctx context.Context, db *bun.DB) error {
 	return migrations.Migrate(ctx, db)
 }
 
-// CheckMigrations returns nil if all migrations of this release have been applied, and ErrNotMigrated if some are missing. It
-// returns a different error if a newer release has changed the tables so that this release cannot use them.
+// CheckMigrations returns nil if all of this release's migrations have been applied, and
+// ErrNotMigrated if some are missing. It returns a different error if a newer release has changed
+// the schema incompatibly.
 func CheckMigrations(ctx context.Context, db *bun.DB) error {
 	err := migrations.CheckMigrations(ctx, db)
 	if errors.Is(err, ErrNotMigrated) {
@@ -45,7 +46,7 @@ func CheckMigrations(ctx context.Context, db *bun.DB) error {
 	return err
 }
 
-// checkNoJDBCCatalog returns an error if the table iceberg_tables belongs to Iceberg's JDBC catalog.
+// checkNoJDBCCatalog returns an error if iceberg_tables belongs to Iceberg's JDBC catalog.
 func checkNoJDBCCatalog(ctx context.Context, db *bun.DB) error {
 	d, err := sqldialect.Of(db)
 	if err != nil {
@@ -62,7 +63,6 @@ func checkNoJDBCCatalog(ctx context.Context, db *bun.DB) error {
 	return nil
 }
 
-// icebergTablesColumns returns the names of the columns of iceberg_tables.
 func icebergTablesColumns(ctx context.Context, db *bun.DB) ([]string, error) {
 	rows, err := db.QueryContext(ctx, "SELECT t.* FROM iceberg_tables AS t WHERE 1 = 0")
 	if err != nil {
@@ -73,6 +73,7 @@ func icebergTablesColumns(ctx context.Context, db *bun.DB) ([]string, error) {
 	return columns, errors.Join(err, rows.Err())
 }
 
-// PrintMigrations writes the SQL of all migrations, for an administrator who runs it on an empty database.
-// The database is "postgres", "mysql" (also for MariaDB) or "sqlite". Afterwards, [Migrate] has no table to change.
+// PrintMigrations writes the SQL of all migrations, for an administrator to run on an empty
+// database. database is "postgres", "mysql" (also for MariaDB) or "sqlite". Afterward, [Migrate]
+// has no schema changes left to make.
 func PrintMigrations(w io.Writer, database string) error { return migrations.Print(w, database) }

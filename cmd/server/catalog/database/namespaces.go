@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// The maximum lengths of names in bytes. All databases can index names of these lengths.
+// Maximum name lengths in bytes. Every supported database can index names this long.
 const (
 	// MaxNamespace is the maximum length of the result of EncodeNamespace.
 	MaxNamespace = 2048
@@ -20,12 +20,14 @@ const (
 )
 
 const (
-	separator     = "\x1f" // between the levels of a namespace
-	nextSeparator = "\x20" // the byte after separator; the names below "a" are between "a\x1f" and "a\x20"
+	separator = "\x1f" // between the levels of a namespace
+	// nextSeparator is the byte after separator, so the descendants of "a" sort between "a\x1f" and
+	// "a\x20".
+	nextSeparator = "\x20"
 )
 
-// EncodeNamespace returns the name of a namespace in the database. Levels must not be empty and must not contain the
-// unit separator (0x1F) or a zero byte.
+// EncodeNamespace returns a namespace's name as stored in the database. Levels must be non-empty
+// and must not contain the unit separator (0x1F) or a NUL byte.
 func EncodeNamespace(levels []string) string { return strings.Join(levels, separator) }
 
 // Namespace is a namespace of the catalog.
@@ -55,7 +57,7 @@ func (r *Reader) Namespace(ctx context.Context, levels []string, lock Lock) (*Na
 	return row.namespace()
 }
 
-// AllNamespaces returns all namespaces by the result of [EncodeNamespace].
+// AllNamespaces returns all namespaces, keyed by [EncodeNamespace].
 func (r *Reader) AllNamespaces(ctx context.Context) (map[string]*Namespace, error) {
 	var rows []namespaceRow
 	err := r.db.NewSelect().Model(&rows).Scan(ctx)
@@ -82,15 +84,16 @@ func (row namespaceRow) namespace() (*Namespace, error) {
 	return n, nil
 }
 
-// Descendants returns the sorted names of all namespaces below a parent. The names are relative to the parent, and encoded
-// by [EncodeNamespace]. Descendants omits names up to and including after. An empty parent is the root.
+// Descendants returns the sorted names of all namespaces below parent, relative to it and encoded
+// by [EncodeNamespace]. It omits names up to and including after. An empty parent is the root.
 //
 // Deprecated: It reads all names at once. Use [Reader.Children], which returns a page.
 func (r *Reader) Descendants(ctx context.Context, parent []string, after string) ([]string, error) {
 	return r.namesFrom(ctx, parent, after+"\x01", 0) // the next possible name
 }
 
-// namesFrom is like Descendants. It returns up to limit names that are not less than from. A limit of 0 means all.
+// namesFrom is like Descendants, but returns up to limit names starting at from, inclusive. A limit
+// of 0 means no limit.
 func (r *Reader) namesFrom(ctx context.Context, parent []string, from string, limit int) ([]string, error) {
 	q := r.db.NewSelect().Model((*namespaceRow)(nil)).Column("name").Order("name")
 	if limit > 0 {
@@ -138,7 +141,8 @@ func (tx *Tx) CreateNamespace(ctx context.Context, levels []string, properties m
 	return created, nil
 }
 
-// ReplaceProperties replaces the properties of a namespace. The caller must have locked the namespace as Exclusive.
+// ReplaceProperties replaces a namespace's properties. The caller must hold an Exclusive lock on
+// the namespace.
 func (tx *Tx) ReplaceProperties(ctx context.Context, n *Namespace, properties map[string]string) error {
 	text, err := encodeProperties(properties)
 	if err != nil {
@@ -151,7 +155,8 @@ func (tx *Tx) ReplaceProperties(ctx context.Context, n *Namespace, properties ma
 	return nil
 }
 
-// DropNamespace drops a namespace. The caller must have locked it as Exclusive and checked that it is empty.
+// DropNamespace drops a namespace. The caller must hold an Exclusive lock on it, and must have
+// checked that it is empty.
 func (tx *Tx) DropNamespace(ctx context.Context, n *Namespace) error {
 	if _, err := tx.writer.NewDelete().Table("iceberg_namespaces").Where("id = ?", n.ID).Exec(ctx); err != nil {
 		return tx.WrapError("drop namespace", err)

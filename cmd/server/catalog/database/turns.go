@@ -10,17 +10,18 @@ import (
 )
 
 const (
-	// maxTurnWait and maxQueueLength bound the changes that wait for one entry.
+	// maxTurnWait and maxQueueLength bound the queue of changes to one entry.
 	maxTurnWait    = 15 * time.Second
 	maxQueueLength = 256
-	// A node with a queue begins each commit before other nodes notice the last one, and so would always win. After so many
-	// turns, and at least so much time, it leaves one turn to them.
+	// A node with a backlog starts each commit before other nodes notice its last one, and would
+	// starve them. After more than longStreak consecutive turns spanning at least longStreakTime,
+	// it pauses for about one turn to let them in.
 	longStreak     = 8
 	longStreakTime = time.Second
 	longestPause   = 2 * time.Second
 )
 
-// turns has a queue for each name that changes of this process use.
+// turns holds a queue for each name that this process is currently changing.
 type turns struct {
 	mu     sync.Mutex
 	queues map[string]*queue
@@ -28,23 +29,25 @@ type turns struct {
 
 type queue struct {
 	length int           // protected by turns.mu
-	turn   chan struct{} // has a value during a turn, and protects the other fields
+	turn   chan struct{} // full during a turn; protects the fields below
 
 	streak      int
 	streakStart time.Time
 	lastTurn    time.Duration
 }
 
-// AwaitTurn waits until the earlier changes of this process to a table or view have ended. The turn lasts until the end of
-// the transaction. Without turns, all but one of them would write their files in vain, or hold a connection while they wait
-// for a lock. Call it before the transaction begins, and for several names in their sorted order.
+// AwaitTurn waits until this process's earlier changes to a table or view have finished. The turn
+// lasts until the transaction ends. Without turns, all but one of the concurrent changes would
+// write their files in vain, or hold a connection while waiting for a lock. Call it before the
+// transaction begins, and in sorted order if there are several names.
 func (tx *Tx) AwaitTurn(ctx context.Context, namespace []string, name string) error {
-	if tx.writer != nil { // the holder of the turn may wait for this transaction
+	if tx.writer != nil { // the turn's holder may be waiting for this transaction
 		return nil
 	}
 	key := EncodeNamespace(namespace) + "\x00" + name
 	if tx.managed != nil {
-		tx.managed.RepeatAfterLockTimeout() // a commit on another node may hold the entry while it writes its files
+		// A commit on another node may hold the entry's lock while it writes its files.
+		tx.managed.RepeatAfterLockTimeout()
 		return tx.managed.Hold(key, func() (func(), error) { return tx.turns.await(ctx, key) })
 	}
 	release, err := tx.turns.await(ctx, key)
@@ -90,7 +93,7 @@ func (q *queue) pauseAfterStreak(ctx context.Context) {
 	q.streak, q.streakStart = 0, time.Now()
 }
 
-// join returns nil if the queue is full.
+// join adds the caller to key's queue, or returns nil if the queue is full.
 func (t *turns) join(key string) *queue {
 	t.mu.Lock()
 	defer t.mu.Unlock()
