@@ -8,14 +8,15 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 )
 
-// concurrentListings is the number of folders of dropped tables that are listed at the same time.
+// concurrentListings is the number of dropped tables' directories to list in parallel.
 const concurrentListings = 32
 
-// abandonedClaims is Keeper.isAbandoned for a loop over many claims. It lists the folders of the next claims together, and each
-// folder only once. Many tables can have the same data folder.
+// abandonedClaims answers Keeper.isAbandoned for a loop over many claims. It prefetches the
+// listings of upcoming claims in parallel and lists each directory only once, since many tables can
+// share a data directory.
 type abandonedClaims struct {
 	keeper *Keeper
-	// upcoming has the claims of dropped tables whose folders may be needed next.
+	// upcoming holds the claims of dropped tables whose listings may be needed next.
 	upcoming claimList
 	listings map[string]*listing
 }
@@ -55,5 +56,5 @@ func (a *abandonedClaims) list(ctx context.Context, claims claimList) {
 	}
 }
 
-// listingKey has the purpose, because the claim on a single file is checked in another way.
+// listingKey includes the purpose, because a claim on a single file is checked differently.
 func listingKey(claim database.Claim) string { return string(claim.Purpose) + " " + claim.Location }

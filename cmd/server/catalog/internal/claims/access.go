@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// fileAccess is a principal's access to files. Each value includes the smaller values.
+// fileAccess is a principal's level of access to files. Each level includes the lower ones.
 type fileAccess int
 
 const (
@@ -23,7 +23,8 @@ const (
 	writeAccess
 )
 
-// Right is an action on a namespace, table or view, as in catalog.Access.
+// Right is a permission to perform an action on a namespace, table or view. It mirrors
+// catalog.Access.
 type Right struct {
 	Action    string
 	Kind      database.Kind
@@ -31,22 +32,22 @@ type Right struct {
 	Name      string
 }
 
-// The actions that decide about files.
+// The actions that govern access to files.
 const actionRead, actionWrite, actionCreate = "read", "write", "create"
 
-// Rules reports the rights of the principal in a context. Its functions return an error only if they cannot decide.
+// Rules decides what the principal in a context may do. Its functions return an error only if they
+// can't decide.
 type Rules struct {
 	Allows func(context.Context, Right) (bool, error)
-	// AllowsAll treats each star in the name as any text. It is optional.
+	// AllowsAll treats each * in the name as a wildcard. It is optional.
 	AllowsAll func(context.Context, Right) (bool, error)
 }
 
-// SetRules sets the rights of principals. Nil allows everything. Call it before the first request.
+// SetRules sets the access rules; nil allows everything. It must be called before serving requests.
 func (k *Keeper) SetRules(rules *Rules) { k.rules.Store(rules) }
 
 func (k *Keeper) hasRules() bool { return k.rules.Load() != nil }
 
-// allows reports whether the principal has a right.
 func (k *Keeper) allows(ctx context.Context, perm Right) (bool, error) {
 	if rules := k.rules.Load(); rules != nil {
 		return rules.Allows(ctx, perm)
@@ -54,8 +55,9 @@ func (k *Keeper) allows(ctx context.Context, perm Right) (bool, error) {
 	return true, nil
 }
 
-// allowsAll is allows for the pattern of a merged claim. If the rules know no patterns, the result is false: they could
-// allow the text "tmp_*" although they deny one of the names.
+// allowsAll is like allows, for the name pattern of a merged claim. It returns false if the rules
+// don't support patterns, because they might allow the literal name "tmp_*" while denying a name
+// that it matches.
 func (k *Keeper) allowsAll(ctx context.Context, perm Right) (bool, error) {
 	rules := k.rules.Load()
 	if rules != nil && rules.AllowsAll != nil {
@@ -80,7 +82,8 @@ func greatestAccess(ctx context.Context, allows func(context.Context, Right) (bo
 	return access, nil
 }
 
-// accessToRoot returns the principal's access to files that have no owner.
+// accessToRoot returns the principal's access to the root namespace, which governs files that have
+// no owner.
 func (k *Keeper) accessToRoot(ctx context.Context) (fileAccess, error) {
 	return k.accessTo(ctx, database.NamespaceKind, entry.Identifier{})
 }
@@ -93,7 +96,7 @@ func (k *Keeper) accessToClaim(ctx context.Context, claim database.Claim) (fileA
 	if claim.Principal == mergedPrincipal {
 		return greatestAccess(ctx, k.allowsAll, claim.Kind, entry.Identifier{Namespace: claim.Namespace, Name: claim.Name})
 	}
-	if claim.Principal == principalID(ctx) { // the right to create a table includes its first files
+	if claim.Principal == principalID(ctx) { // permission to create a table covers its first files
 		if allowed, err := k.allows(ctx, Right{actionCreate, database.Table, claim.Namespace, claim.Name}); allowed || err != nil {
 			return writeAccess, err
 		}
@@ -101,16 +104,18 @@ func (k *Keeper) accessToClaim(ctx context.Context, claim database.Claim) (fileA
 	return k.accessTo(ctx, claim.Kind, entry.Identifier{Namespace: claim.Namespace, Name: claim.Name})
 }
 
-// principalID identifies the principal in a claim. It is a hash, because an authenticator may use a token as the name.
+// principalID returns the ID under which claims store the principal. It is a hash, because an
+// authenticator may use a token as the principal's name.
 func principalID(ctx context.Context) string {
 	sum := sha256.Sum256([]byte(runtime.Principal(ctx)))
 	return hex.EncodeToString(sum[:])
 }
 
-// UUIDSource returns the source of UUIDs for new metadata. With credentials, they end with a mark of the principal.
+// UUIDSource returns the UUID generator for new metadata. If the catalog has both credentials and
+// rules, each UUID ends with a mark derived from the principal.
 //
-// A request writes its metadata file before it claims the folder. If the request runs again, or twice at the same time, it finds
-// that file. The mark in the name shows that the file is not foreign.
+// A request writes its metadata file before it claims the directory, so a rerun or a concurrent
+// duplicate finds that file there. The mark in the file name shows that it isn't someone else's.
 func (k *Keeper) UUIDSource(ctx context.Context) func() string {
 	if k.config.Credentials == nil || !k.hasRules() {
 		return uuid.NewString
@@ -124,20 +129,22 @@ func (k *Keeper) UUIDSource(ctx context.Context) func() string {
 // markLength leaves 90 random bits in a UUID.
 const markLength = 8
 
-// hasMark reports whether the catalog has written a metadata file for the principal.
+// hasMark reports whether name is a metadata file that the catalog wrote for this principal.
 func hasMark(ctx context.Context, name string) bool {
 	name, ok := strings.CutSuffix(name, metadataSuffix)
 	return ok && strings.HasSuffix(strings.TrimSuffix(name, ".gz"), principalID(ctx)[:markLength])
 }
 
-// hasFiles reports whether the folder of a claim may have files. ignore is as for files.Store.HasFiles.
+// hasFiles reports whether a claim's directory may contain files. ignore is as for
+// files.Store.HasFiles.
 func (k *Keeper) hasFiles(ctx context.Context, claim database.Claim, ignore func(name string) bool) (bool, error) {
-	if k.files.CheckLocation(claim.Location) != nil { // the settings have changed, so the catalog cannot look
+	if k.files.CheckLocation(claim.Location) != nil { // no longer allowed, so it can't be listed
 		return true, nil
 	}
 	if claim.Purpose != database.ForFile {
 		found, err := k.files.HasFiles(ctx, claim.Location, ignore)
-		if err == nil && !found && strings.Contains(withoutScheme(claim.Location), "//") { // some stores ignore the second slash
+		// Some stores collapse repeated slashes.
+		if err == nil && !found && strings.Contains(withoutScheme(claim.Location), "//") {
 			return k.files.HasFiles(ctx, claim.Path, ignore)
 		}
 		return found, err
@@ -149,7 +156,8 @@ func (k *Keeper) hasFiles(ctx context.Context, claim database.Claim, ignore func
 	return err == nil, err
 }
 
-// isAbandoned reports whether a claim belongs to a dropped table or view whose files are gone, or was released.
+// isAbandoned reports whether a claim was released, or belongs to a dropped table or view whose
+// files are gone.
 func (k *Keeper) isAbandoned(ctx context.Context, claim database.Claim) (bool, error) {
 	if claim.State != database.Dropped {
 		return claim.State == database.Released, nil

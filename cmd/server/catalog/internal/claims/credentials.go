@@ -16,7 +16,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// Storage identifies the files that a client needs credentials for. catalog.Storage describes the fields.
+// Storage identifies the files that a client needs credentials for. See catalog.Storage for the
+// fields.
 type Storage struct {
 	Namespace                        []string
 	Name, Location, MetadataLocation string
@@ -26,22 +27,23 @@ type Storage struct {
 
 func (s Storage) allDirs() []string { return append([]string{s.Location}, s.Folders...) }
 
-// Issuer has the methods of catalog.Credentials. Check and Lifetime are optional.
+// Issuer holds the methods of a catalog.Credentials. Check and Lifetime are optional.
 type Issuer struct {
 	Vend     func(ctx context.Context, storage Storage) ([]generated.StorageCredential, error)
 	Check    func(storage Storage) error
 	Lifetime func() time.Duration
 }
 
-// Offer has the credentials for a response with a table.
+// Offer holds the credentials to include in a table response.
 type Offer struct {
 	Issued []generated.StorageCredential
 	// isPartial is true if the table may have files that the credentials do not cover.
 	isPartial bool
 }
 
-// OfferCredentials returns the credentials for a response, or none if the principal has no access. The client may have its own
-// keys, and must be able to load the table to change its location. p is the plan of a new table, or nil.
+// OfferCredentials returns the credentials for a table response. If they are forbidden it returns
+// an empty offer rather than an error, because the client may have its own keys, and must be able
+// to load the table in order to change its location. p is the plan of a new table, or nil.
 func (k *Keeper) OfferCredentials(
 	ctx context.Context, r *database.Reader, id entry.Identifier, t *tables.Table, p *Plan, isJava bool,
 ) (Offer, error) {
@@ -51,7 +53,8 @@ func (k *Keeper) OfferCredentials(
 		err = k.checkCoverage(ctx, t, storage)
 		result.isPartial = fault.Is(err, fault.Forbidden)
 	}
-	// Java uses its own keys outside of the prefixes of the credentials. Other clients ask by default, and then drop their keys.
+	// Partial credentials are safe for Java, which uses its own keys outside their prefixes. Other
+	// clients request credentials by default and then stop using their own keys.
 	if result.isPartial && isJava {
 		err = nil
 	}
@@ -67,14 +70,14 @@ func (k *Keeper) OfferCredentials(
 	return result, err
 }
 
-// checkCoverage returns nil only if credentials for the storage cover all files of a table. The error has the kind
-// fault.Unavailable if a later request can find that out, and otherwise fault.Forbidden.
+// checkCoverage returns nil only if credentials for storage cover all of t's files. The error has
+// kind fault.Unavailable if a later request may be able to tell, and fault.Forbidden otherwise.
 func (k *Keeper) checkCoverage(ctx context.Context, t *tables.Table, storage Storage) error {
 	file, err := k.findFileOutside(ctx, t, storage)
 	switch {
 	case fault.Is(err, fault.Unavailable):
 		return err
-	case err != nil: // a retry would fail too, and a client must be able to load the table to repair it
+	case err != nil: // a retry would fail too, and clients must be able to load and repair the table
 		return fault.Wrap(err, fault.Forbidden, "Credentials may not cover all files of the table, because the server cannot read its manifests")
 	case file != "":
 		return fault.New(fault.Forbidden, "Credentials would not cover %s, which is outside of the table's folders", file)
@@ -82,7 +85,7 @@ func (k *Keeper) checkCoverage(ctx context.Context, t *tables.Table, storage Sto
 	return nil
 }
 
-// responseMessage returns the text of an error that a client may see.
+// responseMessage returns the part of err that is safe to show to a client.
 func responseMessage(err error) string {
 	if problem, ok := errors.AsType[*fault.Error](err); ok {
 		return problem.Message
@@ -90,7 +93,7 @@ func responseMessage(err error) string {
 	return ""
 }
 
-// vend issues credentials, and records them for the audit line. The list is never nil.
+// vend issues credentials and adds them to the audit line. The result is never nil.
 func (k *Keeper) vend(ctx context.Context, storage Storage) ([]generated.StorageCredential, error) {
 	issued, err := k.config.Credentials.Vend(ctx, storage)
 	if err != nil || len(issued) == 0 {
@@ -108,8 +111,9 @@ func (k *Keeper) vend(ctx context.Context, storage Storage) ([]generated.Storage
 	return issued, nil
 }
 
-// AddTo adds the credentials to a response. It repeats those of S3 in the table's configuration, for clients that do not know
-// the member storage-credentials. There they replace the client's own keys for all files.
+// AddTo adds the credentials to a response. For clients that don't know the storage-credentials
+// field, it also copies S3 credentials into the table's config. There they replace the client's own
+// keys for all files, so a partial offer isn't copied.
 func (o Offer) AddTo(result *generated.LoadTableResult) {
 	result.StorageCredentials = &o.Issued
 	if merged := mergeCredentials(o.Issued); len(merged) == 1 && merged[0].Config["s3.session-token"] != "" && !o.isPartial {
@@ -117,7 +121,8 @@ func (o Offer) AddTo(result *generated.LoadTableResult) {
 	}
 }
 
-// mergeCredentials returns equal credentials as one, with their common prefix. Otherwise it returns the list unchanged.
+// mergeCredentials collapses identical credentials into one with their common prefix. If any
+// differ, it returns the list unchanged.
 func mergeCredentials(issued []generated.StorageCredential) []generated.StorageCredential {
 	if len(issued) < 2 {
 		return issued
@@ -135,7 +140,8 @@ func mergeCredentials(issued []generated.StorageCredential) []generated.StorageC
 	return []generated.StorageCredential{merged}
 }
 
-// RenewCredentials returns the credentials for loadCredentials. Java refuses to renew its credentials from a list with several for S3.
+// RenewCredentials returns the credentials for loadCredentials. They are merged, because Java won't
+// refresh from a list with several S3 credentials.
 func (k *Keeper) RenewCredentials(ctx context.Context, id entry.Identifier, t *tables.Table) (issued []generated.StorageCredential, err error) {
 	storage, err := k.storageOf(ctx, k.db.Read(), id, t, nil)
 	if err == nil {

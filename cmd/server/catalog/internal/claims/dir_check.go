@@ -14,41 +14,45 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// dirCheck accepts or refuses all claims on one resolved folder. Thousands of tables can have the same data path, so it reads
-// the claims around the folder once, and searches the storage once.
+// dirCheck accepts or refuses all claims on one resolved directory. Thousands of tables can share a
+// data path, so it reads the overlapping claims and searches the storage once for all of them.
 type dirCheck struct {
 	keeper  *Keeper
 	path    string
 	selects func(database.Claim) bool
-	// isFinal is true if a table without files in the folder is refused now. Otherwise it waits for the next turn, because
-	// a table of its namespace may get the folder in the meantime, and then shares it.
+	// isFinal says whether to refuse a table that has no files in the directory. Otherwise its
+	// claim waits for the next pass, because another table in its namespace may be granted the
+	// directory in the meantime, and the two can then share it.
 	isFinal bool
 
 	around claimList
-	// contenders has the few claims of around that decide about overlaps.
+	// contenders is a small subset of around that is enough to detect overlaps.
 	contenders claimList
-	// accepted has the spellings of the folder that a table of the namespace may use for certain.
+	// accepted records the spellings of the directory that tables in the namespace are known to be
+	// allowed to use.
 	accepted map[string]bool
 	contents map[string]*dirContent
-	// unknownTables has the results of findUnknownTable by spelling.
+	// unknownTables caches the results of findUnknownTable by spelling.
 	unknownTables map[string]string
-	// isTaken is true if an effective claim keeps other namespaces out of the folder.
+	// isTaken is true once an effective claim keeps other namespaces out of the directory.
 	isTaken bool
 
 	refused []RefusedFolder
-	// isPending is true if a claim needs another turn.
+	// isPending is true if a claim needs another pass.
 	isPending bool
 }
 
-// verdict is the result of the check of a claim.
+// verdict is the result of checking a claim.
 type verdict struct {
 	claim database.Claim
-	// reason is empty if the claim is accepted. state is then the state for a claim that had no effect.
+	// reason is empty if the claim is accepted. In that case, state is the new state for a claim
+	// that had no effect before.
 	reason string
 	state  database.ClaimState
 }
 
-// run checks the claims. If the storage fails for a table, run continues with the others, and returns that error at the end.
+// run checks the claims. If the storage fails for one table, it continues with the others and
+// returns that error at the end.
 func (f *dirCheck) run(ctx context.Context) (failure error) {
 	f.accepted, f.contents, f.unknownTables = map[string]bool{}, map[string]*dirContent{}, map[string]string{}
 	if err := f.readAround(ctx, f.keeper.db.Read()); err != nil {
@@ -66,11 +70,12 @@ func (f *dirCheck) run(ctx context.Context) (failure error) {
 		for _, claim := range batch {
 			v, err := f.judge(ctx, claim)
 			switch {
-			case isStorageFailure(err) && f.contents[claim.Location] != nil && failures < maxFailures: // only the files of this table fail
+			// The directory was listed, so the failure is limited to this table's files.
+			case isStorageFailure(err) && f.contents[claim.Location] != nil && failures < maxFailures:
 				failure, failures = err, failures+1
 			case err != nil:
 				return cmp.Or(f.store(ctx, verdicts), err)
-			case v.reason == awaitsOthers: // Run repeats the check until it has read all metadata
+			case v.reason == awaitsOthers: // Run repeats the check until all metadata is read
 			case v.reason == noOwnFiles && !f.isFinal, v.reason != "" && f.isEvidence(claim):
 				f.isPending = true
 			default:
@@ -84,7 +89,8 @@ func (f *dirCheck) run(ctx context.Context) (failure error) {
 	return failure
 }
 
-// awaitsVerdict reports whether a check can change a claim. No credentials reach a local folder, so its effective claims need none.
+// awaitsVerdict reports whether a check could change the claim. Effective claims on local
+// directories need no check, since no credentials reach them.
 func awaitsVerdict(claim database.Claim) bool {
 	return !keepsOthersOut(claim) || needsCheck(claim) && !files.IsLocal(claim.Path)
 }
@@ -93,8 +99,8 @@ func isStorageFailure(err error) bool {
 	return fault.Is(err, fault.Unavailable) || fault.Is(err, fault.Denied)
 }
 
-// isEvidence reports whether the checks of live tables may still need the claim of a staged or dropped table. A refusal
-// deletes such a claim, so it waits for those checks.
+// isEvidence reports whether claim belongs to a staged or dropped table and may still be needed to
+// check live tables. Refusing such a claim deletes it, so the refusal waits for those checks.
 func (f *dirCheck) isEvidence(claim database.Claim) bool {
 	return isEffective(claim) && !claim.IsLive() && (f.keeper.hasUnreadMetadata.Load() || slices.ContainsFunc(f.around, func(o database.Claim) bool {
 		return o.State == database.Unchecked || o.IsLive() && needsCheck(o)
@@ -112,7 +118,7 @@ func (f *dirCheck) readAround(ctx context.Context, r *database.Reader) (err erro
 	owners := map[group][]string{}
 	f.contenders = nil
 	for _, o := range f.around {
-		// Of two owners, at least one differs from the owner of the checked claim.
+		// Two owners per group are enough: at least one differs from the checked claim's owner.
 		g := group{database.EncodeNamespace(o.Namespace), o.Purpose == database.ForLocation}
 		if len(owners[g]) < 2 && !slices.Contains(owners[g], o.OwnerID) && f.counts(o) {
 			owners[g], f.contenders = append(owners[g], o.OwnerID), append(f.contenders, o)
@@ -121,12 +127,12 @@ func (f *dirCheck) readAround(ctx context.Context, r *database.Reader) (err erro
 	return distrustOldClaims(ctx, r, f.around)
 }
 
-// counts reports whether a claim around the folder can show an owner of its files.
+// counts reports whether an overlapping claim indicates who owns the directory's files.
 func (f *dirCheck) counts(o database.Claim) bool {
 	return !f.keeper.containsWarehouse(o) && (!isNamespaceClaim(o) || database.IsWithin(o.Path, f.path))
 }
 
-// findOverlap returns the reason why the claims of others forbid the folder, or an empty text.
+// findOverlap returns the reason why other owners' claims rule out the directory, or "".
 func (f *dirCheck) findOverlap(claim database.Claim) string {
 	if f.keeper.containsWarehouse(claim) {
 		return "it contains the warehouse"
@@ -140,7 +146,7 @@ func (f *dirCheck) findOverlap(claim database.Claim) string {
 	return ""
 }
 
-// judge returns the verdict of the database and the storage on a claim.
+// judge checks a claim against the database and the storage.
 func (f *dirCheck) judge(ctx context.Context, claim database.Claim) (v verdict, err error) {
 	if v = (verdict{claim: claim, reason: f.findOverlap(claim)}); v.reason != "" {
 		return v, nil
@@ -176,7 +182,8 @@ func (f *dirCheck) judge(ctx context.Context, claim database.Claim) (v verdict, 
 	return v, nil
 }
 
-// findUnknownTable describes a table in the storage that has none of the claims around the folder, or returns an empty text.
+// findUnknownTable describes a table whose metadata is in the storage but that none of the
+// overlapping claims accounts for. It returns "" if there is none.
 func (f *dirCheck) findUnknownTable(claim database.Claim) string {
 	if _, isKnown := f.unknownTables[claim.Location]; !isKnown {
 		known := slices.DeleteFunc(f.around.held(), func(o database.Claim) bool { return isDistrusted(o) || !f.counts(o) })
@@ -187,7 +194,7 @@ func (f *dirCheck) findUnknownTable(claim database.Claim) string {
 	return f.unknownTables[claim.Location]
 }
 
-// judgeByMetadata compares the content of the folder with the metadata of a claim's owner.
+// judgeByMetadata compares the directory's contents with the metadata of the claim's owner.
 func (f *dirCheck) judgeByMetadata(ctx context.Context, e *database.Entry, claim database.Claim) (state database.ClaimState, reason string, err error) {
 	k := f.keeper
 	stored, release, err := entry.ReadInBackground(ctx, k.files, e.Kind, e.MetadataLocation)
@@ -207,14 +214,15 @@ func (f *dirCheck) judgeByMetadata(ctx context.Context, e *database.Entry, claim
 	}
 	content := f.contents[claim.Location]
 	reason, err = k.checkContent(ctx, file, claim, content)
-	// A table whose metadata is unread may name the same folder. Until that is known, each file that is not the owner's may be foreign.
+	// A table whose metadata hasn't been read yet may name the same directory. Until it has been,
+	// any file that the owner doesn't reference may be that table's.
 	if err == nil && !isEffective(claim) && k.hasUnreadMetadata.Load() && (reason != "" || !k.ownsAllFiles(ctx, file, content)) {
 		reason = awaitsOthers
 	}
 	return state, reason, err
 }
 
-// store stores verdicts, and reports the refusals.
+// store saves the verdicts, and collects and logs the refusals.
 func (f *dirCheck) store(ctx context.Context, verdicts []verdict) error {
 	if len(verdicts) == 0 {
 		return nil
@@ -225,7 +233,7 @@ func (f *dirCheck) store(ctx context.Context, verdicts []verdict) error {
 		if err := tx.LockClaims(ctx); err != nil {
 			return err
 		}
-		if !f.isTaken { // a request may have claimed the folder since the check
+		if !f.isTaken { // a request may have claimed the directory since the check
 			if err := f.readAround(ctx, &tx.Reader); err != nil {
 				return err
 			}
@@ -256,7 +264,8 @@ func (f *dirCheck) store(ctx context.Context, verdicts []verdict) error {
 	return nil
 }
 
-// storeVerdict returns false if the verdict no longer applies, because a request or another node has changed the claim.
+// storeVerdict saves v. It returns false if v no longer applies because a request or another node
+// changed the claim.
 func (f *dirCheck) storeVerdict(ctx context.Context, tx *database.Tx, v *verdict) (bool, error) {
 	e, err := tx.LockEntry(ctx, v.claim.OwnerID)
 	if err != nil {
@@ -268,7 +277,7 @@ func (f *dirCheck) storeVerdict(ctx context.Context, tx *database.Tx, v *verdict
 	}
 	claim := found[0]
 	if !isEffective(claim) {
-		if e == nil { // an earlier release has dropped the table
+		if e == nil { // dropped by an earlier release
 			return false, tx.DeleteClaims(ctx, claim)
 		}
 		v.reason, claim.State = cmp.Or(v.reason, f.findOverlap(claim)), v.state

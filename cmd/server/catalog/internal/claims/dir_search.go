@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
 
-// maxListedFiles is the number of files after which the search for other tables in a folder gives up.
+// maxListedFiles is the number of files after which search gives up on a directory.
 const maxListedFiles = 50_000
 
 const (
@@ -22,24 +22,26 @@ const (
 	awaitsOthers  = "it may have files of a table whose metadata is unread"
 )
 
-// dirContent is the result of a search in the storage. Releases without claims kept no record of dropped tables, so only
-// their metadata files show them.
+// dirContent is the result of a storage search. Releases that predate claims kept no record of
+// dropped tables, so their metadata files are the only trace.
 type dirContent struct {
 	isIncomplete bool
-	// files has the locations of the files in the searched folder.
+	// files holds the locations of the files in the searched directory.
 	files []string
-	// metadata has a metadata file for each resolved folder with such files, inside of the searched folder or around it.
+	// metadata maps each resolved directory that contains metadata files, inside or around the
+	// searched one, to one such file.
 	metadata map[string]string
 }
 
-// search lists a folder, and the usual metadata folders of tables that would contain it.
+// search lists the claim's directory, and the default metadata directory of any table that might
+// enclose it.
 func (k *Keeper) search(ctx context.Context, claim database.Claim) (*dirContent, error) {
 	scheme, rest, _ := strings.Cut(claim.Path, "://")
 	name, _, _ := strings.Cut(rest, "/")
 	bucket := scheme + "://" + name + "/"
 	content := &dirContent{metadata: map[string]string{}}
 	list := func(dir database.Claim, isAround bool) error {
-		var mu sync.Mutex // the listing can outlast a call that has timed out
+		var mu sync.Mutex // the listing can outlive a call that timed out
 		var listed []string
 		metadata := map[string]string{}
 		truncated, err := k.hasFiles(ctx, dir, func(key string) bool {
@@ -75,7 +77,8 @@ func (k *Keeper) search(ctx context.Context, claim database.Claim) (*dirContent,
 	return content, nil
 }
 
-// otherTable describes a table whose metadata is in a folder for which isKnown returns false. Without one, the result is empty.
+// otherTable describes a table whose metadata is in a directory that isKnown rejects, or returns ""
+// if there is none.
 func (f *dirContent) otherTable(isKnown func(dir string) bool) string {
 	for dir, file := range f.metadata {
 		if !isKnown(dir) {
@@ -85,7 +88,7 @@ func (f *dirContent) otherTable(isKnown func(dir string) bool) string {
 	return ""
 }
 
-// hasMetadataIn reports whether a claim explains the metadata files in a resolved folder.
+// hasMetadataIn reports whether claim accounts for the metadata files in a resolved directory.
 func hasMetadataIn(claim database.Claim, dir string) bool {
 	switch claim.Purpose {
 	case database.ForLocation:
@@ -99,7 +102,8 @@ func hasMetadataIn(claim database.Claim, dir string) bool {
 	}
 }
 
-// checkContent returns the reason why the content of a folder forbids it for a table or view that no release has checked.
+// checkContent returns the reason why a directory's contents rule out a claim that no release has
+// checked, or "" if they don't.
 func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim database.Claim, content *dirContent) (reason string, err error) {
 	own := k.metadataDirs(file)
 	switch reason := content.otherTable(func(dir string) bool { return slices.Contains(own, dir) }); {
@@ -118,8 +122,8 @@ func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim databa
 	return noOwnFiles, nil
 }
 
-// ownsAllFiles reports whether a table or view refers to each file in a folder that checkContent has accepted. That function
-// has already judged the metadata files.
+// ownsAllFiles reports whether a table or view references every file in a directory that
+// checkContent accepted. It skips metadata files, which checkContent has already examined.
 func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *dirContent) bool {
 	unknown := map[string]bool{}
 	for _, location := range content.files {
@@ -129,7 +133,7 @@ func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *dir
 	}
 	if t := file.Content.Table; t != nil && len(unknown) > 0 {
 		var mu sync.Mutex
-		// A manifest that cannot be read leaves its files unknown.
+		// If a manifest can't be read, its files stay unknown.
 		_, _ = outside.NewHistoryFinder().Find(ctx, t, outside.Scope{Open: k.files.IO, Place: func(location string) outside.Place {
 			if _, err := k.files.Resolve(location); err != nil {
 				return outside.OtherStore
@@ -143,11 +147,12 @@ func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *dir
 	return len(unknown) == 0
 }
 
-// metadataDirs returns the resolved folders of a metadata file and of the files in its log.
+// metadataDirs returns the resolved directories of a metadata file and of the files in its log,
+// plus the default metadata directory.
 func (k *Keeper) metadataDirs(file entry.File) (dirs []string) {
 	var previous []string
 	if file.Content.Table != nil {
-		previous, _ = file.Content.Table.PreviousLocations() // a damaged log shows none
+		previous, _ = file.Content.Table.PreviousLocations() // a corrupt log counts as empty
 	}
 	for _, location := range append([]string{file.MetadataLocation, file.Location + "/metadata/file"}, previous...) {
 		if resolved, err := k.files.Resolve(location); err == nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
 
-// dirProperties has the properties that send new files to another folder than the location.
+// dirProperties lists the properties that redirect new files away from the table's location.
 var dirProperties = []struct {
 	key     string
 	purpose database.Purpose
@@ -22,10 +22,10 @@ var dirProperties = []struct {
 	{"write.folder-storage.path", database.ForData},
 }
 
-// metadataSuffix ends the names of the files that credentials cannot replace.
+// metadataSuffix is the suffix of the files that vended credentials can't overwrite.
 const metadataSuffix = ".metadata.json"
 
-// HasSameFolders reports whether two versions of a table or view put their files into the same folders.
+// HasSameFolders reports whether two versions of a table or view write to the same directories.
 func HasSameFolders(a, b entry.File) bool {
 	for _, p := range dirProperties {
 		if a.Content.Property(p.key) != b.Content.Property(p.key) {
@@ -35,25 +35,27 @@ func HasSameFolders(a, b entry.File) bool {
 	return a.Location == b.Location && path.Dir(a.MetadataLocation) == path.Dir(b.MetadataLocation)
 }
 
-// claimList has the folders of a table, view or namespace. A folder has an ID only if it is stored in the database.
+// claimList is a list of directories of a table, view or namespace. An element has an ID only if it
+// is stored in the database.
 type claimList []database.Claim
 
-// contains reports whether a resolved path is in one of the folders.
+// contains reports whether a resolved path is in one of the directories.
 func (l claimList) contains(resolved string) bool {
 	return slices.ContainsFunc(l, func(f database.Claim) bool { return database.IsWithin(resolved, f.Path) })
 }
 
-// index returns the position of the folder with exactly this spelling, or -1. Clients find their credentials by the spelling.
+// index returns the position of the directory with exactly this spelling, or -1. Spelling matters
+// because clients use it to look up their credentials.
 func (l claimList) index(location string) int {
 	return slices.IndexFunc(l, func(f database.Claim) bool { return f.Location == location })
 }
 
-// held returns the folders that their owner may use.
+// held returns the directories that their owner may use.
 func (l claimList) held() claimList {
 	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return !isEffective(f) })
 }
 
-// stored returns the folders that have a row in the database.
+// stored returns the claims that have a row in the database.
 func (l claimList) stored() claimList {
 	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return f.ID == "" })
 }
@@ -62,7 +64,8 @@ func (l claimList) inState(state database.ClaimState) claimList {
 	return slices.DeleteFunc(slices.Clone(l), func(f database.Claim) bool { return f.State != state })
 }
 
-// version returns the newest version of the owner that the claims reflect, or 0 if its metadata was never read.
+// version returns the newest entry version that the claims reflect, or 0 if the owner's metadata
+// was never read.
 func (l claimList) version() (version int64) {
 	for _, f := range l {
 		version = max(version, f.Version)
@@ -70,22 +73,24 @@ func (l claimList) version() (version int64) {
 	return version
 }
 
-// isEffective reports whether a claim gives its owner a folder, and protects the files in it.
+// isEffective reports whether a claim grants its owner the directory and protects the files in it.
 func isEffective(claim database.Claim) bool {
 	return keepsOthersOut(claim) && claim.State != database.Released
 }
 
-// isFromProperty reports whether a folder comes from a property such as write.data.path, or from the log of metadata files.
+// isFromProperty reports whether a claim comes from a property such as write.data.path, or from the
+// metadata log.
 func isFromProperty(claim database.Claim) bool {
 	return claim.Purpose == database.ForData || claim.Purpose == database.ForMetadata
 }
 
-// needsCheck reports whether a claim is effective, although it is not certain that its owner may use the folder.
+// needsCheck reports whether a claim is effective even though its owner hasn't been verified to be
+// allowed to use the directory.
 func needsCheck(claim database.Claim) bool {
 	return isEffective(claim) && isFromProperty(claim) && claim.Check != database.CheckPassed
 }
 
-// keepsOthersOut reports whether a claim can keep a new table or view out of its folder.
+// keepsOthersOut reports whether a claim can keep a new table or view out of its directory.
 func keepsOthersOut(claim database.Claim) bool {
 	return claim.State != database.Unchecked && claim.State != database.Refused
 }
@@ -98,8 +103,8 @@ func (l claimList) paths() []string {
 	return paths
 }
 
-// covers reports whether credentials for a folder reach all files of another one. In S3, "a//b" and "a/b" are different
-// folders, although they have the same Path.
+// covers reports whether credentials for outer reach all files in inner. It compares the spellings
+// too, because in S3 "a//b" and "a/b" are different directories with the same Path.
 func covers(outer, inner database.Claim) bool {
 	return database.IsWithin(inner.Path, outer.Path) && database.IsWithin(withoutScheme(inner.Location), withoutScheme(outer.Location))
 }
@@ -115,7 +120,7 @@ func overlaps(a, b database.Claim) bool {
 	return database.IsWithin(a.Path, b.Path) || database.IsWithin(b.Path, a.Path)
 }
 
-// addDir appends a folder, unless the list has its spelling or the catalog may not use it.
+// addDir appends a directory, unless l already has that spelling or the catalog may not use it.
 func (k *Keeper) addDir(l claimList, location string, purpose database.Purpose) claimList {
 	if location == "" || k.files.CheckLocation(location) != nil {
 		return l
@@ -127,7 +132,7 @@ func (k *Keeper) addDir(l claimList, location string, purpose database.Purpose) 
 	return append(l, database.Claim{Path: resolved, Location: location, Purpose: purpose})
 }
 
-// addUncoveredDir is addFolder, but skips a folder that the list already covers.
+// addUncoveredDir is like addDir, but skips a directory that l already covers.
 func (k *Keeper) addUncoveredDir(l claimList, location string, purpose database.Purpose) claimList {
 	if slices.ContainsFunc(l, func(f database.Claim) bool { return database.IsWithin(location, f.Location) }) {
 		return l
@@ -135,7 +140,8 @@ func (k *Keeper) addUncoveredDir(l claimList, location string, purpose database.
 	return k.addDir(l, location, purpose)
 }
 
-// dirsOf returns the folders that a metadata file names, and the file itself if it is elsewhere.
+// dirsOf returns the directories that a metadata file names, plus the file itself if it lies
+// outside them.
 func (k *Keeper) dirsOf(file entry.File) claimList {
 	l := k.addDir(nil, file.Location, database.ForLocation)
 	for _, p := range dirProperties {
@@ -144,12 +150,12 @@ func (k *Keeper) dirsOf(file entry.File) claimList {
 	return k.addUncoveredDir(l, file.MetadataLocation, database.ForFile)
 }
 
-// addLoggedDirs appends the locations that the log of earlier metadata files shows.
+// addLoggedDirs appends the earlier table locations implied by the metadata log.
 func (k *Keeper) addLoggedDirs(l claimList, file entry.File) claimList {
 	if file.Content.Table == nil {
 		return l
 	}
-	previous, _ := file.Content.Table.PreviousLocations() // a damaged log shows none
+	previous, _ := file.Content.Table.PreviousLocations() // a corrupt log counts as empty
 	for _, logged := range previous {
 		if location, ok := strings.CutSuffix(logged[:max(strings.LastIndex(logged, "/"), 0)], "/metadata"); ok {
 			l = k.addUncoveredDir(l, location, database.ForMetadata)
@@ -158,20 +164,23 @@ func (k *Keeper) addLoggedDirs(l claimList, file entry.File) claimList {
 	return l
 }
 
-// containsWarehouse reports whether a folder contains all tables with a default location, also future ones.
+// containsWarehouse reports whether dir contains the warehouse, and with it every present and
+// future table at a default location.
 func (k *Keeper) containsWarehouse(dir database.Claim) bool {
 	warehouse, err := k.files.Resolve(k.config.Warehouse)
 	return err == nil && database.IsWithin(warehouse, dir.Path)
 }
 
-// heldDirs returns the folders that an entry may use. file is the entry's metadata file, or nil if it was not read.
+// heldDirs returns the directories that e may use. file is e's metadata file, or nil if it wasn't
+// read.
 func (k *Keeper) heldDirs(ctx context.Context, r *database.Reader, e *database.Entry, file *entry.File) (claimList, error) {
 	known, err := k.knownDirs(ctx, r, e, file)
 	return known.held(), err
 }
 
-// knownDirs returns the claims of an entry, and the folders that a node without claims has given it. Such a node has checked
-// only locations. So the other folders in the metadata file are database.Unchecked.
+// knownDirs returns e's claims, plus any directories that it acquired through a node whose release
+// predates claims. Such nodes checked only locations, so the other directories in the metadata file
+// get the state database.Unchecked.
 func (k *Keeper) knownDirs(ctx context.Context, r *database.Reader, e *database.Entry, file *entry.File) (claimList, error) {
 	claims, err := r.ClaimsOf(ctx, e.ID)
 	known := claimList(claims)
@@ -182,7 +191,8 @@ func (k *Keeper) knownDirs(ctx context.Context, r *database.Reader, e *database.
 	if err != nil {
 		return nil, err
 	}
-	isTrusted := file != nil && strings.HasSuffix(file.MetadataLocation, metadataSuffix) // a client may have replaced any other file
+	// A client could have overwritten a file with any other suffix.
+	isTrusted := file != nil && strings.HasSuffix(file.MetadataLocation, metadataSuffix)
 	if isTrusted {
 		if resolved, _ := k.files.Resolve(file.Location); location == "" || location == resolved {
 			known = k.addDir(known, file.Location, database.ForLocation)
@@ -206,7 +216,8 @@ func (k *Keeper) knownDirs(ctx context.Context, r *database.Reader, e *database.
 	return known, nil
 }
 
-// addUncheckedDirs appends the folders in the properties and in the log of a metadata file.
+// addUncheckedDirs appends the directories from a metadata file's properties and log, as
+// database.Unchecked.
 func (k *Keeper) addUncheckedDirs(known claimList, file entry.File) claimList {
 	count := len(known)
 	for _, f := range k.dirsOf(file) {
@@ -214,7 +225,7 @@ func (k *Keeper) addUncheckedDirs(known claimList, file entry.File) claimList {
 			known = k.addDir(known, f.Location, f.Purpose)
 		}
 	}
-	if known.version() == 0 { // not all releases have stored the earlier locations
+	if known.version() == 0 { // not every release stored earlier locations
 		known = k.addLoggedDirs(known, file)
 	}
 	for i := count; i < len(known); i++ {
@@ -223,7 +234,7 @@ func (k *Keeper) addUncheckedDirs(known claimList, file entry.File) claimList {
 	return known
 }
 
-// claimsAbove returns the effective claims of tables and views that contain one of the resolved paths.
+// claimsAbove returns the effective table and view claims that contain any of the resolved paths.
 func (k *Keeper) claimsAbove(ctx context.Context, r *database.Reader, paths ...string) ([]database.Claim, error) {
 	claims, err := r.ClaimsAbove(ctx, paths...)
 	if err != nil {
@@ -232,7 +243,8 @@ func (k *Keeper) claimsAbove(ctx context.Context, r *database.Reader, paths ...s
 	return k.addUnrecordedClaims(ctx, r, slices.DeleteFunc(claimList(claims).held(), isNamespaceClaim), paths)
 }
 
-// claimsAround returns the effective and the released claims that overlap with one of the resolved paths, also those of namespaces.
+// claimsAround returns the effective and released claims that overlap any of the resolved paths,
+// including those of namespaces.
 func (k *Keeper) claimsAround(ctx context.Context, r *database.Reader, paths ...string) ([]database.Claim, error) {
 	claims, err := r.ClaimsAround(ctx, paths...)
 	if err != nil {
@@ -244,8 +256,9 @@ func (k *Keeper) claimsAround(ctx context.Context, r *database.Reader, paths ...
 
 func isNamespaceClaim(claim database.Claim) bool { return claim.Kind == database.NamespaceKind }
 
-// addUnrecordedClaims adds the locations and metadata files that contain one of the paths but have no claim. A node without
-// claims can write them during an upgrade. They get their claims from Run when the next node starts.
+// addUnrecordedClaims adds synthetic claims for locations and metadata files that contain one of
+// the paths but have no claim. During a rolling upgrade, a node whose release predates claims can
+// create those. Run records them when the next node starts.
 func (k *Keeper) addUnrecordedClaims(ctx context.Context, r *database.Reader, claims []database.Claim, paths []string) ([]database.Claim, error) {
 	isAbove, recorded := map[string]bool{}, map[[2]string]bool{}
 	var dirs []string
@@ -268,7 +281,8 @@ func (k *Keeper) addUnrecordedClaims(ctx context.Context, r *database.Reader, cl
 			claim := database.Claim{OwnerID: e.ID, Kind: e.Kind, State: database.Current, Namespace: e.Namespace(), Name: e.Name}
 			claim.Path, claim.Purpose = e.Location, database.ForLocation
 			if !isAbove[e.Location] {
-				claim.Path, _ = k.files.Resolve(e.MetadataLocation) // an invalid location is above no path
+				// An invalid location contains no path, so the error can be ignored.
+				claim.Path, _ = k.files.Resolve(e.MetadataLocation)
 				claim.Purpose = database.ForFile
 			}
 			claim.Location = claim.Path

@@ -13,23 +13,28 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// Credentials give access to all objects in a folder until they expire, and clients choose folders. These rules keep a
-// principal out of the files of other tables:
+// Credentials grant access to every object in a directory until they expire, and clients choose the
+// directories. These isolation rules keep a principal away from other tables' files:
 //
-//   - Tables and views share a folder only within a namespace, and only if the principal may write all of them. Staged and
-//     dropped tables count too. Between namespaces, a shared folder would take the credentials from both teams.
-//   - Credentials allow only what the principal may do with all tables and views that share a folder.
-//   - No folder contains the warehouse or the folder of a namespace, because credentials would cover future tables.
-//   - A folder in that of a namespace needs the right to create a table there.
-//   - A folder with files but without an owner needs rights on the root namespace.
-//   - A folder that a table has lost stays reserved for its namespace until the last credentials for it have expired.
+//   - Tables and views may share a directory only within a namespace, and only if the principal may
+//     write all of them, including staged and dropped ones. Sharing across namespaces would cost
+//     both teams their credentials.
+//   - Credentials allow only what the principal may do with every table and view that shares the
+//     directory.
+//   - No directory may contain the warehouse or a namespace's directory, because its credentials
+//     would cover future tables.
+//   - A directory inside a namespace's directory requires permission to create a table in that
+//     namespace.
+//   - A directory that has files but no owner requires permissions on the root namespace.
+//   - A directory that a table has given up stays reserved for its namespace until the last
+//     credentials for it have expired.
 
-// isolates reports whether these rules apply to a location.
+// isolates reports whether the isolation rules apply to a location.
 func (k *Keeper) isolates(location string) bool {
 	return k.hasRules() && k.vends(location)
 }
 
-// authorizeDirs returns an error unless the principal may add folders to a plan.
+// authorizeDirs returns an error unless the principal may add dirs to p.
 func (k *Keeper) authorizeDirs(ctx context.Context, r *database.Reader, p *Plan, dirs claimList) error {
 	for _, f := range dirs {
 		var err error
@@ -50,7 +55,7 @@ func (k *Keeper) authorizeDirs(ctx context.Context, r *database.Reader, p *Plan,
 
 func (k *Keeper) isHeld(p *Plan, f database.Claim) bool {
 	return slices.ContainsFunc(p.held, func(held database.Claim) bool {
-		if k.isUnproven(held) { // the table may keep it, and the claim stays unproven
+		if k.isUnproven(held) { // the table may keep it, but the claim stays unproven
 			return held.Location == f.Location && held.Purpose == f.Purpose
 		}
 		return covers(held, f) && (held.Path == f.Path || !k.containsWarehouse(held))
@@ -99,7 +104,8 @@ func (k *Keeper) authorizeIsolatedDir(ctx context.Context, r *database.Reader, p
 		return err
 	}
 	if err = k.authorizeFilesWithoutOwner(ctx, f); fault.Is(err, fault.Forbidden) {
-		// A concurrent request may have claimed the folder, and its client may have written the files since.
+		// A concurrent request may have claimed the directory since the claims were read, and its
+		// client may have written these files.
 		if latest, _ := k.claimsAround(ctx, r, f.Path); len(claimsExcept(latest, around)) > 0 {
 			return k.authorizeIsolatedDir(ctx, r, p, f)
 		}
@@ -107,8 +113,8 @@ func (k *Keeper) authorizeIsolatedDir(ctx context.Context, r *database.Reader, p
 	return err
 }
 
-// authorizeSharing returns an error unless a folder may overlap with the claim of another table or view. The result is false
-// for a claim whose files are gone.
+// authorizeSharing returns an error unless f may overlap other, the claim of another table or view.
+// counts is false if other's files are gone.
 func (k *Keeper) authorizeSharing(ctx context.Context, p *Plan, f, other database.Claim, abandoned *abandonedClaims) (counts bool, err error) {
 	if p.isOwn(other) {
 		return !slices.Contains(p.abandoned, other.ID), nil
@@ -134,7 +140,8 @@ func (k *Keeper) authorizeSharing(ctx context.Context, p *Plan, f, other databas
 	return true, nil
 }
 
-// replaceAbandoned lets a plan end a claim without files, unless credentials of another namespace still reach the folder.
+// replaceAbandoned lets p end a claim that has no files, unless another namespace's credentials can
+// still reach the directory.
 func (k *Keeper) replaceAbandoned(p *Plan, f, other database.Claim) error {
 	if until, isReserved := k.reservedUntil(other); isReserved && !slices.Equal(other.Namespace, p.ID.Namespace) {
 		return fault.New(fault.Forbidden, "Not authorized to use %s before %s: until then, the credentials of another namespace for %s can reach it",
@@ -144,7 +151,7 @@ func (k *Keeper) replaceAbandoned(p *Plan, f, other database.Claim) error {
 	return nil
 }
 
-// isSuccessor reports whether the table of a plan takes over the files of a staged or dropped table.
+// isSuccessor reports whether p's table takes over the files of a staged or dropped table.
 func isSuccessor(ctx context.Context, p *Plan, other database.Claim) bool {
 	switch {
 	case other.IsLive():
@@ -155,7 +162,8 @@ func isSuccessor(ctx context.Context, p *Plan, other database.Claim) bool {
 	return isOwnedBy(other, p.ID) && !p.isStaged() // the same name has the same readers
 }
 
-// authorizeTogether applies the rules for shared folders to the tables of one transaction, which have no claims yet.
+// authorizeTogether applies the sharing rules among the tables of one transaction, whose claims
+// aren't stored yet.
 func (k *Keeper) authorizeTogether(ctx context.Context, plans []*Plan) error {
 	for i, p := range plans {
 		for _, q := range plans[:i] {
@@ -174,7 +182,8 @@ func (k *Keeper) authorizeTogether(ctx context.Context, plans []*Plan) error {
 	return nil
 }
 
-// authorizeFilesWithoutOwner refuses a folder with files, unless the principal may read and write the root namespace.
+// authorizeFilesWithoutOwner rejects a non-empty directory, unless the principal may read and write
+// the root namespace.
 func (k *Keeper) authorizeFilesWithoutOwner(ctx context.Context, f database.Claim) error {
 	if access, err := k.accessToRoot(ctx); access == writeAccess || err != nil {
 		return err
@@ -186,8 +195,9 @@ func (k *Keeper) authorizeFilesWithoutOwner(ctx context.Context, f database.Clai
 		"Not authorized to use %s: it has files that belong to no table. Taking them needs read and write on the root namespace", f.Location)
 }
 
-// authorizeDisallowedDirs refuses a new folder outside of the allowed locations, unless the principal may take any files. The catalog
-// cannot check such a folder, and the table would get it if an administrator allowed it later.
+// authorizeDisallowedDirs rejects a new directory outside the allowed locations, unless the
+// principal may read and write the root namespace. The catalog can't inspect such a directory, and
+// the table would acquire it if an administrator allowed it later.
 func (k *Keeper) authorizeDisallowedDirs(ctx context.Context, p *Plan) error {
 	for _, property := range dirProperties {
 		dir := p.File.Content.Property(property.key)
@@ -202,7 +212,8 @@ func (k *Keeper) authorizeDisallowedDirs(ctx context.Context, p *Plan) error {
 	return nil
 }
 
-// PlanRename refuses to move a table or view away from the others that share its folders. The plan is nil if no rule applies.
+// PlanRename rejects moving a table or view to another namespace while it shares a directory with
+// others in its current one. It returns a nil plan if the isolation rules don't apply.
 func (k *Keeper) PlanRename(ctx context.Context, r *database.Reader, from, to entry.Identifier) (*Plan, error) {
 	if k.config.Credentials == nil || !k.hasRules() || slices.Equal(from.Namespace, to.Namespace) {
 		return nil, nil
@@ -234,12 +245,14 @@ func (k *Keeper) PlanRename(ctx context.Context, r *database.Reader, from, to en
 			return nil, fault.New(fault.Forbidden, "Not authorized to move %s to another namespace: it shares a folder with %s. "+
 				"An administrator can end an unused claim with release-claim", from, describeOwner(other))
 		}
-		p.replaced = append(p.replaced, other) // it would count again as soon as the folder has files
+		// End the claim, or it would count again as soon as the directory has files.
+		p.replaced = append(p.replaced, other)
 	}
 	return p, nil
 }
 
-// describeOwner returns the owner of a claim for an error. It omits the name, which the principal may not know.
+// describeOwner describes a claim's owner for an error message. It omits the name, which the
+// principal may not be allowed to know.
 func describeOwner(claim database.Claim) string {
 	owner := "another table or view"
 	switch {

@@ -1,8 +1,10 @@
-// Package claims records which folders belong to each table, view and namespace. From these claims, it decides who may use a
-// folder, which folders the credentials for a table cover, and which files the catalog may delete.
+// Package claims records which directories belong to each table, view and namespace. It uses these
+// claims to decide who may use a directory, which directories a table's credentials cover, and
+// which files the catalog may delete.
 //
-// A request that names folders calls [Keeper.Plan], and then [Keeper.Lock] and [Keeper.Store] in its transaction. [Keeper.Run]
-// records and checks the folders of earlier releases in the background.
+// A request that names directories calls [Keeper.Plan], then [Keeper.Lock] and [Keeper.Store] in
+// its transaction. In the background, [Keeper.Run] records and checks directories inherited from
+// earlier releases. Start reading at plan.go; isolation.go lists the rules for sharing.
 package claims
 
 import (
@@ -20,21 +22,23 @@ import (
 
 // Config configures a Keeper. Only Credentials is optional.
 type Config struct {
-	// Warehouse is the default location of tables and views, without a final slash.
+	// Warehouse is the default location of tables and views, without a trailing slash.
 	Warehouse   string
 	Credentials *Issuer
-	// AwaitPurges returns when a new claim on a folder would stop no purge.
+	// AwaitPurges blocks until no pending purge would be obstructed by a new claim on dir.
 	AwaitPurges func(ctx context.Context, r *database.Reader, dir database.Claim) error
-	// PrepareRegistration returns when no deletion is removing the files of an existing metadata file with these folders.
+	// PrepareRegistration blocks until no deletion is removing files that the registered metadata
+	// file may reference in dirs.
 	PrepareRegistration func(ctx context.Context, r *database.Reader, file entry.File, dirs []database.Claim) (LockFunc, error)
 	Logger              *slog.Logger
 	Now                 func() time.Time
 }
 
-// LockFunc keeps the result of a check valid until a transaction ends, or restarts the transaction.
+// LockFunc takes the locks that keep an earlier check valid until the transaction ends, or restarts
+// the transaction if it no longer is.
 type LockFunc func(context.Context, *database.Tx) error
 
-// Keeper keeps the claims of a catalog. It is safe for concurrent use.
+// Keeper manages a catalog's claims. It is safe for concurrent use.
 type Keeper struct {
 	config  Config
 	db      *database.DB
@@ -42,22 +46,23 @@ type Keeper struct {
 	outside *outside.Finder
 	// rules is atomic, because Run may start before SetRules is called.
 	rules atomic.Pointer[Rules]
-	// recording has a value while RecordOnce runs. isRecorded is true after recordFromDatabase has succeeded.
+	// recording is a semaphore held by RecordOnce. isRecorded is set once recordFromDatabase has
+	// succeeded.
 	recording  chan struct{}
 	isRecorded atomic.Bool
-	// hasUnreadMetadata is true if an outage has kept the keeper from reading the metadata of a table.
+	// hasUnreadMetadata is true if an outage prevented reading some table's metadata.
 	hasUnreadMetadata atomic.Bool
-	// resumeAfter has, for a database.Lag, the ID of the entry at which recordEntries has given up.
+	// resumeAfter maps a database.Lag to the ID of the entry at which recordEntries gave up.
 	resumeAfter sync.Map
-	// firstScan is closed by endFirstReading, after the first attempt to read the metadata of all tables.
+	// firstScan is closed by endFirstScan, after the first attempt to read every table's metadata.
 	firstScan    chan struct{}
 	endFirstScan func()
 	urgentChecks chan urgentCheck
-	// hasPendingCheck is true if an urgent check has left a claim for the next turn of Run.
+	// hasPendingCheck is true if an urgent check left a claim for Run's next iteration.
 	hasPendingCheck atomic.Bool
 }
 
-// NewKeeper returns a Keeper. It reads neither the database nor the storage.
+// NewKeeper returns a Keeper. It doesn't access the database or the storage.
 func NewKeeper(db *database.DB, store *files.Store, config Config) *Keeper {
 	firstScan := make(chan struct{})
 	return &Keeper{

@@ -13,11 +13,11 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// maxIsolatedDir and maxIsolatedName limit the parts of a default location, because STS limits the size of a policy.
+// maxIsolatedDir and maxIsolatedName limit the length of the parts of a default location, because
+// STS limits the size of a policy.
 const maxIsolatedDir, maxIsolatedName = 100, 100
 
-// ChooseLocation returns the location in the request. If it is empty, ChooseLocation returns
-// a new folder that was never used before.
+// ChooseLocation returns requested or, if that is empty, a new, unique directory.
 func (k *Keeper) ChooseLocation(ctx context.Context, r *database.Reader, requested string, id entry.Identifier, n *database.Namespace) (string, error) {
 	if requested != "" {
 		return requested, nil
@@ -30,8 +30,9 @@ func (k *Keeper) ChooseLocation(ctx context.Context, r *database.Reader, request
 	return dir + "/" + name + "-" + uuid.NewString(), err
 }
 
-// FolderForNewTables returns the location of a namespace. It is the warehouse itself if credentials for another table would
-// cover the default folder.
+// FolderForNewTables returns the directory in which a namespace's new tables are placed. For an
+// isolated namespace without a location property, it falls back to the warehouse if another table's
+// credentials would cover the default directory, or if that path is too long.
 func (k *Keeper) FolderForNewTables(ctx context.Context, r *database.Reader, name entry.Levels, n *database.Namespace) (string, error) {
 	dir := k.defaultDir(name, n)
 	if NamespaceLocation(n) != "" || !k.isolates(dir) {
@@ -39,7 +40,7 @@ func (k *Keeper) FolderForNewTables(ctx context.Context, r *database.Reader, nam
 	}
 	paths := k.addDir(nil, dir, database.ForLocation).paths()
 	claims, err := r.ClaimsAbove(ctx, paths...)
-	if err == nil { // unlike claimsAbove, this keeps the released claims
+	if err == nil { // unlike claimsAbove, keep released claims
 		claims, err = k.addUnrecordedClaims(ctx, r, slices.DeleteFunc(claims, isNamespaceClaim), paths)
 	}
 	if slices.ContainsFunc(claims, keepsOthersOut) || len(dir) > len(k.config.Warehouse)+maxIsolatedDir {
@@ -48,12 +49,12 @@ func (k *Keeper) FolderForNewTables(ctx context.Context, r *database.Reader, nam
 	return dir, err
 }
 
-// NamespaceLocation returns the property "location" of a namespace, or an empty text.
+// NamespaceLocation returns a namespace's "location" property, or "".
 func NamespaceLocation(n *database.Namespace) string {
 	return strings.TrimRight(n.Properties["location"], "/")
 }
 
-// defaultDir returns the property "location" of a namespace, or else its folder in the warehouse.
+// defaultDir returns a namespace's "location" property, or else its directory in the warehouse.
 func (k *Keeper) defaultDir(name entry.Levels, n *database.Namespace) string {
 	if dir := NamespaceLocation(n); dir != "" {
 		return dir
@@ -65,17 +66,18 @@ func (k *Keeper) defaultDir(name entry.Levels, n *database.Namespace) string {
 	return dir
 }
 
-// dirName returns a name that every file system and object store accepts. Different
-// names can have the same folder name.
+// dirName escapes name so that every file system and object store accepts it. Different names can
+// map to the same result.
 func dirName(name string) string {
 	name = strings.ReplaceAll(url.PathEscape(name), "%", "_")
 	if strings.HasPrefix(name, ".") {
 		name = "_" + name
 	}
-	return name[:min(len(name), 200)] // file systems allow 255 bytes; ChooseLocation appends a UUID
+	// File systems allow 255 bytes, and ChooseLocation appends a UUID.
+	return name[:min(len(name), 200)]
 }
 
-// CheckLocation refuses a location outside of the allowed locations.
+// CheckLocation returns a fault.Invalid error if location is invalid or not allowed.
 func (k *Keeper) CheckLocation(location string) error {
 	if err := k.files.CheckLocation(location); err != nil {
 		return fault.New(fault.Invalid, "Cannot use location: %w", err)

@@ -11,8 +11,8 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/audit"
 )
 
-// namespaceClaim returns the folder that a namespace claims. The result is empty for a local folder, because no credentials
-// reach it. It is also empty for a folder that contains the warehouse.
+// namespaceClaim returns the directory that a namespace claims. The result is empty for a local
+// directory, which no credentials reach, and for one that contains the warehouse.
 func (k *Keeper) namespaceClaim(name entry.Levels, n *database.Namespace) claimList {
 	dir := k.defaultDir(name, n)
 	if files.IsLocal(dir) {
@@ -21,13 +21,13 @@ func (k *Keeper) namespaceClaim(name entry.Levels, n *database.Namespace) claimL
 	return slices.DeleteFunc(k.addDir(nil, dir, database.ForLocation), k.containsWarehouse)
 }
 
-// HasNamespaceFolder reports whether a namespace with these properties claims a folder.
+// HasNamespaceFolder reports whether a namespace with these properties claims a directory.
 func (k *Keeper) HasNamespaceFolder(name entry.Levels, properties map[string]string) bool {
 	return len(k.namespaceClaim(name, &database.Namespace{Properties: properties})) > 0
 }
 
-// LockNamespaceFolder checks the location of a namespace, and locks the claims. Call it before a
-// namespace gets new properties, and before other locks.
+// LockNamespaceFolder authorizes a namespace's location and locks the claims. Call it before
+// setting the namespace's properties, and before taking other locks.
 func (k *Keeper) LockNamespaceFolder(ctx context.Context, tx *database.Tx, name entry.Levels, properties map[string]string) error {
 	claim := k.namespaceClaim(name, &database.Namespace{Properties: properties})
 	if len(claim) == 0 || !k.isolates(claim[0].Path) {
@@ -44,13 +44,16 @@ func (k *Keeper) LockNamespaceFolder(ctx context.Context, tx *database.Tx, name 
 	return tx.LockClaims(ctx)
 }
 
-// authorizeNamespaceDir refuses a folder with foreign tables, or inside the folder of a foreign namespace.
+// authorizeNamespaceDir rejects a directory that contains tables of other namespaces that the
+// principal may not write, or that lies in the directory of a namespace where it may not create
+// tables.
 func (k *Keeper) authorizeNamespaceDir(ctx context.Context, r *database.Reader, name entry.Levels, f database.Claim) error {
 	around, err := r.ClaimsAround(ctx, f.Path)
 	if err != nil {
 		return err
 	}
-	around = append(around, asNamespaceClaims("", name, k.namespaceClaim(name, &database.Namespace{}))...) // it may return to its default
+	// A namespace may always return to its default directory.
+	around = append(around, asNamespaceClaims("", name, k.namespaceClaim(name, &database.Namespace{}))...)
 	if slices.ContainsFunc(around, func(o database.Claim) bool {
 		return isNamespaceClaim(o) && o.Path == f.Path && slices.Equal(o.Namespace, name)
 	}) {
@@ -67,7 +70,7 @@ func (k *Keeper) authorizeNamespaceDir(ctx context.Context, r *database.Reader, 
 	return k.authorizeInNamespaceDir(ctx, entry.Identifier{Namespace: name}, database.Table, f, around)
 }
 
-// asNamespaceClaims makes a namespace the owner of folders.
+// asNamespaceClaims makes a namespace the owner of dirs, in place.
 func asNamespaceClaims(id string, name entry.Levels, dirs claimList) claimList {
 	for i := range dirs {
 		f := &dirs[i]
@@ -76,8 +79,9 @@ func asNamespaceClaims(id string, name entry.Levels, dirs claimList) claimList {
 	return dirs
 }
 
-// authorizeInNamespaceDir checks a folder inside the folder of another namespace. The principal needs the right
-// to create the table or view in that namespace. If the folders of namespaces are nested, the innermost folder counts.
+// authorizeInNamespaceDir checks a directory that lies inside another namespace's directory. The
+// principal needs permission to create the table or view in that namespace. If namespace
+// directories are nested, the innermost one decides.
 func (k *Keeper) authorizeInNamespaceDir(ctx context.Context, id entry.Identifier, kind database.Kind, f database.Claim, claims []database.Claim) error {
 	var innermost []database.Claim
 	for _, claim := range claims {
@@ -100,7 +104,8 @@ func (k *Keeper) authorizeInNamespaceDir(ctx context.Context, id entry.Identifie
 	return overlapError(f, innermost[0])
 }
 
-// StoreNamespace replaces the claim of a namespace. The caller must have created or locked the namespace.
+// StoreNamespace replaces a namespace's claim. The caller must have created or locked the
+// namespace.
 func (k *Keeper) StoreNamespace(ctx context.Context, tx *database.Tx, name entry.Levels, n *database.Namespace) error {
 	if err := DeleteAll(ctx, tx, n.ID); err != nil {
 		return err

@@ -13,57 +13,64 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// A request claims folders in two steps. First it compares the folders with existing claims, which can need the object store.
-// Then its transaction locks all claims, and starts again if a claim has appeared that could change the result.
+// A request claims directories in two steps. It first compares them with existing claims, which may
+// involve the object store. Its transaction then takes the claims lock, and restarts if a claim
+// that could change the result has appeared in the meantime.
 
-// Request asks for the folders in a metadata file.
+// Request asks to claim the directories that a metadata file names.
 type Request struct {
 	ID   entry.Identifier
 	File entry.File
 	// Namespace is the namespace of the table or view. It is nil for a commit to an existing one.
 	Namespace *database.Namespace
-	// Base is the existing entry, or nil. BaseFile is its metadata file, or nil if the request has not read it.
+	// Base is the existing entry, or nil. BaseFile is its metadata file, or nil if the request
+	// hasn't read it.
 	Base     *database.Entry
 	BaseFile *entry.File
-	// IsRandom is true if the catalog has chosen the location.
+	// IsRandom is true if the catalog generated the location.
 	IsRandom bool
 }
 
 func (r Request) isStaged() bool { return r.File.MetadataLocation == "" }
 
-// Plan has the folders that a table or view may claim.
+// Plan holds the directories that a table or view is authorized to claim.
 type Plan struct {
 	Request
-	// current has the folders in the metadata file. held has those that the table or view may use without a check.
+	// current holds the directories in the metadata file, and held those that the table or view may
+	// use without further checks.
 	current, held claimList
-	// unchecked has the folders of an earlier release that still wait for their check.
+	// unchecked holds directories from an earlier release that still await their check.
 	unchecked claimList
-	// replaced has the claims of staged and dropped tables that end.
+	// replaced holds the claims of staged and dropped tables that this plan ends.
 	replaced []database.Claim
-	// abandoned has the IDs of the replaced claims that have no files. They give no right on the files of others.
+	// abandoned holds the IDs of the replaced claims that have no files. They don't entitle the
+	// table to anyone else's files.
 	abandoned []string
-	// formerIDs has the IDs that a registered table had before it was dropped.
+	// formerIDs holds the IDs that a registered table had before it was dropped.
 	formerIDs []string
-	// checked has the folders that were compared with the claims of others, and seen has these claims.
+	// checked holds the directories that were compared with other owners' claims, and seen holds
+	// those claims.
 	checked claimList
 	seen    []database.Claim
-	// lockDeletions is nil unless the metadata file exists already.
+	// lockDeletions is nil unless the metadata file already exists.
 	lockDeletions LockFunc
 }
 
-// isOwn reports whether a claim belongs to the table or view of the plan, or ends with the plan.
+// isOwn reports whether claim belongs to p's table or view, or is replaced by p.
 func (p *Plan) isOwn(claim database.Claim) bool {
 	return p.Base != nil && claim.OwnerID == p.Base.ID || slices.Contains(p.formerIDs, claim.OwnerID) ||
 		slices.ContainsFunc(p.replaced, func(r database.Claim) bool { return r.ID == claim.ID })
 }
 
-// Plan returns the folders of a new table or view, or of a new version. It refuses folders that the principal may not use.
+// Plan plans the claims for a new table or view, or for a new version of one. It rejects
+// directories that the principal may not use.
 func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) (p *Plan, err error) {
 	file := request.File
 	if err := k.CheckLocation(file.Location); err != nil {
 		return nil, err
 	}
-	// The cache and deletions trust the content of the file, and credentials can replace a file with any other name.
+	// The cache and deletions trust the file's content, and vended credentials can overwrite a file
+	// with any other suffix.
 	if name := file.MetadataLocation; name != "" && !strings.HasSuffix(name, metadataSuffix) && (k.isolates(name) || k.isolates(file.Location)) {
 		return nil, fault.New(fault.Invalid, "Cannot use %s: in a catalog that issues credentials, the name must end with %s", name, metadataSuffix)
 	}
@@ -76,7 +83,8 @@ func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) 
 	if err := k.authorizeDisallowedDirs(ctx, p); err != nil {
 		return nil, err
 	}
-	if request.Base != nil && request.Base.ID != "" { // without an ID, an earlier commit of the same request creates it
+	// Base has no ID if an earlier commit in the same request creates it.
+	if request.Base != nil && request.Base.ID != "" {
 		known, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return k.knownDirs(ctx, r, request.Base, request.BaseFile) })
 		if err != nil {
 			return nil, err
@@ -97,8 +105,8 @@ func (k *Keeper) Plan(ctx context.Context, r *database.Reader, request Request) 
 	return p, k.checkCredentialsFit(p)
 }
 
-// awaitPurgesInNewDirs waits for the purges that a plan would stop. A registration must not call it, because its table
-// can be the purged one, or can use the same files.
+// awaitPurgesInNewDirs waits for the purges that p's claims would obstruct. It must not be called
+// for a registration, whose table may be the one being purged, or may use the same files.
 func (k *Keeper) awaitPurgesInNewDirs(ctx context.Context, r *database.Reader, p *Plan) error {
 	for _, f := range p.current {
 		if p.held.contains(f.Path) || p.IsRandom && f.Purpose == database.ForLocation {
@@ -111,7 +119,8 @@ func (k *Keeper) awaitPurgesInNewDirs(ctx context.Context, r *database.Reader, p
 	return nil
 }
 
-// planRegistration plans the claims for an existing metadata file. A table that was dropped gets its folders back.
+// planRegistration plans the claims for an existing metadata file. A previously dropped table gets
+// its directories back.
 func (k *Keeper) planRegistration(ctx context.Context, r *database.Reader, p *Plan) error {
 	named := k.addLoggedDirs(slices.Clone(p.current), p.File)
 	above, err := r.ClaimsAbove(ctx, named.paths()...)
@@ -124,7 +133,7 @@ func (k *Keeper) planRegistration(ctx context.Context, r *database.Reader, p *Pl
 	former := claimList(slices.DeleteFunc(above, func(o database.Claim) bool { return !slices.Contains(p.formerIDs, o.OwnerID) }))
 	var unchanged, handedOver claimList
 	for _, claim := range p.replaced {
-		if slices.Equal(claim.Namespace, p.ID.Namespace) { // it shares no more folders than before
+		if slices.Equal(claim.Namespace, p.ID.Namespace) { // no new sharing within the same namespace
 			unchanged = k.addDir(unchanged, claim.Location, claim.Purpose)
 		} else {
 			handedOver = k.addDir(handedOver, claim.Location, claim.Purpose)
@@ -142,7 +151,8 @@ func (k *Keeper) planRegistration(ctx context.Context, r *database.Reader, p *Pl
 		return err
 	}
 	p.held = append(p.held, handedOver...)
-	for _, logged := range named[len(p.current):] { // the table works without these, apart from its older files
+	// Directories from the metadata log are optional: only the table's older files need them.
+	for _, logged := range named[len(p.current):] {
 		if former.index(logged.Location) >= 0 {
 			continue
 		}
@@ -157,7 +167,8 @@ func (k *Keeper) planRegistration(ctx context.Context, r *database.Reader, p *Pl
 	return nil
 }
 
-// findDroppedClaims sets p.replaced to all claims that the registered table had, if the principal has the rights on its last name.
+// findDroppedClaims adds to p.replaced the claims that the registered table had when it was
+// dropped, provided that the principal may read and write its last name.
 func (k *Keeper) findDroppedClaims(ctx context.Context, r *database.Reader, p *Plan, above []database.Claim) error {
 	for _, dropped := range above {
 		if dropped.State != database.Dropped || dropped.Name == "" || !strings.EqualFold(dropped.UUID, p.File.UUID) || p.isOwn(dropped) {
@@ -174,7 +185,7 @@ func (k *Keeper) findDroppedClaims(ctx context.Context, r *database.Reader, p *P
 		if err != nil {
 			return err
 		}
-		held := claims.held() // a node of release 0.4 also keeps the refused claims of a table that it drops
+		held := claims.held() // a 0.4 node also keeps the refused claims of a table it drops
 		if i := slices.IndexFunc(held, k.isUnproven); i >= 0 {
 			return unprovenError(held[i])
 		}
@@ -183,7 +194,8 @@ func (k *Keeper) findDroppedClaims(ctx context.Context, r *database.Reader, p *P
 	return nil
 }
 
-// Lock makes the plans of a request valid until its transaction ends, or restarts the transaction. It accepts nil plans.
+// Lock keeps a request's plans valid until its transaction ends, or restarts the transaction if
+// they no longer are. Nil plans are ignored.
 func (k *Keeper) Lock(ctx context.Context, tx *database.Tx, plans ...*Plan) error {
 	plans = slices.DeleteFunc(plans, func(p *Plan) bool { return p == nil })
 	if err := k.lockClaims(ctx, tx, plans); err != nil {
@@ -223,8 +235,9 @@ func (k *Keeper) lockClaims(ctx context.Context, tx *database.Tx, plans []*Plan)
 	return nil
 }
 
-// isStillValid reports whether the claims that have appeared since the check allow a plan too. Many tables of a namespace can
-// be created in one folder at the same time. If each of them restarted all others, the last ones would run out of time.
+// isStillValid reports whether the claims that have appeared since p was made also permit it. Many
+// tables of a namespace can be created in one directory concurrently; if each restarted all the
+// others, the last ones would time out.
 func (k *Keeper) isStillValid(ctx context.Context, r *database.Reader, p *Plan) (bool, error) {
 	claims, err := k.claimsAround(ctx, r, p.checked.paths()...)
 	if err != nil {
@@ -238,13 +251,14 @@ func (k *Keeper) isStillValid(ctx context.Context, r *database.Reader, p *Plan) 
 			return false, err
 		}
 	}
-	// A concurrent request may have registered the same table, in another folder.
+	// A concurrent request may have registered the same table in another directory.
 	return !slices.ContainsFunc(claimsExcept(p.replaced, claims), func(gone database.Claim) bool {
 		return slices.Contains(p.formerIDs, gone.OwnerID) && p.checked.contains(gone.Path)
 	}), nil
 }
 
-// claimsExcept returns the claims that are not among others with the same state and the same name of their owner.
+// claimsExcept returns the claims that have no counterpart in others with the same owner, path,
+// state and owner name.
 func claimsExcept(claims, others []database.Claim) []database.Claim {
 	type key struct {
 		owner, path, namespace, name string
@@ -260,7 +274,7 @@ func claimsExcept(claims, others []database.Claim) []database.Claim {
 	return slices.DeleteFunc(slices.Clone(claims), func(c database.Claim) bool { return known[keyOf(c)] })
 }
 
-// Store stores a plan for the next version of an entry.
+// Store stores p's claims for next, the new version of the entry.
 func (k *Keeper) Store(ctx context.Context, tx *database.Tx, p *Plan, next *database.Entry) (err error) {
 	var stored claimList
 	if p.Base != nil {
@@ -270,9 +284,10 @@ func (k *Keeper) Store(ctx context.Context, tx *database.Tx, p *Plan, next *data
 	}
 	held := stored.held()
 	if slices.ContainsFunc(p.held, func(f database.Claim) bool { return k.isUnproven(f) && held.index(f.Location) < 0 }) {
-		return tx.Restart() // the check has refused a folder that the plan keeps
+		return tx.Restart() // the check has since refused a directory that the plan keeps
 	}
-	refused := stored.inState(database.Refused) // the plan has checked those that the metadata still names
+	// The plan has already checked any refused directories that the metadata still names.
+	refused := stored.inState(database.Refused)
 	if err := tx.DeleteClaims(ctx, refused...); err != nil {
 		return err
 	}
@@ -294,12 +309,14 @@ func (k *Keeper) Store(ctx context.Context, tx *database.Tx, p *Plan, next *data
 	return k.shortenHistory(ctx, tx, next)
 }
 
-// NeedsStagedClaims reports whether the plan of a staged table must be stored. That is the case if clients can get credentials.
+// NeedsStagedClaims reports whether a staged table's plan must be stored, which is the case if the
+// isolation rules apply to any of its directories.
 func (k *Keeper) NeedsStagedClaims(p *Plan) bool {
 	return slices.ContainsFunc(p.current.paths(), k.isolates)
 }
 
-// StoreStaged stores the plan of a staged table. The caller must have locked the claims and the namespace.
+// StoreStaged stores a staged table's plan. The caller must have locked the claims and the
+// namespace.
 func (k *Keeper) StoreStaged(ctx context.Context, tx *database.Tx, p *Plan) error {
 	if err := k.EndReplaced(ctx, tx, p); err != nil {
 		return err
@@ -310,7 +327,7 @@ func (k *Keeper) StoreStaged(ctx context.Context, tx *database.Tx, p *Plan) erro
 	}, nil, p.current, nil)
 }
 
-// initialCheck returns the check of the claims that a request adds.
+// initialCheck returns the Check for claims that a request adds.
 func (k *Keeper) initialCheck() database.Check {
 	if k.config.Credentials == nil {
 		return database.CheckSkipped
@@ -318,7 +335,8 @@ func (k *Keeper) initialCheck() database.Check {
 	return database.CheckPassed
 }
 
-// putClaims makes the stored claims of an owner equal to its current and held folders. The claims get their other fields from owner.
+// putClaims updates an owner's stored claims to match its current and held directories. The
+// remaining fields are copied from owner.
 func (k *Keeper) putClaims(ctx context.Context, tx *database.Tx, owner database.Claim, stored, current, held claimList) error {
 	var done claimList
 	for i, f := range slices.Concat(current, stored, held) {
@@ -355,7 +373,8 @@ func (k *Keeper) putClaims(ctx context.Context, tx *database.Tx, owner database.
 	return nil
 }
 
-// keptCheck returns the check of a stored claim that is written again. A request does not check a folder that its table has already.
+// keptCheck returns the Check for a stored claim that is being rewritten. A request doesn't check a
+// directory that its table already has, so it can't upgrade that claim's Check.
 func keptCheck(stored database.Claim, requested database.Check) database.Check {
 	if isEffective(stored) && isFromProperty(stored) {
 		return stored.Check
@@ -363,8 +382,8 @@ func keptCheck(stored database.Claim, requested database.Check) database.Check {
 	return requested
 }
 
-// deservesClaim returns false for an earlier metadata file. It also returns false for a folder that would keep everybody out of the
-// warehouse, unless it is a current location.
+// deservesClaim reports whether claim is worth storing. An earlier metadata file isn't, and neither
+// is a directory that would lock everyone out of the warehouse, unless it is a current location.
 func (k *Keeper) deservesClaim(claim database.Claim) bool {
 	if k.containsWarehouse(claim) && isEffective(claim) {
 		return claim.State == database.Current && claim.Purpose == database.ForLocation

@@ -16,7 +16,8 @@ import (
 func (k *Keeper) authorizeReading(ctx context.Context, location string, claims []database.Claim) error {
 	abandoned := k.abandonedAmong(claims)
 	for _, claim := range claims {
-		if claim.State == database.Dropped && claim.UUID == "" && !k.isolates(location) { // it is purged, or its owner is unknown
+		// Skip a claim whose owner was purged or is unknown.
+		if claim.State == database.Dropped && claim.UUID == "" && !k.isolates(location) {
 			continue
 		}
 		access, err := k.accessToClaim(ctx, claim)
@@ -35,8 +36,8 @@ func (k *Keeper) authorizeReading(ctx context.Context, location string, claims [
 	return nil
 }
 
-// AuthorizeReadingFile returns an error if a file belongs to a table or view that the principal
-// may not read. It ignores the entry with the ID exceptID.
+// AuthorizeReadingFile returns an error if a file belongs to a table or view that the principal may
+// not read. It ignores the entry whose ID is exceptID.
 func (k *Keeper) AuthorizeReadingFile(ctx context.Context, r *database.Reader, exceptID, location string) error {
 	if !k.hasRules() {
 		return nil
@@ -53,17 +54,20 @@ func (k *Keeper) AuthorizeReadingFile(ctx context.Context, r *database.Reader, e
 		return err
 	}
 	return k.authorizeReading(ctx, location, slices.DeleteFunc(claims, func(claim database.Claim) bool {
-		// Without credentials, anybody can name any folder in a property, and must not lock its owner out.
+		// Without credentials, anyone can name any directory in a property, and doing so must not
+		// lock out the real owner.
 		isChecked := claim.Purpose == database.ForLocation || claim.Purpose == database.ForFile || k.isolates(location)
 		return claim.OwnerID == exceptID || !isChecked
 	}))
 }
 
-// authorizeLocation refuses a new location that overlaps with a location of a table or view that the principal may not read.
-// With credentials, the stricter rules of authorizeIsolatedFolder apply instead.
+// authorizeLocation rejects a new location that overlaps the location of a table or view that the
+// principal may not read. With credentials, the stricter rules of authorizeIsolatedDir apply
+// instead.
 //
-// The catalog puts new tables and views directly in the folder of their namespace. There, only an identical location is refused.
-// Otherwise, a table with that folder as its location would prevent other principals from creating tables.
+// Directly inside the namespace's directory, where the catalog places new tables and views, only an
+// identical location is rejected. Otherwise a table located at that directory would prevent other
+// principals from creating tables.
 func (k *Keeper) authorizeLocation(ctx context.Context, r *database.Reader, p *Plan, f database.Claim) error {
 	if slices.ContainsFunc(p.held, func(held database.Claim) bool { return held.Path == f.Path && held.Purpose == database.ForLocation }) {
 		return nil
@@ -83,17 +87,18 @@ func (k *Keeper) authorizeLocation(ctx context.Context, r *database.Reader, p *P
 	}))
 }
 
-// authorizedIO is the storage for planning a scan. It refuses manifests that belong to
-// a table or view that the principal may not read.
+// authorizedIO is the file IO for scan planning. It denies access to manifests that belong to a
+// table or view that the principal may not read.
 type authorizedIO struct {
 	iceio.IO
 	ctx    context.Context
 	keeper *Keeper
 	// own is the resolved location of the table.
 	own string
-	// checked has the folders outside of own whose manifests the principal may read.
+	// checked holds the directories outside own whose manifests the principal may read.
 	checked map[string]bool
-	// mu protects checked. It is held during a check, so that concurrent downloads from one folder need only one check.
+	// mu protects checked. It is held during a check, so that concurrent downloads from one
+	// directory share a single check.
 	mu sync.Mutex
 }
 
@@ -109,7 +114,7 @@ func (s *authorizedIO) Open(location string) (iceio.File, error) {
 func (s *authorizedIO) authorize(location string) error {
 	file, err := s.keeper.files.Resolve(location)
 	if err != nil {
-		return nil // Open returns the error for the client
+		return nil // Open reports the error to the client
 	}
 	dir := files.ParentFolder(file)
 	s.mu.Lock()
@@ -123,15 +128,17 @@ func (s *authorizedIO) authorize(location string) error {
 	return nil
 }
 
-// ManifestIO returns the storage for planning a scan of the table at a location. If not all manifests may be read,
-// it also returns the check of a manifest, for those in a cache.
+// ManifestIO returns the file IO for planning a scan of the table at location. If access to
+// manifests is restricted, it also returns the authorization check itself, so that the caller can
+// apply it to cached manifests.
 func (k *Keeper) ManifestIO(ctx context.Context, location string) (_ iceio.IO, authorize func(location string) error) {
 	storage := k.files.IO(ctx)
 	own, err := k.files.Resolve(location)
 	if !k.hasRules() || err != nil {
 		return storage, nil
 	}
-	if k.isolates(location) { // a principal with credentials may have changed the location in the file
+	// A principal with credentials may have altered the location in the file.
+	if k.isolates(location) {
 		own = ""
 	}
 	checked := &authorizedIO{IO: storage, ctx: ctx, keeper: k, own: own, checked: map[string]bool{}}

@@ -16,12 +16,14 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// releaseAttempts limits how often ReleaseClaim checks a table that gets commits during the check.
+// releaseAttempts limits how often ReleaseClaim rechecks a table that receives commits during the
+// check.
 const releaseAttempts = 20
 
 var errChangedDuringCheck = errors.New("the table has changed during each check: pause its writers, and try again")
 
-// ReleaseClaim ends the claim with an ID or on a folder, unless its table still uses the folder. It checks no right.
+// ReleaseClaim ends the claim identified by an ID or directory, unless its table still uses the
+// directory. It checks no permissions.
 func (k *Keeper) ReleaseClaim(ctx context.Context, idOrDir string) (claim database.Claim, err error) {
 	if claim, err = k.findReleasable(ctx, k.db.Read(), idOrDir); err != nil {
 		return claim, err
@@ -53,13 +55,16 @@ func (k *Keeper) releaseIfUnused(ctx context.Context, finder outside.HistoryFind
 		if err != nil {
 			return err
 		}
-		if !entry.IsSameVersion(checked, current) { // a job that began before the move may have added files in the folder
+		// A job that started before the move may have added files in the directory.
+		if !entry.IsSameVersion(checked, current) {
 			return errChangedDuringCheck
 		}
-		if _, err := k.findReleasable(ctx, &tx.Reader, claim.ID); err != nil { // the table may have returned to the folder
+		// The table may have moved back to the directory.
+		if _, err := k.findReleasable(ctx, &tx.Reader, claim.ID); err != nil {
 			return err
 		}
-		if err := tx.RemoveEarlierLocation(ctx, claim.OwnerID, claim.Path); err != nil { // knownFolders would restore the claim
+		// Otherwise knownDirs would restore the claim.
+		if err := tx.RemoveEarlierLocation(ctx, claim.OwnerID, claim.Path); err != nil {
 			return err
 		}
 		if err := tx.DeleteClaims(ctx, claim); err != nil || !isEffective(claim) || claim.Kind != database.Table || files.IsLocal(claim.Path) {
@@ -68,7 +73,7 @@ func (k *Keeper) releaseIfUnused(ctx context.Context, finder outside.HistoryFind
 		if claim.IsLive() {
 			claim.ReviewAt = k.nextReview()
 		}
-		if claim.ReviewAt == 0 { // the review has passed, so all credentials have expired
+		if claim.ReviewAt == 0 { // already reviewed, so all credentials have expired
 			return nil
 		}
 		claim.ID, claim.OwnerID, claim.State = "", uuid.NewString(), database.Released
@@ -85,7 +90,7 @@ func (k *Keeper) findReleasable(ctx context.Context, r *database.Reader, idOrDir
 		claims, err = r.ClaimsAbove(ctx, dir)
 		claims = slices.DeleteFunc(claims, func(claim database.Claim) bool { return claim.Path != dir })
 		if held := claimList(claims).held(); slices.ContainsFunc(held, func(o database.Claim) bool { return o.State != database.Current }) {
-			claims = held // the reservation from an earlier call is no second candidate
+			claims = held // an earlier call's reservation isn't a second candidate
 		}
 	}
 	if err != nil {
@@ -110,7 +115,8 @@ func (k *Keeper) findReleasable(ctx context.Context, r *database.Reader, idOrDir
 	return found, fmt.Errorf("several claims have this folder; name one of %s", strings.Join(candidates, ", "))
 }
 
-// checkUnused returns an error if a snapshot of the table may have a file that only this claim covers.
+// checkUnused returns an error if any of the table's snapshots may reference a file that only this
+// claim covers.
 func (k *Keeper) checkUnused(ctx context.Context, finder outside.HistoryFinder, e *database.Entry, claim database.Claim) error {
 	stored, err := entry.Read(ctx, k.files, database.Table, e.MetadataLocation)
 	if err != nil {
@@ -131,7 +137,8 @@ func (k *Keeper) checkUnused(ctx context.Context, finder outside.HistoryFinder, 
 	return nil
 }
 
-// findFileIn returns a file of any snapshot that is in the folder of a claim and in none of the other folders, or an empty text.
+// findFileIn returns a file from any snapshot that is in claim's directory and not in others, or ""
+// if there is none.
 func (k *Keeper) findFileIn(ctx context.Context, finder outside.HistoryFinder, t *tables.Table, claim database.Claim, others claimList) (string, error) {
 	place := func(location string) outside.Place {
 		switch resolved, err := k.files.Resolve(location); {

@@ -13,8 +13,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// storageOf returns the folders of a table with the principal's access to them. If it has no access, the error has the kind
-// fault.Forbidden. p is the plan of a new table, or nil.
+// storageOf returns a table's directories and the principal's access to them. If the principal has
+// no access, the error has kind fault.Forbidden. p is the plan of a new table, or nil.
 func (k *Keeper) storageOf(ctx context.Context, r *database.Reader, id entry.Identifier, t *tables.Table, p *Plan) (Storage, error) {
 	file, err := entry.TableFile(t)
 	if err != nil {
@@ -23,7 +23,7 @@ func (k *Keeper) storageOf(ctx context.Context, r *database.Reader, id entry.Ide
 	if err := k.files.CheckLocation(file.Location); err != nil {
 		return Storage{}, fault.New(fault.Forbidden, "Cannot issue credentials: %w", err)
 	}
-	access := writeAccess // the right to create a table includes writing its first files
+	access := writeAccess // permission to create a table covers writing its first files
 	if file.MetadataLocation != "" {
 		if access, err = k.accessTo(ctx, database.Table, id); err != nil {
 			return Storage{}, err
@@ -47,7 +47,8 @@ func (k *Keeper) storageOf(ctx context.Context, r *database.Reader, id entry.Ide
 		return i >= 0 && f.Purpose != database.ForLocation && k.isUnproven(p.held[i])
 	})
 	named := k.dirsOf(file)
-	if p.Base != nil { // a property from an earlier release can name a folder that the table has not got
+	// A property set under an earlier release can name a directory that the table wasn't granted.
+	if p.Base != nil {
 		named = slices.DeleteFunc(named, func(f database.Claim) bool {
 			return f.Purpose != database.ForLocation && k.isolates(f.Path) && !own.contains(f.Path)
 		})
@@ -57,7 +58,9 @@ func (k *Keeper) storageOf(ctx context.Context, r *database.Reader, id entry.Ide
 		return Storage{}, err
 	}
 	storage := k.newStorage(id, file, slices.Concat(current, earlier))
-	for len(earlier) > 0 && k.checkStorage(storage) != nil { // the table has got them before it had credentials
+	// A table can acquire more directories than fit while the catalog vends no credentials. Drop
+	// the oldest.
+	for len(earlier) > 0 && k.checkStorage(storage) != nil {
 		earlier = earlier[1:]
 		storage = k.newStorage(id, file, slices.Concat(current, earlier))
 	}
@@ -65,8 +68,8 @@ func (k *Keeper) storageOf(ctx context.Context, r *database.Reader, id entry.Ide
 	return storage, nil
 }
 
-// planForExisting returns the held folders of a table as a plan. In a replay, the table may no longer have its name. The plan then
-// has no folders.
+// planForExisting returns a plan with the directories that an existing table holds. In a replay the
+// name may no longer refer to that table, in which case the plan is empty.
 func (k *Keeper) planForExisting(ctx context.Context, r *database.Reader, id entry.Identifier, file entry.File) (*Plan, error) {
 	p := &Plan{Request: Request{ID: id, File: file}}
 	e, err := entry.Find(ctx, r, id)
@@ -78,14 +81,16 @@ func (k *Keeper) planForExisting(ctx context.Context, r *database.Reader, id ent
 	}
 	known, err := k.readAfterChecks(ctx, func() ([]database.Claim, error) { return k.knownDirs(ctx, r, e, p.BaseFile) })
 	p.held = known.held()
-	// The table had credentials for such a folder before the upgrade, and its client would fail without them.
+	// The table had credentials for such a directory before the upgrade, and its client would fail
+	// without them.
 	if i := slices.IndexFunc(p.held, func(f database.Claim) bool { return k.isUnproven(f) && wasProbablyChecked(f) }); i >= 0 && err == nil {
 		err = unprovenError(p.held[i])
 	}
 	return p, err
 }
 
-// dirsForCredentials returns the current folders and the other own folders that credentials can cover. The location is first.
+// dirsForCredentials returns the current and earlier directories that credentials can cover. The
+// table's location comes first.
 func (k *Keeper) dirsForCredentials(named, own claimList) (current, earlier claimList) {
 	for i, f := range slices.Concat(named, own) {
 		switch {
@@ -99,8 +104,8 @@ func (k *Keeper) dirsForCredentials(named, own claimList) (current, earlier clai
 	return current, earlier
 }
 
-// limitBySharing reduces an access to what the principal may do with all tables and views that share the current folders. It
-// returns the earlier folders that allow this access too.
+// limitBySharing lowers access to what the principal may do with every table and view that shares
+// the current directories. It also returns the earlier directories that permit the same access.
 func (k *Keeper) limitBySharing(
 	ctx context.Context, r *database.Reader, p *Plan, own, current, earlier claimList, access fileAccess,
 ) (claimList, fileAccess, error) {
@@ -116,13 +121,15 @@ func (k *Keeper) limitBySharing(
 	if err != nil {
 		return nil, noAccess, err
 	}
-	// A dropped table gets no new credentials, because they would outlast the reservation of its folders.
+	// A dropped table gets no new credentials, because they would outlive the reservation of its
+	// directories.
 	inUse := slices.DeleteFunc(slices.Clone(others), func(o database.Claim) bool { return o.State == database.Dropped || k.isUnproven(o) })
 	for _, f := range current {
 		if !k.isolates(f.Path) {
 			continue
 		}
-		// Somebody with keys of the storage has changed the metadata file, or a replayed table has lost its folder.
+		// Either someone with direct storage access altered the metadata file, or a replayed table
+		// has lost its directory.
 		if !own.contains(f.Path) && (p.Base != nil || !inUse.contains(f.Path)) {
 			return nil, noAccess, fault.New(fault.Forbidden, "Not authorized to use %s: the table has no claim on it", f.Location)
 		}
@@ -142,7 +149,8 @@ func (k *Keeper) limitBySharing(
 	return allowed, access, nil
 }
 
-// accessToDir reduces an access by the claims that overlap with a folder. For noAccess it returns an error.
+// accessToDir lowers access to what the claims that overlap f allow. It returns an error if that
+// leaves noAccess.
 func (k *Keeper) accessToDir(ctx context.Context, f database.Claim, others []database.Claim, access fileAccess) (fileAccess, error) {
 	abandoned := k.abandonedAmong(others)
 	for _, other := range others {
@@ -169,7 +177,7 @@ func (k *Keeper) accessToDir(ctx context.Context, f database.Claim, others []dat
 	return access, nil
 }
 
-// newStorage returns the storage for folders, of which the first is the location.
+// newStorage returns the Storage for dirs, the first of which is the table's location.
 func (k *Keeper) newStorage(id entry.Identifier, file entry.File, dirs claimList) Storage {
 	s := Storage{
 		Namespace: id.Namespace, Name: id.Name, Location: file.Location, MetadataLocation: file.MetadataLocation,
@@ -188,7 +196,8 @@ func (k *Keeper) checkStorage(storage Storage) error {
 	return nil
 }
 
-// checkCredentialsFit refuses a change after which credentials could not cover all folders of a table any more.
+// checkCredentialsFit rejects a change after which credentials could no longer cover all of a
+// table's directories.
 func (k *Keeper) checkCredentialsFit(p *Plan) error {
 	if len(p.held) == 0 || p.File.Kind != database.Table {
 		return nil
@@ -208,7 +217,8 @@ func (k *Keeper) checkCredentialsFit(p *Plan) error {
 	return nil
 }
 
-// findFileOutside returns a file or folder of a table that credentials for the storage do not cover, or an empty text.
+// findFileOutside returns a file or directory of t that credentials for storage don't cover, or ""
+// if there is none.
 func (k *Keeper) findFileOutside(ctx context.Context, t *tables.Table, storage Storage) (string, error) {
 	var covered []string
 	stores := map[string]bool{}

@@ -18,23 +18,23 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// A table's metadata can name folders outside its location: write.data.path, write.metadata.path
-// and those in the metadata-log. If a folder wasn't checked when it was named, nobody knows whether
-// that principal could use it. The table gets it only if neither the database nor the storage shows
-// another owner. Three stored states await that check:
+// A table's metadata can name directories outside its location: write.data.path,
+// write.metadata.path and those in the metadata-log. If a directory wasn't checked when it was
+// named, nobody knows whether that principal could use it. The table gets it only if neither the
+// database nor the storage shows another owner. Three stored states await that check:
 //
-//   - State Unchecked: the folder was found in existing metadata. The claim keeps nobody out, so a
-//     request for that folder is treated as if it had no owner.
+//   - State Unchecked: the directory was found in existing metadata. The claim keeps nobody out, so
+//     a request for that directory is treated as if it had no owner.
 //   - CheckSkipped: the claim was stored on trust, for example by a server that issues no
 //     credentials. It keeps others out.
 //   - CheckUnknown: the claim has no stored result. It keeps others out, and was probably checked,
 //     unless its table predates all claims. The check and drops treat those as CheckSkipped.
 //
 // The check runs in the background, and a claim grants no credentials or permissions until it
-// passes. A folder is refused in these cases, of which only 1 and 2 apply to CheckUnknown:
+// passes. A directory is refused in these cases, of which only 1 and 2 apply to CheckUnknown:
 //
-//  1. It overlaps any folder of a table in another namespace, or contains the warehouse or another
-//     namespace's location.
+//  1. It overlaps any directory of a table in another namespace, or contains the warehouse or
+//     another namespace's location.
 //  2. The storage has an unknown table's metadata files in or around it. A table that was dropped
 //     without a claim leaves no other trace.
 //  3. It overlaps the location of another table or view in the same namespace, or contains that
@@ -42,19 +42,19 @@ import (
 //  4. It has files, and the table uses none of them.
 //  5. It has more than maxListedFiles files, so the server can't search all of it.
 //
-// A request that needs such a folder moves its check to the front and waits up to maxCheckWait.
+// A request that needs such a directory moves its check to the front and waits up to maxCheckWait.
 // If the check is still pending:
 //
 //   - A request for credentials gets 503 for any claim stored as CheckUnknown, because clients may
-//     already rely on the folder. In the other states, it continues without the folder.
-//   - A drop gets 503 if the table would lose the folder.
-//   - A request that names a new folder inside it gets 503, unless the state is Unchecked.
+//     already rely on the directory. In the other states, it continues without the directory.
+//   - A drop gets 503 if the table would lose the directory.
+//   - A request that names a new directory inside it gets 503, unless the state is Unchecked.
 
-// RefusedFolder is a folder that has failed its check. catalog.RefusedFolder describes the fields.
+// RefusedFolder is a directory that failed its check. See catalog.RefusedFolder for the fields.
 type RefusedFolder struct{ Owner, Location, Reason string }
 
-// CheckFolders checks all claims that have not passed a check, and returns the refused ones. If the storage fails for a folder, it
-// checks the others, and then returns that error.
+// CheckFolders checks all claims that haven't passed a check, and returns those it refused. If the
+// storage fails for one directory, it checks the rest and then returns that error.
 func (k *Keeper) CheckFolders(ctx context.Context) ([]RefusedFolder, error) {
 	if err := k.recordFromDatabase(ctx); err != nil {
 		return nil, err
@@ -62,20 +62,23 @@ func (k *Keeper) CheckFolders(ctx context.Context) ([]RefusedFolder, error) {
 	return k.readAndCheck(ctx, database.Changed, func(database.Claim) bool { return true })
 }
 
-// deniedAdvice tells an operator what to do if the storage denies a request of the check.
+// deniedAdvice tells an operator what to do when the storage denies the check access.
 const deniedAdvice = "allow the server to list and read this folder and the metadata folders above it; " +
 	"until then, requests for the credentials of its tables and for their drop can get 503"
 
 const (
-	// maxFailures is the number of failed folders or files in a row after which a turn ends, because the whole storage fails.
+	// maxFailures is the number of consecutive directory or file failures after which the whole
+	// storage is assumed to be down, and the pass ends.
 	maxFailures = 16
-	// checkPasses allows a second turn for tables without files, and a third one for the dropped tables that wait for them.
+	// checkPasses allows a second pass for tables without files, and a third for the dropped tables
+	// that wait for them.
 	checkPasses = 3
-	// maxCheckWait is how long a request waits for the check of the folders that it needs, and maxUrgentChecks limits their number.
+	// maxCheckWait is how long a request waits for the directories it needs to be checked.
+	// maxUrgentChecks limits how many it can ask for.
 	maxCheckWait, maxUrgentChecks = 2 * time.Second, 8
 )
 
-// worseError returns the first error, unless it only reports that the storage refuses the server's keys.
+// worseError returns the first non-nil error, but prefers b if a is only a fault.Denied.
 func worseError(a, b error) error {
 	if b != nil && fault.Is(a, fault.Denied) {
 		return b
@@ -83,18 +86,21 @@ func worseError(a, b error) error {
 	return cmp.Or(a, b)
 }
 
-// isDue reports whether the server checks a claim by itself. Only an administrator checks refused claims again.
+// isDue reports whether the server checks a claim automatically. Refused claims are rechecked only
+// at an administrator's request.
 func (k *Keeper) isDue(claim database.Claim) bool {
 	return claim.State == database.Unchecked || k.config.Credentials != nil && needsCheck(claim)
 }
 
-// checkDirs accepts or refuses the selected claims. If a folder fails, it continues with the others, and returns that error.
+// checkDirs accepts or refuses the selected claims. If one directory fails, it continues with the
+// rest and then returns that error.
 func (k *Keeper) checkDirs(ctx context.Context, selects func(database.Claim) bool) (refused []RefusedFolder, failure error) {
 	claims, err := k.db.Read().ClaimsWithoutCheck(ctx)
 	if err != nil {
 		return nil, err
 	}
-	open := map[string]bool{} // its order is random, so the same failing folders cannot end each check
+	// Map order is random, so the same failing directories can't cut every run short.
+	open := map[string]bool{}
 	for _, claim := range claims {
 		if selects(claim) && awaitsVerdict(claim) {
 			open[claim.Path] = true
@@ -135,7 +141,7 @@ func (k *Keeper) checkDirs(ctx context.Context, selects func(database.Claim) boo
 				return nil
 			})
 		}
-		_ = checks.Wait() // the checks return no error
+		_ = checks.Wait() // errors are collected in failure
 	}
 	slices.SortFunc(refused, func(a, b RefusedFolder) int {
 		return cmp.Or(cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Location, b.Location))
@@ -144,24 +150,25 @@ func (k *Keeper) checkDirs(ctx context.Context, selects func(database.Claim) boo
 }
 
 // wasProbablyChecked reports whether a claim is CheckUnknown. Such a claim is refused only if the
-// folder has another owner, since its table may have very many files there, or none yet. Call
+// directory has another owner, since its table may have very many files there, or none yet. Call
 // distrustOldClaims before basing a verdict on it.
 func wasProbablyChecked(claim database.Claim) bool { return claim.Check == database.CheckUnknown }
 
-// isDistrusted reports whether a live table or view has an effective claim that was never checked.
+// isDistrusted reports whether claim is a live owner's effective claim that was never checked.
 func isDistrusted(claim database.Claim) bool {
 	return claim.IsLive() && needsCheck(claim) && !wasProbablyChecked(claim)
 }
 
 // distrustOldClaims changes CheckUnknown to CheckSkipped for tables that predate all claims,
-// because their folders were recorded on trust.
+// because their directories were recorded on trust.
 func distrustOldClaims(ctx context.Context, r *database.Reader, claims []database.Claim) error {
 	if !slices.ContainsFunc(claims, func(claim database.Claim) bool { return needsCheck(claim) && wasProbablyChecked(claim) }) {
 		return nil
 	}
 	oldest, err := r.OldestClaimID(ctx)
 	for i, claim := range claims {
-		// The table is older than all claims. A staged one has a random ID.
+		// IDs are time-ordered, except for those of staged tables, which are random and are
+		// recognized by their Principal.
 		if needsCheck(claim) && claim.OwnerID < oldest && claim.Principal == "" {
 			claims[i].Check = database.CheckSkipped
 		}
@@ -169,7 +176,8 @@ func distrustOldClaims(ctx context.Context, r *database.Reader, claims []databas
 	return err
 }
 
-// isUnproven reports whether a stored claim keeps others out, but gives its owner no credentials and no rights before its check.
+// isUnproven reports whether a stored claim keeps others out, but grants its owner no credentials
+// or permissions until it has been checked.
 func (k *Keeper) isUnproven(claim database.Claim) bool {
 	return claim.ID != "" && needsCheck(claim) && k.isolates(claim.Path)
 }
@@ -178,8 +186,9 @@ func unprovenError(claim database.Claim) error {
 	return fault.New(fault.Unavailable, "Cannot use %s yet: the server has not checked this folder from an earlier release", claim.Location)
 }
 
-// AwaitCheck returns when the drop of an entry would lose no claim that is still unchecked. Only the metadata of a live table can
-// show that the files in such a folder are its own. Call it before the transaction begins.
+// AwaitCheck waits until dropping an entry wouldn't lose any claim that is still unchecked, and
+// returns a fault.Unavailable error if that takes too long. Only a live table's metadata can prove
+// that the files in such a directory are its own. Call it before the transaction begins.
 func (k *Keeper) AwaitCheck(ctx context.Context, id entry.Identifier, kind database.Kind) error {
 	if k.config.Credentials == nil || !k.hasRules() {
 		return nil
@@ -207,8 +216,8 @@ func (k *Keeper) AwaitCheck(ctx context.Context, id entry.Identifier, kind datab
 	return err
 }
 
-// recordIfUnread records the folders of an entry whose metadata was never read. A file that the storage does not return is no
-// error, because the drop of its table may be the only way to end that failure.
+// recordIfUnread records the directories of an entry whose metadata was never read. It ignores
+// storage failures, because dropping the table may be the only way to resolve them.
 func (k *Keeper) recordIfUnread(ctx context.Context, e *database.Entry) error {
 	claims, err := k.db.Read().ClaimsOf(ctx, e.ID)
 	if err != nil || claimList(claims).version() > 0 {
@@ -221,19 +230,21 @@ func (k *Keeper) recordIfUnread(ctx context.Context, e *database.Entry) error {
 	if err != nil {
 		return err
 	}
-	detached, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
+	// Detach from ctx, which may carry the request's transaction.
+	detached, cancel := context.WithTimeout(context.Background(), maxRecordWait)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	return k.db.Write(detached, func(tx *database.Tx) error { return k.storeFoundDirs(detached, tx, []*entryDirs{found}) })
 }
 
-// urgentCheck asks Run to check a folder before all others, because a request needs it.
+// urgentCheck asks Run to check a directory immediately, because a request needs it.
 type urgentCheck struct {
 	path string
 	done chan struct{}
 }
 
-// readAfterChecks returns the result of read. If some of these claims await their check, it first waits a short time for it.
+// readAfterChecks returns the result of read. If some of the claims are due for a check, it
+// requests urgent checks, waits briefly, and reads again.
 func (k *Keeper) readAfterChecks(ctx context.Context, read func() ([]database.Claim, error)) (claimList, error) {
 	claims, err := read()
 	var checks []urgentCheck
@@ -263,13 +274,13 @@ func (k *Keeper) readAfterChecks(ctx context.Context, read func() ([]database.Cl
 	return read()
 }
 
-// runUrgentChecks checks the folders of readAfterChecks until ctx ends. It begins each check at once, so that a silent folder
-// delays no other one.
+// runUrgentChecks serves the requests from readAfterChecks until ctx is done. Each check gets its
+// own goroutine, so that an unresponsive directory doesn't delay the others.
 func (k *Keeper) runUrgentChecks(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 		return
-	case <-k.firstScan: // another table may name the same folder
+	case <-k.firstScan: // another table may name the same directory
 	}
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -283,7 +294,8 @@ func (k *Keeper) runUrgentChecks(ctx context.Context) {
 				defer close(check.done)
 				_, _, _ = calls.Do(check.path, func() (any, error) {
 					dir := &dirCheck{keeper: k, path: check.path, selects: k.isDue}
-					if dir.run(ctx) != nil || dir.isPending { // the claim stays due, and Run reports a failure
+					// The claim stays due, so Run retries it and reports any failure.
+					if dir.run(ctx) != nil || dir.isPending {
 						k.hasPendingCheck.Store(true)
 					}
 					return nil, nil

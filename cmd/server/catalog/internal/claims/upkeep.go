@@ -22,18 +22,18 @@ import (
 )
 
 const (
-	// upkeepBatch is the number of entries in one transaction, and of claims in one review.
+	// upkeepBatch is the number of entries per transaction, and of claims per review.
 	upkeepBatch = 100
-	// upkeepReads is the number of metadata files that are read, and of folders that are checked, at the same time.
+	// upkeepReads is the number of metadata files read, or directories checked, in parallel.
 	upkeepReads = 8
-	// upkeepInterval is the time between two reviews, and before the next attempt after a failure.
+	// upkeepInterval is the time between reviews, and the retry delay after a failure.
 	upkeepInterval = time.Minute
 	// maxRecordWait is how long a request waits for recordFromDatabase.
 	maxRecordWait = 10 * time.Second
 )
 
-// RecordFolders adds the claims for what an earlier release has written, and checks them. It leaves the files that the storage does
-// not return to [Keeper.Run].
+// RecordFolders adds and checks the claims for data written by an earlier release. Files that the
+// storage fails to return are left to [Keeper.Run].
 func (k *Keeper) RecordFolders(ctx context.Context) error {
 	err := k.recordFromDatabase(ctx)
 	if err == nil && k.config.Credentials != nil {
@@ -45,7 +45,7 @@ func (k *Keeper) RecordFolders(ctx context.Context) error {
 	return nil
 }
 
-// recordFromDatabase adds the claims that the database alone shows.
+// recordFromDatabase adds the claims that can be derived from the database alone.
 func (k *Keeper) recordFromDatabase(ctx context.Context) error {
 	if err := k.recordNamespaces(ctx); err != nil {
 		return err
@@ -57,7 +57,8 @@ func (k *Keeper) recordFromDatabase(ctx context.Context) error {
 	return nil
 }
 
-// RecordOnce calls recordFromDatabase, unless an earlier or a concurrent call succeeds.
+// RecordOnce adds the claims that can be derived from the database alone, unless an earlier or
+// concurrent call has succeeded.
 func (k *Keeper) RecordOnce(ctx context.Context) error {
 	select {
 	case k.recording <- struct{}{}:
@@ -71,13 +72,14 @@ func (k *Keeper) RecordOnce(ctx context.Context) error {
 	return k.recordFromDatabase(ctx)
 }
 
-// AwaitRecord returns when all locations have their claims. Call it before a decision that depends on the claims of others, and
-// before the transaction begins.
+// AwaitRecord waits until every location has a claim. Call it before any decision that depends on
+// other owners' claims, and before the transaction begins.
 func (k *Keeper) AwaitRecord(ctx context.Context) error {
 	if k.isRecorded.Load() {
 		return nil
 	}
-	detached, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
+	// Detach from ctx, which may carry the request's transaction.
+	detached, cancel := context.WithTimeout(context.Background(), maxRecordWait)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 	if err := k.RecordOnce(detached); err != nil {
@@ -87,13 +89,14 @@ func (k *Keeper) AwaitRecord(ctx context.Context) error {
 	return nil
 }
 
-// Run completes the claims once, and then ends those without files, until ctx ends.
+// Run backfills and checks missing claims, then periodically removes claims that no longer have
+// files, until ctx is done.
 func (k *Keeper) Run(ctx context.Context) {
 	var urgent sync.WaitGroup
 	defer urgent.Wait()
 	urgent.Go(func() { k.runUrgentChecks(ctx) })
 	lags := []database.Lag{database.Unread}
-	if k.config.Credentials != nil { // the database does not show which release has made a commit
+	if k.config.Credentials != nil { // the database doesn't show which release made a commit
 		lags = append(lags, database.Changed)
 	}
 	for isComplete := false; ; {
@@ -117,8 +120,8 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// readAndCheck records the folders in the metadata files of entries with a lag, and then checks the selected claims. It also checks
-// them if the storage has not returned all files.
+// readAndCheck records the directories in the metadata files of lagging entries, then checks the
+// selected claims. The check runs even if the storage failed to return some files.
 func (k *Keeper) readAndCheck(ctx context.Context, lag database.Lag, selects func(database.Claim) bool) ([]RefusedFolder, error) {
 	readErr := k.recordEntries(ctx, lag)
 	k.hasUnreadMetadata.Store(readErr != nil && !fault.Is(readErr, fault.Denied))
@@ -130,7 +133,8 @@ func (k *Keeper) readAndCheck(ctx context.Context, lag database.Lag, selects fun
 	return refused, worseError(err, readErr)
 }
 
-// recordNamespaces corrects the claims of namespaces. They also change with Config.Warehouse.
+// recordNamespaces brings the namespaces' claims up to date. They also depend on Config.Warehouse,
+// which may have changed.
 func (k *Keeper) recordNamespaces(ctx context.Context) error {
 	claims, err := k.db.Read().NamespaceClaims(ctx)
 	if err != nil {
@@ -168,10 +172,12 @@ func (k *Keeper) recordNamespaces(ctx context.Context) error {
 	return nil
 }
 
-// recordEntries completes the claims of all entries with a lag. For database.Unclaimed, it reads only the database. If the storage
-// fails for a file, recordEntries continues with the others, and returns that error at the end.
+// recordEntries backfills the claims of all entries with the given lag. For database.Unclaimed it
+// reads only the database. If the storage fails for one file, it continues with the rest and
+// returns that error at the end.
 //
-// It gives up after maxFailures unavailable files in a row. The next call then begins behind them, so that they cannot hide the rest.
+// It gives up after maxFailures consecutive unavailable files. The next call resumes after them, so
+// that they can't block the remaining entries forever.
 func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure error) {
 	after, skipsSome := "", false
 	if id, ok := k.resumeAfter.LoadAndDelete(lag); ok {
@@ -226,14 +232,15 @@ func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure e
 	}
 }
 
-// entryDirs has the folders of a version of an entry.
+// entryDirs holds the directories of one version of an entry.
 type entryDirs struct {
 	entry          *database.Entry
 	current, known claimList
 	wasRead        bool
 }
 
-// findDirs returns nil if it should read the metadata file, and that file is missing or damaged.
+// findDirs returns e's directories, consulting its metadata file if read is true. It returns nil if
+// that file is missing or corrupt.
 func (k *Keeper) findDirs(ctx context.Context, e *database.Entry, read bool) (*entryDirs, error) {
 	if !read {
 		held, err := k.heldDirs(ctx, k.db.Read(), e, nil)
@@ -272,7 +279,8 @@ func (k *Keeper) storeFoundDirs(ctx context.Context, tx *database.Tx, all []*ent
 		if err != nil {
 			return err
 		}
-		if e == nil || len(stored) > 0 && (!found.wasRead || claimList(stored).version() >= found.entry.Version) { // others were faster
+		// Skip an entry that was dropped, or that someone else has recorded in the meantime.
+		if e == nil || len(stored) > 0 && (!found.wasRead || claimList(stored).version() >= found.entry.Version) {
 			continue
 		}
 		owner := database.Claim{OwnerID: e.ID, Kind: e.Kind, State: database.Current}
@@ -286,7 +294,8 @@ func (k *Keeper) storeFoundDirs(ctx context.Context, tx *database.Tx, all []*ent
 	return nil
 }
 
-// reviewClaims ends the claims of staged and dropped tables that have left no files, and the released claims. The others stay as dropped.
+// reviewClaims processes the claims that are due for review. It deletes released claims, and those
+// of staged and dropped tables that left no files. The rest are kept as dropped.
 func (k *Keeper) reviewClaims(ctx context.Context) error {
 	for {
 		claims, err := k.db.Read().ClaimsToReview(ctx, k.config.Now(), upkeepBatch)
@@ -302,7 +311,8 @@ func (k *Keeper) reviewClaims(ctx context.Context) error {
 		abandoned := k.abandonedAmong(claims)
 		for _, claim := range claims {
 			isEmpty, err := abandoned.has(ctx, claim)
-			if fault.Is(err, fault.Unavailable) { // after any other error the claim stays, and a request can still end it
+			// After any other error the claim is kept, and a request can still end it.
+			if fault.Is(err, fault.Unavailable) {
 				return err
 			}
 			err = k.db.Write(ctx, func(tx *database.Tx) error {
