@@ -11,10 +11,12 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// storedLocations returns the locations under which the storage has the files of the table in a folder.
+// storedLocations returns the locations under which the storage actually keeps the files of the
+// table in dir.
 //
-// SeaweedFS and Azure store a backslash as a slash. Package files treats such a key as missing there, because it could lead to the
-// file of another table. With slashes, the caller can check the owner of the file as usual, and then delete it.
+// SeaweedFS and Azure store a backslash as a slash. On those stores package files treats a key with
+// a backslash as missing, because it could alias another table's file. Rewriting it with slashes
+// lets the caller check the file's owner as usual, and then delete it.
 func (q *Queue) storedLocations(ctx context.Context, dir string, locations []string) ([]string, error) {
 	stored := slices.Clone(locations)
 	checks, ctx := errgroup.WithContext(ctx)
@@ -32,7 +34,8 @@ func (q *Queue) storedLocations(ctx context.Context, dir string, locations []str
 			if fault.Is(err, fault.Unavailable) {
 				return err
 			}
-			return ctx.Err() // the deletion reports a permanent error, if it concerns a file of this table
+			// Deleting the file reports a permanent error, if the file is this table's.
+			return ctx.Err()
 		})
 	}
 	return stored, checks.Wait()

@@ -12,20 +12,22 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// begunPurge is a purge that may have deleted files. The row is never removed, because metadata files can outlive the
-// purge: a copy, a file that the table's log no longer names, or a file outside of the table's location.
+// begunPurge records a purge that may have deleted files. The row is never removed, because
+// metadata files can outlive the purge: a copy, a file that is no longer in the table's log, or a
+// file outside the table's location.
 type begunPurge struct {
 	bun.BaseModel `bun:"table:iceberg_purges,alias:p"`
 
-	ID        string `bun:"id,pk"`      // of the deletion
+	ID        string `bun:"id,pk"`      // the deletion's ID
 	TableUUID string `bun:"table_uuid"` // see canonicalUUID
-	Folder    string `bun:"folder"`     // the resolved location of the table
-	BegunAt   int64  `bun:"begun_at"`   // in milliseconds since 1970
-	// FailedAttempt is the number of the last attempt that is known to have ended. Nodes of release 0.7 do not set it.
+	Folder    string `bun:"folder"`     // the table's resolved location
+	BegunAt   int64  `bun:"begun_at"`   // Unix milliseconds
+	// FailedAttempt is the number of the last attempt known to have ended. Release 0.7 doesn't set
+	// it.
 	FailedAttempt int `bun:"failed_attempt"`
 }
 
-// canonicalUUID returns one spelling for each UUID. It is empty for a table of format version 1 without a UUID.
+// canonicalUUID normalizes a UUID. It returns "" for a v1 table that has none.
 func canonicalUUID(text string) string {
 	id, err := uuid.Parse(text)
 	if err != nil {
@@ -34,7 +36,7 @@ func canonicalUUID(text string) string {
 	return id.String()
 }
 
-// recordStart must succeed before a purge deletes its first file.
+// recordStart records that a purge has begun. It must succeed before the first file is deleted.
 func (q *Queue) recordStart(ctx context.Context, d *database.Deletion, tableUUID, location string) error {
 	dir, err := q.config.Files.Resolve(location)
 	if err != nil {
@@ -47,7 +49,8 @@ func (q *Queue) recordStart(ctx context.Context, d *database.Deletion, tableUUID
 	return nil
 }
 
-// recordFailedAttempt shows other nodes that a purge deletes nothing until its next attempt.
+// recordFailedAttempt tells other nodes that the purge won't delete anything until its next
+// attempt.
 func (q *Queue) recordFailedAttempt(ctx context.Context, d *database.Deletion) error {
 	_, err := q.config.Pool.NewUpdate().Table("iceberg_purges").Set("failed_attempt = ?", d.Attempts).
 		Where("id = ? AND failed_attempt < ?", d.ID, d.Attempts).Exec(ctx)
@@ -57,10 +60,12 @@ func (q *Queue) recordFailedAttempt(ctx context.Context, d *database.Deletion) e
 	return nil
 }
 
-// purgedDirs returns the folders in which purges may have deleted files of a table. A table with another UUID or
-// without one can share these files too, if it was in the same folder before the purge.
+// purgedDirs returns the directories in which purges may have deleted a table's files. It also
+// matches by directory, because a table with a different UUID, or none, can share those files if it
+// was there before the purge.
 func (q *Queue) purgedDirs(ctx context.Context, r *database.Reader, file entry.File) (dirs []string, _ error) {
-	updated, _ := rawjson.AsInt64(rawjson.Member(file.Content.Text(), "last-updated-ms")) // 0 is before each purge
+	// A missing timestamp is 0, which precedes every purge.
+	updated, _ := rawjson.AsInt64(rawjson.Member(file.Content.Text(), "last-updated-ms"))
 	err := r.Conn().NewSelect().Table("iceberg_purges").Distinct().Column("folder").
 		Where("table_uuid = ? AND table_uuid <> ''", canonicalUUID(file.UUID)).
 		WhereOr("folder = ? AND begun_at >= ?", q.config.Claims.StoredFolders(file).Location, updated).Scan(ctx, &dirs)
@@ -70,7 +75,8 @@ func (q *Queue) purgedDirs(ctx context.Context, r *database.Reader, file entry.F
 	return dirs, nil
 }
 
-// unfinishedPurges returns the purges of a table that have begun and are still scheduled, whatever their folder is.
+// unfinishedPurges returns the table's purges that have started and are still scheduled, in any
+// directory.
 func (q *Queue) unfinishedPurges(ctx context.Context, r *database.Reader, file entry.File) (pending []pendingDeletion, _ error) {
 	err := r.Conn().NewSelect().
 		TableExpr("iceberg_purges AS p").Join("JOIN iceberg_deletions AS d ON d.id = p.id").

@@ -15,13 +15,13 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// missingFileError has the location of a file that a table needs.
+// missingFileError is the location of a missing file that a table needs.
 type missingFileError string
 
 func (e missingFileError) Error() string { return string(e) + " is missing" }
 
-// checkUndamaged returns nil if a table has all its files in the folders of purges. Either these purges have deleted
-// none of them, or the user has restored them.
+// checkUndamaged returns nil if every file that the table needs in the purged directories exists,
+// either because the purges didn't delete it or because the user restored it.
 func (q *Queue) checkUndamaged(ctx context.Context, file entry.File, purged []string) error {
 	if len(purged) == 0 {
 		return nil
@@ -37,21 +37,22 @@ func (q *Queue) checkUndamaged(ctx context.Context, file entry.File, purged []st
 	if err == nil {
 		return nil
 	}
-	if _, isResponse := errors.AsType[*runtime.Error](err); isResponse { // from the limit for work
+	if _, isResponse := errors.AsType[*runtime.Error](err); isResponse { // from the work limit
 		return err
 	}
 
 	const prefix = "Cannot register %s: this catalog has run a purge of the table's files, and "
 	if missing, ok := errors.AsType[missingFileError](err); ok {
 		if !q.isInDirs(string(missing), q.config.Claims.StoredFolders(file).Location) {
-			missing = "a file outside of its location" // the principal may not be allowed to see the name
+			// The principal may not be allowed to see the name.
+			missing = "a file outside of its location"
 		}
 		return fault.Wrap(err, fault.NotFound, prefix+"%v. Restore all files of the table, and register it again", file.MetadataLocation, missing)
 	}
 	return fault.Wrap(err, fault.Unavailable, prefix+"cannot check that they all exist; the server's log has the reason", file.MetadataLocation)
 }
 
-// isInDirs reports whether a purge in one of the resolved folders can have deleted a file.
+// isInDirs reports whether a purge in one of the resolved directories could have deleted a file.
 func (q *Queue) isInDirs(location string, dirs ...string) bool {
 	resolved, err := q.config.Files.Resolve(location)
 	if err != nil || q.config.Files.CheckLocation(location) != nil {
@@ -73,7 +74,7 @@ func (q *Queue) checkExistence(ctx context.Context, locations []string) error {
 			switch {
 			case fault.Is(err, fault.NotFound):
 				return missingFileError(location)
-			case errors.Is(err, storage.ErrNotAFile): // no purge has caused this
+			case errors.Is(err, storage.ErrNotAFile): // not caused by a purge
 				return nil
 			}
 			return err

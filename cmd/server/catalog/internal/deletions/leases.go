@@ -12,18 +12,18 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// A lease only saves work. Two nodes may run the same deletion, because each attempt checks that no table uses the files.
+// Leases only avoid duplicate work. It is safe for two nodes to run the same deletion, because each
+// attempt checks that no table uses the files.
 
-// renewalInterval is the time between two renewals of a lease.
 const renewalInterval = deletionstate.Lease / 5
 
-// The conditions for leaseDue.
+// SQL conditions for leaseDue.
 const (
 	isOldFile = "what = '" + database.DeleteFile + "'"
 	isPurge   = "what <> '" + database.DeleteFile + "'"
 )
 
-// leaseDue leases up to limit deletions that are due and meet a condition.
+// leaseDue leases up to limit deletions that are due and match condition.
 func (q *Queue) leaseDue(ctx context.Context, condition string, limit int64) ([]*database.Deletion, error) {
 	for {
 		var due []*database.Deletion
@@ -42,7 +42,8 @@ func (q *Queue) leaseDue(ctx context.Context, condition string, limit int64) ([]
 	}
 }
 
-// lease counts an attempt for the deletions that still meet a condition. It returns false if others were faster for all of them.
+// lease starts an attempt for the deletions that still match condition. It returns false if all of
+// them were taken by someone else.
 func (q *Queue) lease(ctx context.Context, all []*database.Deletion, condition string, value int64) (bool, error) {
 	result, err := q.update(all).Set("due_at = ?", q.leaseExpiry()).Set("attempts = attempts + 1").Where(condition, value).Exec(ctx)
 	if err != nil {
@@ -63,7 +64,8 @@ func (q *Queue) keepLeased(all ...*database.Deletion) (stop func()) {
 		for wait.For(running, renewalInterval) == nil {
 			ctx, cancelRenewal := recordContext()
 			end := q.leaseExpiry()
-			_, _ = q.update(all).Set("due_at = ?", end).Where("due_at < ?", end).Exec(ctx) // after a failure, the next renewal may succeed
+			// Ignore a failure; the next renewal may succeed.
+			_, _ = q.update(all).Set("due_at = ?", end).Where("due_at < ?", end).Exec(ctx)
 			cancelRenewal()
 		}
 	})
@@ -73,8 +75,8 @@ func (q *Queue) keepLeased(all ...*database.Deletion) (stop func()) {
 	}
 }
 
-// recordContext returns the context for statements that record an attempt. The attempt's own context may have ended, or may have
-// the transaction of a request.
+// recordContext returns a context for the statements that record an attempt. The attempt's own
+// context may be done, or may carry a request's transaction.
 func recordContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), recordTimeout)
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
 
-// oldFilesBatch is the number of old metadata files that share their statements.
+// oldFilesBatch is the number of old metadata files handled per SQL statement.
 const oldFilesBatch = 4 * concurrentFiles
 
-// deleteDueFiles deletes all old metadata files that are due. It returns only errors of the database.
+// deleteDueFiles deletes all old metadata files that are due. It returns only database errors.
 func (q *Queue) deleteDueFiles(ctx context.Context) error {
 	for {
 		batch, err := q.leaseDue(ctx, isOldFile, oldFilesBatch)
@@ -28,7 +28,8 @@ func (q *Queue) deleteDueFiles(ctx context.Context) error {
 	}
 }
 
-// attemptFiles runs leased deletions of old metadata files, and records their results. err is an error of the database.
+// attemptFiles runs leased deletions of old metadata files and records the results. failures is
+// parallel to batch; err is a database error.
 func (q *Queue) attemptFiles(ctx context.Context, batch []*database.Deletion) (failures []error, err error) {
 	failures, err = q.deleteOldFiles(ctx, batch)
 	if err != nil {
@@ -65,8 +66,8 @@ func (q *Queue) attemptFiles(ctx context.Context, batch []*database.Deletion) (f
 	return failures, nil
 }
 
-// deleteOldFiles returns the result of each deletion. It keeps a file if a table or view was registered with it after the
-// deletion was scheduled.
+// deleteOldFiles deletes the files in batch and returns the result for each. It keeps a file that a
+// table or view was registered with after the deletion was scheduled.
 func (q *Queue) deleteOldFiles(ctx context.Context, batch []*database.Deletion) (failures []error, _ error) {
 	stop := q.keepLeased(batch...)
 	defer stop()

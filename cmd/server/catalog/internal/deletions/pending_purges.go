@@ -19,19 +19,22 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// A purge deletes no file in the folder of another table. So a new table gets a folder only after the purges in it have ended.
+// A purge never deletes files in another table's directory, so a new table may claim a directory
+// only after the purges in it have finished.
 //
-// The folder of a pending purge is stored like an earlier location, with the purged metadata file in place of an entry's ID. It
-// counts only while the deletion exists, so a node of an earlier release can finish the purge too.
+// A pending purge's directory is stored like an earlier location, with the purged metadata file in
+// place of the entry ID. The row counts only while the deletion exists, so a node running an
+// earlier release can finish the purge too.
 
 const (
-	// maxPurgeWait is how long a request waits for the purges in a folder. It is shorter than the timeouts of all engines.
+	// maxPurgeWait is how long a request waits for the purges in a directory. It is shorter than
+	// every engine's timeout.
 	maxPurgeWait = 20 * time.Second
-	// purgePoll is the time between two checks whether another request or node has finished a purge.
+	// purgePoll is how often to check whether another request or node has finished a purge.
 	purgePoll = 50 * time.Millisecond
 )
 
-// SchedulePurge schedules the deletion of a table's files. Call it before the entry is deleted.
+// SchedulePurge schedules the deletion of a table's files. Call it before deleting the entry.
 func (q *Queue) SchedulePurge(ctx context.Context, tx *database.Tx, e *database.Entry) error {
 	kind, err := q.config.Claims.KindOfPurge(ctx, &tx.Reader, e)
 	if err != nil {
@@ -47,13 +50,13 @@ func (q *Queue) SchedulePurge(ctx context.Context, tx *database.Tx, e *database.
 	return tx.AddEarlierLocation(ctx, &database.Entry{ID: e.MetadataLocation}, location)
 }
 
-// unblockDir lets new tables use the folder of a purge.
+// unblockDir lets new tables use a purge's directory.
 func (q *Queue) unblockDir(ctx context.Context, d *database.Deletion) error {
 	return q.config.DB.Write(ctx, func(tx *database.Tx) error { return tx.RemoveEarlierLocation(ctx, d.Location, "") })
 }
 
-// AwaitPurges returns when the purges that a new claim on a folder would stop have ended. If a purge fails or takes too long, the
-// error has the kind fault.Unavailable.
+// AwaitPurges waits for the purges that the new claim f would obstruct. If a purge fails or takes
+// too long, the error has kind fault.Unavailable.
 func (q *Queue) AwaitPurges(ctx context.Context, r *database.Reader, f database.Claim) error {
 	return q.await(ctx, f.Location, func(ctx context.Context) (blocking []*database.Deletion, _ error) {
 		pending, err := q.pendingPurges(ctx, r, f)
@@ -66,8 +69,9 @@ func (q *Queue) AwaitPurges(ctx context.Context, r *database.Reader, f database.
 	})
 }
 
-// await returns when find returns no deletion. It waits only for deletions that a node is running. It runs the others itself,
-// because the queue can be long, their node may have crashed, or their next attempt may be hours away.
+// await blocks until find returns no deletions. It waits only for those that some node is running,
+// and runs the others itself, because the queue may be long, their node may have crashed, or their
+// next attempt may be hours away.
 func (q *Queue) await(ctx context.Context, dir string, find func(context.Context) ([]*database.Deletion, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, maxPurgeWait)
 	defer cancel()
@@ -89,17 +93,18 @@ func (q *Queue) await(ctx context.Context, dir string, find func(context.Context
 	}
 }
 
-// pendingDeletion is a scheduled deletion. A purge can have the resolved location of its table.
+// pendingDeletion is a scheduled deletion. For a purge, Folder is the table's resolved location, if
+// it is stored.
 type pendingDeletion struct {
 	database.Deletion
 	Folder string `bun:"folder"`
-	// FailedAttempt is that of begunPurge, or 0.
+	// FailedAttempt is begunPurge.FailedAttempt, or 0.
 	FailedAttempt int `bun:"failed_attempt"`
 }
 
 const deletionColumns = "d.id, d.what, d.location, d.attempts, d.due_at"
 
-// pendingPurges returns the purges whose files a claim on one of the folders would protect.
+// pendingPurges returns the purges whose files a claim on one of dirs would protect.
 func (q *Queue) pendingPurges(ctx context.Context, r *database.Reader, dirs ...database.Claim) (pending []pendingDeletion, err error) {
 	mayOverlap := "f.location IS NULL" + strings.Repeat(" OR f.location IN (?) OR substr(f.location, 1, ?) = ?", len(dirs))
 	var args []any
@@ -124,13 +129,13 @@ func (q *Queue) pendingPurges(ctx context.Context, r *database.Reader, dirs ...d
 	}), nil
 }
 
-// hasUnblockedDir reports whether a deletion is too old to keep new tables out of its folder.
+// hasUnblockedDir reports whether a deletion is too old to keep new tables out of its directory.
 func (q *Queue) hasUnblockedDir(p pendingDeletion) bool {
 	return p.Folder == "" && q.ageOf(&p.Deletion) >= maxDirLock
 }
 
-// dirOf returns the folder of a purge, or an empty text. A node of an earlier release stores no folder, and openFolder
-// removes it. The usual place of a metadata file must then show it.
+// dirOf returns a purge's directory, or "". Earlier releases don't store it, and unblockDir removes
+// it; in those cases it is inferred from the metadata file's path.
 func (q *Queue) dirOf(p pendingDeletion) string {
 	if p.Folder != "" {
 		return p.Folder
@@ -142,7 +147,7 @@ func (q *Queue) dirOf(p pendingDeletion) string {
 	return strings.TrimSuffix(files.ParentFolder(file), "/metadata")
 }
 
-// leaseAndRun runs a deletion, unless another request or node is faster.
+// leaseAndRun runs a deletion, unless another request or node leases it first.
 func (q *Queue) leaseAndRun(ctx context.Context, d *database.Deletion) error {
 	if err := q.config.Claims.AwaitRecord(ctx); err != nil {
 		return err

@@ -21,22 +21,24 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// concurrentPurges is the number of purges that the queue of a node runs at the same time.
+// concurrentPurges is the number of purges that a node's queue runs in parallel.
 const concurrentPurges = 4
 
-// filesPerStep is the number of files that a purge deletes after one check of the database.
+// filesPerStep is the number of files that a purge deletes between database checks.
 const filesPerStep = 4 * concurrentFiles
 
 var errOvertaken = errors.New("another attempt has completed the purge")
 
-// runDuePurges runs all purges that are due. It returns only errors of the database.
+// runDuePurges runs all purges that are due. It returns only database errors.
 //
-// No further purge begins while a purge holds a part of the limit for work. Two such purges could wait for each other's memory.
+// No new purge starts while another holds a reservation against the work limit, because two such
+// purges could deadlock waiting for each other's memory.
 func (q *Queue) runDuePurges(ctx context.Context) error {
 	var running errgroup.Group
 	slots := make(chan struct{}, concurrentPurges)
 	for {
-		// The place comes first. A leased purge looks begun, so a creation would wait for it and not run it.
+		// Take the slot before the lease. A leased purge appears to be running, so a request that
+		// creates a table would wait for it instead of running it.
 		slots <- struct{}{}
 		due, err := q.leaseDue(ctx, isPurge, 1)
 		if err != nil || len(due) == 0 {
@@ -53,7 +55,7 @@ func (q *Queue) runDuePurges(ctx context.Context) error {
 	}
 }
 
-// recordPurge removes a leased purge, or schedules its next attempt after a failure.
+// recordPurge removes a leased purge that succeeded, or reschedules one that failed.
 func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failure error) error {
 	ctx, cancel := recordContext()
 	defer cancel()
@@ -65,7 +67,7 @@ func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failu
 		return q.config.DB.RemoveDeletion(ctx, d)
 	}
 	if attempt.Err() != nil {
-		defer signal(q.purgesDue) // Run continues a purge that a request has begun
+		defer signal(q.purgesDue) // Run resumes a purge that a request started
 		return q.config.DB.PostponeDeletion(ctx, d, now)
 	}
 
@@ -88,8 +90,9 @@ func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failu
 	return q.config.DB.PostponeDeletion(ctx, d, now.Add(delay))
 }
 
-// purgeTable deletes the files that a table's last metadata file refers to, and then that file. If
-// the file is missing, an earlier attempt may have deleted everything. It calls onSmall if the metadata needs no reservation.
+// purgeTable deletes the files that a table's last metadata file references, and then that file. A
+// missing metadata file isn't an error, since an earlier attempt may have deleted everything. It
+// calls onSmall if the metadata needed no memory reservation.
 func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall func()) error {
 	if d.Kind != database.DeleteTable && d.Kind != database.DeleteTableBesideDropped {
 		return fmt.Errorf("this release does not support deletions of the kind %q", d.Kind)
@@ -125,7 +128,8 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 	if err != nil {
 		return err
 	}
-	if !inUse || d.Attempts > 1 { // a node of release 0.7 may have run an earlier attempt, and has not recorded it
+	// An earlier attempt may have run on a 0.7 node, which doesn't record it.
+	if !inUse || d.Attempts > 1 {
 		if err := q.recordStart(ctx, d, identity.UUID, identity.Location); err != nil {
 			return err
 		}
@@ -149,10 +153,12 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 	return err
 }
 
-// deleteInSteps deletes the files of a purge that belong to no other table. It repeats its checks for each step, because another
-// attempt can end the purge or open its folder at any time. New files can then have the same names.
+// deleteInSteps deletes those files of a purge that belong to no other table. It repeats its checks
+// before each step, because another attempt can finish the purge or unblock its directory at any
+// time, after which new files may reuse the same names.
 func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by claims.Deleter, obsolete []string) error {
-	obsolete, err := q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, obsolete) // one warning covers all foreign files
+	// Filter once up front, so that a single warning covers all foreign files.
+	obsolete, err := q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, obsolete)
 	if err != nil {
 		return err
 	}
@@ -172,7 +178,7 @@ func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by clai
 		err = q.config.Files.Delete(ctx, step...)
 		failure = errors.Join(failure, err)
 		mayBeOutage := !files.IsLocal(by.Location) && !errors.Is(err, fs.ErrPermission)
-		if err != nil && mayBeOutage { // a protected file must not keep the others
+		if err != nil && mayBeOutage { // one protected file must not block the rest
 			break
 		}
 	}

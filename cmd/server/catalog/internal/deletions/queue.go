@@ -1,4 +1,6 @@
-// Package deletions deletes the files that commits and purges have made useless.
+// Package deletions deletes the files that commits and purges have made obsolete. Deletions are
+// scheduled in the database, and [Queue.Run] executes them on any node. [Queue.AwaitPurges] and
+// [Queue.PrepareRegistration] keep new tables from racing with them.
 package deletions
 
 import (
@@ -16,31 +18,32 @@ import (
 )
 
 const (
-	// concurrentFiles is the number of single files that are deleted or checked at the same time.
+	// concurrentFiles is the number of files deleted or checked in parallel.
 	concurrentFiles = 64
-	// idleInterval is the time between checks for deletions that other servers scheduled.
+	// idleInterval is how often to poll for deletions that other servers scheduled.
 	idleInterval = time.Minute
-	// A failed deletion is repeated after firstRetry, then after twice that time, and so
-	// on up to lastRetry.
+	// Failed deletions are retried with exponential backoff, from firstRetry up to lastRetry.
 	firstRetry = time.Minute
 	lastRetry  = 6 * time.Hour
-	// maxDirLock is the age at which a failing purge stops keeping new tables out of its folder. It may never succeed, for
-	// example if a manifest is damaged. maxOutageLock applies instead if the storage is unavailable, which can be permanent
-	// too, for example for an archived file.
+	// maxDirLock is the age at which a failing purge stops keeping new tables out of its directory.
+	// The purge may never succeed, for example if a manifest is corrupt. maxOutageLock applies
+	// instead while the storage is unavailable, which can also be permanent, for example for an
+	// archived file.
 	maxDirLock    = 15 * time.Minute
 	maxOutageLock = 2 * time.Hour
-	// recordTimeout limits the statements that record an attempt, which also run after the attempt's context has ended.
+	// recordTimeout bounds the statements that record an attempt, which run even after the
+	// attempt's context is done.
 	recordTimeout = 5 * time.Second
 )
 
-// pollDelays are the delays between checks after this server has scheduled a deletion. There
-// are several, because the deletion only becomes visible when the guard commits its transaction.
+// pollDelays are the delays between polls after this server schedules a deletion. There are several
+// because the deletion becomes visible only when the guard commits its transaction.
 var pollDelays = []time.Duration{0, 20 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second, 20 * time.Second}
 
 // Config configures a Queue. All fields are required.
 type Config struct {
 	DB *database.DB
-	// Pool has the connections of DB.
+	// Pool is the connection pool behind DB.
 	Pool   *bun.DB
 	Files  *files.Store
 	Claims *claims.Keeper
@@ -51,9 +54,9 @@ type Config struct {
 // Queue runs the scheduled deletions of a catalog. It is safe for concurrent use.
 type Queue struct {
 	config Config
-	// unusedObjects has the locations of unused metadata files.
+	// unusedObjects queues the locations passed to DeleteUnusedFile.
 	unusedObjects chan string
-	// purgesDue and filesDue have a value if Run should look for purges, or for old metadata files.
+	// purgesDue and filesDue signal that Run should poll for purges or for old metadata files.
 	purgesDue, filesDue chan struct{}
 }
 
@@ -65,13 +68,14 @@ func NewQueue(config Config) *Queue {
 	}
 }
 
-// Run deletes files until ctx ends. Several servers may run it at the same time.
+// Run deletes files until ctx is done. Several servers may run it concurrently.
 func (q *Queue) Run(ctx context.Context) {
 	var others sync.WaitGroup
 	defer others.Wait()
 	others.Go(func() { q.deleteUnusedObjects(ctx) })
 	others.Go(func() { q.runOnSignal(ctx, q.purgesDue, q.runDuePurges) })
-	others.Go(func() { q.runOnSignal(ctx, q.filesDue, q.deleteDueFiles) }) // a long purge must not delay these
+	// Old files get their own goroutine, so that a long purge doesn't delay them.
+	others.Go(func() { q.runOnSignal(ctx, q.filesDue, q.deleteDueFiles) })
 	delays := pollDelays
 	for {
 		delay := idleInterval
@@ -97,7 +101,7 @@ func signal(due chan<- struct{}) {
 	}
 }
 
-// runOnSignal calls run after each signal, until ctx ends.
+// runOnSignal calls run after each signal, until ctx is done.
 func (q *Queue) runOnSignal(ctx context.Context, due <-chan struct{}, run func(context.Context) error) {
 	for {
 		select {
@@ -122,7 +126,7 @@ func retryDelay(d *database.Deletion) time.Duration {
 
 func (q *Queue) logFailure(ctx context.Context, d *database.Deletion, delay time.Duration, failure error) {
 	level := slog.LevelWarn
-	if d.Attempts > 1 && q.ageOf(d) >= maxDirLock { // the failure will probably not end without an operator
+	if d.Attempts > 1 && q.ageOf(d) >= maxDirLock { // unlikely to resolve without an operator
 		level = slog.LevelError
 	}
 	q.config.Logger.Log(ctx, level, "files could not be deleted; the server will try again",

@@ -14,16 +14,20 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqlpool"
 )
 
-// A registered table may use the files of a scheduled deletion. So the registration must come before or after all of that deletion.
+// A registered table may use the files of a scheduled deletion, so the registration must be ordered
+// entirely before or after that deletion.
 //
-// Each attempt of a deletion first increases its count of attempts, and then looks for tables that use the files. This is true for
-// all releases. If no attempt is running, the registration locks that count until it is committed, so the next attempt sees the new
-// table. Otherwise the registration waits for the end of the attempt. After any attempt, it checks that its files still exist.
+// In every release, a deletion attempt first increments its attempt count and then looks for tables
+// that use the files. If no attempt is running, the registration locks that count until it commits,
+// so the next attempt sees the new table. Otherwise it waits for the attempt to finish. If there
+// has been any attempt, it also verifies that its files still exist.
 
-// PrepareRegistration waits for the deletions that are running in the folders of an existing metadata file. The error has the kind
-// fault.NotFound if the table lacks a file after a purge. The transaction of the registration must call the result.
+// PrepareRegistration waits for the deletions running in the directories of an existing metadata
+// file. The error has kind fault.NotFound if a purge has left the table without a file it needs.
+// The registration's transaction must call the returned function.
 func (q *Queue) PrepareRegistration(ctx context.Context, r *database.Reader, file entry.File, dirs []database.Claim) (claims.LockFunc, error) {
-	// A table is first an entry, then a pending purge, and then only a begunPurge. The reads have the same order, so one of them finds it.
+	// A purged table goes from entry to pending purge to just a begunPurge. Reading in the same
+	// order guarantees that one of the reads finds it.
 	sameTables, err := q.entriesOfSameTable(ctx, r, file)
 	if err != nil {
 		return nil, err
@@ -53,17 +57,18 @@ func (q *Queue) PrepareRegistration(ctx context.Context, r *database.Reader, fil
 	}, nil
 }
 
-// relatedDeletions describes the deletions that concern a registration.
+// relatedDeletions describes the deletions that affect a registration.
 type relatedDeletions struct {
-	// idle has the deletions that wait for their next attempt.
+	// idle holds the deletions that are waiting for their next attempt.
 	idle []*database.Deletion
-	// sameTable has those of them that have begun to purge the registered table.
+	// sameTable holds those that have started purging the table being registered.
 	sameTable []pendingDeletion
-	// purgedDirs has the folders of the purges that have had an attempt. A node of release 0.7 leaves no other sign of it.
+	// purgedDirs holds the directories of purges that have had an attempt. A 0.7 node leaves no
+	// other trace of one.
 	purgedDirs []string
 }
 
-// awaitAttempts returns when no attempt is deleting files that a metadata file may use.
+// awaitAttempts waits until no attempt is deleting files that the metadata file may reference.
 func (q *Queue) awaitAttempts(ctx context.Context, r *database.Reader, file entry.File, dirs []database.Claim) (relatedDeletions, error) {
 	var found relatedDeletions
 	err := q.await(ctx, file.Location, func(ctx context.Context) (running []*database.Deletion, _ error) {
@@ -76,7 +81,7 @@ func (q *Queue) awaitAttempts(ctx context.Context, r *database.Reader, file entr
 		}
 
 		found.idle = nil
-		for _, d := range slices.Concat(all, found.sameTable) { // a purge can be in both lists, which does no harm
+		for _, d := range slices.Concat(all, found.sameTable) { // duplicates are harmless
 			if q.blocksRegistration(d) {
 				running = append(running, &d.Deletion)
 			} else {
@@ -92,8 +97,8 @@ func (q *Queue) awaitAttempts(ctx context.Context, r *database.Reader, file entr
 	return found, err
 }
 
-// blocksRegistration reports whether an attempt of a deletion may be running. The registration must not start another attempt
-// after a recorded failure, because that would delete the files that the user has restored.
+// blocksRegistration reports whether an attempt of d may be running. After a recorded failure the
+// registration must not start another attempt, which would delete files that the user has restored.
 func (q *Queue) blocksRegistration(d pendingDeletion) bool {
 	if d.Attempts == d.FailedAttempt { // both are 0 before the first attempt
 		return false
@@ -104,7 +109,7 @@ func (q *Queue) blocksRegistration(d pendingDeletion) bool {
 	return true
 }
 
-// entriesOfSameTable returns the IDs of the entries that have the table of a metadata file already.
+// entriesOfSameTable returns the IDs of existing entries with the same location and UUID as file.
 func (q *Queue) entriesOfSameTable(ctx context.Context, r *database.Reader, file entry.File) (ids []string, _ error) {
 	err := r.Conn().NewSelect().
 		TableExpr("iceberg_folders AS f").Join("JOIN iceberg_tables AS e ON e.id = f.entry_id").ColumnExpr("e.id").
@@ -115,17 +120,20 @@ func (q *Queue) entriesOfSameTable(ctx context.Context, r *database.Reader, file
 	return ids, nil
 }
 
-// unsafeInLike matches the parts of a file's name that may have a meaning in a pattern of SQL.
+// unsafeInLike matches the parts of a file name that could have a special meaning in a LIKE
+// pattern.
 var unsafeInLike = regexp.MustCompile(`[^\w.-]+`)
 
-// deletionsOfFiles returns the purges in the folders of a table, and the deletions of its metadata file.
+// deletionsOfFiles returns the purges in a table's directories, and any deletions of its metadata
+// file.
 func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file entry.File, dirs []database.Claim) ([]pendingDeletion, error) {
 	resolved, err := q.config.Files.Resolve(file.MetadataLocation)
 	if err != nil {
 		return nil, err
 	}
 	var ofFile []pendingDeletion
-	sameName := "%" + unsafeInLike.ReplaceAllString(path.Base(resolved), "%") // a folder can have several spellings
+	// Match on the file name only, since a directory can be spelled in several ways.
+	sameName := "%" + unsafeInLike.ReplaceAllString(path.Base(resolved), "%")
 	err = r.Conn().NewSelect().
 		TableExpr("iceberg_deletions AS d").ColumnExpr(deletionColumns).
 		Where(isOldFile).Where("location LIKE ?", sameName).Scan(ctx, &ofFile)
@@ -140,8 +148,9 @@ func (q *Queue) deletionsOfFiles(ctx context.Context, r *database.Reader, file e
 	return append(purges, ofFile...), err
 }
 
-// cancelPurges removes the locked purges of a table that is registered again. Their next attempt can be hours away, and
-// would delete the files if the user had dropped the table without a purge by then.
+// cancelPurges removes the locked purges of a table that is being registered again. Their next
+// attempt may be hours away, and would delete the files if by then the user had dropped the table
+// without a purge.
 func cancelPurges(ctx context.Context, tx *database.Tx, purges []pendingDeletion) error {
 	for _, d := range purges {
 		db, err := tx.Begin()
@@ -158,8 +167,8 @@ func cancelPurges(ctx context.Context, tx *database.Tx, purges []pendingDeletion
 	return nil
 }
 
-// lockUnchanged delays the drop of entries and the next attempt of deletions until the transaction ends. If it is too late for
-// that, it restarts the transaction.
+// lockUnchanged keeps the entries from being dropped, and the idle deletions from being attempted,
+// until the transaction ends. If either has already happened, it restarts the transaction.
 func lockUnchanged(ctx context.Context, tx *database.Tx, entryIDs []string, idle []*database.Deletion) error {
 	for _, id := range entryIDs {
 		e, err := tx.LockEntry(ctx, id)
@@ -175,7 +184,7 @@ func lockUnchanged(ctx context.Context, tx *database.Tx, entryIDs []string, idle
 		if err != nil {
 			return err
 		}
-		// MySQL counts a row only if a value changes.
+		// Change a value, because MySQL counts only rows that actually change.
 		isIdle, err := sqlpool.HasChangedRow(db.NewUpdate().Table("iceberg_deletions").Set("due_at = due_at - 1").
 			Where("id = ? AND attempts = ?", d.ID, d.Attempts).Exec(ctx))
 		if err != nil {

@@ -10,14 +10,14 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
 
-// maxUnusedObjects is the number of unused objects that can wait for their deletion.
+// maxUnusedObjects is the capacity of the unusedObjects queue.
 const maxUnusedObjects = 4096
 
-// DeleteUnusedFile deletes a metadata file that no entry points to. It also works after the request
-// has ended. If it fails, the file stays and does no harm.
+// DeleteUnusedFile deletes a metadata file that no entry points to, even if the request has already
+// ended. It is best effort, since a leftover file is harmless.
 //
-// Objects are deleted in the background. The request may hold locks and its idempotency key, and the
-// reason for its failure may be an object store that does not respond.
+// Files in object stores are deleted in the background, because the request may be holding locks
+// and its idempotency key, and may have failed precisely because the store is unresponsive.
 func (q *Queue) DeleteUnusedFile(ctx context.Context, location string) {
 	if files.IsLocal(location) {
 		q.logUnusedFile(ctx, location, q.config.Files.Delete(context.WithoutCancel(ctx), location))
@@ -30,14 +30,14 @@ func (q *Queue) DeleteUnusedFile(ctx context.Context, location string) {
 	}
 }
 
-// deleteUnusedObjects deletes the objects of DeleteUnusedFile until ctx ends.
+// deleteUnusedObjects deletes the objects queued by DeleteUnusedFile until ctx is done.
 func (q *Queue) deleteUnusedObjects(ctx context.Context) {
 	var running errgroup.Group
 	running.SetLimit(concurrentFiles)
 	for {
 		select {
 		case <-ctx.Done():
-			_ = running.Wait() // the deletions return no error
+			_ = running.Wait() // failures are logged, not returned
 			return
 		case location := <-q.unusedObjects:
 			running.Go(func() error {

@@ -10,8 +10,9 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 )
 
-// LockAll locks entries with one statement, and returns their current versions at the same positions. It skips the
-// entries that are nil. If one was dropped or renamed since it was read, LockAll restarts the transaction.
+// LockAll locks entries in one statement and returns their current versions in the same order,
+// skipping nil entries. It restarts the transaction if any was dropped or renamed since it was
+// read.
 func LockAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) ([]*database.Entry, error) {
 	var ids []string
 	positions := map[string]int{}
@@ -29,7 +30,8 @@ func LockAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) ([
 		return nil, err
 	}
 	var locked []*database.Entry
-	query := db.NewSelect().Model(&locked).Where("id IN (?)", bun.List(ids)).Order("id") // a common order prevents deadlocks
+	// A consistent lock order prevents deadlocks.
+	query := db.NewSelect().Model(&locked).Where("id IN (?)", bun.List(ids)).Order("id")
 	if db.Dialect().Name() != dialect.SQLite {
 		query = query.For("UPDATE")
 	}
@@ -50,7 +52,8 @@ func LockAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) ([
 	return current, nil
 }
 
-// SwapAll stores the metadata location and the UUID of entries with one statement. The caller must have locked them.
+// SwapAll stores the metadata locations and UUIDs of entries in one statement. The caller must have
+// locked them.
 func SwapAll(ctx context.Context, tx *database.Tx, entries []*database.Entry) error {
 	if len(entries) == 0 {
 		return nil

@@ -16,7 +16,8 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// Content is the content of a metadata file: a table or a view. Requests share it and must not change it.
+// Content is the content of a metadata file: either a table or a view. It is shared between
+// requests and must not be modified.
 type Content struct {
 	Table *tables.Table
 	View  *views.View
@@ -30,7 +31,7 @@ func (c Content) Text() []byte {
 	return c.View.Metadata
 }
 
-// CopySize returns the bytes that a commit reserves for the next version.
+// CopySize returns the number of bytes that a commit reserves for the next version.
 func (c Content) CopySize() int64 {
 	if c.Table != nil {
 		return c.Table.CopySize()
@@ -38,7 +39,7 @@ func (c Content) CopySize() int64 {
 	return int64(len(c.View.Metadata))
 }
 
-// Size returns the bytes that the content needs in memory.
+// Size returns the content's size in memory, in bytes.
 func (c Content) Size() int64 {
 	if c.Table != nil {
 		return c.Table.Size()
@@ -46,19 +47,19 @@ func (c Content) Size() int64 {
 	return int64(cap(c.View.Metadata))
 }
 
-// Property returns a property of the table or view, or an empty text.
+// Property returns a property of the table or view, or "" if it isn't set.
 func (c Content) Property(key string) string {
 	if c.Table != nil {
 		return c.Table.Property(key)
 	}
-	value, _ := rawjson.AsString(rawjson.Member(rawjson.Member(c.View.Metadata, "properties"), key)) // empty if it is missing
+	value, _ := rawjson.AsString(rawjson.Member(rawjson.Member(c.View.Metadata, "properties"), key))
 	return value
 }
 
-// File is a metadata file of a table or view. It may not be written yet.
+// File is the metadata file of a table or view. It may not have been written yet.
 type File struct {
 	Kind database.Kind
-	// UUID and Location are the UUID and the location of the table or view.
+	// UUID and Location are those of the table or view.
 	UUID, Location   string
 	MetadataLocation string
 	Content          Content
@@ -92,8 +93,8 @@ func (c Content) File() (File, error) {
 	return ViewFile(c.View)
 }
 
-// Read reads a metadata file that an entry points to, or has pointed to, without the cache. It checks only that the
-// text is JSON, because responses contain the text without another check.
+// Read reads a metadata file that an entry points or pointed to, bypassing the cache. It checks
+// only that the file is valid JSON, because responses embed it verbatim.
 func Read(ctx context.Context, store *files.Store, kind database.Kind, location string) (Content, error) {
 	text, err := store.ReadStored(ctx, location)
 	if err != nil {
@@ -102,15 +103,16 @@ func Read(ctx context.Context, store *files.Store, kind database.Kind, location 
 	return NewContent(kind, location, text)
 }
 
-// ReadLogged is Read for a file in the metadata-log of a table. The log of a registered table can name any location, so
-// the store must not treat the file as one that the catalog has accepted.
+// ReadLogged is like Read, for a file in a table's metadata-log. A registered table's log can name
+// any location, so the store must not treat the file as one that the catalog has accepted.
 func ReadLogged(ctx context.Context, store iceio.IO, location string) (Content, error) {
 	open := func(_ context.Context, location string) (fs.File, error) { return store.Open(location) }
 	table, err := history.Read(ctx, location, open)
 	return Content{Table: table}, err
 }
 
-// NewContent returns the content of a file that the catalog has accepted earlier. It checks only that the text is JSON.
+// NewContent returns the content of a file that the catalog accepted earlier. It checks only that
+// text is valid JSON.
 func NewContent(kind database.Kind, location string, text []byte) (Content, error) {
 	if err := storage.CheckStored(location, text); err != nil {
 		return Content{}, err
@@ -121,8 +123,8 @@ func NewContent(kind database.Kind, location string, text []byte) (Content, erro
 	return Content{Table: tables.NewTable(location, text)}, nil
 }
 
-// ReadInBackground is Read for work outside of a request. It waits until the file fits the limit for work. Call release
-// when the content is no longer used, also after an error.
+// ReadInBackground is like Read, for use outside a request. It waits until the file fits within the
+// work limit. Call release when done with the content, even after an error.
 func ReadInBackground(ctx context.Context, store *files.Store, kind database.Kind, location string) (_ Content, release func(), _ error) {
 	return work.Hold(ctx, func(ctx context.Context) (Content, error) { return Read(ctx, store, kind, location) })
 }

@@ -1,4 +1,5 @@
-// Package entry has the names and the metadata files of the entries of the catalog: its tables and views.
+// Package entry provides the names ([Identifier]) and metadata files ([File]) of catalog entries,
+// that is, tables and views.
 package entry
 
 import (
@@ -17,10 +18,10 @@ import (
 // Levels is the name of a namespace, outermost level first.
 type Levels []string
 
-// String joins the levels by dots, for messages. Different names can have the same text.
+// String joins the levels with dots, for messages. The result may be ambiguous.
 func (l Levels) String() string { return strings.Join(l, ".") }
 
-// Check refuses names that a path or a database cannot contain.
+// Check rejects names that can't be represented in a path or in the database.
 func (l Levels) Check() *runtime.Error {
 	if len(l) == 0 {
 		return badRequest("Namespace is empty")
@@ -49,10 +50,10 @@ type Identifier struct {
 	Name      string
 }
 
-// String joins all parts by dots, for messages.
+// String joins all parts with dots, for messages.
 func (i Identifier) String() string { return i.Namespace.String() + "." + i.Name }
 
-// Check refuses names that a path or a database cannot contain.
+// Check rejects names that can't be represented in a path or in the database.
 func (i Identifier) Check() *runtime.Error {
 	if err := i.Namespace.Check(); err != nil {
 		return err
@@ -73,10 +74,12 @@ func CompareIdentifiers(a, b Identifier) int {
 	return cmp.Or(cmp.Compare(database.EncodeNamespace(a.Namespace), database.EncodeNamespace(b.Namespace)), cmp.Compare(a.Name, b.Name))
 }
 
-// maxObjectName limits the text of an invalid name. Every valid name fits, even if all its parts are in backticks.
+// maxObjectName is the length at which an invalid name is truncated. Every valid name fits, even
+// with all its parts quoted.
 const maxObjectName = 3 * (database.MaxNamespace + database.MaxName)
 
-// ObjectName joins the parts of a name so that different valid names have different texts.
+// ObjectName joins the parts of a name with dots, quoting them so that distinct valid names give
+// distinct results.
 func ObjectName(namespace Levels, name ...string) string {
 	isSpecial := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '_' && r != '-' }
 	parts := slices.Concat(namespace, name)
@@ -96,12 +99,12 @@ func badRequest(format string, args ...any) *runtime.Error {
 	return runtime.Errorf(http.StatusBadRequest, "", format, args...)
 }
 
-// Find returns the table or view with a name, or nil.
+// Find returns the named table or view, or nil if there is none.
 func Find(ctx context.Context, r *database.Reader, id Identifier) (*database.Entry, error) {
 	return r.Entry(ctx, id.Namespace, id.Name, database.Unlocked)
 }
 
-// IsSameVersion reports whether both entries are missing, or are the same version of a table or view.
+// IsSameVersion reports whether a and b are both nil, or are the same version of the same entry.
 func IsSameVersion(a, b *database.Entry) bool {
 	return a == b || a != nil && b != nil && a.ID == b.ID && a.Version == b.Version
 }

@@ -14,13 +14,13 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// ScanMetadata has the parts of a table that the planning of a scan needs, with the methods of [table.Metadata]. Unlike
-// iceberg-go's metadata, it exists for every table that Java can read, and it decodes only the snapshots and schemas that the
-// scan uses. It is not safe for concurrent use.
+// ScanMetadata provides the subset of [table.Metadata] that scan planning needs. Unlike
+// iceberg-go's metadata, it works for every table that Java can read, and it decodes only the
+// snapshots and schemas that the scan uses. It is not safe for concurrent use.
 type ScanMetadata struct {
 	parts  *tables.Parts
 	schema *iceberg.Schema
-	// schemas is nil until its first use. A pointer keeps the struct comparable.
+	// schemas is nil until first use. It is a pointer to keep the struct comparable.
 	schemas *[]*iceberg.Schema
 }
 
@@ -65,7 +65,8 @@ func (m *ScanMetadata) Schemas() []*iceberg.Schema {
 	return slices.Clone(*m.schemas)
 }
 
-// SpecsText returns a text that changes if another metadata file gives the ID of a partition spec another meaning.
+// SpecsText returns the JSON of the partition specs, so that callers can detect when another
+// metadata file gives a spec ID a different meaning.
 func (m *ScanMetadata) SpecsText() []byte {
 	return slices.Concat(m.parts.Object.Get("partition-specs"), m.parts.Object.Get("partition-spec"))
 }
@@ -87,7 +88,7 @@ func (m *ScanMetadata) PartitionSpecByID(id int) *iceberg.PartitionSpec {
 	return new(iceberg.NewPartitionSpecID(id, fields...))
 }
 
-// CurrentSnapshot returns the snapshot of main, or nil.
+// CurrentSnapshot returns the main branch's snapshot, or nil.
 func (m *ScanMetadata) CurrentSnapshot() *table.Snapshot {
 	if id, ok := m.parts.CurrentSnapshotID(); ok {
 		return m.SnapshotByID(id)
@@ -101,7 +102,7 @@ func (m *ScanMetadata) SnapshotByID(id int64) *table.Snapshot {
 	if text == nil {
 		return nil
 	}
-	r := metadata.NewReader("snapshot", text) // the members were checked when the snapshot was stored
+	r := metadata.NewReader("snapshot", text) // validated when the snapshot was stored
 	operation, _ := rawjson.AsString(rawjson.Member(r.Object.Get("summary"), "operation"))
 	return &table.Snapshot{
 		SnapshotID:        id,

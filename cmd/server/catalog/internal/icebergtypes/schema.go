@@ -1,5 +1,5 @@
-// Package icebergtypes converts tables of the metadata engine to the types of iceberg-go, which reads their manifests.
-// iceberg-go's own parser refuses some tables that Java can read.
+// Package icebergtypes converts the metadata engine's tables to the types of iceberg-go, which is
+// used to read their manifests. iceberg-go's own parser rejects some tables that Java can read.
 package icebergtypes
 
 import (
@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/schemas"
 )
 
-// Schema converts a schema.
+// Schema converts s to an iceberg-go schema.
 func Schema(s *schemas.Schema) *iceberg.Schema {
 	return iceberg.NewSchemaWithIdentifiers(s.ID, append([]int{}, s.IdentifierFieldIDs...), convertFields(s.Fields)...)
 }
@@ -28,7 +28,7 @@ func convertFields(fields []schemas.Field) []iceberg.NestedField {
 
 func convertDefault(text json.RawMessage) (value any) {
 	if text != nil {
-		_ = json.Unmarshal(text, &value) // fails only for numbers beyond a float64
+		_ = json.Unmarshal(text, &value) // fails only for numbers that overflow a float64
 	}
 	return value
 }
@@ -43,7 +43,7 @@ var simpleTypes = map[schemas.Kind]iceberg.Type{
 	schemas.Unknown: iceberg.UnknownType{}, schemas.Variant: iceberg.VariantType{},
 }
 
-// convertType converts a type. The engine has checked its parameters.
+// convertType converts a type whose parameters the metadata engine has already validated.
 func convertType(t *schemas.Type) iceberg.Type {
 	switch fields := convertFields(t.Fields); t.Kind {
 	case schemas.Struct:

@@ -9,11 +9,11 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// maxLists is the largest number of manifest lists that are searched together.
+// maxLists is the maximum number of manifest lists searched in one batch.
 const maxLists = 256
 
-// HistoryFinder searches all snapshots of a table. Unlike a Finder, it has no time limit, and fails if a manifest is missing.
-// It remembers its results, so a second search reads only new manifests.
+// HistoryFinder searches all snapshots of a table. Unlike a Finder, it has no time limit, and fails
+// if a manifest is missing. It caches its results, so a second search reads only new manifests.
 type HistoryFinder struct{ finder *Finder }
 
 // NewHistoryFinder returns a HistoryFinder.
@@ -23,7 +23,8 @@ func NewHistoryFinder() HistoryFinder {
 	return HistoryFinder{f}
 }
 
-// Find returns an uncovered file of any snapshot, including statistics. An empty text proves that there is no such file.
+// Find returns an uncovered file from any snapshot, including statistics files. An empty result
+// with a nil error proves that there is none.
 func (h HistoryFinder) Find(ctx context.Context, t *tables.Table, scope Scope) (string, error) {
 	parts, err := t.Parts()
 	if err != nil {
@@ -44,7 +45,7 @@ func (h HistoryFinder) Find(ctx context.Context, t *tables.Table, scope Scope) (
 		}
 		lists = append(lists, list)
 	}
-	// The newest snapshot is searched alone, because it has most files of the table.
+	// Search the newest snapshot on its own first, since it has most of the table's files.
 	for count := 1; len(lists) > 0; count = min(maxLists, len(lists)) {
 		found, err := h.finder.newSearch(scope).inLists(ctx, lists[:count])
 		if found != "" || err != nil {

@@ -1,6 +1,8 @@
-// Package outside finds files of a table that are not in its folders, such as those that add_files has imported.
+// Package outside finds files of a table that lie outside its directories, such as those imported
+// by add_files.
 //
-// A [Finder] searches the manifests of the current snapshot, and reads each manifest once. An incomplete search is an error.
+// A [Finder] searches the current snapshot's manifests, reading each one only once. An incomplete
+// search is an error.
 package outside
 
 import (
@@ -20,58 +22,62 @@ import (
 )
 
 const (
-	// timeout limits one search. The next search for the table continues with the remaining manifests.
+	// timeout bounds one search. The next search of the table resumes with the remaining manifests.
 	timeout = 20 * time.Second
-	// maxResults limits the cache. Each result needs about 150 bytes.
+	// maxResults is the size of the cache. Each result takes about 150 bytes.
 	maxResults = 250_000
-	// maxLocation limits the bytes of a result, which a client chooses.
+	// maxLocation is the length at which a cached result is truncated, since clients control it.
 	maxLocation = 512
 	// maxManifests keeps the results of one table well below maxResults.
 	maxManifests = 100_000
-	// maxListSize limits the bytes of a manifest list.
+	// maxListSize is the maximum size of a manifest list in bytes.
 	maxListSize = 32 << 20
-	// maxSearches limits the memory of all searches together. Only one of them can read a large file at a time.
+	// maxSearches limits concurrent searches, to bound their total memory. Only one of them can
+	// read a large file at a time.
 	maxSearches = 16
 )
 
-// Place is the position of a file relative to the folders of a table.
+// Place says where a file is relative to a table's directories.
 type Place int
 
 // The places.
 const (
 	Covered Place = iota
 	Uncovered
-	// OtherStore is for files that other credentials reach, such as those on a local disk.
+	// OtherStore is for files that are accessed with other credentials, such as local files.
 	OtherStore
 )
 
-// Scope describes the folders of a table.
+// Scope describes a table's directories.
 type Scope struct {
-	// Name is equal for equal folders.
+	// Name identifies the set of directories in cache keys.
 	Name string
-	// Place returns the place of a file.
+	// Place classifies a file.
 	Place func(location string) Place
-	// Open returns the storage. Only covered files are read.
+	// Open returns the file IO. Only covered files are read.
 	Open func(ctx context.Context) iceio.IO
 }
 
-// Finder remembers its results, because the files of a table never change. It is safe for concurrent use.
+// Finder searches for uncovered files. It caches its results, because a table's files are
+// immutable. It is safe for concurrent use.
 type Finder struct {
 	results         *lru.Cache[[sha256.Size]byte, string]
 	searches, large *semaphore.Weighted
 	exhaustive      bool // set for a HistoryFinder
-	// running has a channel for each manifest list that a request searches. The channel is closed when that search ends.
+	// running maps each manifest list being searched to a channel that is closed when that search
+	// ends.
 	running sync.Map
 }
 
 // NewFinder returns a Finder.
 func NewFinder() *Finder {
-	results, _ := lru.New[[sha256.Size]byte, string](maxResults) // the count is valid
+	results, _ := lru.New[[sha256.Size]byte, string](maxResults) // fails only for an invalid size
 	return &Finder{results: results, searches: semaphore.NewWeighted(maxSearches), large: semaphore.NewWeighted(1)}
 }
 
-// Find returns an uncovered file of the table's current snapshot, or an empty text if there is no such file. If another attempt
-// can succeed, the error has the kind fault.Unavailable. After any error, the table may have an uncovered file.
+// Find returns an uncovered file in the table's current snapshot, or "" if there is none. If a
+// retry could succeed, the error has kind fault.Unavailable. After any error, the table may have
+// uncovered files.
 func (f *Finder) Find(ctx context.Context, t *tables.Table, scope Scope) (string, error) {
 	found, err := f.findInCurrentSnapshot(ctx, t, scope)
 	isInterrupted := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
@@ -119,8 +125,9 @@ func (f *Finder) findInCurrentSnapshot(ctx context.Context, t *tables.Table, sco
 	return s.inQueue(ctx)
 }
 
-// awaitTurn waits until there is room for a search, and no other request searches the same manifest list. So the many loads of
-// one job read each manifest once, and leave room for other tables.
+// awaitTurn waits until no other request is searching the same manifest list and a search slot is
+// free. That way the many concurrent loads of one job read each manifest once, and leave slots for
+// other tables.
 func (f *Finder) awaitTurn(ctx context.Context, list [sha256.Size]byte) (endTurn func(), _ error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

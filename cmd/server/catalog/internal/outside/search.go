@@ -19,16 +19,18 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/manifests"
 )
 
-// search is one search for an uncovered file. Its methods return that file, or an empty text.
+// search is a single search for an uncovered file. Its methods return that file, or "".
 type search struct {
 	*Finder
 	scope Scope
-	// deadline is the time after which the search begins no further manifest. It is zero for an exhaustive search.
+	// deadline is the time after which no new manifest is started. It is zero for an exhaustive
+	// search.
 	deadline time.Time
-	// unread has the manifests without a known result, and queued has their locations.
+	// unread holds the manifests with no cached result, and queued is the set of their locations.
 	unread []iceberg.ManifestFile
 	queued map[string]bool
-	// hasMissingFile is true if a file does not exist. Somebody may restore it, so the result for its list is not final.
+	// hasMissingFile is true if some file didn't exist. It may be restored, so the result for its
+	// manifest list must not be cached.
 	hasMissingFile bool
 }
 
@@ -40,14 +42,15 @@ func (s *search) keyOf(location string) [sha256.Size]byte {
 	return sha256.Sum256([]byte(s.scope.Name + "\x00\x00" + location))
 }
 
-// lookup returns the result for a manifest or a manifest list, if it is known without reading that file.
+// lookup returns the result for a manifest or manifest list, if it is known without reading the
+// file.
 func (s *search) lookup(location string) (found string, isKnown bool) {
 	place := s.scope.Place(location)
 	if place == Uncovered {
 		return location, true
 	}
 	if place == OtherStore {
-		return "", !s.exhaustive // an exhaustive search fails when it reads the file
+		return "", !s.exhaustive // an exhaustive search fails when it tries to read the file
 	}
 	return s.results.Get(s.keyOf(location))
 }
@@ -77,7 +80,7 @@ func (s *search) inLists(ctx context.Context, lists []string) (string, error) {
 		return found, err
 	}
 
-	if found == "" || len(unread) == 1 { // otherwise it is unknown which lists have the file
+	if found == "" || len(unread) == 1 { // otherwise we can't tell which lists have the file
 		for _, list := range unread {
 			s.remember(list, found)
 		}
@@ -106,7 +109,8 @@ func (s *search) queueLists(ctx context.Context, lists []string) (found string, 
 	return "", nil
 }
 
-// queue looks up the results of manifests, and leaves the others to inQueue.
+// queue returns the first cached hit among the manifests, and queues those without a cached result
+// for inQueue.
 func (s *search) queue(list []iceberg.ManifestFile) string {
 	for _, manifest := range list {
 		found, isKnown := s.lookup(manifest.FilePath())
@@ -122,7 +126,8 @@ func (s *search) queue(list []iceberg.ManifestFile) string {
 	return ""
 }
 
-// inQueue searches the queued manifests. The deadline never interrupts a manifest, so each search makes progress.
+// inQueue searches the queued manifests. The deadline is checked only between manifests, so every
+// search makes progress.
 func (s *search) inQueue(ctx context.Context) (string, error) {
 	files := readahead.New(s.scope.Open(ctx), snapshots.SmallManifests(s.unread))
 	defer files.Close()
@@ -140,7 +145,8 @@ func (s *search) inQueue(ctx context.Context) (string, error) {
 }
 
 func (s *search) inManifest(ctx context.Context, files iceio.IO, manifest iceberg.ManifestFile) (string, error) {
-	found, isKnown := s.lookup(manifest.FilePath()) // the search for another snapshot may have been faster
+	// A search of another snapshot may have read this manifest in the meantime.
+	found, isKnown := s.lookup(manifest.FilePath())
 	limits := manifests.Limits{Size: manifests.MaxSize, Records: manifests.MaxRecords}
 	exists, err := s.read(ctx, files, manifest.FilePath(), limits, func(plain io.Reader) (err error) {
 		if !isKnown {
@@ -176,12 +182,12 @@ func (s *search) inEntries(ctx context.Context, manifest iceberg.ManifestFile, p
 	return "", ctx.Err()
 }
 
-// read calls parse with the decompressed content of a file. A file that certainly does not exist leads no client to other files,
-// so it is an error only in an exhaustive search.
+// read calls parse with a file's decompressed content. A file that is definitely missing can't lead
+// a client to other files, so it is an error only in an exhaustive search.
 func (s *search) read(ctx context.Context, files iceio.IO, location string, limits manifests.Limits, parse func(io.Reader) error) (exists bool, err error) {
 	isLarge := false
 	defer func() {
-		if value := recover(); value != nil { // iceberg-go panics for some damaged files
+		if value := recover(); value != nil { // iceberg-go panics on some corrupt files
 			err = fmt.Errorf("decode: %v", value)
 		}
 		if isLarge {

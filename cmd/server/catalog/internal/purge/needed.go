@@ -11,10 +11,12 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// NeededFiles calls check with the files that the readers of a table's snapshots need, in several batches. It returns the
-// first error of check. Unlike [Table], it omits older metadata files, and the files that a manifest marks as deleted.
+// NeededFiles calls check with batches of the files that are needed to read a table's snapshots,
+// and returns check's first error. Unlike [Table], it omits older metadata files and files that a
+// manifest marks as deleted.
 //
-// A file comes before the files that it refers to. So check decides whether a missing manifest matters.
+// Each file is reported before the files it references, so check decides whether a missing manifest
+// matters.
 func NeededFiles(ctx context.Context, t *tables.Table, files iceio.IO, check func(locations []string) error) (err error) {
 	defer recoverFromDecoder(t, &err)
 	s, err := t.Parts()

@@ -1,4 +1,5 @@
-// Package purge finds the files of a dropped table.
+// Package purge enumerates a table's files: [Table] for deleting them, and [NeededFiles] for
+// verifying that they still exist.
 package purge
 
 import (
@@ -27,24 +28,27 @@ const (
 	purgeBatch = 10_000
 	// maxManifests is the maximum number of manifests in a table.
 	maxManifests = 1_000_000
-	// maxManifestPaths limits the bytes of their locations together.
+	// maxManifestPaths limits the total size of the manifests' locations, in bytes.
 	maxManifestPaths = 128 << 20
-	// maxPath is the length of the longest location in bytes. No storage has a file with a longer one.
+	// maxPath is the maximum length of a location in bytes. No storage supports longer ones.
 	maxPath = 8 << 10
-	// largeFileWork is the reservation for a large manifest or manifest list. By default, no request reserves more.
+	// largeFileWork is the memory reserved for a large manifest or manifest list. By default, no
+	// request reserves more.
 	largeFileWork = work.DefaultLimit / 4
 )
 
-// Table calls remove with all files of a dropped table, in several batches. It never removes a folder, because another
-// table may use it. If the property gc.enabled is false, other tables may use the data files, so they remain.
+// Table calls remove with batches of all files of a dropped table. It never removes directories,
+// which another table may use. If gc.enabled is false, it keeps the data files, since other tables
+// may reference them.
 //
-// A file is removed only after all files that it refers to, so that a failed purge can be repeated. Data files and delete
-// files come first, then manifests, then manifest lists, older metadata files and statistics. The metadata file comes last.
-// If remove returns an error, Table ends before the next of these steps.
+// A file is removed only after everything it references, so that a failed purge can be retried. The
+// order is data and delete files; manifests; manifest lists, older metadata files and statistics;
+// and finally the metadata file. If remove returns an error, Table stops before the next of these
+// steps.
 //
-// Table ignores manifests that are missing, or in a location that the catalog may not read. For any other error in
-// reading a manifest it fails, because it cannot find the data files without the manifest. It calls onSkip once for
-// each reason why files may remain.
+// Table skips manifests that are missing or in a location that the catalog may not read. Any other
+// error reading a manifest is fatal, because its data files couldn't be found without it. onSkip is
+// called once for each reason that files may be left behind.
 func Table(ctx context.Context, t *tables.Table, files iceio.IO, onSkip func(reason string), remove func(locations []string) error) (err error) {
 	defer recoverFromDecoder(t, &err)
 	s, err := t.Parts()
@@ -88,14 +92,16 @@ func Table(ctx context.Context, t *tables.Table, files iceio.IO, onSkip func(rea
 	return remove([]string{t.MetadataLocation})
 }
 
-// recoverFromDecoder turns a panic into an error, because iceberg-go panics for some damaged manifests. It must be deferred.
+// recoverFromDecoder converts a panic to an error, because iceberg-go panics on some corrupt
+// manifests. It must be deferred.
 func recoverFromDecoder(t *tables.Table, err *error) {
 	if value := recover(); value != nil {
 		*err = fmt.Errorf("table metadata %s: a manifest cannot be decoded: %v", t.MetadataLocation, value)
 	}
 }
 
-// snapshotManifests returns the manifests of a snapshot. In format version 1, it may name them instead of a manifest list.
+// snapshotManifests returns a snapshot's manifests. A v1 snapshot may list them inline instead of
+// in a manifest list.
 func snapshotManifests(ctx context.Context, id int64, snapshot rawjson.Value, files iceio.IO) (found []iceberg.ManifestFile, _ error) {
 	if list := snapshots.ManifestList(snapshot); list != "" {
 		limits := manifests.Limits{Size: manifests.MaxSize, Records: maxManifests, Retained: true}
@@ -108,8 +114,9 @@ func snapshotManifests(ctx context.Context, id int64, snapshot rawjson.Value, fi
 	return snapshots.EmbeddedManifests(id, snapshot)
 }
 
-// decode calls parse with the decompressed content of an Avro file, which it reads block by block. If the file needs much memory,
-// decode waits for room in the limit for work, and may call parse again.
+// decode calls parse with the decompressed content of an Avro file, which it streams block by
+// block. If the file needs a lot of memory, decode waits for room under the work limit, and may
+// call parse again.
 func decode(ctx context.Context, files iceio.IO, location string, limits manifests.Limits, parse func(plain io.Reader) error) error {
 	_, release, err := work.Hold(ctx, func(ctx context.Context) (struct{}, error) {
 		limits.BeforeLarge = func() error { return work.Reserve(ctx, largeFileWork) }
@@ -141,7 +148,8 @@ func manifestLists(s *tables.Parts) (lists []string) {
 	return lists
 }
 
-// allManifests returns the manifests of all snapshots without duplicates. It calls skip for a list that is unreadable.
+// allManifests returns the distinct manifests of all snapshots. It calls skip for each unreadable
+// manifest list.
 func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO, skip func(error)) (found []iceberg.ManifestFile, _ error) {
 	ahead := readahead.New(files, manifestLists(s))
 	defer ahead.Close()
@@ -175,20 +183,21 @@ func allManifests(ctx context.Context, s *tables.Parts, files iceio.IO, skip fun
 	return found, nil
 }
 
-// isUnreadable reports whether err means that a manifest is missing, or in a location that the catalog may not read. A purge
-// then cannot remove the files that the manifest lists.
+// isUnreadable reports whether err means that a manifest is missing or in a location that the
+// catalog may not read. A purge then can't remove the files it lists.
 func isUnreadable(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, files.ErrInvalidLocation)
 }
 
-// fileBatcher collects the locations of files, and passes them to process when there are purgeBatch of them. It omits duplicates.
+// fileBatcher collects file locations and passes them to process in batches of purgeBatch, dropping
+// duplicates within a batch.
 type fileBatcher struct {
 	process func(locations []string) error
 	paths   []string
 	seen    map[string]bool
-	// omitsDeleted is true if the entries of a manifest that are marked as deleted do not count.
+	// omitsDeleted says whether to skip manifest entries that are marked as deleted.
 	omitsDeleted bool
-	// err is the first error of process.
+	// err is the first error from process.
 	err error
 }
 
@@ -204,13 +213,12 @@ func (f *fileBatcher) add(paths ...string) {
 	}
 }
 
-// finishStep processes the remaining files, and returns the first error of process.
+// finishStep flushes the remaining files and returns the first error from process.
 func (f *fileBatcher) finishStep() error {
 	f.processCollected()
 	return f.err
 }
 
-// processCollected processes the files that were added since its last call.
 func (f *fileBatcher) processCollected() {
 	if len(f.paths) == 0 {
 		return
@@ -222,8 +230,8 @@ func (f *fileBatcher) processCollected() {
 	clear(f.seen)
 }
 
-// addListedFiles adds the files that a manifest lists. A purge includes entries marked as deleted, because their files exist
-// as long as the snapshot does.
+// addListedFiles adds the files that a manifest lists. A purge includes entries marked as deleted,
+// because their files exist as long as the snapshot does.
 func (f *fileBatcher) addListedFiles(ctx context.Context, manifest iceberg.ManifestFile, files iceio.IO) error {
 	limits := manifests.Limits{Size: manifests.MaxSize, Records: manifests.MaxRecords}
 	err := decode(ctx, files, manifest.FilePath(), limits, func(plain io.Reader) error {

@@ -9,19 +9,22 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/readahead"
 )
 
-// Reader is a storage that expects its files to be opened in a known order. It is not safe for concurrent use.
+// Reader is a file IO that prefetches files, which it expects to be opened in a known order. It is
+// not safe for concurrent use.
 type Reader struct {
 	iceio.IO
 	ahead *readahead.Reader[iceio.File]
 }
 
-// New returns a Reader for files that the caller will open in this order. It sends no request before the first call of Open.
+// New returns a Reader for the given locations, in the order that the caller will open them.
+// Nothing is fetched until the first call to Open.
 func New(files iceio.IO, locations []string) *Reader {
 	open := func(location string) (iceio.File, error) { return files.Open(location) }
 	return &Reader{IO: files, ahead: readahead.New(open, locations)}
 }
 
-// Open returns a file that supports only Read, Stat and Close. If it is not the next expected file, Open requests it now.
+// Open returns a file that supports only Read, Stat and Close. A file other than the next expected
+// one is fetched on demand.
 func (r *Reader) Open(location string) (iceio.File, error) {
 	file, content, err := r.ahead.Open(location)
 	if err != nil {
@@ -30,10 +33,10 @@ func (r *Reader) Open(location string) (iceio.File, error) {
 	return startedFile{file, content}, nil
 }
 
-// Close waits for the downloads that the caller has not used, and closes them.
+// Close waits for any prefetches that the caller didn't use, and closes them.
 func (r *Reader) Close() { r.ahead.Close() }
 
-// startedFile is a file with its start in memory.
+// startedFile is a file whose first bytes have been prefetched.
 type startedFile struct {
 	iceio.File
 	content io.Reader

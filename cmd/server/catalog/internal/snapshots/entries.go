@@ -8,16 +8,17 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// NewEntryReader returns the reader for the entries of a manifest, whose content is in file.
+// NewEntryReader returns a reader for the entries of manifest, whose content is in file.
 //
-// ClickHouse leaves the key "content" out of the header, and iceberg-go refuses such a file. Java reads it, because the
-// manifest list has the same information. So that value goes to the start of the header, where the file's own value replaces it.
+// ClickHouse omits the "content" key from the header, and iceberg-go rejects such files. Java
+// accepts them, because the manifest list has the same information. NewEntryReader therefore
+// prepends the list's value to the header, where the file's own value overrides it if present.
 func NewEntryReader(manifest iceberg.ManifestFile, file io.Reader) (*iceberg.ManifestReader, error) {
 	start := make([]byte, len("Obj\x01"))
 	if _, err := io.ReadFull(file, start); err != nil {
 		return nil, err
 	}
-	start = binary.AppendVarint(start, 1) // a block of Avro's map with one pair
+	start = binary.AppendVarint(start, 1) // an Avro map block with one pair
 	for _, text := range []string{"content", manifest.ManifestContent().String()} {
 		start = binary.AppendVarint(start, int64(len(text)))
 		start = append(start, text...)

@@ -9,13 +9,15 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/rawjson"
 )
 
-// ManifestList returns the location of a snapshot's manifest list, or an empty text.
+// ManifestList returns the location of a snapshot's manifest list, or "" if it has none.
 func ManifestList(snapshot rawjson.Value) string {
-	list, _ := rawjson.AsString(rawjson.Member(snapshot, "manifest-list")) // another value names no file
+	// A value that isn't a string names no file.
+	list, _ := rawjson.AsString(rawjson.Member(snapshot, "manifest-list"))
 	return list
 }
 
-// EmbeddedManifests returns the manifests that a snapshot of format version 1 can name instead of a manifest list.
+// EmbeddedManifests returns the manifests that a v1 snapshot lists inline instead of in a manifest
+// list.
 func EmbeddedManifests(id int64, snapshot rawjson.Value) (found []iceberg.ManifestFile, _ error) {
 	embedded := rawjson.Member(snapshot, "manifests")
 	if embedded == nil {
@@ -28,14 +30,14 @@ func EmbeddedManifests(id int64, snapshot rawjson.Value) (found []iceberg.Manife
 	return found, err
 }
 
-// WithoutSummaries returns a manifest with only the fields that reading it needs.
+// WithoutSummaries returns a copy of m with only the fields needed to read the manifest.
 func WithoutSummaries(m iceberg.ManifestFile) iceberg.ManifestFile {
 	return iceberg.NewManifestFile(m.Version(), strings.Clone(m.FilePath()), m.Length(), m.PartitionSpecID(), m.SnapshotID()).
 		Content(m.ManifestContent()).SequenceNum(m.SequenceNum(), m.MinSequenceNum()).Build()
 }
 
-// SmallManifests returns the locations of the manifests that are worth an early download. The others take longer to decode than
-// an object store takes to respond.
+// SmallManifests returns the locations of the manifests that are worth prefetching. Larger ones
+// take longer to decode than an object store takes to respond.
 func SmallManifests[M iceberg.ManifestFile](all []M) (locations []string) {
 	const maxSize = 256 << 10
 	for _, m := range all {

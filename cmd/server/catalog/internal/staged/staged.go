@@ -1,4 +1,5 @@
-// Package staged stores the names of the tables that are staged and not committed yet. It reserves no name.
+// Package staged tracks the names of tables that are staged but not yet committed. It doesn't
+// reserve those names.
 package staged
 
 import (
@@ -15,21 +16,22 @@ import (
 )
 
 const (
-	// lifetime is the time after which the job that has staged a table has probably failed.
+	// lifetime is how long a name is kept. After that, the job that staged the table has probably
+	// failed.
 	lifetime = 24 * time.Hour
 	// maxRemoved limits the rows that one request removes.
 	maxRemoved = 16
-	// isCurrent is the condition for the rows of a name that have not expired.
+	// isCurrent is the SQL condition for a name's unexpired rows.
 	isCurrent = "name_hash = ? AND expires_at > ?"
 )
 
-// row is one staging of a name. Several clients can stage the same name.
+// row records one staging of a name. Several clients can stage the same name.
 type row struct {
 	bun.BaseModel `bun:"table:iceberg_staged_names"`
 
 	ID        string `bun:"id,pk"`
 	NameHash  string `bun:"name_hash"`
-	ExpiresAt int64  `bun:"expires_at"` // in milliseconds since 1970
+	ExpiresAt int64  `bun:"expires_at"` // Unix milliseconds
 }
 
 func hashOf(n *database.Namespace, name string) string {
@@ -54,7 +56,7 @@ func Remove(ctx context.Context, tx *database.Tx, n *database.Namespace, name st
 	return removeWhere(ctx, tx, isCurrent, hashOf(n, name), now.UnixMilli())
 }
 
-// Exists reports whether a table with a name is staged.
+// Exists reports whether the named table is staged.
 func Exists(ctx context.Context, db bun.IDB, n *database.Namespace, name string, now time.Time) (bool, error) {
 	exists, err := db.NewSelect().Model((*row)(nil)).Where(isCurrent, hashOf(n, name), now.UnixMilli()).Exists(ctx)
 	if err != nil {
@@ -63,7 +65,8 @@ func Exists(ctx context.Context, db bun.IDB, n *database.Namespace, name string,
 	return exists, nil
 }
 
-// removeWhere deletes by the primary key, because MySQL may lock a range of any other index.
+// removeWhere deletes up to maxRemoved matching rows. It deletes by primary key, because MySQL may
+// take gap locks on any other index.
 func removeWhere(ctx context.Context, tx *database.Tx, condition string, args ...any) error {
 	db, err := tx.Begin()
 	if err != nil {
@@ -73,7 +76,7 @@ func removeWhere(ctx context.Context, tx *database.Tx, condition string, args ..
 	if err := db.NewSelect().Model((*row)(nil)).Column("id").Where(condition, args...).Limit(maxRemoved).Scan(ctx, &ids); err != nil {
 		return tx.WrapError("read the names of staged tables", err)
 	}
-	for _, id := range slices.Sorted(slices.Values(ids)) { // the common order prevents deadlocks
+	for _, id := range slices.Sorted(slices.Values(ids)) { // a consistent order prevents deadlocks
 		if _, err := db.NewDelete().Table("iceberg_staged_names").Where("id = ?", id).Exec(ctx); err != nil {
 			return tx.WrapError("remove the name of a staged table", err)
 		}
