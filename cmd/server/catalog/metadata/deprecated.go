@@ -1,4 +1,4 @@
-// Package metadata forwards to the common parts of the library's metadata engine.
+// Package metadata forwards to the shared parts of the library's metadata engine.
 //
 // Deprecated: Use package [github.com/onceberg/onceberg/metadata].
 package metadata
@@ -17,7 +17,7 @@ type Step[S any] = metadata.Step[S]
 // StepParser reads the arguments of a step and returns the function for [Step.Run].
 type StepParser[S any] = metadata.StepParser[S]
 
-// CreateRequest has the common part of the requests to create a table and a view.
+// CreateRequest holds the fields shared by the requests to create a table and a view.
 type CreateRequest = metadata.CreateRequest
 
 // List is a list in metadata, such as the schemas or the snapshots.
@@ -26,19 +26,20 @@ type List[ID comparable] = metadata.List[ID]
 // Item is an element of a list.
 type Item[ID comparable] = metadata.Item[ID]
 
-// NumberedList is a list in which the catalog assigns the IDs: schemas, partition specs, sort orders, view versions.
+// NumberedList is a list whose IDs the catalog assigns: schemas, partition specs, sort orders or
+// view versions.
 type NumberedList = metadata.NumberedList
 
-// Reader reads the members of a JSON object.
+// Reader reads the fields of a JSON object.
 type Reader = metadata.Reader
 
-// State is the common part of the metadata of a table and a view, while a request changes it.
+// State is the metadata common to tables and views, while a request is changing it.
 type State = metadata.State
 
-// Identity has the UUID and the location of a table or view.
+// Identity holds the UUID and location of a table or view.
 type Identity = metadata.Identity
 
-// WithArgument returns the parser for a requirement or update that has one argument, called name.
+// WithArgument returns the parser for a requirement or update with a single named argument.
 func WithArgument[S, T any](
 	name string, read func(rawjson.Value) (T, error), run func(state S, argument T) error, oldNames ...string,
 ) StepParser[S] {
@@ -50,15 +51,15 @@ func ParseCommit[S any](noun string, body []byte, requirements, updates map[stri
 	return metadata.ParseCommit(noun, body, requirements, updates)
 }
 
-// ReadCreateRequest reads the common part of a request.
+// ReadCreateRequest reads the fields of a [CreateRequest].
 func ReadCreateRequest(r *Reader) CreateRequest { return metadata.ReadCreateRequest(r) }
 
-// ReadList reads the list in the optional member name.
+// ReadList reads the list in the named optional field.
 func ReadList[ID comparable](r *Reader, name, idName string, readID func(rawjson.Value) (ID, error)) *List[ID] {
 	return metadata.ReadList(r, name, idName, readID)
 }
 
-// ReadNumberedList reads the list in the optional member name.
+// ReadNumberedList reads the list in the named optional field.
 func ReadNumberedList(r *Reader, name, idName string) *NumberedList {
 	return metadata.ReadNumberedList(r, name, idName)
 }
@@ -69,25 +70,25 @@ func NewReader(noun string, text rawjson.Value) *Reader { return metadata.NewRea
 // ReadRequest validates a request body and returns a reader of its object.
 func ReadRequest(noun string, body []byte) *Reader { return metadata.ReadRequest(noun, body) }
 
-// Read reads a required member with a function such as [rawjson.AsInt64].
+// Read reads a required field with a function such as [rawjson.AsInt64].
 func Read[T any](r *Reader, name string, read func(rawjson.Value) (T, error)) T {
 	return metadata.Read(r, name, read)
 }
 
-// ReadOr reads an optional member, or returns a default.
+// ReadOr reads an optional field, or returns defaultValue.
 func ReadOr[T any](r *Reader, name string, read func(rawjson.Value) (T, error), defaultValue T) T {
 	return metadata.ReadOr(r, name, read, defaultValue)
 }
 
-// ReadOptional reads an optional member, or returns nil.
+// ReadOptional reads an optional field, or returns nil.
 func ReadOptional[T any](r *Reader, name string, read func(rawjson.Value) (T, error)) *T {
 	return metadata.ReadOptional(r, name, read)
 }
 
-// WithoutNulls removes members that are null.
+// WithoutNulls removes null fields.
 func WithoutNulls(text rawjson.Value) (rawjson.Value, error) { return metadata.WithoutNulls(text) }
 
-// ReadState reads the common members.
+// ReadState reads the fields common to tables and views.
 func ReadState(r *Reader, uuidName string) State { return metadata.ReadState(r, uuidName) }
 
 // ReadIdentity reads the UUID and the location in a metadata file.
@@ -95,5 +96,5 @@ func ReadIdentity(metadataLocation string, text []byte, uuidName string) (*Ident
 	return metadata.ReadIdentity(metadataLocation, text, uuidName)
 }
 
-// FileError adds the location of a metadata file to an error in reading it.
+// FileError annotates an error from reading a metadata file with the file's location.
 func FileError(location string, err error) error { return metadata.FileError(location, err) }

@@ -13,7 +13,7 @@ type Kind = fault.Kind
 // Error is an error with a kind and a message for the client.
 type Error = fault.Error
 
-// New returns an error with a message in the format of [fmt.Errorf].
+// New returns an error whose message is formatted as by [fmt.Errorf].
 func New(kind Kind, format string, args ...any) error { return fault.New(kind, format, args...) }
 
 // Wrap returns an error with a cause that the client must not see.
@@ -21,7 +21,7 @@ func Wrap(cause error, kind Kind, format string, args ...any) error {
 	return fault.Wrap(cause, kind, format, args...)
 }
 
-// Is reports whether err is, or wraps, an error of the kind.
+// Is reports whether err is, or wraps, an error of the given kind.
 func Is(err error, kind Kind) bool { return fault.Is(err, kind) }
 
 // The kinds of errors.

@@ -16,11 +16,12 @@ import (
 // Anywhere allows all locations in [Store.AllowOnly].
 const Anywhere = "*"
 
-// ErrNotAllowed is the cause of errors for locations that [Store.AllowOnly] excludes.
+// ErrNotAllowed is wrapped by errors for locations that [Store.AllowOnly] excludes.
 var ErrNotAllowed = fmt.Errorf("%w: it is outside of the locations that this catalog may use (the warehouse and the setting catalog.locations)", ErrInvalidLocation)
 
-// AllowOnly restricts the store to files in the given folders. Otherwise, clients could make the server read and delete
-// any file. Links must also lead to a file in one of the folders. Call it before using the store.
+// AllowOnly restricts the store to files in the given directories. Without it, clients could make
+// the server read and delete any file. Symbolic links must also resolve into one of the
+// directories. Call it before using the store.
 func (s *Store) AllowOnly(dirs ...string) error {
 	if len(dirs) == 0 {
 		return errors.New("the list of allowed locations is empty")
@@ -39,7 +40,8 @@ func (s *Store) AllowOnly(dirs ...string) error {
 	return nil
 }
 
-// CheckLocation returns an error if a location is invalid or not allowed. It ignores errors of the file system.
+// CheckLocation returns an error if a location is invalid or not allowed. It ignores file system
+// errors.
 func (s *Store) CheckLocation(location string) error {
 	if _, err := s.parseAllowed(location); errors.Is(err, ErrInvalidLocation) {
 		return err
@@ -47,7 +49,7 @@ func (s *Store) CheckLocation(location string) error {
 	return nil
 }
 
-// parseAllowed parses a location. It returns an error if the location is not allowed.
+// parseAllowed parses a location and checks that it is allowed.
 func (s *Store) parseAllowed(location string) (parsedLocation, error) {
 	parsed, err := parseLocation(location)
 	if err != nil || s.allowed == nil {
@@ -74,13 +76,13 @@ func (s *Store) parseAllowed(location string) (parsedLocation, error) {
 	return parsed, fmt.Errorf("%w: %q is a link to %s", ErrNotAllowed, location, file.path)
 }
 
-// contains reports whether a file is in a folder or is the folder itself. Both locations must be normalized.
+// contains reports whether file is dir or is inside it. Both must be normalized.
 func contains(dir, file parsedLocation) bool {
 	return dir.bucket == file.bucket &&
 		(dir.path == file.path || strings.HasPrefix(file.path, strings.TrimSuffix(dir.path, "/")+"/"))
 }
 
-// followLinks replaces the symbolic links in a path by their targets. The last parts of the path need not exist.
+// followLinks resolves the symbolic links in path, whose trailing elements need not exist.
 func followLinks(path string) (string, error) {
 	missing := ""
 	for {
@@ -89,7 +91,7 @@ func followLinks(path string) (string, error) {
 			return filepath.Join(target, missing), nil
 		}
 		if !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR) {
-			_, cause := os.Stat(path) // the error of EvalSymlinks for a loop of links has no code
+			_, cause := os.Stat(path) // EvalSymlinks returns no errno for a symlink loop
 			return "", cmp.Or(cause, err)
 		}
 		if _, err := os.Lstat(path); err == nil {
@@ -99,9 +101,9 @@ func followLinks(path string) (string, error) {
 	}
 }
 
-// Resolve returns the canonical location of a file: the path without symbolic links, or the URI of an object. If the target
-// of a link does not exist, Resolve does not follow links. Repeated slashes count as one, because some object stores
-// ignore them.
+// Resolve returns the canonical form of a location: a path with symbolic links resolved, or an
+// object's URI. If a link's target doesn't exist, links are left unresolved. Repeated slashes are
+// collapsed, because some object stores ignore them.
 func (s *Store) Resolve(location string) (string, error) {
 	file, err := parseLocation(location)
 	if err != nil {
@@ -117,7 +119,7 @@ func (s *Store) Resolve(location string) (string, error) {
 	return file.path, nil
 }
 
-// ParentFolder returns the folder that contains a file. The location must come from [Store.Resolve].
+// ParentFolder returns the directory that contains a location returned by [Store.Resolve].
 func ParentFolder(resolved string) string {
 	if all := ParentFolders(resolved); len(all) > 0 {
 		return all[0]
@@ -125,8 +127,8 @@ func ParentFolder(resolved string) string {
 	return resolved
 }
 
-// ParentFolders returns the folder of a file, the folder that contains this folder, and so on. The location must come from
-// [Store.Resolve].
+// ParentFolders returns all ancestor directories of a location returned by [Store.Resolve],
+// innermost first.
 func ParentFolders(resolved string) []string {
 	bucket := ""
 	if start := strings.Index(resolved, "://") + len("://"); !strings.HasPrefix(resolved, "/") {
@@ -138,7 +140,7 @@ func ParentFolders(resolved string) []string {
 		file = path.Dir(file)
 		dirs = append(dirs, bucket+file)
 	}
-	if bucket != "" && len(dirs) > 0 { // the bucket itself has no slash at the end
+	if bucket != "" && len(dirs) > 0 { // the bucket root has no trailing slash
 		dirs[len(dirs)-1] = bucket
 	}
 	return dirs

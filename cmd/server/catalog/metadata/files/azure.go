@@ -38,12 +38,13 @@ func init() {
 	}
 }
 
-// azurePreserves is for [keyedBucket]. Azure reads a backslash as a slash, and refuses control characters.
+// azurePreserves implements keyedBucket.preserves. Azure treats a backslash as a slash, and rejects
+// control characters.
 func azurePreserves(_ context.Context, key string) (bool, error) {
 	return !forbiddenInAzure.MatchString(key), nil
 }
 
-// azureBucket is a container in Azure.
+// azureBucket is an Azure container.
 type azureBucket struct{ client *container.Client }
 
 func (b azureBucket) get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error) {
@@ -100,7 +101,7 @@ func orZero[T any](pointer *T) (value T) {
 	return value
 }
 
-// azureError converts an error of Azure's SDK to an error of a bucket.
+// azureError maps an Azure SDK error to a bucket error.
 func azureError(err error) error {
 	response, responded := errors.AsType[*azcore.ResponseError](err)
 	switch {
@@ -110,7 +111,8 @@ func azureError(err error) error {
 		return fs.ErrNotExist
 	case bloberror.HasCode(err, bloberror.ContainerNotFound):
 		return objects.ErrNoBucket
-	case bloberror.HasCode(err, bloberror.InvalidResourceName, bloberror.InvalidURI, bloberror.OutOfRangeInput): // the last is for a name's length
+	// OutOfRangeInput is returned for a name of invalid length.
+	case bloberror.HasCode(err, bloberror.InvalidResourceName, bloberror.InvalidURI, bloberror.OutOfRangeInput):
 		return errInvalidName
 	case bloberror.HasCode(err, bloberror.BlobAlreadyExists, bloberror.ConditionNotMet):
 		return fs.ErrExist

@@ -7,14 +7,15 @@ import (
 	"strings"
 )
 
-// storedFileKey marks the context of [Store.ReadStored].
+// storedFileKey is the context key that marks calls made by [Store.ReadStored].
 type storedFileKey struct{}
 
 var dotSegment = regexp.MustCompile(`(^|[/\\])\.\.?[/\\]`)
 
-// preserves is for [keyedBucket]. SeaweedFS reads a backslash as a slash, but AWS and MinIO do not. So at another endpoint than that of AWS,
-// a key with a backslash may be a second name for the file of another table. It is safe if the store has listed such a key, or if
-// it belongs to a table that the catalog already has.
+// preserves implements keyedBucket.preserves. SeaweedFS treats a backslash as a slash, while AWS
+// and MinIO don't, so on a custom endpoint a key with a backslash may alias another table's file.
+// Such a key is safe if the store has been seen to list one, or if it belongs to a table that is
+// already in the catalog.
 func (b *s3Bucket) preserves(ctx context.Context, key string) (preserved bool, err error) {
 	prefix := key[:strings.IndexByte(key, '\\')+1]
 	if prefix == "" || b.client.Options().BaseEndpoint == nil || b.preservesBackslashes.Load() || b.belongsToStoredTable(ctx, key) {
@@ -28,15 +29,17 @@ func (b *s3Bucket) preserves(ctx context.Context, key string) (preserved bool, e
 	return preserved, err
 }
 
-// belongsToStoredTable reports whether all backslashes of a key are in the folder of a table or view that the catalog already has.
-// Earlier releases have accepted such folders on every store, and their tables must keep working. The catalog reads the stored
-// metadata file of a table before it uses any other file of that table, so this read is what records the folder.
+// belongsToStoredTable reports whether all of key's backslashes lie within the directory of a table
+// or view that is already in the catalog. Earlier releases accepted such directories on every
+// store, and those tables must keep working. The catalog reads a table's stored metadata file
+// before any of its other files, so that read is what records the directory.
 func (b *s3Bucket) belongsToStoredTable(ctx context.Context, key string) bool {
-	if dotSegment.MatchString(key) { // it could lead out of the allowed locations
+	if dotSegment.MatchString(key) { // could escape the allowed locations
 		return false
 	}
 	if ctx.Value(storedFileKey{}) != nil {
-		if dir, name := path.Split(key); !strings.Contains(name, `\`) { // otherwise the folder may be far above the table
+		// If the name has a backslash too, dir may be far above the table.
+		if dir, name := path.Split(key); !strings.Contains(name, `\`) {
 			b.storedDirs.Store(strings.TrimSuffix(strings.TrimSuffix(dir, "/"), "/metadata"), true)
 		}
 		return true

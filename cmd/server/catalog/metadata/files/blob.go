@@ -15,14 +15,15 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/objects"
 )
 
-// The build tags gcs and azure replace these functions with versions that use the SDKs, which have exact keys and
-// error codes. The SDKs are too large for every build.
+// The gcs and azure build tags replace these constructors with ones that use the native SDKs, which
+// give exact keys and error codes. The SDKs are too large to include in every build.
 var newGCSBucket, newAzureBucket = newBlobBucket, newBlobBucket
 
-// maxKeyLength is the length above which a key is refused: in bytes by Google Cloud Storage, and in characters by Azure.
+// maxKeyLength is the maximum key length: in bytes for Google Cloud Storage, and in characters for
+// Azure.
 const maxKeyLength = 1024
 
-// blobBucket is a bucket behind the Go Cloud Development Kit.
+// blobBucket is a bucket accessed through the Go Cloud Development Kit (Go CDK).
 type blobBucket struct{ client *blob.Bucket }
 
 func newBlobBucket(client *blob.Bucket, _ string) bucket { return blobBucket{client} }
@@ -47,7 +48,7 @@ func (b blobBucket) create(ctx context.Context, key string, content []byte) erro
 	if utf8.RuneCountInString(key) > maxKeyLength {
 		return errInvalidName
 	}
-	// With a buffer for the whole content, the upload is one request.
+	// Buffering the whole content makes the upload a single request.
 	if err := b.client.WriteAll(ctx, key, content, &blob.WriterOptions{IfNotExist: true, BufferSize: len(content) + 1}); err != nil {
 		return blobError(err)
 	}
@@ -75,8 +76,9 @@ func (b blobBucket) hasObjects(ctx context.Context, prefix string, counts func(s
 	}
 }
 
-// blobError converts an error by the portable code of the kit. This code is NotFound also for a failure of DNS in Azure, and
-// for a 403 of Google Cloud Storage. Only the first can be recognised without the SDK.
+// blobError maps an error by its portable Go CDK code. That code is also NotFound for a DNS failure
+// on Azure and for a 403 from Google Cloud Storage; only the former can be detected without the
+// SDK.
 func blobError(err error) error {
 	if _, isNetwork := errors.AsType[net.Error](err); isNetwork {
 		return objects.Unknown(err)

@@ -17,32 +17,34 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
-// bucket is the client of a bucket in an object store. Its errors are fs.ErrNotExist, fs.ErrExist, fs.ErrPermission,
-// objects.ErrNoBucket or errInvalidName only if the store has responded with its code for them.
+// bucket is a client for one object store bucket. It returns fs.ErrNotExist, fs.ErrExist,
+// fs.ErrPermission, objects.ErrNoBucket or errInvalidName only if the store responded with the
+// corresponding error code.
 type bucket interface {
-	// get returns the content of an object from an offset on. The info is valid for the offset 0.
+	// get returns an object's content starting at offset. The FileInfo is valid only for offset 0.
 	get(ctx context.Context, key string, offset int64) (io.ReadCloser, fs.FileInfo, error)
 	head(ctx context.Context, key string) (fs.FileInfo, error)
-	// create returns fs.ErrExist instead of replacing an object.
+	// create returns fs.ErrExist instead of overwriting an object.
 	create(ctx context.Context, key string, content []byte) error
 	remove(ctx context.Context, key string) error
-	// hasObjects reports whether an object counts whose key begins with prefix.
+	// hasObjects reports whether counts returns true for any key with the given prefix.
 	hasObjects(ctx context.Context, prefix string, counts func(name string) bool) (bool, error)
 }
 
-// pageSize is the number of keys that hasObjects requests at a time. S3 sends no more.
+// pageSize is the number of keys that hasObjects requests at a time. It is S3's maximum.
 const pageSize = 1000
 
-// These match the start of a location at a cloud provider. They exclude other spellings of the same bucket, such as with a
-// user or a port.
+// These match a bucket's root URI at each cloud provider. They exclude alternative spellings of the
+// same bucket, such as those with a user or port.
 var (
 	s3Root    = regexp.MustCompile(`^(s3[an]?|oss)://[\w.-]+$`)
 	gcsRoot   = regexp.MustCompile(`^gs://[\w.-]+$`)
 	azureRoot = regexp.MustCompile(`^(abfs|wasb)s?://[\w$-]+@[\w.-]+$`)
 )
 
-// connectBucket returns the client for a bucket such as "s3://name". iceberg-go configures it, but its file IO is used only
-// for unknown object stores: it has no context for each call, and reports several outages as missing files.
+// connectBucket returns a client for a bucket such as "s3://name". iceberg-go configures the
+// client, but its file IO is used only for unknown object stores, because it takes no per-call
+// context and reports several kinds of outage as missing files.
 func connectBucket(ctx context.Context, root string, properties map[string]string) (bucket, error) {
 	scheme, name, _ := strings.Cut(root, "://")
 	root = strings.ToLower(scheme) + "://" + name
@@ -63,7 +65,7 @@ func connectBucket(ctx context.Context, root string, properties map[string]strin
 		case isS3 && s3Root.MatchString(root):
 			b := &s3Bucket{client: client, name: name, encryption: sse}
 			return keyedBucket{b, escapedInS3, b.preserves}, nil
-		case isS3 && sse != encryption{}: // the file IO would not encrypt
+		case isS3 && sse != encryption{}: // the file IO wouldn't encrypt
 			return nil, errInvalidName
 		case gcsRoot.MatchString(root):
 			return newGCSBucket(cloud.Bucket, name), nil
@@ -74,8 +76,9 @@ func connectBucket(ctx context.Context, root string, properties map[string]strin
 	return customBucket{fileIO, root + "/"}, nil
 }
 
-// checkAbsent returns fs.ErrExist if an object exists. It is for stores that cannot refuse to replace an object. The names
-// of metadata files contain a UUID, so a conflict after the check is very unlikely.
+// checkAbsent returns fs.ErrExist if an object exists. It is the fallback for stores without
+// conditional writes. Metadata file names contain a UUID, so a conflict after the check is very
+// unlikely.
 func checkAbsent(ctx context.Context, b bucket, key string) error {
 	body, _, err := b.get(ctx, key, 0)
 	switch {

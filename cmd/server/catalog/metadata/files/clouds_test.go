@@ -34,7 +34,7 @@ import (
 
 const gcsRoot, azureRoot = "gs://bucket/", "abfss://container@account.test/"
 
-// cloudStore returns a store whose SDKs of Amazon, Google and Azure send all requests to a handler.
+// cloudStore returns a store whose AWS, Google and Azure SDKs send all requests to handler.
 func cloudStore(t *testing.T, handler http.HandlerFunc) *files.Store {
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
@@ -84,7 +84,7 @@ func TestCloudErrors(t *testing.T) {
 	}
 }
 
-// The context ends as soon as the store has the request.
+// The context is canceled as soon as the store receives the request.
 func TestEachOperationReportsItsEndedContext(t *testing.T) {
 	for name, operation := range map[string]func(context.Context, *files.Store, string) error{
 		"read": func(ctx context.Context, s *files.Store, at string) error { _, err := s.Read(ctx, at); return err },
@@ -140,12 +140,12 @@ func TestCloudWrites(t *testing.T) {
 	}
 }
 
-// failingTransport fails without a connection.
+// failingTransport fails every request without connecting.
 type failingTransport struct{ err error }
 
 func (f failingTransport) Do(*http.Request) (*http.Response, error) { return nil, f.err }
 
-// failAzure lets all requests for wasb:// fail with an error.
+// failAzure makes all requests for wasb:// fail with the given error.
 func failAzure(failure error) {
 	iceio.Unregister("wasb")
 	iceio.Register("wasb", func(ctx context.Context, _ *url.URL, _ map[string]string) (iceio.IO, error) {

@@ -52,7 +52,7 @@ func TestCheckLocation(t *testing.T) {
 	}
 }
 
-// All locations of a file are resolved to the same text.
+// Every spelling of a location resolves to the same string.
 func TestResolve(t *testing.T) {
 	t.Parallel()
 	home := t.TempDir()

@@ -14,7 +14,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
-// customBucket is a bucket behind a file IO that the program has registered with iceberg-go.
+// customBucket is a bucket accessed through a file IO that the application registered with
+// iceberg-go.
 type customBucket struct {
 	files iceio.IO
 	// prefix is the part of a location before the key.
@@ -34,7 +35,8 @@ func (b customBucket) get(_ context.Context, key string, offset int64) (io.ReadC
 	if info, err := file.Stat(); err == nil {
 		return file, info, nil
 	}
-	return file, objects.NewInfo(key, 0, time.Time{}), nil // the size is not needed to read the whole file
+	// The size isn't needed to read the whole file.
+	return file, objects.NewInfo(key, 0, time.Time{}), nil
 }
 
 func (b customBucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
@@ -64,7 +66,7 @@ func (b customBucket) remove(_ context.Context, key string) error {
 	return customError(b.files.Remove(b.prefix + key))
 }
 
-// hasObjects returns true if the file IO cannot list, because the folder may have files.
+// hasObjects conservatively returns true if the file IO can't list files.
 func (b customBucket) hasObjects(_ context.Context, prefix string, counts func(string) bool) (found bool, err error) {
 	lister, ok := b.files.(iceio.ListableIO)
 	if !ok {
@@ -83,7 +85,7 @@ func (b customBucket) hasObjects(_ context.Context, prefix string, counts func(s
 	return false, customError(err)
 }
 
-// customError converts an error of a file IO, which may use the SDK of S3, to an error of a bucket.
+// customError maps an error from a file IO, which may be using the S3 SDK, to a bucket error.
 func customError(err error) error {
 	switch {
 	case errors.Is(err, fs.ErrInvalid):

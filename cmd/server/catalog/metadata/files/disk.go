@@ -12,10 +12,10 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
-// disk is the storage of local files. The operating system cannot interrupt its calls.
+// disk is the backend for local files. Its system calls can't be interrupted.
 type disk struct{}
 
-// open only opens regular files: a pipe could block, and a device may have no end.
+// open opens only regular files: a pipe could block, and a device could be endless.
 func (disk) open(_ context.Context, file parsedLocation) (iceio.File, error) {
 	if info, err := os.Stat(file.path); err == nil && !info.Mode().IsRegular() {
 		return nil, storage.ErrNotAFile
@@ -28,13 +28,14 @@ func (disk) stat(_ context.Context, file parsedLocation) (fs.FileInfo, error) {
 }
 
 func (disk) remove(_ context.Context, file parsedLocation) error {
-	if info, err := os.Lstat(file.path); err == nil && info.IsDir() { // Remove would delete an empty folder
+	if info, err := os.Lstat(file.path); err == nil && info.IsDir() { // os.Remove would delete an empty directory
 		return storage.ErrNotAFile
 	}
 	return os.Remove(file.path)
 }
 
-// create writes a temporary file and links it to the path. This is atomic, and fails if the path exists.
+// create writes a temporary file and hard-links it into place, which is atomic and fails if the
+// path exists.
 func (disk) create(_ context.Context, location parsedLocation, text []byte) (err error) {
 	path := location.path
 	dir := filepath.Dir(path)

@@ -9,12 +9,12 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/objects"
 )
 
-// getFrom returns the request for the content of an object from an offset on.
+// getFrom returns a request for an object's content starting at offset.
 func getFrom(b bucket, key string, offset int64) objects.Get {
 	return func(ctx context.Context) (io.ReadCloser, fs.FileInfo, error) { return b.get(ctx, key, offset) }
 }
 
-// objectFile is an open object. Reading it from the start to the end needs one request.
+// objectFile is an open object. Reading it sequentially takes a single request.
 type objectFile struct {
 	ctx    context.Context
 	bucket bucket
@@ -22,7 +22,7 @@ type objectFile struct {
 	info   fs.FileInfo
 
 	offset int64
-	// download has the content from offset on. It is nil after a seek.
+	// download streams the content from offset. It is nil after a seek.
 	download *objects.Download
 }
 

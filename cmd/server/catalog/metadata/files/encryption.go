@@ -12,25 +12,25 @@ import (
 	"github.com/aws/aws-sdk-go-v2/service/s3/types"
 )
 
-// Iceberg's properties for server-side encryption in S3. iceberg-go does not know them.
+// Iceberg's properties for S3 server-side encryption, which iceberg-go doesn't support.
 const (
 	sseType = "s3.sse.type"
 	sseKey  = "s3.sse.key"
 	sseMD5  = "s3.sse.md5"
 )
 
-// encryption has the parameters of server-side encryption. The zero value selects the default of the bucket.
+// encryption holds the server-side encryption settings. The zero value uses the bucket's default.
 type encryption struct {
 	method   types.ServerSideEncryption
 	kmsKey   *string
 	customer customerKey
 }
 
-// customerKey is a key that S3 does not store (SSE-C), so reads need it too.
+// customerKey is an SSE-C key. S3 doesn't store it, so reads need it too.
 type customerKey struct{ algorithm, key, digest *string }
 
-// CheckProperties returns an error if the properties s3.sse.* are not valid. A store with such properties refuses to use S3.
-// The error contains no values.
+// CheckProperties returns an error if the s3.sse.* properties are invalid, in which case a Store
+// won't access S3. The error doesn't include their values.
 func CheckProperties(properties map[string]string) error {
 	_, err := parseEncryption(properties)
 	return err

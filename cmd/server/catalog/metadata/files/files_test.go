@@ -22,7 +22,7 @@ import (
 
 const text = `{"format-version": 2}`
 
-// bucket is an object store for all buckets. It records the properties with which it was opened.
+// bucket is the object store behind every bucket. It records the properties it was opened with.
 var bucket = struct {
 	*iceio.MemFS
 	sync.Mutex

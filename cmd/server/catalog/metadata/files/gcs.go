@@ -33,7 +33,7 @@ func init() {
 	}
 }
 
-// gcsPreserves is for [keyedBucket]. Google Cloud Storage refuses line breaks.
+// gcsPreserves implements keyedBucket.preserves. Google Cloud Storage rejects line breaks.
 func gcsPreserves(_ context.Context, key string) (bool, error) {
 	return !strings.ContainsAny(key, "\r\n"), nil
 }
@@ -62,7 +62,8 @@ func (b gcsBucket) create(ctx context.Context, key string, content []byte) error
 		return errInvalidName
 	}
 	w := b.client.Object(key).If(gcs.Conditions{DoesNotExist: true}).NewWriter(ctx)
-	w.ChunkSize = len(content) + 1 // with a buffer for the whole content, the upload is one request
+	// Buffering the whole content makes the upload a single request.
+	w.ChunkSize = len(content) + 1
 	w.CRC32C, w.SendCRC32C = crc32.Checksum(content, crc32.MakeTable(crc32.Castagnoli)), true
 	_, err := w.Write(content)
 	return b.objectError(ctx, key, cmp.Or(w.Close(), err))
@@ -88,8 +89,9 @@ func (b gcsBucket) hasObjects(ctx context.Context, prefix string, counts func(st
 	}
 }
 
-// objectError converts the error of a request for an object. The SDK has the same error for a missing object and a missing
-// bucket, so a list must distinguish them. If the server may not list, the bucket exists.
+// objectError maps the error from an object request. The SDK returns the same error for a missing
+// object and a missing bucket, so a listing is used to tell them apart. If the listing is denied,
+// the bucket exists.
 func (b gcsBucket) objectError(ctx context.Context, key string, err error) error {
 	if errors.Is(err, gcs.ErrObjectNotExist) || gcsStatus(err) == http.StatusNotFound {
 		if _, err := b.hasObjects(ctx, key, anyKey); err != nil && !errors.Is(err, fs.ErrPermission) {
@@ -99,7 +101,7 @@ func (b gcsBucket) objectError(ctx context.Context, key string, err error) error
 	return gcsError(err)
 }
 
-// gcsStatus returns the HTTP status in an error of Google's SDK, or 0.
+// gcsStatus returns the HTTP status of a Google SDK error, or 0.
 func gcsStatus(err error) int {
 	if response, ok := errors.AsType[*googleapi.Error](err); ok {
 		return response.Code
@@ -107,7 +109,7 @@ func gcsStatus(err error) int {
 	return 0
 }
 
-// gcsError converts an error of Google's SDK to an error of a bucket.
+// gcsError maps a Google SDK error to a bucket error.
 func gcsError(err error) error {
 	status := gcsStatus(err)
 	switch {

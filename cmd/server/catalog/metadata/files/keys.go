@@ -13,15 +13,16 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
-// keyedBucket chooses the keys under which a bucket has its files. A new file gets exactly the key in its location, because
-// engines look for it there. Earlier releases have written through the Go Cloud Development Kit, which escapes some
-// characters, so an existing file may have the escaped key.
+// keyedBucket maps locations to the keys under which a bucket stores them. A new file gets exactly
+// the key in its location, because that is where engines look for it. An existing file may have an
+// escaped key instead, because earlier releases wrote through the Go CDK, which escapes some
+// characters.
 type keyedBucket struct {
 	exact bucket
-	// escaped matches the parts of a key whose last character the kit escapes for this store.
+	// escaped matches the parts of a key whose last character the Go CDK escapes for this store.
 	escaped *regexp.Regexp
-	// preserves reports whether the store preserves a key or a prefix as it is. If it does not, the key may lead to the file of another
-	// table, and is never sent.
+	// preserves reports whether the store leaves a key or prefix unaltered. If it doesn't, the key
+	// could alias another table's file, and is never sent.
 	preserves func(ctx context.Context, key string) (bool, error)
 }
 
@@ -32,7 +33,7 @@ func (b keyedBucket) escape(key string) string {
 	})
 }
 
-// candidates returns the keys that a file may have, with the exact key first.
+// candidates returns the keys that a file may be stored under, the exact key first.
 func (b keyedBucket) candidates(ctx context.Context, key string) (keys []string, err error) {
 	for _, candidate := range slices.Compact([]string{key, b.escape(key)}) {
 		if preserved, err := b.preserves(ctx, candidate); err != nil {
@@ -44,7 +45,7 @@ func (b keyedBucket) candidates(ctx context.Context, key string) (keys []string,
 	return keys, nil
 }
 
-// find calls read with each candidate until the file is not missing.
+// find calls read with each candidate key until one isn't missing.
 func (b keyedBucket) find(ctx context.Context, key string, read func(key string) error) error {
 	keys, err := b.candidates(ctx, key)
 	for _, key := range keys {
@@ -71,8 +72,8 @@ func (b keyedBucket) head(ctx context.Context, key string) (info fs.FileInfo, er
 	return info, err
 }
 
-// create refuses a key that the store does not keep. The exception is a folder in which an earlier release has written escaped
-// keys, because its table must still accept commits.
+// create rejects a key that the store doesn't preserve, except in a directory where an earlier
+// release wrote escaped keys, whose table must still accept commits.
 func (b keyedBucket) create(ctx context.Context, key string, content []byte) error {
 	switch keys, err := b.candidates(ctx, key); {
 	case len(keys) == 0:
@@ -90,7 +91,8 @@ func (b keyedBucket) create(ctx context.Context, key string, content []byte) err
 	return b.exact.create(ctx, b.escape(key), content)
 }
 
-// remove deletes the first candidate that exists. In S3 it deletes all, because S3 does not report whether an object has existed.
+// remove deletes the first candidate that exists. On S3 it deletes all of them, because S3 doesn't
+// report whether an object existed.
 func (b keyedBucket) remove(ctx context.Context, key string) error {
 	keys, err := b.candidates(ctx, key)
 	result := cmp.Or(err, fs.ErrNotExist)
@@ -118,5 +120,5 @@ func (b keyedBucket) hasObjects(ctx context.Context, prefix string, counts func(
 	return false, err
 }
 
-// anyKey counts all objects in bucket.hasObjects.
+// anyKey is a bucket.hasObjects filter that counts every object.
 func anyKey(string) bool { return true }

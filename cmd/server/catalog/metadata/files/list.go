@@ -11,13 +11,14 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
-// maxListTime limits a listing that makes progress.
+// maxListTime bounds a listing even if it keeps making progress.
 const maxListTime = 30 * time.Minute
 
-// HasFiles reports whether there is a file in a folder or below it. It skips the files for whose path or key ignore returns
-// true. ignore is optional.
+// HasFiles reports whether there are any files in or below a directory. If ignore is non-nil, it is
+// called with each file's path or key, and files for which it returns true are skipped.
 func (s *Store) HasFiles(ctx context.Context, location string, ignore func(name string) bool) (found bool, err error) {
-	counts := func(name string) bool { // Hadoop and the consoles of object stores mark a folder by a key that ends with a slash
+	// Hadoop and object store consoles mark directories with keys that end in a slash.
+	counts := func(name string) bool {
 		return !strings.HasSuffix(name, "/") && (ignore == nil || !ignore(name))
 	}
 	dir, err := s.parseAllowed(location)
@@ -35,7 +36,7 @@ func (s *Store) HasFiles(ctx context.Context, location string, ignore func(name 
 }
 
 func hasLocalFiles(dir string, counts func(string) bool) (found bool, err error) {
-	// The slash makes WalkDir follow a folder that is a link.
+	// The trailing slash makes WalkDir follow a directory that is a symbolic link.
 	err = filepath.WalkDir(dir+"/", func(name string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() && counts(name) {
 			found = true

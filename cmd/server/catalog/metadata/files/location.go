@@ -12,15 +12,15 @@ import (
 
 // parsedLocation is a location, split into the bucket and the path.
 type parsedLocation struct {
-	// bucket is the start of the URI in an object store, such as "s3://bucket". It is empty for a local path.
+	// bucket is the URI's scheme and authority, such as "s3://bucket". It is empty for a local
+	// path.
 	bucket string
-	// path is the local path, or the key in the bucket with a slash before it.
+	// path is the local path, or the object key with a leading slash.
 	path string
 }
 
 func (p parsedLocation) isLocal() bool { return p.bucket == "" }
 
-// key returns the key of an object.
 func (p parsedLocation) key() string { return p.path[1:] }
 
 // IsLocal reports whether a location is on a local disk.
@@ -31,8 +31,9 @@ func IsLocal(location string) bool {
 
 var uri = regexp.MustCompile(`(?s)^([a-zA-Z][a-zA-Z0-9+.-]*):(.*)$`)
 
-// parseLocation parses a location. It does not decode percent signs, because the file IO of Java and Python does not
-// either. It refuses the segments "." and "..", which disks and object stores treat differently.
+// parseLocation parses a location. Like the Java and Python file IOs, it doesn't decode percent
+// escapes. It rejects "." and ".." segments, which file systems and object stores treat
+// differently.
 func parseLocation(location string) (parsedLocation, error) {
 	invalid := func(reason string) (parsedLocation, error) {
 		return parsedLocation{}, fmt.Errorf("%w: %q %s", ErrInvalidLocation, location, reason)
@@ -67,8 +68,8 @@ func parseLocation(location string) (parsedLocation, error) {
 	return parsed, nil
 }
 
-// normalized returns the same value for all names of a bucket and a path: "s3a" and "s3n" mean "s3". The key of an object
-// keeps repeated slashes.
+// normalized returns a canonical form of p, in which "s3a" and "s3n" become "s3". Repeated slashes
+// in an object key are kept.
 func (p parsedLocation) normalized() parsedLocation {
 	if p.isLocal() {
 		return parsedLocation{path: path.Clean(p.path)}

@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/objects"
 )
 
-// objectStorage is the storage in a bucket. It limits the time of all calls.
+// objectStorage is the backend for a bucket. It applies a timeout to every call.
 type objectStorage struct{ bucket bucket }
 
 func (s objectStorage) open(ctx context.Context, file parsedLocation) (iceio.File, error) {

@@ -17,16 +17,19 @@ import (
 // Deprecated: [Store] applies the limit itself.
 const MaxMetadata = compression.MaxSize
 
-// Read returns the content of a metadata file that a client has named, without compression. The kind of the error is
-// [fault.NotFound], [fault.Invalid] for an invalid location or content, [fault.Unavailable] or [fault.Denied]. The file may need
-// 128 MiB. In the catalog server, it may need the limit for work in progress if that is higher. It counts against that limit, and
-// the error can be the 503 of the limit.
+// Read returns the decompressed content of a metadata file that a client has named. Errors have
+// kind [fault.NotFound], [fault.Invalid] (for an invalid location or content), [fault.Unavailable]
+// or [fault.Denied].
+//
+// The file may be up to 128 MiB or, in the catalog server, up to the work limit if that is higher.
+// It counts against the work limit, so the error can also be that limit's 503.
 func (s *Store) Read(ctx context.Context, location string) ([]byte, error) {
 	return s.read(ctx, location, storage.MaxNewFile(ctx))
 }
 
-// ReadStored is like Read for a file that the catalog has accepted before. It may need 512 MiB, because tables grow.
-// If the folder of its table has a backslash, the store accepts that folder from now on. So do not pass a location from a client.
+// ReadStored is like Read, for a file that the catalog accepted earlier. It allows up to 512 MiB,
+// because tables grow. If the table's directory contains a backslash, the store trusts that
+// directory from then on, so never pass it a location from a client.
 func (s *Store) ReadStored(ctx context.Context, location string) ([]byte, error) {
 	return s.read(context.WithValue(ctx, storedFileKey{}, true), location, compression.MaxSize)
 }
@@ -40,10 +43,11 @@ func (s *Store) read(ctx context.Context, location string, limit int64) ([]byte,
 	return storage.Read(ctx, location, file, limit)
 }
 
-// Fingerprint changes if another file replaces a metadata file. Compare fingerprints with ==.
+// Fingerprint changes when a metadata file is replaced. Compare fingerprints with ==.
 type Fingerprint struct{ size, modified int64 }
 
-// Stat returns the fingerprint of a file without reading its content. Its errors are those of Read.
+// Stat returns a file's fingerprint without reading its content. It returns the same errors as
+// Read.
 func (s *Store) Stat(ctx context.Context, location string) (Fingerprint, error) {
 	info, err := s.fileInfo(ctx, location)
 	if err == nil && info.IsDir() {
@@ -63,7 +67,8 @@ func (s *Store) fileInfo(ctx context.Context, location string) (fs.FileInfo, err
 	return backend.stat(ctx, file)
 }
 
-// IO returns the store as iceberg-go's file IO. It serves the locations of all buckets until the context ends.
+// IO returns the store as an iceberg-go file IO. It works for locations in any bucket, until ctx is
+// done.
 func (s *Store) IO(ctx context.Context) iceio.IO { return storeIO{ctx, s} }
 
 type storeIO struct {

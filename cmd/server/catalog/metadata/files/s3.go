@@ -27,11 +27,12 @@ type s3Bucket struct {
 	client     *s3.Client
 	name       string
 	encryption encryption
-	// unconditional is true if the store does not support If-None-Match for uploads.
+	// unconditional is true if the store doesn't support If-None-Match on uploads.
 	unconditional atomic.Bool
 	// preservesBackslashes is true once the store has listed a key with a backslash.
 	preservesBackslashes atomic.Bool
-	// storedDirs has the folders with a backslash in which the catalog already has a table or view.
+	// storedDirs is the set of directories containing a backslash in which the catalog already has
+	// a table or view.
 	storedDirs sync.Map
 }
 
@@ -43,7 +44,7 @@ func (b *s3Bucket) get(ctx context.Context, key string, offset int64) (io.ReadCl
 	}
 	out, err := b.client.GetObject(ctx, in)
 	if code := objects.S3Code(err); c.key != nil && (code == "InvalidRequest" || code == "InvalidArgument") {
-		// S3 refuses a key for an object that was written without one.
+		// S3 rejects an SSE-C key for an object that was written without one.
 		plain, plainErr := b.client.GetObject(ctx, &s3.GetObjectInput{Bucket: in.Bucket, Key: in.Key, Range: in.Range})
 		if plainErr == nil {
 			out, err = plain, nil
@@ -66,7 +67,8 @@ func (b *s3Bucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
 	if code := objects.S3Code(err); code != "NotFound" && code != "BadRequest" {
 		return nil, s3Error(err)
 	}
-	body, info, err := b.get(ctx, key, 0) // the response to HEAD has no body, and therefore no error code
+	// A HEAD response has no body, and therefore no error code, so repeat it as a GET.
+	body, info, err := b.get(ctx, key, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +78,8 @@ func (b *s3Bucket) head(ctx context.Context, key string) (fs.FileInfo, error) {
 func (b *s3Bucket) create(ctx context.Context, key string, content []byte) error {
 	if !b.unconditional.Load() {
 		err := b.put(ctx, key, content, aws.String("*"))
-		if objects.S3Code(err) == "AccessDenied" { // SeaweedFS tries to create a missing bucket, and reports that it may not
+		// SeaweedFS tries to create a missing bucket, and reports AccessDenied if it can't.
+		if objects.S3Code(err) == "AccessDenied" {
 			if _, err := b.hasObjects(ctx, key, anyKey); errors.Is(err, objects.ErrNoBucket) {
 				return err
 			}
@@ -95,7 +98,8 @@ func (b *s3Bucket) create(ctx context.Context, key string, content []byte) error
 	return b.uploadError(err)
 }
 
-// uploadError is s3Error with advice for the log. Several stores refuse the checksum that the SDK adds to an upload.
+// uploadError is like s3Error, but adds a hint for the log: several stores reject the checksum that
+// the SDK adds to uploads.
 func (b *s3Bucket) uploadError(cause error) error {
 	err := s3Error(cause)
 	mayBeChecksum := errors.Is(err, storage.ErrRejected) || objects.S3Code(cause) == "SignatureDoesNotMatch"
@@ -122,7 +126,7 @@ func (b *s3Bucket) remove(ctx context.Context, key string) error {
 }
 
 func (b *s3Bucket) hasObjects(ctx context.Context, prefix string, counts func(string) bool) (bool, error) {
-	// Without the encoding, a control character in a key would make the XML of the response invalid.
+	// Without URL encoding, a control character in a key would make the response invalid XML.
 	in := &s3.ListObjectsV2Input{Bucket: &b.name, Prefix: &prefix, MaxKeys: aws.Int32(pageSize), EncodingType: types.EncodingTypeUrl}
 	for pages := s3.NewListObjectsV2Paginator(b.client, in); pages.HasMorePages(); {
 		page, err := pages.NextPage(ctx)
@@ -144,7 +148,7 @@ func (b *s3Bucket) hasObjects(ctx context.Context, prefix string, counts func(st
 
 var escapedInS3 = regexp.MustCompile(`[\x00-\x1f]|\.\./`)
 
-// s3Error converts an error of the SDK to an error of a bucket.
+// s3Error maps an AWS SDK error to a bucket error.
 func s3Error(err error) error {
 	converted := objects.S3Error(err)
 	if errors.Is(converted, objects.ErrInvalidName) {

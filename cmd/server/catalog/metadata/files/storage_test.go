@@ -23,7 +23,7 @@ type failing struct {
 func (f failing) Open(string) (iceio.File, error) { return nil, f.open }
 func (f failing) WriteFile(string, []byte) error  { return f.write }
 
-// coded is an error like those of S3 clients.
+// coded is an error with a code, like those of S3 clients.
 type coded string
 
 func (c coded) Error() string     { return "AKIA-SECRET: " + string(c) }

@@ -1,11 +1,15 @@
-// Package files reads, writes and deletes the files of tables and views, on a local disk or in an object store.
+// Package files reads, writes and deletes the files of tables and views, on a local disk or in an
+// object store. Start with [Store].
 //
-// A location is an absolute path, or a URI such as "file:/warehouse/t" or "s3://bucket/t". Clients choose locations, so
-// the catalog limits them with [Store.AllowOnly]. An object store works only if the program imports iceberg-go's file IO
-// for it, such as github.com/apache/iceberg-go/io/gocloud. For Google Cloud Storage and Azure, also build with the tag gcs or
-// azure: the package needs their SDKs to distinguish all errors from a missing file, and for keys with characters such as "%".
+// A location is an absolute path or a URI such as "file:/warehouse/t" or "s3://bucket/t". Clients
+// choose locations, so the catalog restricts them with [Store.AllowOnly].
 //
-// Every call to an object store ends with its context, or when the store makes no progress for 30 seconds.
+// To use an object store, the binary must import iceberg-go's file IO for it, such as
+// github.com/apache/iceberg-go/io/gocloud. For Google Cloud Storage and Azure, also build with the
+// gcs or azure tag: their SDKs are needed to tell every other error from a missing file, and to
+// handle keys with characters such as "%".
+//
+// Every object store call is canceled with its context, or after 30 seconds without progress.
 package files
 
 import (
@@ -20,34 +24,35 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
-// ErrInvalidLocation is the cause of errors for locations that the store cannot use.
+// ErrInvalidLocation is wrapped by errors for locations that the store can't use.
 var ErrInvalidLocation error = storage.Refusal("invalid location")
 
-// Store gives access to files. It is safe for concurrent use.
+// Store provides access to files. It is safe for concurrent use.
 type Store struct {
 	properties map[string]string
-	allowed    []parsedLocation // nil for all
+	allowed    []parsedLocation // nil allows everything
 
 	mu sync.Mutex
-	// buckets has a function for each bucket, which connects to it once. Clients are expensive to create.
+	// buckets holds a connect-once function for each bucket, since clients are expensive to create.
 	buckets map[string]func() (bucket, error)
 }
 
-// NewStore returns a store with iceberg-go's properties for file IO, such as s3.endpoint.
+// NewStore returns a Store configured with iceberg-go file IO properties, such as s3.endpoint.
 func NewStore(properties map[string]string) *Store {
 	return &Store{properties: maps.Clone(properties), buckets: map[string]func() (bucket, error){}}
 }
 
-// backend is a local disk or a bucket. Its errors are fs.ErrNotExist only if the file is certainly missing.
+// backend is the local disk or a bucket. It returns fs.ErrNotExist only if the file is definitely
+// missing.
 type backend interface {
 	open(ctx context.Context, file parsedLocation) (iceio.File, error)
 	stat(ctx context.Context, file parsedLocation) (fs.FileInfo, error)
-	// create returns fs.ErrExist instead of replacing a file.
+	// create returns fs.ErrExist instead of overwriting a file.
 	create(ctx context.Context, file parsedLocation, content []byte) error
 	remove(ctx context.Context, file parsedLocation) error
 }
 
-// storageOf checks a location and returns its storage.
+// storageOf validates a location and returns its backend.
 func (s *Store) storageOf(ctx context.Context, location string) (backend, parsedLocation, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, parsedLocation{}, err
@@ -66,13 +71,14 @@ func (s *Store) storageOf(ctx context.Context, location string) (backend, parsed
 	return objectStorage{b}, file, err
 }
 
-// connector returns the function that connects to a bucket. After a failure, the next request gets a new function.
+// connector returns the memoized function that connects to a bucket. Failures aren't cached, so the
+// next request tries again.
 func (s *Store) connector(ctx context.Context, root string) func() (bucket, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.buckets[root] == nil {
 		s.buckets[root] = sync.OnceValues(func() (bucket, error) {
-			// Later requests use the client too, so it must not end with the context of this request.
+			// Later requests share the client, so it must outlive this request's context.
 			b, err := connectBucket(context.WithoutCancel(ctx), root, maps.Clone(s.properties))
 			if err != nil {
 				s.mu.Lock()

@@ -14,11 +14,13 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/storage"
 )
 
-// Write creates a metadata file. It compresses the text for names such as "t.gz.metadata.json". If the file exists, Write
-// returns [fs.ErrExist] and does not change the file. On a local disk, readers never find an incomplete file. Other errors
-// have the kind [fault.Invalid] for an invalid location, [fault.Unavailable] or [fault.Denied].
+// Write creates a metadata file, compressing it if the name calls for that, as in
+// "t.gz.metadata.json". If the file exists, Write leaves it unchanged and returns [fs.ErrExist].
+// Other errors have kind [fault.Invalid] (for an invalid location), [fault.Unavailable] or
+// [fault.Denied]. On a local disk, readers never see a partial file.
 //
-// An object that exists with the same content is no error, because a retry after a lost response finds such an object.
+// An existing object with identical content isn't an error, because that is what a retry finds
+// after a lost response.
 func (s *Store) Write(ctx context.Context, location string, text []byte) error {
 	backend, file, err := s.storageOf(ctx, location)
 	if err != nil {
@@ -27,8 +29,9 @@ func (s *Store) Write(ctx context.Context, location string, text []byte) error {
 	return storage.WriteError(location, backend.create(ctx, file, compression.Compress(location, text)))
 }
 
-// MakeFolder creates a local folder and its parents. It ignores locations in object stores, because folders need
-// not exist there. The umask decides who may write there, because engines may run as other users. Its errors are those of Write.
+// MakeFolder creates a local directory and its parents. It does nothing for object stores, which
+// don't need directories. Write permissions are left to the umask, because engines may run as other
+// users. It returns the same errors as Write.
 func (s *Store) MakeFolder(ctx context.Context, location string) error {
 	dir, err := s.parseAllowed(location)
 	if err == nil && dir.isLocal() {
@@ -38,15 +41,15 @@ func (s *Store) MakeFolder(ctx context.Context, location string) error {
 }
 
 const (
-	// concurrentDeletions is the number of files that Delete deletes at the same time.
+	// concurrentDeletions is the number of files that Delete deletes in parallel.
 	concurrentDeletions = 64
-	// maxOutages is the number of failures of an unavailable object store after which Delete stops. Each of them can take as
-	// long as objects.StallTimeout.
+	// maxOutages is the number of failures of an unavailable object store after which Delete gives
+	// up. Each can take as long as objects.StallTimeout.
 	maxOutages = 16
 )
 
-// Delete deletes the files that exist, in any order. After an error it continues, unless an object store is unavailable,
-// and then returns all errors.
+// Delete deletes files in any order, ignoring those that don't exist. It continues past errors,
+// unless an object store is unavailable, and returns all of them joined.
 func (s *Store) Delete(ctx context.Context, locations ...string) error {
 	failures := make([]error, len(locations))
 	var outages atomic.Int64
@@ -68,7 +71,7 @@ func (s *Store) Delete(ctx context.Context, locations ...string) error {
 			return nil
 		})
 	}
-	_ = deletions.Wait() // the errors are in failures
+	_ = deletions.Wait() // errors are collected in failures
 	return errors.Join(failures...)
 }
 

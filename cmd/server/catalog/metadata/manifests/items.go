@@ -13,24 +13,26 @@ import (
 )
 
 const (
-	// itemSize estimates the bytes of a decoded item of an array or a map, such as the lower bound of a column. In a file, an
-	// item may have a single byte.
+	// itemSize is the estimated size in memory of one decoded array or map item, such as a column's
+	// lower bound. In the file, an item can be as small as one byte.
 	itemSize = 64
-	// maxItems limits the items in one record. A data file has up to six for each column.
+	// maxItems limits the items in one record. A data file has up to six per column.
 	maxItems = 1_000_000
-	// maxDepth limits the nesting of values. Those of a manifest have fewer than ten levels.
+	// maxDepth limits the nesting of values. Real manifests have fewer than ten levels.
 	maxDepth = 100
-	// stepsPerByte limits the time for a schema with many fields that have no bytes.
+	// stepsPerByte bounds the time spent on a schema with many zero-length fields.
 	stepsPerByte = 16
 )
 
-// complexTypes has the names that Avro allows for a type, although a reference to it would look like a definition.
+// complexTypes lists type names that Avro allows, but whose references would be indistinguishable
+// from definitions.
 var complexTypes = []string{"record", "error", "enum", "fixed", "union", "array", "map"}
 
-// itemCounter counts the items of arrays and maps in Avro blocks, before a decoder allocates memory for them.
+// itemCounter counts the array and map items in Avro blocks before a decoder allocates memory for
+// them.
 type itemCounter struct {
 	root *avro.SchemaNode
-	// named has the records, enums and fixed types by their names without namespace.
+	// named holds the record, enum and fixed types, by unqualified name.
 	named map[string]*avro.SchemaNode
 
 	rest         []byte
@@ -38,7 +40,7 @@ type itemCounter struct {
 	err          error
 }
 
-// newItemCounter returns a counter for the blocks that follow the header of a file.
+// newItemCounter returns a counter for the blocks that follow the given file header.
 func newItemCounter(header []byte) (*itemCounter, error) {
 	decoder, err := ocf.NewReader(bytes.NewReader(header))
 	if err != nil {
@@ -79,7 +81,7 @@ func (c *itemCounter) addNames(node *avro.SchemaNode) {
 	}
 }
 
-// count returns the number of items in all records of a block, and in the record that has the most.
+// count returns the total number of items in a block, and the most in any one record.
 func (c *itemCounter) count(block []byte) (all, largest int64, _ error) {
 	c.rest, c.steps, c.err = block, stepsPerByte*int64(len(block))+maxItems, nil
 	for len(c.rest) > 0 && c.err == nil {
@@ -153,7 +155,8 @@ func (c *itemCounter) skipItems(node *avro.SchemaNode, depth int) {
 				c.skip(node.Items, depth)
 			}
 		}
-		if hasSize && restAfterItems != int64(len(c.rest)) { // a decoder that skips by the size would find other values
+		// A decoder that skips by the declared size would otherwise see different values.
+		if hasSize && restAfterItems != int64(len(c.rest)) {
 			c.fail(errBroken)
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"github.com/twmb/avro/ocf"
 )
 
-// javaFixedField matches a partition field of type fixed[N] in an Avro schema of Iceberg's Java library. Its groups are
-// the name and N.
+// javaFixedField matches a fixed[N] partition field in an Avro schema written by Iceberg's Java
+// library. It captures the name and N.
 var javaFixedField = regexp.MustCompile(`"name":"([^"]+)","type":\["null",(?:\{"type":"fixed","name":)?"fixed_(\d+)"(?:,"size":\d+\})?\]`)
 
 func mayHaveJavaFixed(metadata map[string][]byte) bool {
@@ -23,10 +23,11 @@ func mayHaveJavaFixed(metadata map[string][]byte) bool {
 	return metadata["iceberg.schema"] != nil && bytes.Contains(schema, []byte(`"fixed_`)) && javaFixedField.Match(schema)
 }
 
-// withFixedAsBytes returns the metadata of a manifest, with a corrected schema if necessary. Java 1.11 declares partition
-// values of type fixed[N] as Avro's fixed, but writes them as bytes, after their length. Other readers fail or get wrong
-// values. The header does not show the version of the writer, so the records decide. text is the rest of the
-// file after its header, and blocks has the records in it.
+// withFixedAsBytes returns a manifest's header metadata, with the schema corrected if necessary.
+// Java 1.11 declares fixed[N] partition values as Avro fixed, but writes them as length-prefixed
+// bytes, so other readers fail or get wrong values. The header doesn't identify the writer's
+// version, so the correction is applied only if all records decode with it. text is the file after
+// its header, and blocks holds the records in it.
 func withFixedAsBytes(metadata map[string][]byte, sync []byte, text net.Buffers, blocks [][]byte) map[string][]byte {
 	schema, corrected := metadata["avro.schema"], maps.Clone(metadata)
 	corrected["avro.schema"] = javaFixedField.ReplaceAll(schema, []byte(`"name":"$1","type":["null","bytes"]`))
@@ -64,8 +65,9 @@ func withFixedAsBytes(metadata map[string][]byte, sync []byte, text net.Buffers,
 // avroName matches the name of a field or type in an Avro schema.
 var avroName = regexp.MustCompile(`"name": ?"(?:[^"\\]|\\u)*"`)
 
-// withASCIINames returns a schema in which names have only ASCII. Java and PyIceberg write other letters in the names of
-// partition fields, which Avro's spec and our decoder refuse. Readers find these fields by their IDs.
+// withASCIINames escapes the non-ASCII characters in a schema's names. Java and PyIceberg write
+// them in partition field names, but the Avro spec and our decoder reject them. Renaming is safe
+// because readers find these fields by ID.
 func withASCIINames(schema []byte) []byte {
 	if !bytes.ContainsFunc(schema, func(r rune) bool { return r >= utf8.RuneSelf }) && !bytes.Contains(schema, []byte(`\u`)) {
 		return schema

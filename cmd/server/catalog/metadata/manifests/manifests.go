@@ -1,5 +1,6 @@
-// Package manifests decompresses manifest lists and manifests before iceberg-go reads them. Clients write these Avro files,
-// and a small file can expand to more than the memory of a server. So the package limits their size.
+// Package manifests decompresses manifest lists and manifests for iceberg-go while enforcing size
+// limits. Clients write these Avro files, and a small one can expand to more than a server's
+// memory. Start with [NewReader].
 package manifests
 
 import (
@@ -21,7 +22,8 @@ const (
 	MaxSize = 256 << 20
 	// maxBlock is the maximum size of a block in bytes. iceberg-go has the same limit.
 	maxBlock = 64 << 20
-	// MaxRecords limits the number of records in a file, because iceberg-go allocates hundreds of bytes for each.
+	// MaxRecords is the maximum number of records in a file. iceberg-go allocates hundreds of bytes
+	// for each.
 	MaxRecords = 1_000_000
 	syncSize   = 16
 )
@@ -47,7 +49,7 @@ func (s IO) Open(location string) (iceio.File, error) {
 	return WithContent(file, content), nil
 }
 
-// Read returns the content of a file, or an error if it has more than [MaxSize] bytes.
+// Read returns the content of a file, or an error if it exceeds [MaxSize] bytes.
 func Read(r io.Reader) ([]byte, error) {
 	content, err := io.ReadAll(io.LimitReader(r, MaxSize+1))
 	if err == nil && len(content) > MaxSize {
@@ -56,7 +58,7 @@ func Read(r io.Reader) ([]byte, error) {
 	return content, err
 }
 
-// WithContent returns f with another content.
+// WithContent returns f with its content replaced.
 func WithContent(f iceio.File, content []byte) iceio.File {
 	return &replacedFile{f, bytes.NewReader(content)}
 }
@@ -74,7 +76,7 @@ func (f *replacedFile) Seek(off int64, whence int) (int64, error) { return f.con
 // LimitError is the error for a file that is too large.
 type LimitError struct {
 	Limit int64
-	// Unit names the counted things, such as "records".
+	// Unit names what was counted, such as "records".
 	Unit string
 }
 
@@ -88,8 +90,8 @@ var (
 	magic     = []byte("Obj\x01")
 )
 
-// Unpack returns an Avro file without compression, and its number of records. It corrects the schema where other
-// Iceberg libraries depart from Avro's spec.
+// Unpack returns the uncompressed form of an Avro file, and its record count. It corrects the
+// schema where other Iceberg libraries deviate from the Avro spec.
 func Unpack(content []byte) (plain []byte, records int64, err error) {
 	r := NewReader(bytes.NewReader(content), Limits{Size: MaxSize, Records: MaxRecords})
 	defer r.Close()
@@ -112,7 +114,7 @@ func appendBytes(out, value []byte) []byte {
 	return append(binary.AppendVarint(out, int64(len(value))), value...)
 }
 
-// newCodec returns the codec with a name, or nil for files without compression.
+// newCodec returns the named codec, or nil for uncompressed files.
 func newCodec(name string) (ocf.Codec, error) {
 	switch name {
 	case "", "null":

@@ -12,44 +12,49 @@ import (
 )
 
 const (
-	// smallBuffer is the number of bytes that a Reader holds without a call of Limits.BeforeLarge.
+	// smallBuffer is the number of bytes that a Reader may hold without calling Limits.BeforeLarge.
 	smallBuffer = 1 << 20
-	// maxHeaderKeys limits the keys in the header of a file. Writers use fewer than ten.
+	// maxHeaderKeys limits the keys in a file's header. Real writers use fewer than ten.
 	maxHeaderKeys = 1000
-	// maxHeaderJSON limits the Avro schema and the partition spec in the header, because they are decoded.
+	// maxHeaderJSON limits the size of the Avro schema and partition spec in the header, since both
+	// are decoded.
 	maxHeaderJSON = 1 << 20
-	// maxRetained limits the bytes of a file that stays in memory as a whole, with its decoded items.
+	// maxRetained limits the size of a file that is kept in memory in full, including its decoded
+	// items.
 	maxRetained = 128 << 20
-	// tinyBlock is the size up to which a block cannot have enough items to matter. Java's blocks have about 64 KiB.
+	// tinyBlock is the size up to which a block can't hold enough items to matter. Java writes
+	// blocks of about 64 KiB.
 	tinyBlock = 128 << 10
 )
 
-// Limits are the limits of a [Reader].
+// Limits configures the limits of a [Reader].
 type Limits struct {
 	// Size is the maximum size of the file in bytes, before and after decompression.
 	Size int64
 	// Records is the maximum number of records.
 	Records int64
-	// BeforeLarge is called once, before the reader holds more than 1 MiB. Its error ends the reading. Optional.
+	// BeforeLarge is called once, before the reader holds more than 1 MiB. An error from it aborts
+	// the read. Optional.
 	BeforeLarge func() error
-	// Retained is true if the caller keeps all records. BeforeLarge then applies to the whole file, which may need
-	// at most 128 MiB.
+	// Retained is true if the caller keeps all records. BeforeLarge then applies to the whole file,
+	// which is limited to 128 MiB in memory.
 	Retained bool
 }
 
-// Reader reads an Avro file block by block, and returns the same text as [Unpack].
+// Reader streams an Avro file block by block, producing the same bytes as [Unpack].
 type Reader struct {
 	in        *bufio.Reader
 	limits    Limits
 	codecName string
 	codec     ocf.Codec
 	sync      []byte
-	// header is the header of the result. It is nil while the records must still decide the schema.
+	// header is the output's header. It is nil while the schema still depends on the records.
 	header []byte
-	// counter is nil until a block needs it. itemBytes estimates the memory of the items that the caller has retained.
+	// counter is nil until a block needs it. itemBytes is the estimated memory of the items that
+	// the caller has retained.
 	counter   *itemCounter
 	itemBytes int64
-	// ready has the text for the next calls of Read.
+	// ready buffers the output for the next calls to Read.
 	ready             net.Buffers
 	received, size    int64
 	records           int64
@@ -57,7 +62,8 @@ type Reader struct {
 	err               error
 }
 
-// NewReader reads the header of a file. Errors appear in [Reader.Read] and [Reader.Err].
+// NewReader returns a Reader and reads the file's header. Any error is reported by [Reader.Read]
+// and [Reader.Err].
 func NewReader(in io.Reader, limits Limits) *Reader {
 	r := &Reader{in: bufio.NewReader(in), limits: limits}
 	metadata := r.readHeader()
@@ -65,7 +71,7 @@ func NewReader(in io.Reader, limits Limits) *Reader {
 		return r
 	}
 	var blocks [][]byte
-	if mayHaveJavaFixed(metadata) { // any record may decide, so the whole file is needed
+	if mayHaveJavaFixed(metadata) { // any record may affect the schema, so read them all
 		for !r.hasEnded && r.err == nil {
 			if block := r.readBlock(); len(block) > 0 {
 				blocks = append(blocks, block)
@@ -94,11 +100,12 @@ func (r *Reader) Read(p []byte) (int, error) {
 	if len(r.ready) == 0 {
 		return 0, io.EOF
 	}
-	n, _ := r.ready.Read(p) // io.EOF is only the end of this block
+	n, _ := r.ready.Read(p) // io.EOF here is only the end of this block
 	return n, nil
 }
 
-// Err returns the first error. Check it after the last record, because a decoder can take an error for the end of the file.
+// Err returns the first error. Check it after the last record, because a decoder can mistake an
+// error for the end of the file.
 func (r *Reader) Err() error { return r.err }
 
 // Close frees the decompressor. It does not close the file.
@@ -117,14 +124,14 @@ func (r *Reader) fail(err error) {
 	}
 }
 
-// readHeader returns the metadata for the file without compression.
+// readHeader reads the header and returns the metadata for the uncompressed output.
 func (r *Reader) readHeader() map[string][]byte {
 	if !bytes.Equal(r.readBytes(int64(len(magic))), magic) {
 		r.fail(errBroken)
 	}
 	metadata := map[string][]byte{}
 	for count := r.readLong(); count != 0; count = r.readLong() {
-		if count < 0 { // the size of the pairs follows
+		if count < 0 { // a negative count is followed by the size in bytes
 			count = -count
 			r.readLong()
 		}
@@ -156,7 +163,7 @@ func (r *Reader) resetCodec() {
 	r.fail(err)
 }
 
-// readBlock adds the next block to ready, and returns its records.
+// readBlock appends the next block to ready and returns its decompressed records.
 func (r *Reader) readBlock() []byte {
 	if _, err := r.in.Peek(1); err == io.EOF {
 		r.hasEnded = true
@@ -186,7 +193,7 @@ func (r *Reader) readBlock() []byte {
 	return block
 }
 
-// countItems counts the memory that a decoder needs for the arrays and maps in a block.
+// countItems accounts for the memory that a decoder will need for the arrays and maps in a block.
 func (r *Reader) countItems(block []byte) {
 	if r.err != nil || len(block) <= tinyBlock && (!r.limits.Retained || r.size <= tinyBlock) {
 		return
@@ -206,7 +213,7 @@ func (r *Reader) countItems(block []byte) {
 	}
 }
 
-// retain applies the limits for a file that stays in memory as a whole.
+// retain enforces the limits for a file that is kept in memory in full.
 func (r *Reader) retain() {
 	size := max(r.size, r.received) + r.itemBytes
 	if size > maxRetained {
@@ -234,13 +241,13 @@ func (r *Reader) decompress(data []byte) []byte {
 	return block
 }
 
-// hold calls BeforeLarge if the reader needs more than a small buffer for the first time.
+// hold calls BeforeLarge the first time the reader needs more than smallBuffer bytes.
 func (r *Reader) hold(size int64) {
 	if size <= smallBuffer || r.isLarge || r.err != nil {
 		return
 	}
 	r.isLarge = true
-	r.resetCodec() // a codec may keep the limit of its first call
+	r.resetCodec() // a codec may keep the limit from its first call
 	if r.limits.BeforeLarge != nil {
 		r.fail(r.limits.BeforeLarge())
 	}

@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// maxDigits is the maximum number of digits of a decimal in the table spec.
+// maxDigits is the maximum decimal precision in the table spec.
 const maxDigits = 38
 
-// checkSchema returns an error for an Avro schema with which a few bytes could take very much time or memory. The table spec
-// allows none of these schemas.
+// checkSchema rejects an Avro schema under which a few bytes could take excessive time or memory to
+// decode. The table spec allows no such schema.
 func checkSchema(schema []byte) error {
 	var decoded any
 	if err := json.Unmarshal(schema, &decoded); err != nil {
@@ -26,20 +26,21 @@ func checkSchema(schema []byte) error {
 	case s.isTooDeep:
 		return errors.New("the schema has too many levels, or a partition value that is not primitive")
 	case slices.ContainsFunc(s.references, func(name string) bool { return s.records[name] }):
-		// Each such record can double the number of values, and none of them needs a byte.
+		// Each reuse can double the number of values without taking a single byte.
 		return errors.New("the schema uses a record type twice")
 	}
 	return nil
 }
 
-// schemaSummary has the properties of a schema that checkSchema needs. All names are without their namespace.
+// schemaSummary collects what checkSchema needs to know about a schema. All names are unqualified.
 type schemaSummary struct {
 	records                   map[string]bool
 	references                []string
 	hasLongDecimal, isTooDeep bool
 }
 
-// add visits a type, or a field of a record. The type may have the given number of levels of records, arrays and maps.
+// add visits a type or a record field. levels is the remaining nesting allowed for records, arrays
+// and maps.
 func (s *schemaSummary) add(node any, levels int) {
 	s.isTooDeep = s.isTooDeep || levels < 0
 	switch node := node.(type) {
@@ -60,7 +61,8 @@ func (s *schemaSummary) addObject(node map[string]any, levels int) {
 	s.hasLongDecimal = s.hasLongDecimal || max(precision, scale) > maxDigits
 
 	name, _ := node["name"].(string)
-	if strings.EqualFold(name, "partition") { // iceberg-go decodes whatever this field contains, with a Go map for each record
+	// iceberg-go decodes whatever this field contains, allocating a Go map per record.
+	if strings.EqualFold(name, "partition") {
 		levels = min(levels, 1)
 	}
 	if node["fields"] != nil {

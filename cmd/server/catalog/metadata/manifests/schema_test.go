@@ -26,7 +26,7 @@ func record(name string, types ...string) string {
 	return fmt.Sprintf(`{"type":"record","name":%q,"fields":[%s]}`, name, strings.Join(fields, ","))
 }
 
-// A value of type null has no bytes, so a small block could expand to gigabytes.
+// A null value takes no bytes, so a small block could expand to gigabytes.
 func TestValuesWithoutBytes(t *testing.T) {
 	t.Parallel()
 	const nulls = `{"type":"array","items":"null"}`

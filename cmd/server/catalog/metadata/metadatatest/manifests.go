@@ -10,7 +10,8 @@ import (
 	"github.com/twmb/avro/ocf"
 )
 
-// ManifestList returns a manifest list with the manifest at a location. The list says that the manifest has addedFiles files.
+// ManifestList returns a manifest list that references one manifest, at location, and declares that
+// it has addedFiles files.
 func ManifestList(t testing.TB, location string, addedFiles int32) []byte {
 	t.Helper()
 	var list bytes.Buffer
@@ -22,8 +23,8 @@ func ManifestList(t testing.TB, location string, addedFiles int32) []byte {
 	return list.Bytes()
 }
 
-// Manifest returns a manifest with one data file. Its partition value is a decimal with the given unscaled value, which
-// may be longer than Iceberg allows.
+// Manifest returns a manifest with one data file. Its partition value is a decimal with the given
+// unscaled value, which may be longer than Iceberg allows.
 func Manifest(t testing.TB, unscaled []byte) []byte {
 	t.Helper()
 	const schema = `{"type":"record","name":"manifest_entry","fields":[{"name":"status","type":"int","field-id":0},` +

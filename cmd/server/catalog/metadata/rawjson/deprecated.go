@@ -10,22 +10,22 @@ import (
 // Value is the text of a JSON value.
 type Value = rawjson.Value
 
-// Object is a JSON object that keeps the order and the text of its members.
+// Object is a JSON object that preserves the order and text of its fields.
 type Object = rawjson.Object
 
 // Elements visits the elements of an array in order.
 type Elements = rawjson.Elements
 
-// CheckJavaLimits returns an error if valid JSON exceeds a limit of the parser in Iceberg's Java library.
+// CheckJavaLimits returns an error if valid JSON exceeds a parser limit of Iceberg's Java library.
 func CheckJavaLimits(text Value) error { return rawjson.CheckJavaLimits(text) }
 
-// Parse validates text and splits it into the members of an object.
+// Parse validates text and splits it into the fields of an object.
 func Parse(text Value) (*Object, error) { return rawjson.Parse(text) }
 
-// Check returns an error unless the text is a JSON value in UTF-8 that is not nested too deep.
+// Check returns an error unless text is a UTF-8 JSON value that isn't nested too deeply.
 func Check(text Value) error { return rawjson.Check(text) }
 
-// SplitObject splits an object into its members.
+// SplitObject splits an object into its fields.
 func SplitObject(text Value) (*Object, error) { return rawjson.SplitObject(text) }
 
 // TypeDepth returns how deeply the types in a schema are nested.
@@ -34,7 +34,7 @@ func TypeDepth(text Value) int { return rawjson.TypeDepth(text) }
 // AsInt64 reads an integer.
 func AsInt64(text Value) (int64, error) { return rawjson.AsInt64(text) }
 
-// AsInt32 reads an integer of 32 bits, the size of most of Iceberg's IDs.
+// AsInt32 reads a 32-bit integer, the size of most Iceberg IDs.
 func AsInt32(text Value) (int, error) { return rawjson.AsInt32(text) }
 
 // AsString reads a string.
@@ -54,7 +54,7 @@ func ArrayOf[T any](read func(Value) (T, error)) func(Value) ([]T, error) {
 // AsStringObject reads an object that has only string values.
 func AsStringObject(text Value) (*Object, error) { return rawjson.AsStringObject(text) }
 
-// Member returns one member of an object, or nil if it does not exist or is null.
+// Member returns one field of an object, or nil if it is missing or null.
 func Member(text Value, name string) Value { return rawjson.Member(text, name) }
 
 // OfString returns a string as JSON.
@@ -69,16 +69,16 @@ func OfArray(elements []Value) Value { return rawjson.OfArray(elements) }
 // Decode returns the value as maps, slices, strings, booleans and [json.Number].
 func Decode(text Value) (any, error) { return rawjson.Decode(text) }
 
-// Canonical returns a text that is the same for equal values (see [Equal]).
+// Canonical returns a string that is the same for equal values (see [Equal]).
 func Canonical(text Value) (string, error) { return rawjson.Canonical(text) }
 
 // Equal reports whether two values are equal.
 func Equal(a, b Value) bool { return rawjson.Equal(a, b) }
 
-// WithoutNulls removes the members that are null, at all levels.
+// WithoutNulls removes null fields at all levels.
 func WithoutNulls(text Value, keep ...string) Value { return rawjson.WithoutNulls(text, keep...) }
 
-// The limits of a text.
+// Limits on JSON input.
 const (
 	MaxNameLength = rawjson.MaxNameLength
 	MaxTypeDepth  = rawjson.MaxTypeDepth

@@ -1,4 +1,5 @@
-// Package schemas forwards to the schemas of the library's metadata engine, and converts them to iceberg-go's types.
+// Package schemas forwards to the schemas of the library's metadata engine, and converts them to
+// iceberg-go's types.
 //
 // Deprecated: Use package [github.com/onceberg/onceberg/metadata].
 package schemas
@@ -20,7 +21,7 @@ func AssignIDs(text rawjson.Value) (rawjson.Value, NewIDs, error) { return schem
 // CheckStored returns an error if Java cannot read a schema in a metadata file.
 func CheckStored(text rawjson.Value) error { return schemas.CheckStored(text) }
 
-// EqualityKey returns a text that is the same for equal schemas.
+// EqualityKey returns a string that is the same for equal schemas.
 func EqualityKey(text rawjson.Value) (string, error) { return schemas.EqualityKey(text) }
 
 // NewestVersion is the newest format version that the engine supports.
@@ -77,5 +78,5 @@ func (s *Schema) HighestFieldID() int { return s.parsed.HighestFieldID() }
 // Text returns the schema as JSON.
 func (s *Schema) Text() rawjson.Value { return s.parsed.Text() }
 
-// CheckFormatVersion returns an error if a table of a format version cannot have the schema.
+// CheckFormatVersion returns an error if the schema isn't valid in the given format version.
 func (s *Schema) CheckFormatVersion(version int) error { return s.parsed.CheckFormatVersion(version) }

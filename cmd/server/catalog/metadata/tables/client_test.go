@@ -21,7 +21,8 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// testCatalog is a catalog with one table. iceberg-go's client writes the table through the metadata engine.
+// testCatalog is a single-table catalog that lets iceberg-go's client commit through the metadata
+// engine.
 type testCatalog struct {
 	mu      sync.Mutex
 	store   *files.Store

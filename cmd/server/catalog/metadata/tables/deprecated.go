@@ -17,24 +17,24 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/tables"
 )
 
-// SnapshotMode selects the snapshots in a response of loadTable.
+// SnapshotMode selects the snapshots in a loadTable response.
 type SnapshotMode = tables.SnapshotMode
 
 // ParseSnapshotMode parses the query parameter.
 func ParseSnapshotMode(text string) (SnapshotMode, error) { return tables.ParseSnapshotMode(text) }
 
-// ETag returns the quoted entity tag of a table's metadata in a mode.
+// ETag returns the quoted entity tag of a table's metadata in the given mode.
 func ETag(metadataLocation string, mode SnapshotMode) string {
 	return tables.ETag(metadataLocation, mode)
 }
 
-// The values of the query parameter "snapshots".
+// Values of the "snapshots" query parameter.
 const (
 	AllSnapshots        = tables.AllSnapshots
 	ReferencedSnapshots = tables.ReferencedSnapshots
 )
 
-// ScanMetadata has the parts of a table that the planning of a scan needs.
+// ScanMetadata holds the parts of a table that scan planning needs.
 type ScanMetadata = icebergtypes.ScanMetadata
 
 // Table is one version of a table's metadata.
@@ -59,10 +59,10 @@ func (t *Table) Size() int64 { return t.engine().Size() }
 // Identity returns the UUID and the location of the table.
 func (t *Table) Identity() (*metadata.Identity, error) { return t.engine().Identity() }
 
-// PreviousLocations returns the locations of the earlier metadata files, the latest first.
+// PreviousLocations returns the locations of earlier metadata files, newest first.
 func (t *Table) PreviousLocations() ([]string, error) { return t.engine().PreviousLocations() }
 
-// MetadataFor returns the metadata with the snapshots of a mode.
+// MetadataFor returns the metadata with the snapshots that mode selects.
 func (t *Table) MetadataFor(mode SnapshotMode) ([]byte, error) { return t.engine().MetadataFor(mode) }
 
 // ScanMetadata returns the metadata for planning a scan.
@@ -104,7 +104,7 @@ type Commit tables.Commit
 
 func (c *Commit) engine() *tables.Commit { return (*tables.Commit)(c) }
 
-// ParseCommit parses the body of an updateTable request, or an element of a commitTransaction request.
+// ParseCommit parses the body of an updateTable request, or one table change of a transaction.
 func ParseCommit(body []byte) (*Commit, error) {
 	c, err := tables.ParseCommit(body)
 	return (*Commit)(c), err
@@ -135,7 +135,7 @@ type Result struct {
 	Expired                  []string
 }
 
-// Apply checks the requirements and applies the updates to the current version of a table, which is nil for a new table.
+// Apply checks the requirements and applies the updates to current, which is nil for a new table.
 func (c *Commit) Apply(ctx context.Context, current *Table, now time.Time, newUUID func() string) (*Result, error) {
 	r, err := c.engine().Apply(ctx, current.engine(), now, newUUID)
 	if err != nil {

@@ -23,14 +23,14 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// diskTable is a table with manifests on the disk.
+// diskTable is a table with manifests on disk.
 type diskTable struct {
 	dir   string
 	table *tables.Table
 }
 
-// newDiskTable returns a table with two snapshots. The first snapshot adds data-1 and data-2. The second one deletes data-1
-// and data-0, which is a file of an expired snapshot, and adds a position delete file.
+// newDiskTable returns a table with two snapshots. The first adds data-1 and data-2. The second
+// deletes data-1 and data-0, which belongs to an expired snapshot, and adds a position delete file.
 func newDiskTable(t *testing.T, properties string) *diskTable {
 	t.Helper()
 	l := &diskTable{dir: t.TempDir()}

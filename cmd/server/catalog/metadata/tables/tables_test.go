@@ -1,4 +1,4 @@
-// These tests need iceberg-go. The other tests of the engine are in the root module.
+// These tests need iceberg-go. The metadata engine's other tests are in the root module.
 package tables_test
 
 import (
