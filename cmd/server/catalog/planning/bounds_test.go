@@ -64,7 +64,7 @@ func unhex(text string) *[]byte {
 	return &decoded
 }
 
-// plan returns the partition of the file as JSON, or an empty string if the plan omits the file.
+// plan returns the file's partition as JSON, or "" if the plan omits the file.
 func (f oneFile) plan(t *testing.T, filter string) string {
 	t.Helper()
 	entry := iceberg.NewManifestFile(2, manifestLocation, 1, 0, 1).AddedFiles(1)

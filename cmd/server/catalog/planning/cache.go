@@ -14,38 +14,41 @@ import (
 )
 
 const (
-	// smallItem is the size up to which the reservation of a request covers an item, so small scans never wait for large ones.
+	// smallItem is the item size that a request's own reservation covers, so that small scans never
+	// wait for large ones.
 	smallItem = 512 << 10
-	// itemOverhead estimates the size of an empty item.
+	// itemOverhead is the estimated size of an empty item.
 	itemOverhead = 1 << 10
 	// maxIdle is how long the cache keeps an item after its last use.
 	maxIdle = 5 * time.Minute
-	// minIdle is how long a large item stays after its last use. Otherwise two scans that do not fit together would
-	// displace each other, and read their manifests for each part. minIdleAtEnd applies after the item's last part.
+	// minIdle is how long a large item is protected from eviction after its last use. Otherwise two
+	// scans that don't fit together would evict each other, and reread their manifests for every
+	// part. minIdleAtEnd applies instead once the item's last part has been fetched.
 	minIdle, minIdleAtEnd = 20 * time.Second, time.Second
-	// pollInterval is the time between two attempts to get memory.
+	// pollInterval is the time between attempts to reserve memory.
 	pollInterval = 20 * time.Millisecond
 )
 
 type cacheKey [sha256.Size]byte
 
-// cache holds the indexes and files of running scans. An item counts from its first byte, also while a request builds it.
+// cache holds the indexes and file lists of running scans. An item counts toward the size from its
+// first byte, even while it is being built.
 //
-// If the cache is full, only one request waits for memory. The others fail and free their memory, so no two requests wait
-// for each other.
+// When the cache is full, only one request may wait for memory. The others fail and free what they
+// hold, which prevents deadlock.
 type cache struct {
 	mu    sync.Mutex
 	size  int64
 	items map[cacheKey]*item
-	// idle has the items without users, the oldest first.
+	// idle lists the items that have no users, oldest first.
 	idle list.List
-	// waiter is the item that may wait for memory until it is complete.
+	// waiter is the one item that may wait for memory, until it is complete.
 	waiter *item
-	// largeRead has an element while a request holds a large block or manifest list.
+	// largeRead is a semaphore held while a request has a large block or manifest list in memory.
 	largeRead chan struct{}
 }
 
-// item has an index or files. They and err are set before done is closed.
+// item holds either an index or a file list. Those fields and err are set before done is closed.
 type item struct {
 	index *scanIndex
 	files *fileList
@@ -60,7 +63,7 @@ type item struct {
 	idleSince time.Time
 	// needed is true if a plan task refers to the item.
 	needed bool
-	// atEnd is true if a client has fetched the last part of the item.
+	// atEnd is true once a client has fetched the item's last part.
 	atEnd bool
 }
 
@@ -78,7 +81,8 @@ func (c *cache) remove(it *item) {
 	c.size -= it.size
 }
 
-// evict removes expired items, and then idle items until size further bytes fit. A scan never waits for its own items.
+// evict removes expired items, then idle ones until another size bytes fit. A scan's own idle items
+// can always be evicted, so it never waits for them.
 func (c *cache) evict(size, capacity int64, scan cacheKey) (fits bool) {
 	for e := c.idle.Front(); e != nil; {
 		it := e.Value.(*item)
@@ -93,16 +97,16 @@ func (c *cache) evict(size, capacity int64, scan cacheKey) (fits bool) {
 	return c.size+size <= capacity
 }
 
-// lease has the items that one request uses. The cache does not remove them.
+// lease pins the cache items that one request is using.
 type lease struct {
 	cache    *cache
 	capacity int64
 	items    []*item
-	// readsLarge is true while the request has the element of cache.largeRead.
+	// readsLarge is true while the request holds cache.largeRead.
 	readsLarge bool
 }
 
-// get returns a cached item, or builds it. Concurrent requests share one call of build.
+// get returns a cached item, or builds it. Concurrent requests share one call to build.
 func (l *lease) get(ctx context.Context, key cacheKey, build func(*item) error) (*item, error) {
 	for {
 		it, isNew := l.use(key)
@@ -115,7 +119,8 @@ func (l *lease) get(ctx context.Context, key cacheKey, build func(*item) error) 
 		case <-ctx.Done():
 			return nil, ctx.Err()
 		}
-		if it.err == nil || fault.Is(it.err, fault.Unsupported) { // other errors may belong to the other request
+		// Any other error may be specific to the request that built the item, so try again.
+		if it.err == nil || fault.Is(it.err, fault.Unsupported) {
 			return it, it.err
 		}
 	}
@@ -159,7 +164,7 @@ func (l *lease) build(it *item, build func(*item) error) {
 	it.err = build(it)
 }
 
-// reserve adds bytes to the item that the request builds.
+// reserve charges size bytes to the item being built, waiting for memory if it is allowed to.
 func (l *lease) reserve(ctx context.Context, size int) error {
 	for range work.MaxPlanWait / pollInterval {
 		if ok, err := l.tryReserve(int64(size)); ok || err != nil {
@@ -172,7 +177,8 @@ func (l *lease) reserve(ctx context.Context, size int) error {
 	return work.BusyError()
 }
 
-// tryReserve returns false and no error if the request may wait.
+// tryReserve makes one attempt to reserve memory. It returns false and no error if the request may
+// wait.
 func (l *lease) tryReserve(size int64) (ok bool, _ error) {
 	c, it, total := l.cache, l.items[len(l.items)-1], size
 	c.mu.Lock()
@@ -187,11 +193,13 @@ func (l *lease) tryReserve(size int64) (ok bool, _ error) {
 		it.size += size
 		c.size += size
 		return true, nil
-	case c.waiter != nil && c.waiter != it, l.readsLarge: // others may hold memory while they wait for largeRead
+	// Others may be holding memory while they wait for largeRead.
+	case c.waiter != nil && c.waiter != it, l.readsLarge:
 		return false, work.BusyError()
 	}
 	for e := c.idle.Front(); e != nil; e = e.Next() {
-		if !e.Value.(*item).atEnd { // the next request of that scan may need this request's part of limits.work
+		// That scan's next request may need this request's share of limits.work.
+		if !e.Value.(*item).atEnd {
 			return false, work.BusyError()
 		}
 	}
@@ -203,7 +211,7 @@ func (l *lease) tooLargeError() error {
 	return unsupportedError("it needs more than %d MiB of memory (half of limits.work)", l.capacity>>20)
 }
 
-// startLargeRead waits until no other request holds a large block or manifest list.
+// startLargeRead acquires cache.largeRead.
 func (l *lease) startLargeRead(ctx context.Context) error {
 	select {
 	case l.cache.largeRead <- struct{}{}:
@@ -223,7 +231,7 @@ func (l *lease) endLargeRead() {
 	}
 }
 
-// keep lets items stay in the cache after the request.
+// keep marks items to stay in the cache after the request ends.
 func (l *lease) keep(items ...*item) {
 	l.cache.mu.Lock()
 	defer l.cache.mu.Unlock()

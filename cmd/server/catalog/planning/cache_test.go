@@ -14,7 +14,8 @@ import (
 
 const testCapacity = 16 << 20
 
-// fetch is one request for a part of a scan. It returns true if it has built the scan's item of the given size in MiB.
+// fetch simulates one request for a part of a scan whose item takes size MiB. It reports whether it
+// had to build the item.
 func fetch(t *testing.T, c *cache, scan byte, size int, isLast bool) (built bool, _ error) {
 	l := &lease{cache: c, capacity: testCapacity}
 	defer l.release()

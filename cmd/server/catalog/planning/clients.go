@@ -10,7 +10,8 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// Client is a library that reads plans. Some libraries would return wrong rows for a valid plan; the planner refuses these scans.
+// Client identifies the library that reads a plan. Some libraries return wrong rows for certain
+// valid plans, so the planner rejects those scans.
 type Client int
 
 // The libraries that the planner distinguishes.
@@ -21,8 +22,8 @@ const (
 	DuckDB
 )
 
-// ClientOf returns the library for the headers User-Agent and X-Client-Version. One is enough, because engines and gateways
-// replace the first.
+// ClientOf identifies the library from the User-Agent and X-Client-Version headers. Either is
+// enough, because engines and gateways replace User-Agent.
 func ClientOf(userAgent, clientVersion string) Client {
 	switch {
 	case strings.HasPrefix(userAgent, "PyIceberg/"), strings.HasPrefix(clientVersion, "PyIceberg"):
@@ -35,13 +36,14 @@ func ClientOf(userAgent, clientVersion string) Client {
 	return OtherClient
 }
 
-// mayRewrite reports whether the client may replace the planned files by the rows that it reads, as in a compaction or a
-// copy-on-write DELETE. It then needs the rows that do not match the filter too, and their deletes. Java's option for this,
-// ignoreResiduals, is not a part of the request, and Java does not apply it to a server's plan.
+// mayRewrite reports whether the client may replace the planned files with the rows it reads, as in
+// a compaction or a copy-on-write DELETE. It then also needs the rows that don't match the filter,
+// and their deletes. Java's option for this, ignoreResiduals, isn't sent in the request, and Java
+// doesn't apply it to a server-side plan.
 func (p *Plan) mayRewrite() bool { return p.source.Client == Java && p.scan.AllColumns }
 
-// checkRewrite refuses a residual filter by which Java may skip a whole file. Its own plan would omit the file, but with
-// the server's plan a rewrite would replace it by no rows.
+// checkRewrite rejects a residual filter that could make Java skip a whole file. Java's own plan
+// would omit that file, but with the server's plan, a rewrite would replace it with no rows.
 func (p *Plan) checkRewrite(e *expression, spec *partitioning, evaluate evaluator) error {
 	if e == nil || !p.mayRewrite() {
 		return nil
@@ -63,7 +65,8 @@ func (p *Plan) checkRewrite(e *expression, spec *partitioning, evaluate evaluato
 	return nil
 }
 
-// hasLiteralBeyondType reports whether a literal does not fit a column of 32 bits. Java replaces such a comparison by a constant.
+// hasLiteralBeyondType reports whether a literal is out of range for a 32-bit column. Java folds
+// such a comparison to a constant.
 func (c *comparison) hasLiteralBeyondType() bool {
 	switch c.column.Type.(type) {
 	case iceberg.Int32Type, iceberg.Float32Type, iceberg.DateType:
@@ -76,8 +79,9 @@ func (c *comparison) hasLiteralBeyondType() bool {
 	return false
 }
 
-// checkResidual refuses a residual filter that Java would evaluate wrongly. If the file's spec has fields, Java binds the
-// filter to the current schema, also in a scan of an old snapshot, and simplifies it with the partition values.
+// checkResidual rejects a residual filter that Java would evaluate incorrectly. If the file's spec
+// has any fields, Java binds the filter to the current schema, even when scanning an old snapshot,
+// and simplifies it using the partition values.
 func (p *Plan) checkResidual(e *expression, spec *partitioning) error {
 	if e == nil || p.source.Client != Java || len(spec.fields) == 0 {
 		return nil
@@ -100,8 +104,8 @@ func (p *Plan) checkResidual(e *expression, spec *partitioning) error {
 	return nil
 }
 
-// checkLineage refuses a file for which the client would return null as the sequence number of rows. An update would
-// store these nulls.
+// checkLineage rejects a file for which the client would read the rows' sequence numbers as null.
+// An update would then store those nulls.
 func (p *Plan) checkLineage(data *entry) error {
 	if p.scan.Lineage && data.file.FirstRowID() != nil {
 		return unsupportedError("the column %s needs the sequence numbers of files, which a plan cannot contain", iceberg.LastUpdatedSequenceNumberColumnName)
@@ -109,8 +113,8 @@ func (p *Plan) checkLineage(data *entry) error {
 	return nil
 }
 
-// checkDeleteKeys refuses equality deletes by a dropped partition column. Clients take its values from the partition, where
-// they read only null, so deleted rows would return.
+// checkDeleteKeys rejects equality deletes on a dropped partition column. Clients take that
+// column's values from the partition, where they read only null, so deleted rows would reappear.
 func checkDeleteKeys(keys []int, data *entry) error {
 	for _, id := range keys {
 		if field := data.spec.identityOf(id); field != nil && field.clientType == nil && data.partition[field.FieldID] != nil {
@@ -120,11 +124,13 @@ func checkDeleteKeys(keys []int, data *entry) error {
 	return nil
 }
 
-// safePartitionValues returns how many partition values of a data file the client may receive.
+// safePartitionValues returns how many of a data file's partition values can safely be sent to the
+// client.
 //
-// If an imported file lacks a partition column, PyIceberg takes the JSON of the partition value without converting it. A date
-// then equals no date, and a binary value becomes its hexadecimal text. If the statistics leave open whether the file has
-// the column, the value is omitted: PyIceberg then fails only if it needs the value.
+// If an imported file lacks a partition column, PyIceberg uses the partition value's JSON without
+// converting it, so a date never equals another date, and a binary value becomes its hex string. If
+// the statistics don't show whether the file has the column, the value is omitted, and PyIceberg
+// fails only if it needs it.
 func (p *Plan) safePartitionValues(data *entry) (int, error) {
 	for i, field := range data.spec.fields {
 		if p.source.Client != PyIceberg || field.Transform != (iceberg.IdentityTransform{}) || data.partition[field.FieldID] == nil {

@@ -7,20 +7,20 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// columns finds the columns of a schema by name.
+// columns looks up a schema's columns by name.
 type columns struct {
 	schema     *iceberg.Schema
 	ignoreCase bool
-	// ids has the ID of each column by its full name, in lower case if ignoreCase is true. If several columns then have the
-	// same name, its ID is ambiguous.
+	// ids maps full column names to IDs. If ignoreCase is true, the names are lowercased, and one
+	// that several columns share maps to ambiguous.
 	ids map[string]int
-	// comparable has the columns whose predicates the planner evaluates, by ID.
+	// comparable holds the columns whose predicates the planner evaluates, by ID.
 	comparable map[int]*column
-	// required is true for the IDs of required columns whose parents are required too.
+	// required is true for the IDs of required columns whose ancestors are all required too.
 	required map[int]bool
 }
 
-// column is a column with one primitive value in each row.
+// column is a column with one primitive value per row.
 type column struct {
 	iceberg.NestedField
 	// nested is true for a field of a struct.
@@ -38,7 +38,7 @@ func (c *columns) addComparable(fields []iceberg.NestedField, nested, required b
 	}
 }
 
-// ambiguous is the ID for names that several columns have.
+// ambiguous is the ID for a name that several columns share.
 const ambiguous = -1
 
 func newColumns(schema *iceberg.Schema, ignoreCase bool) (*columns, error) {
@@ -61,7 +61,7 @@ func newColumns(schema *iceberg.Schema, ignoreCase bool) (*columns, error) {
 	return c, nil
 }
 
-// fullName returns the name of a column with the names of its parents, such as "address.city".
+// fullName returns a column's qualified name, such as "address.city".
 func (c *columns) fullName(column *iceberg.NestedField) string {
 	name, _ := c.schema.FindColumnName(column.ID)
 	return name

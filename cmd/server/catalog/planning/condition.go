@@ -9,7 +9,8 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// condition is a comparison with literals, prepared for many ranges. Nil is a condition that any value may meet.
+// condition is a comparison with literals, prepared for evaluation against many ranges. A nil
+// condition may match anything.
 type condition struct {
 	operation iceberg.Operation
 	// operands are sorted.
@@ -17,7 +18,7 @@ type condition struct {
 	isUUID   bool
 }
 
-// operand has the keys of a literal.
+// operand holds the keys of a literal's lowest and highest possible values.
 type operand struct{ low, high key }
 
 func compareOperands(a, b operand) int {
@@ -39,7 +40,7 @@ func newCondition(operation iceberg.Operation, literals []literal) *condition {
 	return c
 }
 
-// mayMatch returns false only if no value in the range meets the condition.
+// mayMatch returns false only if no value in r satisfies the condition.
 func (c *condition) mayMatch(r valueRange) bool {
 	if c == nil {
 		return true
@@ -92,7 +93,7 @@ func (c *condition) mayMatchInequality(r valueRange) bool {
 	return r.upper == nil || *r.upper >= o.low
 }
 
-// firstOperandFrom returns the first operand that is not below a bound. The bound may be nil.
+// firstOperandFrom returns the first operand that isn't below bound, which may be nil.
 func (c *condition) firstOperandFrom(bound *key) (_ operand, found bool) {
 	i := sort.Search(len(c.operands), func(i int) bool { return bound == nil || c.operands[i].high >= *bound })
 	if i == len(c.operands) {

@@ -13,24 +13,25 @@ import (
 	"github.com/apache/iceberg-go/table"
 )
 
-// filePathColumn is the column of a position delete file that has the paths of data files.
+// filePathColumn is the column of a position delete file that holds data file paths.
 var filePathColumn = &column{NestedField: iceberg.NestedField{ID: math.MaxInt32 - 101, Type: iceberg.StringType{}, Required: true}}
 
-// deleteIndex finds the delete files that apply to a data file, by the rules of the table spec.
+// deleteIndex finds the delete files that apply to a data file, following the table spec.
 type deleteIndex struct {
-	// files has the delete files. Their positions are their IDs.
+	// files holds the delete files. A file's position is its ID.
 	files packed[plannedDelete]
 	// digest is a hash of files.
 	digest uint64
-	// byPartition has lists with the newest file first. The equality deletes of unpartitioned specs have the key allPartitions.
+	// byPartition lists each partition's delete files, newest first. Equality deletes from
+	// unpartitioned specs are under the key allPartitions.
 	byPartition map[string][]*deleteEntry
-	// byPath is sorted by path.
+	// byPath is sorted by path hash.
 	byPath []fileDelete
 }
 
 const allPartitions = ""
 
-// deleteEntry is a delete file with the values that it may delete.
+// deleteEntry is a delete file with the ranges of values that it may delete.
 type deleteEntry struct {
 	id         int
 	sequence   int64
@@ -40,7 +41,8 @@ type deleteEntry struct {
 	ranges     []valueRange
 }
 
-// fileDelete is a position delete file or a deletion vector for a single data file. A table can have one for each data file.
+// fileDelete is a position delete file or deletion vector that targets a single data file. It is
+// kept small because a table can have one per data file.
 type fileDelete struct {
 	path     pathHash
 	sequence int64
@@ -84,7 +86,7 @@ func (p *Plan) indexDeletes(ctx context.Context, all []manifest) (*deleteIndex, 
 	return index, err
 }
 
-// add adds the next file of index.files to the lists, and returns an estimate of the added bytes.
+// add indexes e as the next file in index.files, and returns an estimate of the bytes added.
 func (index *deleteIndex) add(e *entry, columns *columns) (size int) {
 	const perFileDelete, perEntry, perKey, perBound = 40, 160, 16, 32
 	d := &deleteEntry{id: index.files.count, sequence: e.sequence, isEquality: e.file.ContentType() == iceberg.EntryContentEqDeletes}
@@ -121,7 +123,7 @@ func (index *deleteIndex) add(e *entry, columns *columns) (size int) {
 	return size
 }
 
-// find returns the IDs of the delete files for a data file.
+// find returns the IDs of the delete files that apply to a data file.
 func (index *deleteIndex) find(data *entry) ([]int, error) {
 	if index.files.count == 0 {
 		return nil, nil
@@ -142,7 +144,8 @@ func (index *deleteIndex) find(data *entry) ([]int, error) {
 	return found, cmp.Or(err, data.checkSequence())
 }
 
-// findByPath returns the deletion vector of a data file, which includes all position deletes, or else its own position deletes.
+// findByPath returns a data file's deletion vector, which supersedes all position deletes, or else
+// the position deletes that target only that file.
 func (index *deleteIndex) findByPath(data *entry) (found []int, hasVector bool, _ error) {
 	wanted := fileDelete{path: hashPath(data.file.FilePath())}
 	i, _ := slices.BinarySearchFunc(index.byPath, wanted, comparePaths)
@@ -160,7 +163,7 @@ func (index *deleteIndex) findByPath(data *entry) (found []int, hasVector bool, 
 	return found, hasVector, nil
 }
 
-// mayEqual reports whether a row of an equality delete file may equal a row of a data file.
+// mayEqual reports whether a row in an equality delete file may equal a row in a data file.
 func (d *deleteEntry) mayEqual(data *statistics) bool {
 	for i, c := range d.columns {
 		if !d.ranges[i].overlaps(data.rangeOf(c)) {

@@ -15,11 +15,11 @@ import (
 // plannedFile is a data file in a [packed] list.
 type plannedFile struct {
 	File generated.DataFile
-	// Problem is the result of encodePartition.
+	// Problem is the message from encodePartition, if any.
 	Problem string `json:",omitempty"`
-	// Deletes has the IDs of the delete files, each as the difference from the previous ID. Differences compress better.
+	// Deletes holds the IDs of the delete files, delta-encoded so that they compress better.
 	Deletes []int `json:",omitempty"`
-	// Residual is a position in fileList.residuals.
+	// Residual is an index into fileList.residuals.
 	Residual int `json:",omitempty"`
 }
 
@@ -61,8 +61,8 @@ func (p *Plan) encodeDataFile(of *entry) (*plannedFile, error) {
 	}}, nil
 }
 
-// deleteFile has the JSON members of all kinds of delete files. The spec lacks referenced-data-file, but Java clients
-// need it for deletion vectors.
+// deleteFile has the JSON fields of every kind of delete file. The spec lacks referenced-data-file,
+// but Java clients need it for deletion vectors.
 type deleteFile struct {
 	generated.PositionDeleteFile
 	ReferencedDataFile *string `json:"referenced-data-file,omitempty"`
@@ -141,8 +141,8 @@ func (p *Plan) encodeCounts(counts func() map[int]int64) *generated.CountMap {
 	return &generated.CountMap{Keys: &ids, Values: &values}
 }
 
-// encodeBounds returns the bounds in hexadecimal. The spec requires values of the column's type, but Java and Go clients
-// read only binary values.
+// encodeBounds returns the bounds as hex strings. The spec calls for values of the column's type,
+// but the Java and Go clients read only binary values.
 func (p *Plan) encodeBounds(bounds func() map[int][]byte) *generated.ValueMap {
 	ids, binary := selectStats(p.stats, bounds)
 	if ids == nil {

@@ -14,7 +14,8 @@ import (
 	"github.com/onceberg/onceberg/internal/isotime"
 )
 
-// encodePartition returns the partition values of a file. If a value has no JSON, it returns the values before it and a message.
+// encodePartition returns a file's partition values. If one can't be encoded as JSON, it returns
+// the values before it and a description of the problem.
 func encodePartition(fields []*partitionField, of *entry) (_ []generated.PrimitiveTypeValue, problem string) {
 	values := make([]generated.PrimitiveTypeValue, len(fields))
 	for i, field := range fields {
@@ -29,7 +30,7 @@ func encodePartition(fields []*partitionField, of *entry) (_ []generated.Primiti
 	return values, ""
 }
 
-// encodePartitionValue returns the value of a field as JSON, in the format of the spec.
+// encodePartitionValue returns a partition field's value in the spec's JSON format.
 func encodePartitionValue(partition map[int]any, field *partitionField) ([]byte, error) {
 	stored, exists := partition[field.FieldID]
 	if field.clientType == nil || exists && stored == nil {
@@ -61,7 +62,8 @@ func encodePartitionValue(partition map[int]any, field *partitionField) ([]byte,
 	return json.Marshal(value)
 }
 
-// encodeFloat returns a number with a point or an exponent, because Java does not read an integer as a float.
+// encodeFloat always emits a decimal point or an exponent, because Java won't read an integer as a
+// float.
 func encodeFloat(f float64) ([]byte, error) {
 	if math.IsInf(f, 0) { // JSON has no infinity, but clients round this number to it
 		return fmt.Appendf(nil, "%.0fe999", math.Copysign(1, f)), nil

@@ -6,16 +6,17 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// expression is a part of a filter.
+// expression is a node in a filter's syntax tree.
 type expression struct {
 	// kind is "true", "false", "not", "and" or "or". It is empty for a predicate.
 	kind        string
 	left, right *expression
-	// comparison is nil if the planner does not evaluate the predicate.
+	// comparison is nil if the planner doesn't evaluate the predicate.
 	comparison *comparison
-	// text is the JSON of a predicate.
+	// text is the predicate's JSON.
 	text []byte
-	// source is the column of a predicate, or nil. transformed is true if the predicate applies a transform to it.
+	// source is the predicate's column, or nil. transformed is true if the predicate applies a
+	// transform to it.
 	source      *iceberg.NestedField
 	transformed bool
 }
@@ -25,21 +26,22 @@ var alwaysTrue, alwaysFalse = &expression{kind: "true"}, &expression{kind: "fals
 // comparison is a predicate that compares a column with literals, or with null or NaN.
 type comparison struct {
 	column *column
-	// transform is nil, or is applied to the column. Only partition fields with the same transform then exclude files.
+	// transform, if non-nil, is applied to the column. Files can then be pruned only by partition
+	// fields with the same transform.
 	transform iceberg.Transform
 	operation iceberg.Operation
 	literals  []literal
-	// matching is the condition for the column, and failing is its negation.
+	// matching is the condition on the column, and failing is its negation.
 	matching, failing *condition
 }
 
-// outcomes has the results that a comparison may have for some rows. The result is undefined for null and NaN, where
-// clients differ.
+// outcomes is the set of results that a comparison may have over some rows. The result is undefined
+// for null and NaN, on which clients disagree.
 type outcomes struct{ match, fail, undefined bool }
 
 var anyOutcome = outcomes{true, true, true}
 
-// evaluator returns the outcomes of a comparison for the rows of a manifest, a partition or a file.
+// evaluator returns a comparison's outcomes over the rows of a manifest, partition or file.
 type evaluator func(*comparison) outcomes
 
 func (c *comparison) outcomesFor(r valueRange) outcomes {
@@ -49,7 +51,7 @@ func (c *comparison) outcomesFor(r valueRange) outcomes {
 	return outcomes{c.matching.mayMatch(r), c.failing.mayMatch(r), true}
 }
 
-// mayMatch returns false only if no row matches the expression or, if negated is true, its negation.
+// mayMatch returns false only if no row matches e or, if negated is true, its negation.
 func (e *expression) mayMatch(evaluate evaluator, negated bool) bool {
 	switch {
 	case e == alwaysTrue, e == alwaysFalse:
@@ -68,7 +70,7 @@ func (e *expression) mayMatch(evaluate evaluator, negated bool) bool {
 	return evaluate(e.comparison).match
 }
 
-// residual returns the expression without the comparisons that have the same result for all rows.
+// residual simplifies e by folding the comparisons that have the same result for all rows.
 func (e *expression) residual(evaluate evaluator) *expression {
 	switch {
 	case e.kind == "not":
@@ -97,7 +99,7 @@ func negate(e *expression) *expression {
 	return &expression{kind: "not", left: e}
 }
 
-// combine returns an expression of the kind "and" or "or", without constants in it.
+// combine returns an "and" or "or" of left and right, folding constants.
 func combine(kind string, left, right *expression) *expression {
 	neutral, decisive := alwaysTrue, alwaysFalse
 	if kind == "or" {

@@ -16,17 +16,18 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// maxResiduals limits the total size of the residual filters of a scan, in bytes. The responses repeat the filter for each file.
+// maxResiduals limits the total size of a scan's residual filters, in bytes. Responses repeat the
+// filter for each file.
 const maxResiduals = 1 << 30
 
-// errEnoughRows ends the search for files.
+// errEnoughRows stops the search for files early.
 var errEnoughRows = errors.New("the files have the requested rows")
 
 // entry is a data file or a delete file in a manifest.
 type entry struct {
 	file iceberg.DataFile
 	spec *partitioning
-	// partition has the partition values by field ID.
+	// partition holds the partition values by field ID.
 	partition map[int]any
 	// sequence is the data sequence number, or -1 if the manifest lacks it.
 	sequence int64
@@ -40,27 +41,29 @@ func (e *entry) checkSequence() error {
 	return nil
 }
 
-// fileList has the planned files of a section. Requests share it and must not change it.
+// fileList holds the planned files of a section. It is shared between requests and must not be
+// modified.
 type fileList struct {
 	packed[plannedFile]
 	residuals []residual
-	// positions has the position in residuals for a hash of a spec's ID and the outcomes of all comparisons.
+	// positions maps a hash of a spec ID and all comparison outcomes to an index into residuals.
 	positions map[[sha256.Size]byte]int
 	// digest is a hash of the paths of all files.
 	digest uint64
-	// hasMinRows is true if the scan needs no further files.
+	// hasMinRows is true if these files satisfy Scan.MinRows, so the scan needs no more.
 	hasMinRows bool
 }
 
 // residual is the filter that the client must apply to the rows of a file.
 type residual struct {
-	predicate *generated.Predicate // also for "true", because some clients require it
+	predicate *generated.Predicate // set even for "true", which some clients require
 	size      int
 	isTrue    bool
 }
 
-// findFiles plans the files in data manifests. It stops when they have MinRows matching rows. It does not count the rows of a
-// file with deletes, or of a file in which some rows may not match the filter.
+// findFiles plans the files in the given data manifests, stopping once they contain MinRows
+// matching rows. Files with deletes, or in which some rows may not match the filter, don't count
+// toward that.
 func (p *Plan) findFiles(ctx context.Context, data []manifest) (*fileList, error) {
 	files, digest := &fileList{positions: map[[sha256.Size]byte]int{}}, fnv.New64a()
 	var rows, residualsSize int64
@@ -94,7 +97,8 @@ func (p *Plan) findFiles(ctx context.Context, data []manifest) (*fileList, error
 	return files, files.flush(ctx, p.memory)
 }
 
-// addResidual returns the position of a file's residual filter. Files share the text of equal filters.
+// addResidual returns the index of a file's residual filter, adding it if no other file has the
+// same one.
 func (p *Plan) addResidual(ctx context.Context, files *fileList, e *entry) (int, error) {
 	const overhead = 160
 	evaluate, results := e.spec.partitionEvaluator(e.partition), binary.AppendVarint(nil, int64(e.spec.id))
@@ -116,7 +120,7 @@ func (p *Plan) addResidual(ctx context.Context, files *fileList, e *entry) (int,
 	return files.positions[key], cmp.Or(predicate.UnmarshalJSON(text), p.memory.reserve(ctx, overhead+len(text)))
 }
 
-// visitEntries calls visit with the files in the manifests that may have matching rows, in order.
+// visitEntries calls visit, in order, for each file in the manifests that may have matching rows.
 func (p *Plan) visitEntries(ctx context.Context, all []manifest, visit func(*entry) error) error {
 	return p.reader.readManifests(ctx, all, func(m manifest, read iceberg.ManifestEntry) error {
 		spec, err := p.partitioningOf(m.ManifestFile)
@@ -130,7 +134,7 @@ func (p *Plan) visitEntries(ctx context.Context, all []manifest, visit func(*ent
 	})
 }
 
-// selectEntry returns nil if the scan does not need a file.
+// selectEntry converts a manifest entry, or returns nil if the scan doesn't need its file.
 func (p *Plan) selectEntry(m manifest, spec *partitioning, read iceberg.ManifestEntry) *entry {
 	file := read.DataFile()
 	if read.Status() == iceberg.EntryStatusDELETED || file.Count() == 0 ||

@@ -15,24 +15,25 @@ import (
 const (
 	// maxFilterDepth limits the nesting of a filter.
 	maxFilterDepth = 1000
-	// maxFilterSize limits the length of a filter in bytes. Each plan task contains the filter.
+	// maxFilterSize limits the size of a filter in bytes. Every plan task contains the filter.
 	maxFilterSize = 4 << 20
-	// maxLiterals limits the literals of a filter. A literal counts again for each partition field of its column.
+	// maxLiterals limits the literals in a filter. Each counts again for every partition field
+	// derived from its column.
 	maxLiterals = 1_000_000
 )
 
-// filter is a parsed filter of a request.
+// filter is a request's parsed filter.
 type filter struct {
 	root    *expression
 	columns *columns
-	// comparisons has the comparisons in root by the ID of their column.
+	// comparisons indexes the comparisons in root by column ID.
 	comparisons map[int][]*comparison
 	literals    int
 	// readsAllRows is true if the residual filter must not let the client skip parts of a file.
 	readsAllRows bool
 }
 
-// countLiterals returns an error if the filter has too many literals with n further ones.
+// countLiterals adds n to the literal count, and returns an error if that exceeds maxLiterals.
 func (f *filter) countLiterals(n int) error {
 	if f.literals += n; f.literals > maxLiterals {
 		return unsupportedError("the filter has more than %d literals, with those for partition fields", maxLiterals)
@@ -40,10 +41,10 @@ func (f *filter) countLiterals(n int) error {
 	return nil
 }
 
-// parseFilter parses the filter of a request. An empty filter matches all rows.
+// parseFilter parses a request's filter. An empty filter matches all rows.
 //
-// It replaces iceberg-go's parser, which rounds literals, and supports neither case-insensitive column names nor the
-// newer predicates of the spec.
+// iceberg-go's parser isn't used because it rounds literals, and supports neither case-insensitive
+// column names nor the spec's newer predicates.
 func parseFilter(text json.RawMessage, columns *columns, readsAllRows bool) (*filter, error) {
 	parsed := &filter{root: alwaysTrue, columns: columns, comparisons: map[int][]*comparison{}, readsAllRows: readsAllRows}
 	if len(text) == 0 {
@@ -68,7 +69,7 @@ func parseFilter(text json.RawMessage, columns *columns, readsAllRows bool) (*fi
 	return parsed, nil
 }
 
-// operations has iceberg-go's operation for each type of predicate in the spec.
+// operations maps the spec's predicate types to iceberg-go operations.
 var operations = map[string]iceberg.Operation{
 	"is-null": iceberg.OpIsNull, "not-null": iceberg.OpNotNull, "is-nan": iceberg.OpIsNan, "not-nan": iceberg.OpNotNan,
 	"lt": iceberg.OpLT, "lt-eq": iceberg.OpLTEQ, "gt": iceberg.OpGT, "gt-eq": iceberg.OpGTEQ,
@@ -117,8 +118,9 @@ func (f *filter) parseExpression(value any, depth int) (*expression, error) {
 	return parsed, err
 }
 
-// parseOther converts a predicate that the residual filter repeats unchanged. It has a comparison if it compares a transform
-// with literals: Spark does not apply such a filter to rows if it selects whole partitions.
+// parseOther handles a predicate that the residual filter passes through unchanged. If it compares
+// a transform with literals, it still gets a comparison, because Spark doesn't apply such a filter
+// to rows when it selects whole partitions.
 func (f *filter) parseOther(operation iceberg.Operation, predicate map[string]any) *expression {
 	e := new(expression)
 	term, _ := predicate["term"].(map[string]any)
@@ -144,8 +146,9 @@ func (f *filter) parseOther(operation iceberg.Operation, predicate map[string]an
 	return e
 }
 
-// parseComparison converts a predicate that compares a column with literals, or with null or NaN. It returns nil for
-// unsupported predicates: functions, transforms, comparisons of two columns, and literals of another type.
+// parseComparison parses a predicate that compares a column with literals, null or NaN. It returns
+// nil for unsupported predicates: functions, transforms, comparisons between two columns, and
+// literals of a different type.
 func (f *filter) parseComparison(kind string, predicate map[string]any) (*expression, error) {
 	operation, known := operations[kind]
 	if !known {
@@ -174,16 +177,16 @@ func (f *filter) parseComparison(kind string, predicate map[string]any) (*expres
 	return &expression{comparison: c, source: field, text: f.residualText(c, kind, name, literalsJSON)}, nil
 }
 
-// residualText returns the JSON of a comparison in a residual filter.
+// residualText returns a comparison's JSON for use in a residual filter.
 func (f *filter) residualText(c *comparison, kind, name, literals string) []byte {
 	const predicate = `{"type":%q,"term":%s%s}`
 	if !f.readsAllRows {
 		return fmt.Appendf(nil, predicate, kind, rawjson.OfString(name), literals)
 	}
-	// Java evaluates a transform for rows, but does not skip row groups by it.
+	// Java evaluates a transform on rows, but doesn't use it to skip row groups.
 	term := fmt.Sprintf(`{"type":"transform","transform":"identity","term":%s}`, rawjson.OfString(name))
 	text := fmt.Appendf(nil, predicate, kind, term, literals)
-	// Java throws an exception if it looks for null in a set of strings.
+	// Java throws an exception when it looks up null in a set of strings.
 	const guarded = `{"type":%q,"left":{"type":%q,"term":%s},"right":%s}`
 	switch isString := c.column.Type == (iceberg.StringType{}); {
 	case isString && c.operation == iceberg.OpIn:
@@ -194,8 +197,9 @@ func (f *filter) residualText(c *comparison, kind, name, literals string) []byte
 	return text
 }
 
-// parseLiterals sets the literals of the comparison. It returns them as a member of the residual filter, after a comma.
-// They keep the form in which the client sent them, so that it converts them as it does without the server.
+// parseLiterals sets c.literals, and returns them as a JSON field for the residual filter, with a
+// leading comma. They keep the form in which the client sent them, so that it converts them just as
+// it would in client-side planning.
 func (c *comparison) parseLiterals(value any) (literalsJSON string, _ error) {
 	values, isList := []any{value}, false
 	switch c.operation {
@@ -217,8 +221,9 @@ func (c *comparison) parseLiterals(value any) (literalsJSON string, _ error) {
 			return "", err
 		}
 		c.literals = append(c.literals, l)
-		texts[i], _ = json.Marshal(value) // it was decoded from JSON
-		// Java sends these strings, but does not read them. For a float column it would read the number as "above all values".
+		texts[i], _ = json.Marshal(value) // can't fail: it was decoded from JSON
+		// Java sends these strings but can't read them back. Only doubles get a number instead: for
+		// a float column, Java would read it as "above all values".
 		if c.column.Type == (iceberg.Float64Type{}) && (value == "Infinity" || value == "-Infinity") {
 			texts[i], _ = encodeFloat(float64(l.low.(iceberg.Float64Literal)))
 		}
@@ -229,8 +234,8 @@ func (c *comparison) parseLiterals(value any) (literalsJSON string, _ error) {
 	return `,"value":` + string(texts[0]), nil
 }
 
-// findOperand returns the column that a predicate compares, or nil if the operand is not a column. The spec has
-// deprecated the member "term", but clients still use it.
+// findOperand returns the column that a predicate compares, or nil if the operand isn't a column.
+// The spec deprecates the "term" field, but clients still use it.
 func (c *columns) findOperand(predicate map[string]any) (*iceberg.NestedField, error) {
 	if name, ok := predicate["term"].(string); ok {
 		return c.find(name)
@@ -254,7 +259,7 @@ func (c *columns) findOperand(predicate map[string]any) (*iceberg.NestedField, e
 	return c.find(name)
 }
 
-// firstField returns the first value that is not null among the named members of a JSON object.
+// firstField returns the first non-null value among the named fields of a JSON object.
 func firstField(object map[string]any, names ...string) any {
 	for _, name := range names {
 		if value := object[name]; value != nil {
@@ -264,7 +269,7 @@ func firstField(object map[string]any, names ...string) any {
 	return nil
 }
 
-// isComparable reports whether the planner evaluates predicates about columns of a type.
+// isComparable reports whether the planner evaluates predicates on columns of type t.
 func isComparable(t iceberg.Type) bool {
 	switch t.(type) {
 	case iceberg.UnknownType, iceberg.GeometryType, iceberg.GeographyType:

@@ -17,41 +17,43 @@ import (
 )
 
 const (
-	// maxFiles limits the data files in the manifests that may match the filter.
+	// maxFiles limits the number of data files in the manifests that may match the filter.
 	maxFiles = 10_000_000
-	// memoryPerDelete estimates the bytes of a delete file in the index, before the manifests are read.
+	// memoryPerDelete is the estimated index size per delete file, used before the manifests are
+	// read.
 	memoryPerDelete = 96
-	// sectionFiles is the number of files in a section. They usually fit into one response.
+	// sectionFiles is the target number of files in a section, which usually fits in one response.
 	sectionFiles = 5000
 )
 
-// allManifests is the only section of a small scan.
+// allManifests is the section that spans all manifests, the only one in a small scan.
 var allManifests [2]int
 
-// scanIndex has the results that all parts of a scan need. Requests share it and must not change it.
+// scanIndex holds what every part of a scan needs. It is shared between requests and must not be
+// modified.
 type scanIndex struct {
-	// data has the data manifests whose partitions may match the filter.
+	// data holds the data manifests whose partitions may match the filter.
 	data    []manifest
 	deletes *deleteIndex
 	// digest is a hash of the paths in data.
 	digest uint64
-	// samples has the location of one manifest or manifest list for each of their folders.
+	// samples holds one manifest or manifest list location per directory, for Source.Authorize.
 	samples map[string]string
 }
 
-// manifest is a manifest that may have files of the scan.
+// manifest is a manifest that may contain files for the scan.
 type manifest struct {
 	iceberg.ManifestFile
-	// addedBy is nil, or the snapshot that must have added a file.
+	// addedBy, if non-nil, restricts the scan to files added by that snapshot.
 	addedBy *int64
 }
 
-// files returns the number of files according to the manifest list. Old lists lack it.
+// files returns the file count according to the manifest list. Old lists don't have one.
 func (m manifest) files() int64 {
 	return int64(max(0, m.AddedDataFiles())) + int64(max(0, m.ExistingDataFiles()))
 }
 
-// cost estimates the work for a manifest, as a number of files.
+// cost estimates the work of reading m, measured in files.
 func (m manifest) cost() int64 {
 	const costOfOpening, bytesPerFile = 20, 100
 	if m.AddedDataFiles() < 0 {
@@ -60,7 +62,7 @@ func (m manifest) cost() int64 {
 	return max(costOfOpening, m.files())
 }
 
-// memory estimates the bytes that the index needs for a manifest.
+// memory estimates the bytes that m takes in the index.
 func (m manifest) memory() int {
 	const perManifest, perBound = 224, 48
 	size := perManifest + len(m.FilePath()) + len(m.KeyMetadata())
@@ -74,9 +76,10 @@ func (m manifest) memory() int {
 	return size
 }
 
-// sections divides the data manifests into ranges that separate requests read.
+// sections splits the data manifests into ranges, each of which is read by a separate request.
 //
-// A scan whose residual filters may exceed their limit has one section, so that the first request refuses it.
+// A scan whose residual filters may exceed maxResiduals gets a single section, so that it is
+// rejected on the first request.
 func (index *scanIndex) sections(filterSize int) (sections [][2]int) {
 	var total int64
 	for _, m := range index.data {
@@ -96,7 +99,7 @@ func (index *scanIndex) sections(filterSize int) (sections [][2]int) {
 	return append(sections, [2]int{first, len(index.data)})
 }
 
-// addSample returns the bytes that it has added.
+// addSample records location if it is the first in its directory, and returns the bytes added.
 func (index *scanIndex) addSample(location string) (size int) {
 	const perEntry = 64
 	dir, _ := path.Split(location)
@@ -107,7 +110,7 @@ func (index *scanIndex) addSample(location string) (size int) {
 	return perEntry + len(location)
 }
 
-// buildIndex reads the manifest lists and the delete manifests. The snapshot is nil for an empty table.
+// buildIndex reads the manifest lists and delete manifests. last is nil for an empty table.
 func (p *Plan) buildIndex(ctx context.Context, last *table.Snapshot) (*scanIndex, error) {
 	var snapshots []table.Snapshot
 	if last != nil && p.scan.After != nil {
@@ -155,7 +158,8 @@ func (p *Plan) buildIndex(ctx context.Context, last *table.Snapshot) (*scanIndex
 	return index, err
 }
 
-// checkCounts refuses a scan by the numbers in the manifest lists, before it reads a manifest.
+// checkCounts rejects an oversized scan based on the counts in the manifest lists, before any
+// manifest is read.
 func checkCounts(all []manifest, limit int64, noun string) error {
 	var total int64
 	for _, m := range all {

@@ -18,13 +18,14 @@ import (
 	"github.com/onceberg/onceberg/internal/isotime"
 )
 
-// literal is a value in a filter. Clients send it as the user wrote it, and round it to the column's type in different
-// ways. low and high are the possible results. They are nil if the value is in doubt, or outside of the type's range.
+// literal is a value in a filter. Clients send it as the user wrote it, and differ in how they
+// round it to the column's type; low and high are the possible results. They are nil if the value
+// is ambiguous or out of the type's range.
 type literal struct{ low, high iceberg.Literal }
 
 func exactly(value iceberg.Literal) literal { return literal{value, value} }
 
-// parseLiteral converts a JSON value to the type of a column.
+// parseLiteral converts a JSON value to the column type t.
 func parseLiteral(value any, t iceberg.Type) (l literal, err error) {
 	ok := false
 	switch value := value.(type) {
@@ -75,7 +76,8 @@ func isZoned(t iceberg.Type) bool {
 }
 
 func parseTimestamp(text string, t iceberg.Type, unit time.Duration) (_ literal, ok bool) {
-	parsed, ok := isotime.ParseTimestamp(text, false) // PyIceberg sends each datetime in UTC, without an offset
+	// PyIceberg sends every datetime in UTC, without an offset.
+	parsed, ok := isotime.ParseTimestamp(text, false)
 	if !ok && isZoned(t) {
 		parsed, ok = isotime.ParseTimestamp(text, true)
 	}
@@ -84,7 +86,7 @@ func parseTimestamp(text string, t iceberg.Type, unit time.Duration) (_ literal,
 	return round(units, t), ok
 }
 
-// numberPattern limits the digits, because exact arithmetic with long numbers is slow.
+// numberPattern limits the number of digits, because exact arithmetic on long numbers is slow.
 var numberPattern = regexp.MustCompile(`^[+-]?\d{0,400}(\.\d{0,400})?([eE][+-]?\d{1,3})?$`)
 
 func parseNumber(text string, t iceberg.Type) (_ literal, ok bool) {
@@ -104,7 +106,7 @@ func parseNumber(text string, t iceberg.Type) (_ literal, ok bool) {
 	case iceberg.Int32Type, iceberg.Int64Type, iceberg.DateType, iceberg.TimeType, iceberg.TimestampType, iceberg.TimestampTzType:
 		return round(units, t), true
 	case iceberg.TimestampNsType, iceberg.TimestampTzNsType:
-		return literal{}, true // microseconds in Java, and nanoseconds in other clients
+		return literal{}, true // ambiguous: microseconds in Java, nanoseconds in other clients
 	}
 	return literal{}, false
 }
@@ -128,7 +130,8 @@ func powerOfTen(exponent int) *big.Int {
 	return new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(exponent)), nil)
 }
 
-// round returns the values of a type that are next to a number of its smallest units.
+// round returns the floor and ceiling of units as values of type t. units is measured in t's
+// smallest unit, such as days for a date.
 func round(units *big.Rat, t iceberg.Type) literal {
 	floor := new(big.Int).Div(units.Num(), units.Denom())
 	l := exactly(fromUnits(floor, t))
@@ -138,7 +141,8 @@ func round(units *big.Rat, t iceberg.Type) literal {
 	return l
 }
 
-// fromUnits returns the value that has a number of a type's smallest units, or nil if the number is too large.
+// fromUnits converts a count of t's smallest unit to a value of type t, or returns nil if it is out
+// of range.
 func fromUnits(units *big.Int, t iceberg.Type) iceberg.Literal {
 	if decimal, ok := t.(iceberg.DecimalType); ok {
 		if units.CmpAbs(powerOfTen(38)) >= 0 {
@@ -150,14 +154,14 @@ func fromUnits(units *big.Int, t iceberg.Type) iceberg.Literal {
 	switch {
 	case !units.IsInt64(), t == iceberg.DateType{} && n != int64(int32(n)):
 		return nil
-	case t == iceberg.Int32Type{}: // all transforms have the same results for int and long
+	case t == iceberg.Int32Type{}: // every transform gives the same result for int and long
 		return iceberg.Int64Literal(n)
 	}
-	value, _ := iceberg.Int64Literal(n).To(t) // nil after an error
+	value, _ := iceberg.Int64Literal(n).To(t) // nil on error
 	return value
 }
 
-// truncatedJSON returns the first bytes of a value's JSON, for an error message.
+// truncatedJSON returns the start of value's JSON, for an error message.
 func truncatedJSON(value any) string {
 	const maxLength = 64
 	text, _ := json.Marshal(value)

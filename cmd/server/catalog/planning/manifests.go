@@ -18,17 +18,18 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// maxManifestSize limits the size of a manifest after decompression, in bytes.
+// maxManifestSize is the maximum decompressed size of a manifest, in bytes.
 const maxManifestSize = 2 << 30
 
-// manifestReader reads manifests block by block, so its memory does not grow with their files.
+// manifestReader streams manifests block by block, so that its memory use doesn't grow with the
+// number of files.
 type manifestReader struct {
 	files        iceio.IO
 	maxManifests int
 	memory       *lease
 }
 
-// readList returns the manifests of a snapshot. Call lease.endLargeRead after their use.
+// readList returns a snapshot's manifests. Call lease.endLargeRead when done with them.
 func (r *manifestReader) readList(ctx context.Context, files iceio.IO, snapshot *table.Snapshot) (list []iceberg.ManifestFile, err error) {
 	if snapshot.ManifestList != "" {
 		limits := manifests.Limits{Size: manifests.MaxSize, Records: min(int64(r.maxManifests), manifests.MaxRecords), Retained: true}
@@ -83,8 +84,8 @@ func (r *manifestReader) readEntries(ctx context.Context, m manifest, files icei
 	return cmp.Or(err, visitErr, ctx.Err())
 }
 
-// decode calls parse with the decompressed content of a file. If the file is damaged or too large, the kind of the error is
-// [fault.Unsupported].
+// decode calls parse with a file's decompressed content. If the file is corrupt or too large, the
+// error has kind [fault.Unsupported].
 func (r *manifestReader) decode(ctx context.Context, noun string, files iceio.IO, location string, limits manifests.Limits, parse func(io.Reader) error) (err error) {
 	file, err := files.Open(location)
 	if err != nil {
@@ -92,7 +93,7 @@ func (r *manifestReader) decode(ctx context.Context, noun string, files iceio.IO
 	}
 	defer file.Close()
 	defer func() {
-		if value := recover(); value != nil { // iceberg-go panics for some damaged files
+		if value := recover(); value != nil { // iceberg-go panics on some corrupt files
 			err = fmt.Errorf("panic: %v", value)
 		}
 		_, isStorage := errors.AsType[*fault.Error](err)

@@ -33,8 +33,8 @@ const (
 // partitionValue is the decimal 2.00 in binary: 200 hundredths in 16 bytes.
 var partitionValue = append(make([]byte, 15), 200)
 
-// planAndPurge plans two scans of a table with these files, and then purges the table. It returns the number of planned
-// files.
+// planAndPurge plans two scans of a table with these files, then purges it. It returns the number
+// of planned files.
 func planAndPurge(t *testing.T, list, manifest []byte) (planned int, planErr, purgeErr error) {
 	t.Helper()
 	storage := iceio.NewMemFS()
@@ -68,7 +68,7 @@ func planAndPurge(t *testing.T, list, manifest []byte) (planned int, planErr, pu
 	return planned, planErr, purge.Table(t.Context(), of, storage, func(string) {}, func([]string) error { return nil })
 }
 
-// TestHarmfulManifests checks that the plan fails with an error, and not with a panic.
+// TestHarmfulManifests checks that planning returns an error instead of panicking.
 func TestHarmfulManifests(t *testing.T) {
 	t.Parallel()
 	valid := metadatatest.Manifest(t, partitionValue)

@@ -12,13 +12,14 @@ import (
 )
 
 const (
-	// blockSize is the size of a block before compression. It is small because a part reads delete files in any order.
+	// blockSize is the uncompressed size of a block. It is small because delete files are read in
+	// random order.
 	blockSize = 16 << 10
-	// blockOverhead estimates the bytes of a block besides its text.
+	// blockOverhead is the estimated size of a block apart from its text.
 	blockOverhead = 128
 )
 
-// The options of packers and unpacker are valid, and none of them starts a goroutine.
+// The constructors can't fail with these options, and start no goroutines.
 var (
 	packers = sync.Pool{New: func() any {
 		packer, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithWindowSize(64<<10),
@@ -28,24 +29,25 @@ var (
 	unpacker, _ = zstd.NewReader(nil)
 )
 
-// pack compresses a block. It avoids Encoder.EncodeAll, which creates a channel at its first use. If that
-// use were within synctest.Test, the next scan outside of it would end the process.
+// pack compresses a block. It avoids Encoder.EncodeAll, which creates a channel on first use. If
+// that happened inside a synctest bubble, the next scan outside it would crash the process.
 func pack(lines []byte) []byte {
 	packer := packers.Get().(*zstd.Encoder)
 	defer packers.Put(packer)
 	var text bytes.Buffer
 	packer.ResetContentSize(&text, int64(len(lines)))
-	_, _ = packer.Write(lines) // a buffer does not fail
+	_, _ = packer.Write(lines) // writing to a buffer can't fail
 	_ = packer.Close()
-	return bytes.Clone(text.Bytes()) // without spare capacity
+	return bytes.Clone(text.Bytes()) // drop the spare capacity
 }
 
-// packed is a list of values as compressed lines of JSON. A file takes about 50 bytes in it, and kilobytes in the types of
-// iceberg-go. After flush, it is safe for concurrent use.
+// packed is a list of values stored as compressed JSON lines. A file takes about 50 bytes in this
+// form, compared with kilobytes in iceberg-go's types. After flush, it is safe for concurrent
+// reads.
 type packed[T any] struct {
 	count  int
 	blocks []block
-	// pending has the lines that are in no block yet.
+	// pending holds the lines that aren't in a block yet.
 	pending []byte
 }
 
@@ -79,7 +81,7 @@ func (p *packed[T]) flush(ctx context.Context, memory *lease) error {
 	return memory.reserve(ctx, cap(text)+blockOverhead)
 }
 
-// cursor reads the values of a packed list. It keeps the block that it has read last.
+// cursor reads values from a packed list, caching the last block that it decompressed.
 type cursor[T any] struct {
 	list  *packed[T]
 	text  []byte
@@ -87,7 +89,7 @@ type cursor[T any] struct {
 	first int
 }
 
-// get returns a value and the size of its JSON.
+// get returns the value at index i and the size of its JSON.
 func (c *cursor[T]) get(i int) (value T, size int, err error) {
 	if i < c.first || i >= c.first+len(c.lines) {
 		blocks := c.list.blocks

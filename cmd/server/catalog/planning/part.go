@@ -8,18 +8,18 @@ import (
 )
 
 const (
-	// firstPartFiles is the number of files in the first part of a plan that has one section.
+	// firstPartFiles is the number of files in the first part of a single-section plan.
 	firstPartFiles = 2000
-	// maxPartSize is the size of the data files and residual filters at which a part ends, in bytes. It also limits the
-	// size of the part's plan tasks.
+	// maxPartSize is the size in bytes of data files and residual filters at which a part is cut
+	// off. It also limits the size of the part's plan tasks.
 	maxPartSize = 2 << 20
 	// maxPartDeletes limits the size of the delete files in a part, in bytes.
 	maxPartDeletes = 4 << 20
-	// referenceSize is the size of a reference to a delete file.
+	// referenceSize is the estimated size of a reference to a delete file.
 	referenceSize = 8
 )
 
-// maxTasks returns the number of plan tasks that fit into a response. Each of them contains the filter.
+// maxTasks returns how many plan tasks fit in a response, given that each contains the filter.
 func maxTasks(filterSize int) int { return max(2, maxPartSize/(filterSize+1024)) }
 
 func addTask(part *generated.ScanTasks, t *Task) {
@@ -29,7 +29,7 @@ func addTask(part *generated.ScanTasks, t *Task) {
 	*part.PlanTasks = append(*part.PlanTasks, t.Token())
 }
 
-// encodeFiles returns as many files of a range as fit into a response, and at most maxFiles.
+// encodeFiles encodes as many of the files in [from, to) as fit in a response, up to maxFiles.
 func (p *Plan) encodeFiles(from, to, maxFiles int) (part generated.ScanTasks, _ error) {
 	e := partEncoder{plan: p, tasks: []generated.FileScanTask{}, references: map[int]int64{}}
 	e.dataFiles.list, e.deleteFiles.list = &p.files.packed, &p.index.deletes.files
@@ -52,8 +52,8 @@ func (p *Plan) encodeFiles(from, to, maxFiles int) (part generated.ScanTasks, _ 
 	return part, nil
 }
 
-// addExactTasks adds plan tasks that each fit into one response. DuckDB would lose the files of plan tasks that it receives
-// for a plan task.
+// addExactTasks adds plan tasks that each fit in one response. DuckDB doesn't follow plan tasks
+// that it receives in response to another plan task, and would lose their files.
 func (p *Plan) addExactTasks(part *generated.ScanTasks, from, to int) error {
 	for left := maxTasks(len(p.scan.Filter)); from < to; left-- {
 		if left == 0 {
@@ -70,7 +70,7 @@ func (p *Plan) addExactTasks(part *generated.ScanTasks, from, to int) error {
 	return nil
 }
 
-// encodePart returns at most maxFiles of the files in a range, and plan tasks for the rest of the range.
+// encodePart encodes up to maxFiles of the files in [from, to), and adds plan tasks for the rest.
 func (p *Plan) encodePart(from, to, maxFiles int) (generated.ScanTasks, error) {
 	part, err := p.encodeFiles(from, to, maxFiles)
 	if err != nil {
@@ -101,7 +101,8 @@ func (p *Plan) encodePart(from, to, maxFiles int) (generated.ScanTasks, error) {
 	return part, nil
 }
 
-// partEncoder collects the files of a response. It has each delete file once, even if it applies to several data files.
+// partEncoder collects the files of a response. Each delete file is included once, even if it
+// applies to several data files.
 type partEncoder struct {
 	plan        *Plan
 	dataFiles   cursor[plannedFile]
@@ -109,12 +110,13 @@ type partEncoder struct {
 
 	tasks   []generated.FileScanTask
 	deletes []generated.DeleteFile
-	// references has the position in deletes for each position in the delete index.
+	// references maps a delete file's ID to its index in deletes.
 	references        map[int]int64
 	size, deletesSize int
 }
 
-// add adds a data file. If its delete files do not fit, the part is complete without it.
+// add adds a data file. It returns false if the file's delete files don't fit, in which case the
+// part ends without it.
 func (e *partEncoder) add(position int) (fits bool, _ error) {
 	file, size, err := e.dataFiles.get(position)
 	if err != nil {
@@ -157,7 +159,8 @@ func (e *partEncoder) addDelete(id int) (reference int64, _ error) {
 	return e.references[id], err
 }
 
-// partitionForClient checks the results of encodePartition.
+// partitionForClient takes the results of encodePartition, and either truncates the values for a
+// client that can't read nulls, or reports the problem.
 func (e *partEncoder) partitionForClient(values []generated.PrimitiveTypeValue, problem string) ([]generated.PrimitiveTypeValue, error) {
 	if e.plan.omitNulls {
 		if i := slices.IndexFunc(values, isNull); i >= 0 {

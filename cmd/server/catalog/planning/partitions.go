@@ -10,26 +10,29 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/fault"
 )
 
-// partitioning is a partition spec with the conditions that the filter of a scan sets for its fields.
+// partitioning is a partition spec, together with the conditions that a scan's filter implies for
+// its fields.
 type partitioning struct {
 	id     int
 	fields []*partitionField
-	// projections has the fields for the column of each comparison.
+	// projections maps each comparison to the fields derived from its column.
 	projections map[*comparison][]projection
 }
 
 type partitionField struct {
 	iceberg.PartitionField
-	// valueType is nil if the scan does not know the source column. The field then excludes no files.
+	// valueType is nil if the scan doesn't know the source column, in which case the field prunes
+	// nothing.
 	valueType iceberg.Type
-	// clientType is the type in which clients read the value. It is nil if they read only null.
+	// clientType is the type as which clients read the value, or nil if they read only null.
 	clientType iceberg.Type
 }
 
-// projection has the conditions for a partition field, by its position in the spec.
+// projection is a comparison projected onto the partition field at position.
 type projection struct {
 	position int
-	// matching is met if a row matches the comparison, and failing if a row matches its negation.
+	// matching holds for the partition of any row that matches the comparison, and failing for that
+	// of any row that matches its negation.
 	matching, failing *condition
 }
 
@@ -50,7 +53,8 @@ func (p *Plan) newPartitioning(id int) (*partitioning, error) {
 	for position, field := range spec.Fields() {
 		typed := &partitionField{field, resultType(field, p.columns.schema), resultType(field, p.currentColumns.schema)}
 		if typed.clientType == nil && field.Transform == (iceberg.IdentityTransform{}) {
-			// A scan of an old snapshot takes the dropped column from this value. With null, it would have wrong rows.
+			// A scan of an old snapshot fills in the dropped column from this value, so null would
+			// produce wrong rows.
 			typed.clientType = typed.valueType
 		}
 		result.fields = append(result.fields, typed)
@@ -63,7 +67,7 @@ func (p *Plan) newPartitioning(id int) (*partitioning, error) {
 				if !c.transform.Equals(transform) {
 					continue
 				}
-				transform = iceberg.IdentityTransform{} // the literals are partition values
+				transform = iceberg.IdentityTransform{} // the literals are already partition values
 			}
 			if err := p.filter.countLiterals(1 + len(c.literals)); err != nil {
 				return nil, err
@@ -76,8 +80,8 @@ func (p *Plan) newPartitioning(id int) (*partitioning, error) {
 	return result, nil
 }
 
-// resultType returns the type of a field's values. It returns nil if the schema lacks the source column, or if the field
-// has no values of a known type.
+// resultType returns the type of a partition field's values, or nil if the schema lacks the source
+// column or the field has no values of a known type.
 func resultType(field iceberg.PartitionField, schema *iceberg.Schema) iceberg.Type {
 	switch field.Transform.(type) {
 	case iceberg.VoidTransform, iceberg.UnknownTransform:
@@ -90,7 +94,7 @@ func resultType(field iceberg.PartitionField, schema *iceberg.Schema) iceberg.Ty
 	return field.Transform.ResultType(source)
 }
 
-// identityOf returns the field that has the values of a column, or nil.
+// identityOf returns the identity partition field for a column, or nil.
 func (p *partitioning) identityOf(column int) *partitionField {
 	for _, field := range p.fields {
 		if field.SourceID() == column && field.Transform == (iceberg.IdentityTransform{}) {
@@ -100,7 +104,8 @@ func (p *partitioning) identityOf(column int) *partitionField {
 	return nil
 }
 
-// isUnpartitioned reports whether all rows are in one partition. In version 1, dropped fields remain as void.
+// isUnpartitioned reports whether all rows are in one partition. In format version 1, dropped
+// fields remain with the void transform.
 func (p *partitioning) isUnpartitioned() bool {
 	return !slices.ContainsFunc(p.fields, func(f *partitionField) bool { return f.Transform != iceberg.VoidTransform{} })
 }
@@ -113,12 +118,14 @@ func (p *partitioning) manifestEvaluator(manifest iceberg.ManifestFile) evaluato
 			return anyValue
 		}
 		r := rangeOfSummary(p.fields[position].valueType, summaries[position])
-		r.cautious = manifest.ManifestContent() == iceberg.ManifestContentDeletes // a planned file needs all its deletes
+		// A planned file needs all of its deletes.
+		r.cautious = manifest.ManifestContent() == iceberg.ManifestContentDeletes
 		return r
 	})
 }
 
-// partitionEvaluator returns the evaluator for the rows in a partition. Its values are by field ID.
+// partitionEvaluator returns the evaluator for the rows in a partition, whose values are keyed by
+// field ID.
 func (p *partitioning) partitionEvaluator(values map[int]any) evaluator {
 	return p.evaluator(func(position int) valueRange {
 		if value, ok := values[p.fields[position].FieldID]; ok {
@@ -144,7 +151,7 @@ func (p *partitioning) evaluator(rangeOf func(position int) valueRange) evaluato
 	}
 }
 
-// partitionKey returns a text that is the same for the files of one partition.
+// partitionKey returns a string that identifies a partition.
 func (p *partitioning) partitionKey(values map[int]any) string {
 	text := strconv.AppendInt(nil, int64(p.id), 10)
 	for _, field := range p.fields {

@@ -1,50 +1,58 @@
-// Package planning finds the files of a table scan, so that clients need not read manifests.
+// Package planning implements server-side scan planning: it finds the files of a table scan, so
+// that clients don't have to read manifests.
 //
-// iceberg-go decodes the manifests and computes the transforms. This package selects the files, because iceberg-go's
-// planner trusts bounds that other writers order differently or have written for an older type. A plan omits a file only
-// with proof: if a bound or a literal is in doubt, the file remains.
+// iceberg-go decodes the manifests and computes the transforms, but this package selects the files,
+// because iceberg-go's planner trusts bounds that other writers order differently or wrote for an
+// older type. A file is pruned only if it provably can't match; if a bound or literal is ambiguous,
+// the file stays in the plan.
 //
-// [Request.ResolveTable] turns a request into a [Scan], and a [Planner] returns its files in parts. The first request reads the
-// manifest list and the delete manifests into an index, and divides the data manifests into sections. The request for a
-// section reads only its manifests. A cache keeps the index, and the files that did not fit into the section's response.
+// [Request.ResolveTable] turns a request into a [Scan], and a [Planner] returns its files in parts.
+// The first request reads the manifest list and the delete manifests into an index, and splits the
+// data manifests into sections. A request for a section reads only that section's manifests. A
+// cache keeps the index, and any files that didn't fit in the section's response.
 //
-// A plan ID and a plan task contain the scan as text, so any server can continue a plan without the cache.
+// Plan IDs and plan tasks encode the scan itself, so any server can continue a plan without the
+// cache.
 //
-// Unsupported parts of a filter, such as functions, select all files. The client receives the filter again as the
-// residual filter of each file, and applies it to the rows.
+// Unsupported parts of a filter, such as functions, select all files. The client gets the filter
+// back as each file's residual filter, and applies it to the rows.
 //
-// # Doubtful bounds and literals
+// # Ambiguous bounds and literals
 //
-//   - A bound in the statistics can be in doubt. For example, writers sort UUIDs in different orders.
-//   - A value in the filter can be in doubt. For example, clients round 1.5 differently if they compare it with an int
-//     column.
+//   - A bound in the statistics can be ambiguous. For example, writers sort UUIDs differently.
+//   - A value in the filter can be ambiguous. For example, clients round 1.5 differently when they
+//     compare it with an int column.
 //
-// # Plans for each client
+// # Client-specific behavior
 //
-// Java does not tell the server when it rewrites files, as it does in a compaction or a copy-on-write DELETE. A rewrite
-// must read all rows of a file. But Java would skip the row groups that the residual filter excludes, and lose their
-// rows. So the planner treats each scan that selects all columns as a possible rewrite. It wraps each column of the
-// residual filter in the transform identity, so that Java skips no row group. The plan also has the deletes of all rows.
+// Java doesn't tell the server when it is rewriting files, as in a compaction or a copy-on-write
+// DELETE. A rewrite must read every row of a file, but Java would skip the row groups that the
+// residual filter excludes, and lose their rows. The planner therefore treats any Java scan that
+// selects all columns as a possible rewrite. It wraps each column in the residual filter in the
+// identity transform, so that Java skips no row groups, and includes the deletes for all rows.
 //
-// PyIceberg refuses null as a partition value. So the planner ends the list of a file's partition values before the first
-// null or NaN. It also ends the list before a value that PyIceberg would misread, if the file has no statistics for that
-// column. If PyIceberg needs such an omitted value to read an imported file, it fails.
+// PyIceberg rejects null partition values, so the planner truncates a file's partition values
+// before the first null or NaN. It also truncates them before a value that PyIceberg would misread,
+// if the file has no statistics for that column. PyIceberg fails if it needs an omitted value to
+// read an imported file.
 //
-// DuckDB does not fetch plan tasks that only a later response names. So it gets all plan tasks in the first response, and
-// the whole plan must fit into memory.
+// DuckDB fetches only the plan tasks in the first response, so it gets all of them there, and the
+// whole plan must fit in memory.
 //
 // # Limits
 //
-// If a scan has more than 10,000 files, the planner splits it into plan tasks. A plan task covers about 5,000 files, or
-// one manifest if that manifest has more.
+// A scan with more than 10,000 files is split into plan tasks. Each covers about 5,000 files, or a
+// single manifest if that has more.
 //
-// Besides the limits in docs/server/planning.md, the planner refuses a scan that exceeds one of these:
+// In addition to the limits in docs/server/planning.md, the planner rejects a scan that exceeds any
+// of these:
 //
-//   - The residual filters, which repeat for each file, may have 1 GiB in all.
-//   - One manifest may list 1,000,000 data files. After decompression, it may have 2 GiB, and each of its blocks 64 MiB.
-//   - One manifest list may have 128 MiB, after decompression and with 64 bytes for each partition summary.
-//   - One file in a manifest may have 1,000,000 statistics and other list items.
-//   - The list of one data file's delete files may have 4 MiB.
+//   - 1 GiB of residual filters in total. They are repeated for each file.
+//   - 1,000,000 data files in one manifest.
+//   - 2 GiB per manifest and 64 MiB per block, after decompression.
+//   - 128 MiB per manifest list, after decompression and counting 64 bytes per partition summary.
+//   - 1,000,000 statistics and other list items for one file in a manifest.
+//   - 4 MiB for the list of one data file's delete files.
 package planning
 
 import (
@@ -61,7 +69,7 @@ import (
 
 var errChanged = fmt.Errorf("%w: its files have changed", ErrExpired)
 
-// Plan has the files of a scan, or of one section. The client fetches a large plan in several parts.
+// Plan holds the files of a scan, or of one section. Clients fetch a large plan in several parts.
 type Plan struct {
 	scan      *Scan
 	source    Source
@@ -75,26 +83,27 @@ type Plan struct {
 	files                *fileList
 	indexItem, filesItem *item
 
-	// parsedScan is nil while all results come from the cache.
+	// parsedScan is nil as long as all results come from the cache.
 	*parsedScan
 }
 
-// parsedScan has the form of a scan that selects files.
+// parsedScan is a Scan parsed into the form needed to select files.
 type parsedScan struct {
 	columns, currentColumns *columns
 	filter                  *filter
 	specs                   map[int32]*partitioning
-	// stats is Scan.Stats, sorted and without duplicates.
+	// stats is Scan.Stats, sorted and deduplicated.
 	stats []int
 }
 
-// OmitNullPartitions ends the partition values of each file before the first null or NaN. PyIceberg refuses a plan with
-// such a value, and needs partition values only for columns that a data file lacks.
+// OmitNullPartitions truncates each file's partition values before the first null or NaN. PyIceberg
+// rejects a plan with such a value, and needs partition values only for columns that a data file
+// lacks.
 //
 // Deprecated: Set [Source.Client] to [PyIceberg].
 func (p *Plan) OmitNullPartitions() { p.omitNulls = true }
 
-// FirstPart returns the files of the first part, and a plan task for each further part.
+// FirstPart returns the files of the first part, and a plan task for each remaining part.
 func (p *Plan) FirstPart() (generated.ScanTasks, error) {
 	if p.section == allManifests {
 		return p.encodePart(0, p.files.count, firstPartFiles)
@@ -102,10 +111,10 @@ func (p *Plan) FirstPart() (generated.ScanTasks, error) {
 	return p.encodePart(0, p.files.count, p.files.count)
 }
 
-// Part returns the files of a plan task, with further plan tasks if they do not fit into one response.
+// Part returns the files of a plan task, with further plan tasks if they don't fit in one response.
 //
-// The cause of the error is [ErrExpired] if the plan had different files when the
-// task was created. This can happen if another release of the server created the task.
+// The error wraps [ErrExpired] if the plan had different files when the task was created, which can
+// happen if another release of the server created it.
 func (p *Plan) Part(t *Task) (generated.ScanTasks, error) {
 	if t.From < 0 || t.From > t.To || t.To > p.files.count || t.Digest != p.files.digest {
 		return generated.ScanTasks{}, errChanged
@@ -138,7 +147,7 @@ func (p *Plan) load(ctx context.Context, key []byte, build func(*item) error) (*
 	})
 }
 
-// loadIndex checks that the scan is still valid and allowed, and sets its index.
+// loadIndex checks that the scan is still valid and authorized, and sets p.index.
 func (p *Plan) loadIndex(ctx context.Context) error {
 	schema, snapshot, err := p.scan.findSchemaAndSnapshot(p.source.Table)
 	if err != nil {
@@ -149,7 +158,7 @@ func (p *Plan) loadIndex(ctx context.Context) error {
 	if err != nil {
 		return fieldError("filter", "%w", err)
 	}
-	// The IDs are not enough, because a table can use them again after a registration.
+	// IDs alone aren't enough for the key, because a registration can make a table reuse them.
 	key = fmt.Appendf(key, "%q %d %q %q", p.source.Scope, p.source.Client, schema, p.source.Table.CurrentSchema())
 	if snapshot != nil {
 		key = fmt.Appendf(key, "%q %q", snapshot.ManifestList, snapshot.ManifestLocations)
@@ -171,7 +180,7 @@ func (p *Plan) loadIndex(ctx context.Context) error {
 	return nil
 }
 
-// loadFiles sets the files of a section.
+// loadFiles sets p.files to the files of a section.
 func (p *Plan) loadFiles(ctx context.Context, section [2]int) (err error) {
 	data := p.index.data
 	if p.section = section; section != allManifests {

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// Planner plans scans part by part, in limited memory. It is safe for concurrent use.
+// Planner plans scans one part at a time, in bounded memory. It is safe for concurrent use.
 type Planner struct {
 	cache        *cache
 	maxManifests int
@@ -20,15 +20,15 @@ type Planner struct {
 // NewPlanner returns a planner for snapshots with at most maxManifests manifests.
 func NewPlanner(maxManifests int) *Planner { return &Planner{newCache(), maxManifests} }
 
-// Source describes where a request finds the files of a scan, and who receives them.
+// Source describes where a request finds a scan's files, and who receives them.
 type Source struct {
 	Table Table
 	Files iceio.IO
-	// Authorize returns an error if the client may not read a manifest or a manifest list. The planner calls it for one file
-	// in each folder, also if an earlier request has read the files. Optional.
+	// Authorize returns an error if the client may not read a manifest or manifest list. The
+	// planner calls it for one file per directory, even if the results are cached. Optional.
 	Authorize func(location string) error
-	// Scope separates requests that must not share results, such as those of different principals, or for different partition
-	// specs with the same ID.
+	// Scope separates requests that must not share cached results, such as those from different
+	// principals, or for different partition specs with the same ID.
 	Scope  string
 	Client Client
 }
@@ -41,8 +41,8 @@ func (planner *Planner) newPlan(ctx context.Context, scan *Scan, source Source) 
 	}
 }
 
-// FirstPart returns the first files of a scan, and plan tasks for all others. Its errors are those of [Scan.PlanTable], or a
-// 503 if other scans use the memory.
+// FirstPart returns the first files of a scan, and plan tasks for the rest. It returns the same
+// errors as [Scan.PlanTable], or a 503 if other scans are using the memory.
 func (planner *Planner) FirstPart(ctx context.Context, scan *Scan, source Source) (part generated.ScanTasks, err error) {
 	if err := work.ReservePlan(ctx, WorkOfRequest(scan.Filter)); err != nil {
 		return part, err
@@ -69,8 +69,8 @@ func (planner *Planner) FirstPart(ctx context.Context, scan *Scan, source Source
 	return part, nil
 }
 
-// Part returns the files of a plan task. If they do not fit into one response, the result has further plan tasks. The
-// errors are those of [Planner.FirstPart].
+// Part returns the files of a plan task, with further plan tasks if they don't fit in one response.
+// It returns the same errors as [Planner.FirstPart].
 func (planner *Planner) Part(ctx context.Context, t *Task, source Source) (part generated.ScanTasks, err error) {
 	if err := work.ReservePlan(ctx, WorkOfRequest(t.Filter)); err != nil {
 		return part, err
@@ -93,29 +93,33 @@ func (planner *Planner) Part(ctx context.Context, t *Task, source Source) (part 
 		return p.encodePart(0, p.files.count, p.files.count)
 	}
 	p.memory.keep(p.filesItem)
-	if part, err = p.Part(t); source.Client == DuckDB && part.PlanTasks != nil { // a large task of an older release
+	// Only an older release creates a task for DuckDB that needs more than one response.
+	if part, err = p.Part(t); source.Client == DuckDB && part.PlanTasks != nil {
 		return generated.ScanTasks{}, errChanged
 	}
 	return part, err
 }
 
-// WorkOfRequest estimates the bytes on which the server works for a planTableScan request, without parsing its body.
+// WorkOfRequest estimates the memory needed to serve a planTableScan request, without parsing its
+// body.
 func WorkOfRequest(body []byte) int64 {
 	estimate := workEstimate(maxPartSize)
 	_, _ = estimate.Write(body)
 	return int64(estimate)
 }
 
-// WorkOfToken is [WorkOfRequest] for a plan ID or a plan task. A short token can contain a long filter.
+// WorkOfToken is like [WorkOfRequest], for a plan ID or plan task. A short token can expand to a
+// long filter.
 func WorkOfToken(token string) int64 {
 	estimate := workEstimate(maxPartSize)
 	if _, text := openToken(token); text != nil {
-		_, _ = io.Copy(&estimate, text) // the parser reports a damaged token
+		_, _ = io.Copy(&estimate, text) // the parser reports a corrupt token
 	}
 	return int64(estimate)
 }
 
-// workEstimate adds up the work for JSON with a filter: some copies of the text, and the parsed form of each value.
+// workEstimate is an io.Writer that sums the memory needed for JSON containing a filter: a few
+// copies of the text, plus the parsed form of each value.
 type workEstimate int64
 
 func (e *workEstimate) Write(text []byte) (int, error) {

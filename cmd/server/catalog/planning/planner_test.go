@@ -43,7 +43,8 @@ func resolve(t *testing.T, text, body string, client planning.Client) (*planning
 	return scan, planning.Source{Table: metadata, Files: new(countingIO), Client: client}
 }
 
-// fetchPaths returns the data files of a part and its plan tasks, in order. It fetches the tasks concurrently.
+// fetchPaths returns the data files of a part and of its plan tasks, in order. It fetches the tasks
+// concurrently.
 func fetchPaths(t *testing.T, metadata string, planner *planning.Planner, source planning.Source, part generated.ScanTasks, deletes bool) (paths []string) {
 	for _, task := range *part.FileScanTasks {
 		if paths = append(paths, task.DataFile.FilePath); deletes {

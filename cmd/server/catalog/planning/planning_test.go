@@ -62,12 +62,13 @@ func parseScan(m table.Metadata, body string) (*planning.Scan, error) {
 	return r.Resolve(m)
 }
 
-// predicate returns the JSON of a predicate about a column. members are further members of the JSON object.
+// predicate returns the JSON of a predicate on a column. fields is JSON text to append to the
+// object.
 func predicate(kind, column, fields string) string {
 	return fmt.Sprintf(`{"type":%q,"term":%q%s}`, kind, column, fields)
 }
 
-// validFilters has filters of all types for columns of all types.
+// validFilters covers every type of predicate and every type of column.
 var validFilters = []string{
 	`true`, `false`, `{"type":"true"}`, `{"type":"false"}`, `{"type":"literal","value":true}`,
 	predicate("is-null", "i", ""), predicate("not-null", "i", ""), predicate("is-nan", "d", ""), predicate("not-nan", "f", ""),

@@ -6,20 +6,21 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// valueRange describes the values that a column or a partition field may have in a file or a manifest.
+// valueRange describes the values that a column or partition field may have in a file or manifest.
 type valueRange struct {
-	// null, nan and other are false if there is certainly no such value.
+	// null, nan and other are false only if there is definitely no such value.
 	null, nan, other bool
-	// lower and upper limit the other values. They are nil if they are unknown or in doubt.
+	// lower and upper bound the other values. They are nil if unknown or ambiguous.
 	lower, upper *key
-	// cautious is true if null may be less, and NaN greater, than all values, as in Java. Otherwise they match no comparison.
+	// cautious allows for Java's ordering, in which null is less and NaN is greater than every
+	// value. Otherwise they match no inequality.
 	cautious bool
 }
 
 // anyValue is the range of a column without statistics.
 var anyValue = valueRange{null: true, nan: true, other: true}
 
-// setBounds sets the bounds that are reliable. A missing bound is nil.
+// setBounds sets r's bounds if they are reliable. A missing bound is nil.
 func (r *valueRange) setBounds(t iceberg.Type, lower, upper *[]byte) {
 	var keys [2]*key
 	for i, bound := range []*[]byte{lower, upper} {
@@ -35,8 +36,8 @@ func (r *valueRange) setBounds(t iceberg.Type, lower, upper *[]byte) {
 	low, high := keys[0], keys[1]
 	hasBoth := low != nil && high != nil
 	if t == (iceberg.UUIDType{}) {
-		// Java compares both halves of a UUID as signed numbers, and other writers compare bytes. The orders agree
-		// on first halves with the same sign.
+		// Java compares both halves of a UUID as signed integers, while other writers compare
+		// bytes. The two orders agree on first halves that have the same sign.
 		if !hasBoth || !haveSameSign(*low, *high) {
 			return
 		}
@@ -55,7 +56,7 @@ func (r valueRange) overlaps(o valueRange) bool {
 	return r.null && o.null || r.nan && o.nan || r.other && o.other && !isBelow(r, o) && !isBelow(o, r)
 }
 
-// rangeOfSummary returns the values of a partition field in a manifest.
+// rangeOfSummary returns the range of a partition field in a manifest.
 func rangeOfSummary(t iceberg.Type, summary iceberg.FieldSummary) valueRange {
 	r := valueRange{null: summary.ContainsNull, nan: isFloat(t) && (summary.ContainsNaN == nil || *summary.ContainsNaN)}
 	r.other = summary.LowerBound != nil || summary.UpperBound != nil || !r.null && !r.nan
@@ -63,7 +64,7 @@ func rangeOfSummary(t iceberg.Type, summary iceberg.FieldSummary) valueRange {
 	return r
 }
 
-// rangeOfValue returns the range that has only a partition value.
+// rangeOfValue returns the range that contains a single partition value.
 func rangeOfValue(t iceberg.Type, value any) valueRange {
 	if value == nil {
 		return valueRange{null: true, cautious: true}
@@ -78,13 +79,13 @@ func rangeOfValue(t iceberg.Type, value any) valueRange {
 	return valueRange{nan: true, cautious: true}
 }
 
-// statistics has the statistics of a file's columns. iceberg-go copies them for each call, so they are read once, at the
-// first use.
+// statistics caches a file's column statistics. iceberg-go copies them on every call, so they are
+// read once, on first use.
 type statistics struct {
 	file                iceberg.DataFile
 	values, nulls, nans map[int]int64
 	lower, upper        map[int][]byte
-	// ranges has the results of rangeOf.
+	// ranges caches the results of rangeOf.
 	ranges map[int]valueRange
 }
 
@@ -100,7 +101,8 @@ func (s *statistics) rangeOf(c *column) valueRange {
 	nans, hasNaNs := s.nans[c.ID]
 	values := s.values[c.ID]
 	r := valueRange{
-		null:  c.nested || !c.Required && !hasNulls || nulls != 0, // some writers do not count the nulls of a parent
+		// Some writers don't count the nulls of a parent struct.
+		null:  c.nested || !c.Required && !hasNulls || nulls != 0,
 		nan:   isFloat(c.Type) && (!hasNaNs || nans != 0) && (values <= 0 || nulls != values),
 		other: values <= 0 || nulls != values && nans != values,
 	}

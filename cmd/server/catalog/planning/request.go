@@ -26,8 +26,8 @@ type Request struct {
 	MinRowsRequested  int64           `json:"min-rows-requested"`
 }
 
-// ParseRequest parses and checks the body of a request. An empty body selects all rows. The kind of the error is
-// [fault.Invalid].
+// ParseRequest parses and validates a request body. An empty body selects all rows. Errors have
+// kind [fault.Invalid].
 func ParseRequest(body []byte) (*Request, error) {
 	r := new(Request)
 	if len(bytes.TrimSpace(body)) > 0 {
@@ -50,17 +50,18 @@ func ParseRequest(body []byte) (*Request, error) {
 	return r, nil
 }
 
-// fieldError returns the error for an invalid field of the request.
+// fieldError returns the error for an invalid request field.
 func fieldError(field, format string, args ...any) error {
 	return fault.New(fault.Invalid, "Field /"+field+": "+format, args...)
 }
 
-// Resolve is [Request.ResolveTable] for the metadata of iceberg-go.
+// Resolve is [Request.ResolveTable] for iceberg-go's metadata.
 //
 // Deprecated: Use [Request.ResolveTable], which accepts the same metadata.
 func (r *Request) Resolve(metadata table.Metadata) (*Scan, error) { return r.ResolveTable(metadata) }
 
-// ResolveTable returns the scan that the request describes for a table. The kind of the error is [fault.Invalid].
+// ResolveTable returns the scan that the request describes for a table. Errors have kind
+// [fault.Invalid].
 func (r *Request) ResolveTable(metadata Table) (*Scan, error) {
 	scan := &Scan{
 		Table: metadata.TableUUID().String(), Filter: r.Filter, After: r.StartSnapshotID, MinRows: r.MinRowsRequested,
@@ -86,7 +87,7 @@ func (r *Request) ResolveTable(metadata Table) (*Scan, error) {
 	}
 	err = r.checkSelected(columns)
 	if err != nil && r.SnapshotID != nil && snapshot.SchemaID != nil {
-		// PyIceberg selects from the schema of the snapshot, but filters by the current schema.
+		// PyIceberg selects from the snapshot's schema, but filters by the current one.
 		if old, oldErr := newColumns(cmp.Or(findSchema(metadata, *snapshot.SchemaID), schema), scan.IgnoreCase); oldErr == nil {
 			err = r.checkSelected(old)
 		}
@@ -109,7 +110,7 @@ func (r *Request) ResolveTable(metadata Table) (*Scan, error) {
 	return scan, err
 }
 
-// selectsAll reports whether the request names all columns with primitive values.
+// selectsAll reports whether the request names every primitive column.
 func (r *Request) selectsAll(columns *columns) bool {
 	selected := map[int]bool{}
 	for _, name := range r.Select {
@@ -149,7 +150,8 @@ func (r *Request) findSnapshot(metadata Table) (*table.Snapshot, error) {
 	return snapshot, nil
 }
 
-// isAncestor reports whether the snapshot ancestor is an ancestor of snapshot. The ancestor may have expired.
+// isAncestor reports whether ancestor is a proper ancestor of snapshot. The ancestor itself may
+// have expired.
 func isAncestor(metadata Table, ancestor, snapshot int64) bool {
 	_, found := table.AncestorsBetween(snapshot, ancestor, metadata.SnapshotByID)
 	return found && snapshot != ancestor
@@ -167,8 +169,8 @@ func findSchema(metadata Table, id int) *iceberg.Schema {
 	return nil
 }
 
-// isMetadataColumn reports whether the name belongs to a metadata column of Iceberg, such as _file. Clients can select
-// these columns although no schema contains them.
+// isMetadataColumn reports whether name is an Iceberg metadata column, such as _file. Clients can
+// select these even though no schema contains them.
 func isMetadataColumn(name string) bool {
 	name, _, _ = strings.Cut(name, ".") // _partition is a struct
 	return slices.Contains([]string{

@@ -16,37 +16,38 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// ErrExpired means that the client must start a new scan. Its plan ID or plan task is no longer valid, because the table
-// was replaced, a snapshot has expired, or the plan would have different files.
+// ErrExpired means that a plan ID or plan task is no longer valid, because the table was replaced,
+// a snapshot has expired, or the plan would have different files. The client must start a new scan.
 var ErrExpired = errors.New("the scan cannot be planned again")
 
-// Scan selects files from one snapshot of a table, so later commits do not change the result. Its JSON is a part of
-// plan IDs and plan tasks.
+// Scan selects files from one snapshot of a table, so later commits don't change the result. Its
+// JSON is embedded in plan IDs and plan tasks.
 type Scan struct {
 	// Table is the UUID of the table.
 	Table string `json:"t"`
 	// Snapshot is nil for a table without snapshots.
 	Snapshot *int64 `json:"s,omitempty"`
-	// After is the ID of an ancestor of Snapshot, or nil. The scan then has only files that were added after this ancestor.
+	// After, if non-nil, is the ID of an ancestor of Snapshot. The scan then includes only files
+	// added after that ancestor.
 	After *int64 `json:"a,omitempty"`
 	// Schema is the ID of the schema that the filter refers to.
 	Schema int             `json:"c"`
 	Filter json.RawMessage `json:"f,omitempty"`
 	// IgnoreCase is true if the column names in the filter are case-insensitive.
 	IgnoreCase bool `json:"i,omitempty"`
-	// Stats has the IDs of the columns for which the client wants statistics.
+	// Stats holds the IDs of the columns for which the client wants statistics.
 	Stats []int `json:"m,omitempty"`
 	// MinRows is the number of rows that the client needs, or 0 if it needs all rows.
 	MinRows int64 `json:"r,omitempty"`
 	// AllColumns is true if the request names all columns of the schema.
 	AllColumns bool `json:"w,omitempty"`
-	// Lineage is true if the request selects the column _last_updated_sequence_number.
+	// Lineage is true if the request selects _last_updated_sequence_number.
 	Lineage bool `json:"l,omitempty"`
-	// FilterRemoved is true in a plan ID without the filter, which would make the ID too long.
+	// FilterRemoved is true in a plan ID from which the filter was omitted because it was too long.
 	FilterRemoved bool `json:"x,omitempty"`
 }
 
-// Table has the parts of a table's metadata that the planner reads. The methods are those of [table.Metadata].
+// Table is the subset of [table.Metadata] that the planner needs.
 type Table interface {
 	TableUUID() uuid.UUID
 	CurrentSchema() *iceberg.Schema
@@ -56,19 +57,19 @@ type Table interface {
 	SnapshotByID(id int64) *table.Snapshot
 }
 
-// Plan is [Scan.PlanTable] for the metadata of iceberg-go.
+// Plan is [Scan.PlanTable] for iceberg-go's metadata.
 //
 // Deprecated: Use [Scan.PlanTable], which accepts the same metadata.
 func (s *Scan) Plan(ctx context.Context, metadata table.Metadata, files iceio.IO, maxManifests int) (*Plan, error) {
 	return s.PlanTable(ctx, metadata, files, maxManifests)
 }
 
-// PlanTable finds all files of a scan at once. For the same scan, it always returns the same files in the same order. A server
-// should use a [Planner], which does not plan the scan again for each part.
+// PlanTable finds all files of a scan at once. The same scan always yields the same files in the
+// same order. Servers should use a [Planner] instead, which doesn't replan the scan for each part.
 //
-// The cause of the error is [ErrExpired], or the error has one of these kinds: [fault.NotFound] for a missing manifest;
-// [fault.Unavailable] or [fault.Denied] for an error of the storage; [fault.Unsupported] for a damaged manifest, or if the
-// snapshot has too many files or more than maxManifests manifests.
+// Errors either wrap [ErrExpired] or have one of these kinds: [fault.NotFound] for a missing
+// manifest; [fault.Unavailable] or [fault.Denied] for a storage error; [fault.Unsupported] for a
+// corrupt manifest, or a snapshot with too many files or more than maxManifests manifests.
 func (s *Scan) PlanTable(ctx context.Context, metadata Table, files iceio.IO, maxManifests int) (*Plan, error) {
 	const maxMemory = 1 << 30
 	plan := NewPlanner(maxManifests).newPlan(ctx, s, Source{Table: metadata, Files: files})
@@ -82,7 +83,8 @@ func (s *Scan) PlanTable(ctx context.Context, metadata Table, files iceio.IO, ma
 	return plan, nil
 }
 
-// findSchemaAndSnapshot returns no snapshot for an empty table. The cause of its errors is [ErrExpired].
+// findSchemaAndSnapshot resolves the scan's IDs. snapshot is nil for an empty table. Errors wrap
+// [ErrExpired].
 func (s *Scan) findSchemaAndSnapshot(metadata Table) (schema *iceberg.Schema, snapshot *table.Snapshot, err error) {
 	schema = findSchema(metadata, s.Schema)
 	if s.Snapshot != nil {
@@ -103,16 +105,16 @@ func (s *Scan) findSchemaAndSnapshot(metadata Table) (schema *iceberg.Schema, sn
 	return schema, snapshot, err
 }
 
-// useClientPlanning ends the message of each refusal.
+// useClientPlanning is appended to the message whenever the server declines to plan a scan.
 const useClientPlanning = "Use client planning: set scan-planning-mode to client"
 
-// unsupportedError returns the error for a scan that the server does not plan.
+// unsupportedError returns the error for a scan that the server won't plan.
 func unsupportedError(reason string, args ...any) error {
 	return fault.New(fault.Unsupported, reason, args...)
 }
 
-// planError converts an error of planning to an error for the client. The message omits the text of iceberg-go's errors,
-// which can contain parts of a file that the client may not read.
+// planError converts a planning error to one for the client. The message omits iceberg-go's error
+// text, which can quote parts of a file that the client may not read.
 func (s *Scan) planError(err error) error {
 	var known *fault.Error
 	var busy *runtime.Error
@@ -125,7 +127,8 @@ func (s *Scan) planError(err error) error {
 		return fault.Wrap(err, fault.Unsupported, "This server cannot plan a scan of snapshot %d. %s", *s.Snapshot, useClientPlanning)
 	}
 	kind, message := known.Kind, known.Message
-	if kind == fault.Unsupported || kind == fault.Invalid { // Invalid is a file with an invalid location or content
+	// Here, Invalid means a file with an invalid location or content.
+	if kind == fault.Unsupported || kind == fault.Invalid {
 		kind, message = fault.Unsupported, message+". "+useClientPlanning
 	}
 	return fault.Wrap(cmp.Or(known.Unwrap(), err), kind, "Cannot plan a scan of snapshot %d: %s", *s.Snapshot, message)

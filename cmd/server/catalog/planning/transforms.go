@@ -7,7 +7,8 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// project returns a condition that the partition value of a row meets if the source column meets the comparison.
+// project returns the inclusive projection of a comparison through transform: a condition that a
+// row's partition value satisfies whenever its source column satisfies the comparison.
 func project(transform iceberg.Transform, operation iceberg.Operation, literals []literal) *condition {
 	switch transform.(type) {
 	case iceberg.IdentityTransform:
@@ -27,7 +28,8 @@ func project(transform iceberg.Transform, operation iceberg.Operation, literals 
 		if isBucket {
 			return nil
 		}
-		return newCondition(operation, literals) // a value starts with each prefix of its truncated form
+		// Any prefix of the truncated value is also a prefix of the value.
+		return newCondition(operation, literals)
 	default:
 		return nil
 	}
@@ -35,11 +37,12 @@ func project(transform iceberg.Transform, operation iceberg.Operation, literals 
 	for _, l := range literals {
 		low, high := apply(transform, l.low), apply(transform, l.high)
 		if _, isTime := transform.(iceberg.TimeTransform); isTime && high != nil {
-			if n, _ := asInteger(high.Any()); n < 0 { // Iceberg before 0.11 rounded times before 1970 up
+			// Iceberg before 0.11 rounded times before 1970 up.
+			if n, _ := asInteger(high.Any()); n < 0 {
 				high = iceberg.Int64Literal(n + 1)
 			}
 		}
-		if isBucket { // no value is between low and high
+		if isBucket { // low and high are the only possible values
 			projected = append(projected, literal{low, low}, literal{high, high})
 		} else {
 			projected = append(projected, literal{low, high})
@@ -48,7 +51,8 @@ func project(transform iceberg.Transform, operation iceberg.Operation, literals 
 	return newCondition(operation, projected)
 }
 
-// makeInclusive replaces < by <=, and > by >=, because a transform gives neighbouring values the same result.
+// makeInclusive turns < into <= and > into >=, adjusting the literal, because a transform maps
+// neighboring values to the same result.
 func makeInclusive(operation iceberg.Operation, l literal) (iceberg.Operation, []literal) {
 	switch operation {
 	case iceberg.OpLT:
@@ -59,7 +63,7 @@ func makeInclusive(operation iceberg.Operation, l literal) (iceberg.Operation, [
 	return operation, []literal{l}
 }
 
-// neighbor returns the next value of a type in a direction, or the value itself if there is no such value.
+// neighbor returns the adjacent value in the given direction, or value itself if there is none.
 func neighbor(value iceberg.Literal, direction int64) iceberg.Literal {
 	if value == nil {
 		return nil
@@ -78,7 +82,7 @@ func neighbor(value iceberg.Literal, direction int64) iceberg.Literal {
 	return value
 }
 
-// apply returns the result of a transform, or nil if it may overflow.
+// apply returns the result of a transform, or nil if it could overflow.
 func apply(transform iceberg.Transform, value iceberg.Literal) iceberg.Literal {
 	if value == nil {
 		return nil
@@ -97,8 +101,8 @@ func apply(transform iceberg.Transform, value iceberg.Literal) iceberg.Literal {
 	return transform.Apply(iceberg.Optional[iceberg.Literal]{Valid: true, Val: value}).Val
 }
 
-// mayHaveOverflowed reports whether the upper bound of a partition field may belong to the smallest integers. Writers
-// truncate those to the largest integers.
+// mayHaveOverflowed reports whether a partition field's upper bound may be the result of overflow.
+// When writers truncate the smallest integers, they wrap around to the largest.
 func mayHaveOverflowed(field *partitionField, r valueRange) bool {
 	truncate, ok := field.Transform.(iceberg.TruncateTransform)
 	if !ok || r.upper == nil || field.valueType != (iceberg.Int32Type{}) && field.valueType != (iceberg.Int64Type{}) {

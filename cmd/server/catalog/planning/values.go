@@ -10,8 +10,8 @@ import (
 	"github.com/google/uuid"
 )
 
-// key is a value in a form whose order as a string is the order of the values. A value keeps its key when the type of its
-// column is promoted, for example from int to long.
+// key is an order-preserving encoding of a value: keys compare as strings the way their values do.
+// A value keeps its key when its column's type is promoted, for example from int to long.
 type key string
 
 func integerKey(n int64) key { return key(binary.BigEndian.AppendUint64(nil, uint64(n)^1<<63)) }
@@ -25,7 +25,8 @@ func floatKey(f float64) (_ key, ok bool) {
 	return integerKey(n), !math.IsNaN(f)
 }
 
-// keyOf returns the key of a partition value or of a literal. It returns false for null, NaN and unknown types.
+// keyOf returns the key of a partition value or literal. It returns false for null, NaN and unknown
+// types.
 func keyOf(value any) (_ key, ok bool) {
 	if n, ok := asInteger(value); ok {
 		return integerKey(n), true
@@ -51,7 +52,7 @@ func keyOf(value any) (_ key, ok bool) {
 	return "", false
 }
 
-// asInteger returns an integer, or the units of a date or time.
+// asInteger returns the value of an integer, or the integer representation of a date or time.
 func asInteger(value any) (_ int64, ok bool) {
 	switch n := value.(type) {
 	case int32:
@@ -72,7 +73,8 @@ func asInteger(value any) (_ int64, ok bool) {
 
 func isFloat(t iceberg.Type) bool { return t == iceberg.Float32Type{} || t == iceberg.Float64Type{} }
 
-// keyOfBound decodes a bound in a manifest. It returns false if the bound is not a value of the type.
+// keyOfBound decodes a bound from a manifest. It returns false if the bound isn't a valid value of
+// type t.
 func keyOfBound(t iceberg.Type, bound []byte) (_ key, ok bool) {
 	switch t.(type) {
 	case iceberg.StringType, iceberg.BinaryType, iceberg.FixedType:
@@ -97,8 +99,8 @@ func keyOfBound(t iceberg.Type, bound []byte) (_ key, ok bool) {
 	return keyOf(literal)
 }
 
-// canonicalValue returns a partition value in the Go type that iceberg-go uses for t. Writers differ in the Avro types
-// that they choose. It returns false if the value does not belong to t.
+// canonicalValue converts a partition value to a single Go type for each t, since writers differ in
+// the Avro types they choose. It returns false if the value isn't valid for t.
 func canonicalValue(value any, t iceberg.Type) (_ any, ok bool) {
 	switch t := t.(type) {
 	case iceberg.BooleanType:
@@ -109,7 +111,8 @@ func canonicalValue(value any, t iceberg.Type) (_ any, ok bool) {
 		}
 		_, ok = value.(float64)
 	case iceberg.DecimalType:
-		if number, isRaw := value.(*big.Rat); isRaw { // iceberg-go converts only the first field of each named Avro type
+		// iceberg-go converts only the first field of each named Avro type.
+		if number, isRaw := value.(*big.Rat); isRaw {
 			value = round(new(big.Rat).Mul(number, new(big.Rat).SetInt(powerOfTen(t.Scale()))), t).low
 		}
 		decimal, isDecimal := value.(iceberg.DecimalLiteral)
@@ -126,7 +129,7 @@ func canonicalValue(value any, t iceberg.Type) (_ any, ok bool) {
 			return uuid.UUID(id), true
 		}
 		var id uuid.UUID
-		err := id.Scan(value) // reads text, or 16 bytes
+		err := id.Scan(value) // accepts text or 16 bytes
 		return id, err == nil
 	default:
 		return asInteger(value)
