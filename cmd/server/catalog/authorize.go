@@ -16,8 +16,8 @@ import (
 // Action is what a request does to a namespace, table or view.
 type Action string
 
-// The actions. A rename needs ActionDrop and ActionRead on the old name, and
-// ActionCreate on the new one.
+// The actions. A rename requires ActionDrop and ActionRead on the old name, and ActionCreate on the
+// new one.
 const (
 	// ActionList lists the names in a namespace.
 	ActionList Action = "list"
@@ -34,7 +34,7 @@ const (
 // Actions lists all actions.
 var Actions = []Action{ActionList, ActionRead, ActionWrite, ActionCreate, ActionDrop}
 
-// The kinds of an Access.
+// Values of Access.Kind.
 const (
 	kindNamespace = "namespace"
 	kindTable     = "table"
@@ -46,7 +46,7 @@ type Access struct {
 	Action Action
 	// Kind is "namespace", "table" or "view".
 	Kind string
-	// Namespace has the levels of the namespace. It is empty for the root.
+	// Namespace holds the levels of the namespace. It is empty for the root.
 	Namespace []string
 	// Name is the name of the table or view. It is empty for a namespace.
 	Name string
@@ -57,8 +57,8 @@ type Access struct {
 // not contain it.
 func (a Access) AnyName() bool { return a.Name == "" && a.Kind != kindNamespace }
 
-// String returns a text for people, such as "drop table sales.orders". Different
-// accesses may have the same text.
+// String returns a human-readable description, such as "drop table sales.orders". Different
+// accesses may have the same description.
 func (a Access) String() string {
 	name := strings.Join(a.Namespace, ".")
 	switch {
@@ -74,37 +74,37 @@ func (a Access) String() string {
 	return string(a.Action) + " " + a.Kind + " " + name
 }
 
-// Authorizer decides what principals may do. Allows must be safe for concurrent use. It is
-// called before a request is served or replayed. The table may not exist, for example if
-// the request is the retry of a drop.
+// Authorizer decides what principals may do. Allows must be safe for concurrent use. It is called
+// before a request is served or replayed, so the table may no longer exist, for example when a drop
+// is retried.
 type Authorizer interface {
 	// Allows reports whether the principal may perform the access. If access.AnyName is
 	// true, it reports whether the principal may perform the action on at least one table
 	// or view of the namespace. It is called again when the name is known.
 	//
-	// An error refuses the request. The client receives a *runtime.Error, or a 403
-	// without the text of any other error.
+	// An error rejects the request. A *runtime.Error is sent to the client; any other error becomes
+	// a 403 that doesn't include the error's text.
 	Allows(ctx context.Context, principal string, access Access) (bool, error)
 }
 
-// PatternAuthorizer is an Authorizer that can decide for many names at once. The catalog can then merge its claims for
-// the files that purged tables have left in a shared folder. With another Authorizer, it keeps the name of each such
-// table, and requests for that folder get slower with each of them.
+// PatternAuthorizer is an Authorizer that can also decide for name patterns. It lets the catalog
+// merge the claims on files that purged tables left in a shared directory. With a plain Authorizer,
+// the catalog has to keep a claim for each such table, and requests for that directory get slower
+// as they accumulate.
 type PatternAuthorizer interface {
 	Authorizer
-	// AllowsAll is like Allows, but each star in access.Name stands for any text, as in "tmp_*". It reports whether the
-	// principal may perform the access on all these names.
+	// AllowsAll is like Allows, but each * in access.Name is a wildcard, as in "tmp_*". It reports
+	// whether the principal may perform the access on every matching name.
 	AllowsAll(ctx context.Context, principal string, access Access) (bool, error)
 }
 
-// Authorize returns the hook for runtime.Config.Authorize. The hook calls the authorizer
-// for each access that a request needs, and refuses the request if an access is not
-// allowed. If a request refers to files of other tables or views, the catalog calls the
-// authorizer again for these. A nil authorizer allows everything. Authorize must be called
-// before the catalog serves requests.
+// Authorize returns the hook for runtime.Config.Authorize. The hook calls the authorizer for each
+// access that a request needs, and rejects the request if any is denied. If a request refers to
+// files of other tables or views, the catalog consults the authorizer about those too. A nil
+// authorizer allows everything. Authorize must be called before the catalog serves requests.
 //
-// The hook also refuses bodies that exceed Config.Limits. It reads the body only if the
-// authorizer allows at least one action of the operation on the name in the path.
+// The hook also rejects bodies that exceed Config.Limits. It reads the body only if the authorizer
+// allows at least one of the operation's actions on the name in the path.
 func (c *Catalog) Authorize(a Authorizer) func(context.Context, *runtime.Request) error {
 	c.authorizer = a
 	c.claims.SetRules(rulesOf(a))
@@ -117,7 +117,7 @@ func (c *Catalog) Authorize(a Authorizer) func(context.Context, *runtime.Request
 	}
 }
 
-// rulesOf converts an authorizer for package claims.
+// rulesOf adapts an Authorizer for package claims.
 func rulesOf(a Authorizer) *claims.Rules {
 	if a == nil {
 		return nil
@@ -129,7 +129,8 @@ func rulesOf(a Authorizer) *claims.Rules {
 	return rules
 }
 
-// adaptAuthorizer returns a function of claims.Rules. Only a failure of the authorizer with a 5xx is an error.
+// adaptAuthorizer adapts an authorizer method for claims.Rules. Only a 5xx *runtime.Error is passed
+// on as an error; any other error counts as a denial.
 func adaptAuthorizer(allows func(context.Context, string, Access) (bool, error)) func(context.Context, claims.Right) (bool, error) {
 	return func(ctx context.Context, r claims.Right) (bool, error) {
 		allowed, err := allows(ctx, runtime.Principal(ctx), Access{Action(r.Action), string(r.Kind), r.Namespace, r.Name})
@@ -140,18 +141,18 @@ func adaptAuthorizer(allows func(context.Context, string, Access) (bool, error))
 	}
 }
 
-// accessRule determines the accesses that the requests of an operation need.
+// accessRule describes the accesses that an operation requires.
 type accessRule struct {
-	// kind is the kind of the name in the path, and actions are the actions on it.
+	// kind is the kind of object named in the path, and actions are the actions on it.
 	kind    string
 	actions []Action
-	// fromBody returns the accesses if they depend on the request's body, and is nil for
-	// other operations. The body is read only if at least one of the actions is allowed.
+	// fromBody, if non-nil, derives the required accesses from the request body. In that case
+	// actions is only a precheck: the body is read if at least one of them is allowed.
 	fromBody func(c *Catalog, ctx context.Context, req *runtime.Request, kind string) ([]Access, error)
 }
 
 var accessRules = map[string]accessRule{
-	// These need no right.
+	// These require no permission.
 	"getConfig": {}, "getToken": {}, "signRequest": {}, "listFunctions": {}, "loadFunction": {},
 
 	"listNamespaces":        {kindNamespace, []Action{ActionList}, nil},
@@ -188,7 +189,7 @@ var accessRules = map[string]accessRule{
 	"dropView":     {kindView, []Action{ActionDrop}, nil},
 }
 
-// authorizeRequest refuses a request that is not allowed, or whose body exceeds the limits.
+// authorizeRequest rejects a request that isn't allowed or whose body exceeds the limits.
 func (c *Catalog) authorizeRequest(ctx context.Context, req *runtime.Request) error {
 	rule, ok := accessRules[req.Operation.ID]
 	if !ok {
@@ -225,7 +226,7 @@ func (c *Catalog) checkAll(ctx context.Context, principal string, accesses []Acc
 	return nil
 }
 
-// checkAny returns an error unless at least one access is allowed. Without accesses it returns nil.
+// checkAny returns an error unless at least one access is allowed or the list is empty.
 func (c *Catalog) checkAny(ctx context.Context, principal string, accesses []Access) error {
 	for _, access := range accesses {
 		if allowed, err := c.authorizer.Allows(ctx, principal, access); allowed || err != nil {
@@ -238,8 +239,8 @@ func (c *Catalog) checkAny(ctx context.Context, principal string, accesses []Acc
 	return runtime.Errorf(http.StatusForbidden, "", "Not authorized to %s", accesses[0])
 }
 
-// pathAccesses returns the accesses to the name in a request's path. A name or namespace
-// that only the body contains is empty.
+// pathAccesses returns one access per action for the object named in the request path. A name or
+// namespace that appears only in the body is left empty.
 func (c *Catalog) pathAccesses(req *runtime.Request, kind string, actions ...Action) ([]Access, error) {
 	var namespace entry.Levels
 	var name string
@@ -260,7 +261,7 @@ func (c *Catalog) pathAccesses(req *runtime.Request, kind string, actions ...Act
 	return accesses, err
 }
 
-// parentFromQuery returns the namespace in the query parameter parent of listNamespaces.
+// parentFromQuery returns the namespace in the parent query parameter of listNamespaces.
 func (c *Catalog) parentFromQuery(req *runtime.Request) (entry.Levels, error) {
 	query, err := url.ParseQuery(req.HTTP().URL.RawQuery)
 	if err != nil || len(query["parent"]) > 1 {
@@ -269,7 +270,6 @@ func (c *Catalog) parentFromQuery(req *runtime.Request) (entry.Levels, error) {
 	return c.separator.namespaceFromQuery(query.Get("parent"))
 }
 
-// accessesToCreateNamespace returns the accesses that the body of a createNamespace request needs.
 func (c *Catalog) accessesToCreateNamespace(ctx context.Context, _ *runtime.Request, kind string) ([]Access, error) {
 	body, err := parseBody("create namespace request", runtime.RawBody(ctx))
 	if err != nil {
@@ -279,8 +279,8 @@ func (c *Catalog) accessesToCreateNamespace(ctx context.Context, _ *runtime.Requ
 	return []Access{{ActionCreate, kind, name, ""}}, err
 }
 
-// accessesToCreateEntry returns the accesses that the body of a request to create a table or view
-// needs. registerTable also replaces a table if the body has the member overwrite.
+// accessesToCreateEntry returns the accesses needed to create or register a table or view. With
+// overwrite set, registerTable can replace a table, so it also needs ActionWrite.
 func (c *Catalog) accessesToCreateEntry(ctx context.Context, req *runtime.Request, kind string) ([]Access, error) {
 	body, err := parseBody("request", runtime.RawBody(ctx))
 	if err != nil {
@@ -304,9 +304,8 @@ func (c *Catalog) accessesToCreateEntry(ctx context.Context, req *runtime.Reques
 	return accesses, err
 }
 
-// accessesToCommit returns the accesses that the commits in the body need: ActionCreate for a
-// commit that creates a table, and ActionWrite for others. It passes the parsed commits to the
-// handler.
+// accessesToCommit returns one access per commit in the body: ActionCreate if the commit creates a
+// table, and ActionWrite otherwise. It saves the parsed commits for the handler.
 func (c *Catalog) accessesToCommit(ctx context.Context, req *runtime.Request, kind string) ([]Access, error) {
 	commits, err := c.parseRequestCommits(ctx, req.Operation.ID)
 	if err != nil {
@@ -324,8 +323,8 @@ func (c *Catalog) accessesToCommit(ctx context.Context, req *runtime.Request, ki
 	return accesses, nil
 }
 
-// accessesToRename returns the accesses that the names in the body need. They include ActionRead on
-// the old name, because the principal may have more rights on the new name.
+// accessesToRename returns the accesses needed for a rename. They include ActionRead on the old
+// name, since a principal could otherwise gain read access by renaming the table.
 func (c *Catalog) accessesToRename(ctx context.Context, _ *runtime.Request, kind string) ([]Access, error) {
 	body, err := parseBody("rename request", runtime.RawBody(ctx))
 	if err != nil {

@@ -23,8 +23,8 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// authorizer decides by a function, and records the accesses that it was called with. Without
-// a function it allows everything.
+// authorizer delegates to allow, and records the accesses it was asked about. If allow is nil, it
+// allows everything.
 type authorizer struct {
 	allow    func(principal string, a catalog.Access) (bool, error)
 	mu       sync.Mutex
@@ -41,12 +41,12 @@ func (z *authorizer) Allows(_ context.Context, principal string, a catalog.Acces
 	return z.allow(principal, a)
 }
 
-// accessText returns a different text for each access, unlike catalog.Access.String.
+// accessText describes an access unambiguously, unlike catalog.Access.String.
 func accessText(a catalog.Access) string {
 	return fmt.Sprintf("%s %s %q %q", a.Action, a.Kind, a.Namespace, a.Name)
 }
 
-// newAuthorizedHandler returns a catalog with an authorizer, without keys.
+// newAuthorizedHandler returns a catalog that uses an authorizer and ignores idempotency keys.
 func newAuthorizedHandler(t testing.TB, config catalog.Config, a catalog.Authorizer) http.Handler {
 	t.Helper()
 	h, _ := newHandler(t, config, "", nil, a)
@@ -61,8 +61,8 @@ const (
 	newName       = `{"namespace":["d"],"name":"p"}`
 )
 
-// accessCases has the accesses that each operation needs. "TABLE" stands for the table in the
-// path, "VIEW" for the view, "NS" for the namespace.
+// accessCases lists the accesses that each operation needs. "TABLE", "VIEW" and "NS" stand for the
+// table, view and namespace in the path.
 var accessCases = []struct {
 	operation, method, path, body string
 	want                          []string
@@ -240,8 +240,8 @@ func TestBodyLimits(t *testing.T) {
 	}
 }
 
-// A principal cannot reach a name without a right by writing it in an unusual way. The authorizer
-// and the handler always read the same name.
+// A principal can't bypass authorization by spelling a name in an unusual way. The authorizer and
+// the handler always see the same name.
 func TestNamesCannotBeDisguised(t *testing.T) {
 	t.Parallel()
 	const good, bad = `{"namespace":["good"],"name":"t"}`, `{"namespace":["bad"],"name":"t"}`

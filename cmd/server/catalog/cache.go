@@ -12,8 +12,9 @@ const DefaultCacheSize = cache.DefaultSize
 
 // cacheKey identifies the metadata file of one version of a table or view.
 //
-// The location would be enough for the files that the catalog writes. But a user can repair a file and register it again,
-// also on another node. The entry then has a new ID or version.
+// The location alone would be enough for files that the catalog writes, but a user can repair a
+// file in place and register it again, possibly through another node. That gives the entry a new ID
+// or version.
 type cacheKey struct {
 	location string
 	entryID  string
@@ -22,8 +23,9 @@ type cacheKey struct {
 	fingerprint files.Fingerprint
 }
 
-// cacheSlot is the place of a file in the cache. An entry has two slots, for even and odd versions: loads need the previous
-// version until the transaction of a commit has ended. Older versions would only displace other tables.
+// cacheSlot is the position of a file in the cache. Each entry has two slots, for even and odd
+// versions, because loads need the previous version until a commit's transaction ends. Keeping
+// older versions would only evict other tables.
 type cacheSlot struct {
 	entryID string
 	odd     bool
@@ -37,12 +39,12 @@ type metadataCache struct {
 	*cache.Cache[cacheSlot, cacheKey, entry.Content]
 }
 
-// newMetadataCache returns a cache for at most limit bytes.
+// newMetadataCache returns a cache that holds at most limit bytes.
 func newMetadataCache(limit int64) *metadataCache {
 	return &metadataCache{cache.New[cacheSlot, cacheKey](limit, entry.Content.Size)}
 }
 
-// remove frees the memory of a dropped table or view.
+// remove evicts a dropped table or view.
 func (c *metadataCache) remove(e *database.Entry) {
 	c.Remove(cacheSlot{e.ID, false})
 	c.Remove(cacheSlot{e.ID, true})

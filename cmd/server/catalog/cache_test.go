@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 )
 
-// The cache does not hide a change of a local file, and no response contains damaged JSON.
+// The cache doesn't hide changes to a local file, and no response contains corrupt JSON.
 func TestChangedLocalFile(t *testing.T) {
 	t.Parallel()
 	s := start(t, catalog.Config{}).withNamespace()

@@ -1,44 +1,42 @@
-// Package catalog implements an Iceberg catalog: namespaces, tables and views.
-// It keeps names in a SQL database (package database). Each table and view points
-// to a metadata file in the warehouse (packages below metadata).
+// Package catalog implements an Iceberg catalog of namespaces, tables and views. Names are stored
+// in a SQL database (package database), where each table and view points to a metadata file in the
+// warehouse. Start with [New] and [Catalog.API], which lists the handlers.
 //
-// Package catalog does not handle idempotency keys. The guard in package runtime
-// does that for every backend.
+// The catalog doesn't handle idempotency keys. The guard in package runtime does that for every
+// backend.
 //
 // # Changes
 //
-// A request changes the database in one transaction. If the guard runs in
-// transactional mode, this is the guard's transaction, so that the change and the
-// record of the request are committed together.
+// Each request changes the database in a single transaction. In transactional mode that is the
+// guard's transaction, so the change and the request's record are committed together.
 //
-// A commit reads the current metadata, applies its requirements and updates, writes
-// a new metadata file, and updates the pointer by compare-and-swap. After a
-// conflict it starts again from the newer metadata. If the transaction is rolled
-// back, the new file is deleted. Files that a commit or a purge makes useless are
-// deleted later, by [Catalog.RunDeletions].
+// A commit reads the current metadata, checks the requirements, applies the updates, writes a new
+// metadata file, and moves the pointer with a compare-and-swap. On a conflict it starts over from
+// the newer metadata. If the transaction rolls back, the new file is deleted. Files that a commit
+// or purge makes obsolete are deleted later, by [Catalog.RunDeletions].
 //
-// # Folders
+// # Claims
 //
-// The database records which folders belong to each table, view and namespace: these are its
-// claims. Credentials cover the claims of one table, and deletions avoid those of all others. A new table
-// gets a folder only after the purges in it have ended.
+// A claim is a database row recording that a directory belongs to a table, view or namespace.
+// Credentials cover the claims of one table, and deletions stay out of the claims of all others. A
+// new table can claim a directory only after the purges in it have finished.
 //
 // # Replays
 //
-// For a response with metadata, the record contains the location of the metadata
-// file. Metadata files never change, so [Catalog.Replay] can return the same metadata
-// again. The record also has a copy of small metadata, because a purge can delete the
-// file. A replay issues credentials again, because they are not stored.
+// For a response that contains metadata, the record stores the location of the metadata file.
+// Metadata files are immutable, so [Catalog.Replay] can return the same metadata again. Small
+// metadata is also copied into the record, because a purge can delete the file. Credentials are
+// never stored; a replay issues them again.
 //
 // # Scans
 //
-// The catalog plans a scan part by part, while the client waits. Plan IDs and
-// plan tasks contain the scan itself, so that any server can continue it.
+// Scans are planned synchronously, one part at a time. Plan IDs and plan tasks encode the scan
+// itself, so any server can continue it.
 //
 // # Namespaces
 //
-// A namespace may be created before its parent. Lists then contain the parent, but
-// it cannot be loaded, changed or dropped until it is created too.
+// A namespace may be created before its parent. The parent then appears in listings, but can't be
+// loaded, changed or dropped until it is created too.
 package catalog
 
 import (
@@ -75,8 +73,8 @@ type Config struct {
 	OnRollback func(ctx context.Context, undo func()) bool
 	// Warehouse is the default location of tables and views: an absolute path or a URI.
 	Warehouse string
-	// Locations are the folders that the catalog may read, write and delete. They must
-	// include the warehouse. Nil allows every location, like files.Anywhere.
+	// Locations are the directories in which the catalog may read, write and delete files. They
+	// must include the warehouse. Nil allows every location, like files.Anywhere.
 	Locations []string
 	// FileIO configures access to object stores, with iceberg-go's property names
 	// such as s3.endpoint. It may contain secrets.
@@ -84,17 +82,17 @@ type Config struct {
 	// CacheSize limits the memory for cached metadata, in bytes. Zero means DefaultCacheSize, and
 	// a negative size disables the cache.
 	CacheSize int64
-	// Credentials issues storage credentials to clients; package vending has an implementation
-	// for S3. With an Authorizer, folders in object stores may then overlap only within a namespace, and
-	// for principals that may write all affected tables. Optional.
+	// Credentials issues storage credentials to clients; package vending implements it for S3. When
+	// it is combined with an Authorizer, directories in object stores may overlap only within a
+	// namespace, and only if the principal may write all affected tables. Optional.
 	Credentials Credentials
-	// Warehouses are the warehouse names that clients may request. All are names of this catalog.
-	// If the list is empty, every name is accepted.
+	// Warehouses lists the warehouse names that clients may request, all of which refer to this
+	// catalog. If it is empty, any name is accepted.
 	Warehouses []string
-	// Separator is an additional separator between the levels of a namespace in a path.
-	// It is URL-encoded. Clients can always use the default, %1F.
+	// Separator is an additional, URL-encoded separator for namespace levels in paths. Clients can
+	// always use the default, %1F.
 	Separator string
-	// Limits are the limits for requests.
+	// Limits bounds the size of requests.
 	Limits limits.Limits
 	// OnReport is called with the type of each metrics report. It must be fast and safe
 	// for concurrent use. Optional.
@@ -118,7 +116,8 @@ type Catalog struct {
 	deletions  *deletions.Queue
 }
 
-// New returns a catalog. Call RunDeletions too, or files are never deleted and the folders of earlier releases are never checked.
+// New returns a catalog. The caller must also run [Catalog.RunDeletions]; otherwise obsolete files
+// are never deleted, and directories inherited from earlier releases are never checked.
 func New(config Config) (*Catalog, error) {
 	s, err := newSeparator(config.Separator)
 	if err != nil {
@@ -161,8 +160,9 @@ func New(config Config) (*Catalog, error) {
 	return c, nil
 }
 
-// RunDeletions deletes the files that commits and purges have made useless, until ctx ends. It also
-// checks the folders of earlier releases, and ends the claims on folders that have become empty. Several servers may run it at the same time.
+// RunDeletions deletes the files that commits and purges have made obsolete, until ctx is done. It
+// also checks directories inherited from earlier releases, and removes the claims on directories
+// that have become empty. Several servers may run it concurrently.
 func (c *Catalog) RunDeletions(ctx context.Context) {
 	var upkeep sync.WaitGroup
 	defer upkeep.Wait()
@@ -211,8 +211,8 @@ func (c *Catalog) API() generated.API {
 	}
 }
 
-// getConfig returns the catalog's settings for clients. The generated code adds the
-// endpoints and the lifetime of keys.
+// getConfig returns the catalog's client settings. The generated code adds the endpoints and the
+// key lifetime.
 func (c *Catalog) getConfig(_ context.Context, in generated.GetConfigInput) (*generated.CatalogConfig, error) {
 	if name := in.Warehouse; name != nil && *name != "" {
 		if known := c.config.Warehouses; len(known) > 0 && !slices.Contains(known, *name) {
@@ -235,7 +235,7 @@ func (c *Catalog) CheckDatabase(ctx context.Context) error {
 // runtime.Config.Durable.
 func (c *Catalog) AwaitDurable(ctx context.Context) error { return c.db.AwaitDurable(ctx) }
 
-// inTransaction runs do in a transaction and converts its error for the response.
+// inTransaction runs do in a transaction and passes the error through responseError.
 func (c *Catalog) inTransaction(ctx context.Context, do func(tx *database.Tx) error) error {
 	return responseError(c.db.Write(ctx, do))
 }

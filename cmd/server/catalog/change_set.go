@@ -13,34 +13,34 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/internal/entry"
 )
 
-// change is a prepared change of a table or view.
+// change is a prepared change to a table or view.
 type change struct {
 	id entry.Identifier
 	// base is the entry before the change, or nil for a new entry.
 	base *database.Entry
-	// next is the entry after the change, or nil if it stays as it is.
+	// next is the entry after the change, or nil if the change is a no-op.
 	next *database.Entry
 	file entry.File
-	// needsWrite is true until the metadata file is written.
+	// needsWrite is true until the metadata file has been written.
 	needsWrite bool
-	// claims is nil if the folders stay the same.
+	// claims is nil if the entry's directories don't change.
 	claims *claims.Plan
-	// expired has the metadata files that the table does not need any more.
+	// expired lists the metadata files that the table no longer needs.
 	expired []string
 	// endsStaging is true if a commit creates the table.
 	endsStaging bool
 }
 
-// isPlainSwap reports whether an existing entry gets a new version, and keeps its folders.
+// isPlainSwap reports whether ch updates an existing entry without changing its directories.
 func (ch change) isPlainSwap() bool { return ch.base != nil && ch.next != nil && ch.claims == nil }
 
-// changeSet has the changes of a request, and the entries on which they depend.
+// changeSet holds the changes of a request and the entries they are based on.
 type changeSet struct {
-	ids     []entry.Identifier // sorted, so that concurrent requests do not deadlock
-	read    []*database.Entry  // for each ID; nil if the name is free
-	bases   []entry.Content    // for each ID of a table; nil unless the request is a transaction
+	ids     []entry.Identifier // sorted, so that concurrent requests don't deadlock
+	read    []*database.Entry  // parallel to ids; nil if the name is free
+	bases   []entry.Content    // parallel to ids; set only by commitTransaction
 	changes []change
-	// concurrentReads is the number of entries that the set may read at the same time.
+	// concurrentReads is the maximum number of entries to read in parallel.
 	concurrentReads int
 }
 
@@ -49,7 +49,7 @@ func (s *changeSet) add(id entry.Identifier, ch change) {
 	s.changes = append(s.changes, ch)
 }
 
-// entry returns an entry as it will be after the changes so far.
+// entry returns the entry for id with the changes so far applied.
 func (s *changeSet) entry(id entry.Identifier) *database.Entry {
 	for _, ch := range slices.Backward(s.changes) {
 		if ch.next != nil && entry.CompareIdentifiers(ch.id, id) == 0 {
@@ -59,7 +59,7 @@ func (s *changeSet) entry(id entry.Identifier) *database.Entry {
 	return s.stored(id)
 }
 
-// stored returns an entry as it was read from the database.
+// stored returns the entry for id as it was read from the database.
 func (s *changeSet) stored(id entry.Identifier) *database.Entry {
 	i, _ := slices.BinarySearchFunc(s.ids, id, entry.CompareIdentifiers)
 	return s.read[i]
@@ -75,14 +75,15 @@ func (s *changeSet) readEntries(ctx context.Context, tx *database.Tx) ([]*databa
 	return entries, err
 }
 
-// lockEntries locks the entries that were read, and returns their current versions. A free name needs no lock, because
-// its insertion notices a conflict.
+// lockEntries locks the entries that were read and returns their current versions. A free name
+// needs no lock, because the insert detects a conflict.
 func (s *changeSet) lockEntries(ctx context.Context, tx *database.Tx) ([]*database.Entry, error) {
-	s.concurrentReads = 1 // all later reads share the connection of the transaction
+	s.concurrentReads = 1 // later reads share the transaction's connection
 	return entry.LockAll(ctx, tx, s.read)
 }
 
-// verify restarts the transaction if an entry has changed since it was read. readAgain is readEntries or lockEntries.
+// verify restarts the transaction if any entry changed since it was read. readAgain is readEntries
+// or lockEntries.
 func (s *changeSet) verify(ctx context.Context, tx *database.Tx, readAgain func(context.Context, *database.Tx) ([]*database.Entry, error)) error {
 	current, err := readAgain(ctx, tx)
 	if err != nil {
@@ -94,17 +95,18 @@ func (s *changeSet) verify(ctx context.Context, tx *database.Tx, readAgain func(
 	return nil
 }
 
-// forEach calls do for each index below count, with at most limit calls at a time. After an error it begins no further
-// call, but cancels none: a cancelled upload could arrive after the deletion of its file.
+// forEach calls do for each index below count, running at most limit calls at once. After an error
+// it starts no new calls, but it doesn't cancel running ones: a canceled upload could still land
+// after its file has been cleaned up.
 func forEach(count, limit int, do func(i int) error) error {
-	if count == 1 { // the usual request needs no goroutine
+	if count == 1 { // the common case needs no goroutine
 		return do(0)
 	}
 	calls, failed := errgroup.WithContext(context.Background())
 	calls.SetLimit(limit)
 	for i := range count {
 		calls.Go(func() (err error) {
-			defer func() { // the guard recovers only the panics of the request's own goroutine
+			defer func() { // the guard only recovers panics on the request's goroutine
 				if cause := recover(); cause != nil {
 					err = fmt.Errorf("panic: %v\n%s", cause, debug.Stack())
 				}

@@ -12,25 +12,28 @@ import (
 	"github.com/onceberg/onceberg/internal/database/sqltx"
 )
 
-// A request changes tables and views in two steps, so that it holds no connection and no lock while it waits for storage.
-// First it reads the entries and prepares its changes, which includes all files. Then it stores them in a short
-// transaction. If an entry has changed in between, the request starts again.
+// Tables and views are changed optimistically, so that a request holds no connection or lock while
+// it waits for storage. It first reads the entries and prepares its changes, including all file
+// I/O, and then stores them in a short transaction. If an entry changed in between, the request
+// starts over.
 
 const (
-	// maxOptimisticRuns is the number of new starts after which a request locks its entries before it prepares the changes.
-	// Otherwise it would never win against a busy writer on another node, whose own commits take less time.
+	// maxOptimisticRuns is the number of restarts after which a request locks its entries before
+	// preparing its changes. Otherwise a busy writer with faster commits on another node could
+	// starve it.
 	maxOptimisticRuns = 2
-	// concurrentEntries is the number of connections with which a request reads its entries.
+	// concurrentEntries is the number of connections that a request uses to read its entries.
 	concurrentEntries = 4
 )
 
-// changeEntries reads the entries with some names, calls prepare, and stores the changes that it adds to the set.
+// changeEntries reads the entries named by ids, calls prepare, and stores the changes that prepare
+// adds to the set.
 func (c *Catalog) changeEntries(ctx context.Context, ids []entry.Identifier, prepare func(*database.Tx, *changeSet) error) error {
 	ids = slices.SortedFunc(slices.Values(ids), entry.CompareIdentifiers)
 	ids = slices.CompactFunc(ids, func(a, b entry.Identifier) bool { return entry.CompareIdentifiers(a, b) == 0 })
 	staleRuns := 0
 	concurrentReads := concurrentEntries
-	if outer := sqltx.From(ctx); outer != nil { // the guard starts the whole handler again
+	if outer := sqltx.From(ctx); outer != nil { // the guard reruns the whole handler
 		staleRuns = outer.StaleRuns()
 		if outer.HasChanges() {
 			concurrentReads = 1
@@ -54,14 +57,16 @@ func (c *Catalog) changeEntries(ctx context.Context, ids []entry.Identifier, pre
 		if err = prepare(tx, set); err == nil {
 			return c.storeChanges(ctx, tx, set)
 		}
-		if len(ids) > 1 { // the reads may have seen a part of a concurrent transaction, even of this one
+		// The reads aren't atomic, so the error may come from seeing part of a concurrent
+		// transaction, possibly another attempt of this one.
+		if len(ids) > 1 {
 			return cmp.Or(set.verify(ctx, tx, set.readEntries), err)
 		}
 		return err
 	})
 }
 
-// changeEntry is changeEntries for one name. The entry is nil if it does not exist.
+// changeEntry is changeEntries for a single name. prepare receives nil if there is no such entry.
 func (c *Catalog) changeEntry(ctx context.Context, id entry.Identifier, prepare func(*database.Tx, *database.Entry) (change, error)) error {
 	return c.changeEntries(ctx, []entry.Identifier{id}, func(tx *database.Tx, set *changeSet) error {
 		ch, err := prepare(tx, set.entry(id))
@@ -84,7 +89,8 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 	if err := c.claims.Lock(ctx, tx, plans...); err != nil {
 		return err
 	}
-	isSingle := len(set.changes) == 1 && set.changes[0].next != nil // its own statement notices a conflict
+	// A single write needs no lock, because its own statement detects a conflict.
+	isSingle := len(set.changes) == 1 && set.changes[0].next != nil
 	remaining := set.changes
 	if !isSingle {
 		err := set.verify(ctx, tx, set.lockEntries)
@@ -107,9 +113,10 @@ func (c *Catalog) storeChanges(ctx context.Context, tx *database.Tx, set *change
 	return nil
 }
 
-// swapBatch stores the ordinary commits to locked entries with one statement, and returns the other changes.
+// swapBatch stores all plain swaps in one statement and returns the other changes. The entries must
+// be locked.
 func (c *Catalog) swapBatch(ctx context.Context, tx *database.Tx, set *changeSet) (remaining []change, _ error) {
-	if len(set.changes) > len(set.ids) { // an entry has several changes, which must keep their order
+	if len(set.changes) > len(set.ids) { // several changes to one entry must stay in order
 		return set.changes, nil
 	}
 	var swapped []*database.Entry
@@ -128,10 +135,11 @@ func (c *Catalog) swapBatch(ctx context.Context, tx *database.Tx, set *changeSet
 	return remaining, entry.SwapAll(ctx, tx, swapped)
 }
 
-// storeChange writes a change to the database. It returns false if another request has changed the entry or taken its name.
+// storeChange writes ch to the database. It returns false if another request changed the entry or
+// took its name.
 func (c *Catalog) storeChange(ctx context.Context, tx *database.Tx, ch change, isSingle bool) (stored bool, err error) {
 	switch {
-	case ch.next == nil: // the request may repeat a commit that is not durable yet
+	case ch.next == nil: // the request may repeat a commit that isn't durable yet
 		return true, tx.Confirm(ctx, ch.base)
 	case ch.base == nil:
 		stored, err = insertEntry(ctx, tx, ch)

@@ -19,7 +19,7 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// node is a catalog without background work, so only requests use its connections.
+// node is a catalog that runs no background work, so only requests use its connections.
 type node struct {
 	t *testing.T
 	http.Handler
@@ -154,7 +154,7 @@ func TestHotTable(t *testing.T) {
 	}
 }
 
-// postgresConfig returns the configuration of a catalog with the driver of the server.
+// postgresConfig returns a catalog configuration that uses pgx, as the server does.
 func postgresConfig(t *testing.T, dsn string) catalog.Config {
 	db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{Pgx: true})
 	if err == nil {

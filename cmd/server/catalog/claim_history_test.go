@@ -50,7 +50,8 @@ func TestParallelCreationsInSharedFolder(t *testing.T) {
 	})
 }
 
-// A table deletes its own files in a folder that another table has left, if the principal may write that table.
+// A table may delete its own files in a directory that another table has left, if the principal may
+// write that table.
 func TestDeletionsInReusedFolder(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite").withoutCredentials()
@@ -172,7 +173,8 @@ func (n *costCounter) AfterQuery(_ context.Context, event *bun.QueryEvent) {
 	}
 }
 
-// expectConstantCost runs a round 30 times. The last round must cost no more than an early one after all limits are reached.
+// expectConstantCost runs round 30 times, and checks that the last run costs the same as an earlier
+// one by which all limits had been reached.
 func (c tenants) expectConstantCost(name string, round func(c tenants, i int)) {
 	n := new(costCounter)
 	c.config.DB = c.config.DB.WithQueryHook(n)

@@ -117,7 +117,7 @@ func (c tenants) countClaims(where string) int {
 	return int(n)
 }
 
-// runUntil runs the background work of the catalog.
+// runUntil runs the catalog's background work until done returns true.
 func (c tenants) runUntil(done func() bool) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var running sync.WaitGroup

@@ -73,7 +73,7 @@ func (c *Catalog) replaceView(ctx context.Context, in generated.ReplaceViewInput
 	return viewResult(view), nil
 }
 
-// prepareCommit applies a commit to the entry with its name, or creates that entry.
+// prepareCommit prepares a commit that updates or creates a table.
 func (c *Catalog) prepareCommit(ctx context.Context, tx *database.Tx, set *changeSet, commit tableCommit) (*tables.Result, change, error) {
 	e := set.entry(commit.id)
 	switch {
@@ -87,7 +87,7 @@ func (c *Catalog) prepareCommit(ctx context.Context, tx *database.Tx, set *chang
 	return c.createTableFromCommit(ctx, tx, commit)
 }
 
-// createTableFromCommit prepares the table that a commit describes.
+// createTableFromCommit prepares the table that a commit creates.
 func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, commit tableCommit) (*tables.Result, change, error) {
 	n, err := getNamespace(ctx, &tx.Reader, commit.id.Namespace, database.Unlocked)
 	if err != nil {
@@ -110,7 +110,6 @@ func (c *Catalog) createTableFromCommit(ctx context.Context, tx *database.Tx, co
 	return result, ch, nil
 }
 
-// applyToTable applies a commit to an existing table.
 func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, set *changeSet, commit tableCommit) (*tables.Result, change, error) {
 	e := set.entry(commit.id)
 	base, err := c.baseIn(ctx, tx, set, e)
@@ -124,7 +123,7 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, set *change
 	if err != nil || !result.Changed {
 		return result, change{base: e}, err
 	}
-	if len(result.Expired) > 0 { // keepForeignFiles needs the claims of others
+	if len(result.Expired) > 0 { // excludeForeignFiles needs other tables' claims
 		if err := c.claims.AwaitRecord(ctx); err != nil {
 			return nil, change{}, err
 		}
@@ -134,7 +133,6 @@ func (c *Catalog) applyToTable(ctx context.Context, tx *database.Tx, set *change
 	return result, ch, err
 }
 
-// applyToView applies a commit to a view.
 func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, id entry.Identifier, e *database.Entry, commit *views.Commit) (*views.View, change, error) {
 	base, err := c.commitBase(ctx, e)
 	if err != nil {
@@ -151,8 +149,9 @@ func (c *Catalog) applyToView(ctx context.Context, tx *database.Tx, id entry.Ide
 	return result.View, ch, err
 }
 
-// readErrorUnlessChanged returns the error for an entry whose metadata file cannot be read. If
-// the entry has changed since e was read, it restarts the transaction.
+// readErrorUnlessChanged returns the error for an entry whose metadata file couldn't be read. If
+// the file is missing and the entry has changed since e was read, it restarts the transaction
+// instead.
 func readErrorUnlessChanged(ctx context.Context, tx *database.Tx, e *database.Entry, cause error) error {
 	if !fault.Is(cause, fault.NotFound) {
 		return cause
@@ -167,7 +166,8 @@ func readErrorUnlessChanged(ctx context.Context, tx *database.Tx, e *database.En
 	return missingMetadataError(ctx, e.MetadataLocation)
 }
 
-// excludeForeignFiles removes the files of others from the expired files of all changes. Call it before the changes take their locks.
+// excludeForeignFiles filters each change's expired files down to those that its table may delete.
+// Call it before taking any locks.
 func (c *Catalog) excludeForeignFiles(ctx context.Context, tx *database.Tx, set *changeSet) error {
 	return forEach(len(set.changes), set.concurrentReads, func(i int) (err error) {
 		ch := &set.changes[i]
@@ -178,7 +178,6 @@ func (c *Catalog) excludeForeignFiles(ctx context.Context, tx *database.Tx, set 
 	})
 }
 
-// scheduleDeletions schedules the deletion of metadata files that a table does not need any more.
 func (c *Catalog) scheduleDeletions(ctx context.Context, tx *database.Tx, expired []string) error {
 	for _, file := range expired {
 		if err := tx.ScheduleDeletion(ctx, database.DeleteFile, file, c.config.Now()); err != nil {
@@ -188,8 +187,8 @@ func (c *Catalog) scheduleDeletions(ctx context.Context, tx *database.Tx, expire
 	return nil
 }
 
-// isClientError reports whether the client gets a 4xx for an error. The client then deletes the
-// files of its commit.
+// isClientError reports whether err results in a 4xx, after which clients delete the files of their
+// commit.
 func isClientError(err error) bool {
 	var response *runtime.Error
 	return errors.As(responseError(err), &response) && response.Status < http.StatusInternalServerError

@@ -23,15 +23,15 @@ type Storage struct {
 	Location string
 	// MetadataLocation is the location of the metadata file, empty for a staged table.
 	MetadataLocation string
-	// Writable is true if the principal may write and delete files. Otherwise it may only read them.
+	// Writable is true if the principal may write and delete files as well as read them.
 	Writable bool
-	// Folders has the table's other folders, such as write.data.path and earlier locations.
+	// Folders lists the table's other directories, such as write.data.path and earlier locations.
 	Folders []string
 	// Separator is Config.Separator.
 	Separator string
 }
 
-// CredentialsPath returns the path of loadCredentials for the table, relative to the URL of the catalog.
+// CredentialsPath returns the table's loadCredentials path, relative to the catalog's URL.
 func (s Storage) CredentialsPath() string {
 	sep, err := newSeparator(s.Separator)
 	if err != nil {
@@ -42,24 +42,26 @@ func (s Storage) CredentialsPath() string {
 
 // Credentials issues storage credentials. Vend must be safe for concurrent use.
 //
-// After a table is gone, its folders stay reserved for its namespace until the credentials have expired. The catalog assumes a
-// lifetime of 12 hours, unless the type has the method Lifetime() time.Duration.
+// After a table is dropped, its directories stay reserved for its namespace until its credentials
+// have expired. The catalog assumes a lifetime of 12 hours unless the implementation has a
+// Lifetime() time.Duration method.
 type Credentials interface {
-	// Vend returns credentials for a table's files. runtime.Principal returns the
-	// principal of the request. The credentials are sent to the client and not stored.
-	// After an error of the kind fault.Forbidden, the client gets the table without credentials.
+	// Vend returns credentials for a table's files. Use runtime.Principal to get the request's
+	// principal. The credentials are sent to the client and never stored. If the error has kind
+	// fault.Forbidden, the client receives the table without credentials.
 	Vend(ctx context.Context, storage Storage) ([]generated.StorageCredential, error)
 }
 
-// LimitedCredentials are Credentials that cannot cover all sets of folders. The catalog refuses a commit after which they
-// could not cover the table any more.
+// LimitedCredentials are Credentials that can't cover every set of directories. The catalog rejects
+// a commit after which they could no longer cover the table.
 type LimitedCredentials interface {
 	Credentials
-	// Check returns the reason why Vend would refuse the folders, or nil. It must not wait for a service.
+	// Check returns the reason Vend would reject the directories, or nil. It must not block on
+	// another service.
 	Check(storage Storage) error
 }
 
-// wantsCredentials reports whether a client asks for credentials that the catalog can issue.
+// wantsCredentials reports whether the client asked for credentials and the catalog vends them.
 func (c *Catalog) wantsCredentials(delegation []string) bool {
 	return c.config.Credentials != nil && slices.ContainsFunc(delegation, func(kind string) bool {
 		return strings.TrimSpace(kind) == "vended-credentials"
@@ -70,13 +72,13 @@ func clientOf(ctx context.Context) planning.Client {
 	return planning.ClientOf(runtime.RequestHeader(ctx, "User-Agent"), runtime.RequestHeader(ctx, "X-Client-Version"))
 }
 
-// issueCredentials is OfferCredentials for an existing table.
+// issueCredentials calls OfferCredentials for an existing table.
 func (c *Catalog) issueCredentials(ctx context.Context, id entry.Identifier, t *tables.Table) ([]generated.StorageCredential, error) {
 	result, err := c.claims.OfferCredentials(ctx, c.db.Read(), id, t, nil, clientOf(ctx) == planning.Java)
 	return result.Issued, err
 }
 
-// loadCredentials returns credentials for a table's folders.
+// loadCredentials returns credentials for a table's directories.
 func (c *Catalog) loadCredentials(ctx context.Context, in generated.LoadCredentialsInput) (*generated.LoadCredentialsResponse, error) {
 	id, t, err := c.getTable(ctx, in.Table)
 	if err != nil || c.config.Credentials == nil {
@@ -86,7 +88,7 @@ func (c *Catalog) loadCredentials(ctx context.Context, in generated.LoadCredenti
 	return &generated.LoadCredentialsResponse{StorageCredentials: issued}, responseError(err)
 }
 
-// issuerOf converts Config.Credentials for package claims.
+// issuerOf adapts Config.Credentials for package claims.
 func issuerOf(config Config) *claims.Issuer {
 	if config.Credentials == nil {
 		return nil

@@ -57,7 +57,7 @@ func TestPurgeUnderFullLimit(t *testing.T) {
 	testkit.Wait(t, "the purge", isDeleted)
 }
 
-// purge creates a table with a file in a folder, and drops it with a purge. It returns the file.
+// purge creates a table with one file in dir, drops it with a purge, and returns that file.
 func (c tenants) purge(dir string, fields ...string) string {
 	c.t.Helper()
 	c.expectWithoutCredentials(200, "/owner/tables", newTable("purged", append(fields, inDir(dir))...))
@@ -181,7 +181,8 @@ func TestCreationAfterFailedPurge(t *testing.T) {
 	}
 }
 
-// However often a purge has failed, it frees its folder after 15 minutes, or after two hours if the storage is unavailable.
+// However often a purge has failed, it unblocks its directory after 15 minutes, or after two hours
+// if the storage is unavailable.
 func TestEndOfFolderLock(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

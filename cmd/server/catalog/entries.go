@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// getEntry returns the table or view with a name, or a 404 if no entry of this kind has the name.
+// getEntry returns the named table or view, or a 404 if it is missing or of another kind.
 func getEntry(ctx context.Context, r *database.Reader, id entry.Identifier, kind database.Kind, lock database.Lock) (*database.Entry, error) {
 	e, err := r.Entry(ctx, id.Namespace, id.Name, lock)
 	if err == nil && (e == nil || e.Kind != kind) {
@@ -18,7 +18,7 @@ func getEntry(ctx context.Context, r *database.Reader, id entry.Identifier, kind
 	return e, err
 }
 
-// loadEntry returns the table or view with a name in the namespace of the request's path, or a 404.
+// loadEntry is getEntry for a name in the namespace from the request path.
 func (c *Catalog) loadEntry(ctx context.Context, name string, kind database.Kind) (entry.Identifier, *database.Entry, error) {
 	id, err := c.pathIdentifier(ctx, name)
 	if err != nil {
@@ -42,7 +42,7 @@ func getNamespaceForNewEntry(ctx context.Context, r *database.Reader, id entry.I
 	return n, err
 }
 
-// prepareInsert prepares a new table or view.
+// prepareInsert returns the change that inserts a new table or view.
 func (c *Catalog) prepareInsert(p *claims.Plan) change {
 	file := p.File
 	e := &database.Entry{Name: p.ID.Name, Kind: file.Kind, MetadataLocation: file.MetadataLocation, UUID: file.UUID, Folders: c.claims.StoredFolders(file)}
@@ -68,7 +68,7 @@ func (c *Catalog) createEntry(ctx context.Context, tx *database.Tx, p *claims.Pl
 	if err != nil {
 		return err
 	}
-	if existing == nil { // it was dropped again
+	if existing == nil { // dropped again in the meantime
 		return nameTakenError(id, file.Kind, file.Kind)
 	}
 	return nameTakenError(id, file.Kind, existing.Kind)
@@ -95,8 +95,8 @@ func (c *Catalog) prepareSwap(ctx context.Context, tx *database.Tx, id entry.Ide
 	return ch, err
 }
 
-// dropEntry removes the table or view in the request's path from the catalog. It first calls
-// the function before, in the same transaction but without a lock.
+// dropEntry removes the table or view in the request path from the catalog. It first calls before
+// in the same transaction, while the entry is still unlocked.
 func (c *Catalog) dropEntry(
 	ctx context.Context, name string, kind database.Kind, purges bool, before func(tx *database.Tx, e *database.Entry) error,
 ) (entry.Identifier, error) {
@@ -130,8 +130,8 @@ func (c *Catalog) dropEntry(
 	})
 }
 
-// rename changes the name and the namespace of a table or view. Its metadata and its
-// location stay the same.
+// rename changes the name and namespace of a table or view, leaving its metadata and location as
+// they are.
 func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 	body, err := parseBody("rename request", runtime.RawBody(ctx))
 	if err != nil {
@@ -187,8 +187,9 @@ func (c *Catalog) rename(ctx context.Context, kind database.Kind) error {
 	})
 }
 
-// lockNamespace locks the namespace of a new table or view. A random location needs no lock on the claims, because the claim of
-// the namespace keeps others away. So lockNamespace restarts the transaction if that claim has changed.
+// lockNamespace takes a shared lock on the namespace of a new table or view. A generated location
+// skips the claims lock and relies on the namespace's claim to keep others out, so in that case
+// lockNamespace restarts the transaction if the namespace's location has changed.
 func lockNamespace(ctx context.Context, tx *database.Tx, p *claims.Plan) (*database.Namespace, error) {
 	n, err := getNamespace(ctx, &tx.Reader, p.ID.Namespace, database.Shared)
 	if err == nil && p.IsRandom && claims.NamespaceLocation(n) != claims.NamespaceLocation(p.Namespace) {

@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Clients recognise errors by their type and by the beginning of the message.
+// Clients recognize errors by their type and message prefix.
 
 func notFound(typ, format string, args ...any) *runtime.Error {
 	return runtime.Errorf(http.StatusNotFound, typ, format, args...)
@@ -22,8 +22,8 @@ func noSuchNamespace(name entry.Levels) *runtime.Error {
 	return notFound("NoSuchNamespaceException", "Namespace does not exist: %s", name)
 }
 
-// noSuchEntry returns the 404 for a missing table or view. It also applies if the namespace is
-// missing, because clients look for the metadata table t.files in a namespace named t.
+// noSuchEntry returns the 404 for a missing table or view. It is also used when the namespace is
+// missing, because clients look up the metadata table t.files in a namespace named t.
 func noSuchEntry(id entry.Identifier, kind database.Kind) *runtime.Error {
 	title := kindTitle(kind)
 	return notFound("NoSuch"+title+"Exception", "%s does not exist: %s", title, id)
@@ -33,7 +33,7 @@ func alreadyExists(format string, args ...any) *runtime.Error {
 	return runtime.Errorf(http.StatusConflict, "AlreadyExistsException", format, args...)
 }
 
-// nameTakenError returns the error for a new table or view if its name is already in use.
+// nameTakenError returns the 409 for a new table or view whose name is already in use.
 func nameTakenError(id entry.Identifier, wanted, existing database.Kind) *runtime.Error {
 	title := kindTitle(existing)
 	if existing != wanted {
@@ -53,8 +53,8 @@ func badRequest(format string, args ...any) *runtime.Error {
 	return runtime.Errorf(http.StatusBadRequest, "", format, args...)
 }
 
-// responseError converts an error of package database or package fault to the response
-// that clients expect. It returns other errors unchanged; the client gets a 500 for them.
+// responseError converts an error from package database or fault to the response that clients
+// expect. Other errors are returned unchanged and become a 500.
 func responseError(err error) error {
 	var response *runtime.Error
 	var problem *fault.Error

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// accessAsSecret issues credentials with the secret "read" or "write".
+// accessAsSecret issues credentials whose secret is "read" or "write".
 type accessAsSecret struct{}
 
 func (accessAsSecret) Vend(_ context.Context, s catalog.Storage) ([]generated.StorageCredential, error) {
@@ -35,7 +35,7 @@ func (accessAsSecret) Check(s catalog.Storage) error {
 	return nil
 }
 
-// prefixes returns the sorted folders of the credentials in a response, relative to a folder.
+// prefixes returns the sorted prefixes of the response's credentials, relative to dir.
 func (r response) prefixes(dir string) string {
 	var all []string
 	issued, _ := r.body["storage-credentials"].([]any)
@@ -46,8 +46,9 @@ func (r response) prefixes(dir string) string {
 	return strings.Join(all, " ")
 }
 
-// tenants is a catalog with credentials. Each principal may do everything in the namespace with its name. In all
-// namespaces, admin may do everything, reader may read, and creator may create.
+// tenants is a catalog that vends credentials. Each principal may do anything in the namespace
+// named after it. In every namespace, admin may do anything, reader may read, and creator may
+// create.
 type tenants struct {
 	t       *testing.T
 	handler http.Handler
@@ -78,14 +79,14 @@ func (c tenants) start() tenants {
 	return c
 }
 
-// patternAuthorizer treats a pattern like a name, as the rules of the server do.
+// patternAuthorizer treats a pattern like a name, as the server's rules do.
 type patternAuthorizer struct{ catalog.Authorizer }
 
 func (p patternAuthorizer) AllowsAll(ctx context.Context, principal string, access catalog.Access) (bool, error) {
 	return p.Allows(ctx, principal, access)
 }
 
-// after returns a node whose clock is ahead.
+// after returns a node whose clock is ahead by d.
 func (c tenants) after(d time.Duration) tenants {
 	c.config.Now = func() time.Time { return time.Now().Add(d) }
 	return c.start()
@@ -97,7 +98,7 @@ func (c tenants) withoutCredentials() tenants {
 	return c.start()
 }
 
-// onAllTenants runs a test on each database.
+// onAllTenants runs a test on each kind of database.
 func onAllTenants(t *testing.T, test func(t *testing.T, c tenants)) {
 	t.Parallel()
 	for kind := range databases {
@@ -115,7 +116,7 @@ func (c tenants) check(err error) {
 	}
 }
 
-// forget deletes the rows of tables in the database that an earlier release does not write.
+// forget empties the given SQL tables, to simulate an earlier release that doesn't write them.
 func (c tenants) forget(tables ...string) {
 	c.t.Helper()
 	for _, table := range tables {
@@ -144,7 +145,8 @@ func (c tenants) rename(status int, who, from, to string) {
 	}
 }
 
-// expect asks for credentials below /v1/namespaces, with GET if the body is empty. It checks the status and the access.
+// expect sends a request for a path below /v1/namespaces that asks for credentials, and checks the
+// status and the access granted. An empty body means GET.
 func (c tenants) expect(status int, access, who, path, body string, headers ...string) response {
 	c.t.Helper()
 	method := map[bool]string{false: "POST", true: "GET"}[body == ""]
@@ -163,7 +165,8 @@ func withProperty(key, value string) string {
 	return `"properties":` + toJSON(map[string]string{key: value})
 }
 
-// expectRejected sends all requests by which a principal could get a folder. It needs the table "own".
+// expectRejected tries every request by which a principal could claim dir, and expects each to be
+// rejected. The principal must have a table named "own".
 func (c tenants) expectRejected(who, dir string) {
 	c.t.Helper()
 	tables := "/" + who + "/tables"

@@ -47,7 +47,7 @@ var (
 	}, nil)
 )
 
-// table creates a table with rowSchema. Partitions are by kind and by the month of day.
+// table creates a table with rowSchema, optionally partitioned by kind and month(day).
 func (l *lake) table(name string, partitioned bool, properties iceberg.Properties) *table.Table {
 	l.t.Helper()
 	options := []iceberggo.CreateTableOpt{iceberggo.WithProperties(properties)}
@@ -67,12 +67,12 @@ func (l *lake) table(name string, partitioned bool, properties iceberg.Propertie
 	return created
 }
 
-// row returns a row as JSON. Its value is the ID plus a half.
+// row returns a row as JSON. Its value column is id + 0.5.
 func row(id int, kind, day string) string {
 	return fmt.Sprintf(`{"id":%d,"kind":%q,"value":%d.5,"day":%q}`, id, kind, id, day)
 }
 
-// append adds a file with rows, or a file for each partition, and returns the new table.
+// append writes rows to one file per partition, and returns the updated table.
 func (l *lake) append(to *table.Table, rows ...string) *table.Table {
 	l.t.Helper()
 	records, err := array.TableFromJSON(memory.DefaultAllocator, rowArrowSchema, []string{"[" + strings.Join(rows, ",") + "]"})
@@ -87,7 +87,7 @@ func (l *lake) append(to *table.Table, rows ...string) *table.Table {
 	return appended
 }
 
-// appendFiles adds n data files that do not exist. Planning does not open data files.
+// appendFiles adds n data files that don't exist, which works because planning never opens them.
 func (l *lake) appendFiles(to *table.Table, n int) *table.Table {
 	l.t.Helper()
 	files := make([]iceberg.DataFile, n)
@@ -206,7 +206,7 @@ func (l *lake) fetchAll(name string, r planResult) []scanTask {
 	return tasks
 }
 
-// plannedIDs returns the first ID of each planned file. The request must ask for the statistics of id.
+// plannedIDs returns the first ID in each planned file. The request must ask for statistics on id.
 func (l *lake) plannedIDs(name, body string) []int {
 	l.t.Helper()
 	ids := []int{}

@@ -12,10 +12,10 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
 )
 
-// roundTrip is the time of each call to a distant storage, on the fake clock.
+// roundTrip is the latency of each call to remote storage, on the fake clock.
 const roundTrip = 100 * time.Millisecond
 
-// onFakeClock runs a test in which only waiting takes time.
+// onFakeClock runs a test in a synctest bubble, where only waiting takes time.
 func onFakeClock(t *testing.T, test func(t *testing.T, c tenants)) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) { test(t, newTenants(t, "sqlite")) })
@@ -31,7 +31,7 @@ func (c tenants) setLatency(d time.Duration) {
 	c.bucket.onRemove.Store(&delay)
 }
 
-// expectRoundTrips limits the number of calls to the storage that follow one another.
+// expectRoundTrips checks that do makes at most limit sequential storage calls.
 func (c tenants) expectRoundTrips(limit int, do func()) {
 	c.t.Helper()
 	c.setLatency(roundTrip)
@@ -42,7 +42,8 @@ func (c tenants) expectRoundTrips(limit int, do func()) {
 	}
 }
 
-// withAppends creates the table owner.t, and returns its folder, its metadata file and its other files.
+// withAppends creates the table owner.t, and returns its directory, its metadata file and its other
+// files.
 func (c tenants) withAppends(appends testtable.Appends) (dir, metadata string, others []string) {
 	dir = c.config.Warehouse + "/t"
 	c.expectWithoutCredentials(200, "/owner/tables", newTable("t", inDir(dir)))

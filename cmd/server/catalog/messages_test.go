@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// Clients and compatibility kits compare the types and texts of errors. A missing
-// namespace is not reported as a missing table, and a rename reports which name is missing.
+// Clients and compatibility kits match on error types and messages. A missing namespace isn't
+// reported as a missing table, and a rename reports which name is missing.
 func TestMessages(t *testing.T) {
 	t.Parallel()
 	s := start(t, catalog.Config{}).withNamespace()

@@ -14,13 +14,13 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 )
 
-// model is a simple implementation of namespaces, to compare the catalog with. It has the
-// properties of each namespace by its name, in which the unit separator joins the levels.
+// model is a reference implementation of namespaces to compare the catalog with. It maps each name,
+// with its levels joined by the unit separator, to its properties.
 type model map[string]map[string]string
 
 const unitSeparator = "\x1f"
 
-// children returns the direct children of a parent, also those that were not created.
+// children returns the direct children of parent, including those that were never created.
 func (m model) children(parent string) []string {
 	found := map[string]bool{}
 	for name := range m {

@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// pathIdentifier returns the identifier of a name in the namespace of the request's path.
+// pathIdentifier qualifies name with the namespace from the request path, and validates it.
 func (c *Catalog) pathIdentifier(ctx context.Context, name string) (entry.Identifier, error) {
 	namespace, err := c.pathNamespace(ctx)
 	if err != nil {
@@ -25,7 +25,6 @@ func (c *Catalog) pathIdentifier(ctx context.Context, name string) (entry.Identi
 	return id, nil
 }
 
-// pathNamespace returns the namespace in the request's path.
 func (c *Catalog) pathNamespace(ctx context.Context) (entry.Levels, error) {
 	return c.separator.namespaceFromPath(runtime.RawPathValue(ctx, "namespace"))
 }
@@ -60,8 +59,8 @@ func CheckSeparator(encoded string) error {
 	return err
 }
 
-// namespaceFromPath returns the namespace in a path segment. It splits the segment before it
-// decodes the levels, because a decoded level can contain the separator.
+// namespaceFromPath parses the namespace in a path segment. It splits before decoding, because a
+// decoded level can contain the separator.
 func (s separator) namespaceFromPath(segment string) (entry.Levels, error) {
 	segment = upperEscapes(segment)
 	by := s.encoded
@@ -82,7 +81,8 @@ func (s separator) namespaceFromPath(segment string) (entry.Levels, error) {
 	return name, nil
 }
 
-// namespaceToPath returns the path segment for a namespace. It uses the unit separator only if no other text has the same meaning.
+// namespaceToPath encodes a namespace as a path segment. It falls back to the unit separator if the
+// configured one can't represent the name safely.
 func (s separator) namespaceToPath(name entry.Levels) string {
 	join := func(by string, replacer *strings.Replacer) string {
 		parts := make([]string, len(name))
@@ -91,7 +91,7 @@ func (s separator) namespaceToPath(name entry.Levels) string {
 		}
 		return strings.Join(parts, by)
 	}
-	// A level with the separator needs the other spelling of that character.
+	// Inside a level, the separator must use its other spelling (escaped or literal).
 	otherSpelling := strings.NewReplacer(s.encoded, s.decoded)
 	if s.encoded == s.decoded {
 		otherSpelling = strings.NewReplacer(s.decoded, fmt.Sprintf("%%%X", s.decoded))
@@ -103,7 +103,8 @@ func (s separator) namespaceToPath(name entry.Levels) string {
 	return join(encodedUnitSeparator, strings.NewReplacer())
 }
 
-// escapeSegment returns a name for a path. The meaning of "+" depends on the client, so the result has none.
+// escapeSegment escapes a name for use in a path. It never emits "+", which clients interpret
+// differently.
 func escapeSegment(name string) string { return strings.ReplaceAll(url.QueryEscape(name), "+", "%20") }
 
 // namespaceFromQuery returns the namespace in a decoded query parameter. An empty value means the
@@ -123,7 +124,7 @@ func (s separator) namespaceFromQuery(value string) (entry.Levels, error) {
 	return name, nil
 }
 
-// upperEscapes changes percent escapes to upper case, such as %1f to %1F.
+// upperEscapes converts percent escapes to upper case, such as %1f to %1F.
 func upperEscapes(s string) string {
 	upper := []byte(s)
 	for i := 0; i+2 < len(upper); i++ {

@@ -71,8 +71,8 @@ func (c *Catalog) createNamespace(ctx context.Context, _ generated.CreateNamespa
 	return &generated.CreateNamespaceResponse{Namespace: name, Properties: &initial}, nil
 }
 
-// readStringMap reads an optional object of strings. The default is an empty map. Null values
-// are errors; encoding/json would read them as empty strings.
+// readStringMap reads an optional object of strings, defaulting to an empty map. It rejects null
+// values, which encoding/json would read as empty strings.
 func readStringMap(body *metadata.Reader, field string) map[string]string {
 	object := metadata.ReadOr(body, field, rawjson.AsStringObject, &rawjson.Object{})
 	if body.Err() != nil {
@@ -85,8 +85,8 @@ func readStringMap(body *metadata.Reader, field string) map[string]string {
 	return values
 }
 
-// loadNamespaceMetadata returns a namespace's properties. They always have a location: without one, Trino does not stage new
-// tables, and a failed query leaves an empty table.
+// loadNamespaceMetadata returns a namespace's properties, which always include a location. Without
+// one, Trino doesn't stage new tables, and a failed query leaves an empty table behind.
 func (c *Catalog) loadNamespaceMetadata(ctx context.Context, _ generated.LoadNamespaceMetadataInput) (*generated.GetNamespaceResponse, error) {
 	name, n, err := c.loadNamespace(ctx)
 	if err == nil && claims.NamespaceLocation(n) == "" {
@@ -104,9 +104,9 @@ func (c *Catalog) namespaceExists(ctx context.Context, _ generated.NamespaceExis
 	return err
 }
 
-// dropNamespace drops an empty namespace. The exclusive lock keeps other requests from
-// creating tables and views in it meanwhile. They may create child namespaces, which need
-// no parent.
+// dropNamespace drops an empty namespace. The exclusive lock keeps other requests from creating
+// tables and views in it concurrently. They can still create child namespaces, which don't need
+// their parent to exist.
 func (c *Catalog) dropNamespace(ctx context.Context, _ generated.DropNamespaceInput) error {
 	name, err := c.pathNamespace(ctx)
 	if err != nil {
@@ -219,8 +219,8 @@ func (c *Catalog) listNamespaces(ctx context.Context, in generated.ListNamespace
 	return &generated.ListNamespacesResponse{Namespaces: &names, NextPageToken: nextPageToken(next)}, nil
 }
 
-// checkParentExists returns a 404 if a namespace does not exist. A namespace with descendants
-// exists, even if it was never created.
+// checkParentExists returns a 404 if parent doesn't exist. A namespace with descendants counts as
+// existing even if it was never created.
 func checkParentExists(ctx context.Context, r *database.Reader, parent entry.Levels) error {
 	n, err := r.Namespace(ctx, parent, database.Unlocked)
 	if err != nil || n != nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog"
 )
 
-// list returns the names in a response to listNamespaces, with levels joined by "|".
+// list calls listNamespaces and returns the names, with their levels joined by "|".
 func (s server) list(query string) (names []string, next string, r response) {
 	s.t.Helper()
 	r = s.get("/v1/namespaces" + query)
@@ -27,7 +27,8 @@ func (s server) list(query string) (names []string, next string, r response) {
 	return names, next, r
 }
 
-// loadNamespace returns a namespace without its default location, which must be in the warehouse.
+// loadNamespace loads a namespace, checks that its default location is in the warehouse, and
+// removes that property from the response.
 func (s server) loadNamespace(levels ...string) response {
 	s.t.Helper()
 	r := s.get(namespacePath(levels...))

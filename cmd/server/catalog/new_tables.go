@@ -20,15 +20,16 @@ type addedTable struct {
 	id entry.Identifier
 	// credentials is true if the client asks for credentials.
 	credentials bool
-	// isRegistered is true if the metadata file exists.
+	// isRegistered is true if the metadata file already exists.
 	isRegistered bool
 	// table and result are set by planTable.
 	table  *tables.Table
 	result *generated.LoadTableResult
 }
 
-// planTable plans the claims of a table, and builds the response before the table is stored. So a failure to get credentials
-// changes nothing, and the database is not locked while the catalog waits for them.
+// planTable plans a table's claims and builds the response before the table is stored. That way a
+// failure to obtain credentials changes nothing, and no database lock is held while waiting for
+// them.
 func (c *Catalog) planTable(ctx context.Context, r *database.Reader, added *addedTable, t *tables.Table, request claims.Request) (*claims.Plan, error) {
 	file, err := entry.TableFile(t)
 	if err != nil {
@@ -45,7 +46,7 @@ func (c *Catalog) planTable(ctx context.Context, r *database.Reader, added *adde
 	return p, err
 }
 
-// respond returns the response. It also sets the ETag header, and summarizes the response for replays.
+// respond sets the ETag header and the replay summary, and returns the response.
 func (a *addedTable) respond(ctx context.Context) *generated.LoadTableResult {
 	setETag(ctx, a.table)
 	summarizeTableForReplay(ctx, a.id, a.table, a.credentials)
@@ -91,7 +92,8 @@ func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *a
 	if err != nil {
 		return nil, err
 	}
-	now := c.config.Now().Truncate(time.Millisecond) // a replay may build a staged table again from its last-updated-ms
+	// A replay may have to rebuild a staged table from its last-updated-ms.
+	now := c.config.Now().Truncate(time.Millisecond)
 	t, err := creation.Build(location, now, c.claims.UUIDSource(ctx))
 	if err != nil {
 		return nil, err
@@ -99,8 +101,9 @@ func (c *Catalog) planNewTable(ctx context.Context, r *database.Reader, added *a
 	return c.planTable(ctx, r, added, t, claims.Request{Namespace: n, IsRandom: creation.Location == ""})
 }
 
-// stageTable prepares the storage for a table that a later commit creates. If clients can get credentials, it claims the folders.
-// On a local disk it creates the folder for metadata, because clients write manifests there before they commit.
+// stageTable prepares the storage for a table that a later commit creates. If clients can get
+// credentials, it claims the table's directories. On a local disk it creates the metadata
+// directory, because clients write manifests there before they commit.
 func (c *Catalog) stageTable(ctx context.Context, tx *database.Tx, p *claims.Plan) error {
 	dir := cmp.Or(p.File.Content.Property("write.metadata.path"), strings.TrimRight(p.File.Location, "/")+"/metadata")
 	if err := c.files.MakeFolder(ctx, dir); err != nil {
@@ -145,8 +148,8 @@ func (c *Catalog) parseRegistration(ctx context.Context) (registration, error) {
 	return r, err
 }
 
-// registerTable adds a table from an existing metadata file. If the client asks for it, the
-// table replaces an existing table with the same name.
+// registerTable adds a table from an existing metadata file. With overwrite set, it replaces any
+// table of the same name.
 func (c *Catalog) registerTable(ctx context.Context, in generated.RegisterTableInput) (*generated.LoadTableResult, error) {
 	r, err := c.parseRegistration(ctx)
 	if err != nil {
@@ -162,7 +165,8 @@ func (c *Catalog) registerTable(ctx context.Context, in generated.RegisterTableI
 	return added.respond(ctx), nil
 }
 
-// prepareRegistration prepares a new table, or the replacement of the entry with its name.
+// prepareRegistration prepares the insert of a registered table or, if replaced is non-nil, the
+// swap that overwrites that entry.
 func (c *Catalog) prepareRegistration(
 	ctx context.Context, tx *database.Tx, r registration, added *addedTable, replaced *database.Entry,
 ) (change, error) {
@@ -180,7 +184,8 @@ func (c *Catalog) prepareRegistration(
 	if err := c.claims.AuthorizeReadingFile(ctx, &tx.Reader, next.ID, r.location); err != nil {
 		return change{}, err
 	}
-	text, err := c.files.Read(ctx, r.location) // never from the cache: the client may have replaced the file
+	// Bypass the cache, since the client may have replaced the file.
+	text, err := c.files.Read(ctx, r.location)
 	if err != nil {
 		return change{}, err
 	}

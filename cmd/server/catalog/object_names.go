@@ -11,11 +11,13 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// ObjectNames returns the namespaces, tables or views that a request refers to, for a log. A rename has the old name and
-// then the new name. If the body has no valid names, the result is the name in the path.
+// ObjectNames returns the namespaces, tables or views that a request refers to, for logging. For a
+// rename it returns the old name followed by the new one. If the body contains no valid names, it
+// returns the name in the path.
 //
-// A name has the form sales.eu.orders; parts with other characters than letters, digits, "_" and "-" are in backticks.
-// r must have the context of a handler. body is called only for operations with names in their body.
+// Names have the form sales.eu.orders. A part containing anything but letters, digits, "_" and "-"
+// is quoted in backticks. r must carry a handler's context. body is called only for operations that
+// have names in their body.
 func (c *Catalog) ObjectNames(r *http.Request, op *runtime.Operation, body func() []byte) []string {
 	ctx := r.Context()
 	var path entry.Levels
@@ -25,7 +27,8 @@ func (c *Catalog) ObjectNames(r *http.Request, op *runtime.Operation, body func(
 			path = entry.Levels{raw}
 		}
 	} else if op.ID == "listNamespaces" {
-		path, _ = c.separator.namespaceFromQuery(r.URL.Query().Get("parent")) // an invalid parent has no name
+		// An invalid parent yields no name.
+		path, _ = c.separator.namespaceFromQuery(r.URL.Query().Get("parent"))
 	}
 	for _, kind := range []string{kindTable, kindView} {
 		if name, ok, _ := runtime.PathValue(ctx, kind); ok {
@@ -47,7 +50,7 @@ func hasNamesInBody(op *runtime.Operation) bool {
 	return accessRules[op.ID].fromBody != nil && op.ID != "updateTable"
 }
 
-// namesInBody returns the valid names in a body. namespace is the namespace in the request's path.
+// namesInBody returns the valid names in a request body. namespace comes from the request path.
 func namesInBody(op *runtime.Operation, namespace entry.Levels, text []byte) (names []string) {
 	body, err := parseBody("request", text)
 	if err != nil {
@@ -79,12 +82,12 @@ func namesInBody(op *runtime.Operation, namespace entry.Levels, text []byte) (na
 	return names
 }
 
-// checkAndAuditBody is checkBody, and records the names and options in the body for the audit line.
+// checkAndAuditBody calls checkBody and adds the body's names and options to the audit line.
 func (c *Catalog) checkAndAuditBody(ctx context.Context, req *runtime.Request) error {
 	if err := c.checkBody(req); err != nil || !hasNamesInBody(req.Operation) {
 		return err
 	}
-	text, _ := req.Body() // checkBody has read it
+	text, _ := req.Body() // checkBody already read it
 	audit.Objects(ctx, c.ObjectNames(req.HTTP(), req.Operation, func() []byte { return text })...)
 	if option := auditedOptions[req.Operation.ID]; option != "" {
 		if body, err := parseBody("request", text); err == nil && body.Bool(option) {
@@ -94,5 +97,5 @@ func (c *Catalog) checkAndAuditBody(ctx context.Context, req *runtime.Request) e
 	return nil
 }
 
-// auditedOptions has the member of the body that changes the meaning of an operation.
+// auditedOptions maps an operation to the boolean body field that changes its meaning.
 var auditedOptions = map[string]string{"createTable": "stage-create", "registerTable": "overwrite"}

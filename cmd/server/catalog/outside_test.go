@@ -14,8 +14,8 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
 )
 
-// importFile creates the table ns.t with the file hive/1.parquet of the warehouse, as add_files does. Its first snapshot has only
-// files of its own.
+// importFile creates the table ns.t and imports hive/1.parquet from the warehouse into it, as
+// add_files does. The first snapshot has only the table's own files.
 func importFile(t *testing.T, c tenants) *table.Table {
 	plain := c.config
 	plain.Credentials = nil
@@ -30,7 +30,8 @@ func importFile(t *testing.T, c tenants) *table.Table {
 	return l.append(l.commit(tx), row(1, "a", "2024-01-01"))
 }
 
-// includeImportedDir gives ns.t an earlier folder. A folder stays with the table after it has left the property.
+// includeImportedDir adds the imported directory to ns.t's claims by setting and removing
+// write.data.path. The claim outlives the property.
 func (c tenants) includeImportedDir() {
 	c.expect(200, "", "admin", "/ns/tables/t", setProperty("write.data.path", c.config.Warehouse+"/hive"))
 	c.expect(200, "", "admin", "/ns/tables/t", update(`{"action":"remove-properties","removals":["write.data.path"]}`))
@@ -103,7 +104,7 @@ func TestFilesOutsideAfterRestore(t *testing.T) {
 	c.expect(200, "", "owner", "/owner/tables/t", "")
 }
 
-// failFrom lets the bucket fail from the first call for a file.
+// failFrom makes the bucket fail from the first access to file onward.
 func (c tenants) failFrom(file string, failure error) {
 	c.bucket.onCall.Store(new(func(name string) {
 		if name == file {

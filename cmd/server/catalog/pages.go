@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/paging"
 )
 
-// nextPageToken returns the member next-page-token, which is absent on the last page.
+// nextPageToken returns the value of next-page-token, which is omitted on the last page.
 func nextPageToken(token string) nullable.Nullable[string] {
 	if token == "" {
 		return nil

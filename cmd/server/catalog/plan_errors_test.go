@@ -119,8 +119,8 @@ func TestPlanIDsOfOldTables(t *testing.T) {
 	}
 }
 
-// Retries of planning operations get the first response, also after later commits. Their records are
-// small: they have the metadata of the table, but not its 2,001 files.
+// Retries of planning operations get the original response, even after later commits. Their records
+// are small: they hold the table's metadata, but not its 2,001 files.
 func TestPlansAreReplayed(t *testing.T) {
 	onSQLite(t, catalog.Config{Credentials: &fakeCredentials{}}, func(t *testing.T, s server) {
 		l := newLake(t, s)
@@ -192,7 +192,7 @@ func TestSlowPlan(t *testing.T) {
 	}
 }
 
-// The error for a damaged manifest contains the name of the file but not its content.
+// The error for a corrupt manifest names the file but doesn't reveal its content.
 func TestPlanOfDamagedManifests(t *testing.T) {
 	t.Parallel()
 	l := newLake(t, start(t, catalog.Config{}).withNamespace())
@@ -255,8 +255,7 @@ func writeFile(t *testing.T, location string, content []byte) {
 	}
 }
 
-// oldList returns a manifest list of format version 1. As a manifest, it lacks members that iceberg-go
-// expects.
+// oldList returns a v1 manifest list. Read as a manifest, it lacks fields that iceberg-go expects.
 func oldList(t *testing.T) []byte {
 	t.Helper()
 	var list bytes.Buffer
@@ -350,8 +349,8 @@ func TestPlanWithDamagedDeletionVector(t *testing.T) {
 	}
 }
 
-// removeDataFileNames replaces the manifests of a table's deletion vectors. The new ones do not contain the
-// names of the data files.
+// removeDataFileNames rewrites the manifests of a table's deletion vectors so that they no longer
+// name their data files.
 func (l *lake) removeDataFileNames(from *table.Table) {
 	l.t.Helper()
 	fs, err := from.FS(l.t.Context())
@@ -395,7 +394,7 @@ func (l *lake) removeDataFileNames(from *table.Table) {
 	}
 }
 
-// The cached files of a large plan do not outlive a repair of the partition spec.
+// A large plan's cached files aren't reused after the partition spec is repaired.
 func TestPlanAfterRepairedSpec(t *testing.T) {
 	t.Parallel()
 	l := newLake(t, start(t, catalog.Config{}).withNamespace())

@@ -26,7 +26,7 @@ func (r testRow) json() string {
 	return toJSON(map[string]any{"id": r.id, "kind": r.kind, "value": r.value, "day": r.day})
 }
 
-// predicate is a filter with a simple implementation. matches returns nil for SQL's unknown.
+// predicate is a filter with a reference implementation. matches returns nil for SQL's unknown.
 type predicate struct {
 	text    string
 	matches func(r testRow) *bool
@@ -182,7 +182,7 @@ func TestPlansHaveAllMatchingRows(t *testing.T) {
 	}
 }
 
-// filesByID reads a table, and returns the path of the file for the ID of each row.
+// filesByID reads a table and maps each row's ID to the path of its file.
 func (l *lake) filesByID(of *table.Table) map[int]string {
 	l.t.Helper()
 	paths := map[int]string{}

@@ -19,8 +19,8 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// ReadOnlyOperations returns the operations for runtime.Config.ReadOnly. They accept a key but do not
-// change the catalog, so they need no transaction while they read manifests.
+// ReadOnlyOperations returns the operations for runtime.Config.ReadOnly. They accept a key but
+// don't change the catalog, so there is no need to hold a transaction while they read manifests.
 func ReadOnlyOperations() []*runtime.Operation {
 	return []*runtime.Operation{generated.OperationPlanTableScan, generated.OperationFetchScanTasks, generated.OperationCancelPlanning}
 }
@@ -41,8 +41,8 @@ func (c *Catalog) loadTableToPlan(ctx context.Context, name string) (plannedTabl
 	return plannedTable{t, id, metadata}, err
 }
 
-// planTableScan returns the files of a scan. If there are many, it returns the first files, and
-// plan tasks for the rest.
+// planTableScan returns the files of a scan. For a large scan it returns the first files, and plan
+// tasks for the rest.
 func (c *Catalog) planTableScan(ctx context.Context, in generated.PlanTableScanInput) (*generated.PlanTableScanResult, error) {
 	if err := work.ReservePlan(ctx, planning.WorkOfRequest(runtime.RawBody(ctx))); err != nil {
 		return nil, err
@@ -68,10 +68,10 @@ func (c *Catalog) planTableScan(ctx context.Context, in generated.PlanTableScanI
 	return body, nil
 }
 
-// planScanWithID plans a scan and returns the response body of planTableScan, with a plan ID.
+// planScanWithID plans a scan and returns the planTableScan response, which includes a plan ID.
 func (c *Catalog) planScanWithID(ctx context.Context, t plannedTable, scan *planning.Scan, credentials bool) (*generated.PlanTableScanResult, error) {
 	plan, err := c.planScan(ctx, t, scan, credentials)
-	if fault.Is(err, fault.NotFound) { // clients read a 404 as "no such table"
+	if fault.Is(err, fault.NotFound) { // clients would read a 404 as "no such table"
 		return nil, fault.New(fault.Unavailable, "%w", err)
 	}
 	if err != nil {
@@ -84,7 +84,7 @@ func (c *Catalog) planScanWithID(ctx context.Context, t plannedTable, scan *plan
 	})
 }
 
-// planSource describes the table and the client of the request for the planner.
+// planSource describes the request's table and client to the planner.
 func (c *Catalog) planSource(ctx context.Context, t plannedTable) planning.Source {
 	manifests, authorize := c.claims.ManifestIO(ctx, t.metadata.Location())
 	return planning.Source{
@@ -109,7 +109,7 @@ func (c *Catalog) planScan(ctx context.Context, t plannedTable, scan *planning.S
 	return result, err
 }
 
-// fetchPlanningResult plans the scan in the plan ID again.
+// fetchPlanningResult replans the scan encoded in the plan ID.
 func (c *Catalog) fetchPlanningResult(ctx context.Context, in generated.FetchPlanningResultInput) (*generated.FetchPlanningResult, error) {
 	if err := work.ReservePlan(ctx, planning.WorkOfToken(in.PlanId)); err != nil {
 		return nil, err
@@ -133,8 +133,8 @@ func (c *Catalog) fetchPlanningResult(ctx context.Context, in generated.FetchPla
 	return body, body.FromCompletedPlanningResult(result)
 }
 
-// cancelPlanning checks the plan ID. It does not cancel anything: no work runs between requests, and equal scans share
-// their cached results.
+// cancelPlanning only validates the plan ID. There is nothing to cancel: no work runs between
+// requests, and identical scans share their cached results.
 func (c *Catalog) cancelPlanning(ctx context.Context, in generated.CancelPlanningInput) error {
 	_, e, err := c.loadEntry(ctx, in.Table, database.Table)
 	if err != nil {
@@ -144,7 +144,8 @@ func (c *Catalog) cancelPlanning(ctx context.Context, in generated.CancelPlannin
 	if !ok {
 		return noSuchPlan("it was not made by this server")
 	}
-	id, _ := uuid.Parse(e.UUID) // zero for a table of version 1 without a UUID, as in scan.Table
+	// As in scan.Table, a v1 table without a UUID gets the zero UUID.
+	id, _ := uuid.Parse(e.UUID)
 	if scan.Table != id.String() {
 		return noSuchPlan("it belongs to another table")
 	}
@@ -154,7 +155,8 @@ func (c *Catalog) cancelPlanning(ctx context.Context, in generated.CancelPlannin
 // fetchScanTasks returns the files of a plan task.
 func (c *Catalog) fetchScanTasks(ctx context.Context, in generated.FetchScanTasksInput) (*generated.FetchScanTasksResult, error) {
 	if in.Body == nil {
-		_, _, err := c.loadEntry(ctx, in.Table, database.Table) // a missing table comes first
+		// A missing table takes precedence over a missing body.
+		_, _, err := c.loadEntry(ctx, in.Table, database.Table)
 		return nil, cmp.Or[error](err, badRequest("Request body is required"))
 	}
 	if err := work.ReservePlan(ctx, planning.WorkOfToken(in.Body.PlanTask)); err != nil {
@@ -184,8 +186,8 @@ func (c *Catalog) planTaskFiles(ctx context.Context, t plannedTable, task *plann
 	return &part, err
 }
 
-// isExpiredPlan reports whether err means that the scan of a plan ID or plan task can no longer
-// be planned. The client must then start a new scan.
+// isExpiredPlan reports whether err means that the scan in a plan ID or plan task can no longer be
+// planned, so the client must start a new one.
 func isExpiredPlan(err error) bool {
 	return errors.Is(err, planning.ErrExpired) || fault.Is(err, fault.Unsupported) || fault.Is(err, fault.NotFound)
 }

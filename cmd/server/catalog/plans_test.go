@@ -300,7 +300,7 @@ func (l *lake) delete(from *table.Table, ids ...int64) *table.Table {
 	return deleted
 }
 
-// deleteByEquality deletes the row with an ID by an equality delete file.
+// deleteByEquality deletes the row with the given ID using an equality delete file.
 func (l *lake) deleteByEquality(from *table.Table, id int64) *table.Table {
 	l.t.Helper()
 	keys, _, err := array.RecordFromJSON(memory.DefaultAllocator, arrow.NewSchema(rowArrowSchema.Fields()[:1], nil),
@@ -333,7 +333,7 @@ var allTypes = iceberg.NewSchema(0,
 	iceberg.NestedField{ID: 12, Name: "uuid", Type: iceberg.PrimitiveTypes.UUID},
 	iceberg.NestedField{ID: 13, Name: "binary", Type: iceberg.PrimitiveTypes.Binary})
 
-// tableOfAllTypes creates the table t with one file. The values of its partition are by the IDs of the columns.
+// tableOfAllTypes creates the table t with one file, whose partition values are keyed by column ID.
 func (l *lake) tableOfAllTypes(values map[int]any) *table.Table {
 	l.t.Helper()
 	var options []iceberg.PartitionOption

@@ -22,7 +22,7 @@ type purgedTable struct {
 	backup                   map[string][]byte
 }
 
-// dropWithBackup creates a table with a number of data files, and schedules its purge.
+// dropWithBackup creates a table with count data files, backs them up, and schedules its purge.
 func (c tenants) dropWithBackup(count int) purgedTable {
 	c = c.withoutCredentials()
 	dir, older, files := c.withAppends(testtable.Appends{Count: count})
@@ -38,7 +38,8 @@ func (c tenants) dropWithBackup(count int) purgedTable {
 	return p
 }
 
-// failAttempt runs an attempt of the purge at a later time. It deletes all data files but the first.
+// failAttempt advances the clock and runs a purge attempt that fails, after deleting all data files
+// but the first.
 func (p purgedTable) failAttempt(after time.Duration) {
 	p.bucket.onRemove.Store(new(func(name string) error {
 		if strings.HasSuffix(name, "/1.parquet") {
@@ -64,7 +65,7 @@ func (p purgedTable) expectAllFiles() {
 	}
 }
 
-// copyWith writes a copy of the metadata with one changed member, and returns its location.
+// copyWith writes a copy of the metadata with one field changed, and returns its location.
 func (p purgedTable) copyWith(field string, value any) string {
 	metadata := maps.Clone(p.metadata)
 	metadata[field] = value
@@ -73,7 +74,7 @@ func (p purgedTable) copyWith(field string, value any) string {
 	return file
 }
 
-// expectRejections registers the table in several ways on a new node.
+// expectRejections tries several ways to register the table on a new node, and expects all to fail.
 func (p purgedTable) expectRejections(after time.Duration) {
 	p.t.Helper()
 	node := p.after(after)
@@ -96,7 +97,7 @@ func (p purgedTable) execute(statement string, args ...any) {
 	p.check(err)
 }
 
-// followManual runs the manual's statement for a table of the database.
+// followManual runs the manual's DELETE statement for the given SQL table.
 func (p purgedTable) followManual(table string) {
 	page, err := os.ReadFile("../../../docs/server/storage.md")
 	p.check(err)

@@ -15,8 +15,8 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Reconcile is the hook for runtime.Config.Reconcile in two-phase mode. For a commit to tables, it
-// finds out whether the earlier attempt was applied. For other requests it returns
+// Reconcile is the hook for runtime.Config.Reconcile in two-phase mode. For a table commit, it
+// determines whether the earlier attempt was applied. For other requests it returns
 // runtime.ReconcileUnknown.
 func (c *Catalog) Reconcile(ctx context.Context, req *runtime.Request) (runtime.ReconcileResult, any, error) {
 	if op := req.Operation.ID; op != "updateTable" && op != "commitTransaction" {
@@ -36,8 +36,7 @@ func (c *Catalog) Reconcile(ctx context.Context, req *runtime.Request) (runtime.
 			summarizeTableForReplay(ctx, commit.id, t, false)
 			return result, commitResult(ctx, t), nil
 		}
-		// A transaction is applied to all of its tables or not at all, so the first table with
-		// a clear result decides.
+		// A transaction is atomic, so the first table with a conclusive result decides.
 		if err != nil || result != runtime.ReconcileUnknown {
 			return result, nil, err
 		}
@@ -45,9 +44,9 @@ func (c *Catalog) Reconcile(ctx context.Context, req *runtime.Request) (runtime.
 	return runtime.ReconcileUnknown, nil, nil
 }
 
-// findCommit finds out whether a commit was applied to a table. It also reads the earlier
-// versions in the table's log, because the commit's snapshot may have expired since. If the
-// commit was applied, findCommit returns the oldest version that contains it.
+// findCommit determines whether commit was applied to a table, and if so returns the oldest version
+// that contains it. It walks back through the table's metadata log, because the commit's snapshot
+// may have expired since.
 func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current *tables.Table) (runtime.ReconcileResult, *tables.Table, error) {
 	previous, err := current.PreviousLocations()
 	if err != nil {
@@ -74,7 +73,7 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 		}
 		switch {
 		case len(previous) > 0 && err == nil:
-		case first != nil: // the log ends, or its file was deleted
+		case first != nil: // end of the log, or its file was deleted
 			return runtime.ReconcileApplied, first, nil
 		default:
 			return runtime.ReconcileUnknown, nil, err
@@ -82,14 +81,15 @@ func (c *Catalog) findCommit(ctx context.Context, commit *tables.Commit, current
 	}
 }
 
-// rejectUnlessApplied returns the 4xx error for a commit, unless the commit may have been applied
-// before and its snapshot has expired. Clients delete the files of a commit after a 4xx.
+// rejectUnlessApplied returns rejection, a 4xx, only if it can rule out that commit was applied
+// earlier and its snapshot has since expired. Otherwise it returns a fault.StateUnknown error,
+// because clients delete a commit's files after a 4xx.
 func (c *Catalog) rejectUnlessApplied(ctx context.Context, commit *tables.Commit, current *tables.Table, rejection error) error {
 	if err := c.ruleOut(ctx, commit, current); err != nil {
 		return fault.Wrap(err, fault.StateUnknown, "This commit may have been applied before: the snapshots of its time have expired")
 	}
 	if response, ok := errors.AsType[*runtime.Error](responseError(rejection)); ok {
-		response.NotApplied = true // the guard cannot read earlier metadata files
+		response.NotApplied = true // the guard can't read earlier metadata files itself
 		return response
 	}
 	return rejection
@@ -101,7 +101,7 @@ func (c *Catalog) ruleOut(ctx context.Context, commit *tables.Commit, current *t
 	return history.RuleOut(ctx, commit, current, history.Files{Open: open, IsConcurrent: true})
 }
 
-// currentTable returns the table with a name, or nil.
+// currentTable reads the named table, bypassing the cache. It returns nil if there is none.
 func (c *Catalog) currentTable(ctx context.Context, r *database.Reader, id entry.Identifier) (*tables.Table, error) {
 	e, err := entry.Find(ctx, r, id)
 	if err != nil || e == nil || e.Kind != database.Table {

@@ -12,7 +12,7 @@ import (
 
 const testUUID = "11111111-1111-4111-8111-111111111111"
 
-// The errors for a commit that must be neither applied again nor refused.
+// The errors for a commit that must be neither reapplied nor rejected.
 const (
 	notInEffect            = "CommitStateUnknownException: The table contains a snapshot of this commit, or was created by it, but not all"
 	transactionNotInEffect = "CommitStateUnknownException: This transaction was applied before, but not all"
@@ -145,7 +145,7 @@ func TestConcurrentRepeatedCommits(t *testing.T) {
 	})
 }
 
-// lostAttempts is a store in which each key had an earlier attempt with an unknown outcome.
+// lostAttempts is a store in which every key has an earlier attempt with an unknown outcome.
 type lostAttempts struct{ store.Store }
 
 func (s lostAttempts) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
@@ -154,7 +154,7 @@ func (s lostAttempts) Reserve(ctx context.Context, claim store.Claim) (store.Res
 	return reservation, err
 }
 
-// In two-phase mode the catalog finds out whether the lost attempt of a commit was applied.
+// In two-phase mode, the catalog determines whether a commit's lost attempt was applied.
 func TestReconcile(t *testing.T) {
 	t.Parallel()
 	config := newConfig(t, catalog.Config{}, "sqlite")

@@ -15,17 +15,18 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// summaryVersion is the version of the format of summaries. Servers of different releases
-// may use the same records.
+// summaryVersion is the format version of replaySummary. Servers running different releases may
+// share the same records.
 const summaryVersion = 1
 
-// reducedStagingVersion is the version for a staged table without its secrets. Release 0.7 must refuse that summary,
-// because its client would commit the table without properties such as encryption.key-id.
+// reducedStagingVersion marks the summary of a staged table whose secrets were removed. It makes
+// release 0.7 reject the summary; otherwise its client would commit the table without properties
+// such as encryption.key-id.
 const reducedStagingVersion = 2
 
-// replaySummary is stored in the record of a request instead of the response. The response
-// contains metadata, which can be megabytes; the summary contains the location of the
-// metadata file, and a copy of small metadata.
+// replaySummary is stored in a request's record in place of the response, whose metadata can run to
+// megabytes. It holds the location of the metadata file, and a copy of the metadata if that is
+// small.
 type replaySummary struct {
 	Version   int      `json:"v"`
 	Namespace []string `json:"n,omitempty"`
@@ -38,7 +39,7 @@ type replaySummary struct {
 	Credentials bool `json:"c,omitempty"`
 	// Staged is the metadata of a staged table, which has no file.
 	Staged json.RawMessage `json:"s,omitempty"`
-	// Copy is the compressed metadata, if it is small. Release 0.7 ignores it, and reads the file.
+	// Copy is the compressed metadata, if small. Release 0.7 ignores it and reads the file.
 	Copy []byte `json:"z,omitempty"`
 	// LacksSecrets is true if secrets were removed from Staged or Copy.
 	LacksSecrets bool `json:"r,omitempty"`
@@ -50,21 +51,19 @@ func (s replaySummary) id() entry.Identifier {
 	return entry.Identifier{Namespace: s.Namespace, Name: s.Name}
 }
 
-// summarizeTableForReplay sets the summary of a response with a table.
 func summarizeTableForReplay(ctx context.Context, id entry.Identifier, t *tables.Table, credentials bool) {
 	file, err := entry.TableFile(t)
 	s := replaySummary{Location: t.MetadataLocation, UUID: file.UUID, Credentials: credentials}
 	setReplaySummary(ctx, id, s, t.Metadata, err)
 }
 
-// summarizeViewForReplay sets the summary of a response with a view.
 func summarizeViewForReplay(ctx context.Context, id entry.Identifier, view *views.View) {
 	file, err := entry.ViewFile(view)
 	setReplaySummary(ctx, id, replaySummary{Location: view.MetadataLocation, UUID: file.UUID}, view.Metadata, err)
 }
 
-// summarizePlanForReplay stores a planning.Scan or planning.Task as the summary of the response, so
-// that a replay can plan the same files again.
+// summarizePlanForReplay stores a planning.Scan or planning.Task as the response's summary, so that
+// a replay can plan the same files again.
 func summarizePlanForReplay(ctx context.Context, t plannedTable, credentials bool, scanOrTask any) {
 	text, err := json.Marshal(scanOrTask)
 	setReplaySummary(ctx, t.id, replaySummary{
@@ -72,8 +71,8 @@ func summarizePlanForReplay(ctx context.Context, t plannedTable, credentials boo
 	}, t.Metadata, err)
 }
 
-// setReplaySummary passes the summary of the response to the guard, which stores it in the record
-// of the request. If err is not nil, the guard stores the response itself.
+// setReplaySummary hands the summary to the guard, which stores it in the request's record. If err
+// is non-nil it does nothing, and the guard stores the full response.
 func setReplaySummary(ctx context.Context, id entry.Identifier, s replaySummary, metadata []byte, err error) {
 	if err != nil {
 		return
@@ -85,8 +84,8 @@ func setReplaySummary(ctx context.Context, id entry.Identifier, s replaySummary,
 	}
 }
 
-// Replay is the hook for runtime.Config.Replay. It builds the response from the summary or the metadata file,
-// with valid credentials.
+// Replay is the hook for runtime.Config.Replay. It rebuilds the response from the summary or the
+// metadata file, with valid credentials.
 func (c *Catalog) Replay(ctx context.Context, req *runtime.Request, text []byte) (any, error) {
 	var s replaySummary
 	if err := json.Unmarshal(text, &s); err != nil {
@@ -126,8 +125,8 @@ func (c *Catalog) rebuildResponse(ctx context.Context, operation string, s repla
 	return nil, fmt.Errorf("operation %s has no summaries", operation)
 }
 
-// replayPlan plans a scan again, with the metadata of the first attempt. The current
-// metadata may not contain the snapshot any more.
+// replayPlan replans a scan against the first attempt's metadata, since the current metadata may no
+// longer contain the snapshot.
 func (c *Catalog) replayPlan(ctx context.Context, operation string, s replaySummary, t *tables.Table, credentials bool) (any, error) {
 	metadata, err := icebergtypes.NewScanMetadata(t)
 	if err != nil {

@@ -18,11 +18,11 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// This file keeps small metadata in the summary of a response, and finds the metadata for a replay.
+// This file stores small metadata in a response's summary, and recovers the metadata for a replay.
 
 var errNoFile = errors.New("no metadata file is left")
 
-// keepMetadata adds as much of the metadata at s.Location as a record may contain.
+// keepMetadata copies into s as much of the metadata as a record is allowed to hold.
 func (s *replaySummary) keepMetadata(ctx context.Context, metadata []byte) {
 	stored, isWhole := runtime.MetadataForSummary(ctx, s.Location, metadata)
 	if stored == nil {
@@ -39,8 +39,9 @@ func (s *replaySummary) keepMetadata(ctx context.Context, metadata []byte) {
 	}
 }
 
-// metadataForReplay returns the metadata of a summary. A copy that lacks secrets is the last resort. By then the
-// name no longer leads to the table or view, so the client cannot base a commit on the incomplete metadata.
+// metadataForReplay returns the metadata that s refers to. A copy with its secrets removed is the
+// last resort. By then the name no longer resolves to the table or view, so the client can't base a
+// commit on the incomplete metadata.
 func (c *Catalog) metadataForReplay(ctx context.Context, s replaySummary, kind database.Kind) (entry.Content, error) {
 	if s.Staged != nil {
 		t, err := s.stagedTable(runtime.RawBody(ctx))
@@ -66,7 +67,8 @@ func (s replaySummary) readCopy(ctx context.Context, kind database.Kind) (file e
 		return entry.NewContent(kind, s.Location, text)
 	}
 
-	// A secret may have been in a required member, such as the SQL of a view. No client could read the rest.
+	// Validate the copy: removing a secret may have taken out a required field, such as a view's
+	// SQL, and no client could read the result.
 	if kind == database.View {
 		file.View, err = views.ParseFile(s.Location, text)
 	} else {
@@ -75,8 +77,8 @@ func (s replaySummary) readCopy(ctx context.Context, kind database.Kind) (file e
 	return file, err
 }
 
-// stagedTable returns the table in s.Staged. The client commits all of its properties, so it needs the secrets too.
-// They come from the body of the retry, which equals that of the first attempt.
+// stagedTable returns the table in s.Staged. The client commits all of its properties, so removed
+// secrets must be restored. They come from the retry's body, which equals the first attempt's.
 func (s replaySummary) stagedTable(body []byte) (*tables.Table, error) {
 	stored := tables.NewTable("", s.Staged)
 	if !s.LacksSecrets {
@@ -97,14 +99,13 @@ func (s replaySummary) stagedTable(body []byte) (*tables.Table, error) {
 	return creation.Build(identity.Location, time.UnixMilli(created), func() string { return identity.UUID })
 }
 
-// readOriginalOrCurrentFile returns the metadata file of the first attempt. If a later commit has
-// deleted it, readOriginalOrCurrentFile returns the current one. The spec allows a replay to
-// show later changes.
+// readOriginalOrCurrentFile returns the first attempt's metadata file or, if a later commit deleted
+// it, the current one. The spec allows a replay to reflect later changes.
 //
-// It looks for the current file only under the name in the request, because rights depend on
-// names: after a rename, the principal may not be allowed to read the table.
+// The current file is looked up only under the name in the request, because permissions are tied to
+// names: after a rename, the principal may no longer be allowed to read the table.
 func (c *Catalog) readOriginalOrCurrentFile(ctx context.Context, s replaySummary, kind database.Kind) (entry.Content, error) {
-	// The cache has the file if it is still current. A replay does not depend on this entry otherwise.
+	// The entry is only needed here to use the cache if the file is still current.
 	var file entry.Content
 	e, err := entry.Find(ctx, c.db.Read(), s.id())
 	if err == nil && e != nil && e.Kind == kind && e.MetadataLocation == s.Location {
@@ -112,7 +113,8 @@ func (c *Catalog) readOriginalOrCurrentFile(ctx context.Context, s replaySummary
 	} else {
 		file, err = entry.Read(ctx, c.files, kind, s.Location)
 	}
-	for attempt := 0; fault.Is(err, fault.NotFound); attempt++ { // commits may delete the current file too, before it is read
+	// A commit can also delete the current file before it is read, so retry.
+	for attempt := 0; fault.Is(err, fault.NotFound); attempt++ {
 		if attempt == maxAttempts {
 			return entry.Content{}, missingMetadataError(ctx, e.MetadataLocation)
 		}

@@ -11,10 +11,10 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// largeMetadata is a size in bytes that no record keeps.
+// largeMetadata is a size in bytes that is too large to be copied into a record.
 const largeMetadata = 256 << 10
 
-// withComment gives the column in the body of a creation a comment of a size.
+// withComment adds a doc string of the given size to the id column in a create request.
 func withComment(body string, size int) string {
 	return strings.Replace(body, `"name":"id"`, `"name":"id","doc":"`+strings.Repeat("x", size)+`"`, 1)
 }

@@ -23,8 +23,8 @@ type call struct {
 	status                        int
 }
 
-// mutations returns a call of each operation that accepts a key. They must run in this order,
-// with the table t and the view v.
+// mutations returns one call for each operation that accepts a key. They must run in order, and
+// need the table t and the view v.
 func (s server) mutations() []call {
 	droppedTable := s.must(200, s.createTable("dropped")).metadataLocation()
 	s.must(204, s.do("DELETE", tablePath("dropped"), ""))
@@ -172,7 +172,7 @@ func (v *fakeCredentials) Vend(_ context.Context, storage catalog.Storage) ([]ge
 	}}, nil
 }
 
-// secret returns the secret in a response, or an empty text.
+// secret returns the secret access key in a response, or "".
 func (r response) secret() string {
 	list, _ := r.body["storage-credentials"].([]any)
 	if len(list) == 0 {
@@ -224,8 +224,8 @@ func TestWithoutCredentials(t *testing.T) {
 	}
 }
 
-// Only the principal of the first request gets credentials from a replay, and only as long
-// as it has the right.
+// A replay issues credentials only to the original principal, and only while it still has
+// permission.
 func TestCredentialsOfAnotherPrincipal(t *testing.T) {
 	t.Parallel()
 	for _, mode := range modes[1:] {
@@ -367,8 +367,8 @@ const (
 	manyCommits   = 100
 )
 
-// recordSizes has queries for the bytes that all records and their indexes need. In SQLite, this
-// is the whole file. In PostgreSQL, it excludes the old versions of rows, which VACUUM removes.
+// recordSizes holds queries for the total size of all records and their indexes. In SQLite that is
+// the whole file. In PostgreSQL it excludes dead rows, which VACUUM removes.
 var recordSizes = map[string]string{
 	"sqlite":   "SELECT page_count * page_size FROM pragma_page_count(), pragma_page_size()",
 	"postgres": "SELECT coalesce(sum(pg_column_size(r)), 0) + pg_indexes_size('iceberg_idempotency_key_meta') FROM iceberg_idempotency_key_meta AS r",

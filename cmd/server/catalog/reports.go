@@ -22,8 +22,8 @@ func (c *Catalog) reportMetrics(ctx context.Context, in generated.ReportMetricsI
 	return nil
 }
 
-// checkReportedTable returns a 404 unless a table exists or is staged. A client that creates a table from a query
-// reports before the commit.
+// checkReportedTable returns a 404 unless the table exists or is staged. A client that creates a
+// table from a query reports metrics before it commits.
 func (c *Catalog) checkReportedTable(ctx context.Context, name string) error {
 	id, _, err := c.loadEntry(ctx, name, database.Table)
 	if response, ok := errors.AsType[*runtime.Error](err); !ok || response.Status != http.StatusNotFound {
@@ -37,6 +37,7 @@ func (c *Catalog) checkReportedTable(ctx context.Context, name string) error {
 	if isStaged || err != nil {
 		return responseError(err)
 	}
-	_, _, err = c.loadEntry(ctx, name, database.Table) // the client may have committed since the first read
+	// The client may have committed since the first lookup.
+	_, _, err = c.loadEntry(ctx, name, database.Table)
 	return err
 }

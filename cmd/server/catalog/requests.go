@@ -11,17 +11,17 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Authorize and the handlers read names in request bodies by the functions in this file.
-// Other JSON decoders can find a different name if a member is repeated or is written in a
-// different case.
+// Authorize and the handlers both use the functions in this file to read names from request bodies.
+// A different JSON decoder could see a different name when a field is duplicated or differs in
+// case.
 
-// parseBody parses a request body. The noun describes the request in errors, as in "rename request".
+// parseBody parses a request body. noun describes the request in errors, as in "rename request".
 func parseBody(noun string, body []byte) (*metadata.Reader, error) {
 	r := metadata.ReadRequest(noun, body)
 	return r, r.Err()
 }
 
-// checkBody reads the body of a request, and refuses it if it exceeds the limits.
+// checkBody reads the request body and rejects it if it exceeds the limits.
 func (c *Catalog) checkBody(req *runtime.Request) error {
 	body, err := req.Body()
 	if err != nil {
@@ -33,7 +33,7 @@ func (c *Catalog) checkBody(req *runtime.Request) error {
 	return nil
 }
 
-// checkTypeDepth refuses a request with types that are nested too deep.
+// checkTypeDepth rejects a request whose types are nested too deeply.
 func (c *Catalog) checkTypeDepth(ctx context.Context) error {
 	depth := rawjson.TypeDepth(runtime.RawBody(ctx)) - 1 // the schema itself is one level
 	if depth > c.config.Limits.Depth {
@@ -67,7 +67,7 @@ func parseRenameNames(body *metadata.Reader) (from, to entry.Identifier, err err
 	return from, to, err
 }
 
-// parseIdentifier reads the name of a table or view from a field of the body. Errors name the field.
+// parseIdentifier parses a table or view identifier. field is its position in the body, for errors.
 func parseIdentifier(field string, text rawjson.Value) (entry.Identifier, error) {
 	a, err := parseBody("identifier in "+field, text)
 	if err != nil {
@@ -84,8 +84,7 @@ func parseIdentifier(field string, text rawjson.Value) (entry.Identifier, error)
 	return id, nil
 }
 
-// maxTables is the largest number of tables that a transaction may change. Each table takes
-// as long as a commit.
+// maxTables is the maximum number of tables in a transaction. Each costs as much as a commit.
 const maxTables = 1000
 
 // tableCommit is a parsed commit to a table.
@@ -94,11 +93,11 @@ type tableCommit struct {
 	*tables.Commit
 }
 
-// parsedCommits is the key of the context value with the commits that Authorize has parsed.
+// parsedCommits is the context key for the commits that Authorize already parsed.
 type parsedCommits struct{}
 
-// parseRequestCommits returns the commits in the body of updateTable or commitTransaction. It
-// parses them only if Authorize has not done so.
+// parseRequestCommits returns the commits in an updateTable or commitTransaction body, reusing
+// those that Authorize parsed if there are any.
 func (c *Catalog) parseRequestCommits(ctx context.Context, operation string) ([]tableCommit, error) {
 	if parsed, ok := ctx.Value(parsedCommits{}).([]tableCommit); ok {
 		return parsed, nil

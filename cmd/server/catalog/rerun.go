@@ -7,8 +7,8 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// RefuseRerun is a hook for runtime.Config.RefuseRerun. It returns true if a second run of the
-// request could destroy the work of other requests since the first run.
+// RefuseRerun is a hook for runtime.Config.RefuseRerun. It reports whether running the request
+// again could destroy what other requests have done since the first run.
 //
 // Deprecated: The guard has this rule without a hook.
 func RefuseRerun(ctx context.Context, req *runtime.Request) bool {

@@ -34,17 +34,17 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
 
-// testTimeout limits each wait, also on a busy machine.
+// testTimeout bounds each wait. It is long enough for a busy machine.
 const testTimeout = 5 * time.Minute
 
-// databases has a function for each kind of database. It returns the DSN of a new database.
+// databases maps each kind of database to a function that creates a new one and returns its DSN.
 var databases = map[string]func(testing.TB) string{
 	"sqlite":   func(t testing.TB) string { return "sqlite:" + filepath.Join(t.TempDir(), "catalog.db") },
 	"postgres": func(t testing.TB) string { return testdb.Postgres(t).Database(t) },
 	"mysql":    func(t testing.TB) string { return testdb.MySQL(t).Database(t) },
 }
 
-// modes has the modes of the guard. In the empty mode it ignores keys.
+// modes lists the guard's modes. In the empty mode, keys are ignored.
 var modes = []runtime.Mode{"", runtime.ModeTwoPhase, runtime.ModeTransactional}
 
 // newConfig adds a new database, a warehouse and a silent logger to a configuration.
@@ -88,8 +88,8 @@ func newRecords(t testing.TB, db *bun.DB, mode runtime.Mode) (records store.Stor
 	return records
 }
 
-// panicDetector is a log that fails the test if the guard has recovered a panic. The response does not show a panic,
-// because it equals that for any unexpected error.
+// panicDetector is a log writer that fails the test if the guard recovered a panic. The response
+// doesn't reveal one, since it looks like any other unexpected error.
 type panicDetector struct{ t testing.TB }
 
 func (d panicDetector) Write(line []byte) (int, error) {
@@ -99,7 +99,7 @@ func (d panicDetector) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// newHandler returns a catalog behind a guard. The header X-Principal names the principal.
+// newHandler returns a catalog behind a guard. The X-Principal header names the principal.
 func newHandler(t testing.TB, config catalog.Config, mode runtime.Mode, records store.Store, a catalog.Authorizer) (http.Handler, *catalog.Catalog) {
 	t.Helper()
 	if mode == runtime.ModeTransactional {
@@ -188,7 +188,7 @@ func (s server) withNamespace() server {
 	return s
 }
 
-// onAllDatabases runs a test on each database in each of the modes.
+// onAllDatabases runs a test on each kind of database in each of the modes.
 func onAllDatabases(t *testing.T, modes []runtime.Mode, test func(t *testing.T, s server)) {
 	t.Parallel()
 	for name := range databases {
@@ -201,7 +201,7 @@ func onAllDatabases(t *testing.T, modes []runtime.Mode, test func(t *testing.T, 
 	}
 }
 
-// onSQLite runs a test in each mode with keys.
+// onSQLite runs a test in each mode that honors keys.
 func onSQLite(t *testing.T, config catalog.Config, test func(t *testing.T, s server)) {
 	t.Parallel()
 	for _, mode := range modes[1:] {
@@ -249,8 +249,7 @@ func (r response) metadataLocation() string {
 	return location
 }
 
-// do sends a request. It does not change the encoding of the path. Headers are name, value,
-// name, value.
+// do sends a request without re-encoding its path. headers alternates names and values.
 func (s server) do(method, path, body string, headers ...string) response {
 	s.t.Helper()
 	r := s.doWithoutDecoding(method, path, body, headers...)
@@ -283,19 +282,19 @@ func (s server) doWithoutDecoding(method, path, body string, headers ...string) 
 func (s server) get(path string) response        { s.t.Helper(); return s.do("GET", path, "") }
 func (s server) post(path, body string) response { s.t.Helper(); return s.do("POST", path, body) }
 
-// must fails the test unless a response has a status. For a 500, use mustFail.
+// must fails the test unless r has the given status. For a 500, use mustFail.
 func (s server) must(status int, r response) response {
 	s.t.Helper()
 	return s.mustBe(outcome{status: status}, r)
 }
 
-// mustFail fails the test unless a response is a 500 whose type and message begin with a text.
+// mustFail fails the test unless r is a 500 whose type and message start with message.
 func (s server) mustFail(message string, r response) response {
 	s.t.Helper()
 	return s.mustBe(serverError(message), r)
 }
 
-// mustBe fails the test unless a response has an outcome.
+// mustBe fails the test unless r matches want.
 func (s server) mustBe(want outcome, r response) response {
 	s.t.Helper()
 	if !want.matches(r) {
@@ -320,7 +319,7 @@ func (o outcome) matches(r response) bool {
 	return r.status == o.status && strings.HasPrefix(r.message(), o.message)
 }
 
-// send sends a request to a handler as a principal. The target can be invalid.
+// send sends a request directly to a handler, as a principal. The target may be malformed.
 func send(h http.Handler, principal, method, target, body string, headers ...string) response {
 	raw, query, _ := strings.Cut(target, "?")
 	r := httptest.NewRequest(method, "/", strings.NewReader(body))
@@ -392,7 +391,7 @@ func (s server) createView(name string, headers ...string) response {
 
 const idSchema = `{"type":"struct","schema-id":0,"fields":[{"id":1,"name":"id","required":false,"type":"long"}]}`
 
-// newTable returns the body of createTable. The members are JSON text such as `"stage-create":true`.
+// newTable returns a createTable body. Each field is JSON text such as `"stage-create":true`.
 func newTable(name string, fields ...string) string {
 	return "{" + strings.Join(append(fields, `"name":`+toJSON(name), `"schema":`+idSchema), ",") + "}"
 }
@@ -415,7 +414,7 @@ func update(updates ...string) string {
 	return `{"requirements":[],"updates":[` + strings.Join(updates, ",") + `]}`
 }
 
-// updateFrom returns a commit that requires the snapshot of main, null for none.
+// updateFrom returns a commit that requires main to be at the given snapshot, or "null" for none.
 func updateFrom(main string, updates ...string) string {
 	return strings.Replace(update(updates...), "[]", `[{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":`+main+`}]`, 1)
 }
@@ -432,7 +431,7 @@ func setLocation(location string) string {
 	return update(`{"action":"set-location","location":` + toJSON(location) + `}`)
 }
 
-// addSnapshot adds a snapshot. Its parent is the snapshot before it.
+// addSnapshot returns an add-snapshot update whose parent is snapshot id-1, if there is one.
 func addSnapshot(id int, manifestList string) string {
 	parent := ""
 	if id > 1 {
@@ -446,12 +445,12 @@ func setMain(id int) string {
 	return fmt.Sprintf(`{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%d}`, id)
 }
 
-// appendSnapshot returns a commit of the first snapshot on main.
+// appendSnapshot returns a commit that adds the first snapshot to main.
 func appendSnapshot(id int) string {
 	return updateFrom("null", addSnapshot(id, fmt.Sprintf("file:/none/%d.avro", id)), setMain(id))
 }
 
-// appendAfter returns a commit of a snapshot on main with a parent.
+// appendAfter returns a commit that adds a child of parent to main.
 func appendAfter(parent, id, sequence int) string {
 	return updateFrom(fmt.Sprint(parent), fmt.Sprintf(`{"action":"add-snapshot","snapshot":{"snapshot-id":%d,"parent-snapshot-id":%d,`+
 		`"sequence-number":%d,"timestamp-ms":%d,"manifest-list":"file:/none/%[1]d.avro","summary":{"operation":"append"},"schema-id":0}}`,
@@ -468,7 +467,7 @@ func (s server) commitTransaction(changes []string, headers ...string) response 
 	return s.do("POST", "/v1/transactions/commit", `{"table-changes":[`+strings.Join(changes, ",")+`]}`, headers...)
 }
 
-// diskPath returns the path of a file on the disk.
+// diskPath converts a file: location to a local path.
 func diskPath(location string) string {
 	return strings.TrimPrefix(strings.TrimPrefix(location, "file:"), "//")
 }

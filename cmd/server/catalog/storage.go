@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// readLoggedTable reads a version of a table from its history, without the cache.
+// readLoggedTable reads an earlier version of a table from its metadata log, bypassing the cache.
 func readLoggedTable(ctx context.Context, history iceio.IO, location string) (*tables.Table, error) {
 	file, err := entry.ReadLogged(ctx, history, location)
 	if fault.Is(err, fault.NotFound) {
@@ -34,7 +34,8 @@ func (c *Catalog) contentOf(ctx context.Context, e *database.Entry) (entry.Conte
 	return c.cache.Get(ctx, key, func() (entry.Content, error) { return entry.Read(ctx, c.files, e.Kind, e.MetadataLocation) })
 }
 
-// commitBase is contentOf for a commit. It reserves memory for the new version, which has about the same size.
+// commitBase is like contentOf, but also reserves memory for the new version, which will be about
+// the same size.
 func (c *Catalog) commitBase(ctx context.Context, e *database.Entry) (entry.Content, error) {
 	base, err := c.contentOf(ctx, e)
 	if err != nil {
@@ -43,8 +44,8 @@ func (c *Catalog) commitBase(ctx context.Context, e *database.Entry) (entry.Cont
 	return base, work.ReserveCommit(ctx, e.ID, base.CopySize())
 }
 
-// cacheKeyOf returns the key of an entry's metadata file. It looks at a local file, which costs little, so that the catalog
-// notices if the file is missing or has changed.
+// cacheKeyOf returns the cache key of e's metadata file. Local files are cheap to stat, so their
+// key includes a fingerprint, which reveals a missing or modified file.
 func (c *Catalog) cacheKeyOf(ctx context.Context, e *database.Entry) (key cacheKey, err error) {
 	key = cacheKey{location: e.MetadataLocation, entryID: e.ID, version: e.Version}
 	if files.IsLocal(e.MetadataLocation) {
@@ -53,18 +54,20 @@ func (c *Catalog) cacheKeyOf(ctx context.Context, e *database.Entry) (key cacheK
 	return key, storage.StoredFileError(e.MetadataLocation, err)
 }
 
-// cacheWritten adds a file that the catalog has written for an entry. A rollback needs no undo: the location is unique, and
-// no entry will point to it.
+// cacheWritten caches a file that the catalog wrote for e. It needn't be undone on rollback, since
+// the location is unique and no entry will point to it.
 func (c *Catalog) cacheWritten(ctx context.Context, e *database.Entry, file entry.Content) {
 	if key, err := c.cacheKeyOf(ctx, e); err == nil {
 		c.cache.Put(key, file)
 	}
 }
 
-// maxAttempts limits the reads of an entry whose metadata file is deleted before it can be read.
+// maxAttempts limits how often an entry is reread because its metadata file was deleted before it
+// could be read.
 const maxAttempts = 4
 
-// loadContent returns the current metadata of the table or view with a name in the namespace of the request's path.
+// loadContent returns the current metadata of the named table or view in the namespace from the
+// request path.
 func (c *Catalog) loadContent(ctx context.Context, name string, kind database.Kind) (entry.Identifier, entry.Content, error) {
 	missing := ""
 	for attempt := 1; ; attempt++ {
@@ -79,14 +82,16 @@ func (c *Catalog) loadContent(ctx context.Context, name string, kind database.Ki
 		if !fault.Is(err, fault.NotFound) {
 			return id, file, responseError(err)
 		}
-		missing = e.MetadataLocation // a commit or a purge may have deleted it after the entry was read
+		// A commit or purge may have deleted the file after the entry was read.
+		missing = e.MetadataLocation
 	}
 }
 
-// concurrentFiles is the number of metadata files that a request reads or writes at the same time.
+// concurrentFiles is the number of metadata files that a request reads or writes in parallel.
 const concurrentFiles = 32
 
-// writeFiles writes the metadata files that the changes lack, and deletes them if the transaction is rolled back.
+// writeFiles writes the changes' pending metadata files, and arranges to delete them if the
+// transaction rolls back.
 func (c *Catalog) writeFiles(ctx context.Context, tx *database.Tx, changes []change) error {
 	mayExist := make([]bool, len(changes))
 	err := forEach(len(changes), concurrentFiles, func(i int) error {
@@ -96,7 +101,8 @@ func (c *Catalog) writeFiles(ctx context.Context, tx *database.Tx, changes []cha
 		}
 		ch.needsWrite = false
 		err := c.files.Write(ctx, ch.file.MetadataLocation, ch.file.Content.Text())
-		mayExist[i] = !errors.Is(err, fs.ErrExist) && !fault.Is(err, fault.Invalid) // in these cases the file was not written
+		// Only these two errors prove that this call didn't write the file.
+		mayExist[i] = !errors.Is(err, fs.ErrExist) && !fault.Is(err, fault.Invalid)
 		return err
 	})
 	for i, ch := range changes {

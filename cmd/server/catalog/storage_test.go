@@ -21,8 +21,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// testBucket is an object store in memory. Its locations begin with test://, followed by the name
-// of the bucket.
+// testBucket is an in-memory object store. Its locations start with test:// and the bucket name.
 type testBucket struct {
 	*iceio.MemFS
 	failure  atomic.Pointer[error] // returned by all calls
@@ -33,7 +32,7 @@ type testBucket struct {
 	onRemove atomic.Pointer[func(name string) error] // runs before each deletion, and can make it fail
 }
 
-// pause stops Open. Open first sends to reached and then waits for resume.
+// pause blocks Open, which sends on reached and then waits for resume.
 type pause struct{ reached, resume chan struct{} }
 
 func (b *testBucket) fail(err error) { b.failure.Store(&err) }
@@ -116,17 +115,17 @@ type accessDenied struct{}
 func (accessDenied) Error() string     { return "AccessDenied: arn:aws:iam::1:user/secret" }
 func (accessDenied) ErrorCode() string { return "AccessDenied" }
 
-// storageFailures has the responses to errors of the storage.
+// storageFailures pairs storage errors with the responses they cause.
 var storageFailures = []struct {
 	err error
 	outcome
 }{
 	{errUnreachable, outcome{503, "ServiceUnavailableException: Cannot "}},
-	// The client has all rights, and trying again does not help.
+	// The client has every permission, and retrying does not help.
 	{accessDenied{}, serverError("InternalServerException: Cannot ")},
 }
 
-// A request that fails because of the storage changes nothing. Later, it succeeds with the same
+// A request that fails because of the storage changes nothing, and later succeeds with the same
 // key.
 func TestStorageFailures(t *testing.T) {
 	onAllDatabases(t, modes, func(t *testing.T, s server) {
@@ -193,7 +192,7 @@ func TestCommitWithoutMetadataFile(t *testing.T) {
 	})
 }
 
-// testLog is a log for concurrent use.
+// testLog is a log that is safe for concurrent use.
 type testLog struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -213,8 +212,9 @@ func (l *testLog) String() string {
 
 func (l *testLog) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
-// startConfined starts a catalog that may use its warehouse and the folder more. The folder outside has
-// a file and a link in the warehouse, but the catalog may not use it.
+// startConfined starts a catalog that may use its warehouse and the directory more. It may not use
+// the directory outside, which contains a file and is the target of a symbolic link in the
+// warehouse.
 func startConfined(t *testing.T, log *testLog) (s server, more, outside string) {
 	t.Helper()
 	home, more, outside := t.TempDir(), t.TempDir(), t.TempDir()
@@ -229,7 +229,7 @@ func startConfined(t *testing.T, log *testLog) (s server, more, outside string) 
 	return s, more, outside
 }
 
-// checkOutside fails the test if the folder outside has changed.
+// checkOutside fails the test if the directory outside has changed.
 func checkOutside(t *testing.T, outside string) {
 	t.Helper()
 	if found, err := os.ReadDir(outside); err != nil || len(found) != 1 {
@@ -237,8 +237,8 @@ func checkOutside(t *testing.T, outside string) {
 	}
 }
 
-// checkLocationRejected sends all requests that contain a location, and fails the test unless they get a 400
-// with a message.
+// checkLocationRejected sends every kind of request that contains a location, and expects a 400
+// with the given message.
 func (s server) checkLocationRejected(t *testing.T, location, message string) {
 	t.Helper()
 	field := `"location":` + toJSON(location)
@@ -302,7 +302,7 @@ func TestInvalidLocations(t *testing.T) {
 	}
 }
 
-// setStatistics names a file as the statistics of a snapshot. kind is "statistics" or
+// setStatistics returns an update that sets a snapshot's statistics file. kind is "statistics" or
 // "partition-statistics".
 func setStatistics(kind, path string) string {
 	return fmt.Sprintf(`{"action":"set-%s","%s":{"snapshot-id":7,"statistics-path":%q,`+
@@ -371,8 +371,7 @@ func TestWarehouseBehindLink(t *testing.T) {
 	}
 }
 
-// The commits and the purge of a table delete no files of other tables, whatever its
-// metadata contains.
+// Commits and purges never delete other tables' files, whatever the table's metadata says.
 func TestFilesOfOtherTablesAreKept(t *testing.T) {
 	t.Parallel()
 	l := newLake(t, start(t, catalog.Config{}).withNamespace())
@@ -429,8 +428,8 @@ func TestFilesOfOtherTablesAreKept(t *testing.T) {
 	}
 }
 
-// A principal cannot see a table without a right by naming its files, neither in a request nor
-// in the metadata of its own table.
+// A principal can't read a table without permission by naming its files, either in a request or in
+// its own table's metadata.
 func TestFilesOfOtherTablesAreNotShown(t *testing.T) {
 	t.Parallel()
 	config := newConfig(t, catalog.Config{}, "sqlite")

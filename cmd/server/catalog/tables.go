@@ -20,9 +20,9 @@ func (c *Catalog) getTable(ctx context.Context, name string) (entry.Identifier, 
 	return id, file.Table, err
 }
 
-// loadTable returns a table's metadata. If the client has it already, the response has the
-// status 304 and no body. A client that asks for credentials always gets a body: after a 304, it
-// would use its old credentials, which may have expired.
+// loadTable returns a table's metadata, or 304 if the client already has it. A client that asks for
+// credentials always gets a full response, because after a 304 it would keep using old credentials
+// that may have expired.
 func (c *Catalog) loadTable(ctx context.Context, in generated.LoadTableInput) (*generated.LoadTableResult, error) {
 	mode := tables.AllSnapshots
 	if given := in.Snapshots; given != nil {
@@ -72,8 +72,7 @@ func (c *Catalog) dropTable(ctx context.Context, in generated.DropTableInput) er
 	return err
 }
 
-// unregisterTable removes a table from the catalog, keeps its files, and returns its
-// metadata.
+// unregisterTable removes a table from the catalog, keeps its files, and returns its metadata.
 func (c *Catalog) unregisterTable(ctx context.Context, in generated.UnregisterTableInput) (*generated.UnregisterTableResult, error) {
 	var t *tables.Table
 	id, err := c.dropEntry(ctx, in.Table, database.Table, false, func(tx *database.Tx, e *database.Entry) error {
@@ -100,7 +99,7 @@ func (c *Catalog) renameTable(ctx context.Context, _ generated.RenameTableInput)
 	return c.rename(ctx, database.Table)
 }
 
-// tableResult returns the response for a table. p is the plan of a new table, or nil.
+// tableResult builds the response for a table. p is the claim plan of a new table, or nil.
 func (c *Catalog) tableResult(
 	ctx context.Context, r *database.Reader, id entry.Identifier, t *tables.Table, p *claims.Plan, credentials bool,
 ) (*generated.LoadTableResult, error) {
@@ -116,7 +115,7 @@ func (c *Catalog) tableResult(
 	return result, err
 }
 
-// setETag sets the entity tag of a table with all snapshots. A staged table has no tag.
+// setETag sets the ETag for a table with all its snapshots. Staged tables have none.
 func setETag(ctx context.Context, t *tables.Table) {
 	if t.MetadataLocation != "" {
 		runtime.SetHeader(ctx, "ETag", t.ETag(tables.AllSnapshots))

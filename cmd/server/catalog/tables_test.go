@@ -166,8 +166,7 @@ func TestConcurrentCreates(t *testing.T) {
 	})
 }
 
-// A transaction changes all of its tables, or fails and changes no table. It
-// can create a table.
+// A transaction changes either all of its tables or none. It can also create a table.
 func TestTransaction(t *testing.T) {
 	onAllDatabases(t, modes, func(t *testing.T, s server) {
 		before := s.must(200, s.createTable("t1"))

@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// commitTransaction commits all changes to several tables in a single transaction.
+// commitTransaction commits changes to several tables atomically.
 func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTransactionInput) error {
 	commits, err := c.parseRequestCommits(ctx, "commitTransaction")
 	if err != nil {
@@ -38,10 +38,9 @@ func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTrans
 	return c.changeEntries(ctx, ids, func(tx *database.Tx, set *changeSet) error { return c.prepareCommits(ctx, tx, set, commits) })
 }
 
-// prepareCommits applies the commits of a transaction in their order. If one of them was applied
-// before, the whole transaction was applied before. If some of its updates are no longer in
-// effect, the error has the kind fault.StateUnknown, because after a 4xx, clients would delete
-// files that the tables use.
+// prepareCommits applies a transaction's commits in order. If any one of them was applied before,
+// the whole transaction was. If some of its updates are then no longer in effect, the error has
+// kind fault.StateUnknown, because a 4xx would make clients delete files that the tables use.
 func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *changeSet, commits []tableCommit) error {
 	stateUnknown := func(cause error) error {
 		return fault.Wrap(cause, fault.StateUnknown,
@@ -59,7 +58,7 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 				return failed
 			}
 			if repeated || found {
-				// Only the text is kept, because a wrapped 4xx would become the response.
+				// Keep only the text: a wrapped 4xx would become the response.
 				return stateUnknown(errors.New(err.Error()))
 			}
 		}
@@ -75,8 +74,8 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 	return nil
 }
 
-// anyApplied reports whether one of the commits after a rejected one was applied before. If
-// the tables cannot tell, the error has the kind fault.StateUnknown.
+// anyApplied reports whether any of the commits that follow a rejected one was applied before. If
+// the tables' history is inconclusive, the error has kind fault.StateUnknown.
 func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSet, rest []tableCommit) (bool, error) {
 	var inconclusive error
 	for _, commit := range rest {
@@ -112,7 +111,7 @@ func (c *Catalog) storedTable(ctx context.Context, tx *database.Tx, set *changeS
 	return base.Table, nil
 }
 
-// readBases reads the metadata of all existing tables at the same time, for [Catalog.baseIn].
+// readBases reads the metadata of all existing tables in parallel, for baseIn.
 func (c *Catalog) readBases(ctx context.Context, tx *database.Tx, set *changeSet) error {
 	set.bases = make([]entry.Content, len(set.read))
 	failures := make([]error, len(set.read))
@@ -131,13 +130,14 @@ func (c *Catalog) readBases(ctx context.Context, tx *database.Tx, set *changeSet
 	return err
 }
 
-// baseIn is baseOfCommit for an entry whose metadata the request may have read already.
+// baseIn is like commitBase, but reuses the metadata that readBases loaded.
 func (c *Catalog) baseIn(ctx context.Context, tx *database.Tx, set *changeSet, e *database.Entry) (entry.Content, error) {
 	i := slices.Index(set.read, e)
 	if i >= 0 && set.bases != nil {
 		return set.bases[i], nil
 	}
-	// If the transaction changes a table twice, the second change reads the file of the first.
+	// If the transaction changes a table twice, the second change reads the file that the first one
+	// produced.
 	if err := c.writeFiles(ctx, tx, set.changes); err != nil {
 		return entry.Content{}, err
 	}

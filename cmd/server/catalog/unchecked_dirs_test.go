@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// A write.data.path of an earlier release is claimed only if nothing shows another owner. The other tables keep their credentials.
+// A write.data.path set under an earlier release is claimed only if nothing indicates another
+// owner. Other tables keep their credentials.
 func TestUncheckedFolders(t *testing.T) {
 	for name, upgrade := range map[string]func(c tenants){
 		"from a release without claims":     func(c tenants) { c.forget("iceberg_claims") },
@@ -141,7 +142,7 @@ func TestClaimsOfRelease04(t *testing.T) {
 	})
 }
 
-// covers reports whether the credentials for a table of the principal's namespace cover a folder.
+// covers reports whether the credentials for a table in the principal's namespace cover dir.
 func (c tenants) covers(who, table, dir string) bool {
 	r := send(c.handler, who, "GET", "/v1/namespaces/"+who+"/tables/"+table, "", wantCredentials...)
 	return slices.Contains(strings.Fields(r.prefixes("")), dir)

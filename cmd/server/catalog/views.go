@@ -57,7 +57,7 @@ func (c *Catalog) registerView(ctx context.Context, _ generated.RegisterViewInpu
 }
 
 // addView calls build, adds the resulting view to the catalog, and returns the response body.
-// If written is true, the metadata file exists already.
+// written says whether the metadata file already exists.
 func (c *Catalog) addView(
 	ctx context.Context, request claims.Request, written bool, build func(tx *database.Tx, n *database.Namespace) (*views.View, error),
 ) (*generated.LoadViewResult, error) {

@@ -1,5 +1,5 @@
-// Package limits has the limits for requests to a catalog. The defaults are higher than real tables need, but they
-// prevent a single request from using all memory or time of a server.
+// Package limits defines the limits on catalog requests. The defaults are higher than real tables
+// need, but keep a single request from exhausting a server's memory or time.
 package limits
 
 import (
@@ -8,20 +8,21 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// Limits are the limits for requests. Zero means the default.
+// Limits holds the limits on requests. A zero field means the default.
 type Limits struct {
-	// Updates is the maximum number of updates in a commit or a transaction, and of elements in each array of a request.
-	// Older clients send one update for each snapshot that they expire.
+	// Updates is the maximum number of updates in a commit or transaction, and of elements in any
+	// array in a request. Older clients send one update per snapshot that they expire.
 	Updates int
 	// Depth is the maximum nesting of types in a schema.
 	Depth int
-	// Properties is the maximum number of properties in a request, and of members in each JSON object.
+	// Properties is the maximum number of properties in a request, and of fields in any JSON
+	// object.
 	Properties int
 	// Manifests is the maximum number of manifests in a snapshot for which the server plans scans.
 	Manifests int
 	// Body is the maximum size of a request body in bytes, for most operations.
 	Body int64
-	// LargeBody is the maximum size of a request body in bytes, for operations that receive schemas, filters or files.
+	// LargeBody replaces Body for operations that receive schemas, filters or files.
 	LargeBody int64
 }
 
@@ -49,8 +50,9 @@ func (l Limits) MaxBody(operationID string) int64 {
 	return l.Body
 }
 
-// CheckJSON returns an error if an object in text has more members than Properties, or an array has more elements than
-// Updates. It needs little memory, so it can run before the text is decoded. It does not check that the text is JSON.
+// CheckJSON returns an error if an object in text has more than Properties fields, or an array has
+// more than Updates elements. It uses little memory, so it can run before decoding. It doesn't
+// check that text is valid JSON.
 func (l Limits) CheckJSON(text []byte) error {
 	counter := work.EntryCounter{MaxElements: l.Updates, MaxMembers: l.Properties}
 	return counter.Add(text)

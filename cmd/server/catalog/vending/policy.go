@@ -12,8 +12,9 @@ import (
 	"unicode/utf16"
 )
 
-// maxPolicy is the largest size of a session policy in bytes. STS allows 2,048, but MinIO measures its own encoding of the policy.
-// That encoding has a list for each value, as ours has, and may add empty members.
+// maxPolicy is the maximum size of a session policy in bytes. STS allows 2,048, but MinIO measures
+// its own re-encoding of the policy, which uses a list for every value, as ours does, and may add
+// empty fields.
 const maxPolicy = 2048 - 64
 
 var errTooLong = errors.New("the names of the folders are too long for a policy")
@@ -39,19 +40,19 @@ type statement struct {
 
 type condition struct{ StringLike map[string][]string }
 
-// directory is a directory in S3. An empty key is the whole bucket.
+// directory is a directory in S3. An empty key means the whole bucket.
 type directory struct{ location, bucket, key string }
 
 var (
 	bucketName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]*$`)
-	// special matches the wildcards of a policy, and the start of a variable.
+	// special matches policy wildcards and the start of a policy variable.
 	special    = regexp.MustCompile(`[*?]|\$\{`)
 	awsEscaper = strings.NewReplacer("*", "${*}", "?", "${?}", "$", "${$}")
 )
 
-// policy returns the session policy for the objects in some folders.
+// policy returns the session policy for the objects in dirs.
 func (d policyDialect) policy(dirs []directory, writable bool) (string, error) {
-	keys := map[string][]string{} // by the ARN of the bucket
+	keys := map[string][]string{} // by bucket ARN
 	for _, f := range dirs {
 		pattern, err := d.keyPattern(f)
 		if err != nil {
@@ -72,7 +73,7 @@ func (d policyDialect) policy(dirs []directory, writable bool) (string, error) {
 	return policy, nil
 }
 
-// keyPattern returns the pattern for the keys in a folder.
+// keyPattern returns the pattern that matches the keys in a directory.
 func (d policyDialect) keyPattern(f directory) (string, error) {
 	switch {
 	case !bucketName.MatchString(f.bucket):
@@ -81,13 +82,13 @@ func (d policyDialect) keyPattern(f directory) (string, error) {
 		return "*", nil
 	case d.isAWS:
 		return awsEscaper.Replace(f.key) + "/*", nil
-	case special.MatchString(f.key): // MinIO reads the star in "${*}" as a wildcard
+	case special.MatchString(f.key): // MinIO treats the * in "${*}" as a wildcard
 		return "", fmt.Errorf("a policy of this object store cannot contain %q as text", special.FindString(f.key))
 	}
 	return f.key + "/*", nil
 }
 
-// statements returns the statements for the patterns of keys by the ARN of their bucket.
+// statements returns the policy statements for keys, which maps bucket ARNs to key patterns.
 func (d policyDialect) statements(keys map[string][]string, writable bool) []statement {
 	actions, encryption := []string{"s3:GetObject"}, []string{"kms:Decrypt"}
 	if writable {
@@ -105,16 +106,18 @@ func (d policyDialect) statements(keys map[string][]string, writable bool) []sta
 		all = append(all, statement{"Allow", []string{"s3:ListBucket"}, []string{bucket}, condition{map[string][]string{"s3:prefix": keys[bucket]}}})
 	}
 	all = append(all, statement{"Allow", actions, objects, condition{}}, statement{"Allow", []string{"s3:GetBucketLocation"}, buckets, condition{}})
-	if writable { // the catalog has checked and cached these files, so they must not change
+	// The catalog has validated and cached these files, so they must not change.
+	if writable {
 		all = append(all, statement{"Deny", []string{"s3:PutObject"}, metadataFiles, condition{}})
 	}
-	if d.isAWS { // for buckets that are encrypted with a key of the role
+	if d.isAWS { // for buckets encrypted with a KMS key that the role can use
 		all = append(all, statement{"Allow", encryption, []string{"*"}, condition{map[string][]string{"kms:ViaService": {"s3.*"}}}})
 	}
 	return all
 }
 
-// escapeNonASCII returns the same JSON in ASCII. STS refuses a policy with characters beyond Latin-1.
+// escapeNonASCII returns equivalent JSON in pure ASCII. STS rejects a policy with characters beyond
+// Latin-1.
 func escapeNonASCII(text string) string {
 	var out strings.Builder
 	for _, unit := range utf16.Encode([]rune(text)) {

@@ -1,5 +1,6 @@
-// Package vending issues temporary S3 credentials that are limited to the folders of one table. It gets them from STS, the
-// token service of AWS and of compatible object stores such as MinIO.
+// Package vending issues temporary S3 credentials that are limited to one table's directories. It
+// obtains them from STS, the token service of AWS and of compatible object stores such as MinIO.
+// Start with [NewS3].
 package vending
 
 import (
@@ -26,7 +27,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// The lifetimes that STS accepts.
+// The range of lifetimes that STS accepts.
 const (
 	MinLifetime = 15 * time.Minute
 	MaxLifetime = 12 * time.Hour
@@ -34,15 +35,15 @@ const (
 
 // Config configures an S3. Only Role is required.
 type Config struct {
-	// Role is the ARN of the role that the server assumes. It must have access to the locations of all tables.
+	// Role is the ARN of the role that the server assumes. It needs access to every table location.
 	Role string
-	// ExternalID is the external ID that the trust policy of the role requires.
+	// ExternalID is the external ID that the role's trust policy requires.
 	ExternalID string
-	// Lifetime is the time for which new credentials are valid. The default is one hour.
+	// Lifetime is how long new credentials are valid. The default is one hour.
 	Lifetime time.Duration
-	// STSEndpoint is the URL of STS. The default is the endpoint of the object store, or the STS of AWS.
+	// STSEndpoint is the URL of STS. The default is the object store's endpoint, or AWS STS.
 	STSEndpoint string
-	// ClientEndpoint is the URL of the object store for clients. The default is the server's endpoint.
+	// ClientEndpoint is the object store's URL for clients. The default is the server's endpoint.
 	ClientEndpoint string
 	// Now defaults to time.Now.
 	Now func() time.Time
@@ -61,7 +62,8 @@ type S3 struct {
 // awsEndpoint matches the URLs of AWS itself.
 var awsEndpoint = regexp.MustCompile(`^https?://[^/]+\.(amazonaws\.com(\.cn)?|api\.aws)(:\d+)?(/|$)`)
 
-// NewS3 returns an S3 that calls STS with the server's own credentials. fileIO is catalog.Config.FileIO.
+// NewS3 returns an S3 that calls STS with the server's own credentials. fileIO is
+// catalog.Config.FileIO.
 func NewS3(ctx context.Context, config Config, fileIO map[string]string) (*S3, error) {
 	role, err := arn.Parse(config.Role)
 	if err != nil {
@@ -92,17 +94,18 @@ func NewS3(ctx context.Context, config Config, fileIO map[string]string) (*S3, e
 			o.BaseEndpoint = &endpoint
 		}
 	})
-	s.sessions, _ = lru.New[sessionKey, session](maxSessions) // the count is valid
+	s.sessions, _ = lru.New[sessionKey, session](maxSessions) // fails only for an invalid size
 	s.settings = clientSettings(sdk.Region, cmp.Or(config.ClientEndpoint, endpoint), fileIO)
 	return s, nil
 }
 
-// clientSettings returns the region and the endpoint under the names of all clients.
+// clientSettings returns the region and endpoint under the property names that each client expects.
 func clientSettings(region, endpoint string, fileIO map[string]string) map[string]string {
 	settings := map[string]string{iceio.S3Region: region, iceio.S3ClientRegion: region}
 	if endpoint != "" {
 		virtual, _ := strconv.ParseBool(fileIO[iceio.S3ForceVirtualAddressing]) // false by default
-		settings[iceio.S3EndpointURL] = strings.TrimRight(endpoint, "/") + "/"  // without the slash, ClickHouse doubles the path
+		// Without the trailing slash, ClickHouse doubles the path.
+		settings[iceio.S3EndpointURL] = strings.TrimRight(endpoint, "/") + "/"
 		settings[iceio.S3ForceVirtualAddressing] = strconv.FormatBool(virtual)
 		settings["s3.path-style-access"] = strconv.FormatBool(!virtual)
 	}
@@ -111,7 +114,7 @@ func clientSettings(region, endpoint string, fileIO map[string]string) map[strin
 
 var s3Location = regexp.MustCompile(`(?s)^(?i:s3[an]?)://([^/]*)/?(.*)$`)
 
-// s3Dirs returns the folders of a table that are in S3.
+// s3Dirs returns those of a table's directories that are in S3.
 func s3Dirs(storage catalog.Storage) (dirs []directory) {
 	for _, location := range append([]string{storage.Location}, storage.Folders...) {
 		if match := s3Location.FindStringSubmatch(strings.TrimRight(location, "/")); match != nil {
@@ -121,17 +124,18 @@ func s3Dirs(storage catalog.Storage) (dirs []directory) {
 	return dirs
 }
 
-// Check implements catalog.LimitedCredentials. It returns an error if no policy can describe the folders of a table.
+// Check implements catalog.LimitedCredentials. It returns an error if a table's directories can't
+// be expressed in a policy.
 func (s *S3) Check(storage catalog.Storage) error {
 	_, err := s.dialect.policy(s3Dirs(storage), storage.Writable)
 	return err
 }
 
-// Lifetime returns the time for which new credentials are valid.
+// Lifetime returns how long new credentials are valid.
 func (s *S3) Lifetime() time.Duration { return s.config.Lifetime }
 
-// Vend returns the same credentials for each folder of a table that is in S3. Each prefix ends with a slash, because clients
-// use a credential for every path that begins with its prefix.
+// Vend returns the same credentials for each of a table's directories in S3. Each prefix ends with
+// a slash, because clients use a credential for every path that starts with its prefix.
 func (s *S3) Vend(ctx context.Context, storage catalog.Storage) ([]generated.StorageCredential, error) {
 	dirs := s3Dirs(storage)
 	if len(dirs) == 0 {

@@ -17,11 +17,13 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// These tests check the requests to STS. The tests in cmd/server/tests/storage check their effect in MinIO.
+// These tests check the requests sent to STS. Those in cmd/server/tests/storage check their effect
+// on MinIO.
 
 const role = "arn:aws-cn:iam::123456789012:role/tables"
 
-// recordingSTS numbers its credentials. It refuses the external IDs "wrong" and "packed".
+// recordingSTS is a fake STS that numbers the credentials it issues. It rejects the external IDs
+// "wrong" and "packed".
 type recordingSTS struct {
 	mu       sync.Mutex
 	requests []url.Values
@@ -78,7 +80,8 @@ func TestRequestToAWS(t *testing.T) {
 	}
 }
 
-// Credentials are reused for a quarter of their lifetime, for the same principal, location and access.
+// Credentials are reused for a quarter of their lifetime, for the same principal, location and
+// access.
 func TestReuse(t *testing.T) {
 	var passed time.Duration
 	s, _, err := newS3(t, vending.Config{Now: func() time.Time { return time.Now().Add(passed) }})

@@ -14,21 +14,22 @@ import (
 )
 
 const (
-	// maxSessions limits the sessions in memory. Each needs a few KiB.
+	// maxSessions is the number of sessions to cache. Each takes a few KiB.
 	maxSessions = 4096
 	stsTimeout  = 10 * time.Second
 )
 
 type sessionKey struct{ principal, policy string }
 
-// session has temporary credentials.
+// session is a set of temporary credentials.
 type session struct {
 	accessKey, secretKey, token string
 	expires, reuseUntil         time.Time
 }
 
-// session returns credentials with at least three quarters of their lifetime left. It reuses them, because STS limits the
-// rate of requests. Java's client asks for new credentials in the last five minutes, and then always gets new ones.
+// session returns credentials with at least three quarters of their lifetime left. They are cached
+// because STS is rate limited. Java's client refreshes in the last five minutes, so it always gets
+// new ones.
 func (s *S3) session(ctx context.Context, key sessionKey) (session, error) {
 	now := s.config.Now()
 	if cached, ok := s.sessions.Get(key); ok && now.Before(cached.reuseUntil) {
@@ -58,21 +59,21 @@ func (s *S3) session(ctx context.Context, key sessionKey) (session, error) {
 
 var notInSessionName = regexp.MustCompile(`[^\w+=,.@-]`)
 
-// sessionName returns the name of a principal in the audit log of the object store.
+// sessionName returns the name under which a principal appears in the object store's audit log.
 func sessionName(principal string) string {
 	name := "onceberg-" + notInSessionName.ReplaceAllString(principal, "_")
 	return name[:min(len(name), 64)]
 }
 
-// forbiddenError returns the error for a location that no policy can describe.
+// forbiddenError returns the error for a location that can't be expressed in a policy.
 func forbiddenError(location string, reason error) error {
 	return fault.New(fault.Forbidden, "Cannot issue credentials for %s: %w", location, reason)
 }
 
 var percentage = regexp.MustCompile(`consumes (\d+%)`)
 
-// packedSizeError explains the error PackedPolicyTooLarge. AWS does not publish how it compresses a policy, so [S3.Check] cannot
-// predict this error.
+// packedSizeError explains a PackedPolicyTooLarge error. AWS doesn't document how it compresses
+// policies, so [S3.Check] can't predict this error.
 func packedSizeError(err error) error {
 	size := "more than 100%"
 	if match := percentage.FindStringSubmatch(err.Error()); match != nil {
@@ -82,7 +83,7 @@ func packedSizeError(err error) error {
 		"Use shorter folders, or end the claim on an earlier folder with release-claim", size)
 }
 
-// stsError adds a fault.Kind to an error of STS. Only the log contains the original error.
+// stsError assigns a fault.Kind to an STS error. The original error appears only in the log.
 func stsError(location string, err error) error {
 	code := ""
 	var coded interface{ ErrorCode() string }
