@@ -19,7 +19,7 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// node is a catalog without background work, so only requests use its connections.
+// node is a catalog that runs no background work, so only requests use its connections.
 type node struct {
 	t *testing.T
 	http.Handler
@@ -55,24 +55,24 @@ func TestNoConnectionDuringStorageCalls(t *testing.T) {
 				t.Parallel()
 				bucket, warehouse := newBucket(t)
 				config := newConfig(t, catalog.Config{Warehouse: warehouse, CacheSize: -1}, kind)
-				n, rival := newNode(t, config, mode), newNode(t, config, mode)
+				n, other := newNode(t, config, mode), newNode(t, config, mode)
 				n.createTables("a", "b")
 				var interferes atomic.Bool
-				var rivalsTurn sync.Mutex // the rival uses the same pool, and a transaction calls for both tables at once
-				rivalCommits := 0
+				var otherMu sync.Mutex // the rival uses the same pool, and a transaction calls for both tables at once
+				otherCommits := 0
 				bucket.onCall.Store(new(func(name string) {
 					isOfA := strings.Contains(name, "/ns/a")
 					commits := !isOfA && interferes.Swap(false)
 					if isOfA || commits {
-						rivalsTurn.Lock()
-						defer rivalsTurn.Unlock()
+						otherMu.Lock()
+						defer otherMu.Unlock()
 					}
 					if inUse := config.DB.Stats().InUse; inUse > 0 {
 						t.Errorf("%d connections are in use during the call for %s", inUse, name)
 					}
 					if commits {
-						rivalCommits++
-						rival.post(tablePath("b"), setProperty("rival", fmt.Sprint(rivalCommits)))
+						otherCommits++
+						other.post(tablePath("b"), setProperty("rival", fmt.Sprint(otherCommits)))
 					}
 				}))
 				defer bucket.onCall.Store(nil)
@@ -99,13 +99,13 @@ func TestRenameDuringChange(t *testing.T) {
 	t.Parallel()
 	bucket, warehouse := newBucket(t)
 	config := newConfig(t, catalog.Config{Warehouse: warehouse}, "sqlite")
-	n, rival := newNode(t, config, ""), newNode(t, config, "")
+	n, other := newNode(t, config, ""), newNode(t, config, "")
 	n.createTables("t")
 	old := n.post(tablePath("t"), setProperty("p", "old"))
 	n.post(tablePath("t"), setProperty("p", "new"))
 	bucket.onCall.Store(new(func(string) {
 		bucket.onCall.Store(nil)
-		rival.post("/v1/tables/rename", `{"source":{"namespace":["ns"],"name":"t"},"destination":{"namespace":["ns"],"name":"backup"}}`)
+		other.post("/v1/tables/rename", `{"source":{"namespace":["ns"],"name":"t"},"destination":{"namespace":["ns"],"name":"backup"}}`)
 	}))
 	n.post("/v1/namespaces/ns/register", registration("t", old.metadataLocation(), `"overwrite":true`))
 	for name, want := range map[string]string{"t": "old", "backup": "new"} {
@@ -154,7 +154,7 @@ func TestHotTable(t *testing.T) {
 	}
 }
 
-// postgresConfig returns the configuration of a catalog with the driver of the server.
+// postgresConfig returns a catalog configuration that uses pgx, as the server does.
 func postgresConfig(t *testing.T, dsn string) catalog.Config {
 	db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{Pgx: true})
 	if err == nil {

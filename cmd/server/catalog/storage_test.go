@@ -21,8 +21,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// testBucket is an object store in memory. Its locations begin with test://, followed by the name
-// of the bucket.
+// testBucket is an in-memory object store. Its locations start with test:// and the bucket name.
 type testBucket struct {
 	*iceio.MemFS
 	failure  atomic.Pointer[error] // returned by all calls
@@ -33,7 +32,7 @@ type testBucket struct {
 	onRemove atomic.Pointer[func(name string) error] // runs before each deletion, and can make it fail
 }
 
-// pause stops Open. Open first sends to reached and then waits for resume.
+// pause blocks Open, which sends on reached and then waits for resume.
 type pause struct{ reached, resume chan struct{} }
 
 func (b *testBucket) fail(err error) { b.failure.Store(&err) }
@@ -116,17 +115,17 @@ type accessDenied struct{}
 func (accessDenied) Error() string     { return "AccessDenied: arn:aws:iam::1:user/secret" }
 func (accessDenied) ErrorCode() string { return "AccessDenied" }
 
-// storageFailures has the responses to errors of the storage.
+// storageFailures pairs storage errors with the responses they cause.
 var storageFailures = []struct {
 	err error
 	outcome
 }{
 	{errUnreachable, outcome{503, "ServiceUnavailableException: Cannot "}},
-	// The client has all rights, and trying again does not help.
+	// The client has every permission, and retrying does not help.
 	{accessDenied{}, serverError("InternalServerException: Cannot ")},
 }
 
-// A request that fails because of the storage changes nothing. Later, it succeeds with the same
+// A request that fails because of the storage changes nothing, and later succeeds with the same
 // key.
 func TestStorageFailures(t *testing.T) {
 	onAllDatabases(t, modes, func(t *testing.T, s server) {
@@ -193,7 +192,7 @@ func TestCommitWithoutMetadataFile(t *testing.T) {
 	})
 }
 
-// testLog is a log for concurrent use.
+// testLog is a log that is safe for concurrent use.
 type testLog struct {
 	mu   sync.Mutex
 	text strings.Builder
@@ -213,8 +212,9 @@ func (l *testLog) String() string {
 
 func (l *testLog) logger() *slog.Logger { return slog.New(slog.NewTextHandler(l, nil)) }
 
-// startConfined starts a catalog that may use its warehouse and the folder more. The folder outside has
-// a file and a link in the warehouse, but the catalog may not use it.
+// startConfined starts a catalog that may use its warehouse and the directory more. It may not use
+// the directory outside, which contains a file and is the target of a symbolic link in the
+// warehouse.
 func startConfined(t *testing.T, log *testLog) (s server, more, outside string) {
 	t.Helper()
 	home, more, outside := t.TempDir(), t.TempDir(), t.TempDir()
@@ -229,7 +229,7 @@ func startConfined(t *testing.T, log *testLog) (s server, more, outside string) 
 	return s, more, outside
 }
 
-// checkOutside fails the test if the folder outside has changed.
+// checkOutside fails the test if the directory outside has changed.
 func checkOutside(t *testing.T, outside string) {
 	t.Helper()
 	if found, err := os.ReadDir(outside); err != nil || len(found) != 1 {
@@ -237,18 +237,18 @@ func checkOutside(t *testing.T, outside string) {
 	}
 }
 
-// checkLocationRefused sends all requests that contain a location, and fails the test unless they get a 400
-// with a message.
-func (s server) checkLocationRefused(t *testing.T, location, message string) {
+// checkLocationRejected sends every kind of request that contains a location, and expects a 400
+// with the given message.
+func (s server) checkLocationRejected(t *testing.T, location, message string) {
 	t.Helper()
-	member := `"location":` + toJSON(location)
+	field := `"location":` + toJSON(location)
 	for name, r := range map[string]response{
-		"create":                 s.post(tablesPath, newTable("x", member)),
-		"stage":                  s.post(tablesPath, newTable("x", member, `"stage-create":true`)),
+		"create":                 s.post(tablesPath, newTable("x", field)),
+		"stage":                  s.post(tablesPath, newTable("x", field, `"stage-create":true`)),
 		"create with metadata":   s.post(tablesPath, newTable("x", `"properties":{"write.metadata.path":`+toJSON(location)+`}`)),
 		"move":                   s.post(tablePath("t"), setLocation(location)),
 		"change metadata folder": s.post(tablePath("t"), setProperty("write.metadata.path", location)),
-		"create view":            s.post(viewsPath, newView("x", member)),
+		"create view":            s.post(viewsPath, newView("x", field)),
 		"register":               s.post("/v1/namespaces/ns/register", registration("x", location+"/m.metadata.json")),
 		"register view":          s.post("/v1/namespaces/ns/register-view", registration("x", location+"/m.metadata.json")),
 	} {
@@ -264,7 +264,7 @@ func TestLocationsOutside(t *testing.T) {
 	var log testLog
 	s, more, outside := startConfined(t, &log)
 	for _, location := range []string{outside, "file://" + outside, more + "beside", "s3://bucket/x", diskPath(s.warehouse) + "/link"} {
-		s.checkLocationRefused(t, location, "outside of the locations that this catalog may use (the warehouse and the setting catalog.locations)")
+		s.checkLocationRejected(t, location, "outside of the locations that this catalog may use (the warehouse and the setting catalog.locations)")
 	}
 	s.must(400, s.post(tablePath("t"), update(`{"action":"set-location","location":`+toJSON(outside)+`}`,
 		setProperties(map[string]string{"write.metadata.path": more + "/m"}))))
@@ -284,11 +284,11 @@ func TestInvalidLocations(t *testing.T) {
 	s := start(t, catalog.Config{Logger: log.logger()}).withNamespace()
 	s.must(200, s.createTable("t"))
 	_, bucket := newBucket(t)
-	folder := diskPath(s.warehouse)
+	dir := diskPath(s.warehouse)
 	for _, location := range []string{
-		folder + "/a/../x", "file:" + folder + "/./x", bucket + "/a/../x", bucket + "/./x", "relative", "mem://x/y",
+		dir + "/a/../x", "file:" + dir + "/./x", bucket + "/a/../x", bucket + "/./x", "relative", "mem://x/y",
 	} {
-		s.checkLocationRefused(t, location, location)
+		s.checkLocationRejected(t, location, location)
 	}
 	s.must(400, s.post(tablesPath, newTable("x", `"location":"gopher://x/y"`)))
 	s.must(400, s.post(tablePath("t"), setLocation("gopher://x/y")))
@@ -302,7 +302,7 @@ func TestInvalidLocations(t *testing.T) {
 	}
 }
 
-// setStatistics names a file as the statistics of a snapshot. kind is "statistics" or
+// setStatistics returns an update that sets a snapshot's statistics file. kind is "statistics" or
 // "partition-statistics".
 func setStatistics(kind, path string) string {
 	return fmt.Sprintf(`{"action":"set-%s","%s":{"snapshot-id":7,"statistics-path":%q,`+
@@ -319,9 +319,9 @@ func (s server) purge(t *testing.T, table string) {
 // A purge deletes the files that the table's metadata contains, and keeps other files in the folder.
 func TestPurge(t *testing.T) {
 	onAllDatabases(t, modes, func(t *testing.T, s server) {
-		folder := filepath.Dir(diskPath(s.must(200, s.createTable("t")).metadataLocation()))
+		dir := filepath.Dir(diskPath(s.must(200, s.createTable("t")).metadataLocation()))
 		s.must(200, s.post(tablePath("t"), setProperty("a", "b")))
-		if err := os.WriteFile(folder+"/other.txt", []byte("x"), 0o600); err != nil {
+		if err := os.WriteFile(dir+"/other.txt", []byte("x"), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		kept := s.must(200, s.createTable("kept")).metadataLocation()
@@ -330,7 +330,7 @@ func TestPurge(t *testing.T) {
 		if left := s.metadataFiles(); len(left) != 1 || left[0] != diskPath(kept) {
 			t.Errorf("left over: %q", left)
 		}
-		if _, err := os.Stat(folder + "/other.txt"); err != nil {
+		if _, err := os.Stat(dir + "/other.txt"); err != nil {
 			t.Error(err)
 		}
 	})
@@ -371,8 +371,7 @@ func TestWarehouseBehindLink(t *testing.T) {
 	}
 }
 
-// The commits and the purge of a table delete no files of other tables, whatever its
-// metadata contains.
+// Commits and purges never delete other tables' files, whatever the table's metadata says.
 func TestFilesOfOtherTablesAreKept(t *testing.T) {
 	t.Parallel()
 	l := newLake(t, start(t, catalog.Config{}).withNamespace())
@@ -429,8 +428,8 @@ func TestFilesOfOtherTablesAreKept(t *testing.T) {
 	}
 }
 
-// A principal cannot see a table without a right by naming its files, neither in a request nor
-// in the metadata of its own table.
+// A principal can't read a table without permission by naming its files, either in a request or in
+// its own table's metadata.
 func TestFilesOfOtherTablesAreNotShown(t *testing.T) {
 	t.Parallel()
 	config := newConfig(t, catalog.Config{}, "sqlite")

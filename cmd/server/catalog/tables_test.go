@@ -166,8 +166,7 @@ func TestConcurrentCreates(t *testing.T) {
 	})
 }
 
-// A transaction changes all of its tables, or fails and changes no table. It
-// can create a table.
+// A transaction changes either all of its tables or none. It can also create a table.
 func TestTransaction(t *testing.T) {
 	onAllDatabases(t, modes, func(t *testing.T, s server) {
 		before := s.must(200, s.createTable("t1"))
@@ -271,8 +270,8 @@ func TestStagedCreate(t *testing.T) {
 		}
 		s.must(404, s.get(tablePath("n")))
 		// Before the commit, clients write manifests and report metrics.
-		folder, _ := staged.metadata()["location"].(string)
-		if info, err := os.Stat(diskPath(folder) + "/metadata"); err != nil || !info.IsDir() {
+		dir, _ := staged.metadata()["location"].(string)
+		if info, err := os.Stat(diskPath(dir) + "/metadata"); err != nil || !info.IsDir() {
 			t.Errorf("the folder for manifests is missing: %v", err)
 		}
 		s.must(204, s.post(tablePath("n")+"/metrics", scanReport))

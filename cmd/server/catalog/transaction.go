@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// commitTransaction commits all changes to several tables in a single transaction.
+// commitTransaction commits changes to several tables atomically.
 func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTransactionInput) error {
 	commits, err := c.parseRequestCommits(ctx, "commitTransaction")
 	if err != nil {
@@ -38,10 +38,9 @@ func (c *Catalog) commitTransaction(ctx context.Context, _ generated.CommitTrans
 	return c.changeEntries(ctx, ids, func(tx *database.Tx, set *changeSet) error { return c.prepareCommits(ctx, tx, set, commits) })
 }
 
-// prepareCommits applies the commits of a transaction in their order. If one of them was applied
-// before, the whole transaction was applied before. If some of its updates are no longer in
-// effect, the error has the kind fault.StateUnknown, because after a 4xx, clients would delete
-// files that the tables use.
+// prepareCommits applies a transaction's commits in order. If any one of them was applied before,
+// the whole transaction was. If some of its updates are then no longer in effect, the error has
+// kind fault.StateUnknown, because a 4xx would make clients delete files that the tables use.
 func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *changeSet, commits []tableCommit) error {
 	stateUnknown := func(cause error) error {
 		return fault.Wrap(cause, fault.StateUnknown,
@@ -59,7 +58,7 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 				return failed
 			}
 			if repeated || found {
-				// Only the text is kept, because a wrapped 4xx would become the response.
+				// Keep only the text: a wrapped 4xx would become the response.
 				return stateUnknown(errors.New(err.Error()))
 			}
 		}
@@ -75,10 +74,10 @@ func (c *Catalog) prepareCommits(ctx context.Context, tx *database.Tx, set *chan
 	return nil
 }
 
-// anyApplied reports whether one of the commits after a rejected one was applied before. If
-// the tables cannot tell, the error has the kind fault.StateUnknown.
+// anyApplied reports whether any of the commits that follow a rejected one was applied before. If
+// the tables' history is inconclusive, the error has kind fault.StateUnknown.
 func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSet, rest []tableCommit) (bool, error) {
-	var doubt error
+	var inconclusive error
 	for _, commit := range rest {
 		stored, err := c.storedTable(ctx, tx, set, commit.id)
 		if err != nil {
@@ -91,12 +90,12 @@ func (c *Catalog) anyApplied(ctx context.Context, tx *database.Tx, set *changeSe
 		if errors.Is(err, history.ErrApplied) {
 			return true, nil
 		}
-		doubt = cmp.Or(doubt, err)
+		inconclusive = cmp.Or(inconclusive, err)
 	}
-	if doubt == nil {
+	if inconclusive == nil {
 		return false, nil
 	}
-	return false, fault.Wrap(doubt, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
+	return false, fault.Wrap(inconclusive, fault.StateUnknown, "Cannot read the table's history to find out whether this commit was applied before")
 }
 
 // storedTable returns a table as it was before the transaction, or nil if it didn't exist.
@@ -112,14 +111,14 @@ func (c *Catalog) storedTable(ctx context.Context, tx *database.Tx, set *changeS
 	return base.Table, nil
 }
 
-// readBases reads the metadata of all existing tables at the same time, for [Catalog.baseIn].
+// readBases reads the metadata of all existing tables in parallel, for baseIn.
 func (c *Catalog) readBases(ctx context.Context, tx *database.Tx, set *changeSet) error {
 	set.bases = make([]entry.Content, len(set.read))
 	failures := make([]error, len(set.read))
 	err := forEach(len(set.read), concurrentFiles, func(i int) error {
 		e := set.read[i]
 		if e != nil && e.Kind == database.Table {
-			set.bases[i], failures[i] = c.baseOfCommit(work.WithCommit(ctx, e.ID), e)
+			set.bases[i], failures[i] = c.commitBase(work.WithCommit(ctx, e.ID), e)
 		}
 		return failures[i]
 	})
@@ -131,15 +130,16 @@ func (c *Catalog) readBases(ctx context.Context, tx *database.Tx, set *changeSet
 	return err
 }
 
-// baseIn is baseOfCommit for an entry whose metadata the request may have read already.
+// baseIn is like commitBase, but reuses the metadata that readBases loaded.
 func (c *Catalog) baseIn(ctx context.Context, tx *database.Tx, set *changeSet, e *database.Entry) (entry.Content, error) {
 	i := slices.Index(set.read, e)
 	if i >= 0 && set.bases != nil {
 		return set.bases[i], nil
 	}
-	// If the transaction changes a table twice, the second change reads the file of the first.
+	// If the transaction changes a table twice, the second change reads the file that the first one
+	// produced.
 	if err := c.writeFiles(ctx, tx, set.changes); err != nil {
 		return entry.Content{}, err
 	}
-	return c.baseOfCommit(ctx, e)
+	return c.commitBase(ctx, e)
 }

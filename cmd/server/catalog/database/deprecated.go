@@ -10,18 +10,19 @@ import (
 	"github.com/uptrace/bun"
 )
 
-// EntriesAround returns the tables and views that may share files with a folder: their location or metadata folder is the
-// folder or is below it, or their location is one of its parents. The result also has all entries without a known location,
-// which the first release has created; their Location is empty. It reads the whole table iceberg_folders.
+// EntriesAround returns the tables and views that may share files with dir: those whose location or
+// metadata directory is at or below dir, and those whose location is one of its parents. It also
+// returns entries created by the first release, which stored no location; their Location is empty.
+// It scans all of iceberg_folders.
 //
 // Deprecated: Use [Reader.ClaimsAround], which uses an index.
-func (r *Reader) EntriesAround(ctx context.Context, folder string, parents []string) ([]*LocatedEntry, error) {
-	below := strings.TrimSuffix(folder, "/") + "/"
+func (r *Reader) EntriesAround(ctx context.Context, dir string, parents []string) ([]*LocatedEntry, error) {
+	below := strings.TrimSuffix(dir, "/") + "/"
 	var entries []*LocatedEntry
 	err := r.db.NewSelect().TableExpr("iceberg_tables AS e").
 		Join("JOIN iceberg_namespaces AS n ON n.id = e.namespace_id").Join("LEFT JOIN iceberg_folders AS f ON f.entry_id = e.id").
 		ColumnExpr("e.id, e.kind, e.name, e.metadata_location, f.location, n.name AS namespace").
-		Where("f.location IS NULL OR f.location IN (?) OR f.metadata_folder = ?", bun.List(append([]string{folder}, parents...)), folder).
+		Where("f.location IS NULL OR f.location IN (?) OR f.metadata_folder = ?", bun.List(append([]string{dir}, parents...)), dir).
 		WhereOr("substr(f.location, 1, ?0) = ?1 OR substr(f.metadata_folder, 1, ?0) = ?1", utf8.RuneCountInString(below), below).
 		Scan(ctx, &entries)
 	if err != nil {
@@ -30,7 +31,7 @@ func (r *Reader) EntriesAround(ctx context.Context, folder string, parents []str
 	return entries, nil
 }
 
-// NamespaceLocations returns the property "location" of all namespaces that have it.
+// NamespaceLocations returns the "location" property of every namespace that has one.
 //
 // Deprecated: Use [Reader.NamespaceClaims].
 func (r *Reader) NamespaceLocations(ctx context.Context) ([]string, error) {
@@ -51,17 +52,18 @@ func (r *Reader) NamespaceLocations(ctx context.Context) ([]string, error) {
 	return locations, nil
 }
 
-// EntriesMovedFrom returns the tables and views with an earlier location that is a resolved folder, is below it, or is one
-// of its parents. Their Location is that earlier location. It reads the whole table iceberg_folders.
+// EntriesMovedFrom returns the tables and views with an earlier location that is at or below the
+// resolved directory dir, or is one of its parents. Their Location is that earlier location. It
+// scans all of iceberg_folders.
 //
 // Deprecated: Use [Reader.ClaimsAround], which uses an index.
-func (r *Reader) EntriesMovedFrom(ctx context.Context, folder string, parents []string) ([]*LocatedEntry, error) {
+func (r *Reader) EntriesMovedFrom(ctx context.Context, dir string, parents []string) ([]*LocatedEntry, error) {
 	var entries []*LocatedEntry
 	err := r.db.NewSelect().TableExpr("iceberg_folders AS f").
 		Join("JOIN iceberg_tables AS e ON e.id = f.metadata_folder").Join("JOIN iceberg_namespaces AS n ON n.id = e.namespace_id").
 		ColumnExpr("e.id, e.kind, e.name, e.metadata_location, f.location, n.name AS namespace").
-		Where("f.location IN (?)", bun.List(append([]string{folder}, parents...))).
-		WhereOr("substr(f.location, 1, ?) = ?", utf8.RuneCountInString(folder)+1, folder+"/").
+		Where("f.location IN (?)", bun.List(append([]string{dir}, parents...))).
+		WhereOr("substr(f.location, 1, ?) = ?", utf8.RuneCountInString(dir)+1, dir+"/").
 		Scan(ctx, &entries)
 	if err != nil {
 		return nil, r.WrapError("look for the tables and views that have left a folder", err)

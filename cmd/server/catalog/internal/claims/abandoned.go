@@ -8,15 +8,16 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/database"
 )
 
-// concurrentListings is the number of folders of dropped tables that are listed at the same time.
+// concurrentListings is the number of dropped tables' directories to list in parallel.
 const concurrentListings = 32
 
-// abandonedClaims is Keeper.isAbandoned for a loop over many claims. It lists the folders of the next claims together, and each
-// folder only once. Many tables can have the same data folder.
+// abandonedClaims answers Keeper.isAbandoned for a loop over many claims. It prefetches the
+// listings of upcoming claims in parallel and lists each directory only once, since many tables can
+// share a data directory.
 type abandonedClaims struct {
 	keeper *Keeper
-	// upcoming has the claims of dropped tables whose folders may be needed next.
-	upcoming folderList
+	// upcoming holds the claims of dropped tables whose listings may be needed next.
+	upcoming claimList
 	listings map[string]*listing
 }
 
@@ -25,8 +26,8 @@ type listing struct {
 	err     error
 }
 
-func (k *Keeper) abandonedAmong(claims folderList) *abandonedClaims {
-	return &abandonedClaims{k, slices.DeleteFunc(claims.inState(database.Dropped), isOfNamespace), map[string]*listing{}}
+func (k *Keeper) abandonedAmong(claims claimList) *abandonedClaims {
+	return &abandonedClaims{k, slices.DeleteFunc(claims.inState(database.Dropped), isNamespaceClaim), map[string]*listing{}}
 }
 
 // has reports whether a claim is abandoned.
@@ -36,14 +37,14 @@ func (a *abandonedClaims) has(ctx context.Context, claim database.Claim) (bool, 
 	}
 	if a.listings[listingKey(claim)] == nil {
 		count := min(len(a.upcoming), concurrentListings)
-		a.list(ctx, append(folderList{claim}, a.upcoming[:count]...))
+		a.list(ctx, append(claimList{claim}, a.upcoming[:count]...))
 		a.upcoming = a.upcoming[count:]
 	}
 	result := a.listings[listingKey(claim)]
 	return result.isEmpty, result.err
 }
 
-func (a *abandonedClaims) list(ctx context.Context, claims folderList) {
+func (a *abandonedClaims) list(ctx context.Context, claims claimList) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	for _, claim := range claims {
@@ -55,5 +56,5 @@ func (a *abandonedClaims) list(ctx context.Context, claims folderList) {
 	}
 }
 
-// listingKey has the purpose, because the claim on a single file is checked in another way.
+// listingKey includes the purpose, because a claim on a single file is checked differently.
 func listingKey(claim database.Claim) string { return string(claim.Purpose) + " " + claim.Location }

@@ -22,18 +22,18 @@ import (
 )
 
 const (
-	// upkeepBatch is the number of entries in one transaction, and of claims in one review.
+	// upkeepBatch is the number of entries per transaction, and of claims per review.
 	upkeepBatch = 100
-	// upkeepReads is the number of metadata files that are read, and of folders that are checked, at the same time.
+	// upkeepReads is the number of metadata files read, or directories checked, in parallel.
 	upkeepReads = 8
-	// upkeepInterval is the time between two reviews, and before the next attempt after a failure.
+	// upkeepInterval is the time between reviews, and the retry delay after a failure.
 	upkeepInterval = time.Minute
 	// maxRecordWait is how long a request waits for recordFromDatabase.
 	maxRecordWait = 10 * time.Second
 )
 
-// RecordFolders adds the claims for what an earlier release has written, and checks them. It leaves the files that the storage does
-// not return to [Keeper.Run].
+// RecordFolders adds and checks the claims for data written by an earlier release. Files that the
+// storage fails to return are left to [Keeper.Run].
 func (k *Keeper) RecordFolders(ctx context.Context) error {
 	err := k.recordFromDatabase(ctx)
 	if err == nil && k.config.Credentials != nil {
@@ -45,7 +45,7 @@ func (k *Keeper) RecordFolders(ctx context.Context) error {
 	return nil
 }
 
-// recordFromDatabase adds the claims that the database alone shows.
+// recordFromDatabase adds the claims that can be derived from the database alone.
 func (k *Keeper) recordFromDatabase(ctx context.Context) error {
 	if err := k.recordNamespaces(ctx); err != nil {
 		return err
@@ -57,7 +57,8 @@ func (k *Keeper) recordFromDatabase(ctx context.Context) error {
 	return nil
 }
 
-// RecordOnce calls recordFromDatabase, unless an earlier or a concurrent call succeeds.
+// RecordOnce adds the claims that can be derived from the database alone, unless an earlier or
+// concurrent call has succeeded.
 func (k *Keeper) RecordOnce(ctx context.Context) error {
 	select {
 	case k.recording <- struct{}{}:
@@ -71,42 +72,44 @@ func (k *Keeper) RecordOnce(ctx context.Context) error {
 	return k.recordFromDatabase(ctx)
 }
 
-// AwaitRecord returns when all locations have their claims. Call it before a decision that depends on the claims of others, and
-// before the transaction begins.
+// AwaitRecord waits until every location has a claim. Call it before any decision that depends on
+// other owners' claims, and before the transaction begins.
 func (k *Keeper) AwaitRecord(ctx context.Context) error {
 	if k.isRecorded.Load() {
 		return nil
 	}
-	apart, cancel := context.WithTimeout(context.Background(), maxRecordWait) // ctx can have the transaction of a request
+	// Detach from ctx, which may carry the request's transaction.
+	detached, cancel := context.WithTimeout(context.Background(), maxRecordWait)
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
-	if err := k.RecordOnce(apart); err != nil {
+	if err := k.RecordOnce(detached); err != nil {
 		return fault.Wrap(fmt.Errorf("record the folders of tables: %w", err), fault.Unavailable,
 			"The server is still recording the folders of existing tables; nothing was changed")
 	}
 	return nil
 }
 
-// Run completes the claims once, and then ends those without files, until ctx ends.
+// Run backfills and checks missing claims, then periodically removes claims that no longer have
+// files, until ctx is done.
 func (k *Keeper) Run(ctx context.Context) {
 	var urgent sync.WaitGroup
 	defer urgent.Wait()
 	urgent.Go(func() { k.runUrgentChecks(ctx) })
 	lags := []database.Lag{database.Unread}
-	if k.config.Credentials != nil { // the database does not show which release has made a commit
+	if k.config.Credentials != nil { // the database doesn't show which release made a commit
 		lags = append(lags, database.Changed)
 	}
 	for isComplete := false; ; {
 		err := k.RecordOnce(ctx)
-		if err == nil && (k.hasOpenCheck.Swap(false) || !isComplete) {
+		if err == nil && (k.hasPendingCheck.Swap(false) || !isComplete) {
 			for _, lag := range lags {
 				_, failure := k.readAndCheck(ctx, lag, k.isDue)
-				err = worseFailure(err, failure)
+				err = worseError(err, failure)
 			}
 			isComplete = err == nil
 		}
 		if fault.Is(err, fault.Denied) {
-			err = fmt.Errorf("%w; %s", err, adviceForDenial)
+			err = fmt.Errorf("%w; %s", err, deniedAdvice)
 		}
 		if err = errors.Join(err, k.reviewClaims(ctx)); err != nil && ctx.Err() == nil {
 			k.config.Logger.WarnContext(ctx, "the record of folders could not be updated; the server will try again", slog.Any("cause", err))
@@ -117,20 +120,21 @@ func (k *Keeper) Run(ctx context.Context) {
 	}
 }
 
-// readAndCheck records the folders in the metadata files of entries with a lag, and then checks the selected claims. It also checks
-// them if the storage has not returned all files.
+// readAndCheck records the directories in the metadata files of lagging entries, then checks the
+// selected claims. The check runs even if the storage failed to return some files.
 func (k *Keeper) readAndCheck(ctx context.Context, lag database.Lag, selects func(database.Claim) bool) ([]RefusedFolder, error) {
-	ofReading := k.recordEntries(ctx, lag)
-	k.hasUnreadMetadata.Store(ofReading != nil && !fault.Is(ofReading, fault.Denied))
-	k.endFirstReading()
-	if ofReading != nil && !isStorageFailure(ofReading) {
-		return nil, ofReading
+	readErr := k.recordEntries(ctx, lag)
+	k.hasUnreadMetadata.Store(readErr != nil && !fault.Is(readErr, fault.Denied))
+	k.endFirstScan()
+	if readErr != nil && !isStorageFailure(readErr) {
+		return nil, readErr
 	}
-	refused, err := k.checkFolders(ctx, selects)
-	return refused, worseFailure(err, ofReading)
+	refused, err := k.checkDirs(ctx, selects)
+	return refused, worseError(err, readErr)
 }
 
-// recordNamespaces corrects the claims of namespaces. They also change with Config.Warehouse.
+// recordNamespaces brings the namespaces' claims up to date. They also depend on Config.Warehouse,
+// which may have changed.
 func (k *Keeper) recordNamespaces(ctx context.Context) error {
 	claims, err := k.db.Read().NamespaceClaims(ctx)
 	if err != nil {
@@ -168,16 +172,18 @@ func (k *Keeper) recordNamespaces(ctx context.Context) error {
 	return nil
 }
 
-// recordEntries completes the claims of all entries with a lag. For database.Unclaimed, it reads only the database. If the storage
-// fails for a file, recordEntries continues with the others, and returns that error at the end.
+// recordEntries backfills the claims of all entries with the given lag. For database.Unclaimed it
+// reads only the database. If the storage fails for one file, it continues with the rest and
+// returns that error at the end.
 //
-// It gives up after maxFailures unavailable files in a row. The next call then begins behind them, so that they cannot hide the rest.
+// It gives up after maxFailures consecutive unavailable files. The next call resumes after them, so
+// that they can't block the remaining entries forever.
 func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure error) {
 	after, skipsSome := "", false
 	if id, ok := k.resumeAfter.LoadAndDelete(lag); ok {
 		after, skipsSome = id.(string)
 	}
-	var failuresInRow atomic.Int32
+	var consecutiveFailures atomic.Int32
 	for count := 0; ; count += upkeepBatch {
 		entries, err := k.db.Read().LaggingEntries(ctx, lag, after, upkeepBatch)
 		if err != nil || len(entries) == 0 && !skipsSome {
@@ -190,19 +196,19 @@ func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure e
 		if count%(100*upkeepBatch) == upkeepBatch {
 			k.config.Logger.InfoContext(ctx, "recording the folders of existing tables and views", slog.Int("done", count))
 		}
-		found, failures := make([]*entryFolders, len(entries)), make([]error, len(entries))
+		found, failures := make([]*entryDirs, len(entries)), make([]error, len(entries))
 		reads, readCtx := errgroup.WithContext(ctx)
 		reads.SetLimit(upkeepReads)
 		givesUp := false
 		for i, e := range entries {
-			if givesUp = failuresInRow.Load() >= maxFailures; givesUp {
+			if givesUp = consecutiveFailures.Load() >= maxFailures; givesUp {
 				break
 			}
 			after = e.ID
 			reads.Go(func() (err error) {
-				found[i], err = k.findFolders(readCtx, e, lag != database.Unclaimed)
-				if failuresInRow.Add(1); !fault.Is(err, fault.Unavailable) {
-					failuresInRow.Store(0)
+				found[i], err = k.findDirs(readCtx, e, lag != database.Unclaimed)
+				if consecutiveFailures.Add(1); !fault.Is(err, fault.Unavailable) {
+					consecutiveFailures.Store(0)
 				}
 				if lag != database.Unclaimed && isStorageFailure(err) {
 					found[i], failures[i], err = nil, err, nil
@@ -213,11 +219,11 @@ func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure e
 		if err := reads.Wait(); err != nil {
 			return err
 		}
-		if err := k.db.Write(ctx, func(tx *database.Tx) error { return k.storeFoundFolders(ctx, tx, found) }); err != nil {
+		if err := k.db.Write(ctx, func(tx *database.Tx) error { return k.storeFoundDirs(ctx, tx, found) }); err != nil {
 			return err
 		}
 		for _, err := range failures {
-			failure = worseFailure(failure, err)
+			failure = worseError(failure, err)
 		}
 		if givesUp {
 			k.resumeAfter.Store(lag, after)
@@ -226,18 +232,19 @@ func (k *Keeper) recordEntries(ctx context.Context, lag database.Lag) (failure e
 	}
 }
 
-// entryFolders has the folders of a version of an entry.
-type entryFolders struct {
+// entryDirs holds the directories of one version of an entry.
+type entryDirs struct {
 	entry          *database.Entry
-	current, known folderList
+	current, known claimList
 	wasRead        bool
 }
 
-// findFolders returns nil if it should read the metadata file, and that file is missing or damaged.
-func (k *Keeper) findFolders(ctx context.Context, e *database.Entry, read bool) (*entryFolders, error) {
+// findDirs returns e's directories, consulting its metadata file if read is true. It returns nil if
+// that file is missing or corrupt.
+func (k *Keeper) findDirs(ctx context.Context, e *database.Entry, read bool) (*entryDirs, error) {
 	if !read {
-		held, err := k.heldFolders(ctx, k.db.Read(), e, nil)
-		return &entryFolders{entry: e, current: held}, err
+		held, err := k.heldDirs(ctx, k.db.Read(), e, nil)
+		return &entryDirs{entry: e, current: held}, err
 	}
 	var file entry.File
 	stored, release, err := entry.ReadInBackground(ctx, k.files, e.Kind, e.MetadataLocation)
@@ -253,13 +260,13 @@ func (k *Keeper) findFolders(ctx context.Context, e *database.Entry, read bool) 
 			slog.String("location", e.MetadataLocation), slog.Any("cause", err))
 		return nil, nil
 	}
-	known, err := k.knownFolders(ctx, k.db.Read(), e, &file)
+	known, err := k.knownDirs(ctx, k.db.Read(), e, &file)
 	held := known.held()
-	current := slices.DeleteFunc(k.foldersOf(file), func(f database.Claim) bool { return !held.contains(f.Path) })
-	return &entryFolders{e, current, known, true}, err
+	current := slices.DeleteFunc(k.dirsOf(file), func(f database.Claim) bool { return !held.contains(f.Path) })
+	return &entryDirs{e, current, known, true}, err
 }
 
-func (k *Keeper) storeFoundFolders(ctx context.Context, tx *database.Tx, all []*entryFolders) error {
+func (k *Keeper) storeFoundDirs(ctx context.Context, tx *database.Tx, all []*entryDirs) error {
 	for _, found := range all {
 		if found == nil {
 			continue
@@ -272,7 +279,8 @@ func (k *Keeper) storeFoundFolders(ctx context.Context, tx *database.Tx, all []*
 		if err != nil {
 			return err
 		}
-		if e == nil || len(stored) > 0 && (!found.wasRead || folderList(stored).version() >= found.entry.Version) { // others were faster
+		// Skip an entry that was dropped, or that someone else has recorded in the meantime.
+		if e == nil || len(stored) > 0 && (!found.wasRead || claimList(stored).version() >= found.entry.Version) {
 			continue
 		}
 		owner := database.Claim{OwnerID: e.ID, Kind: e.Kind, State: database.Current}
@@ -286,7 +294,8 @@ func (k *Keeper) storeFoundFolders(ctx context.Context, tx *database.Tx, all []*
 	return nil
 }
 
-// reviewClaims ends the claims of staged and dropped tables that have left no files, and the released claims. The others stay as dropped.
+// reviewClaims processes the claims that are due for review. It deletes released claims, and those
+// of staged and dropped tables that left no files. The rest are kept as dropped.
 func (k *Keeper) reviewClaims(ctx context.Context) error {
 	for {
 		claims, err := k.db.Read().ClaimsToReview(ctx, k.config.Now(), upkeepBatch)
@@ -302,7 +311,8 @@ func (k *Keeper) reviewClaims(ctx context.Context) error {
 		abandoned := k.abandonedAmong(claims)
 		for _, claim := range claims {
 			isEmpty, err := abandoned.has(ctx, claim)
-			if fault.Is(err, fault.Unavailable) { // after any other error the claim stays, and a request can still end it
+			// After any other error the claim is kept, and a request can still end it.
+			if fault.Is(err, fault.Unavailable) {
 				return err
 			}
 			err = k.db.Write(ctx, func(tx *database.Tx) error {

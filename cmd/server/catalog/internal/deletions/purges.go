@@ -21,23 +21,25 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// concurrentPurges is the number of purges that the queue of a node runs at the same time.
+// concurrentPurges is the number of purges that a node's queue runs in parallel.
 const concurrentPurges = 4
 
-// filesPerStep is the number of files that a purge deletes after one check of the database.
+// filesPerStep is the number of files that a purge deletes between database checks.
 const filesPerStep = 4 * concurrentFiles
 
 var errOvertaken = errors.New("another attempt has completed the purge")
 
-// runDuePurges runs all purges that are due. It returns only errors of the database.
+// runDuePurges runs all purges that are due. It returns only database errors.
 //
-// No further purge begins while a purge holds a part of the limit for work. Two such purges could wait for each other's memory.
+// No new purge starts while another holds a reservation against the work limit, because two such
+// purges could deadlock waiting for each other's memory.
 func (q *Queue) runDuePurges(ctx context.Context) error {
 	var running errgroup.Group
-	places := make(chan struct{}, concurrentPurges)
+	slots := make(chan struct{}, concurrentPurges)
 	for {
-		// The place comes first. A leased purge looks begun, so a creation would wait for it and not run it.
-		places <- struct{}{}
+		// Take the slot before the lease. A leased purge appears to be running, so a request that
+		// creates a table would wait for it instead of running it.
+		slots <- struct{}{}
 		due, err := q.leaseDue(ctx, isPurge, 1)
 		if err != nil || len(due) == 0 {
 			return cmp.Or(err, running.Wait())
@@ -45,7 +47,7 @@ func (q *Queue) runDuePurges(ctx context.Context) error {
 		mayContinue := make(chan struct{})
 		admitNext := sync.OnceFunc(func() { close(mayContinue) })
 		running.Go(func() error {
-			defer func() { <-places }()
+			defer func() { <-slots }()
 			defer admitNext()
 			return q.recordPurge(ctx, due[0], q.purgeTable(ctx, due[0], admitNext))
 		})
@@ -53,19 +55,19 @@ func (q *Queue) runDuePurges(ctx context.Context) error {
 	}
 }
 
-// recordPurge removes a leased purge, or schedules its next attempt after a failure.
+// recordPurge removes a leased purge that succeeded, or reschedules one that failed.
 func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failure error) error {
 	ctx, cancel := recordContext()
 	defer cancel()
 	now := q.config.Now()
 	if failure == nil {
-		if err := q.openFolder(ctx, d); err != nil {
+		if err := q.unblockDir(ctx, d); err != nil {
 			return err
 		}
 		return q.config.DB.RemoveDeletion(ctx, d)
 	}
 	if attempt.Err() != nil {
-		defer signal(q.purgesDue) // Run continues a purge that a request has begun
+		defer signal(q.purgesDue) // Run resumes a purge that a request started
 		return q.config.DB.PostponeDeletion(ctx, d, now)
 	}
 
@@ -73,7 +75,7 @@ func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failu
 		return err
 	}
 	delay := retryDelay(d)
-	lock := maxFolderLock
+	lock := maxDirLock
 	delayInLock := delay
 	if fault.Is(failure, fault.Unavailable) {
 		lock = maxOutageLock
@@ -81,15 +83,16 @@ func (q *Queue) recordPurge(attempt context.Context, d *database.Deletion, failu
 	}
 	if rest := lock - q.ageOf(d); rest > 0 {
 		delay = min(delayInLock, rest)
-	} else if err := q.openFolder(ctx, d); err != nil {
+	} else if err := q.unblockDir(ctx, d); err != nil {
 		return err
 	}
 	q.logFailure(attempt, d, delay, failure)
 	return q.config.DB.PostponeDeletion(ctx, d, now.Add(delay))
 }
 
-// purgeTable deletes the files that a table's last metadata file refers to, and then that file. If
-// the file is missing, an earlier attempt may have deleted everything. It calls onSmall if the metadata needs no reservation.
+// purgeTable deletes the files that a table's last metadata file references, and then that file. A
+// missing metadata file isn't an error, since an earlier attempt may have deleted everything. It
+// calls onSmall if the metadata needed no memory reservation.
 func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall func()) error {
 	if d.Kind != database.DeleteTable && d.Kind != database.DeleteTableBesideDropped {
 		return fmt.Errorf("this release does not support deletions of the kind %q", d.Kind)
@@ -125,8 +128,9 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 	if err != nil {
 		return err
 	}
-	if !inUse || d.Attempts > 1 { // a node of release 0.7 may have run an earlier attempt, and has not recorded it
-		if err := q.recordBeginning(ctx, d, identity.UUID, identity.Location); err != nil {
+	// An earlier attempt may have run on a 0.7 node, which doesn't record it.
+	if !inUse || d.Attempts > 1 {
+		if err := q.recordStart(ctx, d, identity.UUID, identity.Location); err != nil {
 			return err
 		}
 	}
@@ -136,12 +140,12 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 		return nil
 	}
 	by := claims.Deleter{Location: identity.Location, MayWriteDropped: d.Kind == database.DeleteTableBesideDropped}
-	err = purge.Table(ctx, file.Table, q.config.Files.IO(ctx), onSkip, func(useless []string) error {
-		useless, err := q.storedLocations(ctx, identity.Location, useless)
+	err = purge.Table(ctx, file.Table, q.config.Files.IO(ctx), onSkip, func(obsolete []string) error {
+		obsolete, err := q.storedLocations(ctx, identity.Location, obsolete)
 		if err != nil {
 			return err
 		}
-		return q.deleteInSteps(ctx, d, by, useless)
+		return q.deleteInSteps(ctx, d, by, obsolete)
 	})
 	if errors.Is(err, errOvertaken) {
 		return nil
@@ -149,15 +153,17 @@ func (q *Queue) purgeTable(ctx context.Context, d *database.Deletion, onSmall fu
 	return err
 }
 
-// deleteInSteps deletes the files of a purge that belong to no other table. It repeats its checks for each step, because another
-// attempt can end the purge or open its folder at any time. New files can then have the same names.
-func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by claims.Deleter, useless []string) error {
-	useless, err := q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, useless) // one warning covers all foreign files
+// deleteInSteps deletes those files of a purge that belong to no other table. It repeats its checks
+// before each step, because another attempt can finish the purge or unblock its directory at any
+// time, after which new files may reuse the same names.
+func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by claims.Deleter, obsolete []string) error {
+	// Filter once up front, so that a single warning covers all foreign files.
+	obsolete, err := q.config.Claims.FilterDeletable(ctx, q.config.DB.Read(), by, obsolete)
 	if err != nil {
 		return err
 	}
 	var failure error
-	for step := range slices.Chunk(useless, filesPerStep) {
+	for step := range slices.Chunk(obsolete, filesPerStep) {
 		isScheduled, err := q.config.Pool.NewSelect().Table("iceberg_deletions").Where("id = ?", d.ID).Exists(ctx)
 		if err != nil {
 			return fmt.Errorf("read the scheduled deletion: %w", err)
@@ -172,7 +178,7 @@ func (q *Queue) deleteInSteps(ctx context.Context, d *database.Deletion, by clai
 		err = q.config.Files.Delete(ctx, step...)
 		failure = errors.Join(failure, err)
 		mayBeOutage := !files.IsLocal(by.Location) && !errors.Is(err, fs.ErrPermission)
-		if err != nil && mayBeOutage { // a protected file must not keep the others
+		if err != nil && mayBeOutage { // one protected file must not block the rest
 			break
 		}
 	}

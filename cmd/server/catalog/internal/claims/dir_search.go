@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/files"
 )
 
-// maxListedFiles is the number of files after which the search for other tables in a folder gives up.
+// maxListedFiles is the number of files after which search gives up on a directory.
 const maxListedFiles = 50_000
 
 const (
@@ -22,34 +22,36 @@ const (
 	awaitsOthers  = "it may have files of a table whose metadata is unread"
 )
 
-// folderContent is the result of a search in the storage. Releases without claims kept no record of dropped tables, so only
-// their metadata files show them.
-type folderContent struct {
+// dirContent is the result of a storage search. Releases that predate claims kept no record of
+// dropped tables, so their metadata files are the only trace.
+type dirContent struct {
 	isIncomplete bool
-	// files has the locations of the files in the searched folder.
+	// files holds the locations of the files in the searched directory.
 	files []string
-	// metadata has a metadata file for each resolved folder with such files, inside of the searched folder or around it.
+	// metadata maps each resolved directory that contains metadata files, inside or around the
+	// searched one, to one such file.
 	metadata map[string]string
 }
 
-// search lists a folder, and the usual metadata folders of tables that would contain it.
-func (k *Keeper) search(ctx context.Context, claim database.Claim) (*folderContent, error) {
+// search lists the claim's directory, and the default metadata directory of any table that might
+// enclose it.
+func (k *Keeper) search(ctx context.Context, claim database.Claim) (*dirContent, error) {
 	scheme, rest, _ := strings.Cut(claim.Path, "://")
 	name, _, _ := strings.Cut(rest, "/")
 	bucket := scheme + "://" + name + "/"
-	content := &folderContent{metadata: map[string]string{}}
-	list := func(folder database.Claim, isAround bool) error {
-		var mu sync.Mutex // the listing can outlast a call that has timed out
+	content := &dirContent{metadata: map[string]string{}}
+	list := func(dir database.Claim, isAround bool) error {
+		var mu sync.Mutex // the listing can outlive a call that timed out
 		var listed []string
 		metadata := map[string]string{}
-		isCut, err := k.hasFiles(ctx, folder, func(key string) bool {
+		truncated, err := k.hasFiles(ctx, dir, func(key string) bool {
 			mu.Lock()
 			defer mu.Unlock()
 			location := bucket + strings.TrimPrefix(key, bucket)
 			if strings.Contains(key, metadataSuffix) {
 				if file, err := k.files.Resolve(location); err != nil {
 					metadata[""] = key
-				} else if parent := files.ParentFolder(file); !isAround || parent == folder.Path {
+				} else if parent := files.ParentFolder(file); !isAround || parent == dir.Path {
 					metadata[parent] = key
 				}
 			}
@@ -59,7 +61,7 @@ func (k *Keeper) search(ctx context.Context, claim database.Claim) (*folderConte
 		mu.Lock()
 		defer mu.Unlock()
 		maps.Copy(content.metadata, metadata)
-		content.files, content.isIncomplete = listed, content.isIncomplete || isCut
+		content.files, content.isIncomplete = listed, content.isIncomplete || truncated
 		return err
 	}
 	for _, parent := range files.ParentFolders(claim.Path) {
@@ -75,39 +77,41 @@ func (k *Keeper) search(ctx context.Context, claim database.Claim) (*folderConte
 	return content, nil
 }
 
-// otherTable describes a table whose metadata is in a folder for which isKnown returns false. Without one, the result is empty.
-func (f *folderContent) otherTable(isKnown func(folder string) bool) string {
-	for folder, file := range f.metadata {
-		if !isKnown(folder) {
+// otherTable describes a table whose metadata is in a directory that isKnown rejects, or returns ""
+// if there is none.
+func (f *dirContent) otherTable(isKnown func(dir string) bool) string {
+	for dir, file := range f.metadata {
+		if !isKnown(dir) {
 			return "it overlaps with the table that has the metadata file " + file
 		}
 	}
 	return ""
 }
 
-// hasMetadataIn reports whether a claim explains the metadata files in a resolved folder.
-func hasMetadataIn(claim database.Claim, folder string) bool {
+// hasMetadataIn reports whether claim accounts for the metadata files in a resolved directory.
+func hasMetadataIn(claim database.Claim, dir string) bool {
 	switch claim.Purpose {
 	case database.ForLocation:
-		return !isOfNamespace(claim) && database.IsWithin(folder, claim.Path)
+		return !isNamespaceClaim(claim) && database.IsWithin(dir, claim.Path)
 	case database.ForMetadata:
-		return folder == claim.Path || folder == claim.Path+"/metadata"
+		return dir == claim.Path || dir == claim.Path+"/metadata"
 	case database.ForFile:
-		return folder == files.ParentFolder(claim.Path)
+		return dir == files.ParentFolder(claim.Path)
 	default:
 		return false
 	}
 }
 
-// checkContent returns the reason why the content of a folder forbids it for a table or view that no release has checked.
-func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim database.Claim, content *folderContent) (reason string, err error) {
-	own := k.metadataFolders(file)
-	switch reason := content.otherTable(func(folder string) bool { return slices.Contains(own, folder) }); {
+// checkContent returns the reason why a directory's contents rule out a claim that no release has
+// checked, or "" if they don't.
+func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim database.Claim, content *dirContent) (reason string, err error) {
+	own := k.metadataDirs(file)
+	switch reason := content.otherTable(func(dir string) bool { return slices.Contains(own, dir) }); {
 	case reason != "":
 		return reason, nil
 	case content.isIncomplete:
 		return notSearchable, nil
-	case len(content.files) == 0, slices.ContainsFunc(own, func(folder string) bool { return database.IsWithin(folder, claim.Path) }):
+	case len(content.files) == 0, slices.ContainsFunc(own, func(dir string) bool { return database.IsWithin(dir, claim.Path) }):
 		return "", nil
 	}
 	if t := file.Content.Table; t != nil {
@@ -118,9 +122,9 @@ func (k *Keeper) checkContent(ctx context.Context, file entry.File, claim databa
 	return noOwnFiles, nil
 }
 
-// ownsAllFiles reports whether a table or view refers to each file in a folder that checkContent has accepted. That function
-// has already judged the metadata files.
-func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *folderContent) bool {
+// ownsAllFiles reports whether a table or view references every file in a directory that
+// checkContent accepted. It skips metadata files, which checkContent has already examined.
+func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *dirContent) bool {
 	unknown := map[string]bool{}
 	for _, location := range content.files {
 		if !strings.Contains(location, metadataSuffix) {
@@ -129,7 +133,7 @@ func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *fol
 	}
 	if t := file.Content.Table; t != nil && len(unknown) > 0 {
 		var mu sync.Mutex
-		// A manifest that cannot be read leaves its files unknown.
+		// If a manifest can't be read, its files stay unknown.
 		_, _ = outside.NewHistoryFinder().Find(ctx, t, outside.Scope{Open: k.files.IO, Place: func(location string) outside.Place {
 			if _, err := k.files.Resolve(location); err != nil {
 				return outside.OtherStore
@@ -143,16 +147,17 @@ func (k *Keeper) ownsAllFiles(ctx context.Context, file entry.File, content *fol
 	return len(unknown) == 0
 }
 
-// metadataFolders returns the resolved folders of a metadata file and of the files in its log.
-func (k *Keeper) metadataFolders(file entry.File) (folders []string) {
+// metadataDirs returns the resolved directories of a metadata file and of the files in its log,
+// plus the default metadata directory.
+func (k *Keeper) metadataDirs(file entry.File) (dirs []string) {
 	var previous []string
 	if file.Content.Table != nil {
-		previous, _ = file.Content.Table.PreviousLocations() // a damaged log shows none
+		previous, _ = file.Content.Table.PreviousLocations() // a corrupt log counts as empty
 	}
 	for _, location := range append([]string{file.MetadataLocation, file.Location + "/metadata/file"}, previous...) {
 		if resolved, err := k.files.Resolve(location); err == nil {
-			folders = append(folders, files.ParentFolder(resolved))
+			dirs = append(dirs, files.ParentFolder(resolved))
 		}
 	}
-	return folders
+	return dirs
 }
