@@ -22,7 +22,8 @@ func (l *retryLoop) send() (*http.Response, error) {
 	return l.sendWithoutKey()
 }
 
-// sendWithoutKey sends a mutation exactly once, since the server would apply a retry a second time.
+// sendWithoutKey sends a mutation without retrying, since the server would apply a retry a second
+// time.
 func (l *retryLoop) sendWithoutKey() (*http.Response, error) {
 	if err := l.bufferIfPossible(); err != nil {
 		return nil, l.newError(0, nil, err)
@@ -192,7 +193,8 @@ func (l *retryLoop) read(response *http.Response, repeated bool) attempt {
 		return readResponse(response, maxConfigSize, classifyConfig)
 	case l.op == anyRead:
 		return l.readLoad(response)
-	case !l.op.Idempotent && !l.changesNothing && isSuccess(response.StatusCode): // a spec extension may stream its response
+	// A spec extension may stream its response.
+	case !l.op.Idempotent && !l.changesNothing && isSuccess(response.StatusCode):
 		response.Body = streamedBody{response.Body, response.Body.Close}
 		return attempt{response: response}
 	}
@@ -202,7 +204,8 @@ func (l *retryLoop) read(response *http.Response, repeated bool) attempt {
 			return
 		}
 		if l.unprotected && !isReplayed(response) {
-			a.err = newStatusError(response, text) // the earlier request may have caused this rejection
+			// The earlier request may have caused this rejection.
+			a.err = newStatusError(response, text)
 		}
 	})
 	a.mayHaveApplied = a.mayHaveApplied || repeated

@@ -157,7 +157,8 @@ func (c *commitLoop) isLastCheck(found finding, maySend bool) bool {
 	switch {
 	case isDenied(found.err): // later loads would use the same credentials
 		return true
-	case c.truncatedSuccess != nil: // DuckDB accepts a truncated 200 and must get it before its timeout
+	// DuckDB accepts a truncated 200 and must get it before its timeout.
+	case c.truncatedSuccess != nil:
 		return true
 	}
 	// Give up if the tables may reference the files and no attempt could still settle the outcome.
@@ -216,7 +217,8 @@ func (c *commitLoop) conclude(found finding, n int) *http.Response {
 // concludeDeclined is conclude for a pending response that asks the client to retry later.
 func (c *commitLoop) concludeDeclined(found finding, n int) *http.Response {
 	switch {
-	case found.err != nil && !isDenied(found.err) && n < checksBeforeBlindResend: // the next check may succeed
+	// The next check may succeed.
+	case found.err != nil && !isDenied(found.err) && n < checksBeforeBlindResend:
 		return nil
 	case found.State == commitcheck.NotApplied && c.pending.StatusCode == http.StatusServiceUnavailable && c.attempts == 1:
 		return nil // after the first 503, the loop may resend the commit itself
@@ -243,7 +245,8 @@ func (c *commitLoop) maySend(found finding, n int) bool {
 		return false
 	case c.pending != nil:
 		return isAbsent && c.isDeclined()
-	case c.forDuckDB && c.attempts == 1 && !c.isRepeated: // DuckDB would resend it after the last check
+	// DuckDB would resend the commit after the last check.
+	case c.forDuckDB && c.attempts == 1 && !c.isRepeated:
 		return !found.KeepFiles
 	}
 	mayBeAbsent := isAbsent || found.err != nil

@@ -71,7 +71,8 @@ func (t *Transport) loadConfig(r *http.Request, m match) (catalogConfig, error) 
 	l := &retryLoop{options: &t.options, op: getConfig, request: request, timeout: t.options.AttemptTimeout}
 	response, err := l.sendUntilFinal()
 	if statusErr, ok := errors.AsType[*StatusError](err); ok && t.options.ResolveCommits && !isTemporary(statusErr.Status) {
-		return catalogConfig{}, nil // it may need a warehouse; the mutation is still safe without a key
+		// The request may need a warehouse. The mutation is still safe without a key.
+		return catalogConfig{}, nil
 	}
 	if err != nil {
 		if !slices.ContainsFunc(t.options.Operations, func(op *runtime.Operation) bool { return op.Path == configPath }) {

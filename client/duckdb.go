@@ -11,10 +11,10 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// DuckDB retries every mutation without a key, unless it gets a 502. It also renews its token after
-// a 401, and accepts a 200 for a commit without reading the body. Behind the proxy, DuckDB must
-// succeed wherever this behavior would let it succeed on a direct connection, but without dropping
-// or overwriting newer work.
+// DuckDB retries every mutation, without a key, unless it gets a 502. It also renews its token
+// after a 401, and accepts a 200 for a commit even if the body is truncated. Behind the proxy,
+// DuckDB must succeed wherever this behavior would let it succeed on a direct connection, but
+// without dropping or overwriting newer work.
 
 // duckDBRetryBudget ends our retries before DuckDB's own 30-second timeout makes it resend the
 // request.
@@ -110,7 +110,8 @@ func (l *retryLoop) checkRetry(r *reader, targets []target, start time.Time, bod
 	for _, s := range targets {
 		now, err := r.loadWithRetries(l.request.Context(), s.path)
 		switch {
-		case err != nil && !isDenied(err) && !s.before.exists(): // an unloadable table must stay droppable
+		// A table that never loads must stay droppable.
+		case err != nil && !isDenied(err) && !s.before.exists():
 		case err != nil:
 			return l.newError(l.attempts, err, causeOf(cause))
 		case s.mayBeUnchanged(now, start), now.isUnchanged(s.before, l.standard.ID, body):

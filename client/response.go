@@ -103,9 +103,11 @@ func (a *attempt) classify(text []byte, mayHaveApplied bool) {
 		a.retry = true
 		a.mayHaveApplied = true
 	case !mayHaveApplied:
-	case status < 400 || status >= 500 || isCallerSpecific(status): // says nothing about the earlier attempt
+	// These statuses say nothing about the earlier attempt.
+	case status < 400 || status >= 500 || isCallerSpecific(status):
 		a.err = statusErr
-	case statusErr.Type == keyReusedType, statusErr.Type == gravitinoConflictType: // rejects the key, not the mutation
+	// These errors reject the key, not the mutation.
+	case statusErr.Type == keyReusedType, statusErr.Type == gravitinoConflictType:
 		a.err = statusErr
 	case statusErr.Unrecognized && !isReplayed(a.response):
 		a.err = statusErr

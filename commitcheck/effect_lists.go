@@ -92,7 +92,8 @@ func (e *effects) compareList(l list, action string, u value) {
 	}
 	switch {
 	case action == l.remove:
-		for _, id := range append(u.get(l.removed).elements(), u.get(l.removed)) { // a list, or a single ID
+		// The field holds either a list or a single ID.
+		for _, id := range append(u.get(l.removed).elements(), u.get(l.removed)) {
 			e.set(l.field, id.text(), s.byID[id.text()] == "")
 		}
 	case l.current == "": // the client chooses the ID

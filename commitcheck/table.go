@@ -116,7 +116,8 @@ func (t *table) descendsFrom(head int64, added snapshot) bool {
 			return false
 		case !exists:
 			return slices.Contains(t.Log, logEntry{*added.ID})
-		case !s.hasParent() || s.Sequence < added.Sequence: // no ancestor of s can be the added snapshot
+		// No ancestor of s can be the added snapshot.
+		case !s.hasParent() || s.Sequence < added.Sequence:
 			return false
 		}
 		head = *s.Parent

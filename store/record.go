@@ -73,8 +73,9 @@ const (
 	KindZstd Kind = "zstd"
 	// KindSummary is a backend's summary of the response.
 	KindSummary Kind = "summary"
-	// KindOmitted means that the body was too large to store. Payload is empty, and the request can
-	// neither be replayed nor run again.
+	// KindOmitted means that the body was not stored, because of its size or its secrets. Payload
+	// is empty. The guard replays such a record only if it can reproduce the response without
+	// changing the catalog again.
 	KindOmitted Kind = "omitted"
 )
 

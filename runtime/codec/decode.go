@@ -274,7 +274,8 @@ func (d *decoder) readAsText(s *linkedShape, t *gotype.Type, v reflect.Value) *s
 	switch unmarshaler, ok := dest.(json.Unmarshaler); {
 	case ok:
 		err = unmarshaler.UnmarshalJSON(text)
-	case v.Kind() == reflect.Interface && v.Type().NumMethod() == 0: // generated code defines named types for any
+	// Generated code defines named types for any.
+	case v.Kind() == reflect.Interface && v.Type().NumMethod() == 0:
 		err = unmarshalAny(text, v.Addr().Convert(reflect.TypeFor[*any]()).Interface().(*any))
 	default:
 		err = json.Unmarshal(text, dest)

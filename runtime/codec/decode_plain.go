@@ -16,7 +16,7 @@ import (
 // plainValues describes values that are certain to match a shape. Others may match it too.
 type plainValues struct {
 	allStrings bool
-	strings    []string // of a short enum
+	strings    []string // the values of a short enum
 	booleans   bool
 	objects    bool // readObject does all the checks that an object needs
 	// The plain integers are those in [minInteger, endInteger).
@@ -80,8 +80,8 @@ func (d *decoder) isPlainString(s *linkedShape) bool {
 	return s.orAny().plain.allStrings && d.Peek() == '"'
 }
 
-// readPlain reads the next value if it is plain and can be copied directly into a t. Otherwise it
-// returns false without consuming it.
+// readPlain reads the next value if it is plain and type t can store it without conversion.
+// Otherwise it returns false without consuming the value.
 func (d *decoder) readPlain(s *linkedShape, t *gotype.Type, v reflect.Value) bool {
 	switch d.Peek() {
 	case '"':

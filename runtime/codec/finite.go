@@ -131,7 +131,8 @@ func (c *Checker) CheckFiniteParts(body Content, shape string) {
 		if err != nil {
 			return
 		}
-		text, _ := io.ReadAll(io.LimitReader(part, maxNumberLength)) // after an error, NextPart fails too
+		// If this read fails, so does the next call to NextPart.
+		text, _ := io.ReadAll(io.LimitReader(part, maxNumberLength))
 		body.request.fail(invalidBody(checkFinite(url.Values{part.FormName(): {string(text)}}, "", c.shape(shape))))
 	}
 }
@@ -150,7 +151,8 @@ func checkFinite(values url.Values, parameter string, shape *linkedShape) *shape
 			key = strings.TrimPrefix(key, parameter)
 		}
 		path := []string{key}
-		if shape.notNull().propertyIndex([]byte(key)) < 0 { // a declared name may contain these characters
+		// A declared name may contain these characters.
+		if shape.notNull().propertyIndex([]byte(key)) < 0 {
 			path = strings.FieldsFunc(key, isOneOf("[]."))
 		}
 		if shape.needsNumberAt(path) {

@@ -148,7 +148,8 @@ func statusOfLoad(err error) int {
 	if status, _ := entry.RouterStatus(err); status != 0 {
 		return status
 	}
-	if _, ok := errors.AsType[net.Error](err); ok || errors.Is(err, context.Canceled) { // a context's deadline is a net.Error
+	// context.DeadlineExceeded is a net.Error too.
+	if _, ok := errors.AsType[net.Error](err); ok || errors.Is(err, context.Canceled) {
 		return http.StatusServiceUnavailable
 	}
 	return http.StatusBadRequest

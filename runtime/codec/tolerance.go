@@ -125,7 +125,8 @@ func normalizeStep(text []byte, shape *linkedShape) []byte {
 		}
 		step[union.tag] = encodeJSON(kind)
 
-		if kind == "assert-ref-snapshot-id" && step["snapshot-id"] == nil { // ClickHouse omits it for an empty table
+		// ClickHouse omits the snapshot ID for an empty table.
+		if kind == "assert-ref-snapshot-id" && step["snapshot-id"] == nil {
 			step["snapshot-id"] = json.RawMessage("null")
 		}
 		if refType := step.text("type"); kind == "set-snapshot-ref" && refType != "" {

@@ -157,7 +157,8 @@ func (e *encoder) appendNullable(out []byte, t *gotype.Type, v reflect.Value, de
 // appendElements appends a slice's elements, each followed by a comma.
 func (e *encoder) appendElements(out []byte, t *gotype.Type, v reflect.Value, depth int) []byte {
 	for i := range v.Len() {
-		if free := cap(out) - len(out); free < len(out)/16 { // append grows a large buffer in small steps
+		// Grow explicitly, because append grows a large buffer in small steps.
+		if free := cap(out) - len(out); free < len(out)/16 {
 			out = slices.Grow(out, len(out))
 		}
 		out = append(e.appendValue(out, t.Elem, v.Index(i), depth), ',')

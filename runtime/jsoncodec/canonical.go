@@ -110,7 +110,8 @@ func (c *canonicalizer) appendObject(out []byte) []byte {
 	outer := len(c.properties)
 	var value propertyValue
 	for more := c.Open('}'); more; more = c.More('}') {
-		if len(c.properties) == cap(c.properties) { // append would grow large objects in many small steps
+		// Grow explicitly, because append would take many small steps for a large object.
+		if len(c.properties) == cap(c.properties) {
 			c.properties = slices.Grow(c.properties, len(c.properties))
 			out = slices.Grow(out, len(out))
 		}

@@ -29,7 +29,7 @@ func Validate(text []byte) error {
 	return errors.New(`not valid JSON: it has half a surrogate pair, such as \ud800 alone`)
 }
 
-// Unquote decodes a valid JSON string, including its quotes.
+// Unquote decodes a valid JSON string. The argument must include the quotes.
 func Unquote(quoted []byte) string {
 	r := jsonread.NewLenient(quoted)
 	return string(r.Text())

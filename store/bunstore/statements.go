@@ -14,17 +14,17 @@ import (
 // The statements have arguments such as ?key, and these placeholders for SQL; see session.go:
 //
 //	?table    the table, with its schema
-//	?now      the time of the database
+//	?now      the database's current time
 //	?by_key   the condition that selects the row of ?key
-//	?checked  TRUE, or an error if a setting of the session would lose the change
+//	?checked  TRUE, or an error if a session setting would lose the change
 //	?durably  ends a change that must survive a crash
 //	?quickly  ends a change that need not wait for the disk or a standby
 //	?lookup   the FROM and WHERE clauses that read the row of ?key
 //
 // Only MySQL has these two:
 //
-//	?stopped_clock  a condition that is true if the session has stopped its clock
-//	?clean_read     TRUE, or an error if the session would read changes that are not committed
+//	?stopped_clock  a condition that is true if the session's clock is frozen
+//	?clean_read     TRUE, or an error if the session would read uncommitted changes
 
 // nowSQL is the database's current time in Unix milliseconds. It is independent of the session's
 // time zone, and advances during a transaction.

@@ -65,8 +65,8 @@ func (c mysqlConnector) sessionStatements(sqlMode string, charsets []string) []s
 	modes = append(modes, "STRICT_ALL_TABLES") // reject oversized values instead of truncating them
 	assignments := []string{
 		"sql_mode = '" + strings.Join(modes, ",") + "'",
-		"autocommit = 1",      // or statements outside a transaction would never commit
-		"completion_type = 0", // or COMMIT would begin a new transaction or disconnect
+		"autocommit = 1",      // otherwise a statement outside a transaction never commits
+		"completion_type = 0", // otherwise COMMIT begins a new transaction or disconnects
 		// OceanBase rejects any larger number. The cast is for MySQL, where GREATEST returns a
 		// decimal that the variable doesn't accept.
 		"sql_select_limit = CAST(GREATEST(@@sql_select_limit, 9223372036854775807) AS UNSIGNED)",

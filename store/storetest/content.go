@@ -114,7 +114,7 @@ var contentTests = []test{
 		delete(outcome.Header, "Content-Type")
 		t.wantFinal(claim, successOutcome())
 	}},
-	// Callers must not modify the contents of headers or payloads, so this doesn't test that.
+	// Callers must not modify header values or payload bytes, so this case leaves them alone.
 	{"the caller can change a returned record", func(t *tester) {
 		claim := newClaim()
 		t.acquire(claim)

@@ -151,7 +151,8 @@ var stallTests = []test{
 					t.Fatalf("%s returned %v although the database was blocked", c.name, err)
 				}
 				t.wantErr(c.name, err, ctx.Err())
-				if took := time.Since(start); took > 20*time.Second { // less than a driver's own timeouts
+				// The limit is below a driver's own timeouts.
+				if took := time.Since(start); took > 20*time.Second {
 					t.Errorf("%s returned after %v", c.name, took)
 				}
 				cancel()

@@ -162,7 +162,8 @@ var existingTests = []test{
 			claim := newClaim()
 			t.apply(claim, t.mutationWithRow(claim, outcome, first))
 			for _, decision := range []store.Decision{store.Commit, store.Reject} {
-				for _, next := range []store.Claim{newAttempt(claim), claimForOtherRequest(claim)} { // the caller compares the bindings
+				// The caller compares the bindings.
+				for _, next := range []store.Claim{newAttempt(claim), claimForOtherRequest(claim)} {
 					t.checkFinal(claim, outcome, t.transact(next, t.mutationWithRow(next, conflictOutcome(), decision)))
 					t.wantRows(next, 0)
 				}

@@ -157,8 +157,8 @@ func (c *conn) ResetSession(ctx context.Context) error {
 	return c.session.ResetSession(ctx)
 }
 
-// responds reports whether the server answers a ping. If it doesn't, the host's other connections
-// are invalidated too, so that they don't each cost another timeout.
+// responds reports whether the server answers a ping. If the ping hangs, the host's other
+// connections are invalidated too, so that they don't each cost another timeout.
 func (c *conn) responds(ctx context.Context) bool {
 	timeout := c.connector.DialTimeout
 	if len(c.connector.hosts) > 1 {

@@ -21,7 +21,8 @@ type bufferingStmt struct {
 
 // PrepareContext implements driver.ConnPrepareContext.
 func (c *conn) PrepareContext(ctx context.Context, query string) (driver.Stmt, error) {
-	if err := ctx.Err(); err != nil { // sql.Conn doesn't check, and closeOnCancel would close the socket
+	// sql.Conn doesn't check ctx, and closeOnCancel would close the socket.
+	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
 	stmt, err := closeOnCancel(ctx, c, func(context.Context) (driver.Stmt, error) { return c.session.Prepare(query) })

@@ -190,13 +190,13 @@ func (p *Pool) HasAbandoned() bool {
 	return p.abandoned.count > 0
 }
 
-// Admit returns nil if a write may be sent. If an abandoned commit is waiting for the standby, it
-// blocks for a few seconds and then returns sqldialect.ErrNoStandby. Call it before acquiring a
-// connection.
+// Admit returns nil if a write may be sent. While an abandoned commit is waiting for the standby,
+// it blocks for up to standbyWaitTimeout, and returns sqldialect.ErrNoStandby if the commit is
+// still waiting by then. Call it before acquiring a connection.
 func (p *Pool) Admit(ctx context.Context) error { return p.checkStandby(ctx, standbyWaitTimeout, 0) }
 
-// AdmitOn is a non-blocking Admit, for a caller that already holds conn and must not wait for
-// another connection.
+// AdmitOn is like Admit but doesn't wait for the standby. It runs its check on conn, for a caller
+// that already holds a connection and must not wait for another.
 func (p *Pool) AdmitOn(ctx context.Context, conn *sql.Conn) error {
 	p.abandoned.mu.Lock()
 	count := p.abandoned.count

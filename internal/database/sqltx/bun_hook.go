@@ -64,7 +64,8 @@ func (h *bunHook) BeforeQuery(ctx context.Context, event *bun.QueryEvent) contex
 	if call.isOnPool && event.Query == "BEGIN" {
 		return context.WithValue(ctx, poolTxKey{}, true)
 	}
-	if call.isOnPool || t.gate.isSettled() { // database/sql rejects statements on an ended transaction
+	// database/sql itself rejects statements on an ended transaction.
+	if call.isOnPool || t.gate.isSettled() {
 		return ctx
 	}
 	if isOwnStatement(event.Query) {
@@ -117,7 +118,8 @@ func (h *bunHook) AfterQuery(ctx context.Context, event *bun.QueryEvent) {
 	if !ok || s.event != event { // BeforeQuery didn't track this statement
 		t.releaseAfterEnd(ctx, event)
 		isLate := t.gate.isSettled() && errors.Is(event.Err, sql.ErrTxDone)
-		if isLate && event.Query != "ROLLBACK" { // a deferred rollback on the pool fails in the same way
+		// A deferred rollback on the pool fails in the same way.
+		if isLate && event.Query != "ROLLBACK" {
 			t.warn(lateStatement)
 		}
 		return

@@ -244,7 +244,8 @@ func (s *Savepoint) rollbackCause() error {
 	if !s.isCancelled() {
 		return nil
 	}
-	if cause := context.Cause(s.ctx); !errors.Is(cause, context.Canceled) { // plain cancellation explains nothing
+	// A plain cancellation explains nothing.
+	if cause := context.Cause(s.ctx); !errors.Is(cause, context.Canceled) {
 		return cause
 	}
 	return nil

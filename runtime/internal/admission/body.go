@@ -23,7 +23,8 @@ const MaxAnonymousBody = 1 << 20
 func (c *Caller) IsLarge() bool {
 	r := c.Request
 	free := int64(MaxSmallRequest - len(r.URL.Path) - len(r.URL.RawQuery))
-	if isWithin(&c.Recent.lastConsumedToken, callerTTL) { // a probe would consume every attempt's token
+	// A probe would consume every attempt's token, so accept a larger body without one.
+	if isWithin(&c.Recent.lastConsumedToken, callerTTL) {
 		free += MaxAnonymousBody
 	}
 	switch {

@@ -48,7 +48,8 @@ func (r *Request) hash(version string, body []byte) store.Hash {
 // hashParts hashes the parts of a multipart form. It returns nil for malformed forms and other
 // bodies.
 func hashParts(contentType string, body []byte) []byte {
-	if !bytes.HasSuffix(bytes.TrimSpace(body), []byte("--")) { // skip media type parsing for most bodies
+	// Most bodies don't end like a form, which saves parsing their media type.
+	if !bytes.HasSuffix(bytes.TrimSpace(body), []byte("--")) {
 		return nil
 	}
 	mediaType, parameters, _ := mime.ParseMediaType(contentType)

@@ -86,7 +86,8 @@ func (t *Type) findUnsetField(v reflect.Value) (pointer string, found bool) {
 		if t.isPartition(field) {
 			continue
 		}
-		if value.IsZero() && t.hasAdditional(v, field.Name) { // the entry replaces the field, or records its absence
+		// An additional property replaces the field or records its absence.
+		if value.IsZero() && t.hasAdditional(v, field.Name) {
 			continue
 		}
 		if field.Form == RequiredRaw && value.IsNil() {

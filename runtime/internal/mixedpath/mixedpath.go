@@ -40,7 +40,8 @@ func Match(template, escaped string) []string {
 	if !ok {
 		texts := parameter.Split(template, -1)
 		for i, text := range texts {
-			texts[i] = strings.ReplaceAll(regexp.QuoteMeta(text), `\+`, `(?:\+|%2B)`) // the runtime escapes each plus
+			// The runtime escapes each plus sign.
+			texts[i] = strings.ReplaceAll(regexp.QuoteMeta(text), `\+`, `(?:\+|%2B)`)
 		}
 		pattern, _ = patterns.LoadOrStore(template, regexp.MustCompile("^"+strings.Join(texts, `((?:%..|[^%])+)`)+"$"))
 	}

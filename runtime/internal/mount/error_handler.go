@@ -72,7 +72,8 @@ func (o *operationCall[C]) runErrorHandler(r *http.Request, err error) *recorder
 	recorded := &recorder{header: http.Header{}}
 	isOwn := o.isOwn(r)
 	if isOwn {
-		recorded.header = o.response.Header().Clone() // the error handler may read the request ID from it
+		// The error handler may read the request ID from the response headers.
+		recorded.header = o.response.Header().Clone()
 		recorded.header.Del("Content-Encoding")
 	} else if !runtime.IsGuardRequest(r.Context()) {
 		return recorded

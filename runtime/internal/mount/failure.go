@@ -45,7 +45,8 @@ type failureWriter struct {
 func (w *failureWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 func (w *failureWriter) WriteHeader(status int) {
-	if w.err == nil || status < http.StatusBadRequest { // the guard may have found that the request was applied
+	// Even after an error, the guard may have found that the request was applied.
+	if w.err == nil || status < http.StatusBadRequest {
 		w.ResponseWriter.WriteHeader(status)
 		return
 	}

@@ -64,7 +64,8 @@ func isSpellingOf(literal, escaped string) bool {
 		return false
 	}
 	return slices.ContainsFunc(append(pathtemplate.Spellings(literal), literal), func(spelling string) bool {
-		return escaped == spelling || escaped == strings.ReplaceAll(spelling, "+", "%2B") // the runtime escapes each plus
+		// The runtime escapes each plus sign.
+		return escaped == spelling || escaped == strings.ReplaceAll(spelling, "+", "%2B")
 	})
 }
 

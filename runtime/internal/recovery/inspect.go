@@ -156,7 +156,8 @@ func (r *Recovery) successOfProperties(h *History, now map[string]string) *Succe
 	response["updated"] = append(response["updated"], slices.Sorted(maps.Keys(request.Updates))...)
 	for _, name := range request.Removals {
 		list := "missing"
-		if _, existed := before[name]; existed || h.WasLost { // a retry never saw the earlier properties
+		// A retry never saw the earlier properties, so it assumes that they existed.
+		if _, existed := before[name]; existed || h.WasLost {
 			list = "removed"
 		}
 		response[list] = append(response[list], name)

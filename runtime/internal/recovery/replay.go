@@ -59,7 +59,8 @@ func (r *Recovery) checkReplayWithRule(h *History, o *store.Outcome) (check Repl
 // isRecordIncomplete reports whether a stored success lacks its body, or secrets that the client
 // needs.
 func (r *Recovery) isRecordIncomplete(o *store.Outcome, note outcome.Note) bool {
-	if !httpmsg.IsSuccess(o.Status) || o.Kind == store.KindSummary { // Config.Replay completes a summary
+	// Config.Replay completes a summary.
+	if !httpmsg.IsSuccess(o.Status) || o.Kind == store.KindSummary {
 		return false
 	}
 	return o.Kind == store.KindOmitted || r.needsSecrets(note)
@@ -170,7 +171,8 @@ func (r *Recovery) replayFacts(h *History, o *store.Outcome, note outcome.Note, 
 	if found.IsInconclusive {
 		facts.IsInconclusive = facts.HasData || r.Subrequests.MayBeRefused(found)
 	}
-	if found.IsInconclusive && found.RefusesCaller() && r.Subrequests.MayBeRefused(found) { // such as a redirect to a login
+	// Treat a redirect to a login page, or the like, as a 401.
+	if found.IsInconclusive && found.RefusesCaller() && r.Subrequests.MayBeRefused(found) {
 		facts.IsInconclusive = false
 		facts.Read = verdict.ReadDenied
 		facts.ReadStatus = http.StatusUnauthorized

@@ -40,13 +40,15 @@ func storedMetadataLimit(rule *iceberg.Rule, maxBody int64) int64 {
 func MetadataToStore(rule *iceberg.Rule, responses *outcome.Policy, location string, metadata []byte) (stored []byte, isWhole bool) {
 	limit := int64(maxStoredMetadata)
 	if rule != nil {
-		limit = storedMetadataLimit(rule, httpmsg.MaxBody) // Config.MaxStoredBody does not limit a summary
+		// Config.MaxStoredBody does not limit a summary.
+		limit = storedMetadataLimit(rule, httpmsg.MaxBody)
 	}
 	if location != "" && int64(len(metadata)) > limit {
 		return nil, false
 	}
 
-	response := httpmsg.Object{"metadata": metadata}.Text() // secret pointers are relative to the response
+	// Secret pointers are relative to the whole response.
+	response := httpmsg.Object{"metadata": metadata}.Text()
 	isOutsideMetadata := func(s outcome.Secret) bool { return !slices.Contains([]string{"metadata", "*", "**", ""}, s.Path()[0]) }
 	secrets := slices.DeleteFunc(responses.SecretsIn(response), isOutsideMetadata)
 	if !outcome.HasSecret(response, secrets) {

@@ -39,8 +39,8 @@ func (r Response) LeavesRightUnknown() bool {
 	return r.Result == verdict.ReadFailed || r.IsInconclusive
 }
 
-// ShowsRights reports whether this response is the one to authorize the caller by, so that no other
-// subrequest may replace it.
+// ShowsRights reports whether the caller's authorization must be decided from this response, so
+// that no other subrequest may replace it.
 func (r Response) ShowsRights() bool {
 	isDenied := r.Result == verdict.ReadDenied || r.IsUnverified
 	return isDenied || r.LeavesRightUnknown() || httpmsg.IsSuccess(r.Status)

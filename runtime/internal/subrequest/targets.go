@@ -90,7 +90,8 @@ func (s *Sender) sendTo(target target, mark *entry.Subrequest, purpose purpose, 
 	if purpose != forCredentials {
 		request.Header.Del(DelegationHeader)
 	}
-	passesMiddleware := !mark.HasReachedGuard.Load() && !isConfigPath(path) // the configuration may need no token
+	// The configuration endpoint may not require a token, so it doesn't count.
+	passesMiddleware := !mark.HasReachedGuard.Load() && !isConfigPath(path)
 	found := s.Server.run(target.server, request, stopIfBlocked)
 	if passesMiddleware && httpmsg.IsSuccess(found.Status) && !found.IsInconclusive {
 		s.Server.hasReusableTokens.Store(true)
