@@ -19,21 +19,37 @@ const ConfigFile = setting.DefaultFile
 
 // Config configures the generator. Each field corresponds to a key in [ConfigFile].
 type Config struct {
-	Spec         string      `yaml:"spec"`          // path of the spec; "-" is standard input
-	Out          string      `yaml:"out"`           // output directory
-	Package      string      `yaml:"package"`       // name of the generated package
-	Runtime      string      `yaml:"runtime"`       // import path of onceberg's runtime
-	Router       string      `yaml:"router"`        // echo, echo5 or http; none generates only the operations table
-	Header       string      `yaml:"header"`        // request header that carries the idempotency key
-	Only         []string    `yaml:"only"`          // operations to generate; empty selects all
-	Also         []string    `yaml:"also"`          // operations that accept a key although the spec does not declare it
-	Except       []string    `yaml:"except"`        // operations that ignore the key although the spec declares it
-	SecretFields []string    `yaml:"secret-fields"` // additional response properties and headers that are never stored
-	StoredFields []string    `yaml:"stored-fields"` // names to store even though they look like secrets
-	Raw          []string    `yaml:"raw"`           // schemas that become raw JSON in Go
-	Optional     []string    `yaml:"optional"`      // properties, as Schema.property, that are optional although the spec requires them
-	DocComments  DocComments `yaml:"doc-comments"`
-	Summaries    string      `yaml:"summaries"` // file with one-line summaries, for FromSummaries
+	// Spec is the path of the spec, or "-" for standard input.
+	Spec string `yaml:"spec"`
+	// Out is the output directory.
+	Out string `yaml:"out"`
+	// Package is the name of the generated package.
+	Package string `yaml:"package"`
+	// Runtime is the import path of onceberg's runtime.
+	Runtime string `yaml:"runtime"`
+	// Router is echo, echo5 or http, or none to generate only the operations table.
+	Router string `yaml:"router"`
+	// Header is the request header that carries the idempotency key.
+	Header string `yaml:"header"`
+	// Only lists the operations to generate. If it is empty, all are generated.
+	Only []string `yaml:"only"`
+	// Also lists operations that accept a key although the spec does not declare it.
+	Also []string `yaml:"also"`
+	// Except lists operations that ignore the key although the spec declares it.
+	Except []string `yaml:"except"`
+	// SecretFields lists additional response properties and headers that are never stored.
+	SecretFields []string `yaml:"secret-fields"`
+	// StoredFields lists names to store even though they look like secrets.
+	StoredFields []string `yaml:"stored-fields"`
+	// Raw lists the schemas that become raw JSON in Go.
+	Raw []string `yaml:"raw"`
+	// Optional lists properties, as Schema.property, that are optional although the spec requires
+	// them.
+	Optional []string `yaml:"optional"`
+	// DocComments selects the source of the generated doc comments.
+	DocComments DocComments `yaml:"doc-comments"`
+	// Summaries is the path of a file with one-line summaries, for FromSummaries.
+	Summaries string `yaml:"summaries"`
 
 	// Overlays lists the paths of OpenAPI Overlay files to apply to the spec, in order. Changes
 	// kept in overlays survive spec updates.

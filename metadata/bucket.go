@@ -176,7 +176,8 @@ func (b bucketDir) discard(ctx context.Context, name string) {
 // nil if err is nil.
 func (b bucketDir) convertError(key string, err error) error {
 	local, isLocal := errors.AsType[*fs.PathError](err)
-	if isLocal && !strings.HasSuffix(local.Path, path.Base(key)) { // such as the SDK's credentials file
+	// The error is about some other file, such as the SDK's credentials, and not about the object.
+	if isLocal && !strings.HasSuffix(local.Path, path.Base(key)) {
 		return objects.Unknown(err)
 	}
 	code := objects.S3Code(err)

@@ -44,7 +44,8 @@ func (t *Transaction) rejection(ctx context.Context, commit *Commit, current *Ta
 	case response.Status >= http.StatusInternalServerError, len(runtime.RawBody(ctx)) == 0:
 		return cause
 	case changesOneTable(ctx):
-		response.NotApplied = commit.engine.AddsSnapshots() // the guard cannot read earlier metadata files
+		// Decide here, because the guard cannot read earlier metadata files.
+		response.NotApplied = commit.engine.AddsSnapshots()
 		if response.NotApplied && !commit.engine.HasSequenceNumber() {
 			response.Cause = ruledOutError{}
 		}

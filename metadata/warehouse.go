@@ -132,7 +132,8 @@ func (w *Warehouse) Write(ctx context.Context, file *File) error {
 	if err != nil && mayDelete {
 		rollback.OnRollback(ctx, func() {
 			if !file.isWrittenAgain() { // a second Write may have succeeded
-				area.discard(context.WithoutCancel(ctx), name) // cancellation may have caused the rollback
+				// Cancellation may have caused the rollback.
+				area.discard(context.WithoutCancel(ctx), name)
 			}
 		})
 	}

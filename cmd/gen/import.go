@@ -67,7 +67,8 @@ func newSpecCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			fmt.Fprintln(cmd.ErrOrStderr(), `gen: warning: "gen spec import" is deprecated; use "gen import"`)
-			replaced, _ := textfile.ReadBytes(out) // if the file is missing, the flags have no defaults
+			// If the file is missing, the flags have no defaults.
+			replaced, _ := textfile.ReadBytes(out)
 			recorded := func(name string) string {
 				if match := regexp.MustCompile(`(?m)^# [Ss]ource.* ` + name + `: ([^,\r\n]+)`).FindSubmatch(replaced); match != nil {
 					return string(match[1])

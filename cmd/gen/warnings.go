@@ -95,7 +95,8 @@ func missingKeyFix(subject string, source generator.Source) string {
 func warnAboutKeyedReads(w io.Writer, p *plan.Plan) {
 	var reads []string
 	for _, op := range p.Operations {
-		if !op.Mutates() && strings.Count(op.DeclaredAt, "/") > 4 { // on the operation, not on its path
+		// Warn only if the key is declared on the operation itself, not on its path item.
+		if !op.Mutates() && strings.Count(op.DeclaredAt, "/") > 4 {
 			reads = append(reads, op.ID)
 		}
 	}

@@ -97,7 +97,8 @@ func run(ctx context.Context, network network, args []string, stdout, stderr io.
 			if err != nil {
 				return err
 			}
-			if strings.HasSuffix(catalog.Path, "/v1") { // only a warning: a gateway may use such a base path
+			// This is only a warning, because a gateway may really use such a base path.
+			if strings.HasSuffix(catalog.Path, "/v1") {
 				fmt.Fprintln(stderr, "proxy: warning: --catalog ends in /v1, and engines add another /v1")
 			}
 			exitCode = exitFailure

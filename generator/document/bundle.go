@@ -208,7 +208,8 @@ func (b *bundler) rewriteRef(valueType string, ref *Node) {
 	hasOtherType := at != "" && found != "" && found != valueType
 	isWholeSpec := target.Has("openapi")
 	switch {
-	case valueType == "header" && found == "parameter": // occurs in Iceberg's spec; package repair fixes it
+	// This occurs in Iceberg's spec, and package repair fixes it.
+	case valueType == "header" && found == "parameter":
 		valueType = found
 	case valueType == "schema" && slices.ContainsFunc([]string{"type", "properties", "allOf", "oneOf", "anyOf"}, target.Has):
 		// Gravitino's spec defines schemas in the responses section.

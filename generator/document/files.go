@@ -55,7 +55,8 @@ func (f *files) read(path string) (*Node, error) {
 }
 
 func readFile(path string, kind fileKind) (*Node, error) {
-	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() { // a device or a pipe may never end
+	// Reading a device or a pipe may never end.
+	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	data, err := textfile.ReadBytes(path)

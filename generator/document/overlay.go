@@ -165,7 +165,8 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 	path, err := jsonpath.Parse(bracketHyphenatedNames(strings.TrimSpace(query.Str())))
 	if err != nil {
 		example := "$.paths['/v1/config'].get"
-		if strings.Contains(query.Text, "[*] ==") { // older tools compare each element of a list in this way
+		// Older tools use this syntax to compare each element of a list.
+		if strings.Contains(query.Text, "[*] ==") {
 			example = "$.paths.*[?@.tags[?@ == 'internal']]"
 		}
 		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as %s: %v", query.Text, example, err)

@@ -28,7 +28,8 @@ type Document struct {
 	// UnmatchedTargets joins an error for each overlay target that matched nothing, or is nil.
 	UnmatchedTargets error
 
-	overlays *overlayState    // only while overlays are applied; a pointer keeps Document comparable
+	// overlays is set only while overlays are applied. A pointer keeps Document comparable.
+	overlays *overlayState
 	copies   *[]componentCopy // never changed after bundling, so clones can share it
 }
 
@@ -161,7 +162,7 @@ func parseYAML(decoded string) (root *yaml.Node, loadErr *Error) {
 	return nil, &Error{Line: line, Problem: "invalid YAML: " + problem}
 }
 
-// jsonError returns the syntax error in a text that looks like JSON, or nil.
+// jsonError returns the syntax error in input that looks like JSON, or nil.
 func jsonError(data []byte) *Error {
 	if !bytes.HasPrefix(data, []byte("{")) {
 		return nil

@@ -97,7 +97,8 @@ func (o *operation) setJSONBody(f field) {
 			continue
 		}
 		if slices.ContainsFunc(old.mediaTypes, func(t string) bool { return !slices.Contains(f.mediaTypes, t) }) {
-			f.Read = fmt.Sprintf("cmp.Or(%s, %s)", f.Read, old.Read) // it also accepts a form, for example
+			// The existing field accepts other media types too, such as a form.
+			f.Read = fmt.Sprintf("cmp.Or(%s, %s)", f.Read, old.Read)
 		}
 		old.Read = f.Read
 		old.Comment = f.Comment

@@ -24,7 +24,8 @@ func (b *shapeBuilder) excludedProperties() map[document.Pointer][][]Exclusion {
 		var variants [][]leaf
 		for _, variant := range typedVariants(schemaAt{n, at}) {
 			var leaves []leaf
-			if original, ok := b.originalOf(variant); ok { // the repairs may have removed additionalProperties
+			// Use the original, because the repairs may have removed additionalProperties.
+			if original, ok := b.originalOf(variant); ok {
 				leaves = b.leaves(b.flatten(original))
 			}
 			variants = append(variants, leaves)

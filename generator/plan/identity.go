@@ -49,7 +49,8 @@ func (b *builder) setKeyRules(p *Plan) {
 func (b *builder) setCredentials(op *Operation, at document.Pointer) {
 	authorization := RequestField{"header", "Authorization"}
 	alternatives := cmp.Or(b.read.Lookup(at.To("security")), b.read.Root.Get("security")).Elements()
-	op.RequiresAuth = len(alternatives) > 0 && !b.isIceberg // catalogs commonly run without authentication
+	// Iceberg catalogs commonly run without authentication.
+	op.RequiresAuth = len(alternatives) > 0 && !b.isIceberg
 	for _, alternative := range alternatives {
 		op.RequiresAuth = op.RequiresAuth && len(alternative.Fields) > 0
 		for name := range alternative.Members() {

@@ -144,7 +144,8 @@ func (b *builder) parameterShape(p schemaAt, goType ParameterType) string {
 	isRestricted := func(s flatSchema) bool { return b.shapes.limits(s) != nil || s.has("oneOf", "anyOf") }
 	hasOneType := len(schema.unions) == 0 && len(schema.declaredTypes()) == 1
 	switch {
-	case goType == AsStrings && !hasOneType: // a one-element list is indistinguishable from a single value
+	// A one-element list is indistinguishable from a single value.
+	case goType == AsStrings && !hasOneType:
 	// This header is only an offer, in which newer clients may list unknown mechanisms.
 	case p.Get("name").Str() == "X-Iceberg-Access-Delegation":
 	case goType != AsSchema || isRestricted(schema) || isRestricted(b.shapes.child(schema, "items")):

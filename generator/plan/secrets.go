@@ -136,7 +136,7 @@ type secretIndex struct {
 	parents      map[*document.Node][]*document.Node // the schemas that contain each schema
 	hasSecret    map[*document.Node]bool
 	parts        map[*document.Node][]secretPart // caches partsWithSecrets
-	coarseLevels map[document.Pointer]int        // secretSearch.level, if a search was coarse
+	coarseLevels map[document.Pointer]int        // secretSearch.level, by operation
 }
 
 func newSecretIndex(spec *document.Document, opts Options) *secretIndex {

@@ -85,7 +85,8 @@ func (r *repairer) removeRequiredUnions() {
 				u.schema.Set("properties", document.NewObject())
 			}
 			if properties := u.schema.Get("properties"); !properties.Has(name) {
-				properties.Set(name, document.NewObject()) // another schema of an allOf may add the type
+				// Another schema in an allOf may add the type.
+				properties.Set(name, document.NewObject())
 			}
 		}
 	}

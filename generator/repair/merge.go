@@ -20,7 +20,7 @@ type merger struct {
 	extends map[*document.Node][]*document.Node // the original members of each allOf
 	merges  int
 	lastAt  map[string]document.Pointer // where each allOf was last merged, by its JSON
-	named   map[string]string           // components for self-reproducing allOfs, by JSON
+	named   map[string]string           // component name of each recursive allOf, by its JSON
 }
 
 // mergeAllOf replaces each allOf with a single schema that combines its members. oapi-codegen can

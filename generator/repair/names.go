@@ -101,7 +101,8 @@ func (r *repairer) renameConflictingSchemas() {
 // applySchemaGoNames renames component schemas to their x-go-name if Options.GoNames is set.
 func (r *repairer) applySchemaGoNames() {
 	renamer := schemaRenamer{repairer: r}
-	done := map[origin.Position]bool{} // a base schema shares its position with the schema split off from it
+	// A base schema shares its position with the schema split off from it.
+	done := map[origin.Position]bool{}
 	for _, schema := range r.listSchemas() {
 		name := r.goNameOf(schema.Value)
 		hasOtherName := name != "" && name != schema.Name

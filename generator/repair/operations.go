@@ -58,9 +58,9 @@ func lacksSingleType(schema *document.Node) bool { return schema.IsRawJSON() || 
 
 // removeDefaultErrors marks the default responses that describe errors, so that they don't become
 // the result of the operation's function. A default response counts as an error if the operation
-// has a success response, or if other error responses use the same schema. Without
-// Options.Idiomatic, its inline schemas are removed; component schemas keep their Go types, which
-// existing code may use.
+// has a success response, or if its schema is used by other error responses and by no success
+// response. Without Options.Idiomatic, its inline schemas are removed; component schemas keep their
+// Go types, which existing code may use.
 func (r *repairer) removeDefaultErrors() {
 	schemaRef := func(response *document.Node) string {
 		for _, media := range r.Resolve(response).Get("content").Members() {

@@ -102,7 +102,8 @@ func Describe(a *generator.Analysis) Spec {
 func (s Spec) String() string {
 	start := fmt.Sprintf("%s %s: %s", s.Title, s.Version, count(s.Operations, "operation", "operations"))
 	declaring := count(s.Declaring, "declares", "declare") + " " + s.KeyHeader
-	excluded := max(s.Excluded, s.Declaring-s.Idempotent) // callers that build a Spec may leave Excluded unset
+	// Callers that build a Spec may leave Excluded unset.
+	excluded := max(s.Excluded, s.Declaring-s.Idempotent)
 	added := s.Idempotent - s.Declaring + excluded
 	switch {
 	case added > 0 && excluded > 0:

@@ -54,7 +54,7 @@ func ruleOf(op plan.Operation) *plan.Rule {
 	return &op.Rule
 }
 
-// describeRule returns a text such as "drop, reads loadFunction by function-uuid (derived)".
+// describeRule returns a string such as "drop, reads loadFunction by function-uuid (derived)".
 func describeRule(rule *plan.Rule) string {
 	if rule == nil {
 		return "no rule"

@@ -177,7 +177,8 @@ func (t symbolTable) addFunction(f *ast.FuncDecl) {
 	value := ""
 	if ifAbsent, ok := f.Body.List[0].(*ast.IfStmt); ok && strings.HasPrefix(f.Name.Name, "Get") {
 		var text strings.Builder
-		_ = printer.Fprint(&text, token.NewFileSet(), ifAbsent.Body.List[0]) // cannot fail for a statement
+		// Printing a statement cannot fail.
+		_ = printer.Fprint(&text, token.NewFileSet(), ifAbsent.Body.List[0])
 		value = "default " + strings.TrimPrefix(text.String(), "return ")
 	}
 	t.add("method", strings.TrimPrefix(types.ExprString(f.Recv.List[0].Type), "*"), f.Name, f.Type, value)

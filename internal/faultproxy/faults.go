@@ -51,7 +51,8 @@ func ReplaceResponse(then Fault) Fault {
 func SendCopy(then Fault) Fault {
 	return func(w http.ResponseWriter, r *http.Request, next Upstream) {
 		detached := next.Detach(r)
-		next.proxy.running.Go(func() { _, _ = next.Fetch(detached) }) // nobody waits for the response
+		// Nobody waits for the response.
+		next.proxy.running.Go(func() { _, _ = next.Fetch(detached) })
 		then(w, r, next)
 	}
 }

@@ -84,7 +84,8 @@ func (s Separator) Split(namespace string) []string {
 }
 
 // SplitSegment returns the levels of the namespace in a validly escaped path segment. With the
-// separator %2E, a literal dot is normally part of its level.
+// separator %2E, a literal dot is part of its level, unless the engine decodes the separator; see
+// [Engine.DecodesSeparator].
 func (s Separator) SplitSegment(segment string, engine Engine) []string {
 	segment = upperEscapes(segment)
 	if s.IsDefault() || strings.Contains(segment, DefaultSeparator.inPath()) {

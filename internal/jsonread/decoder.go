@@ -155,7 +155,8 @@ func List[T any](d *Decoder, target *[]T, read func(*T, *Decoder)) {
 	}
 	list := (*target)[:0]
 	for more := true; more; more = d.reader.More(']') {
-		if len(list) == cap(list) { // append would grow a long list by only a quarter, and so copy it more often
+		// append would grow a long list by only a quarter, and so copy it more often.
+		if len(list) == cap(list) {
 			list = slices.Grow(list, len(list)+1)
 		}
 		list = list[:len(list)+1]

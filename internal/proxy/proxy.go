@@ -35,7 +35,8 @@ type Handler struct {
 func NewBase() *http.Transport {
 	base := http.DefaultTransport.(*http.Transport).Clone()
 	base.MaxIdleConnsPerHost = base.MaxIdleConns
-	base.Protocols, base.TLSClientConfig, base.TLSNextProto = &http.Protocols{}, nil, nil // disable HTTP/2
+	// Disable HTTP/2, which the cloned transport offers.
+	base.Protocols, base.TLSClientConfig, base.TLSNextProto = &http.Protocols{}, nil, nil
 	base.Protocols.SetHTTP1(true)
 	return base
 }
@@ -93,7 +94,8 @@ func (p *Handler) writeFailure(w http.ResponseWriter, r *http.Request, err error
 	switch {
 	case !isFromRetries:
 		writeError(w, http.StatusBadGateway, "ServiceFailureException", message)
-	case errors.Is(err, client.ErrUnresolved): // the engine may safely retry, which rechecks the table
+	// The engine may safely retry, which rechecks the table.
+	case errors.Is(err, client.ErrUnresolved):
 		writeError(w, http.StatusInternalServerError, runtime.TypeStateUnknown, message)
 	case failure.StateUnknown: // a 500 would make DuckDB retry
 		writeError(w, http.StatusBadGateway, runtime.TypeStateUnknown, message)

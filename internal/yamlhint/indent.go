@@ -50,7 +50,7 @@ func readRows(lines []string) []row {
 	return rows
 }
 
-// outline is the layout of a text, under an assumption about its style.
+// outline is the layout of a document, assuming a particular indentation style.
 type outline struct {
 	rows     []row
 	step     int // the indentation of a block relative to its key

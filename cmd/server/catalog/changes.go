@@ -168,7 +168,8 @@ func insertEntry(ctx context.Context, tx *database.Tx, ch change) (bool, error) 
 }
 
 func (c *Catalog) swapEntry(ctx context.Context, tx *database.Tx, ch change, isSingle bool) (bool, error) {
-	ch.next.ID, ch.next.Version = ch.base.ID, ch.base.Version+1 // an earlier change may have created the entry
+	// Copy the ID only now, because an earlier change may have created the entry.
+	ch.next.ID, ch.next.Version = ch.base.ID, ch.base.Version+1
 	if isSingle && ch.claims == nil && len(ch.expired) == 0 {
 		return tx.SwapAtCommit(ctx, ch.base, ch.file.MetadataLocation, ch.file.UUID)
 	}

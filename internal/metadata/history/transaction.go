@@ -51,7 +51,8 @@ func (s search) scanForDiscarded(ctx context.Context, open Open) error {
 	for _, location := range s.log {
 		v, err := s.examine(ctx, location, open)
 		switch {
-		case fault.Is(err, fault.NotFound): // cleanup removes the oldest files first, so the log ends here
+		// Cleanup removes the oldest files first, so the log ends here.
+		case fault.Is(err, fault.NotFound):
 			return nil
 		case err != nil:
 			return err

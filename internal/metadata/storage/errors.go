@@ -47,9 +47,11 @@ func rejectionReason(err error) error {
 	switch {
 	case !ok:
 		return nil
-	case strings.HasPrefix(path.Op, "mkdir") && errors.Is(err, fs.ErrExist): // MkdirAll hit a file or a broken link
+	// MkdirAll hit a file or a broken link.
+	case strings.HasPrefix(path.Op, "mkdir") && errors.Is(err, fs.ErrExist):
 		return syscall.ENOTDIR
-	case strings.HasSuffix(path.Err.Error(), "path escapes from parent"): // os.Root does not export this error
+	// os.Root does not export this error.
+	case strings.HasSuffix(path.Err.Error(), "path escapes from parent"):
 		return Refusal("a link leads outside of the locations that this catalog may use")
 	}
 	return nil
@@ -105,7 +107,8 @@ func isClassified(err error) bool {
 // that may already have been applied.
 func StoredFileError(location string, err error) error {
 	if response, ok := errors.AsType[*runtime.Error](err); ok && response.Status < http.StatusInternalServerError {
-		return fault.New(fault.Denied, "Cannot read file: %s: %s", location, response.Message) // from the open function
+		// This error came from the function that opens files.
+		return fault.New(fault.Denied, "Cannot read file: %s: %s", location, response.Message)
 	}
 	if fault.Is(err, fault.Invalid) {
 		return fault.Wrap(fmt.Errorf("read %s: %w", location, err), fault.Denied, "%v", err)

@@ -12,7 +12,8 @@ func (s *state) buildResult(current *Table) (*Result, error) {
 	if err := s.checkRefsOfRemovedSnapshots(); err != nil {
 		return nil, err
 	}
-	if s.New || s.currentChanged || s.upgraded { // decoding the schema would dominate a typical commit
+	// Skip this unless necessary, because decoding the schema would dominate a typical commit.
+	if s.New || s.currentChanged || s.upgraded {
 		if err := s.completeAndCheckCurrentParts(); err != nil {
 			return nil, err
 		}

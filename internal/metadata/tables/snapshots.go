@@ -106,7 +106,8 @@ func (s *state) addSnapshot(added *snapshot) error {
 		}
 	}
 	s.overwrites.add(added, s.lastSequence)
-	s.lastSequence = max(s.lastSequence, added.sequence) // a snapshot without a parent may have a lower number
+	// A snapshot without a parent may have a lower sequence number.
+	s.lastSequence = max(s.lastSequence, added.sequence)
 	s.snapshots.Add(added.id, added.text)
 	s.added[added.id] = added.time
 	s.Changed = true

@@ -127,7 +127,8 @@ func (p *Project) addGenerator(source string, config generator.Config, v values)
 func (p *Project) chooseConfig(router string, code existingCode) (generator.Config, error) {
 	if !exists(p.ConfigFile) {
 		name := "catalog"
-		for exists(filepath.Join(p.dir, name)) && !isGenerated(filepath.Join(p.dir, name)) { // the application's own package
+		// Skip names that the application's own packages use.
+		for exists(filepath.Join(p.dir, name)) && !isGenerated(filepath.Join(p.dir, name)) {
 			name += "api"
 		}
 		return generator.Config{Out: filepath.Join(p.dir, name), Package: name, Router: cmp.Or(router, code.router())}, nil

@@ -105,7 +105,7 @@ func (m *module) bunVersions() map[string]string {
 }
 
 // upgradesToNewest returns the "go get" queries that raise all the modules to the highest version
-// among them.
+// among them. It returns none if that version is a prerelease.
 func upgradesToNewest(versions map[string]string) (upgrades []string) {
 	newest := ""
 	for _, version := range versions {

@@ -161,7 +161,8 @@ func (w *workspace) raiseGoVersion(ctx context.Context) error {
 	if !slices.ContainsFunc(w.modules, isNewer) {
 		return nil
 	}
-	if _, err := w.runGo(ctx, w.dir(), "work", "use"); err != nil { // it also removes an older toolchain line
+	// "go work use" also removes an older toolchain directive.
+	if _, err := w.runGo(ctx, w.dir(), "work", "use"); err != nil {
 		return err
 	}
 	if err := w.read(w.Syntax.Name); err != nil {

@@ -64,10 +64,10 @@ func ReadNumberedList(r *Reader, name, idName string) *NumberedList {
 	return metadata.ReadNumberedList(r, name, idName)
 }
 
-// NewReader returns a reader of a JSON object.
+// NewReader returns a reader for a JSON object.
 func NewReader(noun string, text rawjson.Value) *Reader { return metadata.NewReader(noun, text) }
 
-// ReadRequest validates a request body and returns a reader of its object.
+// ReadRequest validates a request body and returns a reader for its object.
 func ReadRequest(noun string, body []byte) *Reader { return metadata.ReadRequest(noun, body) }
 
 // Read reads a required field with a function such as [rawjson.AsInt64].

@@ -211,7 +211,7 @@ func (l *lease) tooLargeError() error {
 	return unsupportedError("it needs more than %d MiB of memory (half of limits.work)", l.capacity>>20)
 }
 
-// startLargeRead acquires cache.largeRead.
+// startLargeRead waits until no other request holds a large block or manifest list in memory.
 func (l *lease) startLargeRead(ctx context.Context) error {
 	select {
 	case l.cache.largeRead <- struct{}{}:

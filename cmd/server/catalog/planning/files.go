@@ -147,7 +147,8 @@ func (p *Plan) selectEntry(m manifest, spec *partitioning, read iceberg.Manifest
 		if isDelete && p.mayRewrite() {
 			return anyOutcome
 		}
-		if isDelete && !slices.Contains(file.EqualityFieldIDs(), c.column.ID) { // the deleted rows may have any value
+		// The deleted rows may have any value in a column that isn't an equality field.
+		if isDelete && !slices.Contains(file.EqualityFieldIDs(), c.column.ID) {
 			return anyOutcome
 		}
 		r := stats.rangeOf(c.column)

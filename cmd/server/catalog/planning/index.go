@@ -185,7 +185,8 @@ func (p *Plan) findManifests(ctx context.Context, files iceio.IO, snapshot *tabl
 		addedBy = new(snapshot.SnapshotID)
 	}
 	for _, file := range list {
-		isOlder := file.SnapshotID() != snapshot.SnapshotID && file.SnapshotID() > 0 // old lists lack the ID
+		// Old manifest lists lack the snapshot ID.
+		isOlder := file.SnapshotID() != snapshot.SnapshotID && file.SnapshotID() > 0
 		isData := file.ManifestContent() == iceberg.ManifestContentData
 		if addedBy != nil && (isOlder || !isData) || !file.HasAddedFiles() && !file.HasExistingFiles() {
 			continue

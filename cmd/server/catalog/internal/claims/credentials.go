@@ -77,7 +77,8 @@ func (k *Keeper) checkCoverage(ctx context.Context, t *tables.Table, storage Sto
 	switch {
 	case fault.Is(err, fault.Unavailable):
 		return err
-	case err != nil: // a retry would fail too, and clients must be able to load and repair the table
+	// A retry would fail too, and clients must be able to load and repair the table.
+	case err != nil:
 		return fault.Wrap(err, fault.Forbidden, "Credentials may not cover all files of the table, because the server cannot read its manifests")
 	case file != "":
 		return fault.New(fault.Forbidden, "Credentials would not cover %s, which is outside of the table's folders", file)

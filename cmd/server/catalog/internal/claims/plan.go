@@ -133,7 +133,8 @@ func (k *Keeper) planRegistration(ctx context.Context, r *database.Reader, p *Pl
 	former := claimList(slices.DeleteFunc(above, func(o database.Claim) bool { return !slices.Contains(p.formerIDs, o.OwnerID) }))
 	var unchanged, handedOver claimList
 	for _, claim := range p.replaced {
-		if slices.Equal(claim.Namespace, p.ID.Namespace) { // no new sharing within the same namespace
+		// Within the same namespace, nothing becomes newly shared.
+		if slices.Equal(claim.Namespace, p.ID.Namespace) {
 			unchanged = k.addDir(unchanged, claim.Location, claim.Purpose)
 		} else {
 			handedOver = k.addDir(handedOver, claim.Location, claim.Purpose)

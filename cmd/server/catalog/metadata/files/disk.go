@@ -28,7 +28,8 @@ func (disk) stat(_ context.Context, file parsedLocation) (fs.FileInfo, error) {
 }
 
 func (disk) remove(_ context.Context, file parsedLocation) error {
-	if info, err := os.Lstat(file.path); err == nil && info.IsDir() { // os.Remove would delete an empty directory
+	// os.Remove would delete an empty directory.
+	if info, err := os.Lstat(file.path); err == nil && info.IsDir() {
 		return storage.ErrNotAFile
 	}
 	return os.Remove(file.path)

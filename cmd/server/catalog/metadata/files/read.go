@@ -21,8 +21,9 @@ const MaxMetadata = compression.MaxSize
 // kind [fault.NotFound], [fault.Invalid] (for an invalid location or content), [fault.Unavailable]
 // or [fault.Denied].
 //
-// The file may be up to 128 MiB or, in the catalog server, up to the work limit if that is higher.
-// It counts against the work limit, so the error can also be that limit's 503.
+// The file's size, before and after decompression, and the estimated memory for its parsed entries
+// are each limited to 128 MiB. In the catalog server, a higher work limit raises that, up to 512
+// MiB. The file counts against the work limit, so the error can also be that limit's 503.
 func (s *Store) Read(ctx context.Context, location string) ([]byte, error) {
 	return s.read(ctx, location, storage.MaxNewFile(ctx))
 }

@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/internal/metadata/schemas"
 )
 
-// NewIDs maps the column IDs in a request to the new IDs, which are 1 to len(NewIDs).
+// NewIDs maps a request's column IDs to the newly assigned ones, which run from 1 to len(NewIDs).
 type NewIDs = schemas.NewIDs
 
 // AssignIDs assigns new IDs to all columns of a new table.
