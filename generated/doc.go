@@ -3,7 +3,7 @@
 // set the functions of API and pass it to Register, together with a guard of package runtime.
 //
 // For your own server, run "gen init --generate" instead. It writes the recommended models of version 2 into your
-// module; the folder examples/catalog/internal/catalog shows that output. This package keeps the models of
+// module; the folder examples/internal/catalog shows that output. This package keeps the models of
 // version 1, so that the programs that import it still compile. These models drop the members that the spec
 // does not declare.
 //

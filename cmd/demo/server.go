@@ -45,7 +45,7 @@ func buildServer(ctx context.Context, out io.Writer, folder string) (binary stri
 			return result, err
 		}},
 		{"Compile the server in examples/catalog", func() (string, error) {
-			overlay, err := writeOverlay(generated, filepath.Join(example, "internal", "catalog"))
+			overlay, err := writeOverlay(generated, filepath.Join(root, "examples", "internal", "catalog"))
 			if err != nil {
 				return "", err
 			}

@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/store/bunstore"
 
-	"github.com/onceberg/onceberg/examples/app/internal/catalog"
+	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
 // mountCatalog adds Iceberg's API to a group. Call closeCatalog after the server has stopped.

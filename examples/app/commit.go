@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
 
-	"github.com/onceberg/onceberg/examples/app/internal/catalog"
+	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
 // maxRounds limits how often a commit starts over after losing to a concurrent writer.

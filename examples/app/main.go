@@ -2,8 +2,6 @@
 // docs/library/handlers.md explains it.
 package main
 
-//go:generate go run ../../cmd/gen
-
 import (
 	"context"
 	"database/sql"

@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
 
-	"github.com/onceberg/onceberg/examples/app/internal/catalog"
+	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
 type table struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
 
-	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
+	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
 func (s *server) updateTable(ctx context.Context, in catalog.UpdateTableInput) (*catalog.CommitTableResponse, error) {

@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
 
-	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
+	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
 // kind distinguishes tables from views. Clients recognise errors by these words.

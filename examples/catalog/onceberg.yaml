@@ -1,7 +1,7 @@
 # Configuration of the generator. "go tool gen" writes the code again.
 # All settings: go tool gen --help
 spec: ../../spec/rest-catalog-open-api.yaml
-out: internal/catalog
+out: ../internal/catalog
 package: catalog
 router: echo
 

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/client"
 	"github.com/onceberg/onceberg/client/clienttest"
 
-	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
+	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
 // TestLostResponse checks that a retry gets the response of the first attempt. If the handler ran

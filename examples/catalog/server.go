@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 	"github.com/onceberg/onceberg/store/sqlstore"
 
-	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
+	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
 type server struct {

@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 	"github.com/onceberg/onceberg/runtime"
 
-	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
+	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
 func newTestServer(t *testing.T, dsn string) *server {

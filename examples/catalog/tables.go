@@ -6,7 +6,7 @@ import (
 	"github.com/onceberg/onceberg/metadata"
 	"github.com/onceberg/onceberg/runtime"
 
-	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
+	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
 func (s *server) createTable(ctx context.Context, in catalog.CreateTableInput) (*catalog.LoadTableResult, error) {

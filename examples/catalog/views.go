@@ -5,7 +5,7 @@ import (
 
 	"github.com/onceberg/onceberg/metadata"
 
-	"github.com/onceberg/onceberg/examples/catalog/internal/catalog"
+	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
 func (s *server) createView(ctx context.Context, in catalog.CreateViewInput) (*catalog.LoadViewResult, error) {

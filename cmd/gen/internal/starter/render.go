@@ -67,7 +67,7 @@ func serverFile(name string, v values) ([]byte, error) {
 	if err != nil || path.Ext(name) != ".go" {
 		return text, err
 	}
-	source := strings.Replace(string(text), strconv.Quote(onceberg+"/examples/catalog/internal/catalog"), v.CatalogImport(), 1)
+	source := strings.Replace(string(text), strconv.Quote(onceberg+"/examples/internal/catalog"), v.CatalogImport(), 1)
 	if v.Router == "echo5" {
 		source = strings.Replace(source, `"github.com/labstack/echo/v4"`, `"github.com/labstack/echo/v5"`, 1)
 	}

@@ -47,6 +47,29 @@ func newModule(t *testing.T, source, path string) string {
 	return folder
 }
 
+// newStarterModule copies a release's examples/catalog into a module of its own.
+func newStarterModule(t *testing.T, baseline release) string {
+	t.Helper()
+	folder := newModule(t, filepath.Join(baseline.source, "examples/catalog"), "example.com/catalog")
+	// Releases after 0.9 keep the generated package in examples/internal.
+	shared := filepath.Join(baseline.source, "examples/internal")
+	if _, err := os.Stat(shared); err == nil {
+		check(t, os.CopyFS(filepath.Join(folder, "internal"), os.DirFS(shared)))
+	}
+	paths := strings.NewReplacer(
+		module+"/examples/catalog", "example.com/catalog",
+		module+"/examples/internal", "example.com/catalog/internal",
+		"out: ../internal", "out: internal")
+	files, err := filepath.Glob(filepath.Join(folder, "*.go"))
+	check(t, err)
+	configs, err := filepath.Glob(filepath.Join(folder, "*.yaml"))
+	check(t, err)
+	for _, file := range append(files, configs...) {
+		writeFile(t, file, paths.Replace(readFile(t, file)))
+	}
+	return folder
+}
+
 // TestTeamServer tests an application's server with the code that the baseline generates, and again after regeneration.
 func TestTeamServer(t *testing.T) {
 	t.Parallel()
@@ -87,12 +110,7 @@ func TestServerOfInit(t *testing.T) {
 }
 
 func testServerOfInit(t *testing.T, baseline release) {
-	folder := newModule(t, filepath.Join(baseline.source, "examples/catalog"), "example.com/catalog")
-	files, err := filepath.Glob(filepath.Join(folder, "*.go"))
-	check(t, err)
-	for _, file := range files {
-		writeFile(t, file, strings.ReplaceAll(readFile(t, file), module+"/examples/catalog", "example.com/catalog"))
-	}
+	folder := newStarterModule(t, baseline)
 	conform := func(t *testing.T) {
 		server := filepath.Join(t.TempDir(), "server")
 		run(t, folder, "go", "build", "-ldflags=-s", "-o", server, ".")

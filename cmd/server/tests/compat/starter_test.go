@@ -38,12 +38,7 @@ func TestUpgradeOfInit(t *testing.T) {
 			}
 		})
 	}
-	folder := newModule(t, filepath.Join(baseline.source, "examples/catalog"), "example.com/catalog")
-	files, err := filepath.Glob(filepath.Join(folder, "*.go"))
-	check(t, err)
-	for _, file := range files {
-		writeFile(t, file, strings.ReplaceAll(readFile(t, file), module+"/examples/catalog", "example.com/catalog"))
-	}
+	folder := newStarterModule(t, baseline)
 	use("released", filepath.Join(baseline.source, "examples/catalog"))
 
 	// The manual no longer has these steps, but a server that has followed them must keep working.
