@@ -19,7 +19,7 @@ import (
 func main() { os.Exit(run(os.Stdout)) }
 
 func run(out io.Writer) int {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT)
 	defer stop()
 	err := runDemo(ctx, out)
 	if ctx.Err() != nil {
