@@ -26,28 +26,27 @@ EVERYDAY := demo test lint fmt generate build install test-guard test-stores tes
 help:
 	@awk -v everyday='$(EVERYDAY)' -f scripts/help.awk $(MAKEFILE_LIST)
 	@echo
-	@echo "make help-all lists the other targets, and .ci/run --list the CI jobs."
+	@echo "Run make help-all for the remaining targets, or .ci/run --list for the CI jobs."
 
 .PHONY: help-all
 help-all:
 	@awk -v everyday='$(EVERYDAY)' -v all=1 -f scripts/help.awk $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: ## generate handlers, start a small server, lose a response, and replay it
+demo: ## generate handlers, start a small catalog, drop responses, and retry
 	@scripts/download -deps ./cmd/demo ./cmd/gen ./examples/catalog
-	@echo "Compile the demo (with most of the standard library, if the build cache is empty)"
+	@echo "Building the demo (the first run also compiles most of the standard library)"
 	@go run ./cmd/demo
 
 .PHONY: demo-server
-demo-server: ## the demo with the catalog server and iceberg-go; the first run compiles for minutes
+demo-server: ## run the demo with the catalog server and iceberg-go (slow to compile at first)
 	@scripts/download -deps ./cmd/server ./cmd/server/demo
 	@go run ./cmd/server/demo
 
 .PHONY: test
 test: ## test the generator, the guard, the README, and the stores on SQLite and PostgreSQL
-	@echo "These tests need PostgreSQL, curl and jq, and install them if they are missing."
-	@echo "On two cores they take about 4 minutes at first, and then about 2. Each package prints a line when it finishes."
-	@echo "They skip the slower tests, which .ci/run --all runs, and conformance cases that do not apply to a server."
+	@echo "Running the short tests. PostgreSQL, curl and jq will be installed if they are missing."
+	@echo "Slow tests (see .ci/run --all) and conformance cases that don't apply are skipped."
 	@scripts/deps quick
 	@scripts/download -deps -test ./...
 	@GOWORK=off scripts/download -C tools -deps gotest.tools/gotestsum
@@ -80,14 +79,14 @@ generate: ## regenerate the code in generated/ and examples/ from their specs
 	go generate ./generated ./examples/...
 
 .PHONY: check
-check: ## compare the generated code with spec/
+check: ## check that the generated code is up to date
 	go run ./cmd/gen check
 	go run ./cmd/gen check --config examples/orders/onceberg.yaml
 	go run ./cmd/gen check --config examples/catalog/onceberg.yaml
 	go run ./cmd/gen check --config examples/app/onceberg.yaml
 
 .PHONY: report
-report: ## list the operations, their idempotency keys, and the repairs
+report: ## list the spec's operations, their idempotency keys, and the repairs made to it
 	@go run ./cmd/gen report
 
 .PHONY: build
@@ -110,35 +109,35 @@ install-gen: ## install only gen
 install: ## install gen, conform, proxy and server into Go's bin directory
 	@scripts/download -deps ./cmd/gen ./cmd/conform ./cmd/proxy ./cmd/server
 	@scripts/check-install-folder ./cmd/gen ./cmd/conform ./cmd/proxy ./cmd/server
-	@echo "Compile gen, conform and proxy"
+	@echo "Building gen, conform and proxy"
 	@$(INSTALL_FROM_CLONE) ./cmd/gen ./cmd/conform ./cmd/proxy
-	@echo "Compile server; the first time takes minutes"
+	@echo "Building server (slow the first time)"
 	@go install -ldflags=-s ./cmd/server
 	@folder=$$(dirname "$$(go list -f '{{.Target}}' ./cmd/gen)"); echo "Installed gen, conform, proxy and server in $$folder"; \
 	[[ :$$PATH: == *:"$$folder":* ]] || echo "Add this directory to your PATH: export PATH=\"$$folder:\$$PATH\""
 
 .PHONY: dist
-dist: ## build dist/: archives of all binaries for Linux and macOS, with checksums
+dist: ## build Linux and macOS release archives and their checksums in dist/
 	scripts/dist '$(VERSION)'
 
 .PHONY: pin
-pin: ## on main: pin cmd/server's library dependency to the last commit
+pin: ## pin cmd/server's library dependency to HEAD (run on main)
 	@scripts/library-version pin
 
 RELEASES ?= all
 
 .PHONY: compat
-compat: deps $(if $(filter earlier,$(RELEASES)),,compat-generated) ## test that programs and databases of RELEASES (all, latest or earlier) still work
+compat: deps $(if $(filter earlier,$(RELEASES)),,compat-generated) ## test compatibility with past RELEASES (all, latest or earlier)
 	@[ $(RELEASES) = latest ] || scripts/deps minio
 	go test -vet=off -tags compat -count=1 -timeout 1h ./cmd/server/tests/compat -releases $(RELEASES)
 
 .PHONY: compat-generated
-compat-generated: ## compare the Go API that the latest release and this checkout generate, or the commits OLD and NEW
+compat-generated: ## compare the generated Go API with the latest release's, or between commits OLD and NEW
 	ONCEBERG_SPEC_DIR='$(abspath $(ONCEBERG_SPEC_DIR))' go test -vet=off -tags compat -count=1 -timeout 1h \
 		./cmd/server/tests/compat/generatedapi $(TESTFLAGS) $(if $(OLD),-old $(OLD)) $(if $(NEW),-new $(NEW))
 
 .PHONY: weight
-weight: build ## count modules, binary sizes and lines; WEIGHT=build also measures builds
+weight: build ## report module counts, binary sizes and lines of code; WEIGHT=build adds build times
 	@scripts/weight $(WEIGHT)
 
 .PHONY: vet
@@ -163,7 +162,7 @@ lint: ## check formatting and run the linters
 BENCH := go test -run '^$$' -timeout 1h -bench
 
 .PHONY: bench
-bench: deps ## measure all figures in docs/server/performance.md, on Linux; needs Maven and Java 17; 25 minutes
+bench: deps ## run the benchmarks in docs/server/performance.md (slow; needs Linux, Maven and Java 17)
 	@scripts/deps interop && scripts/deps minio
 	$(BENCH) 'Streaming|SlowLink' -benchtime 9x ./cmd/server/tests/bench
 	$(BENCH) 'Commits|HotTable' -benchtime 5x ./cmd/server/tests/bench
@@ -176,20 +175,20 @@ bench: deps ## measure all figures in docs/server/performance.md, on Linux; need
 
 .PHONY: bench-handlers
 bench-handlers: export GOWORK = off
-bench-handlers: ## compare the generated handlers with those of oapi-codegen and ogen
+bench-handlers: ## benchmark the generated handlers against oapi-codegen and ogen
 	cd tests/speed && go generate . && go test -bench . -cpu 1 -benchtime 30x
 
 INTEROP_PACKAGES ?= ./internal/testkit/interop ./cmd/gen/interop ./cmd/proxy/interop ./cmd/server/tests/interop
 
 .PHONY: interop
-interop: ## test with Spark, DuckDB, and the Java, Python and Go clients; takes minutes
+interop: ## test with Spark, DuckDB, and the Java, Python and Go clients (slow)
 	@scripts/deps interop
 	@scripts/deps minio
 	go test -vet=off -tags interop -v -count=1 -timeout 60m -p 1 $(INTEROP_PACKAGES) -run '$(INTEROP)' $(TESTFLAGS)
 
 .PHONY: production
 production: export TMPDIR ?= $(shell scripts/tmpdir)
-production: ## four engines with latency, expiring tokens and restarts; PROGRAMS is a directory with other server and proxy binaries
+production: ## test four engines under latency, token expiry and restarts; PROGRAMS=DIR uses the server and proxy in DIR
 	@scripts/deps interop
 	@scripts/deps minio
 	go test -vet=off -tags interop -v -count=1 -timeout 1h ./cmd/gen/interop -run TestProduction $(TESTFLAGS) -programs '$(abspath $(PROGRAMS))'
@@ -199,19 +198,19 @@ TABLES    ?= 30
 SEED      ?= 1
 
 .PHONY: differential
-differential: ## compare SEQUENCES (500) of random updates and scans of TABLES (30) with Java and PyIceberg
+differential: ## compare random update SEQUENCES (500) and scans of TABLES (30) against Java and PyIceberg
 	@scripts/deps interop
 	go test -vet=off -tags interop -v -count=1 -timeout 6h ./cmd/server/tests/differential -seed $(SEED) -sequences $(SEQUENCES) -tables $(TABLES)
 
 CHAOS ?= 20s
 
 .PHONY: chaos
-chaos: deps ## test while servers, network and database fail for CHAOS (20s) in each mode
+chaos: deps ## inject server, network and database failures for CHAOS (20s) per mode
 	@scripts/deps minio
 	CHAOS=$(CHAOS) go test -vet=off -v -count=1 -timeout 6h ./cmd/server/tests/chaos
 
 .PHONY: oceanbase
-oceanbase: deps ## the store's suite and both conformance suites on one node of OceanBase's engine; needs Linux and pip
+oceanbase: deps ## run the store and conformance suites on single-node OceanBase (needs Linux and pip)
 	@scripts/download -deps -test ./store/bunstore ./cmd/server ./cmd/server/tests/deployments
 	scripts/oceanbase go test -v -p 1 -parallel 2 -count=1 -timeout 2h ./store/bunstore ./cmd/server/tests/deployments \
 		-run '^Test(Store|Transactional)$$/mysql|^TestDeployments$$/^mysql,_transactional$$|^TestCatalog$$/mysql'
@@ -220,12 +219,12 @@ CONFORM_PACKAGES ?= ./cmd/server/tests/faulty ./cmd/server/tests/deployments
 
 .PHONY: conform
 conform: export TMPDIR ?= $(shell scripts/tmpdir)
-conform: deps ## run both conformance suites against the catalog server, and against faulty servers
+conform: deps ## run both conformance suites against the catalog server and faulty servers
 	@scripts/deps gateway
 	go test -vet=off -v -count=1 -timeout 1h $(CONFORM_PACKAGES) $(TESTFLAGS)
 
 .PHONY: conform-java
-conform-java: ## the conformance suite against Apache's RESTCatalogServer; needs Maven and Java 17
+conform-java: ## run the conformance suite against Apache's RESTCatalogServer (needs Maven and Java 17)
 	go test -tags interop -v -count=1 -timeout 1h ./conformance/interop
 
 .PHONY: fuzz
@@ -243,6 +242,6 @@ tidy: ## run go mod tidy in every module
 	cd tests/gorm && go mod tidy
 	cd tests/speed && GOFLAGS=-mod=mod go generate . && go mod tidy
 	cd cmd/server && trap 'go mod edit -dropreplace $(MODULE)' EXIT && go mod edit -replace $(MODULE)=../.. && go mod tidy
-	@echo "Commit the changes. On main, run make pin: it restores the library's checksums in cmd/server/go.sum"
+	@echo "Commit the changes, then run make pin on main to restore the library's checksums in cmd/server/go.sum."
 
 include scripts/aliases.mk

@@ -50,7 +50,7 @@ func buildServer(ctx context.Context, out io.Writer, dir string) (binary string,
 		name   string
 		action func() (string, error)
 	}{
-		{"Compile the generator", func() (string, error) {
+		{"Building the generator", func() (string, error) {
 			// Concurrent go commands would each compile the packages that both need.
 			if err := b.compile(ctx, shared); err != nil {
 				return "", err
@@ -59,16 +59,16 @@ func buildServer(ctx context.Context, out io.Writer, dir string) (binary string,
 			background.Go(func() { _ = b.compile(ctx, serverOnly) })
 			return b.build(ctx, gen, generatorPackage)
 		}},
-		{"Compare generated/ with the spec", func() (string, error) {
+		{"Checking generated/ against the spec", func() (string, error) {
 			return b.run(ctx, gen, "check")
 		}},
-		{"Generate the handlers of examples/catalog", func() (string, error) {
+		{"Generating handlers for examples/catalog", func() (string, error) {
 			config := filepath.Join(b.root, serverPackage, "onceberg.yaml")
 			result, err := b.run(ctx, gen, "--config", config, "--spec", spec, "--out", generated)
 			result, _, _ = strings.Cut(result, ";") // the rest names the temporary directory
 			return result, err
 		}},
-		{"Compile the server in examples/catalog", func() (string, error) {
+		{"Building the examples/catalog server", func() (string, error) {
 			overlay, err := writeOverlay(generated, filepath.Join(b.root, "examples", "internal", "catalog"))
 			if err != nil {
 				return "", err

@@ -22,24 +22,24 @@ func demonstrateRetries(ctx context.Context, out io.Writer, url string) error {
 	if _, err := send(ctx, http.MethodPost, url+"/v1/namespaces", "", `{"namespace": ["demo"]}`); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "\nCreate a table without an idempotency key, lose the response, and send the request again:")
+	fmt.Fprintln(out, "\nCreate a table without an idempotency key, drop the response, and retry:")
 	if err := sendTwice(ctx, out, url, tablesPath, "", newTable("without_key"), result{http.StatusConflict, false}); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "The client gets an error, although its own request has created the table.")
+	fmt.Fprintln(out, "The retry fails, even though the first attempt created the table.")
 
-	fmt.Fprintln(out, "\nThe same with a key:")
+	fmt.Fprintln(out, "\nNow do the same with a key:")
 	if err := sendTwice(ctx, out, url, tablesPath, newKey(), newTable("with_key"), result{http.StatusOK, true}); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "The client gets the stored response.")
+	fmt.Fprintln(out, "The retry succeeds, because the server replays its stored response.")
 
-	fmt.Fprintln(out, "\nCommit a snapshot with a key. Spark retries after a broken connection only if the catalog supports keys:")
+	fmt.Fprintln(out, "\nCommit a snapshot with a key. Spark retries a broken connection only if the catalog supports keys:")
 	if err := commitTwice(ctx, out, url, "with_key", newKey()); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "\nRepeat a commit without a key, as DuckDB does. After a 409, it would delete files that the table uses.")
-	fmt.Fprintln(out, "This server recognises the snapshot instead:")
+	fmt.Fprintln(out, "\nRetry a commit without a key, as DuckDB does. A 409 would make DuckDB delete live files,")
+	fmt.Fprintln(out, "so the server recognizes the snapshot and reports success:")
 	return commitTwice(ctx, out, url, "without_key", "")
 }
 
@@ -74,7 +74,7 @@ func sendTwice(ctx context.Context, out io.Writer, url, path, key, body string, 
 		fmt.Fprintf(out, "  Idempotency-Key: %s\n", key)
 	}
 	if first, err := send(ctx, http.MethodPost, proxy.URL+path, key, body); err == nil || first.status != 0 {
-		return fmt.Errorf("the proxy did not lose the response: status %d", first.status)
+		return fmt.Errorf("the proxy did not drop the response: got status %d", first.status)
 	}
 	fmt.Fprintln(out, "  attempt 1: no response")
 	retry, err := send(ctx, http.MethodPost, proxy.URL+path, key, body)
@@ -87,7 +87,7 @@ func sendTwice(ctx context.Context, out io.Writer, url, path, key, body string, 
 	}
 	fmt.Fprintln(out)
 	if got := (result{retry.status, retry.replayed}); got != want {
-		return fmt.Errorf("the result is %+v, not %+v", got, want)
+		return fmt.Errorf("the retry returned %+v, want %+v", got, want)
 	}
 	return nil
 }
@@ -114,9 +114,9 @@ func commitTwice(ctx context.Context, out io.Writer, url, name, key string) erro
 		return err
 	}
 	if len(table.Metadata.Snapshots) != 1 {
-		return fmt.Errorf("the table has %d snapshots, not 1", len(table.Metadata.Snapshots))
+		return fmt.Errorf("the table has %d snapshots, want 1", len(table.Metadata.Snapshots))
 	}
-	fmt.Fprintln(out, "The table has 1 snapshot. The commit was applied once.")
+	fmt.Fprintln(out, "The table has 1 snapshot, so the commit was applied exactly once.")
 	return nil
 }
 

@@ -23,8 +23,8 @@ func TestDemo(t *testing.T) {
 		"generated is up to date",
 		"18 idempotent",
 		"attempt 1: no response\n  attempt 2: 409, AlreadyExistsException",
-		"attempt 1: no response\n  attempt 2: 200, Idempotency-Replayed: true\nThe table has 1 snapshot.",
-		"attempt 1: no response\n  attempt 2: 200\nThe table has 1 snapshot.",
+		"attempt 1: no response\n  attempt 2: 200, Idempotency-Replayed: true\nThe table has 1 snapshot,",
+		"attempt 1: no response\n  attempt 2: 200\nThe table has 1 snapshot,",
 	} {
 		if !strings.Contains(out.String(), part) {
 			t.Errorf("the output lacks %q", part)
@@ -80,10 +80,10 @@ func TestDemonstrateRetriesFindsFaults(t *testing.T) {
 		want         string
 	}{
 		{"none", 200, "true", 200, 1, ""},
-		{"keys are ignored", 409, "", 200, 1, "the result is {status:409 replayed:false}"},
-		{"replays are not marked", 200, "", 200, 1, "the result is {status:200 replayed:false}"},
+		{"keys are ignored", 409, "", 200, 1, "the retry returned {status:409 replayed:false}"},
+		{"replays are not marked", 200, "", 200, 1, "the retry returned {status:200 replayed:false}"},
 		{"commits are applied twice", 200, "true", 200, 2, "the table has 2 snapshots"},
-		{"repeated commits are refused", 200, "true", 409, 1, "the result is {status:409 replayed:false}"},
+		{"repeated commits are refused", 200, "true", 409, 1, "the retry returned {status:409 replayed:false}"},
 	} {
 		t.Run(c.fault, func(t *testing.T) {
 			t.Parallel()

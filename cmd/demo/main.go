@@ -48,7 +48,7 @@ func runDemo(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	defer func() { _ = stop() }() // if the demo fails
-	fmt.Fprintf(out, "The server listens on %s, with its data in SQLite\n", url)
+	fmt.Fprintf(out, "Server listening on %s, backed by SQLite\n", url)
 	if err := demonstrateRetries(ctx, out, url); err != nil {
 		return err
 	}

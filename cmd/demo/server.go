@@ -20,7 +20,7 @@ func startServer(ctx context.Context, binary, folder string) (url string, stop f
 	}
 	stop = func() error {
 		if err := errors.Join(server.Stop(syscall.SIGINT), server.Err()); err != nil {
-			return fmt.Errorf("the server: %w\n%s", err, &server.Log)
+			return fmt.Errorf("stop the server: %w\n%s", err, &server.Log)
 		}
 		return nil
 	}

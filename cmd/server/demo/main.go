@@ -54,15 +54,15 @@ func run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	defer os.RemoveAll(folder)
-	fmt.Fprintln(out, "Compile the catalog server")
+	fmt.Fprintln(out, "Building the catalog server")
 	url, stop, err := startServer(ctx, folder)
 	if err != nil {
 		return err
 	}
 	defer stop()
-	fmt.Fprintf(out, "The server listens on %s. Its database is SQLite.\n", url)
+	fmt.Fprintf(out, "Server listening on %s, backed by SQLite\n", url)
 
-	fmt.Fprintln(out, "\nAppend 3 rows with iceberg-go and an idempotency key, and lose the response:")
+	fmt.Fprintln(out, "\nAppend 3 rows with iceberg-go and an idempotency key, and drop the response:")
 	replayed := false
 	network := &http.Transport{DisableKeepAlives: true} // net/http may retry on a connection that it used before
 	withKeys, err := client.NewTransport(client.Options{
@@ -82,9 +82,9 @@ func run(ctx context.Context, out io.Writer) error {
 		return err
 	}
 	if !replayed {
-		return errors.New("the response to the second attempt is not a replay")
+		return errors.New("the server did not replay its response to the retry")
 	}
-	fmt.Fprintln(out, "\nThe same without a key:")
+	fmt.Fprintln(out, "\nNow do the same without a key:")
 	return appendWithLostResponse(ctx, out, url, "without_keys", network, 6)
 }
 
@@ -94,7 +94,7 @@ func startServer(ctx context.Context, folder string) (url string, stop func(), e
 	// Unlike "go build", "go run" keeps the linked program in the build cache. With -exec, cp copies it and nothing runs it.
 	build := exec.CommandContext(ctx, "go", "run", "-exec", "cp", "github.com/onceberg/onceberg/cmd/server", binary)
 	if output, err := build.CombinedOutput(); err != nil {
-		return "", nil, fmt.Errorf("compile the server: %w\n%s", err, output)
+		return "", nil, fmt.Errorf("build the server: %w\n%s", err, output)
 	}
 	cmd := exec.CommandContext(ctx, binary, "--listen", "127.0.0.1:0", "--data-folder", filepath.Join(folder, "data"),
 		"--idempotency.enabled", "--log.level", "error")
@@ -145,7 +145,7 @@ func appendWithLostResponse(ctx context.Context, out io.Writer, url, name string
 	}
 	err = appendToTable(ctx, catalog, id)
 	if err != nil {
-		fmt.Fprintf(out, "  The append failed: %v\n  Append the rows again.\n", err)
+		fmt.Fprintf(out, "  The append failed: %v\n  Appending the rows again.\n", err)
 		err = appendToTable(ctx, catalog, id)
 	}
 	if err != nil {
@@ -162,7 +162,7 @@ func appendWithLostResponse(ctx context.Context, out io.Writer, url, name string
 	defer data.Release()
 	fmt.Fprintf(out, "  The table has %d rows.\n", data.NumRows())
 	if data.NumRows() != wantRows {
-		return fmt.Errorf("the table %s has %d rows, want %d", name, data.NumRows(), wantRows)
+		return fmt.Errorf("table %s has %d rows, want %d", name, data.NumRows(), wantRows)
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ func TestDemo(t *testing.T) {
 		": status 0, replayed: false\n  attempt 2, key ",
 		": status 200, replayed: true\n  The table has 3 rows.\n",
 		"The append failed: ",
-		"Append the rows again.\n  The table has 6 rows.\n",
+		"Appending the rows again.\n  The table has 6 rows.\n",
 	} {
 		if !strings.Contains(out.String(), part) {
 			t.Errorf("the output lacks %q", part)
