@@ -7,10 +7,10 @@ SHELL := /bin/bash
 LINT = "$$("$(CURDIR)/scripts/tool" tools github.com/golangci/golangci-lint/v2/cmd/golangci-lint)"
 # If .golangci.yml enabled the formatters, "golangci-lint run" would format each file a second time.
 FORMAT = $(LINT) fmt --enable gofumpt,goimports
-# Property tests get the same inputs in each run. For new ones, add RAPID_SEED=0 GOFLAGS=-count=1.
+# Property tests use a fixed seed. For fresh inputs, add RAPID_SEED=0 GOFLAGS=-count=1.
 export RAPID_SEED ?= 1
 # Tests have small heaps, so by default they spend a quarter of their time collecting garbage.
-# The targets that measure memory or speed are not in this list.
+# Targets that measure memory or speed keep the default.
 corpus conform compat compat-generated interop production differential: export GOGC ?= 400
 FUZZTIME ?= 10s
 FUZZ    ?= .
@@ -19,7 +19,7 @@ INTEROP ?= .
 TESTFLAGS ?=
 MODULE := github.com/onceberg/onceberg
 
-# make help lists these targets, which a contributor needs. make help-all lists the others too.
+# The targets that "make help" lists, in order. "make help-all" adds the rest.
 EVERYDAY := demo test lint fmt generate build install test-guard test-stores test-server conform compat
 
 .PHONY: help

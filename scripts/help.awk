@@ -1,5 +1,5 @@
-# Prints the targets of a Makefile with their ## comments. It prints those in the variable everyday, in that order.
-# If the variable all is set, the other targets follow.
+# Prints the Makefile targets named in the variable "everyday", in that order, with their ##
+# comments. If the variable "all" is set, the remaining targets follow.
 function show(target) {
   printf "make %-17s %s\n", target, comments[target]
   delete comments[target]

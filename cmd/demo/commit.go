@@ -17,7 +17,7 @@ import (
 
 const tablesPath = "/v1/namespaces/demo/tables"
 
-// demonstrateRetries sends requests with and without a key, and loses the first response to each.
+// demonstrateRetries sends requests with and without a key, dropping the first response to each.
 func demonstrateRetries(ctx context.Context, out io.Writer, url string) error {
 	if _, err := send(ctx, http.MethodPost, url+"/v1/namespaces", "", `{"namespace": ["demo"]}`); err != nil {
 		return err
@@ -52,11 +52,11 @@ func newTable(name string) string {
 // result describes the response to a retry.
 type result struct {
 	status   int
-	replayed bool // it is the stored response
+	replayed bool // the server replayed a stored response
 }
 
-// sendTwice sends a request through a proxy that drops the response, and then sends it again. It
-// returns an error if the second response differs from want.
+// sendTwice sends a request through a proxy that drops the first response, then retries it. It
+// returns an error if the retry's result differs from want.
 func sendTwice(ctx context.Context, out io.Writer, url, path, key, body string, want result) error {
 	var attempts atomic.Int32
 	proxy, err := clienttest.NewProxy(url, func(*http.Request) clienttest.Fault {
@@ -92,14 +92,14 @@ func sendTwice(ctx context.Context, out io.Writer, url, path, key, body string, 
 	return nil
 }
 
-// commitTwice commits the first snapshot of a table with sendTwice, and checks that it was applied once.
+// commitTwice commits a table's first snapshot with sendTwice and checks that it was applied once.
 func commitTwice(ctx context.Context, out io.Writer, url, name, key string) error {
 	path := tablesPath + "/" + name
 	table, err := send(ctx, http.MethodGet, url+path, "", "")
 	if err != nil {
 		return err
 	}
-	// The catalog does not read the manifest list, so the demo does not write it.
+	// The catalog never reads the manifest list, so the file doesn't need to exist.
 	body := fmt.Sprintf(`{
 		"requirements": [{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": null}],
 		"updates": [
@@ -120,7 +120,7 @@ func commitTwice(ctx context.Context, out io.Writer, url, name, key string) erro
 	return nil
 }
 
-// response is a response of the catalog.
+// response holds the parts of a catalog response that the demo checks.
 type response struct {
 	status   int
 	replayed bool
@@ -132,7 +132,7 @@ type response struct {
 	Error struct{ Type, Message string }
 }
 
-// send sends a request and decodes the response. It returns an error if the response describes one.
+// send sends a request and decodes the response. An Iceberg error body is returned as an error.
 func send(ctx context.Context, method, url, key, body string) (response, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
@@ -142,7 +142,7 @@ func send(ctx context.Context, method, url, key, body string) (response, error) 
 	if key != "" {
 		request.Header.Set("Idempotency-Key", key)
 	}
-	// On a reused connection, net/http can retry a request itself.
+	// Don't reuse connections, or net/http may retry the request on its own.
 	request.Close = true
 	got, err := http.DefaultClient.Do(request)
 	if err != nil {

@@ -39,7 +39,7 @@ func TestDemo(t *testing.T) {
 	}
 }
 
-// checkReadme checks that the demo's output has the lines that the README shows, in the same order.
+// checkReadme checks that the demo's output contains the README's excerpt, in order.
 func checkReadme(t *testing.T, output string) {
 	t.Helper()
 	readme, err := os.ReadFile("../../README.md")
@@ -68,7 +68,7 @@ func TestDemoFails(t *testing.T) {
 	}
 }
 
-// TestDemonstrateRetriesFindsFaults runs demonstrateRetries with servers that have a fault.
+// TestDemonstrateRetriesFindsFaults checks that the demo fails against misbehaving servers.
 func TestDemonstrateRetriesFindsFaults(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {

@@ -1,8 +1,8 @@
-// Command demo shows why commits need idempotency keys. It generates the handlers from
-// Iceberg's spec, and starts the server in examples/catalog. Then it creates tables and commits
-// to them, with and without a key, and loses the first response to each request.
+// Command demo shows why commits need idempotency keys. It generates handlers from the Iceberg spec
+// and starts the server in examples/catalog. It then creates tables and commits to them, with and
+// without a key, dropping the first response to each request; see demonstrateRetries.
 //
-// Run it in a checkout. The exit status is 1 if a step does not have the expected result.
+// Run it from a checkout. It exits with status 1 if any step has an unexpected result.
 package main
 
 import (
@@ -47,7 +47,7 @@ func runDemo(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = stop() }() // if the demo fails
+	defer func() { _ = stop() }() // in case the demo fails
 	fmt.Fprintf(out, "Server listening on %s, backed by SQLite\n", url)
 	if err := demonstrateRetries(ctx, out, url); err != nil {
 		return err
@@ -55,7 +55,7 @@ func runDemo(ctx context.Context, out io.Writer) error {
 	return stop()
 }
 
-// runStep runs a slow action and prints its name, its duration and its result.
+// runStep runs a slow action and prints its name, duration and result.
 func runStep(out io.Writer, name string, action func() (string, error)) error {
 	fmt.Fprintf(out, "%s ... ", name)
 	started := time.Now()

@@ -11,8 +11,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// startServer runs the server on a free port, and returns its URL and a function that stops
-// it.
+// startServer starts the server on a free port and returns its URL and a function that stops it.
 func startServer(ctx context.Context, binary, folder string) (url string, stop func() error, err error) {
 	server, err := testproc.Start(exec.Command(binary, "-listen", "127.0.0.1:0", "-folder", filepath.Join(folder, "data")))
 	if err != nil {

@@ -1,13 +1,12 @@
-// Command demo shows why a catalog needs idempotency keys. It starts the catalog server with a
-// new SQLite database. Then iceberg-go appends three rows to a table, and the network loses the
-// response to the commit:
+// Command demo shows why a catalog needs idempotency keys. It starts the catalog server on a fresh
+// SQLite database, appends three rows to a table with iceberg-go, and drops the commit's response:
 //
-//   - With client.Transport, iceberg-go sends a key with the commit. The transport retries the
-//     commit with this key, and the server returns the stored response.
-//   - Without a key, the append fails, but the rows are in the table. The demo appends them again,
-//     as a restarted job does, and the table has them twice.
+//   - With client.Transport, the commit carries a key. The transport retries with the same key, and
+//     the server replays the stored response.
+//   - Without a key, the append fails even though the rows were committed. The demo appends them
+//     again, as a restarted job would, which duplicates them.
 //
-// The exit status is 1 if a result is wrong. Run the demo in this module.
+// Run it from this module. It exits with status 1 if any step has an unexpected result.
 package main
 
 import (
@@ -64,7 +63,7 @@ func run(ctx context.Context, out io.Writer) error {
 
 	fmt.Fprintln(out, "\nAppend 3 rows with iceberg-go and an idempotency key, and drop the response:")
 	replayed := false
-	network := &http.Transport{DisableKeepAlives: true} // net/http may retry on a connection that it used before
+	network := &http.Transport{DisableKeepAlives: true} // net/http may retry on reused connections
 	withKeys, err := client.NewTransport(client.Options{
 		Operations: generated.Operations,
 		Base:       network,
@@ -88,10 +87,11 @@ func run(ctx context.Context, out io.Writer) error {
 	return appendWithLostResponse(ctx, out, url, "without_keys", network, 6)
 }
 
-// startServer compiles the catalog server and starts it with all its data in folder.
+// startServer builds and starts the catalog server, keeping its files in the given directory.
 func startServer(ctx context.Context, folder string) (url string, stop func(), err error) {
 	binary := filepath.Join(folder, "server")
-	// Unlike "go build", "go run" keeps the linked program in the build cache. With -exec, cp copies it and nothing runs it.
+	// Unlike "go build", "go run" keeps the linked binary in the build cache. With -exec cp, it
+	// copies the binary instead of running it.
 	build := exec.CommandContext(ctx, "go", "run", "-exec", "cp", "github.com/onceberg/onceberg/cmd/server", binary)
 	if output, err := build.CombinedOutput(); err != nil {
 		return "", nil, fmt.Errorf("build the server: %w\n%s", err, output)
@@ -103,7 +103,7 @@ func startServer(ctx context.Context, folder string) (url string, stop func(), e
 	if err != nil {
 		return "", nil, err
 	}
-	stop = func() { _ = server.Kill() } // a server that has ended has printed the reason
+	stop = func() { _ = server.Kill() } // if it already exited, it printed why
 	if url, err = server.WaitForURL(ctx); err != nil {
 		stop()
 		return "", nil, err
@@ -116,9 +116,9 @@ var (
 	rows   = `[{"id": 1}, {"id": 2}, {"id": 3}]`
 )
 
-// appendWithLostResponse creates a table and appends the rows through a proxy that loses the response to the
-// first commit. If the append fails, it appends the rows again. It returns an error if the table
-// then does not have wantRows rows.
+// appendWithLostResponse creates a table and appends the rows through a proxy that drops the first
+// commit's response, appending again if that fails. It returns an error unless the table ends up
+// with wantRows rows.
 func appendWithLostResponse(ctx context.Context, out io.Writer, url, name string, transport http.RoundTripper, wantRows int64) error {
 	var commits atomic.Int32
 	proxy, err := clienttest.NewProxy(url, func(r *http.Request) clienttest.Fault {
