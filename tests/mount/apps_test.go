@@ -6,6 +6,8 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"path"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +18,7 @@ import (
 
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/echov4"
 	"github.com/onceberg/onceberg/runtime/echov5"
 	"github.com/onceberg/onceberg/store/memory"
@@ -198,6 +201,14 @@ func build5(a app, base string) http.Handler {
 		e.HTTPErrorHandler = handleError
 	}
 	return e
+}
+
+// fewRoutes keeps only the routes for the config, one namespace and one table. Tests that start
+// hundreds of servers would otherwise spend most of their time adding routes that they never call.
+func fewRoutes(routes []codec.Route) []codec.Route {
+	return slices.DeleteFunc(routes, func(route codec.Route) bool {
+		return !slices.Contains([]string{"config", "{namespace}", "{table}"}, path.Base(route.Path))
+	})
 }
 
 // newGuard returns a guard with its log.

@@ -73,12 +73,13 @@ func TestErrorsOfMiddlewaresHaveIcebergsForm(t *testing.T) {
 				if habits&8 > 0 {
 					a.guard = guard
 				}
+				h := v.build(a, v.base)
 				for _, request := range []string{"GET /v1/namespaces", "DELETE /v1/p/namespaces/n/tables/t", "GET /v1/namespaces/n/unknown/x"} {
 					want := test.want
 					if strings.HasSuffix(request, "/x") && strings.HasPrefix(want, "404") {
 						want = "400 BadRequestException: No route for request: GET " + v.base + "/v1/namespaces/n/unknown/x"
 					}
-					if got := icebergError(v.send(v.build(a, v.base), request, "Accept-Encoding", "gzip")); got != want {
+					if got := icebergError(v.send(h, request, "Accept-Encoding", "gzip")); got != want {
 						t.Errorf("habits %04b, %s:\n got %s\nwant %s", habits, request, got, want)
 					}
 				}

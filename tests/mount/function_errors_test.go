@@ -72,9 +72,9 @@ func (a *team) routes() []codec.Route {
 		},
 	}
 	if a.hasOldCode {
-		return codec.Routes(api, generated.Operations, nil, a.guard) //nolint:staticcheck // the code of early releases calls it
+		return fewRoutes(codec.Routes(api, generated.Operations, nil, a.guard)) //nolint:staticcheck // the code of early releases calls it
 	}
-	return generated.Routes(api, a.guard)
+	return fewRoutes(generated.Routes(api, a.guard))
 }
 
 func (a *team) handle(w http.ResponseWriter, r *http.Request, err error, usual func(error)) {

@@ -41,7 +41,9 @@ func TestOwnRoutesBehaveAsWithoutUs(t *testing.T) {
 // entryPoint adds the library to a router, and returns the server's handler.
 type entryPoint[R http.Handler] func(router R, g *runtime.Guard) http.Handler
 
-func catalogRoutes(g *runtime.Guard) []codec.Route { return generated.Routes(generated.API{}, g) }
+func catalogRoutes(g *runtime.Guard) []codec.Route {
+	return fewRoutes(generated.Routes(generated.API{}, g))
+}
 
 var entryPoints4 = map[string]entryPoint[*echo4.Echo]{
 	"Mount": func(e *echo4.Echo, g *runtime.Guard) http.Handler {
