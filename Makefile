@@ -50,7 +50,7 @@ test: ## test the generator, the guard, the README, and the stores on SQLite and
 	@scripts/deps quick
 	@scripts/download -deps -test ./...
 	@GOWORK=off scripts/download -C tools -deps gotest.tools/gotestsum
-	@scripts/test-group library -short $(TESTFLAGS)
+	@scripts/test-group quick -short $(TESTFLAGS)
 
 .PHONY: test-guard
 test-guard: deps ## test the guard and a subset of the fault matrix, with the race detector
@@ -93,7 +93,8 @@ report: ## list the spec's operations, their idempotency keys, and the repairs m
 build: ## build bin/gen, bin/server, bin/conform and bin/proxy
 	@mkdir -p bin
 	go build -ldflags=-s -o bin/ ./cmd/gen ./cmd/server ./cmd/conform ./cmd/proxy
-	go build ./... ./cmd/server/...
+	@# Compile the other packages too. Unlike go build, this doesn't link each command again.
+	go list -export ./... ./cmd/server/... >/dev/null
 
 # gen needs the path of this clone, which -trimpath would hide.
 INSTALL_FROM_CLONE = go install -ldflags "-s -X '$(MODULE)/internal/version.checkout=$$PWD'"

@@ -10,7 +10,13 @@ import (
 // test's package without the detector.
 func SkipWithRaceDetector(tb testing.TB, reason string) {
 	tb.Helper()
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+	if HasRaceDetector() {
 		tb.Skip("runs only without the race detector: " + reason)
 	}
+}
+
+// HasRaceDetector reports whether the binary was built with the race detector.
+func HasRaceDetector() bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 }

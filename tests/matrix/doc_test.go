@@ -46,6 +46,7 @@
 // # Selections
 //
 //	go test ./tests/matrix -v -short         # the selection of make test, with counts
+//	go test ./tests/matrix -v -scale 0.2     # the selection of the core job
 //	go test ./tests/matrix -v                # the default selection
 //	go test ./tests/matrix -v -scale 10      # ten times as many cells
 //	go test ./tests/matrix -v -all -timeout 8h
@@ -65,8 +66,8 @@
 //   - distance: the authentication takes 300 ms, and each load 1.5 s; see distance_test.go.
 //   - quiet: at that distance, the client disconnects, and the middlewares then write no response.
 //
-// The flag -short runs a fifth of the default selection, with every value of every axis in each set-up that allows it.
-// With the race detector, a fiftieth runs.
+// The core job runs a fifth of the default selection, which has every value of every axis in each
+// setup that allows it, and -short runs a sample of that. With the race detector, a fiftieth runs.
 //
 // limits_test.go lists the kinds of cells that no response can save, each with its reason. The flag -v counts them.
 // Each limit names a witness, a cell that only this limit excuses, and every selection checks all

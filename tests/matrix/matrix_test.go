@@ -74,6 +74,9 @@ func TestMatrix(t *testing.T) {
 	}
 	var rows []row
 	rows, counts.total = selectRows(pattern, selectedShare())
+	if testing.Short() && !*runAll && *onlyCells == "" {
+		rows = sampleRows(rows)
+	}
 	checkWitnesses(t)
 	t.Cleanup(func() {
 		counts.report(t)

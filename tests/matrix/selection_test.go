@@ -3,10 +3,11 @@ package matrix
 import (
 	"math/rand/v2"
 	"regexp"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/onceberg/onceberg/internal/testkit"
 )
 
 // row is an entry point with a set-up on a backend, with its selected scenarios.
@@ -82,18 +83,22 @@ func (f family) runsWhenReduced(s *setup) bool {
 // raceShare reduces the selection for the race detector, with which a cell takes many times as long.
 const raceShare = 0.02
 
-func hasRaceDetector() bool {
-	info, ok := debug.ReadBuildInfo()
-	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
-}
-
-// shortShare reduces the selection for the flag -short.
+// shortShare is the selection that -short samples. The core job runs all of it, with -scale.
 const shortShare = 0.2
+
+// sampleRows returns every eleventh row. A smaller share would save little, because most of the
+// time then goes into starting each row's servers.
+func sampleRows(rows []row) (sample []row) {
+	for i := 0; i < len(rows); i += 11 {
+		sample = append(sample, rows[i])
+	}
+	return sample
+}
 
 // selectedShare returns the size of the selection, as a multiple of the default.
 func selectedShare() float64 {
 	switch {
-	case hasRaceDetector():
+	case testkit.HasRaceDetector():
 		return *scale * raceShare
 	case testing.Short():
 		return *scale * shortShare
@@ -201,8 +206,8 @@ func (e *entry) combine(operations []*operation, faults []*fault, events []*even
 	return all
 }
 
-// TestShortSelection checks that -short runs each row, and each operation, client, fault and event with each set-up.
-// Of the smaller parts, it runs each row with the defaults.
+// TestShortSelection checks that shortShare selects each row, and each operation, client, fault and
+// event with each setup. Of the smaller parts, it selects each row with the defaults.
 func TestShortSelection(t *testing.T) {
 	if *runAll || *onlyCells != "" || *onlyParts != "" {
 		t.Skip("the flags replace the selection")

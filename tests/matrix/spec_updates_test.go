@@ -11,6 +11,7 @@ import (
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/generator/plan"
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 	"github.com/onceberg/onceberg/spec"
 )
@@ -32,6 +33,9 @@ func TestRenamedAndMovedToV2(t *testing.T) {
 	v1 := newSpec(t, "/v1", string(spec.Document()), generator.Config{Also: []string{"createView"}})
 	v2 := newSpec(t, "/v2", movedToV2(), generator.Config{Also: []string{"createView" + renamedSuffix}})
 	rows, _ := selectRows(nil, v2Share*selectedShare())
+	if testing.Short() || testkit.HasRaceDetector() {
+		rows = sampleRows(rows)
+	}
 	var cells atomic.Int64
 	t.Cleanup(func() { t.Logf("%d cells have run below /v1 and /v2", cells.Load()) })
 	for _, r := range slices.DeleteFunc(rows, func(r row) bool { return !knowsSpec(r.entry) }) {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/onceberg/onceberg/internal/testkit"
 	"github.com/onceberg/onceberg/runtime"
 )
 
@@ -136,7 +137,11 @@ func (r reference) match(method, path string) (operations []*runtime.Operation, 
 func TestRandomPaths(t *testing.T) {
 	t.Parallel()
 	served, excused := 0, 0
-	for seed := range uint64(*specCount) {
+	specs := *specCount
+	if testing.Short() || testkit.HasRaceDetector() { // the core job also runs all of them
+		specs /= 10
+	}
+	for seed := range uint64(specs) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		endpoints := randomEndpoints(random)
 		a, err := generate("echo", endpoints...)
@@ -172,7 +177,7 @@ func TestRandomPaths(t *testing.T) {
 		})
 	}
 	t.Logf("%d requests were served, and warnings excused %d", served, excused)
-	if served < 5*excused || served < 50**specCount {
+	if served < 5*excused || served < 50*specs {
 		t.Error("too few requests were checked")
 	}
 }
