@@ -74,6 +74,9 @@ func onEachOf(t *testing.T, databases []database, test func(t *testing.T, d data
 	t.Parallel()
 	for _, d := range databases {
 		t.Run(d.name, func(t *testing.T) {
+			if testing.Short() && d.name != "postgres" && d.name != "sqlite" {
+				t.Skip("-short runs only on PostgreSQL and SQLite, with their default drivers")
+			}
 			t.Parallel()
 			test(t, d)
 		})

@@ -11,6 +11,9 @@ import (
 // After a restart of the server, the first call succeeds, because the pool does not use old
 // connections.
 func TestServerRestarts(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts a database server three times")
+	}
 	t.Parallel()
 	for name, start := range map[string]func(testing.TB) *testdb.Server{
 		"postgres": testdb.NewPostgres,

@@ -130,6 +130,9 @@ func (n notebook) endlessStatement(t *testing.T) (statement string, release func
 
 // If a slow machine reaches the deadline before the statement, the response is the same.
 func TestDeadlineInTransactionGets503(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs dozens of statements until their deadlines")
+	}
 	const short, commit = 100 * time.Millisecond, `{"requirements":[],"updates":[]}`
 	onEachNotebook(t, func(t *testing.T, n notebook) {
 		for deadline, limit := range map[string]struct{ request, execution, statement time.Duration }{

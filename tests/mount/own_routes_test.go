@@ -32,6 +32,9 @@ import (
 // TestOwnRoutesBehaveAsWithoutUs sends the same requests to an application with and without each
 // entry point, and compares what its client, its middleware and its disk see.
 func TestOwnRoutesBehaveAsWithoutUs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts 900 servers")
+	}
 	t.Parallel()
 	t.Run("echo4", func(t *testing.T) { compareEntryPoints(t, ownEcho4, entryPoints4) })
 	t.Run("echo5", func(t *testing.T) { compareEntryPoints(t, ownEcho5, entryPoints5) })

@@ -21,6 +21,10 @@ const searchSchedules, shrinkSchedules = 3, 20
 func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
 
 func TestGeneratedHandlers(t *testing.T) {
+	count := *handlerCount
+	if testing.Short() {
+		count /= 6
+	}
 	for i, on := range targets() {
 		t.Run(on.String(), func(t *testing.T) {
 			t.Parallel()
@@ -28,7 +32,7 @@ func TestGeneratedHandlers(t *testing.T) {
 			random := rand.New(rand.NewPCG(*seed, uint64(i)))
 			failures := map[invariant]int{}
 			limited := map[string]int{}
-			for range *handlerCount {
+			for range count {
 				h := generate(random, on)
 				for _, l := range limits {
 					if l.applies(on, h) {
@@ -45,10 +49,10 @@ func TestGeneratedHandlers(t *testing.T) {
 				}
 			}
 			for broken, n := range failures {
-				t.Logf("%d of %d handlers violate: %s", n, *handlerCount, broken)
+				t.Logf("%d of %d handlers violate: %s", n, count, broken)
 			}
 			for reason, n := range limited {
-				t.Logf("%d of %d handlers fall under the limit: %s", n, *handlerCount, reason)
+				t.Logf("%d of %d handlers fall under the limit: %s", n, count, reason)
 			}
 		})
 	}
