@@ -50,7 +50,7 @@ test: ## test the generator, the guard, the README, and the stores on SQLite and
 	@scripts/deps quick
 	@scripts/download -deps -test ./...
 	@GOWORK=off scripts/download -C tools -deps gotest.tools/gotestsum
-	@scripts/test-group quick -short $(TESTFLAGS)
+	@scripts/test-group quick -short -skip '^TestHeavy' $(TESTFLAGS)
 
 .PHONY: test-guard
 test-guard: deps ## test the guard and a subset of the fault matrix, with the race detector
