@@ -4,7 +4,7 @@
 // package runtime.
 //
 // For your own server, run "gen init --generate" instead, which writes the recommended version 2
-// models into your module; see examples/catalog/internal/catalog for sample output. This package
+// models into your module; see examples/internal/catalog for sample output. This package
 // stays on version 1 models so that existing importers still compile. Those models drop properties
 // that the spec doesn't declare.
 //

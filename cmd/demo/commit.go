@@ -17,29 +17,29 @@ import (
 
 const tablesPath = "/v1/namespaces/demo/tables"
 
-// demonstrateRetries sends requests with and without a key, and loses the first response to each.
+// demonstrateRetries sends requests with and without a key, dropping the first response to each.
 func demonstrateRetries(ctx context.Context, out io.Writer, url string) error {
 	if _, err := send(ctx, http.MethodPost, url+"/v1/namespaces", "", `{"namespace": ["demo"]}`); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "\nCreate a table without an idempotency key, lose the response, and send the request again:")
+	fmt.Fprintln(out, "\nCreate a table without an idempotency key, drop the response, and retry:")
 	if err := sendTwice(ctx, out, url, tablesPath, "", newTable("without_key"), result{http.StatusConflict, false}); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "The client gets an error, although its own request has created the table.")
+	fmt.Fprintln(out, "The retry fails, even though the first attempt created the table.")
 
-	fmt.Fprintln(out, "\nThe same with a key:")
+	fmt.Fprintln(out, "\nNow do the same with a key:")
 	if err := sendTwice(ctx, out, url, tablesPath, newKey(), newTable("with_key"), result{http.StatusOK, true}); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "The client gets the stored response.")
+	fmt.Fprintln(out, "The retry succeeds, because the server replays its stored response.")
 
-	fmt.Fprintln(out, "\nCommit a snapshot with a key. Spark retries after a broken connection only if the catalog supports keys:")
+	fmt.Fprintln(out, "\nCommit a snapshot with a key. Spark retries a broken connection only if the catalog supports keys:")
 	if err := commitTwice(ctx, out, url, "with_key", newKey()); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "\nRepeat a commit without a key, as DuckDB does. After a 409, it would delete files that the table uses.")
-	fmt.Fprintln(out, "This server recognises the snapshot instead:")
+	fmt.Fprintln(out, "\nRetry a commit without a key, as DuckDB does. A 409 would make DuckDB delete live files,")
+	fmt.Fprintln(out, "so the server recognizes the snapshot and reports success:")
 	return commitTwice(ctx, out, url, "without_key", "")
 }
 
@@ -52,11 +52,11 @@ func newTable(name string) string {
 // result describes the response to a retry.
 type result struct {
 	status   int
-	replayed bool // it is the stored response
+	replayed bool // the server replayed a stored response
 }
 
-// sendTwice sends a request through a proxy that drops the response, and then sends it again. It
-// returns an error if the second response differs from want.
+// sendTwice sends a request through a proxy that drops the first response, then retries it. It
+// returns an error if the retry's result differs from want.
 func sendTwice(ctx context.Context, out io.Writer, url, path, key, body string, want result) error {
 	var attempts atomic.Int32
 	proxy, err := clienttest.NewProxy(url, func(*http.Request) clienttest.Fault {
@@ -74,7 +74,7 @@ func sendTwice(ctx context.Context, out io.Writer, url, path, key, body string, 
 		fmt.Fprintf(out, "  Idempotency-Key: %s\n", key)
 	}
 	if first, err := send(ctx, http.MethodPost, proxy.URL+path, key, body); err == nil || first.status != 0 {
-		return fmt.Errorf("the proxy did not lose the response: status %d", first.status)
+		return fmt.Errorf("the proxy did not drop the response: got status %d", first.status)
 	}
 	fmt.Fprintln(out, "  attempt 1: no response")
 	retry, err := send(ctx, http.MethodPost, proxy.URL+path, key, body)
@@ -87,19 +87,19 @@ func sendTwice(ctx context.Context, out io.Writer, url, path, key, body string, 
 	}
 	fmt.Fprintln(out)
 	if got := (result{retry.status, retry.replayed}); got != want {
-		return fmt.Errorf("the result is %+v, not %+v", got, want)
+		return fmt.Errorf("the retry returned %+v, want %+v", got, want)
 	}
 	return nil
 }
 
-// commitTwice commits the first snapshot of a table with sendTwice, and checks that it was applied once.
+// commitTwice commits a table's first snapshot with sendTwice and checks that it was applied once.
 func commitTwice(ctx context.Context, out io.Writer, url, name, key string) error {
 	path := tablesPath + "/" + name
 	table, err := send(ctx, http.MethodGet, url+path, "", "")
 	if err != nil {
 		return err
 	}
-	// The catalog does not read the manifest list, so the demo does not write it.
+	// The catalog never reads the manifest list, so the file doesn't need to exist.
 	body := fmt.Sprintf(`{
 		"requirements": [{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": null}],
 		"updates": [
@@ -114,13 +114,13 @@ func commitTwice(ctx context.Context, out io.Writer, url, name, key string) erro
 		return err
 	}
 	if len(table.Metadata.Snapshots) != 1 {
-		return fmt.Errorf("the table has %d snapshots, not 1", len(table.Metadata.Snapshots))
+		return fmt.Errorf("the table has %d snapshots, want 1", len(table.Metadata.Snapshots))
 	}
-	fmt.Fprintln(out, "The table has 1 snapshot. The commit was applied once.")
+	fmt.Fprintln(out, "The table has 1 snapshot, so the commit was applied exactly once.")
 	return nil
 }
 
-// response is a response of the catalog.
+// response holds the parts of a catalog response that the demo checks.
 type response struct {
 	status   int
 	replayed bool
@@ -132,7 +132,7 @@ type response struct {
 	Error struct{ Type, Message string }
 }
 
-// send sends a request and decodes the response. It returns an error if the response describes one.
+// send sends a request and decodes the response. An Iceberg error body is returned as an error.
 func send(ctx context.Context, method, url, key, body string) (response, error) {
 	request, err := http.NewRequestWithContext(ctx, method, url, strings.NewReader(body))
 	if err != nil {
@@ -142,7 +142,7 @@ func send(ctx context.Context, method, url, key, body string) (response, error) 
 	if key != "" {
 		request.Header.Set("Idempotency-Key", key)
 	}
-	// On a reused connection, net/http can retry a request itself.
+	// Don't reuse connections, or net/http may retry the request on its own.
 	request.Close = true
 	got, err := http.DefaultClient.Do(request)
 	if err != nil {

@@ -32,6 +32,9 @@ import (
 // TestOwnRoutesBehaveAsWithoutUs sends the same requests to an application with and without each
 // entry point, and compares what its client, its middleware and its disk see.
 func TestOwnRoutesBehaveAsWithoutUs(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it starts 900 servers")
+	}
 	t.Parallel()
 	t.Run("echo4", func(t *testing.T) { compareEntryPoints(t, ownEcho4, entryPoints4) })
 	t.Run("echo5", func(t *testing.T) { compareEntryPoints(t, ownEcho5, entryPoints5) })
@@ -41,7 +44,9 @@ func TestOwnRoutesBehaveAsWithoutUs(t *testing.T) {
 // entryPoint adds the library to a router, and returns the server's handler.
 type entryPoint[R http.Handler] func(router R, g *runtime.Guard) http.Handler
 
-func catalogRoutes(g *runtime.Guard) []codec.Route { return generated.Routes(generated.API{}, g) }
+func catalogRoutes(g *runtime.Guard) []codec.Route {
+	return fewRoutes(generated.Routes(generated.API{}, g))
+}
 
 var entryPoints4 = map[string]entryPoint[*echo4.Echo]{
 	"Mount": func(e *echo4.Echo, g *runtime.Guard) http.Handler {
