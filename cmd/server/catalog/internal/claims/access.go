@@ -97,8 +97,12 @@ func (k *Keeper) accessToClaim(ctx context.Context, claim database.Claim) (fileA
 		return greatestAccess(ctx, k.allowsAll, claim.Kind, entry.Identifier{Namespace: claim.Namespace, Name: claim.Name})
 	}
 	if claim.Principal == principalID(ctx) { // permission to create a table covers its first files
-		if allowed, err := k.allows(ctx, Right{actionCreate, database.Table, claim.Namespace, claim.Name}); allowed || err != nil {
-			return writeAccess, err
+		allowed, err := k.allows(ctx, Right{actionCreate, database.Table, claim.Namespace, claim.Name})
+		if err != nil {
+			return noAccess, err
+		}
+		if allowed {
+			return writeAccess, nil
 		}
 	}
 	return k.accessTo(ctx, claim.Kind, entry.Identifier{Namespace: claim.Namespace, Name: claim.Name})
