@@ -137,7 +137,7 @@ func (l slowRefusalLog) Write(line []byte) (int, error) {
 
 func TestConnectionWorksAfterSlowAuditLine(t *testing.T) {
 	t.Parallel()
-	p := startWith(t, patientTiming(), slowRefusalLog{t}, "--auth.type=tokens", "--auth.tokens-file", writeFile(t, "tokens", tokenLine("token", "ann")))
+	p := startWith(t, generousTiming(), slowRefusalLog{t}, "--auth.type=tokens", "--auth.tokens-file", writeFile(t, "tokens", tokenLine("token", "ann")))
 	p.client = &http.Client{Transport: new(http.Transport)} // the usual transport would send an empty body in chunks
 	defer p.client.CloseIdleConnections()
 	for i, body := range []string{"", `{"namespace":["a"]}`} {

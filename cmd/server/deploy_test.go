@@ -154,8 +154,8 @@ func TestComposeSettings(t *testing.T) {
 			if !got.SharesDatabase() || got.Listen != "0.0.0.0:8181" || got.Catalog.SQL.Password != "p4ssw0rd" {
 				t.Errorf("the settings are %+v", got)
 			}
-			if folder := image["VOLUME"][0]; got.DataFolder != folder || !strings.HasPrefix(got.Catalog.Warehouse, "file:"+folder) {
-				t.Errorf("data in %s, tables in %s, but the volume is %s", got.DataFolder, got.Catalog.Warehouse, folder)
+			if dir := image["VOLUME"][0]; got.DataFolder != dir || !strings.HasPrefix(got.Catalog.Warehouse, "file:"+dir) {
+				t.Errorf("data in %s, tables in %s, but the volume is %s", got.DataFolder, got.Catalog.Warehouse, dir)
 			}
 			if slices.Equal(s.Command, []string{"serve"}) && s.StopGracePeriod <= got.ShutdownTimeout {
 				t.Errorf("Compose kills the server after %v, but it may take %v to stop", s.StopGracePeriod, got.ShutdownTimeout)
@@ -236,8 +236,8 @@ func TestImage(t *testing.T) {
 		t.Fatal(err)
 	}
 	root, _ := filepath.Abs("../..")
-	for _, folder := range strings.Fields(string(deps)) {
-		relative, _ := filepath.Rel(root, folder)
+	for _, dir := range strings.Fields(string(deps)) {
+		relative, _ := filepath.Rel(root, dir)
 		if top, _, _ := strings.Cut(relative, string(filepath.Separator)); slices.Contains(ignored, top) {
 			t.Errorf("the build lacks %s", relative)
 		}
@@ -257,23 +257,23 @@ func TestImage(t *testing.T) {
 // library.
 func TestImageIsBuilt(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for _, line := range readDockerfile(t)["RUN"] {
 		if !strings.Contains(line, "go build") {
 			continue
 		}
-		cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(line, "/out/", folder+"/"))
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", strings.ReplaceAll(line, "/out/", dir+"/"))
 		cmd.Dir = "../.."
 		cmd.Env = append(os.Environ(), "VERSION=v1.2.3-built")
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", line, err, out)
 		}
 	}
-	version, err := exec.CommandContext(t.Context(), filepath.Join(folder, "server"), "version").Output()
+	version, err := exec.CommandContext(t.Context(), filepath.Join(dir, "server"), "version").Output()
 	if err != nil || !strings.HasPrefix(string(version), "onceberg server v1.2.3-built ") {
 		t.Errorf("the version is %q, %v", version, err)
 	}
-	migrate := exec.CommandContext(t.Context(), filepath.Join(folder, "server"), "migrate", "--data-folder", filepath.Join(folder, "data"))
+	migrate := exec.CommandContext(t.Context(), filepath.Join(dir, "server"), "migrate", "--data-folder", filepath.Join(dir, "data"))
 	migrate.Env = []string{}
 	if out, err := migrate.CombinedOutput(); err != nil || !strings.Contains(string(out), "up to date") {
 		t.Errorf("%v\n%s", err, out)

@@ -70,13 +70,13 @@ func TestExitCodes(t *testing.T) {
 // TestUnusableDataFolder checks that the error names the folder.
 func TestUnusableDataFolder(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	database := filepath.Join(folder, "catalog.db")
+	dir := t.TempDir()
+	database := filepath.Join(dir, "catalog.db")
 	if err := os.Mkdir(database, 0o700); err != nil { // fails like a missing permission, but also for root
 		t.Fatal(err)
 	}
 	var errs strings.Builder
-	code := runCommandLine(t.Context(), []string{"--listen=127.0.0.1:0", "--data-folder", folder}, strings.NewReader(""), io.Discard, &errs)
+	code := runCommandLine(t.Context(), []string{"--listen=127.0.0.1:0", "--data-folder", dir}, strings.NewReader(""), io.Discard, &errs)
 	if code != exitFailure || !strings.Contains(errs.String(), "server: data-folder: ") || !strings.Contains(errs.String(), database) {
 		t.Errorf("exit code %d\n%s", code, &errs)
 	}

@@ -12,8 +12,8 @@ import (
 func TestETagAfterRepair(t *testing.T) {
 	t.Parallel()
 	const table = "/v1/namespaces/ns/tables/t"
-	folder := "--data-folder=" + t.TempDir()
-	first, second := start(t, folder), start(t, folder)
+	dir := "--data-folder=" + t.TempDir()
+	first, second := start(t, dir), start(t, dir)
 	first.createNamespace("ns", "")
 	created := first.do("POST", "/v1/namespaces/ns/tables", `{"name":"t","properties":{"p":"wrong"},"schema":`+idSchema+`}`)
 	expect := func(status int, known httpResponse) {

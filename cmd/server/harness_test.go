@@ -46,11 +46,11 @@ type process struct {
 // start runs the server on a free port until the test ends or stop is called.
 func start(t testing.TB, args ...string) *process {
 	t.Helper()
-	return startWith(t, patientTiming(), io.Discard, args...)
+	return startWith(t, generousTiming(), io.Discard, args...)
 }
 
-// patientTiming returns time limits that only end a test that hangs.
-func patientTiming() node.Timing {
+// generousTiming returns time limits that only end a test that hangs.
+func generousTiming() node.Timing {
 	patient := node.DefaultTiming()
 	patient.ReadyTimeout = testTimeout
 	patient.WriteTimeout = func(time.Duration) time.Duration { return testTimeout }

@@ -14,22 +14,22 @@ import (
 // response must not be a conflict with the namespace that the first attempt created.
 func TestRestartWithMemoryStore(t *testing.T) {
 	t.Parallel()
-	folder := filepath.Join(t.TempDir(), "50%20 #1?") // special characters in DSNs
+	dir := filepath.Join(t.TempDir(), "50%20 #1?") // special characters in DSNs
 	create := func(p *process, key string) httpResponse {
 		return p.do(http.MethodPost, "/v1/namespaces", `{"namespace":["ns"]}`, "Idempotency-Key", key)
 	}
 	key := uuid.Must(uuid.NewV7()).String()
-	first := start(t, "--data-folder", folder, "--idempotency.enabled", memoryStore)
+	first := start(t, "--data-folder", dir, "--idempotency.enabled", memoryStore)
 	if a := create(first, key); a.status != 200 {
 		t.Fatalf("%d %s", a.status, a.text)
 	}
 	if code := first.stop(); code != 0 || !strings.Contains(first.stderr.String(), "records are in memory") {
 		t.Errorf("exit code %d, or no warning in the log\n%s", code, first.stderr)
 	}
-	if _, err := os.Stat(filepath.Join(folder, "catalog.db")); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, "catalog.db")); err != nil {
 		t.Error(err)
 	}
-	second := start(t, "--data-folder", folder, "--idempotency.enabled", memoryStore)
+	second := start(t, "--data-folder", dir, "--idempotency.enabled", memoryStore)
 	if a := create(second, key); !a.isServerError("CommitStateUnknownException", "attempt of this request was lost") {
 		t.Errorf("the retry got %d %s", a.status, a.text)
 	}

@@ -82,8 +82,8 @@ func TestShutdownTimeout(t *testing.T) {
 // the shutdown.
 func TestClientThatDoesNotRead(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	p := start(t, "--data-folder", folder)
+	dir := t.TempDir()
+	p := start(t, "--data-folder", dir)
 	// The server writes this response in several parts.
 	value := strings.Repeat("x", 200<<10)
 	p.createNamespace("a", "")
@@ -96,14 +96,14 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	}
 	p.stop()
 
-	hasty := patientTiming()
+	hasty := generousTiming()
 	hasty.WriteTimeout = func(shutdownTimeout time.Duration) time.Duration {
 		if usual := node.DefaultTiming().WriteTimeout(shutdownTimeout); usual >= shutdownTimeout {
 			t.Errorf("the write timeout %v is not below the shutdown timeout %v", usual, shutdownTimeout)
 		}
 		return 10 * time.Millisecond
 	}
-	p = startWith(t, hasty, io.Discard, "--data-folder", folder)
+	p = startWith(t, hasty, io.Discard, "--data-folder", dir)
 	conn, err := net.Dial("tcp", strings.TrimPrefix(p.url, "http://"))
 	if err != nil {
 		t.Fatal(err)

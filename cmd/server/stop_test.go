@@ -42,7 +42,7 @@ func TestStopIsReportedDuringRequests(t *testing.T) {
 // TestIdleServerWaitsForLoadBalancer sends a signal. It reaches all servers in this process, so the test must not run in
 // parallel.
 func TestIdleServerWaitsForLoadBalancer(t *testing.T) {
-	manual, delayEnd := patientTiming(), make(chan time.Time)
+	manual, delayEnd := generousTiming(), make(chan time.Time)
 	manual.StartShutdownDelay = func(delay time.Duration) <-chan time.Time {
 		if delay != settings.DefaultShutdownDelay {
 			t.Errorf("the delay is %v", delay)

@@ -63,7 +63,7 @@ func ownMetrics(metrics string) string {
 func TestPurging(t *testing.T) {
 	t.Parallel()
 	// The store has a clock of its own. The server's clock stands still, so the key is still new when it arrives.
-	key, frozen := uuid.Must(uuid.NewV7()), patientTiming()
+	key, frozen := uuid.Must(uuid.NewV7()), generousTiming()
 	frozen.Now = func() time.Time { return time.Unix(key.Time().UnixTime()) }
 	p := startWith(t, frozen, io.Discard, "--idempotency.enabled", memoryStore, "--idempotency.key-lifetime=PT1S", "--idempotency.grace=PT1S",
 		"--idempotency.lease=PT1S", "--idempotency.cleanup-interval=PT1S")

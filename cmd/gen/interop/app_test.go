@@ -15,13 +15,13 @@ import (
 
 // TestApp uses the catalog of examples/app with PyIceberg and Java, below its base path and with its tokens.
 func TestApp(t *testing.T) {
-	program := testproc.Build(t, interop.Root, "./examples/app")
+	binary := testproc.Build(t, interop.Root, "./examples/app")
 	const secret = "APP_SECRET=only for tests"
-	signer := interop.Command(t.Context(), interop.Root, program, "-token-for", "alice")
+	signer := interop.Command(t.Context(), interop.Root, binary, "-token-for", "alice")
 	signer.Env = append(signer.Environ(), secret)
 	token := strings.TrimSpace(testproc.Output(t, signer))
 	app := interop.Subject{Name: "app", Dots: true, Start: func(t *testing.T, _ interop.Run) interop.Server {
-		cmd := interop.ServerCommand(t, program, "-listen", "127.0.0.1:0", "-folder", t.TempDir())
+		cmd := interop.ServerCommand(t, binary, "-listen", "127.0.0.1:0", "-folder", t.TempDir())
 		cmd.Env = append(cmd.Environ(), secret, "APP_DSN="+testdb.Postgres(t).Database(t))
 		url, _ := testproc.Serve(t, cmd)
 		return interop.Server{URL: url + "/api"}

@@ -20,8 +20,8 @@ const bucketPage = "use-a-bucket.md"
 // bucketProject is the server of the tutorial after the steps of bucketPage. It accepts the tokens alice-token and bob-token.
 type bucketProject struct {
 	// reader has a running server.
-	reader  *reader
-	program string
+	reader *reader
+	binary string
 	// minio is the URL of the store, which has the bucket "lake".
 	minio string
 }
@@ -45,7 +45,7 @@ func addBucket(t *testing.T, r *reader) *bucketProject {
 	settings := strings.NewReplacer("http://127.0.0.1:9000", p.minio, "us-east-1", minioproc.Region,
 		"YOUR-ACCESS-KEY", minioproc.AccessKey, "YOUR-SECRET-KEY", minioproc.SecretKey)
 	p.reader.Follow(settings.Replace(bucketSteps(t, "## Add the bucket", "## Try it")))
-	p.program = testproc.Build(t, p.reader.Folder, ".")
+	p.binary = testproc.Build(t, p.reader.Folder, ".")
 	return p
 }
 
@@ -77,14 +77,14 @@ func isolateFromAWS(t *testing.T) {
 // startNode starts another server on the same database and bucket. The variables, in the form NAME=VALUE, replace those of the pages.
 func (p *bucketProject) startNode(t *testing.T, variables ...string) string {
 	t.Helper()
-	url, _ := testproc.Serve(t, p.command(t, p.program, variables...))
+	url, _ := testproc.Serve(t, p.command(t, p.binary, variables...))
 	return url
 }
 
 // command returns the command for a server with the variables of the pages, in an empty folder.
-func (p *bucketProject) command(t *testing.T, program string, variables ...string) *exec.Cmd {
+func (p *bucketProject) command(t *testing.T, binary string, variables ...string) *exec.Cmd {
 	script := p.reader.Exports + `exec env "$@" "$0" -listen 127.0.0.1:0`
-	cmd := exec.Command("bash", append([]string{"-c", script, program}, variables...)...)
+	cmd := exec.Command("bash", append([]string{"-c", script, binary}, variables...)...)
 	cmd.Dir = t.TempDir()
 	return cmd
 }

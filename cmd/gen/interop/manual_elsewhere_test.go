@@ -40,11 +40,11 @@ func (r *reader) push() (origin string) {
 }
 
 // checkOut clones a branch, and checks that its build uses neither the clone of onceberg nor the reader's folder.
-func (r *reader) checkOut(origin, branch string) (folder string) {
-	folder = testproc.StableDir(r.t)
-	runShell(r.t, folder, `git clone -q -b "$2" "$1" .; test ! -e tokens.json
+func (r *reader) checkOut(origin, branch string) (dir string) {
+	dir = testproc.StableDir(r.t)
+	runShell(r.t, dir, `git clone -q -b "$2" "$1" .; test ! -e tokens.json
 		test "$(go list -m -f '{{.Dir}}' github.com/onceberg/onceberg)" -ef third_party/onceberg`, origin, branch)
-	return folder
+	return dir
 }
 
 // checkWorkflows runs the workflow for each push. Then it runs the workflow for the spec on three days: before an update
@@ -124,8 +124,8 @@ func (r *reader) checkDockerfile(origin string) {
 			if !path.IsAbs(target) {
 				target = workdir + "/" + target
 			}
-			folder, _ := path.Split(target)
-			runShell(t, source, fmt.Sprintf(`mkdir -p "$1"; cp -R ./%s "$2"`, strings.Join(args[:len(args)-1], " ./")), root+folder, root+target)
+			dir, _ := path.Split(target)
+			runShell(t, source, fmt.Sprintf(`mkdir -p "$1"; cp -R ./%s "$2"`, strings.Join(args[:len(args)-1], " ./")), root+dir, root+target)
 		case "RUN":
 			runShell(t, root+workdir, rest)
 		case "ENTRYPOINT":

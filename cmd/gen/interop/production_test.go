@@ -21,12 +21,12 @@ var programs = flag.String("programs", "", "absolute path of a folder with the p
 // TestProduction runs a day in production on the catalog server and on the starter. They share Keycloak, which starts slowly.
 func TestProduction(t *testing.T) {
 	interop.SkipIfShort(t) // make production runs it
-	common := production.Deployment{Keycloak: production.StartKeycloak(t), Proxy: findProgram(t, "proxy")}
+	common := production.Deployment{Keycloak: production.StartKeycloak(t), Proxy: findBinary(t, "proxy")}
 	t.Run("server", func(t *testing.T) { production.Run(t, withCatalogServer(t, common)) })
 	t.Run("starter", func(t *testing.T) { production.Run(t, withStarter(t, common)) })
 }
 
-func findProgram(t *testing.T, name string) string {
+func findBinary(t *testing.T, name string) string {
 	if *programs != "" {
 		return filepath.Join(*programs, name)
 	}
@@ -35,7 +35,7 @@ func findProgram(t *testing.T, name string) string {
 
 // withCatalogServer completes a deployment with cmd/server. All its time limits have their defaults.
 func withCatalogServer(t *testing.T, d production.Deployment) production.Deployment {
-	server := findProgram(t, "server")
+	server := findBinary(t, "server")
 	rules := filepath.Join(t.TempDir(), "rules.yaml")
 	writeFile(t, rules, `rules: [{principal: "*", actions: ["*"], namespace: "**"}]`)
 	command := func(name string, at production.Addresses) *exec.Cmd {
@@ -61,11 +61,11 @@ func withStarter(t *testing.T, d production.Deployment) production.Deployment {
 	p := buildBucketProject(t)
 	writeFile(t, filepath.Join(p.reader.Folder, "auth.go"), readFile(t, "testdata/auth.go"))
 	p.reader.Run("go mod tidy\n")
-	program := testproc.Build(t, p.reader.Folder, ".")
+	binary := testproc.Build(t, p.reader.Folder, ".")
 	key := d.Keycloak.PublicKey(t)
 	d.MinIO = p.minio
 	d.Node = func(at production.Addresses) *exec.Cmd {
-		return p.command(t, program, "CATALOG_DSN="+at.DSN, "AWS_ENDPOINT_URL="+at.Storage,
+		return p.command(t, binary, "CATALOG_DSN="+at.DSN, "AWS_ENDPOINT_URL="+at.Storage,
 			"TOKEN_ISSUER="+d.Keycloak.Issuer(), "TOKEN_AUDIENCE="+keycloak.Audience, "TOKEN_KEY="+key)
 	}
 	return d

@@ -25,10 +25,10 @@ var (
 func TestStarter(t *testing.T) {
 	project := t.TempDir()
 	runShell(t, interop.Root, `go run ./cmd/gen init --dir "$1"`, project)
-	program := testproc.Build(t, project, ".")
+	binary := testproc.Build(t, project, ".")
 	starter := func(name string, flags ...string) interop.Subject {
 		return interop.Subject{Name: name, Dots: true, Start: func(t *testing.T, r interop.Run) interop.Server {
-			return interop.Server{URL: r.Serve(t, program, append(flags, "-listen", "127.0.0.1:0", "-folder", t.TempDir())...)}
+			return interop.Server{URL: r.Serve(t, binary, append(flags, "-listen", "127.0.0.1:0", "-folder", t.TempDir())...)}
 		}}
 	}
 	t.Run("postgres", func(t *testing.T) {
@@ -49,9 +49,9 @@ func TestStarter(t *testing.T) {
 }
 
 // runShell runs commands in a folder, without go.work. The arguments are $1, $2 and so on.
-func runShell(t *testing.T, folder, commands string, args ...string) {
+func runShell(t *testing.T, dir, commands string, args ...string) {
 	t.Helper()
-	cmd := interop.Command(t.Context(), folder, "sh", append([]string{"-ec", commands, "sh"}, args...)...)
+	cmd := interop.Command(t.Context(), dir, "sh", append([]string{"-ec", commands, "sh"}, args...)...)
 	cmd.Env = append(cmd.Environ(), "GOWORK=off")
 	if text, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%s: %v\n%s", commands, err, text)

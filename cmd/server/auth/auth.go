@@ -105,7 +105,7 @@ func (a *Auth) openTokens(s settings.Auth, now func() time.Time) error {
 		a.issuer.keys = func() [][]byte { return [][]byte{key} }
 		return nil
 	}
-	keys, err := openFile(a, "auth.token-key-file", s.TokenKeyFile, format[[][]byte]{parse: parseSigningKeys, dropCutEnd: dropCutLine})
+	keys, err := openFile(a, "auth.token-key-file", s.TokenKeyFile, format[[][]byte]{parse: parseSigningKeys, dropTruncated: dropTruncatedLine})
 	if err != nil {
 		return err
 	}
@@ -172,17 +172,17 @@ func (a *Auth) Authenticate(next echo.HandlerFunc) echo.HandlerFunc {
 // principal returns the principal of a token from the first verifier that accepts the token. If all
 // verifiers refuse it, an error about an expired token takes precedence.
 func (a *Auth) principal(ctx context.Context, token string) (name string, groups []string, err error) {
-	refusal := errInvalidToken
+	rejection := errInvalidToken
 	for _, v := range a.verifiers {
 		principal, groups, err := v.principal(ctx, token)
 		if err == nil {
 			return principal, groups, nil
 		}
-		if !errors.Is(err, errInvalidToken) || !errors.Is(refusal, errExpiredToken) {
-			refusal = err
+		if !errors.Is(err, errInvalidToken) || !errors.Is(rejection, errExpiredToken) {
+			rejection = err
 		}
 	}
-	return "", nil, refusal
+	return "", nil, rejection
 }
 
 // tokenError returns the error response for a token that the verifiers have refused.

@@ -55,9 +55,9 @@ func (a *Auth) IssueToken(ctx context.Context, _ generated.GetTokenInput) (*gene
 	audit.Principal(ctx, client.principal, nil)
 	audit.Objects(ctx, id)
 	if grant == tokenExchange && !a.mayRenew(ctx, form.Get("subject_token"), client) {
-		refusal := oauthError("invalid_request", "The subject token belongs to another client")
-		audit.Refusal(ctx, refusal.Message)
-		return nil, refusal
+		rejection := oauthError("invalid_request", "The subject token belongs to another client")
+		audit.Refusal(ctx, rejection.Message)
+		return nil, rejection
 	}
 	token, err := a.issuer.newToken(id, client)
 	if err != nil {

@@ -29,11 +29,11 @@ func (c claimSet) find(path string) json.RawMessage {
 		return value
 	}
 	for dot := strings.LastIndex(path, "."); dot > 0; dot = strings.LastIndex(path[:dot], ".") {
-		var members claimSet
-		if json.Unmarshal(c[path[:dot]], &members) != nil {
+		var nested claimSet
+		if json.Unmarshal(c[path[:dot]], &nested) != nil {
 			continue
 		}
-		if value := members.find(path[dot+1:]); value != nil {
+		if value := nested.find(path[dot+1:]); value != nil {
 			return value
 		}
 	}

@@ -63,12 +63,12 @@ func TestGroupsAndAudiences(t *testing.T) {
 		{"", `{"sub":"root","aud":["CN=a","O=b","onceberg, lake"]}`, false},
 		{"", `{"sub":"root","aud":null}`, false},
 	} {
-		var members map[string]json.RawMessage
-		if err := json.Unmarshal([]byte(test.token), &members); err != nil {
+		var fields map[string]json.RawMessage
+		if err := json.Unmarshal([]byte(test.token), &fields); err != nil {
 			t.Fatal(err)
 		}
 		all := claims(i, c, nil)
-		for name, value := range members {
+		for name, value := range fields {
 			all[name] = value
 		}
 		s.GroupsClaim = test.claim

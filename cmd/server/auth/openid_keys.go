@@ -41,15 +41,15 @@ type issuerKeys struct {
 	http     *http.Client
 
 	mu       sync.Mutex
-	url      string    // of the keys; empty before the discovery
-	current  datedKeys // fetches the keys at its first use
-	fetched  datedKeys // the last set that has fetched its keys
+	url      string          // of the keys; empty before the discovery
+	current  timestampedKeys // fetches the keys at its first use
+	fetched  timestampedKeys // the last set that has fetched its keys
 	failedAt time.Time
 }
 
-// datedKeys is a key set with the time of its creation. A set fetches keys again only for a token that it
+// timestampedKeys is a key set with the time of its creation. A set fetches keys again only for a token that it
 // cannot verify, so only a new set notices a removed key.
-type datedKeys struct {
+type timestampedKeys struct {
 	*oidc.RemoteKeySet
 	created time.Time
 }
@@ -66,7 +66,7 @@ func newIssuerKeys(s settings.Auth, now func() time.Time, log *slog.Logger) *iss
 func (k *issuerKeys) expire() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.current, k.failedAt = datedKeys{}, time.Time{}
+	k.current, k.failedAt = timestampedKeys{}, time.Time{}
 	return nil
 }
 
@@ -91,7 +91,7 @@ func (k *issuerKeys) verifySignature(ctx context.Context, token string) ([]byte,
 		k.mu.Unlock()
 		return payload, err
 	}
-	k.noteFailure(ctx, fmt.Errorf("fetch the keys of auth.oidc.issuer: %w", fetchError))
+	k.recordFailure(ctx, fmt.Errorf("fetch the keys of auth.oidc.issuer: %w", fetchError))
 	k.mu.Unlock()
 	if verified, ok := k.verifyDuringOutage(ctx, token); ok {
 		return verified, nil
@@ -116,7 +116,7 @@ func (k *issuerKeys) verifyDuringOutage(ctx context.Context, token string) (payl
 
 // currentKeys returns a key set that is younger than keysLifetime. After a failed discovery it does not contact
 // the issuer again for issuerRetryInterval.
-func (k *issuerKeys) currentKeys(ctx context.Context) (datedKeys, error) {
+func (k *issuerKeys) currentKeys(ctx context.Context) (timestampedKeys, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.now().Sub(k.current.created) < keysLifetime {
@@ -126,20 +126,20 @@ func (k *issuerKeys) currentKeys(ctx context.Context) (datedKeys, error) {
 	background := oidc.ClientContext(context.Background(), k.http)
 	if k.url == "" {
 		if k.now().Sub(k.failedAt) < issuerRetryInterval {
-			return datedKeys{}, errIssuerUnavailable
+			return timestampedKeys{}, errIssuerUnavailable
 		}
 		var err error
 		if k.url, err = k.discoverKeysURL(background); err != nil {
-			k.noteFailure(ctx, err)
-			return datedKeys{}, errIssuerUnavailable
+			k.recordFailure(ctx, err)
+			return timestampedKeys{}, errIssuerUnavailable
 		}
 	}
-	k.current = datedKeys{oidc.NewRemoteKeySet(background, k.url), k.now()}
+	k.current = timestampedKeys{oidc.NewRemoteKeySet(background, k.url), k.now()}
 	return k.current, nil
 }
 
-// noteFailure logs a failed request to the issuer, and stores its time. The caller holds mu.
-func (k *issuerKeys) noteFailure(ctx context.Context, err error) {
+// recordFailure logs a failed request to the issuer, and stores its time. The caller holds mu.
+func (k *issuerKeys) recordFailure(ctx context.Context, err error) {
 	k.failedAt = k.now()
 	k.log.ErrorContext(ctx, "the OpenID issuer is unavailable; tokens without a cached key get 503", slog.Any("error", err))
 }

@@ -19,8 +19,8 @@ func (f *file[T]) get() T { return *f.content.Load() }
 // format describes one kind of file.
 type format[T any] struct {
 	parse func(content []byte) (T, error)
-	// dropCutEnd returns the content without its last entry, and true, if this entry may be incomplete.
-	dropCutEnd func(previous, content []byte) ([]byte, bool)
+	// dropTruncated returns the content without its last entry, and true, if this entry may be incomplete.
+	dropTruncated func(previous, content []byte) ([]byte, bool)
 	// warning describes content that is valid but probably not intended, or returns an empty text. Optional.
 	warning func(T) string
 }
@@ -29,12 +29,12 @@ type format[T any] struct {
 func openFile[T any](a *Auth, key, path string, format format[T]) (*file[T], error) {
 	f, log := new(file[T]), a.log.With(slog.String("key", key), slog.String("file", path))
 	var lastComplete []byte
-	source, err := reload.Open(key, func(contents [][]byte, mayBeCut bool) error {
+	source, err := reload.Open(key, func(contents [][]byte, mayBeTruncated bool) error {
 		parsed, err := format.parse(contents[0])
-		isCut := false
-		if err == nil && mayBeCut {
+		truncated := false
+		if err == nil && mayBeTruncated {
 			var rest []byte
-			if rest, isCut = format.dropCutEnd(lastComplete, contents[0]); isCut {
+			if rest, truncated = format.dropTruncated(lastComplete, contents[0]); truncated {
 				log.Error("the last entry of the file may be incomplete, and has no effect; if it is complete, add the line '# end' after it")
 				parsed, err = format.parse(rest)
 			}
@@ -42,7 +42,7 @@ func openFile[T any](a *Auth, key, path string, format format[T]) (*file[T], err
 		if err != nil {
 			return fmt.Errorf("%s: %w", path, err)
 		}
-		if !isCut {
+		if !truncated {
 			lastComplete = contents[0]
 		}
 		f.content.Store(&parsed)
@@ -58,7 +58,7 @@ func openFile[T any](a *Auth, key, path string, format format[T]) (*file[T], err
 // credentialsFormat returns the format of a file with tokens or clients. An empty file is valid: it revokes all credentials.
 // But its content may also have been lost.
 func credentialsFormat[M ~map[K]V, K comparable, V any](parse func([]byte) (M, error)) format[M] {
-	return format[M]{parse, dropCutLine, func(credentials M) string {
+	return format[M]{parse, dropTruncatedLine, func(credentials M) string {
 		if len(credentials) == 0 {
 			return "the file contains no credentials"
 		}
@@ -67,7 +67,7 @@ func credentialsFormat[M ~map[K]V, K comparable, V any](parse func([]byte) (M, e
 }
 
 func rulesFormat(s settings.Auth) format[*Rules] {
-	return format[*Rules]{ParseRules, earlierRules{}.dropCutRule, func(r *Rules) string {
+	return format[*Rules]{ParseRules, ruleHistory{}.dropTruncatedRule, func(r *Rules) string {
 		if len(r.byGroup) > 0 && (s.Type != settings.AuthOIDC || s.GroupsClaim == "") {
 			return "rules for groups have no effect: they need auth.type oidc and auth.oidc.groups-claim"
 		}

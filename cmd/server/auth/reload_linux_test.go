@@ -10,8 +10,8 @@ import (
 
 func TestWatchWaitsForWriter(t *testing.T) {
 	t.Parallel()
-	whileWatching(t, func(t *testing.T, sv testServer, folder string) {
-		f, err := os.Create(folder + "/rules")
+	whileWatching(t, func(t *testing.T, sv testServer, dir string) {
+		f, err := os.Create(dir + "/rules")
 		check(t, err)
 		defer f.Close()
 		fmt.Fprint(f, "rules:\n  - principal: '*'\n    actions: [read]\n    namespace: sales\n")

@@ -27,24 +27,24 @@ func check(t *testing.T, err error) {
 }
 
 // mount replaces the files in a folder as Kubernetes does.
-func mount(t *testing.T, folder, tokens, rules string) {
+func mount(t *testing.T, dir, tokens, rules string) {
 	t.Helper()
 	version := t.TempDir()
 	overwrite(t, version+"/tokens", tokens)
 	overwrite(t, version+"/rules", rules)
-	check(t, errors.Join(os.Symlink(version, folder+"/..new"), os.Rename(folder+"/..new", folder+"/..data")))
+	check(t, errors.Join(os.Symlink(version, dir+"/..new"), os.Rename(dir+"/..new", dir+"/..data")))
 }
 
 // whileWatching runs a test on a fake clock. The folder has the files tokens and rules.
-func whileWatching(t *testing.T, test func(t *testing.T, sv testServer, folder string)) {
+func whileWatching(t *testing.T, test func(t *testing.T, sv testServer, dir string)) {
 	synctest.Test(t, func(t *testing.T) {
-		folder := t.TempDir()
-		mount(t, folder, reportsToken, limitedRules)
-		s := settings.Auth{Type: settings.AuthTokens, TokensFile: folder + "/tokens", RulesFile: folder + "/rules"}
+		dir := t.TempDir()
+		mount(t, dir, reportsToken, limitedRules)
+		s := settings.Auth{Type: settings.AuthTokens, TokensFile: dir + "/tokens", RulesFile: dir + "/rules"}
 		check(t, errors.Join(os.Symlink("..data/tokens", s.TokensFile), os.Symlink("..data/rules", s.RulesFile)))
 		sv := open(t, s, time.Now)
 		go sv.Watch(t.Context())
-		test(t, sv, folder)
+		test(t, sv, dir)
 	})
 }
 
@@ -60,9 +60,9 @@ func (sv testServer) expectSoon(after, token, table string, want bool) {
 
 func TestWatch(t *testing.T) {
 	t.Parallel()
-	whileWatching(t, func(t *testing.T, sv testServer, folder string) {
-		tokens, rules := folder+"/tokens", folder+"/rules"
-		mount(t, folder, sha256Hex("second")+" admin-reports", strings.TrimSpace(rulesOfAdmin+ruleOfReports))
+	whileWatching(t, func(t *testing.T, sv testServer, dir string) {
+		tokens, rules := dir+"/tokens", dir+"/rules"
+		mount(t, dir, sha256Hex("second")+" admin-reports", strings.TrimSpace(rulesOfAdmin+ruleOfReports))
 		sv.expectSoon("a swap of the link", "second", "margins", true)
 		sv.expectSoon("a swap of the link", "reports", "m_public", false)
 
@@ -91,17 +91,17 @@ func TestWatch(t *testing.T) {
 // A writer stops after each byte.
 func TestCutFilesGiveNoAccess(t *testing.T) {
 	t.Parallel()
-	whileWatching(t, func(t *testing.T, sv testServer, folder string) {
+	whileWatching(t, func(t *testing.T, sv testServer, dir string) {
 		for name, content := range map[string]string{"/tokens": "# new\n" + reportsToken, "/rules": "# new\n" + limitedRules} {
 			for size := range len(content) + 1 {
-				overwrite(t, folder+name, content[:size])
+				overwrite(t, dir+name, content[:size])
 				sv.expectSoon(content[:size], "reports", "margins", false)
 			}
 			sv.expectSoon(content, "reports", "m_public", true)
 		}
-		overwrite(t, folder+"/rules", rulesOfAdmin+ruleOfReports+"# end")
+		overwrite(t, dir+"/rules", rulesOfAdmin+ruleOfReports+"# end")
 		sv.expectSoon("the confirmed removal of a name", "reports", "margins", true)
-		overwrite(t, folder+"/rules", "rules:\n  - principal: other\n    actions: [read]\n    namespace: sales")
+		overwrite(t, dir+"/rules", "rules:\n  - principal: other\n    actions: [read]\n    namespace: sales")
 		sv.expectSoon("a revocation in a file that may be cut", "reports", "m_public", false)
 	})
 }
@@ -109,11 +109,11 @@ func TestCutFilesGiveNoAccess(t *testing.T) {
 // A writer changes the actions of a rule, and stops before its name.
 func TestChangedRuleKeepsItsName(t *testing.T) {
 	t.Parallel()
-	whileWatching(t, func(t *testing.T, sv testServer, folder string) {
+	whileWatching(t, func(t *testing.T, sv testServer, dir string) {
 		changed := strings.Replace(ruleOfReports, "[read]", "[list, read]", 1)
-		overwrite(t, folder+"/rules", rulesOfAdmin+changed)
+		overwrite(t, dir+"/rules", rulesOfAdmin+changed)
 		sv.expectSoon("a part of a changed rule", "reports", "margins", false)
-		overwrite(t, folder+"/rules", limitedRules+changed)
+		overwrite(t, dir+"/rules", limitedRules+changed)
 		sv.expectSoon("a further rule", "reports", "margins", true)
 	})
 }
@@ -121,13 +121,13 @@ func TestChangedRuleKeepsItsName(t *testing.T) {
 // Only a rename shows that a file is complete. A file that returns after a failed read may be cut.
 func TestCutFileAfterFailedRead(t *testing.T) {
 	t.Parallel()
-	whileWatching(t, func(t *testing.T, sv testServer, folder string) {
+	whileWatching(t, func(t *testing.T, sv testServer, dir string) {
 		for name, cut := range map[string]string{"/tokens": strings.TrimSuffix(reportsToken, "-reports\n"), "/rules": rulesOfAdmin + ruleOfReports} {
-			check(t, os.Remove(folder+name))
+			check(t, os.Remove(dir+name))
 			sv.expectSoon("the removal of "+name, "reports", "margins", false)
-			overwrite(t, folder+name, cut)
+			overwrite(t, dir+name, cut)
 			sv.expectSoon("the return of a part of "+name, "reports", "margins", false)
-			overwrite(t, folder+"/tokens", reportsToken)
+			overwrite(t, dir+"/tokens", reportsToken)
 		}
 	})
 }

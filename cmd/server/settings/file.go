@@ -73,12 +73,12 @@ func (f *fileReader) addProblem(format string, args ...any) {
 
 // addMapping adds the settings of a mapping. prefix is the start of their keys, such as "log.".
 func (f *fileReader) addMapping(prefix string, mapping *yaml.Node) {
-	var members map[string]yaml.Node
-	if err := mapping.Decode(&members); err != nil {
+	var fields map[string]yaml.Node
+	if err := mapping.Decode(&fields); err != nil {
 		f.addProblem("line %d: %s", mapping.Line, describeYAMLError(err))
 	}
-	for _, name := range slices.Sorted(maps.Keys(members)) { // sorted, for a stable order of errors
-		content := members[name]
+	for _, name := range slices.Sorted(maps.Keys(fields)) { // sorted, for a stable order of errors
+		content := fields[name]
 		f.add(prefix+name, cmp.Or(content.Alias, &content))
 	}
 }

@@ -36,7 +36,7 @@ const defaultOrigin = "the default"
 func Load(from Sources) (*Settings, error) {
 	file, fileErr := readFile(from.File)
 	environ, environErr := readEnviron(from.Environ)
-	workingFolder, err := os.Getwd()
+	workingDir, err := os.Getwd()
 	problems := []error{fileErr, environErr, err}
 
 	s := &Settings{origins: map[string]string{}}
@@ -53,7 +53,7 @@ func Load(from Sources) (*Settings, error) {
 				continue
 			}
 			s.origins[key.Name] = e.origin
-			if err := key.value.set(resolvePath(key.ValueFormat(), e.text, workingFolder)); err != nil {
+			if err := key.value.set(resolvePath(key.ValueFormat(), e.text, workingDir)); err != nil {
 				problems = append(problems, fmt.Errorf("%s must be %w; %s sets %s", key.Name, err, e.origin, quoteUnlessSecret(key.value, e.text)))
 			}
 		}
@@ -69,19 +69,19 @@ func (s *Settings) origin(key string) string { return cmp.Or(s.origins[key], def
 
 // resolvePath returns the text of a setting. If the text contains a relative path, it becomes a
 // path in folder. Only settings with the format "file", "folder" or "DSN" contain paths.
-func resolvePath(format, text, folder string) string {
+func resolvePath(format, text, dir string) string {
 	prefix, path := "", text
 	switch {
 	case format == "DSN" && isSQLite(text) && !strings.Contains(text, ":memory:"):
 		scheme, rest, _ := strings.Cut(text, ":")
-		prefix, path, folder = scheme+":", rest, sqlitePathEscaper.Replace(folder)
+		prefix, path, dir = scheme+":", rest, sqlitePathEscaper.Replace(dir)
 	case format != "file" && format != "folder":
 		return text
 	}
 	if path == "" || filepath.IsAbs(path) {
 		return text
 	}
-	return prefix + folder + "/" + path
+	return prefix + dir + "/" + path
 }
 
 const environPrefix = "ONCEBERG_"

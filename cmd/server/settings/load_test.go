@@ -251,17 +251,17 @@ func TestInvalidSettings(t *testing.T) {
 // all others from the working directory.
 func TestRelativePaths(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir() + "/50%#/"
-	file := folder + "server.yaml"
-	if err := os.Mkdir(folder, 0o700); err != nil {
+	dir := t.TempDir() + "/50%#/"
+	file := dir + "server.yaml"
+	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	inDSN := strings.ReplaceAll(folder, "%#", "%25%23")
+	inDSN := strings.ReplaceAll(dir, "%#", "%25%23")
 	for text, want := range map[string]string{
-		"tls: {cert: c.pem, key: ../k.pem}":   "cert: " + folder + "c.pem # ",
+		"tls: {cert: c.pem, key: ../k.pem}":   "cert: " + dir + "c.pem # ",
 		"tls: {cert: /c.pem, key: k.pem}":     "cert: /c.pem # ",
-		"data-folder: data":                   "data-folder: " + folder + "data # ",
-		"auth: {rules-file: rules.yaml}":      "rules-file: " + folder + "rules.yaml # ",
+		"data-folder: data":                   "data-folder: " + dir + "data # ",
+		"auth: {rules-file: rules.yaml}":      "rules-file: " + dir + "rules.yaml # ",
 		"catalog: {dsn: 'sqlite:a/c.db?x=y'}": "dsn: sqlite:" + inDSN + "a/c.db # ",
 		"catalog: {dsn: 'file:c.db'}":         "dsn: file:" + inDSN + "c.db # ",
 		"catalog: {dsn: 'sqlite:/c.db'}":      "dsn: sqlite:/c.db # ",

@@ -35,8 +35,8 @@ var objectStores = []struct {
 	}},
 }
 
-// neededProperties maps a property to another one, without which it has no effect.
-var neededProperties = map[string]string{
+// prerequisites maps a property to another one, without which it has no effect.
+var prerequisites = map[string]string{
 	iceio.ADLSSharedKeyAccountKey: iceio.ADLSSharedKeyAccountName,
 	iceio.ADLSClientID:            iceio.ADLSManagedIdentityEnabled,
 	iceio.GCSOAuthExpiresAt:       iceio.GCSOAuthToken,
@@ -65,7 +65,7 @@ const adviceOnPrefixes = "the properties of object stores begin with s3., adls. 
 
 // adviceForProperty returns an empty text for a property that has an effect.
 func (s *Settings) adviceForProperty(name string) string {
-	needed := neededProperties[name]
+	needed := prerequisites[name]
 	if needed != "" && s.Catalog.IO[needed] == "" {
 		return "it also needs " + needed
 	}

@@ -80,12 +80,12 @@ func propertiesText(content *yaml.Node) (text string, ok bool) {
 
 // mappingText returns a YAML mapping as the text of a mapValue. ok is false unless all values are scalars.
 func mappingText(mapping *yaml.Node) (text string, ok bool) {
-	var members map[string]yaml.Node
-	if mapping.Decode(&members) != nil {
+	var fields map[string]yaml.Node
+	if mapping.Decode(&fields) != nil {
 		return "", false
 	}
 	values := map[string]string{}
-	for name, content := range members {
+	for name, content := range fields {
 		if values[name], ok = scalarText(&content); !ok {
 			return "", false
 		}

@@ -46,16 +46,16 @@ func Example() {
 }
 
 func TestDataFiles(t *testing.T) {
-	folder := t.TempDir()
+	dir := t.TempDir()
 	orders, err := metadata.CreateTable([]byte(`{"name": "orders",
 		"schema": {"type": "struct", "fields": [{"id": 1, "name": "amount", "type": "decimal(38,2)", "required": true}]},
-		"partition-spec": {"fields": [{"name": "amount", "transform": "identity", "source-id": 1}]}}`), folder)
+		"partition-spec": {"fields": [{"name": "amount", "transform": "identity", "source-id": 1}]}}`), dir)
 	commit, parseErr := metadata.ParseCommit(fmt.Appendf(nil, `{"updates": [
 		{"action": "add-snapshot", "snapshot": {"snapshot-id": 1, "sequence-number": 1, "timestamp-ms": 1, "manifest-list": %q}},
-		{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": 1}]}`, folder+"/list.avro"))
+		{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": 1}]}`, dir+"/list.avro"))
 	if err := errors.Join(err, parseErr,
-		os.WriteFile(folder+"/manifest.avro", metadatatest.Manifest(t, make([]byte, 16)), 0o600),
-		os.WriteFile(folder+"/list.avro", metadatatest.ManifestList(t, folder+"/manifest.avro", 1), 0o600)); err != nil {
+		os.WriteFile(dir+"/manifest.avro", metadatatest.Manifest(t, make([]byte, 16)), 0o600),
+		os.WriteFile(dir+"/list.avro", metadatatest.ManifestList(t, dir+"/manifest.avro", 1), 0o600)); err != nil {
 		t.Fatal(err)
 	}
 	if orders, err = commit.Apply(t.Context(), orders); err != nil {

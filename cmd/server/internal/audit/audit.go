@@ -32,9 +32,9 @@ type Entry struct {
 	refusal   string
 	grant     Grant
 	locations []string
-	// noGrant is the reason for RefusedCredentials.
-	noGrant string
-	folders []string
+	// denialReason is the reason for RefusedCredentials.
+	denialReason string
+	directories  []string
 }
 
 type entryKey struct{}
@@ -76,20 +76,20 @@ func Refusal(ctx context.Context, reason string) {
 
 // Credentials records that the response has credentials for some locations. The last call counts.
 func Credentials(ctx context.Context, grant Grant, locations ...string) {
-	update(ctx, func(e *Entry) { e.grant, e.locations, e.noGrant = grant, locations, "" })
+	update(ctx, func(e *Entry) { e.grant, e.locations, e.denialReason = grant, locations, "" })
 }
 
 // NoCredentials records why the response lacks the credentials that the client has asked for. The reason must contain no secret.
 func NoCredentials(ctx context.Context, reason string) {
-	update(ctx, func(e *Entry) { e.grant, e.locations, e.noGrant = RefusedCredentials, nil, reason })
+	update(ctx, func(e *Entry) { e.grant, e.locations, e.denialReason = RefusedCredentials, nil, reason })
 }
 
 // Folders records the folders that the request gives to a table, view or namespace.
-func Folders(ctx context.Context, folders ...string) {
+func Folders(ctx context.Context, dirs ...string) {
 	update(ctx, func(e *Entry) {
-		for _, folder := range folders {
-			if !slices.Contains(e.folders, folder) { // a transaction can run twice
-				e.folders = append(e.folders, folder)
+		for _, dir := range dirs {
+			if !slices.Contains(e.directories, dir) { // a transaction can run twice
+				e.directories = append(e.directories, dir)
 			}
 		}
 	})

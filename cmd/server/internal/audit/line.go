@@ -72,13 +72,13 @@ func (e *Entry) Write(ctx context.Context, to slog.Handler, r Request) {
 	}
 	addList("options", e.options)
 	if result == resultSuccess || result == resultUnknown {
-		addList("folders", e.folders)
+		addList("folders", e.directories)
 	}
 	if hasGrant {
 		line.AddAttrs(slog.String("credentials", string(e.grant)))
 		addList("locations", e.locations)
 	}
-	if reason := cmp.Or(e.refusal, r.Reason, e.noGrant); reason != "" {
+	if reason := cmp.Or(e.refusal, r.Reason, e.denialReason); reason != "" {
 		line.AddAttrs(slog.String("reason", reason))
 	}
 	addList("groups", e.groups)

@@ -97,7 +97,7 @@ func openCatalogDatabase(ctx context.Context, s *settings.Settings, options sqls
 	key := "catalog.dsn"
 	if s.Catalog.SQL.DSN == "" {
 		key = "data-folder"
-		if err := createDataFolder(s.DataFolder); err != nil {
+		if err := createDataDir(s.DataFolder); err != nil {
 			return nil, fmt.Errorf("data-folder: %w", err)
 		}
 	}
@@ -108,16 +108,16 @@ func openCatalogDatabase(ctx context.Context, s *settings.Settings, options sqls
 	return db, nil
 }
 
-// createDataFolder creates the data folder if it is missing. Engines of other users must reach the warehouse in it, so the
+// createDataDir creates the data folder if it is missing. Engines of other users must reach the warehouse in it, so the
 // folder cannot protect the database. The file gets its own mode, which SQLite also gives to its journal.
-func createDataFolder(folder string) error {
-	if info, err := os.Stat(folder); err == nil && info.IsDir() {
+func createDataDir(dir string) error {
+	if info, err := os.Stat(dir); err == nil && info.IsDir() {
 		return nil
 	}
-	if err := os.MkdirAll(folder, 0o711); err != nil {
+	if err := os.MkdirAll(dir, 0o711); err != nil {
 		return err
 	}
-	file, err := os.OpenFile(filepath.Join(folder, "catalog.db"), os.O_CREATE, 0o600)
+	file, err := os.OpenFile(filepath.Join(dir, "catalog.db"), os.O_CREATE, 0o600)
 	if err != nil {
 		return err
 	}

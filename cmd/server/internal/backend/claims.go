@@ -15,8 +15,8 @@ import (
 )
 
 // ReleaseClaim opens the catalog for one call of [catalog.Catalog.ReleaseClaim].
-func ReleaseClaim(ctx context.Context, s *settings.Settings, idOrFolder string, log *slog.Logger) (database.Claim, error) {
-	return withCatalog(ctx, s, log, func(c *catalog.Catalog) (database.Claim, error) { return c.ReleaseClaim(ctx, idOrFolder) })
+func ReleaseClaim(ctx context.Context, s *settings.Settings, idOrDir string, log *slog.Logger) (database.Claim, error) {
+	return withCatalog(ctx, s, log, func(c *catalog.Catalog) (database.Claim, error) { return c.ReleaseClaim(ctx, idOrDir) })
 }
 
 // ErrNoStorageAccess means that the process has no keys for the storage, or that the storage refuses them.

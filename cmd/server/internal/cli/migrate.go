@@ -40,8 +40,8 @@ func newMigrateCommand(file *string) *cobra.Command {
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "the tables are up to date")
 			refused, err := backend.CheckFolders(cmd.Context(), s, log)
-			for _, folder := range refused {
-				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q\n", folder.Location, folder.Owner, folder.Reason)
+			for _, dir := range refused {
+				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q\n", dir.Location, dir.Owner, dir.Reason)
 			}
 			if errors.Is(err, backend.ErrNoStorageAccess) { // a job that migrates often has no keys for the storage
 				log.WarnContext(cmd.Context(), "not all folders were checked; the nodes check the rest in the background. "+

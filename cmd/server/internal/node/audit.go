@@ -18,8 +18,8 @@ import (
 
 // Limits for reading the names in the body of a refused request. Its sender may have no rights at all.
 const (
-	maxRefusedBody     = 64 << 10
-	refusedBodyTimeout = time.Second
+	maxRejectedBody     = 64 << 10
+	rejectedBodyTimeout = time.Second
 )
 
 // auditRequests returns middleware that writes the audit lines of a route. It must be outside the middleware that writes
@@ -34,13 +34,13 @@ func (n *Node) auditRequests(op *runtime.Operation, path string) echo.Middleware
 			if isPurge(op, r) { // the handler does not see a refusal or a replay
 				audit.Options(ctx, "purge")
 			}
-			refusal := &refusalRecorder{ResponseWriter: response.Writer, response: response}
-			response.Writer = refusal
+			recorder := &forbiddenRecorder{ResponseWriter: response.Writer, response: response}
+			response.Writer = recorder
 			defer func() { // also after the panic with which the guard closes a connection
 				unread := r.WithContext(r.Context())
 				unread.Body = c.Request().Body // Guard.Refuse replaces a body that it has read
 				ended := audit.Request{
-					Operation: op.ID, Changes: changes, Key: logging.Key(r), Remote: r.RemoteAddr, Reason: refusal.message(),
+					Operation: op.ID, Changes: changes, Key: logging.Key(r), Remote: r.RemoteAddr, Reason: recorder.message(),
 					Replayed:    response.Header().Get("Idempotency-Replayed") == "true",
 					FindObjects: func() []string { return n.findObjects(response, unread, op, path) },
 				}
@@ -54,16 +54,16 @@ func (n *Node) auditRequests(op *runtime.Operation, path string) echo.Middleware
 	}
 }
 
-// refusalRecorder keeps the body of a 403. A handler can refuse a request after the check of its rights, such as for a file of
+// forbiddenRecorder keeps the body of a 403. A handler can refuse a request after the check of its rights, such as for a file of
 // another table.
-type refusalRecorder struct {
+type forbiddenRecorder struct {
 	http.ResponseWriter
 	response *echo.Response
 	body     []byte
 }
 
 // Write implements io.Writer.
-func (w *refusalRecorder) Write(p []byte) (int, error) {
+func (w *forbiddenRecorder) Write(p []byte) (int, error) {
 	if w.response.Status == http.StatusForbidden {
 		w.body = append(w.body, p...)
 	}
@@ -71,10 +71,10 @@ func (w *refusalRecorder) Write(p []byte) (int, error) {
 }
 
 // Unwrap returns the writer for http.ResponseController.
-func (w *refusalRecorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w *forbiddenRecorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // message returns the message of a 403, or an empty text.
-func (w *refusalRecorder) message() string {
+func (w *forbiddenRecorder) message() string {
 	if len(w.body) == 0 {
 		return ""
 	}
@@ -100,21 +100,21 @@ func isPurge(op *runtime.Operation, r *http.Request) bool {
 func (n *Node) findObjects(w http.ResponseWriter, r *http.Request, op *runtime.Operation, path string) (names []string) {
 	var pathDecoder *runtime.Guard // a nil guard only decodes the path, by the same rules as for the handler
 	pathDecoder.Handler(op, path, func(_ http.ResponseWriter, decoded *http.Request) error {
-		names = n.backend.ObjectNames(decoded, op, func() []byte { return readRefusedBody(w, r) })
+		names = n.backend.ObjectNames(decoded, op, func() []byte { return readRejectedBody(w, r) })
 		return nil
 	}).ServeHTTP(discardedResponse{}, r)
 	return names
 }
 
-// readRefusedBody returns the body of a request if it is small and arrives soon.
-func readRefusedBody(w http.ResponseWriter, r *http.Request) []byte {
+// readRejectedBody returns the body of a request if it is small and arrives soon.
+func readRejectedBody(w http.ResponseWriter, r *http.Request) []byte {
 	connection := http.NewResponseController(w)
-	if r.ContentLength == 0 || r.ContentLength > maxRefusedBody || r.Header.Get("Expect") != "" ||
-		connection.SetReadDeadline(time.Now().Add(refusedBodyTimeout)) != nil {
+	if r.ContentLength == 0 || r.ContentLength > maxRejectedBody || r.Header.Get("Expect") != "" ||
+		connection.SetReadDeadline(time.Now().Add(rejectedBodyTimeout)) != nil {
 		return nil
 	}
-	body, err := io.ReadAll(io.LimitReader(r.Body, maxRefusedBody+1))
-	if err != nil || len(body) > maxRefusedBody {
+	body, err := io.ReadAll(io.LimitReader(r.Body, maxRejectedBody+1))
+	if err != nil || len(body) > maxRejectedBody {
 		return nil
 	}
 	// After the body, net/http waits for a disconnect. If that read times out, it cancels all later requests of the connection.

@@ -7,12 +7,12 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// withoutSeparatorWarning drops the guard's advice for authors of Config.Authorize. An operator cannot act on it, and
+// separatorWarningFilter drops the guard's advice for authors of Config.Authorize. An operator cannot act on it, and
 // the catalog's rules already split a namespace with the same code as its handlers.
-type withoutSeparatorWarning struct{ slog.Handler }
+type separatorWarningFilter struct{ slog.Handler }
 
 // Handle implements slog.Handler.
-func (h withoutSeparatorWarning) Handle(ctx context.Context, record slog.Record) error {
+func (h separatorWarningFilter) Handle(ctx context.Context, record slog.Record) error {
 	if record.Message == iceberg.SeparatorWarning {
 		return nil
 	}

@@ -139,7 +139,7 @@ func newGuard(s *settings.Settings, n *Node) (*runtime.Guard, error) {
 		MaxRequestBodyOf: func(op *runtime.Operation) int64 { return s.Limits.MaxBody(op.ID) },
 		AnyUUIDVersion:   i.AnyUUIDVersion,
 		Observer:         observer,
-		Logger:           slog.New(withoutSeparatorWarning{n.log.Handler()}),
+		Logger:           slog.New(separatorWarningFilter{n.log.Handler()}),
 		Now:              n.timing.Now,
 	})
 	if err != nil {

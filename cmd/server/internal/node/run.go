@@ -32,7 +32,7 @@ func (n *Node) Run(ctx context.Context, listener net.Listener) error {
 	n.log.Info("stopping", slog.Duration("timeout", n.shutdownTimeout))
 	stopCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), n.shutdownTimeout)
 	defer cancel()
-	n.announceStop(errors.Is(context.Cause(ctx), ErrTerminated) && n.mayHaveLoadBalancer(listener))
+	n.awaitShutdownDelay(errors.Is(context.Cause(ctx), ErrTerminated) && n.mayHaveLoadBalancer(listener))
 	err = errors.Join(err, n.Stop(stopCtx))
 	n.log.Info("stopped")
 	return err
@@ -46,15 +46,15 @@ func (n *Node) mayHaveLoadBalancer(listener net.Listener) bool {
 	return n.shutdownDelay != nil || n.health.probed.Load() || !isTCP || !address.IP.IsLoopback()
 }
 
-// announceStop waits for shutdown-delay, while /readyz reports the stop and other requests are served as usual. Unless
+// awaitShutdownDelay waits for shutdown-delay, while /readyz reports the stop and other requests are served as usual. Unless
 // wholeDelay is true, it returns when the requests from before the stop have ended.
-func (n *Node) announceStop(wholeDelay bool) {
+func (n *Node) awaitShutdownDelay(fullDelay bool) {
 	delay := min(settings.DefaultShutdownDelay, n.shutdownTimeout/4)
 	if n.shutdownDelay != nil {
 		delay = *n.shutdownDelay
 	}
 	end, poll := n.timing.StartShutdownDelay(delay), time.Tick(10*time.Millisecond)
-	for wholeDelay || n.health.running.Load() > 0 {
+	for fullDelay || n.health.running.Load() > 0 {
 		select {
 		case <-end:
 			return

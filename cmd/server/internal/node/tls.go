@@ -27,14 +27,14 @@ func openCertificate(s *settings.Settings) (c *certificate, err error) {
 }
 
 // load uses a certificate for new connections, if the key belongs to it.
-func (c *certificate) load(contents [][]byte, mayBeCut bool) error {
+func (c *certificate) load(contents [][]byte, mayBeTruncated bool) error {
 	chain, key := contents[0], contents[1]
 	pair, err := tls.X509KeyPair(chain, key)
 	if err != nil {
 		return err
 	}
 	// Package tls ignores an incomplete certificate at the end, but clients need the whole chain.
-	if mayBeCut && bytes.Count(chain, []byte("-----BEGIN CERTIFICATE-")) > len(pair.Certificate) {
+	if mayBeTruncated && bytes.Count(chain, []byte("-----BEGIN CERTIFICATE-")) > len(pair.Certificate) {
 		return errors.New("a certificate of the chain is incomplete")
 	}
 	c.current.Store(&pair)

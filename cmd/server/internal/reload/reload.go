@@ -25,7 +25,7 @@ const (
 
 // Load applies the contents of a source's files, or returns an error and keeps the previous contents in effect. If mayBeCut
 // is true, a file may have been written in place, so a writer that has failed may have left only its beginning.
-type Load func(contents [][]byte, mayBeCut bool) error
+type Load func(contents [][]byte, mayBeTruncated bool) error
 
 // Source is one or more files that are only valid together. It is safe for concurrent use.
 type Source struct {
@@ -55,11 +55,11 @@ func (s *Source) Reload() error {
 	return s.loadSeen(false)
 }
 
-func (s *Source) loadSeen(mayBeCut bool) error {
+func (s *Source) loadSeen(mayBeTruncated bool) error {
 	s.pending = false
 	err := s.seen.err
 	if err == nil {
-		err = s.load(s.seen.contents, mayBeCut)
+		err = s.load(s.seen.contents, mayBeTruncated)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", s.key, err)
@@ -110,10 +110,10 @@ func (s *Source) poll() bool {
 	return true
 }
 
-func (s *Source) loadIfStable(ctx context.Context, log *slog.Logger, othersChange bool) {
+func (s *Source) loadIfStable(ctx context.Context, log *slog.Logger, othersChanging bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.pending || s.age == 0 || othersChange && s.age < maxWaitForOthers {
+	if !s.pending || s.age == 0 || othersChanging && s.age < maxWaitForOthers {
 		return
 	}
 	isOpen := slices.ContainsFunc(s.paths, isOpenForWriting)

@@ -19,19 +19,19 @@ type Appends struct {
 
 // Build returns the files for a table in a folder by their locations, and the commit that adds the snapshots 1 to Count.
 // Only the last snapshot lists the manifests of the others, so that the size grows in proportion to Count.
-func (a Appends) Build(tb testing.TB, folder string) (files map[string][]byte, commit string) {
+func (a Appends) Build(tb testing.TB, dir string) (files map[string][]byte, commit string) {
 	tb.Helper()
 	files = map[string][]byte{}
 	var newestFirst []iceberg.ManifestFile
 	var updates []string
 	parent := ""
 	for id := int64(1); id <= int64(a.Count); id++ {
-		data := fmt.Sprintf("%s/data/%d.parquet", folder, id)
+		data := fmt.Sprintf("%s/data/%d.parquet", dir, id)
 		if id == 1 && a.FirstFile != "" {
 			data = a.FirstFile
 		}
 		files[data] = []byte("rows")
-		manifest := fmt.Sprintf("%s/metadata/manifest-%d.avro", folder, id)
+		manifest := fmt.Sprintf("%s/metadata/manifest-%d.avro", dir, id)
 		files[manifest] = manifestOf(tb, id, data)
 
 		listed := []iceberg.ManifestFile{iceberg.NewManifestFile(2, manifest, int64(len(files[manifest])), 0, id).AddedFiles(1).SequenceNum(id, id).Build()}
@@ -41,7 +41,7 @@ func (a Appends) Build(tb testing.TB, folder string) (files map[string][]byte, c
 		}
 		var text bytes.Buffer
 		check(tb, iceberg.WriteManifestList(2, &text, id, nil, &id, 0, listed))
-		list := fmt.Sprintf("%s/metadata/list-%d.avro", folder, id)
+		list := fmt.Sprintf("%s/metadata/list-%d.avro", dir, id)
 		files[list] = text.Bytes()
 
 		updates = append(updates, fmt.Sprintf(`{"action":"add-snapshot","snapshot":{%s"snapshot-id":%d,"sequence-number":%d,"timestamp-ms":%d,`+

@@ -28,7 +28,7 @@ func check(tb testing.TB, err error) {
 }
 
 // Write writes the manifests of snapshot 1 into a folder, and returns the metadata of the table.
-func (s Shape) Write(tb testing.TB, folder string) string {
+func (s Shape) Write(tb testing.TB, dir string) string {
 	tb.Helper()
 	fields := make([]string, s.Columns)
 	for i := range fields {
@@ -39,7 +39,7 @@ func (s Shape) Write(tb testing.TB, folder string) string {
 		`"default-spec-id":0,"partition-specs":[{"spec-id":0,"fields":[{"name":"p","transform":"identity","source-id":1,"field-id":1000}]}],`+
 		`"last-partition-id":1000,"default-sort-order-id":0,"sort-orders":[{"order-id":0,"fields":[]}],"current-snapshot-id":1,`+
 		`"snapshots":[{"snapshot-id":1,"sequence-number":1,"timestamp-ms":1,"schema-id":0,"summary":{"operation":"append"},"manifest-list":%q}]}`,
-		folder, s.Columns, strings.Join(fields, ","), folder+"/list.avro")
+		dir, s.Columns, strings.Join(fields, ","), dir+"/list.avro")
 	metadata, err := table.ParseMetadataString(text)
 	check(tb, err)
 	var all []iceberg.ManifestFile
@@ -50,7 +50,7 @@ func (s Shape) Write(tb testing.TB, folder string) string {
 	}
 	var list bytes.Buffer
 	check(tb, iceberg.WriteManifestList(2, &list, 1, nil, new(int64(1)), 0, all))
-	check(tb, os.WriteFile(folder+"/list.avro", list.Bytes(), 0o600))
+	check(tb, os.WriteFile(dir+"/list.avro", list.Bytes(), 0o600))
 	return text
 }
 

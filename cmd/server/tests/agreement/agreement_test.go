@@ -35,8 +35,8 @@ var stricter = regexp.MustCompile(strings.Join([]string{
 }, "|"))
 
 func TestStarterAcceptsWhatServerAccepts(t *testing.T) {
-	program := testproc.Build(t, "../../../..", "./examples/catalog")
-	starter, _ := testproc.Serve(t, exec.Command(program, "-listen=127.0.0.1:0", "-folder", t.TempDir()))
+	binary := testproc.Build(t, "../../../..", "./examples/catalog")
+	starter, _ := testproc.Serve(t, exec.Command(binary, "-listen=127.0.0.1:0", "-folder", t.TempDir()))
 	server := servertest.Start(t).URL
 	for i, r := range requests {
 		t.Run(r.name, func(t *testing.T) {

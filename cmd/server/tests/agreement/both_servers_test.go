@@ -32,16 +32,16 @@ func binaries() map[string]deployer {
 
 func deployServer(flags ...string) deployer {
 	return func(t *testing.T, dsn string) deployed {
-		program := testproc.Build(t, "../..", ".")
+		binary := testproc.Build(t, "../..", ".")
 		tokens := tempFile(t, "tokens", fmt.Appendf(nil, "%x job\n", sha256.Sum256([]byte(jobToken))))
 		args := append([]string{"--auth.type=tokens", "--auth.tokens-file=" + tokens}, flags...)
 		if dsn != "" {
-			migrate := exec.Command(program, "migrate", "--catalog.dsn="+dsn)
+			migrate := exec.Command(binary, "migrate", "--catalog.dsn="+dsn)
 			migrate.Dir = t.TempDir()
 			testproc.Output(t, migrate)
 			args = append(args, "--catalog.dsn="+dsn)
 		}
-		return deploy(t, program, args...)
+		return deploy(t, binary, args...)
 	}
 }
 
@@ -53,16 +53,16 @@ func deployStarter(t *testing.T, dsn string) deployed {
 	}
 	users := tempFile(t, "users.go", fmt.Appendf(nil, "package main\nfunc init() { users[%q] = `job` }\n", jobToken))
 	overlay, _ := json.Marshal(map[string]map[string]string{"Replace": {filepath.Join(source, "users.go"): users}})
-	program := filepath.Join(t.TempDir(), "starter")
+	binary := filepath.Join(t.TempDir(), "starter")
 	// Like testproc.Build, this uses "go run" to keep the linked binary in the build cache.
-	build := exec.Command("go", "run", "-exec=cp", "-overlay="+tempFile(t, "overlay.json", overlay), ".", program)
+	build := exec.Command("go", "run", "-exec=cp", "-overlay="+tempFile(t, "overlay.json", overlay), ".", binary)
 	build.Dir = source
 	testproc.Output(t, build)
-	return deploy(t, program, "-dsn="+dsn)
+	return deploy(t, binary, "-dsn="+dsn)
 }
 
-func deploy(t *testing.T, program string, args ...string) deployed {
-	cmd := exec.Command(program, append(args, "--listen=127.0.0.1:0")...)
+func deploy(t *testing.T, binary string, args ...string) deployed {
+	cmd := exec.Command(binary, append(args, "--listen=127.0.0.1:0")...)
 	cmd.Dir = t.TempDir()
 	url, _ := testproc.Serve(t, cmd)
 	d := deployed{url}

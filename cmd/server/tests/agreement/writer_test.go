@@ -28,8 +28,8 @@ type writer struct {
 
 // onBothServers runs each test against the starter and the catalog server.
 func onBothServers(t *testing.T, tests map[string]func(writer)) {
-	program := testproc.Build(t, "../../../..", "./examples/catalog")
-	starter, _ := testproc.Serve(t, exec.Command(program, "-listen=127.0.0.1:0", "-folder", t.TempDir()))
+	binary := testproc.Build(t, "../../../..", "./examples/catalog")
+	starter, _ := testproc.Serve(t, exec.Command(binary, "-listen=127.0.0.1:0", "-folder", t.TempDir()))
 	// Unlike servertest, the real binary sends no subrequests that could correct its handlers.
 	command := exec.Command(testproc.Build(t, "../..", "."), "--listen=127.0.0.1:0", "--idempotency.enabled")
 	command.Dir = t.TempDir()

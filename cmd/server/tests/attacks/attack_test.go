@@ -35,9 +35,9 @@ type attack struct {
 	settings []string
 	// locations has additional folders for tables.
 	locations []string
-	// rights makes the server require tokens. The principal owner has all rights, and the principal
-	// stranger has no rights.
-	rights bool
+	// authorization makes the server require tokens. The principal owner has all authorization, and the principal
+	// stranger has no authorization.
+	authorization bool
 	// rules contains additional access rules as YAML, for a server with rights.
 	rules string
 	// prepare runs before the measurement of memory and processor time. Optional.

@@ -24,10 +24,10 @@ func TestTokenForm(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			attack{
-				settings: test.settings,
-				rights:   test.rights,
-				memory:   20 << 20,
-				cpu:      2 * time.Second,
+				settings:      test.settings,
+				authorization: test.rights,
+				memory:        20 << 20,
+				cpu:           2 * time.Second,
 				send: func(s *server) {
 					r := s.want(test.status, s.do("POST", "/v1/oauth/tokens", form,
 						"Content-Type", "application/x-www-form-urlencoded"))
@@ -40,8 +40,8 @@ func TestTokenForm(t *testing.T) {
 	}
 }
 
-// manyMembers returns members of a JSON object with the given total size.
-func manyMembers(size int) string {
+// manyFields returns members of a JSON object with the given total size.
+func manyFields(size int) string {
 	var text strings.Builder
 	for i := 0; text.Len() < size; i++ {
 		fmt.Fprintf(&text, `"%x":"",`, i)
@@ -51,7 +51,7 @@ func manyMembers(size int) string {
 
 // TestBodiesWithoutRights sends large bodies of a principal without rights.
 func TestBodiesWithoutRights(t *testing.T) {
-	body := `{"name":"t",` + manyMembers(60<<20) + `}`
+	body := `{"name":"t",` + manyFields(60<<20) + `}`
 	for name, path := range map[string]string{
 		"createTable":       "/v1/namespaces/ns/tables",
 		"updateTable":       "/v1/namespaces/ns/tables/t",
@@ -59,9 +59,9 @@ func TestBodiesWithoutRights(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			attack{
-				rights: true,
-				memory: 20 << 20,
-				cpu:    2 * time.Second,
+				authorization: true,
+				memory:        20 << 20,
+				cpu:           2 * time.Second,
 				send: func(s *server) {
 					if r := s.want(403, s.as(stranger).do("POST", path, body)); r.sent {
 						s.t.Error("the server read the body")
@@ -75,13 +75,13 @@ func TestBodiesWithoutRights(t *testing.T) {
 // TestManyValues sends bodies below the size limit with as many values as possible.
 func TestManyValues(t *testing.T) {
 	schema := `"schema":{"type":"struct","fields":[]}`
-	many := `{` + manyMembers(15<<20) + `}`
+	many := `{` + manyFields(15<<20) + `}`
 	for name, test := range map[string]struct {
 		path, body string
 		status     int
 	}{
 		"createNamespace":   {"/v1/namespaces", `{"namespace":["n"],"properties":` + many + `}`, 413},
-		"small namespace":   {"/v1/namespaces", `{"namespace":["n"],"properties":{` + manyMembers(1000<<10) + `}}`, 400},
+		"small namespace":   {"/v1/namespaces", `{"namespace":["n"],"properties":{` + manyFields(1000<<10) + `}}`, 400},
 		"createTable":       {"/v1/namespaces/ns/tables", `{"name":"t",` + schema + `,"properties":` + many + `}`, 400},
 		"set-properties":    {"/v1/namespaces/ns/tables/t", `{"updates":[{"action":"set-properties","updates":` + many + `}]}`, 400},
 		"remove-properties": {"/v1/namespaces/ns/tables/t", `{"updates":[{"action":"remove-properties","removals":[` + strings.Repeat(`"",`, 5<<20) + `""]}]}`, 400},

@@ -25,8 +25,8 @@ func (r response) metadataFile(s *server) string {
 	return strings.TrimPrefix(strings.TrimPrefix(body.Location, "file:"), "//")
 }
 
-// tableFolder returns the path of a table's folder on the disk.
-func (r response) tableFolder(s *server) string {
+// tableDir returns the path of a table's folder on the disk.
+func (r response) tableDir(s *server) string {
 	s.t.Helper()
 	location, _, _ := strings.Cut(r.metadataFile(s), "/metadata/")
 	return location
@@ -47,10 +47,10 @@ func (s *server) waitForDeletions() {
 // TestFilesOfAnotherTable tries to delete the files of a table with the right to read it.
 func TestFilesOfAnotherTable(t *testing.T) {
 	attack{
-		rights: true,
-		rules:  `{principal: stranger, actions: [read], namespace: ns}, {principal: stranger, actions: ["*"], namespace: own}`,
-		memory: 50 << 20,
-		cpu:    5 * time.Second,
+		authorization: true,
+		rules:         `{principal: stranger, actions: [read], namespace: ns}, {principal: stranger, actions: ["*"], namespace: own}`,
+		memory:        50 << 20,
+		cpu:           5 * time.Second,
 		send: func(s *server) {
 			victim := s.createTable("victim").metadataFile(s)
 			s.want(200, s.do("POST", "/v1/namespaces", `{"namespace":["own"]}`))
@@ -80,10 +80,10 @@ func TestFilesOfAnotherTable(t *testing.T) {
 // TestReadWithTheRightToDrop tries to read a table with the right to drop it.
 func TestReadWithTheRightToDrop(t *testing.T) {
 	attack{
-		rights: true,
-		rules:  `{principal: stranger, actions: [drop], namespace: ns}, {principal: stranger, actions: ["*"], namespace: own}`,
-		memory: 50 << 20,
-		cpu:    5 * time.Second,
+		authorization: true,
+		rules:         `{principal: stranger, actions: [drop], namespace: ns}, {principal: stranger, actions: ["*"], namespace: own}`,
+		memory:        50 << 20,
+		cpu:           5 * time.Second,
 		send: func(s *server) {
 			victim := s.createTable("victim").metadataFile(s)
 			s.want(200, s.do("POST", "/v1/namespaces", `{"namespace":["own"]}`))

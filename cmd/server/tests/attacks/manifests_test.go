@@ -32,7 +32,7 @@ func TestManifests(t *testing.T) {
 				memory: 50 << 20,
 				cpu:    5 * time.Second,
 				send: func(s *server) {
-					location := s.createTable("t").tableFolder(s)
+					location := s.createTable("t").tableDir(s)
 					writeFile(s.t, location+list, string(metadatatest.ManifestList(s.t, location+manifest, test.files)))
 					writeFile(s.t, location+manifest, string(metadatatest.Manifest(s.t, bytes.Repeat([]byte{1}, test.decimal))))
 					s.addSnapshot(location + list)
@@ -85,7 +85,7 @@ func TestCompressedManifestLists(t *testing.T) {
 				memory: 900 << 20, // the server collects garbage only near its soft limit
 				cpu:    15 * time.Second,
 				send: func(s *server) {
-					list := s.createTable("t").tableFolder(s) + "/metadata/list.avro"
+					list := s.createTable("t").tableDir(s) + "/metadata/list.avro"
 					writeFile(s.t, list, test.content)
 					s.addSnapshot(list)
 					s.wantError(406, test.message, s.do("POST", "/v1/namespaces/ns/tables/t/plan", `{"snapshot-id":1}`))

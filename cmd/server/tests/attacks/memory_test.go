@@ -61,7 +61,7 @@ func TestLargeFiles(t *testing.T) {
 	gzipMiB, zstdMiB := gzipped(mib), string(encoder.EncodeAll([]byte(mib), nil))
 	register := func(content, message string) attack {
 		return attack{memory: 100 << 20, cpu: 10 * time.Second, send: func(s *server) {
-			file := s.createTable("t").tableFolder(s) + "/file"
+			file := s.createTable("t").tableDir(s) + "/file"
 			writeFile(s.t, file, content)
 			s.wantError(400, message, s.do("POST", registerPath, registration(file)))
 		}}

@@ -40,10 +40,10 @@ type server struct {
 // startServer starts a server that is killed when the test ends.
 func startServer(t *testing.T, a attack) *server {
 	t.Helper()
-	folder := t.TempDir()
-	args := append([]string{"serve", "--listen", "127.0.0.1:0", "--data-folder", folder + "/data"}, a.settings...)
-	if a.rights {
-		tokens, rules := filepath.Join(folder, "tokens"), filepath.Join(folder, "rules")
+	dir := t.TempDir()
+	args := append([]string{"serve", "--listen", "127.0.0.1:0", "--data-folder", dir + "/data"}, a.settings...)
+	if a.authorization {
+		tokens, rules := filepath.Join(dir, "tokens"), filepath.Join(dir, "rules")
 		writeFile(t, tokens, fmt.Sprintf("%x %s\n%x %s\n", sha256.Sum256([]byte(owner)), owner, sha256.Sum256([]byte(stranger)), stranger))
 		writeFile(t, rules, `rules: [{principal: owner, actions: ["*"], namespace: "**"}, `+a.rules+`]`)
 		args = append(args, "--auth.type=tokens", "--auth.tokens-file", tokens, "--auth.rules-file", rules)
@@ -52,7 +52,7 @@ func startServer(t *testing.T, a attack) *server {
 	if binary == "" {
 		binary, flag, separator = buildServer(t), "--catalog.locations", ","
 	} else {
-		args = []string{"-listen", "127.0.0.1:0", "-folder", folder}
+		args = []string{"-listen", "127.0.0.1:0", "-folder", dir}
 	}
 	if len(a.locations) > 0 {
 		args = append(args, flag, strings.Join(a.locations, separator))

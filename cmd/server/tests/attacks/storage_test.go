@@ -92,22 +92,22 @@ func checkStoredFiles(s *server) {
 }
 
 func checkFilesToRegister(s *server) {
-	folder := s.createTable("t").tableFolder(s)
-	writeFile(s.t, folder+"/text", "{")
-	s.check(syscall.Mkfifo(folder+"/pipe", 0o600))
+	dir := s.createTable("t").tableDir(s)
+	writeFile(s.t, dir+"/text", "{")
+	s.check(syscall.Mkfifo(dir+"/pipe", 0o600))
 	for _, path := range []string{registerPath, registerPath + "-view"} {
-		s.wantError(404, "Failed to open input stream", s.do("POST", path, registration(folder+"/none")))
-		s.wantError(404, "Failed to open input stream", s.do("POST", path, registration(folder+"/text/below")))
-		s.wantError(400, "invalid JSON", s.do("POST", path, registration(folder+"/text")))
-		s.wantError(400, "not a regular file", s.do("POST", path, registration(folder+"/pipe")))
-		s.wantError(400, "not a regular file", s.do("POST", path, registration(folder+"/metadata")))
+		s.wantError(404, "Failed to open input stream", s.do("POST", path, registration(dir+"/none")))
+		s.wantError(404, "Failed to open input stream", s.do("POST", path, registration(dir+"/text/below")))
+		s.wantError(400, "invalid JSON", s.do("POST", path, registration(dir+"/text")))
+		s.wantError(400, "not a regular file", s.do("POST", path, registration(dir+"/pipe")))
+		s.wantError(400, "not a regular file", s.do("POST", path, registration(dir+"/metadata")))
 	}
 }
 
 // checkLocations sends all requests that contain a location, with locations that can never have a file.
 func checkLocations(s *server) {
 	table := s.createTable("t")
-	root, outside := filepath.Dir(table.tableFolder(s)), s.t.TempDir()
+	root, outside := filepath.Dir(table.tableDir(s)), s.t.TempDir()
 	relative, err := filepath.Rel(root, outside)
 	s.check(errors.Join(err, os.Link(table.metadataFile(s), outside+"/m.json"), os.WriteFile(root+"/file", nil, 0o600),
 		os.Symlink(outside, root+"/absolute"), os.Symlink(relative, root+"/relative"), os.Symlink("loop", root+"/loop")))
@@ -137,13 +137,13 @@ func checkLocations(s *server) {
 
 // checkUmask checks that an engine in the server's group can reach and write the folders of a table. The server has the umask 002.
 func checkUmask(s *server) {
-	folder := s.createTable("t").tableFolder(s)
-	for _, name := range []string{folder, folder + "/metadata"} {
+	dir := s.createTable("t").tableDir(s)
+	for _, name := range []string{dir, dir + "/metadata"} {
 		if info, err := os.Stat(name); err != nil || info.Mode().Perm() != 0o775 {
 			s.t.Errorf("%s: %v, %v; want the mode 775", name, info, err)
 		}
 	}
-	if data, _, ok := strings.Cut(folder, "/warehouse/"); ok { // cmd/server has created its data folder
+	if data, _, ok := strings.Cut(dir, "/warehouse/"); ok { // cmd/server has created its data folder
 		for name, mode := range map[string]os.FileMode{data: 0o711, data + "/catalog.db": 0o600, data + "/catalog.db-wal": 0o600} {
 			if info, err := os.Stat(name); err != nil || info.Mode().Perm() != mode {
 				s.t.Errorf("%s: %v, %v; want the mode %o", name, info, err, mode)
@@ -156,11 +156,11 @@ func checkUmask(s *server) {
 func TestMissingLocations(t *testing.T) {
 	root := t.TempDir()
 	writeFile(t, root+"/file", "")
-	folders := []string{root + "/missing/folder", root + "/file/folder"}
-	onBothCatalogs(t, map[string]attack{"create": {locations: folders, memory: 100 << 20, cpu: 10 * time.Second, send: func(s *server) {
+	dirs := []string{root + "/missing/folder", root + "/file/folder"}
+	onBothCatalogs(t, map[string]attack{"create": {locations: dirs, memory: 100 << 20, cpu: 10 * time.Second, send: func(s *server) {
 		for i, status := range []int{200, 400} {
-			s.want(404, s.do("POST", registerPath, registration(folders[i]+"/none.metadata.json")))
-			s.want(status, s.do("POST", tablesPath, fmt.Sprintf(`{"name":"t%d","location":%q,%s}`, i, folders[i]+"/t", schemaField)))
+			s.want(404, s.do("POST", registerPath, registration(dirs[i]+"/none.metadata.json")))
+			s.want(status, s.do("POST", tablesPath, fmt.Sprintf(`{"name":"t%d","location":%q,%s}`, i, dirs[i]+"/t", schemaField)))
 		}
 	}}})
 }

@@ -75,7 +75,7 @@ func (c *contender) commitFor(b *testing.B, d time.Duration) float64 {
 }
 
 // startContenders starts a program on a new database. It returns its clients without and with keys.
-func startContenders(b *testing.B, name, program, database string, clients int) []*contender {
+func startContenders(b *testing.B, name, binary, database string, clients int) []*contender {
 	var proxy *testkit.TCPProxy
 	dsn := "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")
 	if database != "sqlite" {
@@ -85,7 +85,7 @@ func startContenders(b *testing.B, name, program, database string, clients int) 
 		proxy, dsn = testdb.Postgres(b).Proxy(b, dsn)
 		proxy.SetDelay(2 * time.Millisecond)
 	}
-	s := startProgram(b, program, newStorage(b.TempDir(), ""), "--catalog.dsn", dsn, "--catalog.max-pool-size=16")
+	s := startBinary(b, binary, newStorage(b.TempDir(), ""), "--catalog.dsn", dsn, "--catalog.max-pool-size=16")
 	tables := make([]*table, clients)
 	for i := range tables {
 		tables[i] = s.register(b, 10)

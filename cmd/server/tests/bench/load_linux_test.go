@@ -26,7 +26,7 @@ func BenchmarkMemory(b *testing.B) {
 	for _, test := range []struct {
 		name                       string
 		clients, tables, snapshots int
-		send                       func(*testing.B, *table) (refusals int)
+		send                       func(*testing.B, *table) (rejections int)
 	}{
 		{"100-commits-of-12-MB", 100, 100, 1, func(b *testing.B, t *table) int { return t.server.send(b, "POST", t.url, largeCommit, "gzip") }},
 		{"200-loads-of-one-table", 200, 1, 5000, load},
@@ -39,16 +39,16 @@ func BenchmarkMemory(b *testing.B) {
 			for i := range tables {
 				tables[i] = s.register(b, test.snapshots)
 			}
-			var refusals atomic.Int64
+			var rejections atomic.Int64
 			for b.Loop() {
 				var clients sync.WaitGroup
 				for i := range test.clients {
-					clients.Go(func() { refusals.Add(int64(test.send(b, tables[i%len(tables)]))) })
+					clients.Go(func() { rejections.Add(int64(test.send(b, tables[i%len(tables)]))) })
 				}
 				clients.Wait()
 			}
 			s.reportPeakMemory(b)
-			b.ReportMetric(float64(refusals.Load())/float64(b.N), "503s/op")
+			b.ReportMetric(float64(rejections.Load())/float64(b.N), "503s/op")
 		})
 	}
 }

@@ -23,11 +23,11 @@ func BenchmarkPlanning(b *testing.B) {
 	} {
 		b.Run(fmt.Sprintf("%d-by-%d-deletes-%v", shape.Files, shape.PerManifest, shape.Deletes), func(b *testing.B) {
 			s := startOnceberg(b, newStorage(b.TempDir(), ""))
-			folder := s.storage.location + "/n/t"
-			check(b, os.MkdirAll(folder, 0o700))
-			check(b, os.WriteFile(folder+"/0.metadata.json", []byte(shape.Write(b, folder)), 0o600))
+			dir := s.storage.location + "/n/t"
+			check(b, os.MkdirAll(dir, 0o700))
+			check(b, os.WriteFile(dir+"/0.metadata.json", []byte(shape.Write(b, dir)), 0o600))
 			s.send(b, "POST", s.url+"/v1/namespaces", `{"namespace":["n"]}`, plain)
-			s.send(b, "POST", s.url+"/v1/namespaces/n/register", `{"name":"t","metadata-location":"`+folder+`/0.metadata.json"}`, plain)
+			s.send(b, "POST", s.url+"/v1/namespaces/n/register", `{"name":"t","metadata-location":"`+dir+`/0.metadata.json"}`, plain)
 			before := s.cpuTime(b)
 			for b.Loop() {
 				if files := planScan(b, s.url+"/v1/namespaces/n/tables/t"); files != shape.Files {

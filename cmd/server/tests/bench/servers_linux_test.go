@@ -72,8 +72,8 @@ func (s storage) write(ctx context.Context, location string, content []byte) err
 		return err
 	}
 	_, err = file.Write(content)
-	folder, openErr := os.Open(filepath.Dir(location))
-	return errors.Join(err, openErr, file.Sync(), file.Close(), folder.Sync(), folder.Close())
+	dir, openErr := os.Open(filepath.Dir(location))
+	return errors.Join(err, openErr, file.Sync(), file.Close(), dir.Sync(), dir.Close())
 }
 
 // server is a process that serves HTTP.
@@ -120,16 +120,16 @@ func compilerStatistics(b *testing.B, pid int) (files []string) {
 }
 
 func startOnceberg(b *testing.B, s storage, flags ...string) server {
-	program := buildServer(b)
-	return startProgram(b, program, s, flags...)
+	binary := buildServer(b)
+	return startBinary(b, binary, s, flags...)
 }
 
-// startProgram migrates the database of a build of our server, and starts it.
-func startProgram(b *testing.B, program string, s storage, flags ...string) server {
-	cmd := exec.Command(program, append(flags, "--listen=127.0.0.1:0", "--idempotency.enabled", "--log.level=error",
+// startBinary migrates the database of a build of our server, and starts it.
+func startBinary(b *testing.B, binary string, s storage, flags ...string) server {
+	cmd := exec.Command(binary, append(flags, "--listen=127.0.0.1:0", "--idempotency.enabled", "--log.level=error",
 		"--data-folder", b.TempDir(), "--catalog.warehouse", s.location)...)
 	cmd.Env = []string{"AWS_EC2_METADATA_DISABLED=true"}
-	migrate := exec.Command(program, append([]string{"migrate"}, cmd.Args[1:]...)...)
+	migrate := exec.Command(binary, append([]string{"migrate"}, cmd.Args[1:]...)...)
 	migrate.Env = cmd.Env
 	testproc.Output(b, migrate)
 	url, process := testproc.Serve(b, cmd)
@@ -137,8 +137,8 @@ func startProgram(b *testing.B, program string, s storage, flags ...string) serv
 }
 
 func startApache(b *testing.B, s storage) server {
-	folder := b.TempDir()
-	classPath, err := apache.ClassPath(b.Context(), "../../../../tests/clients/java", folder+"/maven.log")
+	dir := b.TempDir()
+	classPath, err := apache.ClassPath(b.Context(), "../../../../tests/clients/java", dir+"/maven.log")
 	check(b, err)
 	env := []string{"JAVA_TOOL_OPTIONS=-XX:-UseDynamicNumberOfCompilerThreads"} // compiler threads never end
 	if s.client != nil {

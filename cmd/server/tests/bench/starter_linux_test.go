@@ -11,8 +11,8 @@ import (
 
 // BenchmarkStarter compares the CPU time of the server of "gen init" with that of cmd/server, at 5,000 snapshots.
 func BenchmarkStarter(b *testing.B) {
-	s, program := newStorage(b.TempDir(), ""), testproc.Build(b, "../../../..", "./examples/catalog")
-	url, process := testproc.Serve(b, exec.Command(program, "-listen=127.0.0.1:0", "-folder", s.location))
+	s, binary := newStorage(b.TempDir(), ""), testproc.Build(b, "../../../..", "./examples/catalog")
+	url, process := testproc.Serve(b, exec.Command(binary, "-listen=127.0.0.1:0", "-folder", s.location))
 	servers := map[string]server{"starter": {url: url, process: process, storage: s, keys: true}, "server": startOnceberg(b, s)}
 	all := map[string]samples{}
 	for b.Loop() {

@@ -20,30 +20,30 @@ var client = &http.Client{Transport: &http.Transport{DisableCompression: true, M
 
 // send sends a request. It repeats the request after a 503, and returns how often. It does not
 // decode the response.
-func (s server) send(b *testing.B, method, url, body, coding string) (refusals int) {
+func (s server) send(b *testing.B, method, url, body, coding string) (rejections int) {
 	header := http.Header{"Content-Type": {"application/json"}, "Accept-Encoding": {coding}}
 	if body != "" && s.keys {
 		header.Set("Idempotency-Key", uuid.Must(uuid.NewV7()).String())
 	}
-	for ; ; refusals++ {
+	for ; ; rejections++ {
 		request, _ := http.NewRequestWithContext(b.Context(), method, url, strings.NewReader(body))
 		request.Header = header
 		response, err := client.Do(request)
 		if err != nil {
 			b.Error(err)
-			return refusals
+			return rejections
 		}
 		start, _ := io.ReadAll(io.LimitReader(response.Body, 500))
 		_, err = io.Copy(io.Discard, response.Body)
 		response.Body.Close()
-		if response.StatusCode == 503 && response.Header.Get("Retry-After") != "" && refusals < 100 {
+		if response.StatusCode == 503 && response.Header.Get("Retry-After") != "" && rejections < 100 {
 			<-time.After(time.Second)
 			continue
 		}
 		if err != nil || response.StatusCode >= 300 {
 			b.Errorf("%s %s: %s, %v: %s", method, url, response.Status, err, start)
 		}
-		return refusals
+		return rejections
 	}
 }
 
@@ -78,7 +78,7 @@ func (s server) register(b *testing.B, snapshots int) *table {
 }
 
 // appendSnapshot sends the commit of an append.
-func (t *table) appendSnapshot(b *testing.B, coding string) (refusals int) {
+func (t *table) appendSnapshot(b *testing.B, coding string) (rejections int) {
 	t.snapshots++
 	return t.server.send(b, "POST", t.url, fmt.Sprintf(`{"requirements":[{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":%[1]d}],
 		"updates":[{"action":"add-snapshot","snapshot":{"snapshot-id":%[2]d,"parent-snapshot-id":%[1]d,"sequence-number":%[3]d,

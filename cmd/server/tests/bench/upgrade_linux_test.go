@@ -29,7 +29,7 @@ import (
 // BenchmarkUpgrade measures the first start on the SQLite database of an earlier release. Each table has its own data path.
 // It reports the time until /readyz responds, until a table has credentials for its data path, and until all paths are checked.
 func BenchmarkUpgrade(b *testing.B) {
-	minio, program := testminio.Start(b), buildServer(b)
+	minio, binary := testminio.Start(b), buildServer(b)
 	silent := testminio.Endpoint(testkit.Intercept(b, string(minio.Endpoint), func(_ http.ResponseWriter, r *http.Request, _ faultproxy.Upstream) {
 		<-r.Context().Done()
 	}))
@@ -42,7 +42,7 @@ func BenchmarkUpgrade(b *testing.B) {
 				b.Run(fmt.Sprint(count, "/", release, "/", name), func(b *testing.B) {
 					dsn := "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")
 					db := newOldDatabase(b, dsn, warehouse, entries[:count], release == "0.4")
-					cmd := exec.Command(program, "--listen=127.0.0.1:0", "--catalog.dsn", dsn, "--catalog.warehouse", warehouse, endpoint.Flag(),
+					cmd := exec.Command(binary, "--listen=127.0.0.1:0", "--catalog.dsn", dsn, "--catalog.warehouse", warehouse, endpoint.Flag(),
 						"--catalog.vending.role", testminio.Role, "--auth.rules-file", rules, "--log.audit=false")
 					cmd.Env = []string{"AWS_EC2_METADATA_DISABLED=true"}
 					start := time.Now()
@@ -128,10 +128,10 @@ func newOldDatabase(b *testing.B, dsn, warehouse string, entries []database.Entr
 				e.NamespaceID = n.ID
 				_, err := tx.Insert(ctx, &e)
 				check(b, err)
-				for purpose, folder := range map[database.Purpose]string{database.ForLocation: e.Folders.Location, database.ForData: warehouse + "/data/" + e.Name} {
+				for purpose, dir := range map[database.Purpose]string{database.ForLocation: e.Folders.Location, database.ForData: warehouse + "/data/" + e.Name} {
 					if hasClaims {
 						check(b, tx.PutClaim(ctx, database.Claim{
-							OwnerID: e.ID, Kind: e.Kind, State: database.Current, Purpose: purpose, Path: folder, Location: folder, Version: e.Version,
+							OwnerID: e.ID, Kind: e.Kind, State: database.Current, Purpose: purpose, Path: dir, Location: dir, Version: e.Version,
 						}))
 					}
 				}

@@ -59,7 +59,7 @@ func (b *balancer) serve(w http.ResponseWriter, r *http.Request, next faultproxy
 
 // sendCopyLater sends some mutations a second time.
 func (b *balancer) sendCopyLater(r *http.Request, next faultproxy.Upstream) {
-	if r.Header.Get(keyHeader) == "" || b.faults.calm.Load() || rand.IntN(100) >= copyPercent {
+	if r.Header.Get(keyHeader) == "" || b.faults.disabled.Load() || rand.IntN(100) >= copyPercent {
 		return
 	}
 	b.copies.Add(1)

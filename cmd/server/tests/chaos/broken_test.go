@@ -51,7 +51,7 @@ func newAcknowledged(mark, operation, location string, effects ...effect) *mutat
 // refused mutation and a namespace.
 func validRun() *testRun {
 	none := testResponse(404, "NoSuchTableException", "no")
-	refusal := &mutation{
+	rejection := &mutation{
 		Mark: "m6", Key: "key-m6", Operation: "dropTable", Effects: []effect{{drops, "x.nothing"}},
 		Outcome: refused, Response: none, Responses: []response{testResponse(409, runtime.TypeInProgress, "wait"), none},
 	}
@@ -75,7 +75,7 @@ func validRun() *testRun {
 			newAcknowledged("m3", "updateTable", "t1", effect{changes, "x.t"}),
 			newAcknowledged("m4", "commitTransaction", "", effect{changes, "x.t"}, effect{changes, "x.u"}),
 			newAcknowledged("m5", "renameTable", "", effect{renames, "x.s"}),
-			refusal, undecided,
+			rejection, undecided,
 			newAcknowledged("m8", "dropTable", "", effect{drops, "x.u"}),
 			newAcknowledged("m9", "createNamespace", "", effect{creates, "x"}),
 			newAcknowledged("m10", "updateProperties", "", effect{changes, "x"}),

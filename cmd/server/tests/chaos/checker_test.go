@@ -43,8 +43,8 @@ type checker struct {
 	byEffect map[effect][]*mutation // for drops and renames, which have no mark
 	applied  map[*mutation]map[effect][]event
 
-	made   map[string]bool   // all objects that ever existed
-	newest map[string]string // the last metadata file by object
+	existed map[string]bool   // all objects that ever existed
+	newest  map[string]string // the last metadata file by object
 
 	// repeated counts executions without a change.
 	repeated int
@@ -57,7 +57,7 @@ func check(runMode mode, mutations []*mutation, l *ledger) (found []violation, r
 		mode: runMode, mutations: mutations, ledger: l,
 		byMark: map[string]*mutation{}, byEffect: map[effect][]*mutation{},
 		applied: map[*mutation]map[effect][]event{},
-		made:    map[string]bool{}, newest: map[string]string{},
+		existed: map[string]bool{}, newest: map[string]string{},
 	}
 	c.buildIndex()
 	c.assignEvents()
@@ -87,7 +87,7 @@ func (c *checker) buildIndex() {
 // assignEvents assigns each event to its mutation.
 func (c *checker) assignEvents() {
 	for _, e := range c.ledger.events {
-		c.made[e.Object] = true
+		c.existed[e.Object] = true
 		if e.To != "" {
 			c.newest[e.Object] = e.To
 		}
@@ -189,7 +189,7 @@ func (c *checker) hasReason(m *mutation) bool {
 	case "NamespaceNotEmptyException":
 		return m.Response.Status == http.StatusConflict && c.hadEntries(m.Effects[0].Object)
 	case "AlreadyExistsException":
-		return m.Response.Status == http.StatusConflict && c.made[m.Effects[0].Object]
+		return m.Response.Status == http.StatusConflict && c.existed[m.Effects[0].Object]
 	case "CommitFailedException":
 		return m.Response.Status == http.StatusConflict && c.hasChanged(m.Bases)
 	}
@@ -198,7 +198,7 @@ func (c *checker) hasReason(m *mutation) bool {
 
 // hadEntries reports whether the namespace ever contained a table or view.
 func (c *checker) hadEntries(namespace string) bool {
-	for object := range c.made {
+	for object := range c.existed {
 		if within, name := workload.Split(object); within == namespace && name != "" {
 			return true
 		}

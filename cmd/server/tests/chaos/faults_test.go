@@ -19,9 +19,9 @@ const markHeader = "X-Chaos-Mark"
 // faults chooses the fault for each request. The choice depends on the seed, the mark of the
 // mutation and the number of the attempt.
 type faults struct {
-	seed uint64
-	ctx  context.Context // ends delays
-	calm atomic.Bool     // disables all faults
+	seed     uint64
+	ctx      context.Context // ends delays
+	disabled atomic.Bool     // disables all faults
 
 	mu       sync.Mutex
 	arrivals map[string]uint64
@@ -48,14 +48,14 @@ const (
 	delays     = 10
 	losses     = 20 // of responses
 	dropped    = 3
-	refusals   = 2
+	rejections = 2
 	duplicates = 8
 )
 
 // chooseFault returns the fault for a request. It also delays some requests: it returns after a pause.
 func (f *faults) chooseFault(r *http.Request) clienttest.Fault {
 	mark := r.Header.Get(markHeader)
-	if f.calm.Load() || r.Method == http.MethodGet || mark == "" {
+	if f.disabled.Load() || r.Method == http.MethodGet || mark == "" {
 		return clienttest.Fault{}
 	}
 	random := f.newRandom(mark)
@@ -75,10 +75,10 @@ func (f *faults) randomFault(random *rand.Rand) clienttest.Fault {
 	case choice < losses+dropped:
 		f.refused.Add(1)
 		return clienttest.Fault{Kind: clienttest.DropRequest}
-	case choice < losses+dropped+refusals:
+	case choice < losses+dropped+rejections:
 		f.refused.Add(1)
 		return clienttest.Fault{Kind: clienttest.RejectRequest, Status: http.StatusServiceUnavailable}
-	case choice < losses+dropped+refusals+duplicates:
+	case choice < losses+dropped+rejections+duplicates:
 		f.duplicated.Add(1)
 		return clienttest.Fault{Kind: clienttest.DuplicateRequest}
 	}

@@ -80,7 +80,7 @@ func TestNetworkSeed(t *testing.T) {
 	if lost < n*losses/100*8/10 || lost > n*losses/100*12/10 || int64(lost) != first.lost.Load() {
 		t.Errorf("%d of %d responses are lost; %d counted", lost, n, first.lost.Load())
 	}
-	first.calm.Store(true)
+	first.disabled.Store(true)
 	r, err := http.NewRequest(http.MethodPost, "http://x/", http.NoBody)
 	if err != nil {
 		t.Fatal(err)

@@ -66,7 +66,7 @@ func newRun(t *testing.T, c *cluster, seed uint64, duration time.Duration) *run 
 // createSharedObjects creates the shared namespace and tables without faults.
 func (r *run) createSharedObjects() {
 	r.t.Helper()
-	r.faults.calm.Store(true)
+	r.faults.disabled.Store(true)
 	steps := []workload.Step{{Operation: "createNamespace", Object: workload.Common, Certain: true}}
 	for i := range workload.SharedTables {
 		steps = append(steps, workload.Step{Operation: "createTable", Object: workload.SharedTable(i), Certain: true})
@@ -83,7 +83,7 @@ func (r *run) createSharedObjects() {
 			r.t.Fatalf("%v got %v", m, m.Response)
 		}
 	}
-	r.faults.calm.Store(false)
+	r.faults.disabled.Store(false)
 }
 
 // runClients runs the clients while the nodes, the network and the database fail. It returns when all
@@ -110,7 +110,7 @@ func (r *run) runClients() {
 	}
 	breakers.Wait()
 	all.Wait()
-	r.faults.calm.Store(true)
+	r.faults.disabled.Store(true)
 	r.balancer.delayed.Wait()
 }
 

@@ -22,13 +22,13 @@ import (
 
 const content = `{"a":"0123456789"}`
 
-// specialFolders are names that each store accepts.
-var specialFolders = []string{"a b", "a+b", "a%b", "a%20b", "a%2Fb", "a#b", "a?b", `a"b`, "a&b=c;d", "größe", "dots..", "a__0x25__b"}
+// specialDirs are names that each store accepts.
+var specialDirs = []string{"a b", "a+b", "a%b", "a%20b", "a%2Fb", "a#b", "a?b", `a"b`, "a&b=c;d", "größe", "dots..", "a__0x25__b"}
 
 // The key of an object is the one in its location, as it is for engines.
 func testExactKeys(t *testing.T, s *objectStore) {
 	store := files.NewStore(s.goProperties)
-	for i, name := range specialFolders {
+	for i, name := range specialDirs {
 		t.Run(name, func(t *testing.T) {
 			prefix := fmt.Sprintf("exact/%d/", i)
 			key := prefix + name + "/file"
@@ -53,7 +53,7 @@ func testEscapedKeys(t *testing.T, s *objectStore) {
 	store := files.NewStore(s.goProperties)
 	kit, err := iceio.LoadFS(t.Context(), s.goProperties, s.root+"/")
 	check(t, err)
-	for i, name := range slices.Concat(specialFolders, s.forbidden, []string{"a\x01b", "100% a../b#"}) {
+	for i, name := range slices.Concat(specialDirs, s.forbidden, []string{"a\x01b", "100% a../b#"}) {
 		t.Run(name, func(t *testing.T) {
 			prefix := fmt.Sprintf("escaped/%d/", i)
 			check(t, kit.(*blobfs.FileIO).WriteAll(t.Context(), prefix+name+"/file", []byte(content), nil))
@@ -69,19 +69,19 @@ func testEscapedKeys(t *testing.T, s *objectStore) {
 // readAndDelete checks each way to find the only file in the folder prefix+name, before and after it deletes the file.
 func (s *objectStore) readAndDelete(t *testing.T, store *files.Store, prefix, name string) {
 	t.Helper()
-	folder := s.root + "/" + prefix + name
-	text, readErr := store.Read(t.Context(), folder+"/file")
-	_, statErr := store.Stat(t.Context(), folder+"/file")
-	found, listErr := store.HasFiles(t.Context(), folder, func(key string) bool { return key != prefix+name+"/file" })
+	dir := s.root + "/" + prefix + name
+	text, readErr := store.Read(t.Context(), dir+"/file")
+	_, statErr := store.Stat(t.Context(), dir+"/file")
+	found, listErr := store.HasFiles(t.Context(), dir, func(key string) bool { return key != prefix+name+"/file" })
 	if err := errors.Join(readErr, statErr, listErr); err != nil || string(text) != content || !found {
 		t.Errorf("read %q, listed: %v, errors: %v", text, found, err)
 	}
 	for range 2 {
-		check(t, store.Delete(t.Context(), folder+"/file"))
+		check(t, store.Delete(t.Context(), dir+"/file"))
 	}
-	_, readErr = store.Read(t.Context(), folder+"/file")
-	_, statErr = store.Stat(t.Context(), folder+"/file")
-	found, listErr = store.HasFiles(t.Context(), folder, nil)
+	_, readErr = store.Read(t.Context(), dir+"/file")
+	_, statErr = store.Stat(t.Context(), dir+"/file")
+	found, listErr = store.HasFiles(t.Context(), dir, nil)
 	if left := s.keys(t, prefix); len(left) > 0 || !fault.Is(readErr, fault.NotFound) || !fault.Is(statErr, fault.NotFound) || found || listErr != nil {
 		t.Errorf("after the deletion: keys: %q, read: %v, stat: %v, listed: %v, %v", left, readErr, statErr, found, listErr)
 	}
@@ -104,12 +104,12 @@ func testForbiddenKeys(t *testing.T, s *objectStore) {
 func testBackslash(t *testing.T, s *objectStore) {
 	store := files.NewStore(s.goProperties)
 	check(t, s.put(t.Context(), "second/folder/file", []byte(content)))
-	for _, folder := range []string{`/second\folder`, `/own/..\second\folder`, `/own/a\..\..\second/folder`} {
-		_, readErr := store.Read(t.Context(), s.root+folder+"/file")
-		_ = store.Write(t.Context(), s.root+folder+"/new", []byte(content)) // only Google Cloud Storage accepts it
-		check(t, store.Delete(t.Context(), s.root+folder+"/file"))
+	for _, dir := range []string{`/second\folder`, `/own/..\second\folder`, `/own/a\..\..\second/folder`} {
+		_, readErr := store.Read(t.Context(), s.root+dir+"/file")
+		_ = store.Write(t.Context(), s.root+dir+"/new", []byte(content)) // only Google Cloud Storage accepts it
+		check(t, store.Delete(t.Context(), s.root+dir+"/file"))
 		if keys := s.keys(t, "second/"); readErr == nil || !slices.Equal(keys, []string{"second/folder/file"}) {
-			t.Errorf("%s: read: %v, keys: %q", folder, readErr, keys)
+			t.Errorf("%s: read: %v, keys: %q", dir, readErr, keys)
 		}
 	}
 	// The escaped key of a control character still has the backslash.

@@ -15,8 +15,8 @@ import (
 func testPurgeWithBackslash(t *testing.T, s *objectStore) {
 	namespaces := s.serve(t, "purge").URL + "/v1/namespaces"
 	send(t, http.MethodPost, namespaces, `{"namespace":["ns"]}`, http.StatusOK, "")
-	create := func(name, folder string) {
-		body := `{"name":"` + name + `","location":"` + s.root + "/purge/" + folder + `","schema":{"type":"struct","fields":[]}}`
+	create := func(name, dir string) {
+		body := `{"name":"` + name + `","location":"` + s.root + "/purge/" + dir + `","schema":{"type":"struct","fields":[]}}`
 		send(t, http.MethodPost, namespaces+"/ns/tables", body, http.StatusOK, "")
 	}
 	const foreign = "purge/t/inner/rival/1.parquet"

@@ -26,11 +26,11 @@ import (
 var buildServer = testproc.Program("server", "-tags", "gcs,azure")
 
 // serve starts a catalog server whose warehouse is a folder of the bucket. It has no cache, so each load reads from the store.
-func (s *objectStore) serve(t *testing.T, folder string, flags ...string) conformance.Target {
+func (s *objectStore) serve(t *testing.T, dir string, flags ...string) conformance.Target {
 	cmd := isolated(t, buildServer(t), append([]string{
 		"--listen=127.0.0.1:0", "--idempotency.enabled", "--idempotency.store-type=sql", "--data-folder=data", "--log.level=warn",
 		"--auth.type=tokens", "--auth.tokens-file=tokens",
-		"--catalog.warehouse", s.root + "/" + folder, "--catalog.io", toJSON(t, s.goProperties), "--catalog.cache-size=0",
+		"--catalog.warehouse", s.root + "/" + dir, "--catalog.io", toJSON(t, s.goProperties), "--catalog.cache-size=0",
 	}, flags...)...)
 	tokens := fmt.Appendf(nil, "%x alice\n%x bob\n", sha256.Sum256([]byte("alice")), sha256.Sum256([]byte("bob")))
 	check(t, os.WriteFile(filepath.Join(cmd.Dir, "tokens"), tokens, 0o600))
@@ -50,9 +50,9 @@ func testCatalogSuite(t *testing.T, s *objectStore) {
 
 func testSuiteForKeys(t *testing.T, s *objectStore) { runSuite(t, s, "keys", conformance.Run) }
 
-func runSuite(t *testing.T, s *objectStore, folder string, run func(context.Context, conformance.Target, conformance.Options) (*conformance.Report, error)) {
-	const patience = 5 * time.Minute // an emulator can stall on a busy machine
-	report, err := run(t.Context(), s.serve(t, folder), conformance.Options{Strict: true, Timeout: patience, RetryTimeout: patience, Pause: time.Millisecond})
+func runSuite(t *testing.T, s *objectStore, dir string, run func(context.Context, conformance.Target, conformance.Options) (*conformance.Report, error)) {
+	const timeout = 5 * time.Minute // an emulator can stall on a busy machine
+	report, err := run(t.Context(), s.serve(t, dir), conformance.Options{Strict: true, Timeout: timeout, RetryTimeout: timeout, Pause: time.Millisecond})
 	check(t, err)
 	t.Logf("%+v", report.Summary())
 	for _, r := range report.Results {
@@ -60,7 +60,7 @@ func runSuite(t *testing.T, s *objectStore, folder string, run func(context.Cont
 			t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
 		}
 	}
-	if report.Summary().Pass < 100 || len(s.keys(t, folder+"/")) == 0 {
+	if report.Summary().Pass < 100 || len(s.keys(t, dir+"/")) == 0 {
 		t.Error("the suite has not used the object store")
 	}
 }
@@ -74,9 +74,9 @@ var preparePython = sync.OnceValues(func() (string, error) {
 func testPyIceberg(t *testing.T, s *objectStore) {
 	python, err := preparePython()
 	check(t, err)
-	folder, err := filepath.Abs(pythonTests)
+	dir, err := filepath.Abs(pythonTests)
 	check(t, err)
-	cmd := isolated(t, python, "-B", "-m", "pytest", "--tb=short", "-p", "no:cacheprovider", folder)
+	cmd := isolated(t, python, "-B", "-m", "pytest", "--tb=short", "-p", "no:cacheprovider", dir)
 	cmd.Env = append(cmd.Env, "ONCEBERG_TEST_URL="+s.serve(t, "python").URL, "ONCEBERG_TEST_WAREHOUSE="+s.root+"/python",
 		"ONCEBERG_TEST_STORAGE_KEYS="+toJSON(t, s.pythonProperties))
 	if output := testproc.Output(t, cmd); !strings.Contains(output, " 2 passed") {
@@ -91,8 +91,8 @@ func testPyIceberg(t *testing.T, s *objectStore) {
 // The server responds with the statuses of docs/server/storage.md.
 func testStatuses(t *testing.T, s *objectStore) {
 	inBucket := func(name string) string { return strings.Replace(s.root, bucketName, name, 1) }
-	refusals := map[string]string{inBucket("mistyped"): "the bucket does not exist", inBucket("x"): "Cannot", inBucket("Mis_typed"): "Cannot"}
-	url := s.serve(t, "statuses", "--catalog.locations", strings.Join(slices.Collect(maps.Keys(refusals)), ",")).URL
+	rejections := map[string]string{inBucket("mistyped"): "the bucket does not exist", inBucket("x"): "Cannot", inBucket("Mis_typed"): "Cannot"}
+	url := s.serve(t, "statuses", "--catalog.locations", strings.Join(slices.Collect(maps.Keys(rejections)), ",")).URL
 	post := func(path, body string, status int, message string) {
 		t.Helper()
 		send(t, http.MethodPost, url+"/v1/namespaces"+path, body, status, message)
@@ -101,9 +101,9 @@ func testStatuses(t *testing.T, s *objectStore) {
 	post("", `{"namespace":["ns"]}`, http.StatusOK, "")
 	post("/ns/register", fmt.Sprintf(register, s.root+"/statuses"), http.StatusNotFound, "Failed to open")
 	post("/ns/tables", fmt.Sprintf(create, s.root+"/statuses"+strings.Repeat("/long", 210)), http.StatusBadRequest, "does not accept this name")
-	for folder, message := range refusals {
-		post("/ns/tables", fmt.Sprintf(create, folder), http.StatusBadRequest, message)
-		post("/ns/register", fmt.Sprintf(register, folder), http.StatusBadRequest, message)
+	for dir, message := range rejections {
+		post("/ns/tables", fmt.Sprintf(create, dir), http.StatusBadRequest, message)
+		post("/ns/register", fmt.Sprintf(register, dir), http.StatusBadRequest, message)
 	}
 }
 

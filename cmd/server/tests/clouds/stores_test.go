@@ -57,8 +57,8 @@ func installed(t *testing.T, name string) string {
 }
 
 // isolated returns a command that has an empty folder, and no settings of the machine.
-func isolated(t *testing.T, program string, args ...string) *exec.Cmd {
-	cmd := exec.Command(program, args...)
+func isolated(t *testing.T, binary string, args ...string) *exec.Cmd {
+	cmd := exec.Command(binary, args...)
 	cmd.Dir = t.TempDir()
 	cmd.Env = append([]string{"HOME=" + cmd.Dir}, withoutMetadataLookup...)
 	return cmd

@@ -18,13 +18,13 @@ func TestBackslashOfEarlierRelease(t *testing.T) {
 	source, err := testproc.ReleaseSource("53398fde")
 	check(t, err)
 	earlier, s, data := testproc.Build(t, source, "./cmd/server"), startSeaweedFS(t), filepath.Join(t.TempDir(), "data")
-	start := func(program string) (url string, stop func()) {
-		url, server := testproc.Serve(t, isolated(t, program, "--listen=127.0.0.1:0", "--data-folder", data, "--log.level=warn",
+	start := func(binary string) (url string, stop func()) {
+		url, server := testproc.Serve(t, isolated(t, binary, "--listen=127.0.0.1:0", "--data-folder", data, "--log.level=warn",
 			"--catalog.warehouse", s.root+"/w", "--catalog.io", toJSON(t, s.goProperties), "--catalog.cache-size=0"))
 		return url + "/v1/namespaces", func() { server.Stop(syscall.SIGTERM) }
 	}
-	create := func(name, folder string) string {
-		return `{"name":"` + name + `","location":"s3://lake/w/` + folder + `","schema":{"type":"struct","fields":[]}}`
+	create := func(name, dir string) string {
+		return `{"name":"` + name + `","location":"s3://lake/w/` + dir + `","schema":{"type":"struct","fields":[]}}`
 	}
 	const change = `{"requirements":[],"updates":[{"action":"set-properties","updates":{"owner":"sales"}}]}`
 
@@ -36,8 +36,8 @@ func TestBackslashOfEarlierRelease(t *testing.T) {
 
 	url, stop = start(buildServer(t))
 	send(t, http.MethodPost, url+"/ns/tables/old", change, http.StatusOK, `"owner":"sales"`)
-	for _, folder := range []string{`c\\d`, `a\\c`, `a\\b/c\\d`, `a\\b/..\\..\\c/d`} {
-		send(t, http.MethodPost, url+"/ns/tables", create("new", folder), http.StatusBadRequest, "does not accept this name")
+	for _, dir := range []string{`c\\d`, `a\\c`, `a\\b/c\\d`, `a\\b/..\\..\\c/d`} {
+		send(t, http.MethodPost, url+"/ns/tables", create("new", dir), http.StatusBadRequest, "does not accept this name")
 	}
 	stop()
 	if keys := s.keys(t, "w/a/b/metadata/"); len(keys) != 2 {

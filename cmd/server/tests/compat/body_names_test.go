@@ -14,7 +14,7 @@ func TestNamesInBodies(t *testing.T) {
 	source := filepath.Join(current.source, "tests/golden/testdata/names")
 	forEachBaseline(t, func(t *testing.T, baseline release) {
 		dir := newModule(t, source, "example.com/names")
-		run(t, dir, baseline.program("gen"), "--spec=openapi.yaml", "--out=.", "--package=generated", "--router=http", "--raw=Raw")
+		run(t, dir, baseline.binary("gen"), "--spec=openapi.yaml", "--out=.", "--package=generated", "--router=http", "--raw=Raw")
 		run(t, dir, "go", "test", "-vet=off", "-skip=TestFileOfAnyTypeIsAccepted", ".")
 	})
 }

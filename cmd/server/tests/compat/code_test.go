@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// removedTestFolder matches the folders whose tests all have a build tag. Earlier releases had only a comment in these packages.
-var removedTestFolder = regexp.MustCompile(`(?m)^- package \S+/cmd/server/tests/(differential|storage|interop|interop/gocatalog): removed\n`)
+// removedTestPackage matches the folders whose tests all have a build tag. Earlier releases had only a comment in these packages.
+var removedTestPackage = regexp.MustCompile(`(?m)^- package \S+/cmd/server/tests/(differential|storage|interop|interop/gocatalog): removed\n`)
 
 // TestGoAPI compares the packages of both modules. In the workspace, apidiff reads all packages below the library's path.
 func TestGoAPI(t *testing.T) {
@@ -28,7 +28,7 @@ func TestGoAPI(t *testing.T) {
 			t.Error("apidiff has not read the packages of the server")
 		}
 		changes := run(t, ".", apidiff, "-m", "-incompatible", before, after)
-		changes = removedTestFolder.ReplaceAllString(changes, "")
+		changes = removedTestPackage.ReplaceAllString(changes, "")
 		if changes = typeChangeInForward.ReplaceAllString(changes, ""); changes != "" { // TestForwards checks those types
 			t.Errorf("the API has incompatible changes since %s:\n%s", baseline.commit, changes)
 		}
@@ -38,13 +38,13 @@ func TestGoAPI(t *testing.T) {
 // newModule copies Go code to a new module that uses the library of this checkout. It returns the module's folder.
 func newModule(t *testing.T, source, path string) string {
 	t.Helper()
-	folder := t.TempDir()
-	check(t, os.CopyFS(folder, os.DirFS(source)))
+	dir := t.TempDir()
+	check(t, os.CopyFS(dir, os.DirFS(source)))
 	for _, name := range []string{"go.mod", "go.sum"} {
-		writeFile(t, filepath.Join(folder, name), readFile(t, filepath.Join(current.source, name)))
+		writeFile(t, filepath.Join(dir, name), readFile(t, filepath.Join(current.source, name)))
 	}
-	run(t, folder, "go", "mod", "edit", "-module", path, "-require", module+"@v0.0.0", "-replace", module+"="+current.source)
-	return folder
+	run(t, dir, "go", "mod", "edit", "-module", path, "-require", module+"@v0.0.0", "-replace", module+"="+current.source)
+	return dir
 }
 
 // TestTeamServer tests an application's server with the code that the baseline generates, and again after regeneration.
@@ -54,13 +54,13 @@ func TestTeamServer(t *testing.T) {
 }
 
 func testTeamServer(t *testing.T, baseline release) {
-	folder := newModule(t, "testdata/team", "example.com/team")
+	dir := newModule(t, "testdata/team", "example.com/team")
 	for _, router := range []string{"echo", "echo5", "http"} {
-		check(t, os.RemoveAll(filepath.Join(folder, "catalog")))
+		check(t, os.RemoveAll(filepath.Join(dir, "catalog")))
 		for _, r := range []release{baseline, current} {
-			run(t, folder, r.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
+			run(t, dir, r.binary("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 				"--out=catalog", "--package=catalog", "--router", router)
-			if out := run(t, folder, "go", "test", "-vet=off", "-tags", router, "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
+			if out := run(t, dir, "go", "test", "-vet=off", "-tags", router, "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
 				t.Errorf("%s: %s", router, out)
 			}
 		}
@@ -70,11 +70,11 @@ func testTeamServer(t *testing.T, baseline release) {
 // TestMiddlewareServer tests an existing server with the lines in the README of 865bd0a, before and after regeneration.
 func TestMiddlewareServer(t *testing.T) {
 	t.Parallel()
-	baseline, folder := releaseOf(t, "865bd0a"), newModule(t, "testdata/middleware", "example.com/team")
+	baseline, dir := releaseOf(t, "865bd0a"), newModule(t, "testdata/middleware", "example.com/team")
 	for _, r := range []release{baseline, current} {
-		run(t, folder, r.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
+		run(t, dir, r.binary("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 			"--out=catalog", "--package=catalog")
-		if out := run(t, folder, "go", "test", "-vet=off", "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
+		if out := run(t, dir, "go", "test", "-vet=off", "-v", "."); !strings.Contains(out, "--- PASS: TestRetry") {
 			t.Errorf("%s: %s", r.commit, out)
 		}
 	}
@@ -87,26 +87,26 @@ func TestServerOfInit(t *testing.T) {
 }
 
 func testServerOfInit(t *testing.T, baseline release) {
-	folder := newModule(t, filepath.Join(baseline.source, "examples/catalog"), "example.com/catalog")
-	files, err := filepath.Glob(filepath.Join(folder, "*.go"))
+	dir := newModule(t, filepath.Join(baseline.source, "examples/catalog"), "example.com/catalog")
+	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	check(t, err)
 	for _, file := range files {
 		writeFile(t, file, strings.ReplaceAll(readFile(t, file), module+"/examples/catalog", "example.com/catalog"))
 	}
 	conform := func(t *testing.T) {
 		server := filepath.Join(t.TempDir(), "server")
-		run(t, folder, "go", "build", "-ldflags=-s", "-o", server, ".")
+		run(t, dir, "go", "build", "-ldflags=-s", "-o", server, ".")
 		url, _ := testproc.Serve(t, command(t.TempDir(), server, "--listen=127.0.0.1:0"))
 		arguments := []string{url}
 		if baseline.commit == "a6b550e" || baseline.commit == "865bd0a" {
 			// In the suites of these releases, a case that disconnects can end the request of a parallel case.
 			arguments = append(arguments, "--parallel=1")
 		}
-		run(t, folder, baseline.program("conform"), arguments...)
+		run(t, dir, baseline.binary("conform"), arguments...)
 	}
 	t.Run("unchanged", conform)
-	config := filepath.Join(folder, "onceberg.yaml")
+	config := filepath.Join(dir, "onceberg.yaml")
 	writeFile(t, config, strings.ReplaceAll(readFile(t, config), "../../spec", filepath.Join(baseline.source, "spec")))
-	run(t, folder, current.program("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"))
+	run(t, dir, current.binary("gen"), "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"))
 	t.Run("regenerated", conform)
 }

@@ -56,17 +56,17 @@ func serverFlags(t testing.TB, dsn, warehouse string) []string {
 // fixedWarehouse returns an empty folder that has the same path on every machine, because tables and
 // records contain absolute paths. Other test processes wait for the folder until the test ends.
 func fixedWarehouse(t *testing.T, name string) string {
-	folder := "/tmp/onceberg-" + name
-	lock, err := os.OpenFile(folder+".lock", os.O_CREATE|os.O_RDONLY, 0o644)
+	dir := "/tmp/onceberg-" + name
+	lock, err := os.OpenFile(dir+".lock", os.O_CREATE|os.O_RDONLY, 0o644)
 	check(t, err)
 	check(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
 	t.Cleanup(func() {
-		os.RemoveAll(folder)
+		os.RemoveAll(dir)
 		lock.Close()
 	})
-	check(t, os.RemoveAll(folder))
-	check(t, os.Mkdir(folder, 0o700))
-	return folder
+	check(t, os.RemoveAll(dir))
+	check(t, os.Mkdir(dir, 0o700))
+	return dir
 }
 
 func TestStoredData(t *testing.T) {
@@ -98,7 +98,7 @@ func TestStoredData(t *testing.T) {
 			}
 			dsn, warehouse := newDatabase(t, kind), fixedWarehouse(t, name)
 			f.restore(t, dsn, warehouse)
-			url := serve(t, current.program("server"), serverFlags(t, dsn, warehouse)...)
+			url := serve(t, current.binary("server"), serverFlags(t, dsn, warehouse)...)
 			checkSameResponses(t, url, f.Exchanges)
 			sendMutations(t, url, "new")
 			checkCommit(t, url, "sales")
@@ -131,9 +131,9 @@ func testRollingUpgrade(t *testing.T, baseline release) {
 				t.Skip("this release cannot connect to Oracle's MySQL")
 			}
 			flags := serverFlags(t, newDatabase(t, kind), t.TempDir())
-			oldNode := serve(t, baseline.program("server"), flags...)
+			oldNode := serve(t, baseline.binary("server"), flags...)
 			before := sendMutations(t, oldNode, "before")
-			newNode := serve(t, current.program("server"), flags...)
+			newNode := serve(t, current.binary("server"), flags...)
 			checkSameResponses(t, newNode, before)
 			if got := send(t, oldNode, exchange{Request: "GET /readyz"}); got.Status != 200 {
 				t.Errorf("the old node is not ready: %s", got.Response)
@@ -143,7 +143,7 @@ func testRollingUpgrade(t *testing.T, baseline release) {
 				checkCommit(t, nodes[1], namespace)
 				checkSameResponses(t, nodes[0], sendReads(t, nodes[1], namespace))
 			}
-			rolledBack := serve(t, baseline.program("server"), flags...)
+			rolledBack := serve(t, baseline.binary("server"), flags...)
 			checkSameResponses(t, rolledBack, sendReads(t, newNode, "new"))
 		})
 	}

@@ -41,7 +41,7 @@ func releaseOf(t testing.TB, commit string) release {
 }
 
 // release has the folders with the source and the programs of a version of onceberg.
-type release struct{ commit, source, programs string }
+type release struct{ commit, source, binDir string }
 
 var (
 	baselines []release
@@ -61,9 +61,9 @@ func TestMain(m *testing.M) {
 		os.Exit(2)
 	}
 	os.Unsetenv("ONCEBERG_SPEC_DIR") // the baseline's server refuses unknown variables
-	folder, err := os.MkdirTemp("", "onceberg-compat-")
+	dir, err := os.MkdirTemp("", "onceberg-compat-")
 	if err == nil {
-		err = buildReleases(folder)
+		err = buildReleases(dir)
 	}
 	code := 1
 	if err != nil {
@@ -71,16 +71,16 @@ func TestMain(m *testing.M) {
 	} else {
 		code = testdb.Main(m).Run()
 	}
-	os.RemoveAll(folder)
+	os.RemoveAll(dir)
 	os.Exit(code)
 }
 
-func buildReleases(folder string) error {
+func buildReleases(dir string) error {
 	root, err := filepath.Abs("../../../..")
 	if err != nil {
 		return err
 	}
-	current = release{"HEAD", root, filepath.Join(folder, "current")}
+	current = release{"HEAD", root, filepath.Join(dir, "current")}
 	for _, commit := range baselineCommits {
 		if !isSelected(commit) {
 			continue
@@ -89,7 +89,7 @@ func buildReleases(folder string) error {
 		if err != nil {
 			return err
 		}
-		baselines = append(baselines, release{commit, source, filepath.Join(folder, commit)})
+		baselines = append(baselines, release{commit, source, filepath.Join(dir, commit)})
 	}
 	for _, r := range append([]release{current}, baselines...) {
 		if err := r.build(); err != nil {
@@ -102,14 +102,14 @@ func buildReleases(folder string) error {
 // build writes the programs of a release. Like testproc.Program, it uses "go run", which keeps linked programs in the
 // build cache. So the programs of this checkout are those that other tests have linked.
 func (r release) build() error {
-	if err := os.Mkdir(r.programs, 0o700); err != nil {
+	if err := os.Mkdir(r.binDir, 0o700); err != nil {
 		return err
 	}
 	for _, name := range []string{"gen", "conform", "server", "proxy"} {
 		if name == "proxy" && r.commit == "a6b550e" {
 			continue
 		}
-		cmd := command(r.source, "go", "run", "-exec", "cp", "./cmd/"+name, r.program(name))
+		cmd := command(r.source, "go", "run", "-exec", "cp", "./cmd/"+name, r.binary(name))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("%s: %w\n%s", cmd, err, out)
 		}
@@ -118,27 +118,27 @@ func (r release) build() error {
 }
 
 // command returns a command that runs in a folder.
-func command(folder, program string, args ...string) *exec.Cmd {
-	cmd := exec.Command(program, args...)
-	cmd.Dir = folder
+func command(dir, binary string, args ...string) *exec.Cmd {
+	cmd := exec.Command(binary, args...)
+	cmd.Dir = dir
 	return cmd
 }
 
 // run runs a program in a folder and returns its standard output.
-func run(t testing.TB, folder, program string, args ...string) string {
+func run(t testing.TB, dir, binary string, args ...string) string {
 	t.Helper()
-	return testproc.Output(t, command(folder, program, args...))
+	return testproc.Output(t, command(dir, binary, args...))
 }
 
-func (r release) program(name string) string { return filepath.Join(r.programs, name) }
+func (r release) binary(name string) string { return filepath.Join(r.binDir, name) }
 
 // serve runs the migrations of a catalog server, starts it, and returns its URL.
 func serve(t testing.TB, server string, flags ...string) string {
 	t.Helper()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	flags = append([]string{"--listen=127.0.0.1:0", "--idempotency.enabled", "--idempotency.store-type=sql"}, flags...)
-	run(t, folder, server, append([]string{"migrate"}, flags...)...)
-	url, _ := testproc.Serve(t, command(folder, server, flags...))
+	run(t, dir, server, append([]string{"migrate"}, flags...)...)
+	url, _ := testproc.Serve(t, command(dir, server, flags...))
 	return url
 }
 

@@ -35,7 +35,7 @@ var flagInHelp = regexp.MustCompile(`(?m)^ +(?:(-\w), )?(--[\w.-]+)`)
 
 // flagsOf returns the flags in the help of a command.
 func flagsOf(t *testing.T, r release, words []string) (flags []string) {
-	help := run(t, ".", r.program(words[0]), slices.Concat(words[1:], []string{"--help"})...)
+	help := run(t, ".", r.binary(words[0]), slices.Concat(words[1:], []string{"--help"})...)
 	if !strings.Contains(help, "Usage:\n  "+strings.Join(words, " ")) {
 		t.Errorf("the command %q is gone", words)
 	}
@@ -72,7 +72,7 @@ func testFlags(t *testing.T, baseline release) {
 				continue
 			}
 			// The help hides deprecated flags. An error about the value also shows that the flag exists.
-			out, _ := command(".", current.program(words[0]), slices.Concat(words[1:], []string{flag + "=1", "--help"})...).CombinedOutput()
+			out, _ := command(".", current.binary(words[0]), slices.Concat(words[1:], []string{flag + "=1", "--help"})...).CombinedOutput()
 			if regexp.MustCompile(`unknown (shorthand )?flag`).Match(out) {
 				t.Errorf("%s %s is gone", name, flag)
 			}
@@ -83,9 +83,9 @@ func testFlags(t *testing.T, baseline release) {
 func TestCaseNames(t *testing.T) {
 	t.Parallel()
 	checkKept(t, 20, func(r release) []string {
-		return regexp.MustCompile(`(?m)^[a-z-]+ \(`).FindAllString(run(t, ".", r.program("conform"), "--list"), -1)
+		return regexp.MustCompile(`(?m)^[a-z-]+ \(`).FindAllString(run(t, ".", r.binary("conform"), "--list"), -1)
 	})
-	report := run(t, ".", current.program("conform"), "--only=createTable/twins", "--json=-", serve(t, current.program("server")))
+	report := run(t, ".", current.binary("conform"), "--only=createTable/twins", "--json=-", serve(t, current.binary("server")))
 	if !strings.Contains(report, `"case": "concurrent"`) {
 		t.Errorf("the name of 99eff37 does not select the case:\n%s", report)
 	}
@@ -98,12 +98,12 @@ func TestSettings(t *testing.T) {
 }
 
 func testSettings(t *testing.T, baseline release) {
-	folder := t.TempDir()
-	file := run(t, folder, baseline.program("server"), "config")
-	writeFile(t, filepath.Join(folder, "server.yaml"), file+"max-request-body: 64 MiB\nidempotency.when-full: evict\n")
-	run(t, folder, current.program("server"), "config", "--config=server.yaml")
+	dir := t.TempDir()
+	file := run(t, dir, baseline.binary("server"), "config")
+	writeFile(t, filepath.Join(dir, "server.yaml"), file+"max-request-body: 64 MiB\nidempotency.when-full: evict\n")
+	run(t, dir, current.binary("server"), "config", "--config=server.yaml")
 
-	cmd := command(folder, current.program("server"), "config")
+	cmd := command(dir, current.binary("server"), "config")
 	var sections []string
 	for _, match := range regexp.MustCompile(`(?m)^( *)([\w-]+):(.*)$`).FindAllStringSubmatch(file, -1) {
 		sections = append(sections[:len(match[1])/2], strings.ToUpper(strings.ReplaceAll(match[2], "-", "_")))
@@ -118,16 +118,16 @@ func testSettings(t *testing.T, baseline release) {
 
 func TestReportFields(t *testing.T) {
 	t.Parallel()
-	program := filepath.Join(t.TempDir(), "main.go")
-	writeFile(t, program, readFile(t, "testdata/fields/main.go"))
-	checkKept(t, 100, func(r release) []string { return strings.Split(run(t, r.source, "go", "run", program), "\n") })
+	binary := filepath.Join(t.TempDir(), "main.go")
+	writeFile(t, binary, readFile(t, "testdata/fields/main.go"))
+	checkKept(t, 100, func(r release) []string { return strings.Split(run(t, r.source, "go", "run", binary), "\n") })
 }
 
 // TestRoutes compares the advertised routes, and their status for names that do not exist.
 func TestRoutes(t *testing.T) {
 	t.Parallel()
 	checkKept(t, 30, func(r release) (routes []string) {
-		url := serve(t, r.program("server"))
+		url := serve(t, r.binary("server"))
 		var config struct{ Endpoints []string }
 		check(t, json.Unmarshal(send(t, url, exchange{Request: "GET /v1/config"}).Response, &config))
 		for _, route := range append(config.Endpoints, "GET /healthz", "GET /readyz", "GET /metrics", "POST /v1/oauth/tokens") {
@@ -146,7 +146,7 @@ func TestRoutes(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	t.Parallel()
 	checkKept(t, 20, func(r release) (names []string) {
-		url := serve(t, r.program("server"), "--idempotency.store-type=in-memory")
+		url := serve(t, r.binary("server"), "--idempotency.store-type=in-memory")
 		sendMutations(t, url, "sales")
 		send(t, url, exchange{Request: "POST /v1/namespaces/sales/tables/orders/metrics", Body: `{"report-type":"commit-report",
 			"table-name":"orders","snapshot-id":1,"sequence-number":1,"operation":"append","metrics":{}}`})

@@ -50,7 +50,7 @@ type measuredTable struct{ url, dsn string }
 // newMeasuredTable creates a table whose snapshots have random IDs and names. So they compress as badly as those of an engine.
 func newMeasuredTable(b *testing.B, r release, kind string, snapshots int) measuredTable {
 	m := measuredTable{dsn: newDatabase(b, kind)}
-	m.url = serve(b, r.program("server"), append(serverFlags(b, m.dsn, b.TempDir()), "--log.level=error")...)
+	m.url = serve(b, r.binary("server"), append(serverFlags(b, m.dsn, b.TempDir()), "--log.level=error")...)
 	send(b, m.url, exchange{Request: "POST /v1/namespaces", Body: `{"namespace":["n"]}`})
 	send(b, m.url, exchange{
 		Request: "POST /v1/namespaces/n/tables", // with a short log, the size of the metadata is constant

@@ -21,8 +21,8 @@ func TestRecordsWithMetadata(t *testing.T) {
 			if mode == "two-phase" {
 				flags = append(flags, "--idempotency.sql.dsn", newDatabase(t, "postgres"))
 			}
-			oldNode := serve(t, baseline.program("server"), flags...)
-			newNode := serve(t, current.program("server"), flags...)
+			oldNode := serve(t, baseline.binary("server"), flags...)
+			newNode := serve(t, current.binary("server"), flags...)
 			checkSameResponses(t, newNode, sendWithMetadata(t, oldNode, "old"))
 			exchanges := sendWithMetadata(t, newNode, "new")
 			checkSameResponses(t, oldNode, exchanges)

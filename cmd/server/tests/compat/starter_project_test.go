@@ -45,7 +45,7 @@ type starterProject struct {
 func newStarterProject(t *testing.T, r release) *starterProject {
 	p := &starterProject{Reader: manual.NewReader(t), t: t, release: r, key: uuid.Must(uuid.NewV7()).String()}
 	p.InitWithRelease(r.commit)
-	p.AddToPath(current.programs)
+	p.AddToPath(current.binDir)
 	return p
 }
 
@@ -99,11 +99,11 @@ func (p *starterProject) storeData() {
 	for _, path := range paths {
 		p.stored[path] = p.expect(alice, "GET "+path, "", http.StatusOK)
 	}
-	p.checkDataAndRights()
+	p.checkDataAndPermissions()
 }
 
-// checkDataAndRights checks that the running server has the data and the record of storeData, and the application's rights.
-func (p *starterProject) checkDataAndRights() {
+// checkDataAndPermissions checks that the running server has the data and the record of storeData, and the application's rights.
+func (p *starterProject) checkDataAndPermissions() {
 	t := p.t
 	t.Helper()
 	p.expect("", "GET "+ordersPath, "", http.StatusUnauthorized)

@@ -38,8 +38,8 @@ func TestUpgradeOfInit(t *testing.T) {
 			}
 		})
 	}
-	folder := newModule(t, filepath.Join(baseline.source, "examples/catalog"), "example.com/catalog")
-	files, err := filepath.Glob(filepath.Join(folder, "*.go"))
+	dir := newModule(t, filepath.Join(baseline.source, "examples/catalog"), "example.com/catalog")
+	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	check(t, err)
 	for _, file := range files {
 		writeFile(t, file, strings.ReplaceAll(readFile(t, file), module+"/examples/catalog", "example.com/catalog"))
@@ -51,12 +51,12 @@ func TestUpgradeOfInit(t *testing.T) {
 	_, functions, _ := strings.Cut(page, "## A server of gen init")
 	_, functions, _ = strings.Cut(functions, "```go\n")
 	functions, _, _ = strings.Cut(functions, "```")
-	head, _, _ := strings.Cut(readFile(t, folder+"/metadata.go"), "\nfunc ")
-	writeFile(t, folder+"/metadata.go", strings.Replace(head, "example.com/catalog/internal", module, 1)+functions)
-	check(t, os.RemoveAll(folder+"/internal/metadata"))
-	run(t, folder, current.program("gen"), "--raw=TableMetadata", "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
+	head, _, _ := strings.Cut(readFile(t, dir+"/metadata.go"), "\nfunc ")
+	writeFile(t, dir+"/metadata.go", strings.Replace(head, "example.com/catalog/internal", module, 1)+functions)
+	check(t, os.RemoveAll(dir+"/internal/metadata"))
+	run(t, dir, current.binary("gen"), "--raw=TableMetadata", "--spec", filepath.Join(baseline.source, "spec/rest-catalog-open-api.yaml"),
 		"--summaries", filepath.Join(baseline.source, "spec/summaries.yaml"))
-	use("with the library's engine", folder)
-	run(t, folder, "go", "test", "-vet=off", ".")
+	use("with the library's engine", dir)
+	run(t, dir, "go", "test", "-vet=off", ".")
 	use("new", filepath.Join(current.source, "examples/catalog"))
 }

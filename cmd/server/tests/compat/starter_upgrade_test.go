@@ -43,14 +43,14 @@ func TestStarterUpgrade(t *testing.T) {
 
 			p.UpgradeLibrary(current.source)
 			p.RestartServer()
-			p.checkDataAndRights()
+			p.checkDataAndPermissions()
 
 			if starter.upgrade != nil {
 				starter.upgrade(p)
-				p.checkDataAndRights()
+				p.checkDataAndPermissions()
 			}
 			p.Follow(manual.Between(t, manual.Read(t, current.source, "docs/upgrade.md"), "### Verify access control", "\n## "))
-			p.checkNothingIsLacking()
+			p.checkPromisedFeatures()
 		})
 	}
 }
@@ -160,8 +160,8 @@ func (p *starterProject) move() {
 	p.Follow(p.upgradeSteps(ownChanges, "\n## "))
 }
 
-// checkNothingIsLacking checks the abilities that the page's table promises after its steps.
-func (p *starterProject) checkNothingIsLacking() {
+// checkPromisedFeatures checks the abilities that the page's table promises after its steps.
+func (p *starterProject) checkPromisedFeatures() {
 	t := p.t
 	testkit.CallOK(t, "GET", p.URL+"/healthz", "")
 

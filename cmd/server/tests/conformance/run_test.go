@@ -74,9 +74,9 @@ func namespaces(t *testing.T, server string) (names []string) {
 	return names
 }
 
-func countFiles(t *testing.T, folder string) (files int) {
+func countFiles(t *testing.T, dir string) (files int) {
 	t.Helper()
-	err := filepath.WalkDir(folder, func(_ string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			files++
 		}
@@ -122,7 +122,7 @@ func TestLeftovers(t *testing.T) {
 	for name, test := range map[string]struct {
 		keep bool
 		// refuses reports whether the server refuses the n-th deletion. Optional.
-		refuses func(r *http.Request, n int64) bool
+		rejects func(r *http.Request, n int64) bool
 		want    string
 	}{
 		"keep":               {true, nil, "namespaces conform_"},
@@ -136,8 +136,8 @@ func TestLeftovers(t *testing.T) {
 			catalog := faulty.Start(t, nil).URL
 			var deletions atomic.Int64
 			proxy := testkit.StartHTTPProxy(t, catalog)
-			if test.refuses != nil {
-				proxy.SetFaultFor(func(r *http.Request) bool { return r.Method == http.MethodDelete && test.refuses(r, deletions.Add(1)) }, forbid)
+			if test.rejects != nil {
+				proxy.SetFaultFor(func(r *http.Request) bool { return r.Method == http.MethodDelete && test.rejects(r, deletions.Add(1)) }, forbid)
 			}
 			report := run(t, proxy.URL, conformance.Options{Only: []string{"updateTable/replay"}, Keep: test.keep})
 			leftovers := strings.Join(report.Leftovers, "\n")

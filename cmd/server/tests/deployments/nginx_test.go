@@ -56,8 +56,8 @@ http {
 func TestNginx(t *testing.T) {
 	t.Parallel()
 	server, _ := testproc.Serve(t, exec.Command(buildServer(t), deployment{sqlite, inMemory, 1}.prepare(t)...))
-	folder := t.TempDir()
-	target := startNginx(t, folder, server)
+	dir := t.TempDir()
+	target := startNginx(t, dir, server)
 	check := func(report *conformance.Report, err error) {
 		if err != nil {
 			t.Fatal(err)
@@ -73,7 +73,7 @@ func TestNginx(t *testing.T) {
 		}
 	}
 	countLogged := func(fact string) int {
-		log, err := os.ReadFile(filepath.Join(folder, "access.log"))
+		log, err := os.ReadFile(filepath.Join(dir, "access.log"))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -109,11 +109,11 @@ func TestNginx(t *testing.T) {
 }
 
 // startNginx starts a gateway for a server. Its files are in the folder.
-func startNginx(t *testing.T, folder, server string) conformance.Target {
+func startNginx(t *testing.T, dir, server string) conformance.Target {
 	t.Helper()
-	program, err := exec.LookPath("nginx")
+	binary, err := exec.LookPath("nginx")
 	if err != nil {
-		program, err = exec.LookPath("/usr/sbin/nginx")
+		binary, err = exec.LookPath("/usr/sbin/nginx")
 	}
 	if err != nil {
 		t.Fatal("nginx is not installed: run scripts/deps gateway")
@@ -125,12 +125,12 @@ func startNginx(t *testing.T, folder, server string) conformance.Target {
 	}
 	certificate, roots := loopbackCertificate(t)
 	for name, content := range map[string][]byte{"tls.pem": certificate, "nginx.conf": fmt.Appendf(nil, nginxConfig, listen, server)} {
-		if err := os.WriteFile(filepath.Join(folder, name), content, 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), content, 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
 
-	process := testproc.Run(t, exec.Command(program, "-p", folder, "-c", "nginx.conf", "-e", "stderr"))
+	process := testproc.Run(t, exec.Command(binary, "-p", dir, "-c", "nginx.conf", "-e", "stderr"))
 	err = process.WaitUntil(t.Context(), func() bool {
 		conn, failure := net.Dial("tcp", address)
 		return failure == nil && conn.Close() == nil

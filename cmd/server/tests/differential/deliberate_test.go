@@ -36,31 +36,31 @@ var deliberate = []struct {
 	name, kind string
 	pattern    *regexp.Regexp
 }{
-	{"Null and omitted members", onlyJavaRefuses, regexp.MustCompile(`^[\w-]+=null: .*Cannot parse|literal from null|Literal.*null|because "value" is null`)},
-	{"IDs that the catalog assigns", onlyJavaRefuses, regexp.MustCompile(`^(schema|spec|order|field|version)-id=.*Cannot parse to an integer`)},
-	{"Whole numbers as defaults", onlyJavaRefuses, regexp.MustCompile(`default as a (float|double) value: -?\d+( |$)`)},
-	{"Adding an existing item", onlyJavaRefuses, regexp.MustCompile(`Cannot set last (added|version id)`)},
-	{"Removing unknown snapshots", onlyJavaRefuses, regexp.MustCompile(`arraySize cannot be negative`)},
-	{"Counters never decrease", onlyJavaRefuses, regexp.MustCompile(`sequence number \d+ greater than last sequence number`)},
+	{"Null and omitted members", onlyJavaRejects, regexp.MustCompile(`^[\w-]+=null: .*Cannot parse|literal from null|Literal.*null|because "value" is null`)},
+	{"IDs that the catalog assigns", onlyJavaRejects, regexp.MustCompile(`^(schema|spec|order|field|version)-id=.*Cannot parse to an integer`)},
+	{"Whole numbers as defaults", onlyJavaRejects, regexp.MustCompile(`default as a (float|double) value: -?\d+( |$)`)},
+	{"Adding an existing item", onlyJavaRejects, regexp.MustCompile(`Cannot set last (added|version id)`)},
+	{"Removing unknown snapshots", onlyJavaRejects, regexp.MustCompile(`arraySize cannot be negative`)},
+	{"Counters never decrease", onlyJavaRejects, regexp.MustCompile(`sequence number \d+ greater than last sequence number`)},
 	{"Counters never decrease", otherResult, regexp.MustCompile(`: (last-sequence-number|next-row-id|last-partition-id)\n`)},
-	{"From date to timestamp", onlyJavaRefuses, regexp.MustCompile(`Invalid source type (timestamp\w*|date) for transform: (year|month|day|hour)`)},
-	{"Unknown view representations", onlyJavaRefuses, regexp.MustCompile(`unsupported view representation`)},
+	{"From date to timestamp", onlyJavaRejects, regexp.MustCompile(`Invalid source type (timestamp\w*|date) for transform: (year|month|day|hour)`)},
+	{"Unknown view representations", onlyJavaRejects, regexp.MustCompile(`unsupported view representation`)},
 	{"Commits without a change", noChange, regexp.MustCompile(`NumberFormatException|: (versions|version-log)\n`)},
 	{"Unknown members", otherResult, regexp.MustCompile(`differs in an unknown member\n`)},
 	{"A missing main", otherResult, regexp.MustCompile(`: refs without main\n`)},
 
-	{"Format version 4", onlyWeRefuse, regexp.MustCompile(`format version: v4`)},
+	{"Format version 4", onlyWeReject, regexp.MustCompile(`format version: v4`)},
 	{"Format version 4", notRegistered, regexp.MustCompile(`unsupported format-version 4`)},
-	{"Expiry of a referenced snapshot", onlyWeRefuse, regexp.MustCompile(`Cannot remove snapshot .* refers to it`)},
-	{"An outdated append", onlyWeRefuse, regexp.MustCompile(`was made for an earlier state`)},
-	{"A new UUID", onlyWeRefuse, regexp.MustCompile(`Cannot reassign uuid|Invalid uuid`)},
-	{"Against the spec", onlyWeRefuse, regexp.MustCompile(`Cannot set main to a tag|Encryption keys are not supported|no representations|` +
+	{"Expiry of a referenced snapshot", onlyWeReject, regexp.MustCompile(`Cannot remove snapshot .* refers to it`)},
+	{"An outdated append", onlyWeReject, regexp.MustCompile(`was made for an earlier state`)},
+	{"A new UUID", onlyWeReject, regexp.MustCompile(`Cannot reassign uuid|Invalid uuid`)},
+	{"Against the spec", onlyWeReject, regexp.MustCompile(`Cannot set main to a tag|Encryption keys are not supported|no representations|` +
 		`Invalid location: empty|too many rows|Invalid sequence number|means no snapshot|version-id must be positive|Cannot assign an ID|` +
 		`format version: v(0|-)|name: must not be empty|without assert-create|to unknown (spec|schema)`)},
-	{"Unreadable for iceberg-go", onlyWeRefuse, regexp.MustCompile(`only Java can read it|has an empty name|has id -|too large for a double|` +
+	{"Unreadable for iceberg-go", onlyWeReject, regexp.MustCompile(`only Java can read it|has an empty name|has id -|too large for a double|` +
 		`redundant partition field|duplicate field ID|spec-id must be 0 or|either source-id or source-ids|must not be negative|` +
 		`transform must not be empty|expected lower case|must be spelled|empty operation|Invalid view metadata: `)},
-	{"Wrong JSON types", onlyWeRefuse, wrongType},
+	{"Wrong JSON types", onlyWeReject, wrongType},
 	{"Wrong JSON types", notRegistered, wrongType},
 	{"Unusable files", notRegistered, regexp.MustCompile(`location: must not be empty|to unknown (spec|sort order)|` +
 		`unsupported format-version (0|-)|is before 1970|ref main: snapshot -\d+ does not exist`)},
@@ -84,7 +84,7 @@ func TestDifferencesAreDocumented(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, difference := range deliberate {
-		isRefusal := difference.kind == onlyWeRefuse || difference.kind == notRegistered
+		isRefusal := difference.kind == onlyWeReject || difference.kind == notRegistered
 		if isRefusal && !bytes.Contains(page, []byte("| "+difference.name+" |")) {
 			t.Errorf("the page lacks %q", difference.name)
 		}

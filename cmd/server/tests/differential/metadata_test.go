@@ -25,8 +25,8 @@ const requestsPerSequence = 14
 // The kinds of differences.
 const (
 	unreadable      = "Java cannot read the stored metadata"
-	onlyJavaRefuses = "only Java refuses the request"
-	onlyWeRefuse    = "only the catalog refuses the request"
+	onlyJavaRejects = "only Java refuses the request"
+	onlyWeReject    = "only the catalog refuses the request"
 	notRegistered   = "the catalog does not register a file that Java reads"
 	noChange        = "only Java has a result for a commit without a change"
 	otherResult     = "the results differ"
@@ -117,7 +117,7 @@ func (s *sequence) compareRequest(operation string, request object) {
 	case err != nil && javaErr != nil:
 		s.counts["requests refused by both"]++
 	case err != nil:
-		s.report(onlyWeRefuse, err.Error())
+		s.report(onlyWeReject, err.Error())
 		s.input = theirs
 		s.compareFile()
 	default:
@@ -133,7 +133,7 @@ func (s *sequence) compareResult(ours, theirs string, javaErr error) {
 	}
 	s.unchanged = ours == s.stored
 	if javaErr != nil {
-		s.report(onlyJavaRefuses, javaErr.Error())
+		s.report(onlyJavaRejects, javaErr.Error())
 	} else if s.noun == "view" && strings.Count(s.input, `"schema-id":-1`) > 1 {
 		// Java compares a version with the others before it resolves -1, so it may add an equal version twice.
 		s.counts["requests accepted by both: several view versions"]++
@@ -149,8 +149,8 @@ func (s *sequence) compareResult(ours, theirs string, javaErr error) {
 	s.stored, s.canonical = ours, canonical
 }
 
-// unknownMember matches a member that damage has renamed.
-var unknownMember = regexp.MustCompile(`"[A-Z-]{2,}":`)
+// unknownField matches a member that damage has renamed.
+var unknownField = regexp.MustCompile(`"[A-Z-]{2,}":`)
 
 func (s *sequence) describeDifference(name string, got, want object) string {
 	title := name
@@ -158,7 +158,7 @@ func (s *sequence) describeDifference(name string, got, want object) string {
 		title = "refs without main"
 	}
 	for _, list := range []string{"schemas", "partition-specs", "sort-orders", "versions"} {
-		if len(elements(got[list])) > len(elements(want[list])) && unknownMember.MatchString(s.input+encode(decode[object](s.stored)[list])) {
+		if len(elements(got[list])) > len(elements(want[list])) && unknownField.MatchString(s.input+encode(decode[object](s.stored)[list])) {
 			title += " with an item that differs in an unknown member"
 		}
 	}
@@ -171,8 +171,8 @@ func withoutTimes(text string) object {
 	for _, name := range []string{"table-uuid", "view-uuid", "last-updated-ms", "metadata-log"} {
 		delete(decoded, name)
 	}
-	decoded["snapshot-log"] = members(decoded["snapshot-log"], "snapshot-id")
-	decoded["version-log"] = members(decoded["version-log"], "version-id")
+	decoded["snapshot-log"] = fieldValues(decoded["snapshot-log"], "snapshot-id")
+	decoded["version-log"] = fieldValues(decoded["version-log"], "version-id")
 	for _, name := range []string{"statistics", "partition-statistics", "versions"} {
 		slices.SortFunc(elements(decoded[name]), func(a, b any) int { return strings.Compare(encode(a), encode(b)) })
 	}
@@ -202,7 +202,7 @@ var details = regexp.MustCompile(`(?s)-?\d+|[\n{"].*`)
 // report fails the test unless the difference is deliberate. It prints the first of several similar differences.
 func (s *sequence) report(kind, message string) {
 	name := deliberateDifference(kind, s.change+": "+message)
-	if name == "" && s.unchanged && (kind == onlyJavaRefuses || kind == otherResult) {
+	if name == "" && s.unchanged && (kind == onlyJavaRejects || kind == otherResult) {
 		name = deliberateDifference(noChange, s.change+": "+message)
 	}
 	if name != "" {

@@ -50,9 +50,9 @@ type oracle struct {
 }
 
 // startOracle starts a process that ends with the test.
-func startOracle(t *testing.T, program string, arguments ...string) *oracle {
+func startOracle(t *testing.T, binary string, arguments ...string) *oracle {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), program, arguments...)
+	cmd := exec.CommandContext(t.Context(), binary, arguments...)
 	cmd.Stderr = os.Stderr
 	cmd.Env = append(os.Environ(), "PYICEBERG_MAX_WORKERS=1", "OMP_NUM_THREADS=1") // threads only cost time with such small files
 	in, inErr := cmd.StdinPipe()
@@ -62,7 +62,7 @@ func startOracle(t *testing.T, program string, arguments ...string) *oracle {
 	}
 	t.Cleanup(func() {
 		cmd.Wait()
-		t.Logf("%s used %.0f s of CPU", filepath.Base(program), (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds())
+		t.Logf("%s used %.0f s of CPU", filepath.Base(binary), (cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()).Seconds())
 	})
 	return &oracle{t, json.NewEncoder(in), json.NewDecoder(out)}
 }

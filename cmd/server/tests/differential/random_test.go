@@ -70,8 +70,8 @@ func elements(value any) []any {
 	return list
 }
 
-// members returns one member of each object in a list.
-func members(list any, name string) []any {
+// fieldValues returns one member of each object in a list.
+func fieldValues(list any, name string) []any {
 	values := []any{}
 	for _, element := range elements(list) {
 		values = append(values, element.(object)[name])

@@ -20,7 +20,7 @@ func update(action string, namesAndValues ...any) object {
 
 // idIn returns the ID of an item in a list of the metadata, or sometimes an unknown ID.
 func (g *generator) idIn(list, name string) any {
-	return g.mostly(cmp.Or(g.pick(members(g.current[list], name)...), any(77)), 77)
+	return g.mostly(cmp.Or(g.pick(fieldValues(g.current[list], name)...), any(77)), 77)
 }
 
 func (g *generator) snapshotID() any { return g.idIn("snapshots", "snapshot-id") }

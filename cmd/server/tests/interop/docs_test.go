@@ -262,10 +262,10 @@ func repositoryFile(t *testing.T, name string) string {
 }
 
 // sourceOf returns the text of all files in a folder.
-func sourceOf(t *testing.T, folder string) string {
+func sourceOf(t *testing.T, dir string) string {
 	t.Helper()
 	var all strings.Builder
-	err := filepath.WalkDir(folder, func(path string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
 		}

@@ -59,12 +59,12 @@ func tokenSettings(t *testing.T, principals []principal) []string {
 		fmt.Fprintf(&tokens, "%s %s\n", digest(c.token), c.name)
 		fmt.Fprintf(&clients, "%s %s %s\n", c.id, digest(c.secret), c.name)
 	}
-	folder := t.TempDir()
+	dir := t.TempDir()
 	return []string{
 		"--auth.type=tokens",
-		"--auth.tokens-file=" + write(t, folder, "tokens", tokens.String()),
-		"--auth.clients-file=" + write(t, folder, "clients", clients.String()),
-		"--auth.token-key-file=" + write(t, folder, "key", rand.Text()+rand.Text()+"\n"),
+		"--auth.tokens-file=" + write(t, dir, "tokens", tokens.String()),
+		"--auth.clients-file=" + write(t, dir, "clients", clients.String()),
+		"--auth.token-key-file=" + write(t, dir, "key", rand.Text()+rand.Text()+"\n"),
 	}
 }
 
@@ -84,9 +84,9 @@ func digest(secret string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-func write(t *testing.T, folder, name, content string) string {
+func write(t *testing.T, dir, name, content string) string {
 	t.Helper()
-	file := filepath.Join(folder, name)
+	file := filepath.Join(dir, name)
 	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}

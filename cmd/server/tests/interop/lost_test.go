@@ -21,7 +21,7 @@ var setups = [...]struct {
 	subject  interop.Subject
 	hasProxy bool
 }{
-	withoutKeys: {interop.Subject{Name: "apache", Start: startApacheWithFolders}, false},
+	withoutKeys: {interop.Subject{Name: "apache", Start: startApacheWithDirs}, false},
 	withKeys:    {interop.Subject{Name: "sqlite", Start: startOnSQLite}, false},
 	withProxy:   {interop.Subject{Name: "proxy-sqlite", Start: startOnSQLite}, true},
 }

@@ -24,9 +24,9 @@ import (
 // startServer starts our server on SQLite, without the proxy that checks the spec.
 func startServer(t *testing.T, settings ...string) (address string, server *testproc.Process) {
 	t.Helper()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	return testproc.Serve(t, interop.ServerCommand(t, buildServer(t), append([]string{
-		"serve", "--listen=127.0.0.1:0", "--idempotency.enabled", "--catalog.dsn=sqlite:" + folder + "/catalog.db", "--catalog.warehouse=file://" + folder + "/tables",
+		"serve", "--listen=127.0.0.1:0", "--idempotency.enabled", "--catalog.dsn=sqlite:" + dir + "/catalog.db", "--catalog.warehouse=file://" + dir + "/tables",
 	}, settings...)...))
 }
 
@@ -42,13 +42,13 @@ var mayBeEmpty = regexp.MustCompile(`outcome=~?"(failed|server_error)|onceberg_s
 func TestPrometheus(t *testing.T) {
 	interop.SkipIfShort(t)
 	server, _ := startServer(t)
-	folder, listen := t.TempDir(), "127.0.0.1:"+testkit.FreePort(t)
-	config := write(t, folder, "prometheus.yaml", fmt.Sprintf(`
+	dir, listen := t.TempDir(), "127.0.0.1:"+testkit.FreePort(t)
+	config := write(t, dir, "prometheus.yaml", fmt.Sprintf(`
 global: {scrape_interval: 1s, evaluation_interval: 1s}
 rule_files: [%q]
 scrape_configs: [{job_name: catalog, static_configs: [{targets: [%q]}]}]
 `, filepath.Join(interop.Root, "deploy", "prometheus-rules.yaml"), strings.TrimPrefix(server, "http://")))
-	testproc.ServeAt(t, interop.ServerCommand(t, "prometheus", "--config.file="+config, "--storage.tsdb.path="+folder+"/data", "--web.listen-address="+listen),
+	testproc.ServeAt(t, interop.ServerCommand(t, "prometheus", "--config.file="+config, "--storage.tsdb.path="+dir+"/data", "--web.listen-address="+listen),
 		"http://"+listen+"/-/ready")
 	hasResult := func(query string) bool {
 		status, text := testkit.Call(t, http.MethodGet, "http://"+listen+"/api/v1/query?query="+url.QueryEscape(query), "")
@@ -112,7 +112,7 @@ func dashboardQueries(t *testing.T) map[string]string {
 func TestCollector(t *testing.T) {
 	interop.SkipIfShort(t)
 	t.Setenv("GOWORK", "off")
-	program := testproc.Build(t, filepath.Join(interop.Root, "tools", "collector"), ".")
+	binary := testproc.Build(t, filepath.Join(interop.Root, "tools", "collector"), ".")
 	t.Setenv("GOWORK", "")
 	overHTTP, overGRPC := "127.0.0.1:"+testkit.FreePort(t), "127.0.0.1:"+testkit.FreePort(t)
 	config := write(t, t.TempDir(), "collector.yaml", fmt.Sprintf(`
@@ -120,7 +120,7 @@ receivers: {otlp: {protocols: {http: {endpoint: %q}, grpc: {endpoint: %q}}}}
 exporters: {debug: {verbosity: detailed, use_internal_logger: false}}
 service: {pipelines: {traces: {receivers: [otlp], exporters: [debug]}}}
 `, overHTTP, overGRPC))
-	collector := testproc.Run(t, interop.ServerCommand(t, program, "--config=file:"+config))
+	collector := testproc.Run(t, interop.ServerCommand(t, binary, "--config=file:"+config))
 	err := collector.WaitUntil(t.Context(), func() bool {
 		response, err := http.Get("http://" + overHTTP)
 		return err == nil && response.Body.Close() == nil

@@ -38,7 +38,7 @@ type plainServer struct {
 	isProtected bool
 
 	fault   plainFault
-	folder  string
+	dir     string
 	node    atomic.Pointer[echo.Echo]
 	matches atomic.Int32 // the requests that fault.selects has matched
 	isArmed atomic.Bool  // the next mutation has the fault
@@ -49,9 +49,9 @@ func (s *plainServer) start(minio testminio.Endpoint, bucket string) (string, er
 	if s.fault = plainFaults[s.name]; s.fault.selects == nil {
 		return "", errors.New("unknown fault")
 	}
-	s.folder = s.t.TempDir()
+	s.dir = s.t.TempDir()
 	config := map[string]string{}
-	s.NewLocation, s.TableConfig = s.newTableFolder, func() map[string]string { return config }
+	s.NewLocation, s.TableConfig = s.newTableDir, func() map[string]string { return config }
 	if s.fault.needsCredentials {
 		config = minio.Properties()
 		config["client.region"], config["s3.path-style-access"] = testminio.Region, "true"
@@ -76,13 +76,13 @@ func (s *plainServer) start(minio testminio.Endpoint, bucket string) (string, er
 	return proxy.URL, nil
 }
 
-func (s *plainServer) recordsFile() string { return filepath.Join(s.folder, "keys.db") }
+func (s *plainServer) recordsFile() string { return filepath.Join(s.dir, "keys.db") }
 
-// newTableFolder also creates the subfolders, because DuckDB does not.
-func (s *plainServer) newTableFolder() string {
-	folder := filepath.Join(s.folder, rand.Text())
-	s.report(errors.Join(os.MkdirAll(folder+"/data", 0o700), os.MkdirAll(folder+"/metadata", 0o700)))
-	return "file://" + folder
+// newTableDir also creates the subfolders, because DuckDB does not.
+func (s *plainServer) newTableDir() string {
+	dir := filepath.Join(s.dir, rand.Text())
+	s.report(errors.Join(os.MkdirAll(dir+"/data", 0o700), os.MkdirAll(dir+"/metadata", 0o700)))
+	return "file://" + dir
 }
 
 func (s *plainServer) report(err error) {

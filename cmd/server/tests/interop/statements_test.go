@@ -167,9 +167,9 @@ func isStagedCreation(r *http.Request) bool {
 	return json.Unmarshal(faultproxy.ReadBody(r), &body) == nil && body.IsStaged
 }
 
-// startApacheWithFolders starts Apache's server, and creates the metadata folder of each staged table. DuckDB's
+// startApacheWithDirs starts Apache's server, and creates the metadata folder of each staged table. DuckDB's
 // CREATE TABLE AS needs that folder on a local disk, although not in an object store.
-func startApacheWithFolders(t *testing.T, r interop.Run) interop.Server {
+func startApacheWithDirs(t *testing.T, r interop.Run) interop.Server {
 	front := testkit.StartHTTPProxy(t, interop.StartApache(t, r).URL)
 	front.SetFaultFor(isStagedCreation, func(w http.ResponseWriter, request *http.Request, next faultproxy.Upstream) {
 		var table struct{ Metadata struct{ Location string } }
@@ -177,8 +177,8 @@ func startApacheWithFolders(t *testing.T, r interop.Run) interop.Server {
 		if err == nil && response.Status == http.StatusOK {
 			err = json.Unmarshal(response.Body, &table)
 		}
-		if folder, isLocal := strings.CutPrefix(table.Metadata.Location, "file:"); isLocal {
-			err = os.MkdirAll(filepath.Join(folder, "metadata"), 0o755)
+		if dir, isLocal := strings.CutPrefix(table.Metadata.Location, "file:"); isLocal {
+			err = os.MkdirAll(filepath.Join(dir, "metadata"), 0o755)
 		}
 		if err != nil {
 			t.Errorf("stage a table: %v", err)

@@ -35,12 +35,12 @@ func TestTrinoStatements(t *testing.T) {
 			interop.Suite{Name: "trino", AtLeast: 9, Run: interop.Pytest("engines", interop.Trino.Requirements, "test_trino.py")})
 	})
 	t.Run("minio", func(t *testing.T) {
-		minio, folder := testminio.Start(t), t.TempDir()
+		minio, dir := testminio.Start(t), t.TempDir()
 		t.Setenv("ONCEBERG_TEST_S3_ENDPOINT", string(minio.Endpoint))
 		t.Setenv("ONCEBERG_TEST_S3_REGION", testminio.Region)
 		subject := onMinIO(minio, "--auth.type=tokens",
-			"--auth.clients-file="+write(t, folder, "clients", fmt.Sprintf("sales %s sales\nadmin %[1]s admin\n", digest("secret"))),
-			"--auth.rules-file="+write(t, folder, "rules.yaml", trinoRules))
+			"--auth.clients-file="+write(t, dir, "clients", fmt.Sprintf("sales %s sales\nadmin %[1]s admin\n", digest("secret"))),
+			"--auth.rules-file="+write(t, dir, "rules.yaml", trinoRules))
 		interop.RunSuite(t, subject,
 			interop.Suite{Name: "trino", AtLeast: 10, Run: interop.Pytest("engines", interop.Trino.Requirements, "test_trino.py")})
 	})
@@ -75,10 +75,10 @@ func startTrino(t *testing.T, version string) string {
 }
 
 // mavenClassPath downloads the libraries of the pom.xml in a folder, and returns their class path.
-func mavenClassPath(t *testing.T, folder string, properties ...string) string {
+func mavenClassPath(t *testing.T, projectDir string, properties ...string) string {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "classpath")
-	maven := interop.Command(t.Context(), folder, "mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+file)
+	maven := interop.Command(t.Context(), projectDir, "mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+file)
 	maven.Args = append(maven.Args, properties...)
 	if err := interop.RunToFile(maven, filepath.Join(dir, "maven.log")); err != nil {
 		t.Fatal(err)

@@ -109,7 +109,7 @@ func testCredentials(t *testing.T, l *lake) {
 	}
 	stored := s.log.String() + s.must(200, "GET", tables+"/t", "").text
 	for _, name := range []string{"catalog.db", "catalog.db-wal"} {
-		text, err := os.ReadFile(filepath.Join(l.folder, name))
+		text, err := os.ReadFile(filepath.Join(l.dir, name))
 		check(t, err)
 		stored += string(text)
 	}
@@ -138,12 +138,12 @@ func testSpecialCharacters(t *testing.T, l *lake) {
 	for _, name := range []string{"*", "?", "${aws:username}", "a+b c/d$", strings.Repeat("表", 300)} {
 		expect(s.must(200, "POST", tables, newTable(name), delegation))
 	}
-	for i, folder := range []string{`a","b`, "a$b", "表😀 <&>"} {
-		expect(s.must(200, "POST", tables, newTable(fmt.Sprint("plain", i), at(l.warehouse+"/"+folder)), delegation))
+	for i, dir := range []string{`a","b`, "a$b", "表😀 <&>"} {
+		expect(s.must(200, "POST", tables, newTable(fmt.Sprint("plain", i), at(l.warehouse+"/"+dir)), delegation))
 	}
-	for i, folder := range []string{"*", "?", "${aws:username}", "${*}"} {
-		if r := s.must(200, "POST", tables, newTable(fmt.Sprint(i), at(l.warehouse+"/"+folder)), delegation); len(r.Credentials) > 0 {
-			t.Errorf("%s has credentials", folder)
+	for i, dir := range []string{"*", "?", "${aws:username}", "${*}"} {
+		if r := s.must(200, "POST", tables, newTable(fmt.Sprint(i), at(l.warehouse+"/"+dir)), delegation); len(r.Credentials) > 0 {
+			t.Errorf("%s has credentials", dir)
 		}
 		if r := s.must(403, "GET", fmt.Sprint(tables, "/", i, "/credentials"), ""); !strings.Contains(r.text, "as text") {
 			t.Error(r.text)
@@ -166,13 +166,13 @@ func testFolders(t *testing.T, l *lake) {
 		t.Errorf("after %d moves: %d %s", moves, r.status, r.text)
 	}
 	for _, r := range []response{s.must(200, "GET", tables+"/t", "", delegation), s.must(200, "GET", tables+"/t/credentials", "")} {
-		for _, folder := range []string{first, other + "/data", fmt.Sprint(first, "-", moves-1)} {
-			l.expectAccess(r, folder+"/file", readWrite)
+		for _, dir := range []string{first, other + "/data", fmt.Sprint(first, "-", moves-1)} {
+			l.expectAccess(r, dir+"/file", readWrite)
 		}
 		l.expectAccess(r, other+"/data/1.metadata.json", "get list delete")
 		l.expectAccess(r, other+"/file", "")
 	}
-	release := exec.Command(buildServer(t), "release-claim", "--data-folder", l.folder, "--catalog.warehouse", l.warehouse, l.proxy.Flag(), first)
+	release := exec.Command(buildServer(t), "release-claim", "--data-folder", l.dir, "--catalog.warehouse", l.warehouse, l.proxy.Flag(), first)
 	release.Env = []string{"HOME=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true"}
 	if out := testproc.Output(t, release); !strings.Contains(out, "released") || move(moves).status != 200 {
 		t.Errorf("the release has freed no room: %s", out)
@@ -181,8 +181,8 @@ func testFolders(t *testing.T, l *lake) {
 	// MinIO accepts the longest policy that the server sends.
 	issued := map[bool]bool{}
 	for length := 700; length < 800; length += 4 {
-		folder := fmt.Sprint(other, "/", length, strings.Repeat("/"+strings.Repeat("x", 199), 4))
-		r := s.must(200, "POST", tables, newTable(fmt.Sprint(length), at(folder[:length]), `"stage-create":true`), delegation)
+		dir := fmt.Sprint(other, "/", length, strings.Repeat("/"+strings.Repeat("x", 199), 4))
+		r := s.must(200, "POST", tables, newTable(fmt.Sprint(length), at(dir[:length]), `"stage-create":true`), delegation)
 		issued[len(r.Credentials) > 0] = true
 	}
 	if len(issued) != 2 {
@@ -193,8 +193,8 @@ func testFolders(t *testing.T, l *lake) {
 	s.must(200, "POST", "/v1/namespaces", `{"namespace":["red"]}`)
 	l.put(other+"/marked/a/", nil)
 	l.put(other+"/used/a/file", []byte("rows"))
-	for folder, status := range map[string]int{"/marked": 200, "/used": 403} {
-		s.must(status, "POST", "/v1/namespaces/red/tables", newTable(folder, at(other+folder)), "Authorization: Bearer red")
+	for dir, status := range map[string]int{"/marked": 200, "/used": 403} {
+		s.must(status, "POST", "/v1/namespaces/red/tables", newTable(dir, at(other+dir)), "Authorization: Bearer red")
 	}
 }
 

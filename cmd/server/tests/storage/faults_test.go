@@ -213,7 +213,7 @@ func testPurge(t *testing.T, l *lake) {
 	check(t, s.process.Kill())
 
 	l.proxy.Restore()
-	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+filepath.Join(l.folder, "catalog.db"), sqlstore.Options{})
+	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+filepath.Join(l.dir, "catalog.db"), sqlstore.Options{})
 	check(t, err)
 	_, err = db.ExecContext(t.Context(), "UPDATE iceberg_deletions SET due_at = 0") // saves the wait for the retry
 	check(t, errors.Join(err, db.Close()))
@@ -242,8 +242,8 @@ func addDataFile(t *testing.T, l *lake, s server, name string) {
 // An object has exactly the key in its location, so that engines find it. An impossible location gets a 400 with the reason.
 func testNames(t *testing.T, l *lake) {
 	s := l.start(withoutCache, "--catalog.locations=s3://no-such-bucket")
-	for i, folder := range []string{"a b", "a+b", "a%20b", "a?b#c", "größe", "dots.."} {
-		file := s.create(fmt.Sprint(i), at(l.warehouse+"/"+folder)).File
+	for i, dir := range []string{"a b", "a+b", "a%20b", "a?b#c", "größe", "dots.."} {
+		file := s.create(fmt.Sprint(i), at(l.warehouse+"/"+dir)).File
 		s.must(200, "GET", fmt.Sprint(tables, "/", i), "")
 		if len(l.minio.Objects(t, file)) != 1 {
 			t.Errorf("%s does not exist", file)

@@ -35,7 +35,7 @@ type modelTable struct {
 	isLive, isPurged bool
 	last             response
 	// folders and metadataFiles have all that the table has ever had.
-	folders, metadataFiles []string
+	dirs, metadataFiles []string
 }
 
 func (m *modelTable) path() string { return "/v1/namespaces/" + m.team + "/tables/" + m.name }
@@ -71,9 +71,9 @@ func testRandomChanges(t *testing.T, l *lake) {
 	for _, team := range teams {
 		r.server.must(200, "POST", "/v1/namespaces", `{"namespace":["`+team+`"]}`)
 	}
-	for _, folder := range []string{"/0/a", "/1"} {
-		r.files = append(r.files, &modelFile{location: l.warehouse + folder + "/foreign"})
-		l.put(l.warehouse+folder+"/foreign", []byte("rows"))
+	for _, dir := range []string{"/0/a", "/1"} {
+		r.files = append(r.files, &modelFile{location: l.warehouse + dir + "/foreign"})
+		l.put(l.warehouse+dir+"/foreign", []byte("rows"))
 	}
 	changes := []func(){r.create, r.create, r.commitStaged, r.move, r.move, r.rename, r.drop, r.register, r.purge}
 	for step := 0; step < *steps && !t.Failed(); step++ {
@@ -111,16 +111,16 @@ func (r *randomRun) pickTable(wanted func(*modelTable) bool) *modelTable {
 
 func isLive(m *modelTable) bool { return m.isLive }
 
-// pickFolder returns a folder that often overlaps with others. New folders appear while the test runs.
-func (r *randomRun) pickFolder() string {
+// pickDir returns a folder that often overlaps with others. New folders appear while the test runs.
+func (r *randomRun) pickDir() string {
 	if len(r.tables) > 0 && r.random.IntN(4) == 0 {
 		return pick(r, r.tables).last.Metadata.Location + pick(r, []string{"", "", "/data"})
 	}
 	if m := r.pickTable(func(m *modelTable) bool { return m.dataPath() != "" }); m != nil && r.random.IntN(8) == 0 {
 		return m.dataPath()
 	}
-	folder := fmt.Sprint(r.warehouse, pick(r, []string{"", "", "", "/red", "/blue"}), "/", r.random.IntN(3+len(r.files)/3))
-	return folder + pick(r, []string{"", "/a", "/a/b", "/b"})
+	dir := fmt.Sprint(r.warehouse, pick(r, []string{"", "", "", "/red", "/blue"}), "/", r.random.IntN(3+len(r.files)/3))
+	return dir + pick(r, []string{"", "/a", "/a/b", "/b"})
 }
 
 func (r *randomRun) pickPrincipal(team string) string {
@@ -153,17 +153,17 @@ func (r *randomRun) judge(kind, who, method, path, body string, got response) (_
 func (r *randomRun) create() {
 	m := &modelTable{team: pick(r, teams), name: r.pickName(), isLive: r.random.IntN(3) > 0}
 	who, kind := r.pickPrincipal(m.team), "create"
-	var members []string
+	var fields []string
 	if r.random.IntN(4) > 0 {
-		members = append(members, at(r.pickFolder()))
+		fields = append(fields, at(r.pickDir()))
 	}
 	if r.random.IntN(4) == 0 {
-		members = append(members, fmt.Sprintf(`"properties":{"write.data.path":%q}`, r.pickFolder()))
+		fields = append(fields, fmt.Sprintf(`"properties":{"write.data.path":%q}`, r.pickDir()))
 	}
 	if !m.isLive {
-		m.stagedBy, kind, members = who, "stage", append(members, `"stage-create":true`)
+		m.stagedBy, kind, fields = who, "stage", append(fields, `"stage-create":true`)
 	}
-	if got, ok := r.send(kind, who, "POST", "/v1/namespaces/"+m.team+"/tables", newTable(m.name, members...)); ok {
+	if got, ok := r.send(kind, who, "POST", "/v1/namespaces/"+m.team+"/tables", newTable(m.name, fields...)); ok {
 		r.tables = append(r.tables, m)
 		r.changed(m, who, got)
 	}
@@ -171,13 +171,13 @@ func (r *randomRun) create() {
 
 // createInParallel creates tables with one data path at the same time, like the threads of dbt. All get the same status.
 func (r *randomRun) createInParallel() {
-	team, folder := pick(r, teams), r.pickFolder()
+	team, dir := pick(r, teams), r.pickDir()
 	path, first := "/v1/namespaces/"+team+"/tables", len(r.tables)
 	var bodies [4]string
 	var responses [len(bodies)]response
 	var requests sync.WaitGroup
 	for i := range bodies {
-		bodies[i] = newTable(fmt.Sprint("p", first+i), fmt.Sprintf(`"properties":{"write.data.path":%q}`, folder))
+		bodies[i] = newTable(fmt.Sprint("p", first+i), fmt.Sprintf(`"properties":{"write.data.path":%q}`, dir))
 		requests.Go(func() { responses[i] = r.server.do("POST", path, bodies[i], "Authorization: Bearer "+team, delegation) })
 	}
 	requests.Wait()
@@ -246,9 +246,9 @@ func (r *randomRun) move() {
 	if m == nil {
 		return
 	}
-	who, kind, update := r.pickPrincipal(m.team), "move", `{"action":"set-location",`+at(r.pickFolder())+`}`
+	who, kind, update := r.pickPrincipal(m.team), "move", `{"action":"set-location",`+at(r.pickDir())+`}`
 	if r.random.IntN(2) == 0 {
-		kind, update = "data path", fmt.Sprintf(`{"action":"set-properties","updates":{"write.data.path":%q}}`, r.pickFolder())
+		kind, update = "data path", fmt.Sprintf(`{"action":"set-properties","updates":{"write.data.path":%q}}`, r.pickDir())
 	}
 	if got, ok := r.send(kind, who, "POST", m.path(), `{"requirements":[],"updates":[`+update+`]}`); ok {
 		r.changed(m, who, got)
@@ -271,7 +271,7 @@ func (r *randomRun) rename() {
 // give follows a rename or a registration.
 func (r *randomRun) give(m *modelTable, team, name string) {
 	if team != m.team {
-		r.given = append(r.given, m.folders...)
+		r.given = append(r.given, m.dirs...)
 	}
 	m.team, m.name = team, name
 }
@@ -282,10 +282,10 @@ func (r *randomRun) drop() {
 		_, ok := r.send("drop", m.team, request[0], m.path()+request[1], "")
 		m.isLive = !ok
 		for _, f := range r.files { // a table that got its name by a rename takes over the files of that name only now
-			isShared := func(folder string) bool {
-				return slices.Contains(m.folders, folder) && strings.HasPrefix(f.location, folder+"/")
+			isShared := func(dir string) bool {
+				return slices.Contains(m.dirs, dir) && strings.HasPrefix(f.location, dir+"/")
 			}
-			if o := f.owner; ok && o != nil && !o.isLive && o.stagedBy == "" && o.path() == m.path() && slices.ContainsFunc(o.folders, isShared) {
+			if o := f.owner; ok && o != nil && !o.isLive && o.stagedBy == "" && o.path() == m.path() && slices.ContainsFunc(o.dirs, isShared) {
 				f.owner = m
 			}
 		}
@@ -313,7 +313,7 @@ func (r *randomRun) register() {
 func (r *randomRun) changed(m *modelTable, who string, got response) {
 	m.last = got
 	data := cmp.Or(m.dataPath(), got.Metadata.Location+"/data")
-	if m.folders = append(m.folders, got.Metadata.Location, data); got.File != "" {
+	if m.dirs = append(m.dirs, got.Metadata.Location, data); got.File != "" {
 		m.metadataFiles = append(m.metadataFiles, got.File)
 	}
 	if slices.ContainsFunc(r.tables, func(o *modelTable) bool { return o != m && o.isLive && o.dataPath() == data }) {
@@ -351,7 +351,7 @@ func (r *randomRun) remember(who string, issued []generated.StorageCredential) {
 
 // checkEarlierCredentials tries to write a new file with the earlier credentials that match it, and with one other of each team.
 func (r *randomRun) checkEarlierCredentials(f *modelFile) {
-	if slices.ContainsFunc(r.given, func(folder string) bool { return strings.HasPrefix(f.location, folder+"/") }) {
+	if slices.ContainsFunc(r.given, func(dir string) bool { return strings.HasPrefix(f.location, dir+"/") }) {
 		return
 	}
 	for _, team := range teams {

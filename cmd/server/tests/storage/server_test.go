@@ -46,7 +46,7 @@ func TestMinIO(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			test(t, &lake{t: t, minio: minio, proxy: minio.Proxy(t), warehouse: minio.Bucket(t) + "/w", folder: t.TempDir()})
+			test(t, &lake{t: t, minio: minio, proxy: minio.Proxy(t), warehouse: minio.Bucket(t) + "/w", dir: t.TempDir()})
 		})
 	}
 }
@@ -75,10 +75,10 @@ const testTimeout = 2 * time.Minute
 
 // lake has the warehouse and the database of one or more servers.
 type lake struct {
-	t                 *testing.T
-	minio             *testminio.Server
-	proxy             *testminio.Proxy
-	warehouse, folder string
+	t              *testing.T
+	minio          *testminio.Server
+	proxy          *testminio.Proxy
+	warehouse, dir string
 }
 
 // rules has the rights of the principals. The token of a principal is its name.
@@ -114,7 +114,7 @@ func (l *lake) start(flags ...string) server {
 	check(t, os.WriteFile(filepath.Join(home, "tokens"), tokens, 0o600))
 	check(t, os.WriteFile(filepath.Join(home, "rules"), []byte(rules), 0o600))
 	cmd := exec.Command(binary, append([]string{
-		"--listen=127.0.0.1:0", "--idempotency.enabled", "--idempotency.store-type=sql", "--data-folder", l.folder,
+		"--listen=127.0.0.1:0", "--idempotency.enabled", "--idempotency.store-type=sql", "--data-folder", l.dir,
 		"--catalog.warehouse", l.warehouse, l.proxy.Flag(), "--auth.type=tokens", "--auth.tokens-file=tokens", "--auth.rules-file=rules",
 	}, flags...)...)
 	cmd.Dir = home
@@ -181,8 +181,8 @@ func (s server) do(method, path, body string, headers ...string) response {
 	return r
 }
 
-// storageRefusal matches the messages for a request that the object store has refused.
-var storageRefusal = regexp.MustCompile(`^Cannot \w+ file: s3://.*: (this server has no access|.*bucket does not exist)`)
+// storageRejection matches the messages for a request that the object store has refused.
+var storageRejection = regexp.MustCompile(`^Cannot \w+ file: s3://.*: (this server has no access|.*bucket does not exist)`)
 
 // must is do, but fails the test unless the response has a status. A 500 must report a refusal of the object store, so that
 // a panic cannot pass.
@@ -192,7 +192,7 @@ func (s server) must(status int, method, path, body string, headers ...string) r
 	if r.status != status {
 		s.t.Fatalf("%s %s: got %d %.500s; want %d", method, path, r.status, r.text, status)
 	}
-	if status == http.StatusInternalServerError && (r.Error.Type != "InternalServerException" || !storageRefusal.MatchString(r.Error.Message)) {
+	if status == http.StatusInternalServerError && (r.Error.Type != "InternalServerException" || !storageRejection.MatchString(r.Error.Message)) {
 		s.t.Fatalf("%s %s: the 500 is not about the object store: %s", method, path, r.text)
 	}
 	return r
@@ -203,15 +203,15 @@ const (
 	register = "/v1/namespaces/ns/register"
 )
 
-func (s server) create(name string, members ...string) response {
+func (s server) create(name string, fields ...string) response {
 	s.t.Helper()
-	return s.must(200, "POST", tables, newTable(name, members...))
+	return s.must(200, "POST", tables, newTable(name, fields...))
 }
 
 // newTable returns the body of createTable. The members are JSON text such as `"stage-create":true`.
-func newTable(name string, members ...string) string {
+func newTable(name string, fields ...string) string {
 	const schema = `"schema":{"type":"struct","fields":[{"id":1,"name":"id","required":false,"type":"long"}]}`
-	return fmt.Sprintf(`{"name":%q,%s}`, name, strings.Join(append(members, schema), ","))
+	return fmt.Sprintf(`{"name":%q,%s}`, name, strings.Join(append(fields, schema), ","))
 }
 
 func at(location string) string { return fmt.Sprintf(`"location":%q`, location) }

@@ -45,7 +45,7 @@ func testCheckOfFolders(t *testing.T, l *lake) {
 
 	migrate := func(wantCode int, wantText, storageFlag string) {
 		t.Helper()
-		cmd := exec.Command(buildServer(t), "migrate", "--data-folder", l.folder, "--catalog.warehouse", l.warehouse, vendingFlag, storageFlag)
+		cmd := exec.Command(buildServer(t), "migrate", "--data-folder", l.dir, "--catalog.warehouse", l.warehouse, vendingFlag, storageFlag)
 		cmd.Env = []string{"HOME=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true", "AWS_MAX_ATTEMPTS=1"}
 		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != wantCode || !strings.Contains(string(out), wantText) {
 			t.Errorf("exit code %d, not %d with %q:\n%s", cmd.ProcessState.ExitCode(), wantCode, wantText, out)

@@ -43,7 +43,7 @@ func compareAll(t *testing.T, projects []project) {
 			t.Run(p.name+"/models-"+models, func(t *testing.T) {
 				t.Parallel()
 				err := compare(oldGen, newGen, p, models, t.TempDir(), allRules)
-				if errors.Is(err, errNeverGenerated) && mayBeRefused(p) {
+				if errors.Is(err, errNeverGenerated) && mayBeRejected(p) {
 					t.Skip(err)
 				}
 				if err != nil {
@@ -54,9 +54,9 @@ func compareAll(t *testing.T, projects []project) {
 	}
 }
 
-// mayBeRefused reports whether a project may be invalid, or need a new feature. Each release accepts Iceberg's spec, so a
+// mayBeRejected reports whether a project may be invalid, or need a new feature. Each release accepts Iceberg's spec, so a
 // mistake in the arguments of gen cannot skip all comparisons.
-func mayBeRefused(p project) bool { return !strings.HasPrefix(p.name, "iceberg/") }
+func mayBeRejected(p project) bool { return !strings.HasPrefix(p.name, "iceberg/") }
 
 // buildGen returns the path of the gen of a commit. An empty commit selects this checkout.
 func buildGen(t *testing.T, commit string) string {
@@ -80,13 +80,13 @@ var errNeverGenerated = errors.New("no program can use this spec, because the ol
 
 // compare generates a project with two programs, into an empty folder. It returns an error if a program for the code of oldGen
 // may fail with the code of newGen.
-func compare(oldGen, newGen string, p project, models, folder string, rules []rule) error {
+func compare(oldGen, newGen string, p project, models, dir string, rules []rule) error {
 	generate := func(gen, out string) error {
-		_, err := output(p.folder, gen, slices.Concat(p.flags, []string{"--models", models, "--out", out, "--package", "api"})...)
+		_, err := output(p.dir, gen, slices.Concat(p.flags, []string{"--models", models, "--out", out, "--package", "api"})...)
 		return err
 	}
-	oldCode := filepath.Join(folder, "old")
-	newCode := filepath.Join(folder, "new")
+	oldCode := filepath.Join(dir, "old")
+	newCode := filepath.Join(dir, "new")
 	if err := generate(oldGen, oldCode); err != nil {
 		return fmt.Errorf("%w: %w", errNeverGenerated, err)
 	}

@@ -22,15 +22,15 @@ import (
 const root = "../../../../.."
 
 // loadPackage type-checks the Go files in a folder, with the library of this checkout.
-func loadPackage(folder string) (*types.Package, error) {
-	entries, err := os.ReadDir(folder)
+func loadPackage(dir string) (*types.Package, error) {
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
 	}
 	positions := token.NewFileSet()
 	var files []*ast.File
 	for _, entry := range entries {
-		file, err := parser.ParseFile(positions, filepath.Join(folder, entry.Name()), nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(positions, filepath.Join(dir, entry.Name()), nil, parser.SkipObjectResolution)
 		if err != nil {
 			return nil, err
 		}
@@ -56,12 +56,12 @@ func openExportData(importPath string) (io.ReadCloser, error) {
 }
 
 // output runs a program in a folder, and returns its standard output. The error has its standard error.
-func output(folder, program string, args ...string) (string, error) {
-	cmd := exec.Command(program, args...)
-	cmd.Dir = folder
+func output(dir, binary string, args ...string) (string, error) {
+	cmd := exec.Command(binary, args...)
+	cmd.Dir = dir
 	out, err := cmd.Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return "", fmt.Errorf("%s: %w\n%s", filepath.Base(program), err, exit.Stderr)
+		return "", fmt.Errorf("%s: %w\n%s", filepath.Base(binary), err, exit.Stderr)
 	}
 	return string(out), err
 }

@@ -12,9 +12,9 @@ import (
 
 // project is a spec with its settings.
 type project struct {
-	name   string
-	folder string // gen runs here, and reads the onceberg.yaml if there is one
-	flags  []string
+	name  string
+	dir   string // gen runs here, and reads the onceberg.yaml if there is one
+	flags []string
 }
 
 // projectOf returns a project for the file of a spec.
@@ -32,15 +32,15 @@ func ownProjects(t *testing.T) (projects []project) {
 	}
 	projects = append(projects, projectOf("testdata/constructs", filepath.Join(root, "tests/golden/testdata/constructs.yaml")))
 	for _, config := range glob(t, "examples/*/onceberg.yaml") {
-		folder := filepath.Dir(config)
-		projects = append(projects, project{name: "examples/" + filepath.Base(folder), folder: folder})
+		dir := filepath.Dir(config)
+		projects = append(projects, project{name: "examples/" + filepath.Base(dir), dir: dir})
 	}
 	for _, router := range []string{"echo", "echo5", "http", "none"} {
 		iceberg := projectOf("iceberg/"+router, filepath.Join(root, "spec/rest-catalog-open-api.yaml"))
 		iceberg.flags = append(iceberg.flags, "--router", router)
 		projects = append(projects, iceberg)
 	}
-	return append(projects, project{name: "iceberg/generated", folder: root})
+	return append(projects, project{name: "iceberg/generated", dir: root})
 }
 
 // publicProjects returns the specs of the corpus. It skips the test if ONCEBERG_SPEC_DIR is not set.

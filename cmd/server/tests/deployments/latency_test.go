@@ -11,11 +11,11 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-var distance = flag.Duration("distance", 0, "delay in each direction for TestDistance, such as 150ms")
+var latency = flag.Duration("distance", 0, "delay in each direction for TestDistance, such as 150ms")
 
 // TestDistance logs the time of both suites on loopback and at a distance. Each case must have the same result in both runs.
 func TestDistance(t *testing.T) {
-	if *distance == 0 {
+	if *latency == 0 {
 		t.Skip("it takes minutes; set -distance")
 	}
 	for name, suite := range map[string]func(context.Context, conformance.Target, conformance.Options) (*conformance.Report, error){
@@ -37,7 +37,7 @@ func TestDistance(t *testing.T) {
 				return report.Results
 			}
 			near := runAt(0)
-			for i, far := range runAt(*distance) {
+			for i, far := range runAt(*latency) {
 				if far.Status != near[i].Status {
 					t.Errorf("%s on loopback, but %s", near[i].Status, describe(far))
 				}

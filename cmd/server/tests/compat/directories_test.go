@@ -43,8 +43,8 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 		l.send(team, "POST", "", `{"namespace":["`+team+`"]}`)
 	}
 	live, dropped, own := w+"/gold/pay/data/1", w+"/archive/leavers/data/1", w+"/own/1"
-	for name, folder := range map[string]string{"pay": "/gold/pay", "leavers": "/archive/leavers"} {
-		l.send("hr", "POST", "/hr/tables", fmt.Sprintf(`{"name":%q,"location":%q,%s}`, name, w+folder, schema))
+	for name, dir := range map[string]string{"pay": "/gold/pay", "leavers": "/archive/leavers"} {
+		l.send("hr", "POST", "/hr/tables", fmt.Sprintf(`{"name":%q,"location":%q,%s}`, name, w+dir, schema))
 	}
 	l.send("hr", "DELETE", "/hr/tables/leavers", "")
 	for _, name := range []string{"gold", "archive", "own"} {
@@ -98,9 +98,9 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 		}
 	}
 	if hasTrusted && kind != "sqlite" { // after a move, the old node stores all claims of a table again
-		beside := *l
-		beside.url = oldURL
-		commit(&beside, `{"action":"set-location","location":"`+w+`/sales/NAME"}`)
+		onOldNode := *l
+		onOldNode.url = oldURL
+		commit(&onOldNode, `{"action":"set-location","location":"`+w+`/sales/NAME"}`)
 		expectAccess("after a commit on the old node", true)
 	}
 	commit(l, `{"action":"set-properties","updates":{"a":"b"}}`)
@@ -111,16 +111,16 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 
 // teamLake is a catalog on MinIO with credentials. The principals sales and hr may do everything in the namespace with their name.
 type teamLake struct {
-	t                      *testing.T
-	minio                  *testminio.Server
-	warehouse, folder, url string
-	flags                  []string
+	t                   *testing.T
+	minio               *testminio.Server
+	warehouse, dir, url string
+	flags               []string
 }
 
 func newTeamLake(t *testing.T, minio *testminio.Server, kind string) *teamLake {
-	l := &teamLake{t: t, minio: minio, warehouse: minio.Bucket(t) + "/w", folder: t.TempDir()}
-	writeFile(t, filepath.Join(l.folder, "tokens"), fmt.Sprintf("%x sales\n%x hr\n", sha256.Sum256([]byte("sales")), sha256.Sum256([]byte("hr"))))
-	writeFile(t, filepath.Join(l.folder, "rules"),
+	l := &teamLake{t: t, minio: minio, warehouse: minio.Bucket(t) + "/w", dir: t.TempDir()}
+	writeFile(t, filepath.Join(l.dir, "tokens"), fmt.Sprintf("%x sales\n%x hr\n", sha256.Sum256([]byte("sales")), sha256.Sum256([]byte("hr"))))
+	writeFile(t, filepath.Join(l.dir, "rules"),
 		`rules: [{principal: sales, actions: ["*"], namespace: sales}, {principal: hr, actions: ["*"], namespace: hr}]`)
 	l.flags = []string{
 		"--listen=127.0.0.1:0", "--catalog.dsn", newDatabase(t, kind), "--catalog.warehouse", l.warehouse, minio.Flag(),
@@ -130,8 +130,8 @@ func newTeamLake(t *testing.T, minio *testminio.Server, kind string) *teamLake {
 }
 
 func (l *teamLake) command(r release, args ...string) *exec.Cmd {
-	cmd := command(l.folder, r.program("server"), append(args, l.flags...)...)
-	cmd.Env = []string{"HOME=" + l.folder, "AWS_EC2_METADATA_DISABLED=true"}
+	cmd := command(l.dir, r.binary("server"), append(args, l.flags...)...)
+	cmd.Env = []string{"HOME=" + l.dir, "AWS_EC2_METADATA_DISABLED=true"}
 	return cmd
 }
 

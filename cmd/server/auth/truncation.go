@@ -34,8 +34,8 @@ func splitLines(content []byte) []string {
 	return strings.Split(text, "\n")
 }
 
-// dropCutLine removes a last line that is new and has no line break.
-func dropCutLine(previous, content []byte) (rest []byte, isCut bool) {
+// dropTruncatedLine removes a last line that is new and has no line break.
+func dropTruncatedLine(previous, content []byte) (rest []byte, truncated bool) {
 	lines := splitLines(content)
 	last := strings.TrimSpace(lines[len(lines)-1])
 	isLast := func(line string) bool { return strings.TrimSpace(line) == last }
@@ -45,18 +45,18 @@ func dropCutLine(previous, content []byte) (rest []byte, isCut bool) {
 	return []byte(strings.Join(lines[:len(lines)-1], "\n")), true
 }
 
-// earlierRules has the rules in earlier versions of a file, by their text. The previous version is not enough: it may be the
+// ruleHistory has the rules in earlier versions of a file, by their text. The previous version is not enough: it may be the
 // first half of the file that a slow program still writes.
-type earlierRules map[string]ruleScalars
+type ruleHistory map[string]ruleScalars
 
 // ruleScalars has the keys and values of a rule, in the order of the file.
 type ruleScalars struct{ all, withoutActions []string }
 
 func scalarsOfRule(rule *yaml.Node) ruleScalars {
 	scalars := ruleScalars{all: scalarsOf(rule)}
-	for member := range slices.Chunk(rule.Content, 2) {
-		if member[0].Value != "actions" {
-			scalars.withoutActions = append(scalars.withoutActions, scalarsOf(&yaml.Node{Content: member})...)
+	for field := range slices.Chunk(rule.Content, 2) {
+		if field[0].Value != "actions" {
+			scalars.withoutActions = append(scalars.withoutActions, scalarsOf(&yaml.Node{Content: field})...)
 		}
 	}
 	return scalars
@@ -64,9 +64,9 @@ func scalarsOfRule(rule *yaml.Node) ruleScalars {
 
 func (r ruleScalars) text() string { return strings.Join(r.all, "\n") }
 
-// dropCutRule removes a last rule that is new, if it has no line break or is the beginning of an earlier rule. A closing
+// dropTruncatedRule removes a last rule that is new, if it has no line break or is the beginning of an earlier rule. A closing
 // brace or the line "# end" shows that the rule is complete. Both files are valid.
-func (earlier earlierRules) dropCutRule(previous, content []byte) (rest []byte, isCut bool) {
+func (history ruleHistory) dropTruncatedRule(previous, content []byte) (rest []byte, truncated bool) {
 	var before, after struct{ Rules []yaml.Node }
 	if errors.Join(yaml.Unmarshal(previous, &before), yaml.Unmarshal(content, &after)) != nil || len(after.Rules) == 0 {
 		return content, false
@@ -77,9 +77,9 @@ func (earlier earlierRules) dropCutRule(previous, content []byte) (rest []byte, 
 	for i := range before.Rules {
 		known := scalarsOfRule(&before.Rules[i])
 		isComplete = isComplete || slices.Equal(known.all, scalars.all)
-		earlier[known.text()] = known
+		history[known.text()] = known
 	}
-	if isComplete || lines[len(lines)-1] == "" && !earlier.beginWith(scalars, after.Rules) {
+	if isComplete || lines[len(lines)-1] == "" && !history.extends(scalars, after.Rules) {
 		return content, false
 	}
 	after.Rules = after.Rules[:len(after.Rules)-1]
@@ -87,23 +87,23 @@ func (earlier earlierRules) dropCutRule(previous, content []byte) (rest []byte, 
 	return rest, true
 }
 
-// beginWith reports whether a rule is the beginning of an earlier rule. If the current rules lack the earlier rule, the
+// extends reports whether a rule is the beginning of an earlier rule. If the current rules lack the earlier rule, the
 // writer may have changed its actions, so they may differ.
-func (earlier earlierRules) beginWith(rule ruleScalars, current []yaml.Node) bool {
+func (history ruleHistory) extends(rule ruleScalars, current []yaml.Node) bool {
 	remains := map[string]bool{}
 	for i := range current {
 		remains[scalarsOfRule(&current[i]).text()] = true
 	}
-	for text, known := range earlier {
-		if isBeginning(rule.all, known.all) || !remains[text] && isBeginning(rule.withoutActions, known.withoutActions) {
+	for text, known := range history {
+		if isProperPrefix(rule.all, known.all) || !remains[text] && isProperPrefix(rule.withoutActions, known.withoutActions) {
 			return true
 		}
 	}
 	return false
 }
 
-func isBeginning(part, whole []string) bool {
-	return len(part) < len(whole) && slices.Equal(part, whole[:len(part)])
+func isProperPrefix(prefix, whole []string) bool {
+	return len(prefix) < len(whole) && slices.Equal(prefix, whole[:len(prefix)])
 }
 
 // scalarsOf returns all keys and values in a node, in the order of the file.

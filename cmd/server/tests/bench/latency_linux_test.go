@@ -23,13 +23,13 @@ import (
 
 var otherServer = flag.String("server", "", "absolute path of another build of the server, for BenchmarkDistance")
 
-const distance = 100 * time.Millisecond
+const latency = 100 * time.Millisecond
 
-// distantStore is a proxy that counts the round trips to MinIO that follow one another. It holds all responses back until the server
+// remoteStore is a proxy that counts the round trips to MinIO that follow one another. It holds all responses back until the server
 // has sent no further request for 100 ms, and then releases them together. So the count hardly depends on the speed of the machine.
-type distantStore struct {
+type remoteStore struct {
 	endpoint            testminio.Endpoint
-	isDistant           atomic.Bool
+	isRemote            atomic.Bool
 	roundTrips, deletes atomic.Int64
 
 	mu                  sync.Mutex
@@ -37,10 +37,10 @@ type distantStore struct {
 	release             chan struct{}
 }
 
-func startDistantStore(b *testing.B, minio *testminio.Server) *distantStore {
+func startRemoteStore(b *testing.B, minio *testminio.Server) *remoteStore {
 	target, err := url.Parse(string(minio.Endpoint))
 	check(b, err)
-	s := &distantStore{release: make(chan struct{})}
+	s := &remoteStore{release: make(chan struct{})}
 	proxy := httputil.NewSingleHostReverseProxy(target)
 	proxy.Transport = s
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }
@@ -50,8 +50,8 @@ func startDistantStore(b *testing.B, minio *testminio.Server) *distantStore {
 	return s
 }
 
-func (s *distantStore) RoundTrip(r *http.Request) (*http.Response, error) {
-	if !s.isDistant.Load() {
+func (s *remoteStore) RoundTrip(r *http.Request) (*http.Response, error) {
+	if !s.isRemote.Load() {
 		return client.Transport.RoundTrip(r)
 	}
 	s.mu.Lock()
@@ -60,7 +60,7 @@ func (s *distantStore) RoundTrip(r *http.Request) (*http.Response, error) {
 	s.mu.Unlock()
 
 	response, err := client.Transport.RoundTrip(r)
-	<-time.After(distance)
+	<-time.After(latency)
 
 	s.mu.Lock()
 	s.responses++
@@ -77,40 +77,40 @@ func (s *distantStore) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// distantNode is a server with its own distantStore.
-type distantNode struct {
+// remoteNode is a server with its own distantStore.
+type remoteNode struct {
 	server
-	store *distantStore
+	store *remoteStore
 	// startOther starts another node on the same database.
-	startOther func() distantNode
+	startOther func() remoteNode
 }
 
 // BenchmarkDistance reports the round trips to the storage that follow one another, and the requests that fail or get a wrong result.
 // Each case prepares its tables, and returns the measured work.
 func BenchmarkDistance(b *testing.B) {
 	minio := testminio.Start(b)
-	program := *otherServer
-	if program == "" {
-		program = buildServer(b)
+	binary := *otherServer
+	if binary == "" {
+		binary = buildServer(b)
 	}
 	for _, c := range []struct {
 		name    string
-		prepare func(distantNode, *testing.B) func() (failures int)
+		prepare func(remoteNode, *testing.B) func() (failures int)
 	}{
-		{"purge", distantNode.purge},
-		{"imported-file", distantNode.importedFile},
-		{"transaction", distantNode.transaction},
-		{"old-metadata", distantNode.oldMetadata},
-		{"incremental-plan", distantNode.incrementalPlan},
+		{"purge", remoteNode.purge},
+		{"imported-file", remoteNode.importedFile},
+		{"transaction", remoteNode.transaction},
+		{"old-metadata", remoteNode.oldMetadata},
+		{"incremental-plan", remoteNode.incrementalPlan},
 	} {
 		b.Run(c.name, func(b *testing.B) {
 			var roundTrips, failures float64
 			for b.Loop() {
 				b.StopTimer()
-				n := startDistantNode(b, program, minio, minio.Bucket(b)+"/w", "sqlite:"+b.TempDir()+"/catalog.db")
+				n := startRemoteNode(b, binary, minio, minio.Bucket(b)+"/w", "sqlite:"+b.TempDir()+"/catalog.db")
 				n.send(b, "POST", n.url+"/v1/namespaces", `{"namespace":["n"]}`, plain)
 				run := c.prepare(n, b)
-				n.store.isDistant.Store(true)
+				n.store.isRemote.Store(true)
 				b.StartTimer()
 				failures += float64(run())
 				roundTrips += float64(n.store.roundTrips.Load())
@@ -121,21 +121,21 @@ func BenchmarkDistance(b *testing.B) {
 	}
 }
 
-func startDistantNode(b *testing.B, program string, minio *testminio.Server, warehouse, dsn string) distantNode {
-	store := startDistantStore(b, minio)
-	s := startProgram(b, program, newStorage(warehouse, string(minio.Endpoint)), store.endpoint.Flag(),
+func startRemoteNode(b *testing.B, binary string, minio *testminio.Server, warehouse, dsn string) remoteNode {
+	store := startRemoteStore(b, minio)
+	s := startBinary(b, binary, newStorage(warehouse, string(minio.Endpoint)), store.endpoint.Flag(),
 		"--catalog.dsn", dsn, "--catalog.vending.role", testminio.Role, "--log.audit=false")
-	return distantNode{s, store, func() distantNode { return startDistantNode(b, program, minio, warehouse, dsn) }}
+	return remoteNode{s, store, func() remoteNode { return startRemoteNode(b, binary, minio, warehouse, dsn) }}
 }
 
-func (n distantNode) tables() string { return n.url + "/v1/namespaces/n/tables" }
+func (n remoteNode) tables() string { return n.url + "/v1/namespaces/n/tables" }
 
-func (n distantNode) create(b *testing.B, name, properties string) (refusals int) {
+func (n remoteNode) create(b *testing.B, name, properties string) (rejections int) {
 	return n.send(b, "POST", n.tables(), fmt.Sprintf(`{"name":%q,"location":"%s/%[1]s","properties":{%[3]s},`+
 		`"schema":{"type":"struct","fields":[{"id":1,"name":"id","type":"long","required":false}]}}`, name, n.storage.location, properties), plain)
 }
 
-func (n distantNode) createWith(b *testing.B, appends testtable.Appends) {
+func (n remoteNode) createWith(b *testing.B, appends testtable.Appends) {
 	n.create(b, "t", "")
 	files, commit := appends.Build(b, n.storage.location+"/t")
 	var uploads errgroup.Group
@@ -164,7 +164,7 @@ func newProperty() string {
 	return `"requirements":[],"updates":[{"action":"set-properties","updates":{"p":"` + rand.Text() + `"}}]`
 }
 
-func (n distantNode) purge(b *testing.B) func() int {
+func (n remoteNode) purge(b *testing.B) func() int {
 	n.createWith(b, testtable.Appends{Count: 200})
 	return func() int {
 		n.send(b, "DELETE", n.tables()+"/t?purgeRequested=true", "", plain)
@@ -172,7 +172,7 @@ func (n distantNode) purge(b *testing.B) func() int {
 	}
 }
 
-func (n distantNode) importedFile(b *testing.B) func() int {
+func (n remoteNode) importedFile(b *testing.B) func() int {
 	n.createWith(b, testtable.Appends{Count: 500, FirstFile: n.storage.location + "/hive/1.parquet"})
 	return func() (failures int) {
 		for failures < 10 && !sendOnce(b, "GET", n.tables()+"/t", "") {
@@ -183,14 +183,14 @@ func (n distantNode) importedFile(b *testing.B) func() int {
 }
 
 // transaction changes 20 tables, while another node changes one of them each second. It makes only one attempt.
-func (n distantNode) transaction(b *testing.B) func() int {
+func (n remoteNode) transaction(b *testing.B) func() int {
 	var changes []string
 	for i := range 20 {
 		n.create(b, fmt.Sprint("t", i), "")
 		changes = append(changes, fmt.Sprintf(`{"identifier":{"namespace":["n"],"name":"t%d"},%s}`, i, newProperty()))
 	}
-	rival := n.startOther()
-	rival.store.isDistant.Store(true)
+	other := n.startOther()
+	other.store.isRemote.Store(true)
 	return func() int {
 		var writer sync.WaitGroup
 		defer writer.Wait()
@@ -198,7 +198,7 @@ func (n distantNode) transaction(b *testing.B) func() int {
 		defer close(done)
 		writer.Go(func() {
 			for {
-				rival.send(b, "POST", rival.tables()+"/t5", "{"+newProperty()+"}", plain)
+				other.send(b, "POST", other.tables()+"/t5", "{"+newProperty()+"}", plain)
 				select {
 				case <-done:
 					return
@@ -214,7 +214,7 @@ func (n distantNode) transaction(b *testing.B) func() int {
 }
 
 // oldMetadata sends 30 commits to each of 16 tables, and waits for the deletion of their old files.
-func (n distantNode) oldMetadata(b *testing.B) func() int {
+func (n remoteNode) oldMetadata(b *testing.B) func() int {
 	const tables, commits = 16, 30
 	for i := range tables {
 		n.create(b, fmt.Sprint("t", i), `"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"1"`)
@@ -231,13 +231,13 @@ func (n distantNode) oldMetadata(b *testing.B) func() int {
 		}
 		writers.Wait()
 		for n.store.deletes.Load() < tables*(commits-1) && !b.Failed() {
-			<-time.After(distance)
+			<-time.After(latency)
 		}
 		return int(failures.Load())
 	}
 }
 
-func (n distantNode) incrementalPlan(b *testing.B) func() int {
+func (n remoteNode) incrementalPlan(b *testing.B) func() int {
 	n.createWith(b, testtable.Appends{Count: 201})
 	n.keys = false // the time limit for an attempt would end a slow plan
 	return func() int {

@@ -38,9 +38,9 @@ func overwrite(t *testing.T, path, content string) {
 	}
 }
 
-// rightsServer is a server with two tables and rules. Alice and bob have all rights on both,
+// authzServer is a server with two tables and rules. Alice and bob have all rights on both,
 // dave has some on the first, and carol has none.
-type rightsServer struct {
+type authzServer struct {
 	*process
 	rules, database string
 }
@@ -57,9 +57,9 @@ const (
 )
 
 // startWithRules starts a rightsServer with further arguments.
-func startWithRules(t *testing.T, args ...string) rightsServer {
+func startWithRules(t *testing.T, args ...string) authzServer {
 	t.Helper()
-	o := rightsServer{rules: writeFile(t, "rules.yaml", testRules), database: "sqlite:" + filepath.Join(t.TempDir(), "catalog.db")}
+	o := authzServer{rules: writeFile(t, "rules.yaml", testRules), database: "sqlite:" + filepath.Join(t.TempDir(), "catalog.db")}
 	var tokens strings.Builder
 	for _, name := range []string{"alice", "bob", "carol", "dave"} {
 		tokens.WriteString(tokenLine("token-of-"+name, name))
@@ -79,13 +79,13 @@ func startWithRules(t *testing.T, args ...string) rightsServer {
 }
 
 // doAs sends a request with the token of a principal.
-func (o rightsServer) doAs(principal, method, path, body string, headers ...string) httpResponse {
+func (o authzServer) doAs(principal, method, path, body string, headers ...string) httpResponse {
 	o.t.Helper()
 	return o.do(method, path, body, append(headers, "Authorization", "Bearer token-of-"+principal)...)
 }
 
 // records returns the content of the records table.
-func (o rightsServer) records() string {
+func (o authzServer) records() string {
 	o.t.Helper()
 	db, err := sqlstore.OpenDB(o.t.Context(), o.database, sqlstore.Options{})
 	if err != nil {
