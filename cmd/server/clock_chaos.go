@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// clockVariable is an environment variable with the offset of the server's clock from the system's
-// clock, such as "-90s". "90s,-90s/3s" changes between two offsets every 3 seconds.
+// clockVariable names the environment variable that offsets the server's clock from the system
+// clock, such as "-90s". The value "90s,-90s/3s" alternates between two offsets every 3 seconds.
 const clockVariable = "ONCEBERG_CHAOS_CLOCK"
 
 // init replaces the server's clock by the clock that the environment variable clockVariable describes, if it is set.
@@ -22,7 +22,7 @@ func init() {
 		return
 	}
 	clock, err := parseClock(text)
-	// Package settings rejects unknown variables.
+	// Unset the variable, because package settings rejects unknown ones.
 	if err = errors.Join(err, os.Unsetenv(clockVariable)); err != nil {
 		panic(fmt.Sprintf("%s: %v", clockVariable, err))
 	}

@@ -28,11 +28,10 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/node"
 )
 
-// release is the version of a release build, such as v1.2.3. The build sets it with -ldflags
-// "-X main.release=v1.2.3".
+// release is the version of a release build, set with -ldflags "-X main.release=v1.2.3".
 var release string
 
-// timing has the clock of the server. Only the chaos test changes it; see clock_chaos.go.
+// timing supplies the server's clock. Only the chaos test changes it; see clock_chaos.go.
 var timing = node.DefaultTiming()
 
 func main() {

@@ -1,5 +1,6 @@
-// Command collector is an OpenTelemetry Collector for the tests of the catalog server. It has only the receiver for OTLP
-// and the exporter that logs, so it compiles much faster than a distribution with all components.
+// Command collector is a minimal OpenTelemetry Collector for the catalog server's tests. It
+// includes only the OTLP receiver and the debug exporter, so it compiles much faster than a full
+// distribution.
 package main
 
 import (
@@ -21,7 +22,7 @@ func factories() (otelcol.Factories, error) {
 	return otelcol.Factories{
 		Receivers: map[component.Type]receiver.Factory{otlp.Type(): otlp},
 		Exporters: map[component.Type]exporter.Factory{debug.Type(): debug},
-		// The usual factory would link the SDKs of clouds, to detect where the collector runs.
+		// The standard factory would link cloud SDKs to detect where the collector is running.
 		Telemetry: telemetry.NewFactory(func() component.Config { return &struct{}{} }),
 	}, nil
 }
@@ -31,7 +32,7 @@ func main() {
 	settings.ConfigProviderSettings.ResolverSettings = confmap.ResolverSettings{
 		DefaultScheme: "file", ProviderFactories: []confmap.ProviderFactory{fileprovider.NewFactory()},
 	}
-	if otelcol.NewCommand(settings).Execute() != nil { // the command has printed the error
+	if otelcol.NewCommand(settings).Execute() != nil { // Execute has already printed the error
 		os.Exit(1)
 	}
 }

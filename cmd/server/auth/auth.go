@@ -1,22 +1,21 @@
-// Package auth authenticates the principals of cmd/server and checks their rights.
+// Package auth implements authentication and authorization for cmd/server.
 //
-// [Auth.Authenticate] is middleware for the catalog's operations. It determines the
-// principal of the bearer token, and responds with 401 if the token is not valid, or with
-// 503 if the OpenID issuer is unavailable. An idempotency key belongs to the principal, not
-// to the token, so a retry may have a renewed token.
+// [Auth.Authenticate] is the middleware in front of the catalog's operations. It resolves the
+// bearer token to a principal, and returns 401 if the token is invalid or 503 if the OpenID issuer
+// is unavailable. Idempotency keys belong to the principal rather than the token, so a retry may
+// carry a renewed token.
 //
-// Then the guard checks the rights of the principal with [Auth.Authorizer]. Only after that
-// does it look for a stored response, so a principal that has lost a right gets 403.
+// The guard then checks the principal's permissions with [Auth.Authorizer]. It does so before
+// looking up a stored response, so a principal that has lost a permission gets 403, not a replay.
 //
-// There are three kinds of tokens:
-//   - static tokens, from a file with the SHA-256 and the principal of each token;
-//   - issued tokens: a client sends its secret to the token endpoint ([Auth.IssueToken]) and
-//     gets a token, which all nodes with the same signing key accept;
-//   - tokens of an OpenID issuer.
+// There are three kinds of token:
+//   - static tokens, listed in a file by SHA-256 digest and principal;
+//   - issued tokens, which a client obtains by sending its secret to the token endpoint
+//     ([Auth.IssueToken]), and which every node with the same signing key accepts;
+//   - tokens from an OpenID issuer.
 //
-// The files contain SHA-256 digests instead of slow password hashes, because tokens and
-// secrets are random values that cannot be guessed. docs/server/access.md shows how to
-// generate them.
+// The files contain SHA-256 digests rather than slow password hashes because tokens and secrets are
+// random and unguessable. docs/server/access.md shows how to generate them.
 package auth
 
 import (
@@ -37,7 +36,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Auth authenticates principals and checks their rights. It is safe for concurrent use.
+// Auth authenticates principals and checks their permissions. It is safe for concurrent use.
 type Auth struct {
 	verifiers []verifier
 	issuer    *tokenIssuer // nil without a token endpoint
@@ -47,9 +46,9 @@ type Auth struct {
 	log       *slog.Logger
 }
 
-// verifier verifies one kind of tokens.
+// verifier verifies one kind of token.
 type verifier interface {
-	// principal returns the principal of a valid token, and its groups. Its errors wrap errInvalidToken,
+	// principal returns the principal and groups of a valid token. Errors wrap errInvalidToken,
 	// errExpiredToken or a *runtime.Error.
 	principal(ctx context.Context, token string) (name string, groups []string, err error)
 }
@@ -59,8 +58,7 @@ var (
 	errExpiredToken = errors.New("the bearer token has expired")
 )
 
-// Open returns an Auth with the given settings, and reads the files that they name. now is the
-// clock for the expiry of tokens.
+// Open reads the files named in s and returns an Auth. Token expiry is measured against now.
 func Open(s settings.Auth, now func() time.Time, log *slog.Logger) (*Auth, error) {
 	a := &Auth{log: cmp.Or(log, slog.Default())}
 	switch s.Type {
@@ -82,7 +80,7 @@ func Open(s settings.Auth, now func() time.Time, log *slog.Logger) (*Auth, error
 	return a, nil
 }
 
-// openTokens opens the files with tokens, clients and signing keys.
+// openTokens loads the token, client and signing key files.
 func (a *Auth) openTokens(s settings.Auth, now func() time.Time) error {
 	if s.TokensFile != "" {
 		tokens, err := openFile(a, "auth.tokens-file", s.TokensFile, credentialsFormat(parseTokens))
@@ -113,14 +111,14 @@ func (a *Auth) openTokens(s settings.Auth, now func() time.Time) error {
 	return nil
 }
 
-// Close closes the connections to the OpenID issuer.
+// Close closes idle connections to the OpenID issuer.
 func (a *Auth) Close() {
 	if a.openID != nil {
 		a.openID.keys.http.CloseIdleConnections()
 	}
 }
 
-// Authorizer checks requests against the rules. It is nil if there are no rules.
+// Authorizer returns an authorizer that applies the rules file, or nil if none is configured.
 func (a *Auth) Authorizer() catalog.Authorizer {
 	if a.rules == nil {
 		return nil
@@ -128,7 +126,7 @@ func (a *Auth) Authorizer() catalog.Authorizer {
 	return authorizer{a.rules}
 }
 
-// authorizer uses the current content of the rules file.
+// authorizer applies the most recently loaded rules.
 type authorizer struct{ rules *file[*Rules] }
 
 // Allows implements catalog.Authorizer.
@@ -136,8 +134,9 @@ func (a authorizer) Allows(ctx context.Context, principal string, access catalog
 	return a.rules.get().allows(principal, Groups(ctx), access), nil
 }
 
-// AllowsAll implements catalog.PatternAuthorizer. Rules only grant rights, and only a star in a rule matches a star in a name.
-// So a rule that matches a pattern matches all its names.
+// AllowsAll implements catalog.PatternAuthorizer. Rules can only grant permissions, and a star in a
+// name is matched only by a star in a rule, so a rule that matches the pattern itself also matches
+// every name the pattern covers.
 func (a authorizer) AllowsAll(ctx context.Context, principal string, access catalog.Access) (bool, error) {
 	return a.Allows(ctx, principal, access)
 }
@@ -169,8 +168,8 @@ func (a *Auth) Authenticate(next echo.HandlerFunc) echo.HandlerFunc {
 	}
 }
 
-// principal returns the principal of a token from the first verifier that accepts the token. If all
-// verifiers refuse it, an error about an expired token takes precedence.
+// principal asks each verifier in turn and returns the result of the first that accepts the token.
+// If all reject it, errExpiredToken takes precedence over errInvalidToken.
 func (a *Auth) principal(ctx context.Context, token string) (name string, groups []string, err error) {
 	rejection := errInvalidToken
 	for _, v := range a.verifiers {
@@ -185,7 +184,7 @@ func (a *Auth) principal(ctx context.Context, token string) (name string, groups
 	return "", nil, rejection
 }
 
-// tokenError returns the error response for a token that the verifiers have refused.
+// tokenError converts a verifier's error to an error response.
 func tokenError(c echo.Context, err error) error {
 	if response, ok := errors.AsType[*runtime.Error](err); ok {
 		return response
@@ -200,7 +199,7 @@ func tokenError(c echo.Context, err error) error {
 	return response
 }
 
-// bearerToken returns the token of the Authorization header, or an empty string.
+// bearerToken returns the bearer token in the Authorization header, or "".
 func bearerToken(r *http.Request) string {
 	scheme, token, _ := strings.Cut(r.Header.Get(echo.HeaderAuthorization), " ")
 	if !strings.EqualFold(scheme, "Bearer") {

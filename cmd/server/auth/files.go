@@ -19,8 +19,8 @@ import (
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
-// parseLines calls parse for each line, except for empty lines and comments, which begin
-// with #. The errors of parse must not quote the line, because it may contain a secret.
+// parseLines calls parse for each line that isn't blank or a # comment. Errors from parse must not
+// quote the line, which may contain a secret.
 func parseLines(content []byte, parse func(line string) error) error {
 	lines := bufio.NewScanner(bytes.NewReader(content))
 	for number := 1; lines.Scan(); number++ {
@@ -35,18 +35,19 @@ func parseLines(content []byte, parse func(line string) error) error {
 	return lines.Err()
 }
 
-// trailingComment matches a comment at the end of a line. A number, as in "worker #2", is part of the principal.
+// trailingComment matches a comment at the end of a line. A # followed by a digit, as in "worker
+// #2", is part of the principal.
 var trailingComment = regexp.MustCompile(`[\s\pZ]+#(\D.*)?$`)
 
-// parseCredentialLines is like parseLines for files with principals. It accepts the encodings of common editors, and
-// comments at the end of a line.
+// parseCredentialLines is parseLines for token and client files. It also accepts trailing comments
+// and the encodings that common editors produce.
 func parseCredentialLines(content []byte, parse func(line string) error) error {
 	text, err := textfile.Decode(content)
 	if err != nil {
 		return err
 	}
 	return parseLines([]byte(text), func(line string) (err error) {
-		if !utf8.ValidString(line) { // Windows calls this encoding ANSI
+		if !utf8.ValidString(line) { // what Windows calls ANSI
 			if line, err = charmap.Windows1252.NewDecoder().String(line); err != nil {
 				return fmt.Errorf("decode the text: %w", err)
 			}
@@ -55,7 +56,7 @@ func parseCredentialLines(content []byte, parse func(line string) error) error {
 	})
 }
 
-// cutWord splits a line at the first white space.
+// cutWord splits a line at the first whitespace.
 func cutWord(line string) (word, rest string) {
 	i := strings.IndexFunc(line, unicode.IsSpace)
 	if i < 0 {
@@ -64,12 +65,12 @@ func cutWord(line string) (word, rest string) {
 	return line[:i], strings.TrimSpace(line[i:])
 }
 
-// digest is the SHA-256 of a token or a client's secret.
+// digest is the SHA-256 of a token or client secret.
 type digest [sha256.Size]byte
 
 func digestOf(secret string) digest { return sha256.Sum256([]byte(secret)) }
 
-// hashedSecret is the digest of a token or of a client's secret, with the principal that uses it.
+// hashedSecret pairs the digest of a token or client secret with its principal.
 type hashedSecret struct {
 	secret    digest
 	principal string
@@ -88,8 +89,8 @@ func parseHashedSecret(text string) (hashedSecret, error) {
 	return hashedSecret{digest(sum), principal}, nil
 }
 
-// parseTokens parses a file with static tokens. It returns the principal of each token by the
-// token's digest. The time of a lookup depends only on digests, so it does not reveal tokens.
+// parseTokens parses a static token file into a map from token digest to principal. Lookup time
+// depends only on the digests, so it leaks nothing about the tokens.
 func parseTokens(content []byte) (map[digest]string, error) {
 	tokens := map[digest]string{}
 	err := parseCredentialLines(content, func(line string) error {
@@ -103,7 +104,7 @@ func parseTokens(content []byte) (map[digest]string, error) {
 	return tokens, err
 }
 
-// staticTokens verifies the tokens of a file.
+// staticTokens verifies tokens against the token file.
 type staticTokens struct{ *file[map[digest]string] }
 
 func (s staticTokens) principal(_ context.Context, token string) (name string, groups []string, err error) {
@@ -113,7 +114,7 @@ func (s staticTokens) principal(_ context.Context, token string) (name string, g
 	return "", nil, errInvalidToken
 }
 
-// clients has the credentials of the token endpoint's clients, by client ID.
+// clients maps client IDs to their credentials for the token endpoint.
 type clients map[string]hashedSecret
 
 // parseClients parses lines of the form "CLIENT-ID SHA256-OF-SECRET PRINCIPAL".
@@ -131,8 +132,8 @@ func parseClients(content []byte) (clients, error) {
 	return all, err
 }
 
-// authenticate returns the hashed secret and the principal of a client. ok is false if the client is unknown or the
-// secret is wrong; both take the same time.
+// authenticate checks a client's secret and returns the client's entry. An unknown client and a
+// wrong secret both report false, and take the same time.
 func (c clients) authenticate(id, secret string) (client hashedSecret, ok bool) {
 	client, known := c[id]
 	sent := digestOf(secret)

@@ -14,23 +14,23 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Grant types of RFC 6749 section 4.4 and RFC 8693 section 2.1, and the type of issued
-// tokens by RFC 8693 section 3.
+// The supported grant types (RFC 6749 section 4.4, RFC 8693 section 2.1) and the type of issued
+// tokens (RFC 8693 section 3).
 const (
 	clientCredentials = "client_credentials"
 	tokenExchange     = "urn:ietf:params:oauth:grant-type:token-exchange"
 	accessToken       = "urn:ietf:params:oauth:token-type:access_token"
 )
 
-// scopePattern matches a scope by RFC 6749 section 3.3.
+// scopePattern matches a scope as defined in RFC 6749 section 3.3.
 var scopePattern = regexp.MustCompile(`^[!#-\[\]-~]+( [!#-\[\]-~]+)*$`)
 
 // HasTokenEndpoint reports whether the server has a token endpoint.
 func (a *Auth) HasTokenEndpoint() bool { return a.issuer != nil }
 
-// IssueToken implements the token endpoint: it returns a token for the ID and secret of a
-// client, by RFC 6749 section 4.4. Iceberg's spec has deprecated the endpoint, but its clients
-// use it if they have a credential and no other token endpoint.
+// IssueToken implements the token endpoint, which exchanges a client ID and secret for a token (RFC
+// 6749 section 4.4). The Iceberg spec deprecates the endpoint, but its clients still use it when
+// they have a credential and no other token endpoint.
 func (a *Auth) IssueToken(ctx context.Context, _ generated.GetTokenInput) (*generated.OAuthTokenResponse, error) {
 	form, err := parseForm(ctx)
 	if err != nil {
@@ -74,7 +74,7 @@ func (a *Auth) IssueToken(ctx context.Context, _ generated.GetTokenInput) (*gene
 	return response, nil
 }
 
-// parseForm returns the parameters in the request body.
+// parseForm parses the request body as a form, rejecting duplicate parameters.
 func parseForm(ctx context.Context) (url.Values, error) {
 	form, err := url.ParseQuery(string(runtime.RawBody(ctx)))
 	if err != nil {
@@ -88,9 +88,9 @@ func parseForm(ctx context.Context) (url.Values, error) {
 	return form, nil
 }
 
-// authenticateClient checks the ID and the secret of a client. They are in the form or in the
-// Authorization header. Java's client sends them in both to renew a token; then they must be
-// equal.
+// authenticateClient checks the client ID and secret, which may be in the form or in the
+// Authorization header. The Java client sends both when it renews a token, in which case they must
+// match.
 func (a *Auth) authenticateClient(ctx context.Context, form url.Values) (id string, client hashedSecret, err error) {
 	id, secret := form.Get("client_id"), form.Get("client_secret")
 	header, hasHeader := ctx.Value(basicAuthKey{}).(basicAuth)
@@ -104,7 +104,8 @@ func (a *Auth) authenticateClient(ctx context.Context, form url.Values) (id stri
 	if client, ok := known.authenticate(id, secret); ok {
 		return id, client, nil
 	}
-	// By RFC 6749 section 2.3.1 the header's credentials are form-encoded. Few clients do that.
+	// RFC 6749 section 2.3.1 requires form-encoding the header's credentials, though few clients
+	// do.
 	if hasHeader {
 		decodedID, err1 := url.QueryUnescape(id)
 		decodedSecret, err2 := url.QueryUnescape(secret)
@@ -118,18 +119,18 @@ func (a *Auth) authenticateClient(ctx context.Context, form url.Values) (id stri
 	return "", hashedSecret{}, oauthError("invalid_client", "The client is unknown, or its secret is wrong")
 }
 
-// isRenewal reports whether a token exchange renews an access token and contains the client's
-// secret. Java's client before release 1.10 renews tokens only by token exchange. Its first
-// request lacks the secret. The server refuses it, because otherwise a stolen token could be
-// renewed forever.
+// isRenewal reports whether a token exchange renews an access token and includes the client secret.
+// Before 1.10, the Java client can renew tokens only by exchange. Its first request omits the
+// secret and must be rejected, or else a stolen token could be renewed forever.
 func isRenewal(ctx context.Context, form url.Values) bool {
 	_, hasHeader := ctx.Value(basicAuthKey{}).(basicAuth)
 	return (hasHeader || form.Get("client_secret") != "") &&
 		form.Get("subject_token_type") == accessToken && form.Get("actor_token") == ""
 }
 
-// mayRenew reports whether a token has the client's principal. An issued token may have expired, and its signing
-// key may be gone after a restart. Its signature does not matter, because the client has sent its secret.
+// mayRenew reports whether token belongs to the client's principal. An issued token may have
+// expired, or its signing key may have been lost in a restart. Skipping verification in that case
+// is safe because the client has already presented its secret.
 func (a *Auth) mayRenew(ctx context.Context, token string, client hashedSecret) bool {
 	principal, _, err := a.principal(ctx, token)
 	if err != nil {
@@ -138,7 +139,7 @@ func (a *Auth) mayRenew(ctx context.Context, token string, client hashedSecret) 
 	return principal == client.principal
 }
 
-// oauthError returns the response for an error code of RFC 6749 section 5.2.
+// oauthError returns the response for an RFC 6749 section 5.2 error code.
 func oauthError(code, description string) *runtime.Error {
 	status := http.StatusBadRequest
 	if code == "invalid_client" {
@@ -147,15 +148,14 @@ func oauthError(code, description string) *runtime.Error {
 	return runtime.Errorf(status, code, "%s", description)
 }
 
-// basicAuthKey is the context key of basicAuth.
 type basicAuthKey struct{}
 
-// basicAuth has the credentials of an Authorization header with the scheme Basic.
+// basicAuth holds the credentials from an HTTP Basic Authorization header.
 type basicAuth struct{ id, secret string }
 
-// TokenEndpointMiddleware is the middleware of the token endpoint, which needs no bearer
-// token. It stores HTTP Basic credentials in the context and sets the headers of RFC 6749
-// section 5.
+// TokenEndpointMiddleware replaces Authenticate for the token endpoint, which needs no bearer
+// token. It stores HTTP Basic credentials in the context and sets the response headers required by
+// RFC 6749 section 5.
 func (a *Auth) TokenEndpointMiddleware(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		r, response := c.Request(), c.Response()

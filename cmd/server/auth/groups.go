@@ -12,18 +12,19 @@ func withGroups(ctx context.Context, groups []string) context.Context {
 	return context.WithValue(ctx, groupsKey{}, groups)
 }
 
-// Groups returns the groups in the token of a request that has passed [Auth.Authenticate]. Two tokens of one principal may
-// have different groups. The result must not be changed.
+// Groups returns the groups in the token of a request that has passed [Auth.Authenticate]. Two
+// tokens for the same principal may list different groups. The caller must not modify the result.
 func Groups(ctx context.Context) []string {
 	groups, _ := ctx.Value(groupsKey{}).([]string)
 	return groups
 }
 
-// claimSet has the claims of a token, or the members of an object in them.
+// claimSet holds a token's claims, or the fields of an object nested in them.
 type claimSet map[string]json.RawMessage
 
-// find returns a claim, or nil. A dot is part of a name, as in https://example.com/groups, or selects a member, as in
-// realm_access.roles. Longer names have precedence.
+// find returns the claim at path, or nil. A dot can be part of a name, as in
+// https://example.com/groups, or select a nested field, as in realm_access.roles. Longer names take
+// precedence.
 func (c claimSet) find(path string) json.RawMessage {
 	if value, ok := c[path]; ok && path != "" {
 		return value
@@ -40,8 +41,9 @@ func (c claimSet) find(path string) json.RawMessage {
 	return nil
 }
 
-// groups returns the texts and numbers in a claim, which is a list or a single value. It does not split a text, because the
-// group "former admins" must not get the rights of "admins". Only OAuth's scopes are separated by spaces.
+// groups returns the strings and numbers in a claim, which may be a list or a single value. Strings
+// are not split at spaces, because the group "former admins" must not get the permissions of
+// "admins". The exception is OAuth scopes, which are space-separated by definition.
 func (c claimSet) groups(path string) (groups []string) {
 	claim := c.find(path)
 	var text string

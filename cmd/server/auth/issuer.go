@@ -16,22 +16,23 @@ import (
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
-// tokenIssuer signs and verifies the tokens of the token endpoint.
+// tokenIssuer signs and verifies the tokens that the token endpoint issues.
 type tokenIssuer struct {
-	// keys returns the signing keys. The first key signs new tokens. Tokens that other keys
-	// have signed stay valid, so that a key can be replaced.
+	// keys returns the signing keys. The first signs new tokens, and tokens signed with the others
+	// remain valid, which allows key rotation.
 	keys     func() [][]byte
 	clients  *file[clients]
 	lifetime time.Duration
 	now      func() time.Time
 }
 
-// minKeyLength is the shortest key that HS256 allows, in bytes.
+// minKeyLength is the minimum HS256 key length in bytes.
 const minKeyLength = 32
 
-// parseSigningKeys parses a file with a signing key in each line.
+// parseSigningKeys parses a file with one signing key per line.
 func parseSigningKeys(content []byte) ([][]byte, error) {
-	// With a byte order mark, a comment in the first line would become the key. Random bytes are used unchanged.
+	// Strip any byte order mark, which would turn a comment on the first line into the key. Files
+	// of random bytes are used as they are.
 	if text, err := textfile.Decode(content); err == nil && utf8.ValidString(text) {
 		content = []byte(text)
 	}
@@ -49,27 +50,26 @@ func parseSigningKeys(content []byte) ([][]byte, error) {
 	return keys, err
 }
 
-// randomSigningKey returns a new signing key.
 func randomSigningKey() []byte {
 	key := make([]byte, minKeyLength)
-	_, _ = rand.Read(key) // it never fails
+	_, _ = rand.Read(key) // never fails
 	return key
 }
 
-// tokenType is the JWT type of issued tokens. Other JWTs that are signed with the same key are not
-// valid.
+// tokenType is the JWT type of issued tokens. Checking it rules out other JWTs that were signed
+// with the same key.
 const tokenType = "onceberg+jwt"
 
 // tokenClaims are the claims of an issued token.
 type tokenClaims struct {
 	jwt.Claims
 	ClientID string `json:"client_id"`
-	// Secret is the result of secretMAC. If the client's secret changes, the token becomes invalid.
+	// Secret is the result of secretMAC. It invalidates the token when the client secret changes.
 	Secret []byte `json:"secret_mac"`
 }
 
-// secretMAC returns a MAC of the digest of a client's secret. A reader of the token cannot
-// use it to test guesses of the secret, because the MAC needs the signing key.
+// secretMAC returns a MAC of the client secret's digest. Computing it requires the signing key, so
+// someone who reads a token cannot use it to test guesses of the secret.
 func secretMAC(key []byte, client hashedSecret) []byte {
 	mac := hmac.New(sha256.New, key)
 	mac.Write(client.secret[:])
@@ -92,8 +92,8 @@ func (i *tokenIssuer) newToken(clientID string, client hashedSecret) (string, er
 	return token, nil
 }
 
-// principal returns the principal of a token. The token is not valid if its client
-// is no longer in the file, or has another secret or principal there.
+// principal implements verifier. A token becomes invalid when its client is removed from the client
+// file or is given a different secret or principal.
 func (i *tokenIssuer) principal(_ context.Context, token string) (name string, groups []string, err error) {
 	claims, key, err := i.verifySignature(token)
 	if err != nil {
@@ -109,8 +109,7 @@ func (i *tokenIssuer) principal(_ context.Context, token string) (name string, g
 	return claims.Subject, nil, nil
 }
 
-// verifySignature returns the claims of a token and the key that signed it. The token may
-// have expired.
+// verifySignature returns a token's claims and the key that signed it. It doesn't check expiry.
 func (i *tokenIssuer) verifySignature(token string) (claims *tokenClaims, key []byte, err error) {
 	parsed, err := jwt.ParseSigned(token, []jose.SignatureAlgorithm{jose.HS256})
 	if err != nil || len(parsed.Headers) != 1 || parsed.Headers[0].ExtraHeaders[jose.HeaderType] != tokenType {
@@ -125,7 +124,7 @@ func (i *tokenIssuer) verifySignature(token string) (claims *tokenClaims, key []
 	return nil, nil, fmt.Errorf("%w: it is signed with an unknown key, as after a restart without auth.token-key-file: %w", errInvalidToken, err)
 }
 
-// unverifiedSubject returns the principal that an issued token names, or "". It does not check the signature.
+// unverifiedSubject returns the subject of an issued token, or "", without checking the signature.
 func unverifiedSubject(token string) string {
 	var claims jwt.Claims
 	parsed, err := jwt.ParseSigned(token, []jose.SignatureAlgorithm{jose.HS256})

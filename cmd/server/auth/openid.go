@@ -17,14 +17,14 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// signingAlgorithms are the accepted algorithms. A symmetric algorithm is not safe: anyone who
-// knows the issuer's public key could sign tokens with it.
+// signingAlgorithms lists the accepted algorithms. Symmetric ones are excluded because anyone could
+// use the issuer's public key as the secret to sign tokens.
 var signingAlgorithms = []string{
 	oidc.RS256, oidc.RS384, oidc.RS512, oidc.ES256, oidc.ES384, oidc.ES512, oidc.PS256, oidc.PS384, oidc.PS512, oidc.EdDSA,
 }
 
-// openIDVerifier verifies the tokens of an OpenID issuer. It contacts the issuer when the
-// first token arrives, so the server can start before the issuer.
+// openIDVerifier verifies tokens from an OpenID issuer. It doesn't contact the issuer until the
+// first token arrives, so the server can start before the issuer does.
 type openIDVerifier struct {
 	settings settings.Auth
 	now      func() time.Time
@@ -36,8 +36,7 @@ func newOpenIDVerifier(s settings.Auth, now func() time.Time, log *slog.Logger) 
 	return &openIDVerifier{settings: s, now: now, log: log, keys: newIssuerKeys(s, now, log)}
 }
 
-// principal returns the principal of a valid token. It logs why a token is refused, but not the
-// token.
+// principal implements verifier. It logs why a token was rejected, but never the token itself.
 func (o *openIDVerifier) principal(ctx context.Context, token string) (name string, groups []string, err error) {
 	name, groups, err = o.verify(ctx, token)
 	if errors.Is(err, errInvalidToken) || errors.Is(err, errExpiredToken) {
@@ -47,8 +46,8 @@ func (o *openIDVerifier) principal(ctx context.Context, token string) (name stri
 	return name, groups, err
 }
 
-// keySet verifies the signature of one token. It notes whether the keys could not be fetched, because the
-// errors of oidc's verifier look the same for an invalid signature.
+// keySet verifies the signature of a single token. It records whether the keys were unavailable,
+// because the oidc verifier's error doesn't distinguish that from an invalid signature.
 type keySet struct {
 	issuer      *issuerKeys
 	unavailable bool
@@ -61,9 +60,9 @@ func (k *keySet) VerifySignature(ctx context.Context, token string) ([]byte, err
 	return payload, err
 }
 
-// verify returns the principal of a valid token.
 func (o *openIDVerifier) verify(ctx context.Context, token string) (principal string, groups []string, err error) {
-	if strings.Contains(token, "{") { // oidc also accepts the JSON form, which RFC 7519 does not
+	// Package oidc also accepts the JSON serialization, which RFC 7519 doesn't allow.
+	if strings.Contains(token, "{") {
 		return "", nil, fmt.Errorf("%w: it is not in the compact form", errInvalidToken)
 	}
 	keys := &keySet{issuer: o.keys}
@@ -80,8 +79,9 @@ func (o *openIDVerifier) verify(ctx context.Context, token string) (principal st
 	return o.checkClaims(verified)
 }
 
-// checkClaims returns the principal of a token with a valid signature. It also checks the validity
-// period and the audience, because package oidc supports neither a clock skew nor several audiences.
+// checkClaims extracts the principal and groups from a token whose signature is valid. It also
+// checks the validity period and audience, because package oidc supports neither clock skew nor
+// multiple audiences.
 func (o *openIDVerifier) checkClaims(token *oidc.IDToken) (principal string, groups []string, err error) {
 	var notBefore struct {
 		Seconds *float64 `json:"nbf"`
@@ -91,7 +91,8 @@ func (o *openIDVerifier) checkClaims(token *oidc.IDToken) (principal string, gro
 		return "", nil, fmt.Errorf("%w: %w", errInvalidToken, err)
 	}
 	now, skew := o.now(), o.settings.OIDC.ClockSkew
-	_ = json.Unmarshal(claims.find(o.settings.OIDC.PrincipalClaim), &principal) // it stays empty unless the claim is a text
+	// principal stays empty unless the claim is a string.
+	_ = json.Unmarshal(claims.find(o.settings.OIDC.PrincipalClaim), &principal)
 	audiences := o.settings.AcceptedAudiences()
 	switch {
 	case !slices.ContainsFunc(token.Audience, func(name string) bool { return slices.Contains(audiences, name) }):
@@ -108,8 +109,8 @@ func (o *openIDVerifier) checkClaims(token *oidc.IDToken) (principal string, gro
 	return principal, claims.groups(o.settings.GroupsClaim), nil
 }
 
-// errIssuerUnavailable is the response if the server cannot verify a token. Its status is not 401,
-// because clients would then discard the token.
+// errIssuerUnavailable is returned when the server cannot verify a token either way. It isn't a 401
+// because that would make clients discard the token.
 var errIssuerUnavailable = &runtime.Error{
 	Status: http.StatusServiceUnavailable, RetryAfter: issuerRetryInterval,
 	Message: "The token cannot be checked now, because its issuer is unavailable",

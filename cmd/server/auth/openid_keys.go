@@ -17,19 +17,21 @@ import (
 )
 
 const (
-	// issuerRetryInterval is the shortest time between two requests to an unavailable issuer.
-	// It is also the Retry-After of the responses to clients.
+	// issuerRetryInterval is the minimum time between discovery requests to an unavailable issuer.
+	// It is also the Retry-After value sent to clients.
 	issuerRetryInterval = 2 * time.Second
 	issuerTimeout       = 10 * time.Second
 	maxIssuerResponse   = 1 << 20
-	// issuerCacheTime is how long a response of the issuer is cached. Without the cache, each token
-	// with an unknown key ID would cause a request to the issuer.
+	// issuerCacheTime is how long issuer responses are cached. Without the cache, every token with
+	// an unknown key ID would trigger a request to the issuer.
 	issuerCacheTime = time.Second
-	// keysLifetime is how long fetched keys are used. A key that the issuer removes stops working after this time.
+	// keysLifetime is how long fetched keys are used, and so how long a key keeps working after the
+	// issuer removes it.
 	keysLifetime = time.Minute
 	// keysOutageLifetime replaces keysLifetime while the issuer is unavailable.
 	keysOutageLifetime = time.Hour
-	// slowFetch is the time after which further requests do not wait for a running fetch, but use the previous keys.
+	// slowFetch is how long a fetch may run before new requests stop waiting for it and use the
+	// previous keys.
 	slowFetch = time.Second
 )
 
@@ -41,14 +43,14 @@ type issuerKeys struct {
 	http     *http.Client
 
 	mu       sync.Mutex
-	url      string          // of the keys; empty before the discovery
-	current  timestampedKeys // fetches the keys at its first use
-	fetched  timestampedKeys // the last set that has fetched its keys
+	url      string          // JWKS URL; empty until discovered
+	current  timestampedKeys // fetches its keys on first use
+	fetched  timestampedKeys // the latest set that fetched its keys successfully
 	failedAt time.Time
 }
 
-// timestampedKeys is a key set with the time of its creation. A set fetches keys again only for a token that it
-// cannot verify, so only a new set notices a removed key.
+// timestampedKeys is a key set and its creation time. A RemoteKeySet refetches only when it cannot
+// verify a token, so it has to be replaced periodically to notice a removed key.
 type timestampedKeys struct {
 	*oidc.RemoteKeySet
 	created time.Time
@@ -62,7 +64,8 @@ func newIssuerKeys(s settings.Auth, now func() time.Time, log *slog.Logger) *iss
 	}}
 }
 
-// expire makes the next request fetch the keys. It never fails; its type is that of the other reloads.
+// expire forces the next request to fetch the keys. It always returns nil; the signature matches
+// the other reload functions.
 func (k *issuerKeys) expire() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -70,8 +73,8 @@ func (k *issuerKeys) expire() error {
 	return nil
 }
 
-// verifySignature returns the payload of a token with a valid signature. It returns errIssuerUnavailable
-// if it cannot get the key.
+// verifySignature checks a token's signature and returns its payload. It returns
+// errIssuerUnavailable if the key cannot be fetched.
 func (k *issuerKeys) verifySignature(ctx context.Context, token string) ([]byte, error) {
 	if payload, ok := k.verifyDuringOutage(ctx, token); ok {
 		return payload, nil
@@ -80,12 +83,14 @@ func (k *issuerKeys) verifySignature(ctx context.Context, token string) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	// issuerTimeout ends this call. If it ended with the request, clients with a shorter timeout would hide an outage.
+	// Only issuerTimeout bounds this call. If it were canceled with the request, clients with
+	// shorter timeouts would mask an outage.
 	payload, err := keys.VerifySignature(context.WithoutCancel(ctx), token)
-	fetchError := errors.Unwrap(err) // only errors of fetching keys wrap another error
+	fetchError := errors.Unwrap(err) // only fetch errors wrap another error
 	k.mu.Lock()
 	if fetchError == nil {
-		if !keys.created.Before(k.fetched.created) { // a request with a newer set may have finished first
+		// A request that uses a newer set may have finished first.
+		if !keys.created.Before(k.fetched.created) {
 			k.fetched, k.failedAt = keys, time.Time{}
 		}
 		k.mu.Unlock()
@@ -99,7 +104,8 @@ func (k *issuerKeys) verifySignature(ctx context.Context, token string) ([]byte,
 	return nil, errIssuerUnavailable
 }
 
-// verifyDuringOutage verifies a token with the keys from before a recent failure or a slow fetch.
+// verifyDuringOutage verifies a token with the last successfully fetched keys, but only if a fetch
+// failed recently or the current one is slow.
 func (k *issuerKeys) verifyDuringOutage(ctx context.Context, token string) (payload []byte, ok bool) {
 	k.mu.Lock()
 	keys, current, failedAt := k.fetched, k.current, k.failedAt
@@ -114,15 +120,15 @@ func (k *issuerKeys) verifyDuringOutage(ctx context.Context, token string) (payl
 	return payload, err == nil
 }
 
-// currentKeys returns a key set that is younger than keysLifetime. After a failed discovery it does not contact
-// the issuer again for issuerRetryInterval.
+// currentKeys returns a key set younger than keysLifetime. After a failed discovery, it doesn't
+// contact the issuer again for issuerRetryInterval.
 func (k *issuerKeys) currentKeys(ctx context.Context) (timestampedKeys, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if k.now().Sub(k.current.created) < keysLifetime {
 		return k.current, nil
 	}
-	// The key set keeps this context, so it must not be the context of a request.
+	// The key set retains this context, so it must not be a request's.
 	background := oidc.ClientContext(context.Background(), k.http)
 	if k.url == "" {
 		if k.now().Sub(k.failedAt) < issuerRetryInterval {
@@ -138,13 +144,13 @@ func (k *issuerKeys) currentKeys(ctx context.Context) (timestampedKeys, error) {
 	return k.current, nil
 }
 
-// recordFailure logs a failed request to the issuer, and stores its time. The caller holds mu.
+// recordFailure logs a failed request to the issuer and records its time. The caller must hold mu.
 func (k *issuerKeys) recordFailure(ctx context.Context, err error) {
 	k.failedAt = k.now()
 	k.log.ErrorContext(ctx, "the OpenID issuer is unavailable; tokens without a cached key get 503", slog.Any("error", err))
 }
 
-// discoverKeysURL returns the URL of the issuer's keys, from the settings or from the issuer.
+// discoverKeysURL returns the configured JWKS URL, or asks the issuer for it.
 func (k *issuerKeys) discoverKeysURL(ctx context.Context) (string, error) {
 	if k.settings.OIDC.JWKSURL != "" {
 		return k.settings.OIDC.JWKSURL, nil
@@ -162,8 +168,8 @@ func (k *issuerKeys) discoverKeysURL(ctx context.Context) (string, error) {
 	return configuration.KeysURL, nil
 }
 
-// issuerTransport sends requests to the issuer. It caches responses for issuerCacheTime and
-// limits their size.
+// issuerTransport limits the size of issuer responses and caches successful ones for
+// issuerCacheTime.
 type issuerTransport struct {
 	transport *http.Transport
 	now       func() time.Time
@@ -177,7 +183,7 @@ type cachedResponse struct {
 	body []byte
 }
 
-// CloseIdleConnections closes unused connections. http.Client.CloseIdleConnections calls it.
+// CloseIdleConnections is called by http.Client.CloseIdleConnections.
 func (t *issuerTransport) CloseIdleConnections() { t.transport.CloseIdleConnections() }
 
 // RoundTrip implements http.RoundTripper.

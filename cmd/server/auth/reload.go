@@ -11,21 +11,22 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
-// file has the parsed content of a file that a setting names. If a reload fails, it keeps the previous content.
+// file holds the parsed content of a reloadable file. A failed reload leaves it unchanged.
 type file[T any] struct{ content atomic.Pointer[T] }
 
 func (f *file[T]) get() T { return *f.content.Load() }
 
-// format describes one kind of file.
+// format describes how to parse one kind of file.
 type format[T any] struct {
 	parse func(content []byte) (T, error)
-	// dropTruncated returns the content without its last entry, and true, if this entry may be incomplete.
+	// dropTruncated removes the last entry if it may be incomplete, and reports whether it did.
 	dropTruncated func(previous, content []byte) ([]byte, bool)
-	// warning describes content that is valid but probably not intended, or returns an empty text. Optional.
+	// warning, if set, describes content that is valid but probably unintended, or returns "".
 	warning func(T) string
 }
 
-// openFile reads the file at path, and adds it to the files that a reloads. key is the name of the setting.
+// openFile loads the file at path and registers it with a for reloading. key is the name of the
+// setting that refers to the file.
 func openFile[T any](a *Auth, key, path string, format format[T]) (*file[T], error) {
 	f, log := new(file[T]), a.log.With(slog.String("key", key), slog.String("file", path))
 	var lastComplete []byte
@@ -55,8 +56,9 @@ func openFile[T any](a *Auth, key, path string, format format[T]) (*file[T], err
 	return f, err
 }
 
-// credentialsFormat returns the format of a file with tokens or clients. An empty file is valid: it revokes all credentials.
-// But its content may also have been lost.
+// credentialsFormat returns the format of a token or client file. An empty file is valid and
+// revokes all credentials, but it gets a warning because the content may have been lost by
+// accident.
 func credentialsFormat[M ~map[K]V, K comparable, V any](parse func([]byte) (M, error)) format[M] {
 	return format[M]{parse, dropTruncatedLine, func(credentials M) string {
 		if len(credentials) == 0 {
@@ -75,8 +77,8 @@ func rulesFormat(s settings.Auth) format[*Rules] {
 	}}
 }
 
-// Reload reads all files again, and lets the cached keys of the OpenID issuer expire. The error names the
-// files that are not valid; their previous content stays in effect.
+// Reload rereads all files and expires the cached OpenID keys. The error names any invalid files,
+// whose previous content stays in effect.
 func (a *Auth) Reload() error {
 	var problems []error
 	if a.openID != nil {
@@ -88,6 +90,6 @@ func (a *Auth) Reload() error {
 	return errors.Join(problems...)
 }
 
-// Watch applies changes of the files after about two seconds, until ctx is done. It logs invalid files; their previous
-// content stays in effect.
+// Watch reloads files about two seconds after they change, until ctx is done. An invalid file is
+// logged, and its previous content stays in effect.
 func (a *Auth) Watch(ctx context.Context) { reload.Watch(ctx, a.log, a.sources...) }

@@ -18,27 +18,27 @@ import (
 // wildcard matches every principal or action, and any text in a namespace or name.
 const wildcard = "*"
 
-// Rules are the rights of principals and groups. A request is allowed if at least one rule allows it.
-// Rules depend only on names, so they also apply to tables that do not exist, for example because
-// the first attempt of a retry has dropped them.
+// Rules grant permissions to principals and groups. A request is allowed if any rule allows it.
+// Rules match on names alone, so they also apply to tables that don't exist, such as one that the
+// first attempt of a retried request dropped.
 type Rules struct {
-	// The maps are separate, so a principal gets no rights from a group with the same name.
+	// Separate maps keep a principal from getting the permissions of a group with the same name.
 	byPrincipal, byGroup map[string][]rule
 }
 
 // rule allows actions on the namespaces and names that match its patterns.
 type rule struct {
 	actions []string
-	// namespace has a pattern for each level.
+	// namespace holds one pattern per level.
 	namespace []*regexp.Regexp
-	// anyDepth means that further levels may follow.
+	// anyDepth means that the rule also matches nested namespaces.
 	anyDepth bool
 	// name is nil if the rule applies to the namespace and everything in it.
 	name *regexp.Regexp
 }
 
-// Allows reports whether a principal has a right. An empty principal has the rights of the
-// principal "*". Rules for groups do not count; [Auth.Authorizer] applies them too.
+// Allows reports whether the rules grant access to principal. An empty principal gets only the
+// permissions of "*". Allows ignores group rules; [Auth.Authorizer] applies those too.
 func (r *Rules) Allows(principal string, access catalog.Access) bool {
 	return r.allows(principal, nil, access)
 }
@@ -71,14 +71,14 @@ func (r *rule) matchesNamespace(levels []string) bool {
 	return true
 }
 
-// ruleYAML is a rule in the file. A yaml.Node distinguishes an empty name, which is an error, from
-// a missing name, which means all names.
+// ruleYAML is a rule as written in the file. Its fields are yaml.Nodes so that an empty name, which
+// is an error, can be told apart from an omitted one, which matches all names.
 type ruleYAML struct {
 	Principal, Group, Actions, Namespace, Name yaml.Node
 }
 
-// yamlValue matches the value that an error of the YAML library quotes. The value may be a secret,
-// if the setting names a wrong file.
+// yamlValue matches the value quoted in a YAML error. It is stripped because it could be a secret
+// if the setting points at the wrong file.
 var yamlValue = regexp.MustCompile("(?s) `.*?` into [^\n]*")
 
 // ParseRules parses a YAML file with a list of rules:
@@ -92,7 +92,8 @@ var yamlValue = regexp.MustCompile("(?s) `.*?` into [^\n]*")
 //	    namespace: sales.eu
 //	    name: monthly_*
 //
-// Unknown and missing keys are errors. Otherwise a typing error in "name" would allow all names.
+// Unknown keys and missing required keys are errors; otherwise a typo in "name" would allow all
+// names.
 func ParseRules(content []byte) (*Rules, error) {
 	var file struct{ Rules []ruleYAML }
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
@@ -115,7 +116,7 @@ func ParseRules(content []byte) (*Rules, error) {
 	return rules, nil
 }
 
-// add adds a rule of the file to the rules of its principal or group.
+// add parses a rule and files it under its principal or group.
 func (r *Rules) add(from *ruleYAML) error {
 	key, subject, rules := "principal", &from.Principal, r.byPrincipal
 	if !from.Group.IsZero() {
@@ -161,7 +162,7 @@ func compilePattern(text string) *regexp.Regexp {
 	return regexp.MustCompile("(?s)^" + strings.ReplaceAll(regexp.QuoteMeta(text), `\*`, ".*") + "$")
 }
 
-// parseText returns the text of a YAML value. Lists, mappings and empty texts are errors.
+// parseText returns the value of a scalar node, which must not be null or empty.
 func parseText(node *yaml.Node) (string, error) {
 	switch {
 	case node.IsZero():
@@ -191,9 +192,9 @@ func parseActions(node *yaml.Node) ([]string, error) {
 	return actions, nil
 }
 
-// parseNamespace returns a pattern for each level of a namespace. The YAML value is a text such as
-// "sales.eu", or a list of levels, which may then contain dots. The empty list is the root. If the
-// last level is **, which stands for any number of levels, anyDepth is true.
+// parseNamespace returns one pattern per namespace level. The node is either a dotted string such
+// as "sales.eu" or a list of levels, which may then contain dots. An empty list means the root.
+// anyDepth is true if the last level is **, which matches any number of levels.
 func parseNamespace(node *yaml.Node) (levels []*regexp.Regexp, anyDepth bool, err error) {
 	elements := node.Content
 	if node.Kind != yaml.SequenceNode {

@@ -10,22 +10,23 @@ import (
 	"github.com/onceberg/onceberg/internal/textfile"
 )
 
-// The beginning of a file can give more access than the whole file: the principal "admin-reports" becomes "admin", and a rule
-// without its last line "name" applies to all tables. Only the last entry can be affected. The other entries take effect, so
-// a revocation does not wait.
+// A truncated file can grant more access than the complete one: the principal "admin-reports"
+// becomes "admin", and a rule that loses its final "name" line applies to all tables. Only the last
+// entry (a token, client, key or rule) can be affected, so the server ignores that entry if it
+// looks incomplete and applies the others, which keeps revocations from being delayed.
 //
-// So if a file was changed in place, or has come back after it was missing, the server checks whether the file's last entry is
-// complete. An entry is one token, client, key or rule. If the last entry is new, the server treats it as incomplete in two
-// cases:
+// The check runs when a file was modified in place or has reappeared after going missing. A last
+// entry that is new counts as incomplete in two cases:
 //
-//   - The entry has no line break at its end.
-//   - The entry is a rule, and equals the first lines of a rule in an earlier version of the file. If that earlier rule is no
-//     longer in the file, the writer may have edited its actions. So the server then compares the two rules without that field.
+//   - It doesn't end with a newline.
+//   - It is a rule that equals the first lines of a rule in an earlier version of the file. If that
+//     earlier rule is no longer in the file, the writer may have edited its actions, so the two are
+//     also compared without that field.
 //
-// This check cannot recognise a new rule that is cut exactly at the end of a line. It also does not cover a half-written file
-// that is renamed into place, or that exists when the server starts.
+// The check cannot detect a new rule that was truncated exactly at a line boundary. Nor does it
+// cover a half-written file that is renamed into place or is already there at startup.
 
-// splitLines returns the lines of a file. The last one is empty if the file ends with a line break.
+// splitLines splits a file into lines. The last is empty if the file ends with a newline.
 func splitLines(content []byte) []string {
 	text, err := textfile.Decode(content)
 	if err != nil { // a signing key may consist of random bytes
@@ -34,7 +35,7 @@ func splitLines(content []byte) []string {
 	return strings.Split(text, "\n")
 }
 
-// dropTruncatedLine removes a last line that is new and has no line break.
+// dropTruncatedLine removes the last line if it has no newline and wasn't in the previous version.
 func dropTruncatedLine(previous, content []byte) (rest []byte, truncated bool) {
 	lines := splitLines(content)
 	last := strings.TrimSpace(lines[len(lines)-1])
@@ -45,11 +46,12 @@ func dropTruncatedLine(previous, content []byte) (rest []byte, truncated bool) {
 	return []byte(strings.Join(lines[:len(lines)-1], "\n")), true
 }
 
-// ruleHistory has the rules in earlier versions of a file, by their text. The previous version is not enough: it may be the
-// first half of the file that a slow program still writes.
+// ruleHistory holds the rules of all earlier versions of a file, keyed by their text. The previous
+// version alone isn't enough, because it may itself be the first half of a file that a slow writer
+// is still producing.
 type ruleHistory map[string]ruleScalars
 
-// ruleScalars has the keys and values of a rule, in the order of the file.
+// ruleScalars lists a rule's keys and values in file order.
 type ruleScalars struct{ all, withoutActions []string }
 
 func scalarsOfRule(rule *yaml.Node) ruleScalars {
@@ -64,8 +66,9 @@ func scalarsOfRule(rule *yaml.Node) ruleScalars {
 
 func (r ruleScalars) text() string { return strings.Join(r.all, "\n") }
 
-// dropTruncatedRule removes a last rule that is new, if it has no line break or is the beginning of an earlier rule. A closing
-// brace or the line "# end" shows that the rule is complete. Both files are valid.
+// dropTruncatedRule removes the last rule if it is new and either lacks a final newline or is a
+// prefix of an earlier rule. A closing brace or a final "# end" line marks the rule as complete.
+// Both arguments must be valid rules files.
 func (history ruleHistory) dropTruncatedRule(previous, content []byte) (rest []byte, truncated bool) {
 	var before, after struct{ Rules []yaml.Node }
 	if errors.Join(yaml.Unmarshal(previous, &before), yaml.Unmarshal(content, &after)) != nil || len(after.Rules) == 0 {
@@ -83,12 +86,14 @@ func (history ruleHistory) dropTruncatedRule(previous, content []byte) (rest []b
 		return content, false
 	}
 	after.Rules = after.Rules[:len(after.Rules)-1]
-	rest, _ = yaml.Marshal(after) // after an error, the text is empty, and ParseRules refuses it
+	// If this fails, rest is empty and ParseRules rejects it.
+	rest, _ = yaml.Marshal(after)
 	return rest, true
 }
 
-// extends reports whether a rule is the beginning of an earlier rule. If the current rules lack the earlier rule, the
-// writer may have changed its actions, so they may differ.
+// extends reports whether some earlier rule starts with rule and continues beyond it. If the
+// earlier rule is missing from current, the writer may have edited its actions, so they need not
+// match.
 func (history ruleHistory) extends(rule ruleScalars, current []yaml.Node) bool {
 	remains := map[string]bool{}
 	for i := range current {
@@ -106,7 +111,7 @@ func isProperPrefix(prefix, whole []string) bool {
 	return len(prefix) < len(whole) && slices.Equal(prefix, whole[:len(prefix)])
 }
 
-// scalarsOf returns all keys and values in a node, in the order of the file.
+// scalarsOf flattens a node into its keys and values, in file order.
 func scalarsOf(n *yaml.Node) (texts []string) {
 	if len(n.Content) == 0 {
 		return []string{n.Value}

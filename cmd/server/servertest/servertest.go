@@ -1,5 +1,5 @@
-// Package servertest starts an Iceberg REST catalog in the process of a Go test. Authors of clients
-// use it to test what their client does when a response is lost:
+// Package servertest runs an Iceberg REST catalog inside a Go test. Client authors can use it to
+// test how their client handles a lost response:
 //
 //	server := servertest.Start(t)
 //	lake, err := rest.NewCatalog(t.Context(), "lake", server.URL)
@@ -29,17 +29,17 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// Catalog is a running catalog behind a proxy that causes faults. It supports Idempotency-Key.
+// Catalog is a running catalog behind a fault-injecting proxy. It supports Idempotency-Key.
 type Catalog struct {
-	// URL is the URL of the catalog for clients.
+	// URL is the address that clients should use.
 	URL string
 
 	mu     sync.Mutex
-	faults []clienttest.Fault // of the next mutations
+	faults []clienttest.Fault // for the next mutations
 }
 
-// Start starts a catalog that runs until the test ends. Its database is SQLite, and all its files
-// are in temporary folders.
+// Start starts a catalog that runs until the test ends. It uses SQLite and keeps all its files in
+// temporary directories.
 func Start(tb testing.TB) *Catalog {
 	tb.Helper()
 	server := httptest.NewServer(newHandler(tb))
@@ -59,29 +59,28 @@ func (c *Catalog) LoseNextResponse() {
 	c.FailNextWith(clienttest.Fault{Kind: clienttest.DropResponse})
 }
 
-// FailNext makes the proxy respond to the next mutation with a status. The catalog does not get the
-// request.
+// FailNext makes the proxy answer the next mutation with status instead of forwarding it.
 func (c *Catalog) FailNext(status int) {
 	c.FailNextWith(clienttest.Fault{Kind: clienttest.RejectRequest, Status: status})
 }
 
-// FailNextWith causes a fault in each of the next mutations, in the given order. A retry counts as a
-// mutation. Requests that read the catalog, and metrics reports, have no faults.
+// FailNextWith injects one fault into each of the next mutations, in order. A retry counts as a
+// mutation. Reads and metrics reports are unaffected.
 func (c *Catalog) FailNextWith(faults ...clienttest.Fault) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.faults = append(c.faults, faults...)
 }
 
-// PendingFaults returns the faults that have not happened yet. If one is left at the end of a test, the
-// client has sent fewer mutations than the test assumes.
+// PendingFaults returns the faults that haven't been injected yet. If any are left at the end of a
+// test, the client sent fewer mutations than the test assumed.
 func (c *Catalog) PendingFaults() []clienttest.Fault {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return slices.Clone(c.faults)
 }
 
-// takeFault returns the fault for a request, and removes it from c.faults.
+// takeFault dequeues the next fault if r is a mutation.
 func (c *Catalog) takeFault(r *http.Request) clienttest.Fault {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -93,7 +92,8 @@ func (c *Catalog) takeFault(r *http.Request) clienttest.Fault {
 	return fault
 }
 
-// newHandler returns the handler of a new catalog. Its database also has the idempotency records.
+// newHandler returns the handler of a new catalog that keeps its idempotency records in the same
+// database.
 func newHandler(tb testing.TB) http.Handler {
 	tb.Helper()
 	check := func(err error) {

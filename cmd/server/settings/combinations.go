@@ -14,8 +14,8 @@ import (
 // locationPattern matches absolute paths, and URIs such as s3://bucket/path.
 var locationPattern = regexp.MustCompile(`^(/|file:/|[A-Za-z][A-Za-z0-9+.-]*://[^/])`)
 
-// checkCombinations checks settings that depend on each other. It returns an error if they
-// contradict each other, or if one of them would have no effect.
+// checkCombinations validates settings that depend on each other. It returns an error if they
+// conflict or if one of them would have no effect.
 func (s *Settings) checkCombinations() error {
 	var problems []error
 	rejectIf := func(invalid bool, key, requirement string) {
@@ -51,7 +51,7 @@ func (s *Settings) checkCombinations() error {
 	return errors.Join(problems...)
 }
 
-// checkDatabases calls rejectIf for each rule about the settings of databases.
+// checkDatabases validates the database settings.
 func (s *Settings) checkDatabases(rejectIf func(invalid bool, key, requirement string)) {
 	i := &s.Idempotency
 	hasUser := func(s SQL) bool { return s.User+s.Password != "" }
@@ -65,7 +65,7 @@ func (s *Settings) checkDatabases(rejectIf func(invalid bool, key, requirement s
 		"must be of PostgreSQL or MySQL if idempotency.sql.user or idempotency.sql.password is set")
 }
 
-// checkLocations calls rejectIf for each rule about the locations of tables.
+// checkLocations validates the warehouse and the other allowed table locations.
 func (s *Settings) checkLocations(rejectIf func(invalid bool, key, requirement string)) {
 	const format = "must be an absolute path or a URI such as s3://bucket/path"
 	if w := s.Catalog.Warehouse; w != "" {

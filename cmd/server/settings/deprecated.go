@@ -1,7 +1,7 @@
 package settings
 
-// deprecatedKeys returns the settings that Load accepts, but that --help and "server config" do not show.
-// About is the warning for their users.
+// deprecatedKeys returns the settings that Load accepts but --help and "server config" omit. Each
+// key's About text is its deprecation warning.
 func (s *Settings) deprecatedKeys() []Key {
 	return []Key{
 		{"max-request-body", "", bothSizesValue{sizeValue{&s.Limits.Body, 1 << 30}, &s.Limits.LargeBody}, "use limits.body and limits.large-body"},
@@ -13,7 +13,7 @@ func (s *Settings) deprecatedKeys() []Key {
 	}
 }
 
-// bothSizesValue is a size that sets a second field too.
+// bothSizesValue is a sizeValue that also sets a second field.
 type bothSizesValue struct {
 	sizeValue
 	second *int64
@@ -25,7 +25,7 @@ func (v bothSizesValue) set(text string) error {
 	return err
 }
 
-// Warnings describes the settings that are valid, but deprecated or probably not intended.
+// Warnings describes settings that are valid but deprecated or probably unintended.
 func (s *Settings) Warnings() []string {
 	var warnings []string
 	for _, key := range s.deprecatedKeys() {

@@ -18,8 +18,8 @@ import (
 	"github.com/onceberg/onceberg/internal/yamlhint"
 )
 
-// readFile returns the settings in a YAML file. It resolves relative paths from the folder of
-// the file.
+// readFile returns the settings in a YAML file, resolving relative paths against the file's
+// directory.
 func readFile(path string) (sourceTexts, error) {
 	if path == "" {
 		return nil, nil
@@ -31,7 +31,7 @@ func readFile(path string) (sourceTexts, error) {
 	var document yaml.Node
 	decoder := yaml.NewDecoder(bytes.NewReader(content))
 	if err = decoder.Decode(&document); err == nil {
-		err = document.Decode(new(map[string]any)) // finds duplicate keys, and aliases that contain themselves
+		err = document.Decode(new(map[string]any)) // detects duplicate keys and cyclic aliases
 	}
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, fmt.Errorf("configuration file %s: %s%s", path, describeYAMLError(err), yamlhint.For(string(content)))
@@ -46,8 +46,8 @@ func readFile(path string) (sourceTexts, error) {
 	return f.texts, errors.Join(f.problems...)
 }
 
-// quotedValue matches a value that an error of the YAML library quotes. The value may be a
-// secret: YAML reads a password that begins with * as the name of an anchor.
+// quotedValue matches the value quoted in a YAML error. It may be a secret: YAML reads a password
+// that starts with * as an alias.
 var quotedValue = regexp.MustCompile(`(?s)(unknown anchor|cannot decode \S+) (?:'.*'|` + "`.*`" + `)`)
 
 // describeYAMLError returns the message of a YAML error without the values that it quotes.
@@ -60,7 +60,7 @@ func describeYAMLError(err error) string {
 	return strings.Join(strings.Fields(text), " ")
 }
 
-// fileReader converts nested YAML mappings to keys such as "log.level".
+// fileReader flattens nested YAML mappings into keys such as "log.level".
 type fileReader struct {
 	path     string
 	texts    sourceTexts
@@ -71,7 +71,7 @@ func (f *fileReader) addProblem(format string, args ...any) {
 	f.problems = append(f.problems, fmt.Errorf("configuration file %s: %w", f.path, fmt.Errorf(format, args...)))
 }
 
-// addMapping adds the settings of a mapping. prefix is the start of their keys, such as "log.".
+// addMapping adds the settings in a mapping, prefixing their keys with prefix, such as "log.".
 func (f *fileReader) addMapping(prefix string, mapping *yaml.Node) {
 	var fields map[string]yaml.Node
 	if err := mapping.Decode(&fields); err != nil {
@@ -83,7 +83,7 @@ func (f *fileReader) addMapping(prefix string, mapping *yaml.Node) {
 	}
 }
 
-// add adds a key with its content, which is a value or the mapping of a section.
+// add adds a key whose content is either a value or a nested section.
 func (f *fileReader) add(name string, content *yaml.Node) {
 	key, known := findKey(func(k Key) bool { return k.Name == name })
 	_, isSection := findKey(func(k Key) bool { return strings.HasPrefix(k.Name, name+".") })
@@ -106,7 +106,7 @@ func (f *fileReader) set(key Key, content *yaml.Node) {
 	text, ok := scalarText(content)
 	switch key.value.(type) {
 	case boolValue, intValue, sizeValue, sizeOrZeroValue, bothSizesValue:
-		var decoded any // YAML has further spellings, such as True and 10_000
+		var decoded any // YAML allows other spellings, such as True and 10_000
 		if ok && content.Decode(&decoded) == nil {
 			text = fmt.Sprint(decoded)
 		}
@@ -145,8 +145,8 @@ func joinItems(items []*yaml.Node) (text string, ok bool) {
 	return strings.Join(names, ","), true
 }
 
-// scalarText returns a YAML value as it is written, also if it looks like a number or a date, such as 0123. ok is false for
-// mappings, lists and null.
+// scalarText returns a scalar as written, even if it looks like a date or a number such as 0123. ok
+// is false for mappings, lists and null.
 func scalarText(content *yaml.Node) (text string, ok bool) {
 	err := content.Decode(&text)
 	return text, err == nil && !isNull(content)

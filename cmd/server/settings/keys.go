@@ -10,18 +10,18 @@ import (
 
 // Key describes one setting.
 type Key struct {
-	// Name is the name of the setting, such as "log.level". The file, the flag and messages use it.
+	// Name is the setting's name in the file, in flags and in messages, such as "log.level".
 	Name string
-	// Default is the value if no source contains the setting.
+	// Default is the value used if no source sets it.
 	Default string
 
 	value value
 
-	// About describes the setting in one line, for the output of --help.
+	// About is a one-line description for --help.
 	About string
 }
 
-// ValueFormat returns the name of the format of the setting's values, such as "duration".
+// ValueFormat names the format of the setting's value, such as "duration".
 func (k Key) ValueFormat() string { return k.value.describeFormat() }
 
 // EnvironmentVariable returns the name of the setting's environment variable, such as
@@ -30,10 +30,10 @@ func (k Key) EnvironmentVariable() string {
 	return environPrefix + strings.ToUpper(strings.NewReplacer(".", "_", "-", "_").Replace(k.Name))
 }
 
-// Keys returns all settings in the order of the documentation.
+// Keys returns all settings in documentation order.
 func Keys() []Key { return new(Settings).bindKeys() }
 
-// bindKeys returns all settings. Each key reads and writes its value in a field of s.
+// bindKeys returns all settings, each bound to its field in s.
 func (s *Settings) bindKeys() []Key {
 	return slices.Concat(s.serverKeys(), s.authKeys(), s.catalogKeys(), s.storageKeys(), s.idempotencyKeys())
 }
@@ -276,7 +276,6 @@ func (s *Settings) idempotencyKeys() []Key {
 	}
 }
 
-// toStrings converts values of a string type to strings.
 func toStrings[T ~string](values ...T) []string {
 	converted := make([]string, len(values))
 	for i, v := range values {

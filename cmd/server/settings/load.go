@@ -13,26 +13,26 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Sources are the sources of settings that Load reads. Each may be empty.
+// Sources tells Load where to read settings. Every field is optional.
 type Sources struct {
 	// File is the path of a YAML file.
 	File string
 	// Environ is the environment in the form of os.Environ.
 	Environ []string
-	// Flags has the flags of AddFlags, after parsing.
+	// Flags is a parsed flag set that was set up with AddFlags.
 	Flags *pflag.FlagSet
 }
 
-// sourceTexts has the settings of one source, by key.
+// sourceTexts holds the unparsed settings from one source, by key.
 type sourceTexts map[string]sourceText
 
-// sourceText is the text of a setting, and the file, variable or flag that contains it.
+// sourceText is a setting's unparsed value and the file, variable or flag that it came from.
 type sourceText struct{ text, origin string }
 
-// defaultOrigin is the origin of settings that no source contains.
+// defaultOrigin is the origin of a setting that no source sets.
 const defaultOrigin = "the default"
 
-// Load reads and checks the settings. The error lists all problems in all sources.
+// Load reads and validates the settings. The error lists every problem in every source.
 func Load(from Sources) (*Settings, error) {
 	file, fileErr := readFile(from.File)
 	environ, environErr := readEnviron(from.Environ)
@@ -45,7 +45,8 @@ func Load(from Sources) (*Settings, error) {
 	for _, key := range keys {
 		defaults[key.Name] = sourceText{key.Default, defaultOrigin}
 	}
-	keys = append(s.deprecatedKeys(), keys...) // first, so that a current name in the same source wins
+	// Deprecated keys go first, so that a current name in the same source wins.
+	keys = append(s.deprecatedKeys(), keys...)
 	for _, texts := range []sourceTexts{defaults, file, environ, readFlags(from.Flags)} {
 		for _, key := range keys {
 			e, ok := texts[key.Name]
@@ -64,11 +65,11 @@ func Load(from Sources) (*Settings, error) {
 	return s, s.checkCombinations()
 }
 
-// origin returns the file, variable or flag that has set a key.
+// origin returns the file, variable or flag that set key.
 func (s *Settings) origin(key string) string { return cmp.Or(s.origins[key], defaultOrigin) }
 
-// resolvePath returns the text of a setting. If the text contains a relative path, it becomes a
-// path in folder. Only settings with the format "file", "folder" or "DSN" contain paths.
+// resolvePath resolves a relative path in a setting's text against dir. Only the formats "file",
+// "folder" and "DSN" contain paths; other text is returned unchanged.
 func resolvePath(format, text, dir string) string {
 	prefix, path := "", text
 	switch {
@@ -86,9 +87,9 @@ func resolvePath(format, text, dir string) string {
 
 const environPrefix = "ONCEBERG_"
 
-// ignoredVariable matches environment variables that begin with ONCEBERG_ but are not settings:
-// those of this project's tests, and those that Kubernetes sets in each pod if a service has a
-// name such as onceberg.
+// ignoredVariable matches ONCEBERG_ environment variables that aren't settings: those used by this
+// project's tests, and those that Kubernetes injects into every pod when a service has a name such
+// as onceberg.
 var ignoredVariable = regexp.MustCompile(`^ONCEBERG_(TEST_.*|SPEC_DIR|(.*_)?SERVICE_(HOST|PORT(_.*)?)|(.*_)?PORT(_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)?)$`)
 
 // readEnviron returns the settings in environment variables. Unknown variables with our prefix
@@ -111,7 +112,7 @@ func readEnviron(environ []string) (sourceTexts, error) {
 	return l, errors.Join(problems...)
 }
 
-// findKey returns the first key for which matches returns true.
+// findKey returns the first matching key, including deprecated ones.
 func findKey(matches func(Key) bool) (Key, bool) {
 	keys := append(Keys(), new(Settings).deprecatedKeys()...)
 	i := slices.IndexFunc(keys, matches)
@@ -141,14 +142,14 @@ func AddFlags(flags *pflag.FlagSet) {
 	}
 }
 
-// flagText stores the text of a flag. Load checks it.
+// flagText stores a flag's unparsed value for Load to validate.
 type flagText struct{ text, kind string }
 
 func (f *flagText) Set(s string) error { f.text = s; return nil }
 func (f *flagText) String() string     { return f.text }
 func (f *flagText) Type() string       { return f.kind }
 
-// readFlags returns the settings in flags that the command line contains.
+// readFlags returns the settings that were given on the command line.
 func readFlags(flags *pflag.FlagSet) sourceTexts {
 	l := sourceTexts{}
 	if flags != nil {

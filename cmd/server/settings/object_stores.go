@@ -9,13 +9,14 @@ import (
 	iceio "github.com/apache/iceberg-go/io"
 )
 
-// The names of these two properties end with the name of an account in Azure.
+// These two property names end with an Azure account name.
 const (
 	azureSASToken         = iceio.ADLSSasTokenPrefix + "ACCOUNT.dfs.core.windows.net"
 	azureConnectionString = iceio.ADLSConnectionStringPrefix + "ACCOUNT"
 )
 
-// objectStores has the properties that iceberg-go and package files know. They silently ignore all others.
+// objectStores lists the properties that iceberg-go and package files recognize. Both silently
+// ignore all others.
 var objectStores = []struct {
 	name, prefix string
 	properties   []string
@@ -35,20 +36,22 @@ var objectStores = []struct {
 	}},
 }
 
-// prerequisites maps a property to another one, without which it has no effect.
+// prerequisites maps a property to another one without which it has no effect.
 var prerequisites = map[string]string{
 	iceio.ADLSSharedKeyAccountKey: iceio.ADLSSharedKeyAccountName,
 	iceio.ADLSClientID:            iceio.ADLSManagedIdentityEnabled,
 	iceio.GCSOAuthExpiresAt:       iceio.GCSOAuthToken,
 }
 
-// storageWarnings describes mistakes in catalog.io. After a misspelled endpoint or key, the server
-// would use the provider's public endpoint or the credentials of the machine. The warnings contain no values.
+// storageWarnings describes mistakes in catalog.io. With a misspelled endpoint or key property, the
+// server would silently use the provider's public endpoint or the machine's credentials. The
+// warnings never include property values.
 func (s *Settings) storageWarnings() (warnings []string) {
 	for _, name := range slices.Sorted(maps.Keys(s.Catalog.IO)) {
 		advice := s.adviceForProperty(name)
 		switch {
-		case advice == adviceOnPrefixes && !strings.Contains(name, "."): // this name may be the part of a secret after a comma
+		// Don't print this name: it may be the tail of a secret that contains a comma.
+		case advice == adviceOnPrefixes && !strings.Contains(name, "."):
 			warnings = append(warnings, "catalog.io: a property without a prefix has no effect; "+advice)
 		case advice != "":
 			warnings = append(warnings, fmt.Sprintf("catalog.io: the property %q has no effect; %s", name, advice))
@@ -63,7 +66,7 @@ func (s *Settings) storageWarnings() (warnings []string) {
 
 const adviceOnPrefixes = "the properties of object stores begin with s3., adls. or gcs."
 
-// adviceForProperty returns an empty text for a property that has an effect.
+// adviceForProperty explains why a property has no effect, or returns "" if it has one.
 func (s *Settings) adviceForProperty(name string) string {
 	needed := prerequisites[name]
 	if needed != "" && s.Catalog.IO[needed] == "" {
@@ -83,8 +86,9 @@ func (s *Settings) adviceForProperty(name string) string {
 	return adviceOnPrefixes
 }
 
-// withoutAccount replaces the account in the name of a property. iceberg-go finds a SAS token only by the whole host
-// name of the account, and a connection string only by its first part.
+// withoutAccount replaces the account in a property name with a placeholder. iceberg-go looks up a
+// SAS token only by the account's full host name, and a connection string only by its first label,
+// so other forms are left as they are.
 func withoutAccount(name string) string {
 	host, isToken := strings.CutPrefix(name, iceio.ADLSSasTokenPrefix)
 	if isToken && strings.Contains(host, ".") {

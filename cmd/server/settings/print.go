@@ -9,8 +9,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// Print writes the settings as a YAML file with masked secrets. A comment names the origin
-// of each value that is not the default.
+// Print writes the settings as YAML with secrets masked. A comment gives the origin of each value
+// that didn't come from the defaults.
 func (s *Settings) Print(w io.Writer) error {
 	var out strings.Builder
 	var open []string
@@ -40,7 +40,7 @@ func formatYAML(v value) string {
 	text := v.String()
 	switch v.(type) {
 	case boolValue, intValue, sizeValue:
-		return text // without quotes, unlike a text such as "10"
+		return text // unquoted, unlike a string such as "10"
 	}
 	quoted, err := yaml.Marshal(text)
 	if line := strings.TrimSuffix(string(quoted), "\n"); err == nil && !strings.Contains(line, "\n") {

@@ -12,7 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// mapValue accepts name=value pairs separated by commas, or a JSON object of strings. The values may be secrets.
+// mapValue accepts comma-separated name=value pairs or a JSON object of strings. The values may be
+// secrets.
 type mapValue struct{ to *map[string]string }
 
 func (v mapValue) describeFormat() string { return "name=value" }
@@ -47,11 +48,12 @@ func (v mapValue) set(s string) error {
 	return nil
 }
 
-// pairStart matches the text after a comma that separates pairs. It also matches the end of the
-// text and a property without "=", so that these mistakes do not become part of a value.
+// pairStart matches the text after a comma that separates two pairs. It also matches the end of the
+// input and a property without "=", so that those mistakes aren't absorbed into a value.
 var pairStart = regexp.MustCompile(`^\s*([\w.-]+\s*=|(s3|gcs|adls|client)\.|$)`)
 
-// splitPairs splits a list of name=value pairs. Commas that no name follows belong to a value.
+// splitPairs splits a list of name=value pairs. A comma that isn't followed by a name is part of
+// the value.
 func splitPairs(s string) (pairs []string) {
 	start := 0
 	for i, c := range s {
@@ -62,13 +64,14 @@ func splitPairs(s string) (pairs []string) {
 	return append(pairs, s[start:])
 }
 
-// propertiesText returns a YAML mapping, list or scalar as the text of a mapValue.
+// propertiesText converts a YAML mapping, list or scalar to input for mapValue.
 func propertiesText(content *yaml.Node) (text string, ok bool) {
 	switch content.Kind {
 	case yaml.MappingNode:
 		return mappingText(content)
 	case yaml.SequenceNode:
-		for _, item := range content.Content { // an item without a name would become a part of the value before it
+		// An item without a name would be absorbed into the preceding value.
+		for _, item := range content.Content {
 			if pair, _ := scalarText(item); !pairStart.MatchString(pair) {
 				return "", false
 			}
@@ -78,7 +81,8 @@ func propertiesText(content *yaml.Node) (text string, ok bool) {
 	return scalarText(content)
 }
 
-// mappingText returns a YAML mapping as the text of a mapValue. ok is false unless all values are scalars.
+// mappingText converts a YAML mapping to input for mapValue. ok is false unless all values are
+// scalars.
 func mappingText(mapping *yaml.Node) (text string, ok bool) {
 	var fields map[string]yaml.Node
 	if mapping.Decode(&fields) != nil {

@@ -1,11 +1,10 @@
-// Package settings reads the configuration of cmd/server.
+// Package settings loads the configuration of cmd/server.
 //
-// [Keys] is the table of all settings. It defines the flags, the environment variables, the
-// validation and the output of "server config".
+// [Keys] is the table of all settings. It drives the flags, the environment variables, validation
+// and the output of "server config".
 //
-// A setting can be in a YAML file, in an environment variable and in a flag. The flag has the
-// highest precedence, the file the lowest. Overridden values must be valid too, so that the server
-// finds each typing error.
+// [Load] reads flags, environment variables and a YAML file, in decreasing order of precedence.
+// Overridden values are validated too, so that no typo goes unnoticed.
 package settings
 
 import (
@@ -17,8 +16,8 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/limits"
 )
 
-// Settings is the configuration of a server. Load sets every field and makes the paths of
-// files and folders absolute. [Keys] describes the fields.
+// Settings is a server's configuration. Load sets every field and makes file and directory paths
+// absolute. [Keys] describes the fields.
 type Settings struct {
 	Listen            string
 	AllowedHosts      []string
@@ -45,16 +44,16 @@ type Settings struct {
 	Storage     Storage
 
 	advertise bool              // idempotency.advertise
-	origins   map[string]string // the file, variable or flag that has set a key
+	origins   map[string]string // the file, variable or flag that set each key
 }
 
-// AdvertisesKeys returns the setting idempotency.advertise: whether the server asks clients to send keys.
+// AdvertisesKeys reports whether the server asks clients to send keys (idempotency.advertise).
 func (s *Settings) AdvertisesKeys() bool { return s.advertise }
 
-// DefaultShutdownDelay is the longest delay that the server chooses if Settings.ShutdownDelay is nil.
+// DefaultShutdownDelay is the longest delay that the server uses if Settings.ShutdownDelay is nil.
 const DefaultShutdownDelay = 5 * time.Second
 
-// Idempotency has the settings for requests with an Idempotency-Key.
+// Idempotency holds the settings for requests with an Idempotency-Key.
 type Idempotency struct {
 	Enabled            bool
 	KeyLifetime        time.Duration
@@ -75,7 +74,7 @@ type Idempotency struct {
 	AnyUUIDVersion     bool
 }
 
-// Auth has the settings of package auth.
+// Auth holds the settings for package auth.
 type Auth struct {
 	Type                    string
 	TokensFile, ClientsFile string
@@ -86,14 +85,15 @@ type Auth struct {
 		ClockSkew                 time.Duration
 		PrincipalClaim            string
 	}
-	// Audiences is the setting auth.oidc.audiences, with commas between the names.
+	// Audiences is the comma-separated value of auth.oidc.audiences.
 	Audiences string
-	// GroupsClaim is the setting auth.oidc.groups-claim.
+	// GroupsClaim is the value of auth.oidc.groups-claim.
 	GroupsClaim string
 	RulesFile   string
 }
 
-// AcceptedAudiences returns the names in auth.oidc.audience and auth.oidc.audiences. A token needs one of them.
+// AcceptedAudiences returns the names in auth.oidc.audience and auth.oidc.audiences. A token must
+// have at least one of them.
 func (a Auth) AcceptedAudiences() []string {
 	names := []string{a.OIDC.Audience}
 	for name := range strings.SplitSeq(a.Audiences, ",") {
@@ -102,13 +102,13 @@ func (a Auth) AcceptedAudiences() []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "" })
 }
 
-// SQL has the settings of a database connection.
+// SQL holds the settings for a database connection.
 type SQL struct {
 	DSN, User, Password string
 	MaxPoolSize         int
 }
 
-// Values of settings with a fixed set of words.
+// Values of the enumerated settings.
 const (
 	AuthNone    = "none"
 	AuthTokens  = "tokens"
@@ -119,8 +119,8 @@ const (
 	StoreSQL    = "sql"
 )
 
-// CatalogDSN returns the DSN of the catalog's database. The default is an SQLite file in
-// the data folder.
+// CatalogDSN returns the DSN of the catalog database, which defaults to a SQLite file in the data
+// directory.
 func (s *Settings) CatalogDSN() string {
 	if s.Catalog.SQL.DSN != "" {
 		return s.Catalog.SQL.DSN
@@ -128,11 +128,11 @@ func (s *Settings) CatalogDSN() string {
 	return "sqlite:" + sqlitePathEscaper.Replace(filepath.Join(s.DataFolder, "catalog.db"))
 }
 
-// sqlitePathEscaper encodes the characters of a path that have a meaning in a DSN of SQLite.
+// sqlitePathEscaper escapes the path characters that are special in a SQLite DSN.
 var sqlitePathEscaper = strings.NewReplacer("%", "%25", "?", "%3f", "#", "%23")
 
-// SharesDatabase reports whether the idempotency records are in the catalog's database.
-// Then a mutation and its record are written in one transaction.
+// SharesDatabase reports whether idempotency records are stored in the catalog database, in which
+// case a mutation and its record are written in one transaction.
 func (s *Settings) SharesDatabase() bool {
 	i := &s.Idempotency
 	return i.Enabled && i.StoreType == StoreSQL && i.SQL.DSN == ""

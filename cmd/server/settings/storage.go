@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// Storage has the settings of the metadata cache and of credentials for clients.
+// Storage holds the settings for the metadata cache and credential vending.
 type Storage struct {
 	// CacheSize is in bytes. Zero disables the cache.
 	CacheSize int64
 	Vending   Vending
 }
 
-// Vending has the settings for temporary S3 credentials. Without a Role, clients get none.
+// Vending holds the settings for temporary S3 credentials. If Role is empty, none are vended.
 type Vending struct {
 	Role           string
 	ExternalID     string
@@ -54,7 +54,7 @@ func (s *Settings) storageKeys() []Key {
 	}
 }
 
-// checkVending calls rejectIf for each rule about credentials for clients.
+// checkVending validates the credential vending settings.
 func (s *Settings) checkVending(rejectIf func(invalid bool, key, requirement string)) {
 	v := &s.Storage.Vending
 	rejectIf(v.Role == "" && v.ExternalID+v.STSEndpoint+v.ClientEndpoint != "", "catalog.vending.role",

@@ -21,18 +21,17 @@ import (
 type value interface {
 	// set parses text. Its error completes the sentence "KEY must be ...".
 	set(text string) error
-	// String returns the value with masked secrets.
+	// String returns the value with secrets masked.
 	String() string
-	// describeFormat returns the format that set accepts, such as "host:port", for help texts and
-	// error messages.
+	// describeFormat names the format that set accepts, such as "host:port", for help and error
+	// messages.
 	describeFormat() string
 }
 
 // mask replaces secrets in output.
 const mask = "xxxxx"
 
-// quoteUnlessSecret quotes an invalid text for an error message, unless the text may contain a
-// secret.
+// quoteUnlessSecret quotes an invalid value for an error message, unless it may contain a secret.
 func quoteUnlessSecret(v value, text string) string {
 	switch v.(type) {
 	case secretValue, mapValue, dsnValue, urlValue:
@@ -41,7 +40,7 @@ func quoteUnlessSecret(v value, text string) string {
 	return strconv.Quote(text)
 }
 
-// stringValue accepts any text.
+// stringValue accepts any string.
 type stringValue struct {
 	to          *string
 	description string // returned by describeFormat
@@ -51,7 +50,7 @@ func (v stringValue) set(s string) error     { *v.to = s; return nil }
 func (v stringValue) String() string         { return *v.to }
 func (v stringValue) describeFormat() string { return v.description }
 
-// secretValue accepts any text, and masks it in output.
+// secretValue accepts any string and masks it in output.
 type secretValue struct{ to *string }
 
 func (v secretValue) set(s string) error     { *v.to = s; return nil }
@@ -95,7 +94,7 @@ func (v choiceValue) set(s string) error {
 	return nil
 }
 
-// intValue accepts a whole number from min to max.
+// intValue accepts an integer from min to max.
 type intValue struct {
 	to       *int
 	min, max int
@@ -113,7 +112,7 @@ func (v intValue) set(s string) error {
 	return nil
 }
 
-// listValue accepts names separated by commas.
+// listValue accepts comma-separated names.
 type listValue struct{ to *[]string }
 
 func (v listValue) String() string         { return strings.Join(*v.to, ",") }
@@ -133,7 +132,7 @@ func (v listValue) set(s string) error {
 	return nil
 }
 
-// joinedListValue is a text with names that are separated by commas. In a file, it may be a list.
+// joinedListValue keeps comma-separated names as a single string. In a file, it may be a YAML list.
 type joinedListValue struct{ stringValue }
 
 // addressValue accepts an address to listen on. The host may be empty.
@@ -154,7 +153,7 @@ func (v addressValue) set(s string) error {
 	return nil
 }
 
-// urlValue accepts the URL of an HTTP service, or an empty text.
+// urlValue accepts an HTTP or HTTPS URL, or the empty string.
 type urlValue struct{ to *string }
 
 func (v urlValue) String() string         { return redactURL(*v.to) }
@@ -181,7 +180,7 @@ func redactURL(s string) string {
 	return u.Redacted()
 }
 
-// dsnValue accepts the DSN of a database, or an empty text.
+// dsnValue accepts a database DSN or the empty string.
 type dsnValue struct{ to *string }
 
 func (v dsnValue) describeFormat() string { return "DSN" }
@@ -196,7 +195,7 @@ func (v dsnValue) set(s string) error {
 	return nil
 }
 
-// String returns the DSN without its options and with a masked password.
+// String returns the DSN with its options removed and its password masked.
 func (v dsnValue) String() string { return dsntext.Redact(*v.to) }
 
 // sizeValue accepts a size of at most max bytes, such as "65536" or "64 KiB".
@@ -205,7 +204,7 @@ type sizeValue struct {
 	max int64
 }
 
-// sizeUnits has the units of sizes, from the largest to the smallest.
+// sizeUnits is ordered from largest to smallest.
 var sizeUnits = []struct {
 	name  string
 	bytes int64
@@ -256,7 +255,7 @@ func (v durationValue) set(s string) error {
 	return nil
 }
 
-// optionalDurationValue accepts a duration of up to a day, which may be zero, or an empty text.
+// optionalDurationValue accepts a duration from zero to one day, or the empty string.
 type optionalDurationValue struct{ to **time.Duration }
 
 func (v optionalDurationValue) describeFormat() string { return "duration" }

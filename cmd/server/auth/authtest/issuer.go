@@ -1,4 +1,4 @@
-// Package authtest has an OpenID issuer for tests.
+// Package authtest provides a fake OpenID issuer for tests.
 package authtest
 
 import (
@@ -17,7 +17,7 @@ import (
 	"github.com/go-jose/go-jose/v4/jwt"
 )
 
-// Issuer is an OpenID issuer. JWKSURL is the URL of its keys.
+// Issuer is a fake OpenID issuer that publishes its keys at JWKSURL.
 type Issuer struct {
 	URL, JWKSURL string
 
@@ -30,7 +30,7 @@ type Issuer struct {
 	published []jose.JSONWebKey
 }
 
-// NewIssuer starts an issuer that has one key.
+// NewIssuer starts an issuer with one signing key.
 func NewIssuer(t testing.TB) *Issuer {
 	t.Helper()
 	i := &Issuer{t: t, requests: map[string]int{}}
@@ -43,7 +43,8 @@ func NewIssuer(t testing.TB) *Issuer {
 	}))
 	mux.HandleFunc("/keys", i.serve(func() any { return jose.JSONWebKeySet{Keys: i.published} }))
 	server := httptest.NewUnstartedServer(mux)
-	server.Config.SetKeepAlivesEnabled(false) // synctest.Wait would wait for the reader of an idle connection
+	// synctest.Wait would block on the goroutine that reads an idle connection.
+	server.Config.SetKeepAlivesEnabled(false)
 	server.Start()
 	t.Cleanup(server.Close)
 	i.URL, i.JWKSURL = server.URL, server.URL+"/keys"
@@ -109,7 +110,7 @@ func (i *Issuer) PublicKey() crypto.PublicKey {
 	return i.key.Public()
 }
 
-// Token returns a token with the claims, signed with the newest key.
+// Token returns a token with the given claims, signed with the newest key.
 func (i *Issuer) Token(claims map[string]any) string {
 	i.t.Helper()
 	i.mu.Lock()
@@ -117,8 +118,8 @@ func (i *Issuer) Token(claims map[string]any) string {
 	return i.sign(jose.ES256, i.key, i.keyID(), claims)
 }
 
-// TokenSignedWith returns a token with the claims that is signed with the given key. The key ID in its
-// header is nevertheless that of the issuer's newest key.
+// TokenSignedWith is like Token but signs with the given key. The token's header still names the
+// issuer's newest key.
 func (i *Issuer) TokenSignedWith(algorithm jose.SignatureAlgorithm, key any, claims map[string]any) string {
 	i.t.Helper()
 	i.mu.Lock()

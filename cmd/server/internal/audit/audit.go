@@ -1,7 +1,9 @@
-// Package audit writes one log line for each change, refusal and grant of credentials.
+// Package audit writes one log line for each request that changes the catalog, is denied, or is
+// granted credentials.
 //
-// The parts of the server add facts to the [Entry] in the context of a request. The line is written when the request has
-// ended, so a transaction that runs twice has one line. Without an Entry in the context, the functions do nothing.
+// While a request runs, the server's components record details in the [Entry] in its context. The
+// line is written only when the request ends, so a transaction that runs twice is logged once. The
+// recording functions do nothing if the context has no Entry.
 package audit
 
 import (
@@ -13,16 +15,16 @@ import (
 // Grant is the result of a request for credentials.
 type Grant string
 
-// The values of the field "credentials".
+// Values of the "credentials" log field.
 const (
 	ReadCredentials    Grant = "read"
 	WriteCredentials   Grant = "write"
 	RefusedCredentials Grant = "refused"
-	// Token is a bearer token of the token endpoint.
+	// Token means that the token endpoint issued a bearer token.
 	Token Grant = "token"
 )
 
-// Entry collects the facts about one request. It is safe for concurrent use.
+// Entry collects the audit details of one request. It is safe for concurrent use.
 type Entry struct {
 	mu        sync.Mutex
 	principal string
@@ -32,14 +34,14 @@ type Entry struct {
 	refusal   string
 	grant     Grant
 	locations []string
-	// denialReason is the reason for RefusedCredentials.
+	// denialReason explains a grant of RefusedCredentials.
 	denialReason string
 	directories  []string
 }
 
 type entryKey struct{}
 
-// Start returns a context with a new entry.
+// Start returns a new entry and a context that carries it.
 func Start(ctx context.Context) (context.Context, *Entry) {
 	e := new(Entry)
 	return context.WithValue(ctx, entryKey{}, e), e
@@ -53,7 +55,7 @@ func update(ctx context.Context, change func(*Entry)) {
 	}
 }
 
-// Principal records the authenticated sender of the request.
+// Principal records the authenticated caller.
 func Principal(ctx context.Context, name string, groups []string) {
 	update(ctx, func(e *Entry) { e.principal, e.groups = name, groups })
 }
@@ -68,23 +70,24 @@ func Options(ctx context.Context, names ...string) {
 	update(ctx, func(e *Entry) { e.options = names })
 }
 
-// Refusal records why the request is refused. The status does not always show a refusal: a refused retry of a commit gets
-// "commit state unknown". The reason must contain no secret.
+// Refusal records why the request was denied. The status alone doesn't always reveal a denial: a
+// denied retry of a commit gets "commit state unknown". The reason must not contain secrets.
 func Refusal(ctx context.Context, reason string) {
 	update(ctx, func(e *Entry) { e.refusal = reason })
 }
 
-// Credentials records that the response has credentials for some locations. The last call counts.
+// Credentials records that the response includes credentials for locations. The last call wins.
 func Credentials(ctx context.Context, grant Grant, locations ...string) {
 	update(ctx, func(e *Entry) { e.grant, e.locations, e.denialReason = grant, locations, "" })
 }
 
-// NoCredentials records why the response lacks the credentials that the client has asked for. The reason must contain no secret.
+// NoCredentials records why the response omits the credentials that the client requested. The
+// reason must not contain secrets.
 func NoCredentials(ctx context.Context, reason string) {
 	update(ctx, func(e *Entry) { e.grant, e.locations, e.denialReason = RefusedCredentials, nil, reason })
 }
 
-// Folders records the folders that the request gives to a table, view or namespace.
+// Folders records the directories that the request assigns to a table, view or namespace.
 func Folders(ctx context.Context, dirs ...string) {
 	update(ctx, func(e *Entry) {
 		for _, dir := range dirs {

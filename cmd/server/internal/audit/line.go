@@ -8,25 +8,25 @@ import (
 	"time"
 )
 
-// Request describes a request that has ended.
+// Request describes a finished request.
 type Request struct {
 	Operation string
 	// Changes is true if the operation changes the catalog.
 	Changes bool
-	// Status is 0 if the request has ended without a response.
+	// Status is 0 if no response was sent.
 	Status   int
 	Replayed bool
-	// Key is the field with the idempotency key. It is empty if the request has no key.
+	// Key is the idempotency key attribute, or empty if the request has no key.
 	Key slog.Attr
-	// Remote is the address of the client, or of its proxy.
+	// Remote is the address of the client or its proxy.
 	Remote string
-	// Reason is the message of a refusal. A reason of [Refusal] has precedence.
+	// Reason is the message of a 403 response. A reason recorded by [Refusal] takes precedence.
 	Reason string
-	// FindObjects is called if the request needs a line, and [Objects] has recorded no names.
+	// FindObjects is called if the request is logged and [Objects] recorded no names.
 	FindObjects func() []string
 }
 
-// The values of the field "result".
+// Values of the "result" log field.
 const (
 	resultSuccess = "success"
 	resultRefused = "refused"
@@ -46,13 +46,13 @@ func (e *Entry) result(r Request) string {
 	return resultFailed
 }
 
-// Write writes the line of a request, if it needs one. It ignores the handler's level, so that a quiet log still has all
-// audit lines.
+// Write logs the request if it needs an audit line. It bypasses the handler's level check, so audit
+// lines appear at every log level.
 func (e *Entry) Write(ctx context.Context, to slog.Handler, r Request) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	result := e.result(r)
-	// An error response does not contain the credentials that the handler has fetched.
+	// An error response omits any credentials that the handler fetched, so nothing was granted.
 	hasGrant := e.grant == RefusedCredentials || e.grant != "" && result == resultSuccess
 	if !r.Changes && !hasGrant && result != resultRefused {
 		return
@@ -83,5 +83,5 @@ func (e *Entry) Write(ctx context.Context, to slog.Handler, r Request) {
 	}
 	addList("groups", e.groups)
 	line.AddAttrs(r.Key, slog.String("remote", r.Remote))
-	_ = to.Handle(ctx, line) // there is no other log for this error
+	_ = to.Handle(ctx, line) // nowhere else to report this error
 }

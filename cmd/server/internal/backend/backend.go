@@ -1,4 +1,5 @@
-// Package backend opens and migrates the catalog and the store of idempotency records that the settings name.
+// Package backend opens and migrates the catalog and the idempotency store that the settings
+// describe. Start with [Open] and [OpenRecords].
 package backend
 
 import (
@@ -13,7 +14,7 @@ import (
 	"time"
 
 	iceio "github.com/apache/iceberg-go/io"
-	_ "github.com/apache/iceberg-go/io/gocloud/s3" // file IO for S3; build tags of package main add others
+	_ "github.com/apache/iceberg-go/io/gocloud/s3" // file IO for S3; build tags in package main add the others
 	"github.com/uptrace/bun"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"
@@ -25,16 +26,16 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// Backend is the catalog with its database.
+// Backend is a catalog together with the database that it owns.
 type Backend struct {
 	*catalog.Catalog
 	db           *bun.DB
 	stopDeleting func()
 }
 
-// Open opens the catalog and its database. It creates or updates the tables in SQLite. In
-// other databases, "server migrate" must have created them. Purges and other work in the
-// background count against the limit that work.WithLimit has put into ctx.
+// Open opens the catalog and its database. A SQLite database is migrated automatically; others must
+// already have been migrated with "server migrate". Purges and other background work count against
+// the limit that work.WithLimit stored in ctx.
 func Open(ctx context.Context, s *settings.Settings, t *telemetry.Telemetry, now func() time.Time, log *slog.Logger) (_ *Backend, err error) {
 	if err := checkLocationSchemes(s); err != nil {
 		return nil, err
@@ -86,13 +87,14 @@ func Open(ctx context.Context, s *settings.Settings, t *telemetry.Telemetry, now
 	return &Backend{Catalog: c, db: db, stopDeleting: runInBackground(context.WithoutCancel(ctx), c.RunDeletions)}, nil
 }
 
-// Close stops the deletion of files and closes the database.
+// Close stops background file deletion and closes the database.
 func (b *Backend) Close() error {
 	b.stopDeleting()
 	return b.db.Close()
 }
 
-// openCatalogDatabase connects to the catalog's database. For SQLite, it creates the data folder.
+// openCatalogDatabase connects to the catalog database. If no DSN is set, it first creates the data
+// directory for the default SQLite file.
 func openCatalogDatabase(ctx context.Context, s *settings.Settings, options sqlstore.Options) (*bun.DB, error) {
 	key := "catalog.dsn"
 	if s.Catalog.SQL.DSN == "" {
@@ -108,8 +110,9 @@ func openCatalogDatabase(ctx context.Context, s *settings.Settings, options sqls
 	return db, nil
 }
 
-// createDataDir creates the data folder if it is missing. Engines of other users must reach the warehouse in it, so the
-// folder cannot protect the database. The file gets its own mode, which SQLite also gives to its journal.
+// createDataDir creates the data directory if it doesn't exist. Engines running as other users must
+// be able to reach the warehouse inside it, so the directory's mode cannot protect the database.
+// The database file gets a private mode instead, which SQLite copies to its journal.
 func createDataDir(dir string) error {
 	if info, err := os.Stat(dir); err == nil && info.IsDir() {
 		return nil
@@ -124,7 +127,7 @@ func createDataDir(dir string) error {
 	return file.Close()
 }
 
-// requireTables returns an error if the tables in the database are missing or out of date.
+// requireTables returns an error if the database has pending migrations.
 func requireTables(ctx context.Context, s *settings.Settings, db *bun.DB) error {
 	err := database.CheckMigrations(ctx, db)
 	if err == nil && s.SharesDatabase() {
@@ -136,7 +139,7 @@ func requireTables(ctx context.Context, s *settings.Settings, db *bun.DB) error 
 	return nil
 }
 
-// warehouseLocation returns the location of new tables.
+// warehouseLocation returns the base location for new tables.
 func warehouseLocation(s *settings.Settings) string {
 	if s.Catalog.Warehouse != "" {
 		return s.Catalog.Warehouse
@@ -148,11 +151,10 @@ func allowedLocations(s *settings.Settings) []string {
 	return append([]string{warehouseLocation(s)}, s.Catalog.Locations...)
 }
 
-// schemeTags has the build tag that adds support for an object store, by URI scheme.
+// schemeTags maps URI schemes to the build tag that adds support for them.
 var schemeTags = map[string]string{"gs": "gcs", "abfs": "azure", "abfss": "azure", "wasb": "azure", "wasbs": "azure"}
 
-// checkLocationSchemes returns an error if the settings contain a location in an object store that
-// this build does not support.
+// checkLocationSchemes rejects configured locations whose scheme this build doesn't support.
 func checkLocationSchemes(s *settings.Settings) error {
 	if err := checkScheme(warehouseLocation(s)); err != nil {
 		return fmt.Errorf("catalog.warehouse: %w", err)
@@ -180,8 +182,8 @@ func checkScheme(location string) error {
 	return fmt.Errorf("%s:// is not supported; use one of %s", scheme, strings.Join(supported, ", "))
 }
 
-// newMetricsReportCounter returns a function that counts the metrics reports of clients by type. It counts
-// types that are not in the spec as "other".
+// newMetricsReportCounter returns a function that counts client metrics reports by type. Types that
+// aren't in the spec are counted as "other".
 func newMetricsReportCounter(t *telemetry.Telemetry) (func(context.Context, string), error) {
 	counter, err := t.Meter().Int64Counter("onceberg.catalog.reports",
 		metric.WithDescription("Metrics reports of clients."))
@@ -193,7 +195,7 @@ func newMetricsReportCounter(t *telemetry.Telemetry) (func(context.Context, stri
 		counter.Add(ctx, n, metric.WithAttributes(attribute.String("type", reportType)))
 	}
 	for _, t := range types {
-		add(context.Background(), t, 0) // exposes the metric from the start
+		add(context.Background(), t, 0) // export the series from startup
 	}
 	return func(ctx context.Context, reportType string) {
 		if !slices.Contains(types, reportType) {

@@ -14,16 +14,17 @@ import (
 	"github.com/onceberg/onceberg/internal/work"
 )
 
-// ReleaseClaim opens the catalog for one call of [catalog.Catalog.ReleaseClaim].
+// ReleaseClaim opens the catalog, calls [catalog.Catalog.ReleaseClaim], and closes it again.
 func ReleaseClaim(ctx context.Context, s *settings.Settings, idOrDir string, log *slog.Logger) (database.Claim, error) {
 	return withCatalog(ctx, s, log, func(c *catalog.Catalog) (database.Claim, error) { return c.ReleaseClaim(ctx, idOrDir) })
 }
 
-// ErrNoStorageAccess means that the process has no keys for the storage, or that the storage refuses them.
+// ErrNoStorageAccess means that the process's storage credentials are missing or were rejected.
 var ErrNoStorageAccess = errors.New("no access to the storage")
 
-// CheckFolders opens the catalog for one call of [catalog.Catalog.CheckFolders]. Without a role for credentials it does nothing,
-// because the settings may then name only the database. If the storage fails, the error names its cause.
+// CheckFolders opens the catalog, calls [catalog.Catalog.CheckFolders], and closes it again. It
+// does nothing unless a vending role is set, because the settings may otherwise describe only the
+// database. Storage errors are unwrapped to show their cause.
 func CheckFolders(ctx context.Context, s *settings.Settings, log *slog.Logger) ([]catalog.RefusedFolder, error) {
 	if s.Storage.Vending.Role == "" {
 		return nil, nil
@@ -34,7 +35,7 @@ func CheckFolders(ctx context.Context, s *settings.Settings, log *slog.Logger) (
 	if !ok || problem.Unwrap() == nil {
 		return refused, err
 	}
-	// The SDK has no error value for missing keys.
+	// The AWS SDK has no sentinel error for missing credentials.
 	if err = problem.Unwrap(); problem.Kind == fault.Denied || strings.Contains(err.Error(), "get identity: ") {
 		err = fmt.Errorf("%w: %w", ErrNoStorageAccess, err)
 	}

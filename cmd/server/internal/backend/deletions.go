@@ -12,17 +12,19 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/telemetry"
 )
 
-// countTimeout keeps a silent database from delaying the other metrics.
+// countTimeout keeps an unresponsive database from delaying the other metrics.
 const countTimeout = time.Second
 
-// observeFailingDeletions adds the gauge of failing deletions. A counter would hide them, because their attempts are hours apart.
+// observeFailingDeletions registers a gauge of failing deletions. A counter would make them easy to
+// miss, because their attempts are hours apart.
 func observeFailingDeletions(t *telemetry.Telemetry, db *bun.DB, now func() time.Time) error {
 	_, err := t.Meter().Int64ObservableGauge("onceberg.catalog.failing_deletions",
 		metric.WithDescription("Purges of tables and deletions of old metadata files that have failed, and have not succeeded since."),
 		metric.WithInt64Callback(func(ctx context.Context, o metric.Int64Observer) error {
 			ctx, cancel := context.WithTimeout(ctx, countTimeout)
 			defer cancel()
-			if count, err := deletionstate.CountFailing(ctx, db, now()); err == nil { // /readyz reports a failure of the database
+			// Ignore database errors here; /readyz reports them.
+			if count, err := deletionstate.CountFailing(ctx, db, now()); err == nil {
 				o.Observe(count)
 			}
 			return nil

@@ -26,7 +26,7 @@ func PrintMigrations(w io.Writer, s *settings.Settings) error {
 	return sqlstore.PrintMigrations(w, databaseType(dsn))
 }
 
-// Migrate creates or updates the tables in the databases of the catalog and of the records.
+// Migrate creates or upgrades the tables in the catalog database and the idempotency database.
 func Migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) error {
 	db, err := openCatalogDatabase(ctx, s, migrationOptions(s.Catalog.SQL, log))
 	if err != nil {
@@ -44,8 +44,8 @@ func Migrate(ctx context.Context, s *settings.Settings, log *slog.Logger) error 
 	return errors.Join(records.Migrate(ctx), records.Close())
 }
 
-// migrateCatalog creates or updates the tables in the catalog's database. They include the table of
-// idempotency records, unless the records have a separate database.
+// migrateCatalog migrates the catalog database, including the idempotency table unless the records
+// have a database of their own.
 func migrateCatalog(ctx context.Context, s *settings.Settings, db *bun.DB) error {
 	err := database.Migrate(ctx, db)
 	if err == nil && s.Idempotency.SQL.DSN == "" {
@@ -57,8 +57,8 @@ func migrateCatalog(ctx context.Context, s *settings.Settings, db *bun.DB) error
 	return nil
 }
 
-// addMigrateHint adds the command "server migrate" to an error about missing migrations. It does not
-// change other errors.
+// addMigrateHint suggests "server migrate" if err reports missing migrations, and otherwise returns
+// err unchanged.
 func addMigrateHint(err error) error {
 	if errors.Is(err, database.ErrNotMigrated) || errors.Is(err, sqlstore.ErrNotMigrated) {
 		return fmt.Errorf("%w; run server migrate to create or update the tables", err)
@@ -66,7 +66,7 @@ func addMigrateHint(err error) error {
 	return err
 }
 
-// databaseType returns the type of a database, such as "sqlite". The DSN must be valid.
+// databaseType returns the database type of a valid DSN, such as "sqlite".
 func databaseType(dsn string) string {
 	kind, _ := sqlstore.DatabaseOf(dsn)
 	return kind

@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// Records has the store of idempotency records. If idempotency is disabled, the store is nil.
+// Records holds the idempotency store. Store is nil if idempotency is disabled.
 type Records struct {
 	Store store.Store
 	// Ready returns an error if the store is unavailable.
@@ -26,8 +26,8 @@ type Records struct {
 	stopPurging func()
 }
 
-// OpenRecords opens the store that the settings select: the catalog's database, a separate database,
-// or memory.
+// OpenRecords opens the configured store, which lives in the catalog database, in a separate
+// database, or in memory, and starts purging expired records from it.
 func OpenRecords(ctx context.Context, s *settings.Settings, b *Backend, t *telemetry.Telemetry, log *slog.Logger) (r *Records, err error) {
 	i := s.Idempotency
 	switch {
@@ -51,7 +51,7 @@ func OpenRecords(ctx context.Context, s *settings.Settings, b *Backend, t *telem
 
 func alwaysReady(context.Context) error { return nil }
 
-// Close stops the deletion of expired records and closes the store.
+// Close stops purging expired records and closes the store.
 func (r *Records) Close() error {
 	if r.Store == nil {
 		return nil
@@ -64,10 +64,12 @@ func sqlOptions(s settings.SQL, log *slog.Logger) sqlstore.Options {
 	return sqlstore.Options{MaxPoolSize: requestConnections(s), User: s.User, Password: s.Password, Pgx: true, ShortTransactions: true, Logger: log}
 }
 
-// requestConnections returns how many connections of max-pool-size serve requests. The store opens two more, for
-// heartbeats and probes. A very small pool gets these two in addition, because a migration needs two connections at once.
+// requestConnections returns how many of the max-pool-size connections serve requests. On
+// PostgreSQL and MySQL, the store opens two more for heartbeats and probes. Those two normally
+// count toward max-pool-size, but a very small pool gets them on top, because a migration needs two
+// connections at once.
 func requestConnections(s settings.SQL) int {
-	// An empty DSN selects SQLite in the data folder.
+	// An empty DSN selects SQLite in the data directory.
 	if database, _ := sqlstore.DatabaseOf(s.DSN); database != "postgres" && database != "mysql" {
 		return s.MaxPoolSize
 	}
@@ -81,16 +83,16 @@ func migrationOptions(s settings.SQL, log *slog.Logger) sqlstore.Options {
 	return options
 }
 
-// addSettingName adds the name of a setting to an error about its database.
+// addSettingName prefixes a database error with the name of the setting that it concerns.
 func addSettingName(key string, err error) error {
 	if invalidDSN, ok := errors.AsType[*sqlstore.DSNError](err); ok {
-		err = invalidDSN // without the prefixes of sqlstore
+		err = invalidDSN // drop the prefixes that sqlstore adds
 	}
 	return fmt.Errorf("%s: %w", key, err)
 }
 
-// openSeparateRecords opens a separate database for records. It creates or updates the table in SQLite. In
-// other databases, "server migrate" must have created it.
+// openSeparateRecords opens a store in its own database. A SQLite database is migrated
+// automatically; others must already have been migrated with "server migrate".
 func openSeparateRecords(ctx context.Context, s settings.SQL, log *slog.Logger) (*Records, error) {
 	db, err := sqlstore.Open(ctx, s.DSN, sqlOptions(s, log))
 	if err != nil {
@@ -107,7 +109,7 @@ func openSeparateRecords(ctx context.Context, s settings.SQL, log *slog.Logger) 
 	return &Records{Store: db, Ready: db.CheckMigrations}, nil
 }
 
-// openSharedRecords opens the store in the catalog's database.
+// openSharedRecords opens a store in the catalog database.
 func openSharedRecords(catalog *bun.DB, log *slog.Logger) (*Records, error) {
 	db, err := sqlstore.New(catalog, sqlstore.Options{Logger: log})
 	if err != nil {
@@ -116,7 +118,6 @@ func openSharedRecords(catalog *bun.DB, log *slog.Logger) (*Records, error) {
 	return &Records{Store: db, Ready: db.CheckMigrations}, nil
 }
 
-// openMemoryRecords returns an in-memory store.
 func openMemoryRecords(i settings.Idempotency, t *telemetry.Telemetry, log *slog.Logger) (*Records, error) {
 	m, err := memory.New(memory.Options{MaxEntries: i.MaxEntries, MaxBytes: i.MaxBytes})
 	if err != nil {
@@ -135,7 +136,7 @@ func openMemoryRecords(i settings.Idempotency, t *telemetry.Telemetry, log *slog
 	return &Records{Store: m, Ready: alwaysReady}, nil
 }
 
-// startPurging starts to delete expired records, once in each interval, until stop is called.
+// startPurging deletes expired records every interval until stop is called.
 func startPurging(s store.Store, interval time.Duration, t *telemetry.Telemetry, log *slog.Logger) (stop func(), err error) {
 	meter := t.Meter()
 	purged, err1 := meter.Int64Counter("onceberg.store.purged", metric.WithDescription("Expired records that this node has deleted."))
@@ -144,7 +145,7 @@ func startPurging(s store.Store, interval time.Duration, t *telemetry.Telemetry,
 		return nil, fmt.Errorf("metrics: %w", err)
 	}
 	ctx := context.Background()
-	purged.Add(ctx, 0) // exposes the metrics from the start
+	purged.Add(ctx, 0) // export the series from startup
 	failures.Add(ctx, 0)
 	purger, err := purge.New(s, interval, purge.Options{
 		OnPurged: func(n int) { purged.Add(ctx, int64(n)) },
@@ -157,7 +158,7 @@ func startPurging(s store.Store, interval time.Duration, t *telemetry.Telemetry,
 	return runInBackground(ctx, purger.Run), nil
 }
 
-// runInBackground calls run in a goroutine. stop cancels its context and waits until it returns.
+// runInBackground calls run in a goroutine. stop cancels its context and waits for it to return.
 func runInBackground(ctx context.Context, run func(context.Context)) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	done := make(chan struct{})

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
-// configureStorage sets the size of the metadata cache, and the source of credentials for clients.
+// configureStorage sets up the metadata cache and credential vending.
 func configureStorage(ctx context.Context, s *settings.Settings, config *catalog.Config) error {
 	config.CacheSize = cmp.Or(s.Storage.CacheSize, -1)
 	v := s.Storage.Vending

@@ -1,4 +1,4 @@
-// Package cli implements the command line of the catalog server.
+// Package cli implements the catalog server's command line. [Run] is the entry point.
 package cli
 
 import (
@@ -18,11 +18,11 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// Build has the values that depend on how the program was built.
+// Build holds the values that depend on how the binary was built.
 type Build struct {
 	// Release is the version of a release build, such as v1.2.3. Optional.
 	Release string
-	// Timing has the clock of the server and its fixed time limits.
+	// Timing supplies the server's clock and fixed timeouts.
 	Timing node.Timing
 }
 
@@ -33,13 +33,13 @@ const (
 	exitBadInput = 2
 )
 
-// failure marks an error that ends the process with exit status 1. Other errors have exit status 2.
+// failure marks an error that exits with status 1. All other errors exit with status 2.
 type failure struct{ error }
 
 func (f failure) Unwrap() error { return f.error }
 
-// markFailure returns an error that ends the process with exit status 1. An invalid DSN keeps
-// exit status 2, because it is an error in the configuration.
+// markFailure wraps err in a failure, unless it reports an invalid DSN, which is a configuration
+// error and keeps exit status 2.
 func markFailure(err error) error {
 	if _, ok := errors.AsType[*sqlstore.DSNError](err); ok {
 		return err
@@ -47,8 +47,7 @@ func markFailure(err error) error {
 	return failure{err}
 }
 
-// Run runs the command and returns the exit status. Cancelling ctx stops the server, as
-// SIGINT does.
+// Run runs the command and returns its exit status. Canceling ctx stops the server like SIGINT.
 func Run(ctx context.Context, build Build, args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	root := newRootCommand(build)
 	root.SetArgs(args)
@@ -103,7 +102,7 @@ func newRootCommand(build Build) *cobra.Command {
 	return root
 }
 
-// loadSettings reads the settings in the file, the environment and the flags of the command.
+// loadSettings reads the settings from the file, the environment and the command's flags.
 func loadSettings(cmd *cobra.Command, file string) (*settings.Settings, error) {
 	return settings.Load(settings.Sources{File: file, Environ: os.Environ(), Flags: cmd.Flags()})
 }
@@ -129,7 +128,7 @@ func newConfigCommand(file *string) *cobra.Command {
 	}
 }
 
-// version returns the version of the module, the Git revision if known, and Go's version.
+// version returns the module version, the Git revision if known, and the Go version.
 func (b Build) version() string {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {

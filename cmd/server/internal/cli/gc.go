@@ -7,9 +7,9 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
-// configureGC sets the options of the garbage collector that the environment does not set. The heap of an idle server
-// has about 5 MB, so Go's default would collect many times a second. The memory limit prevents a large heap from
-// growing by the same factor.
+// configureGC sets defaults for GOGC and GOMEMLIMIT unless the environment does. An idle server has
+// a heap of about 5 MB, so Go's default GOGC would trigger many collections a second. The memory
+// limit keeps a large heap from growing by the same factor.
 func configureGC(s *settings.Settings) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(800)

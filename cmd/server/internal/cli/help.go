@@ -11,11 +11,11 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
-// helpWidth is the number of columns after which the help wraps the description of a flag.
+// helpWidth is the column at which flag descriptions wrap.
 const helpWidth = 120
 
-// settingGroups are the headings of the help, in their order. A setting belongs to the group that
-// has the longest prefix of its name. The empty prefix collects all other settings.
+// settingGroups lists the help headings in display order. A setting belongs to the group with the
+// longest matching prefix, so the empty prefix catches the rest.
 var settingGroups = []struct {
 	title    string
 	prefixes []string
@@ -47,8 +47,9 @@ func groupOf(name string) (title string) {
 	return title
 }
 
-// groupSettingsInHelp makes the help of root and of its commands list the flags of the settings by topic.
-// Cobra would print them as one alphabetical list, so they are hidden from it and follow its text.
+// groupSettingsInHelp lists the settings flags by topic in the help of root and its subcommands.
+// Cobra would print one alphabetical list, so the flags are hidden from it and printed after its
+// usage text.
 func groupSettingsInHelp(root *cobra.Command) {
 	for _, key := range settings.Keys() {
 		root.PersistentFlags().Lookup(key.Name).Hidden = true

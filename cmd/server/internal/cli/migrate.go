@@ -43,7 +43,8 @@ func newMigrateCommand(file *string) *cobra.Command {
 			for _, dir := range refused {
 				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q\n", dir.Location, dir.Owner, dir.Reason)
 			}
-			if errors.Is(err, backend.ErrNoStorageAccess) { // a job that migrates often has no keys for the storage
+			// Migration jobs often run without storage credentials, so this is only a warning.
+			if errors.Is(err, backend.ErrNoStorageAccess) {
 				log.WarnContext(cmd.Context(), "not all folders were checked; the nodes check the rest in the background. "+
 					"If they have the same keys, allow them to list and read these folders, or requests for the tables get 503", slog.Any("cause", err))
 			} else if err != nil {

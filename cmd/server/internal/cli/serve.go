@@ -33,7 +33,8 @@ func newServeCommand(build Build, file *string) *cobra.Command {
 			ctx, stop := untilSignal(cmd.Context())
 			defer stop()
 			log := logging.New(s, cmd.ErrOrStderr())
-			if cmd.ErrOrStderr() == os.Stderr { // otherwise the server shares its process, as in tests
+			// Leave process-wide state alone if the server is embedded, as it is in tests.
+			if cmd.ErrOrStderr() == os.Stderr {
 				configureGC(s)
 				slog.SetDefault(log) // for libraries
 			}
@@ -58,7 +59,8 @@ func newServeCommand(build Build, file *string) *cobra.Command {
 	}
 }
 
-// untilSignal returns a context that ends with the first SIGINT or SIGTERM. A second signal ends the process.
+// untilSignal returns a context that is canceled by the first SIGINT or SIGTERM. It then restores
+// default signal handling, so a second signal kills the process.
 func untilSignal(ctx context.Context) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	signals := make(chan os.Signal, 1)

@@ -1,7 +1,9 @@
-// Package deletionstate derives the state of a scheduled deletion from the time of its next attempt.
+// Package deletionstate infers the state of a scheduled deletion from the time of its next attempt.
 //
-// A node that runs a deletion keeps that time a little in the future. A later time means that the last attempt has failed, or that
-// a node of release 0.6 or earlier has begun it. Such a node takes ten minutes at once, so nobody can tell whether it still runs.
+// While a node runs a deletion, it keeps that time slightly in the future as a lease. A time
+// further out means either that the last attempt failed or that a node running release 0.6 or
+// earlier started the deletion. Those nodes take a single ten-minute lease, so there is no way to
+// tell whether they are still working on it.
 package deletionstate
 
 import (
@@ -15,27 +17,27 @@ import (
 )
 
 const (
-	// Lease is the time after which others continue the deletion of a node that has stopped.
+	// Lease is how long other nodes wait before taking over a deletion from a node that stopped.
 	Lease = 5 * time.Second
-	// longestLease allows for a difference between the clocks of the nodes.
+	// longestLease allows for clock skew between nodes.
 	longestLease = 2 * Lease
-	// longestOldLease is the lease of release 0.6, with a minute for the difference between the clocks.
+	// longestOldLease is release 0.6's lease plus a minute for clock skew.
 	longestOldLease = 11 * time.Minute
 )
 
-// IsRunning reports whether a node has recently renewed the lease of a deletion.
+// IsRunning reports whether a node recently renewed the deletion's lease.
 func IsRunning(d *database.Deletion, now time.Time) bool {
 	rest := time.UnixMilli(d.DueAt).Sub(now)
 	return d.Attempts > 0 && rest > 0 && rest <= longestLease
 }
 
-// MayBeRunning reports whether a node can be running a deletion. That node may have an earlier release or a different clock, or
-// may have failed to renew its lease.
+// MayBeRunning reports whether a node could still be running the deletion. Unlike IsRunning, it
+// allows for a node that runs an earlier release, has a skewed clock, or failed to renew its lease.
 func MayBeRunning(d *database.Deletion, now time.Time) bool {
 	return d.Attempts > 0 && time.UnixMilli(d.DueAt).Sub(now) <= longestOldLease
 }
 
-// CountFailing returns the number of deletions that their first attempt has not completed.
+// CountFailing returns the number of pending deletions whose first attempt did not succeed.
 func CountFailing(ctx context.Context, db *bun.DB, now time.Time) (int64, error) {
 	count, err := db.NewSelect().Table("iceberg_deletions").Where("attempts > 1 OR due_at > ?", now.Add(longestLease).UnixMilli()).Count(ctx)
 	if err != nil {

@@ -1,4 +1,4 @@
-// Package logging creates the logger of the catalog server.
+// Package logging builds the catalog server's logger.
 package logging
 
 import (
@@ -13,10 +13,10 @@ import (
 	"github.com/onceberg/onceberg/internal/logkey"
 )
 
-// New returns a logger with the level and the format in the settings.
+// New returns a logger with the configured level and format.
 func New(s *settings.Settings, w io.Writer) *slog.Logger {
 	var level slog.Level
-	_ = level.UnmarshalText([]byte(s.Log.Level)) // package settings has checked it
+	_ = level.UnmarshalText([]byte(s.Log.Level)) // already validated by package settings
 	options := &slog.HandlerOptions{Level: level, ReplaceAttr: truncateValue}
 	var handler slog.Handler = slog.NewTextHandler(w, options)
 	if s.Log.Format == settings.LogJSON {
@@ -25,15 +25,15 @@ func New(s *settings.Settings, w io.Writer) *slog.Logger {
 	return slog.New(requestIDHandler{handler})
 }
 
-// maxLogValue is the largest length of a logged value in bytes.
+// maxLogValue is the maximum length of a logged value in bytes.
 const maxLogValue = 1000
 
-// truncateValue shortens the value of a log attribute to maxLogValue, except for stack traces and lists. Long
-// values may come from clients.
+// truncateValue limits attribute values to maxLogValue, since clients control some of them. Stack
+// traces and lists are exempt.
 func truncateValue(_ []string, attr slog.Attr) slog.Attr {
 	if attr.Value.Kind() == slog.KindAny {
 		if _, isList := attr.Value.Any().([]string); isList {
-			return attr // an audit line names all tables of a transaction
+			return attr // an audit line must name every table in a transaction
 		}
 	}
 	text := attr.Value.String()
@@ -43,10 +43,10 @@ func truncateValue(_ []string, attr slog.Attr) slog.Attr {
 	return attr
 }
 
-// Key returns the field with the idempotency key of a request, in the form that the guard's lines have.
-// If the request has no key, the result is empty, and handlers omit it.
+// Key returns the log attribute for a request's idempotency key, formatted as in the guard's own
+// log lines. Without a key it returns an empty attribute, which handlers omit.
 func Key(r *http.Request) slog.Attr {
-	keys := strings.Join(r.Header.Values(generated.KeyHeader), ",") // the guard refuses several keys
+	keys := strings.Join(r.Header.Values(generated.KeyHeader), ",") // the guard rejects multiple keys
 	if keys == "" {
 		return slog.Attr{}
 	}
@@ -75,16 +75,14 @@ func (h requestIDHandler) WithGroup(name string) slog.Handler {
 	return requestIDHandler{h.Handler.WithGroup(name)}
 }
 
-// requestIDKey is the context key of the request ID.
 type requestIDKey struct{}
 
-// requestID returns the request ID in ctx, or an empty string.
 func requestID(ctx context.Context) string {
 	id, _ := ctx.Value(requestIDKey{}).(string)
 	return id
 }
 
-// WithRequestID returns a context whose log records have the request ID.
+// WithRequestID returns a context that adds id to every record logged with it.
 func WithRequestID(ctx context.Context, id string) context.Context {
 	return context.WithValue(ctx, requestIDKey{}, id)
 }

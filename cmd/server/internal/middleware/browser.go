@@ -12,12 +12,13 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// RefuseWebPages returns middleware that refuses requests from web pages of other origins. Otherwise
-// such a page could use the catalog through the browser of a user who can reach the server.
+// RefuseWebPages returns middleware that rejects cross-origin browser requests. Otherwise any web
+// page could use the catalog through the browser of a user who can reach the server.
 //
-// The middleware checks the page's origin in the Origin header. It also checks the host name in the
-// Host header: if a page makes its own host name resolve to the server's address (DNS rebinding), the
-// page and the server have the same origin.
+// On a server without authentication, it checks the request's origin. That alone doesn't stop DNS
+// rebinding, where a page makes its own host name resolve to the server's address and so shares its
+// origin. The Host header is therefore checked too, if allowed-hosts is set or the server listens
+// on a loopback address without authentication.
 func RefuseWebPages(s *settings.Settings) echo.MiddlewareFunc {
 	withoutAuth := s.Auth.Type == settings.AuthNone
 	host, _, _ := net.SplitHostPort(s.Listen)
@@ -39,7 +40,7 @@ func RefuseWebPages(s *settings.Settings) echo.MiddlewareFunc {
 	}
 }
 
-// requestHost returns the host name of the Host header, without the port.
+// requestHost returns the Host header without its port.
 func requestHost(r *http.Request) string {
 	if host, _, err := net.SplitHostPort(r.Host); err == nil {
 		return host

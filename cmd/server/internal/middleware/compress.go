@@ -8,14 +8,14 @@ import (
 	"github.com/klauspost/compress/gzip"
 )
 
-// minCompressedSize is the size of the smallest response that is compressed. Smaller responses take few round trips
-// even on a slow link.
+// minCompressedSize is the smallest response worth compressing. Anything smaller takes only a few
+// round trips even on a slow link.
 const minCompressedSize = 32 << 10
 
-// CompressResponses returns a handler that compresses large responses. It wraps the guard, so records
-// contain plain responses, and a retry gets the coding that it accepts.
+// CompressResponses returns a handler that compresses large responses. It sits outside the guard,
+// so records store uncompressed responses and each retry gets an encoding that it accepts.
 func CompressResponses(next http.Handler) (http.Handler, error) {
-	// Only gzip, because each encoder for zstd needs more memory.
+	// zstd is disabled because its encoders need more memory.
 	wrap, err := gzhttp.NewWrapper(gzhttp.MinSize(minCompressedSize), gzhttp.CompressionLevel(gzip.BestSpeed), gzhttp.EnableZstd(false))
 	if err != nil {
 		return nil, fmt.Errorf("compress-responses: %w", err)

@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// IgnoredKeyWarning tells the operator of a server without idempotency that clients send keys.
+// IgnoredKeyWarning warns the operator that clients are sending keys while idempotency is disabled.
 type IgnoredKeyWarning struct {
 	// Log receives the warning.
 	Log *slog.Logger
@@ -17,7 +17,8 @@ type IgnoredKeyWarning struct {
 	logged atomic.Bool
 }
 
-// Watch returns middleware that logs the warning at the first key that any watched operation receives.
+// Watch returns middleware for op that logs the warning when a request has a key. The warning is
+// logged only once across all watched operations.
 func (w *IgnoredKeyWarning) Watch(op *runtime.Operation) echo.MiddlewareFunc {
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {

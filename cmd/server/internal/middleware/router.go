@@ -1,4 +1,4 @@
-// Package middleware has the HTTP middleware of the catalog server.
+// Package middleware contains the catalog server's HTTP middleware. Start with [NewRouter].
 package middleware
 
 import (
@@ -19,8 +19,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov4"
 )
 
-// NewRouter returns a router without routes. Its middleware assigns request IDs, logs requests and
-// recovers panics. It writes errors in Iceberg's format.
+// NewRouter returns an empty router that assigns request IDs, logs requests, recovers from panics,
+// and writes errors in Iceberg's format.
 func NewRouter(log *slog.Logger) *echo.Echo {
 	e := echo.New()
 	e.HTTPErrorHandler = echov4.HandleError
@@ -28,12 +28,12 @@ func NewRouter(log *slog.Logger) *echo.Echo {
 	return e
 }
 
-// requestIDPattern matches the request IDs that the server accepts from clients. It logs them, so they
+// requestIDPattern matches acceptable client-supplied request IDs. They end up in the log, so they
 // must be short.
 var requestIDPattern = regexp.MustCompile(`^[A-Za-z0-9._:-]{1,64}$`)
 
-// setRequestID is middleware that stores the request ID in the context and in the response. The ID
-// comes from the X-Request-Id header, which a proxy may have set. Otherwise it is generated.
+// setRequestID is middleware that adds a request ID to the context and the response. It uses the
+// X-Request-Id header if that is valid, since a proxy may have set it, and otherwise generates one.
 func setRequestID(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		r := c.Request()
@@ -47,10 +47,10 @@ func setRequestID(next echo.HandlerFunc) echo.HandlerFunc {
 	}
 }
 
-// logRequests returns middleware that logs each request: catalog operations at info level, probes
-// and metrics at debug level. It logs the route instead of the path, and no query, body or header
-// except the idempotency key, because they may contain secrets. It also writes error responses, so
-// that the log has the status that the client gets.
+// logRequests returns middleware that logs each request: catalog operations and errors at info
+// level, probes and metrics at debug level. It logs the route rather than the path, and omits the
+// query, body and all headers except the idempotency key, because they may contain secrets. It also
+// writes error responses itself, so that it logs the status that the client receives.
 func logRequests(log *slog.Logger) echo.MiddlewareFunc {
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {
@@ -65,7 +65,7 @@ func logRequests(log *slog.Logger) echo.MiddlewareFunc {
 	}
 }
 
-// logRequest logs a request. finished is false if the handler has panicked.
+// logRequest logs one request. finished is false if the handler panicked.
 func logRequest(log *slog.Logger, c echo.Context, duration time.Duration, finished bool) {
 	operation, isCatalog := c.Get(telemetry.OperationKey).(string)
 	level := slog.LevelInfo
@@ -94,9 +94,9 @@ func logRequest(log *slog.Logger, c echo.Context, duration time.Duration, finish
 	log.LogAttrs(r.Context(), level, "request", attrs...)
 }
 
-// recoverPanics returns middleware that responds with status 500 to a panic in other middleware. The
-// guard recovers panics in the catalog. recoverPanics does not recover http.ErrAbortHandler, with
-// which the guard closes a connection.
+// recoverPanics returns middleware that turns a panic in other middleware into a 500; the guard
+// already recovers panics in the catalog. It lets http.ErrAbortHandler through, because that is how
+// the guard closes a connection.
 func recoverPanics(log *slog.Logger) echo.MiddlewareFunc {
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) (err error) {

@@ -16,14 +16,15 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Limits for reading the names in the body of a refused request. Its sender may have no rights at all.
+// Limits on reading a rejected request's body to find the object names in it. They are tight
+// because the sender may have no permissions at all.
 const (
 	maxRejectedBody     = 64 << 10
 	rejectedBodyTimeout = time.Second
 )
 
-// auditRequests returns middleware that writes the audit lines of a route. It must be outside the middleware that writes
-// error responses.
+// auditRequests returns middleware that writes a route's audit lines. It must wrap the middleware
+// that writes error responses.
 func (n *Node) auditRequests(op *runtime.Operation, path string) echo.MiddlewareFunc {
 	changes := changesCatalog(op)
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
@@ -31,14 +32,16 @@ func (n *Node) auditRequests(op *runtime.Operation, path string) echo.Middleware
 			r, response := c.Request(), c.Response()
 			ctx, entry := audit.Start(r.Context())
 			c.SetRequest(r.WithContext(ctx))
-			if isPurge(op, r) { // the handler does not see a refusal or a replay
+			// Record this here, because rejected and replayed requests never reach the handler.
+			if isPurge(op, r) {
 				audit.Options(ctx, "purge")
 			}
 			recorder := &forbiddenRecorder{ResponseWriter: response.Writer, response: response}
 			response.Writer = recorder
-			defer func() { // also after the panic with which the guard closes a connection
+			// Deferred so that it also runs when the guard panics to close the connection.
+			defer func() {
 				unread := r.WithContext(r.Context())
-				unread.Body = c.Request().Body // Guard.Refuse replaces a body that it has read
+				unread.Body = c.Request().Body // Guard.Refuse replaces the body after reading it
 				ended := audit.Request{
 					Operation: op.ID, Changes: changes, Key: logging.Key(r), Remote: r.RemoteAddr, Reason: recorder.message(),
 					Replayed:    response.Header().Get("Idempotency-Replayed") == "true",
@@ -54,8 +57,8 @@ func (n *Node) auditRequests(op *runtime.Operation, path string) echo.Middleware
 	}
 }
 
-// forbiddenRecorder keeps the body of a 403. A handler can refuse a request after the check of its rights, such as for a file of
-// another table.
+// forbiddenRecorder captures the body of a 403 response. Handlers can return one after
+// authorization has passed, for example for a file that belongs to another table.
 type forbiddenRecorder struct {
 	http.ResponseWriter
 	response *echo.Response
@@ -70,16 +73,16 @@ func (w *forbiddenRecorder) Write(p []byte) (int, error) {
 	return w.ResponseWriter.Write(p)
 }
 
-// Unwrap returns the writer for http.ResponseController.
+// Unwrap returns the underlying writer for http.ResponseController.
 func (w *forbiddenRecorder) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// message returns the message of a 403, or an empty text.
+// message returns the error message of the captured 403, or "".
 func (w *forbiddenRecorder) message() string {
 	if len(w.body) == 0 {
 		return ""
 	}
 	var body struct{ Error struct{ Message string } }
-	_ = json.Unmarshal(w.body, &body) // another body has no message
+	_ = json.Unmarshal(w.body, &body) // on error, the message stays empty
 	return body.Error.Message
 }
 
@@ -92,13 +95,15 @@ func isPurge(op *runtime.Operation, r *http.Request) bool {
 	if op.ID != "dropTable" {
 		return false
 	}
-	purge, _ := strconv.ParseBool(r.URL.Query().Get("purgeRequested")) // the handler refuses an invalid value
+	// The handler rejects invalid values.
+	purge, _ := strconv.ParseBool(r.URL.Query().Get("purgeRequested"))
 	return purge
 }
 
-// findObjects returns the names in a request that may not have reached the catalog.
+// findObjects returns the object names in a request that may never have reached the catalog.
 func (n *Node) findObjects(w http.ResponseWriter, r *http.Request, op *runtime.Operation, path string) (names []string) {
-	var pathDecoder *runtime.Guard // a nil guard only decodes the path, by the same rules as for the handler
+	// A nil guard only decodes the path, by the same rules as for the real handler.
+	var pathDecoder *runtime.Guard
 	pathDecoder.Handler(op, path, func(_ http.ResponseWriter, decoded *http.Request) error {
 		names = n.backend.ObjectNames(decoded, op, func() []byte { return readRejectedBody(w, r) })
 		return nil
@@ -106,7 +111,7 @@ func (n *Node) findObjects(w http.ResponseWriter, r *http.Request, op *runtime.O
 	return names
 }
 
-// readRejectedBody returns the body of a request if it is small and arrives soon.
+// readRejectedBody returns the request body if it is small and arrives promptly, or else nil.
 func readRejectedBody(w http.ResponseWriter, r *http.Request) []byte {
 	connection := http.NewResponseController(w)
 	if r.ContentLength == 0 || r.ContentLength > maxRejectedBody || r.Header.Get("Expect") != "" ||
@@ -117,7 +122,8 @@ func readRejectedBody(w http.ResponseWriter, r *http.Request) []byte {
 	if err != nil || len(body) > maxRejectedBody {
 		return nil
 	}
-	// After the body, net/http waits for a disconnect. If that read times out, it cancels all later requests of the connection.
+	// Once the body is consumed, net/http keeps reading to detect a disconnect. If that read times
+	// out, it cancels all later requests on the connection, so clear the deadline.
 	_ = connection.SetReadDeadline(time.Time{}) // fails only if the connection is closed
 	return body
 }

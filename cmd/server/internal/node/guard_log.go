@@ -7,8 +7,9 @@ import (
 	"github.com/onceberg/onceberg/internal/iceberg"
 )
 
-// separatorWarningFilter drops the guard's advice for authors of Config.Authorize. An operator cannot act on it, and
-// the catalog's rules already split a namespace with the same code as its handlers.
+// separatorWarningFilter drops a guard warning that is meant for authors of Config.Authorize.
+// Operators cannot act on it, and the catalog's rules already split namespaces with the same code
+// as its handlers.
 type separatorWarningFilter struct{ slog.Handler }
 
 // Handle implements slog.Handler.

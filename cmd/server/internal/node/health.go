@@ -14,16 +14,16 @@ import (
 type health struct {
 	log      *slog.Logger
 	checks   []readinessCheck
-	timeout  time.Duration // for all checks of a request
+	timeout  time.Duration // for all of a probe's checks together
 	stopping atomic.Bool
-	// probed is true after the first request for /readyz.
+	// probed is set by the first /readyz request.
 	probed atomic.Bool
-	// running counts the running requests that have started before the stop.
+	// running counts in-flight requests that started before shutdown began.
 	running atomic.Int64
 }
 
-// readinessCheck tests a dependency of the server. If run fails, clients get the reason, and only
-// the log has the error.
+// readinessCheck tests one of the server's dependencies. If run fails, clients see only reason, and
+// the error goes to the log.
 type readinessCheck struct {
 	reason string
 	run    func(context.Context) error
@@ -56,8 +56,8 @@ func (h *health) serveReadiness(c echo.Context) error {
 	return c.JSON(http.StatusOK, healthStatus{Status: "ready"})
 }
 
-// trackRequests is middleware that counts running requests. During the stop it closes each connection after its response, so
-// that the client's next request reaches another node.
+// trackRequests is middleware that counts in-flight requests. During shutdown it closes each
+// connection after the response, so that the client's next request goes to another node.
 func (h *health) trackRequests(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		if h.stopping.Load() {

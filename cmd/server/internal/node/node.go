@@ -1,4 +1,5 @@
-// Package node connects the parts of the catalog server, and serves them over HTTP.
+// Package node wires the catalog server's components together and serves them over HTTP. [New]
+// builds a node, and [Node.Run] serves until shutdown.
 package node
 
 import (
@@ -22,14 +23,14 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Limits for slow and idle clients. readTimeout includes the request body.
+// Timeouts for slow and idle clients. readTimeout includes the request body.
 const (
 	readHeaderTimeout = 10 * time.Second
 	readTimeout       = 5 * time.Minute
 	idleTimeout       = 2 * time.Minute
 )
 
-// Node has the HTTP server and everything that it uses.
+// Node is one server instance: the HTTP server and everything it depends on.
 type Node struct {
 	version         string
 	timing          Timing
@@ -47,8 +48,8 @@ type Node struct {
 	shutdownDelay   *time.Duration
 }
 
-// New opens the databases and files that the settings name, and returns a server that can
-// serve. If it fails, it closes them again.
+// New opens the databases and files named in the settings and returns a node that is ready to run.
+// On error, it closes whatever it had opened.
 func New(ctx context.Context, s *settings.Settings, version string, timing Timing, log *slog.Logger) (n *Node, err error) {
 	n = &Node{version: version, timing: timing, log: log, shutdownTimeout: s.ShutdownTimeout, shutdownDelay: s.ShutdownDelay}
 	for _, warning := range s.Warnings() {
@@ -105,7 +106,7 @@ func New(ctx context.Context, s *settings.Settings, version string, timing Timin
 	return n, nil
 }
 
-// newGuard returns the guard, which applies each mutation with an idempotency key once.
+// newGuard configures the idempotency guard from the settings.
 func newGuard(s *settings.Settings, n *Node) (*runtime.Guard, error) {
 	observer, err := n.telemetry.NewObserver()
 	if err != nil {
@@ -148,7 +149,7 @@ func newGuard(s *settings.Settings, n *Node) (*runtime.Guard, error) {
 	return guard, observer.Watch(guard)
 }
 
-// newHandler returns the handler of all routes: the catalog's operations, the probes and the metrics.
+// newHandler returns the handler for all routes: catalog operations, probes and metrics.
 func newHandler(s *settings.Settings, n *Node) (http.Handler, error) {
 	metrics, err := telemetry.NewRequestMetrics(n.telemetry)
 	if err != nil {

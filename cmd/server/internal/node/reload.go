@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/reload"
 )
 
-// startReloading applies changes of files, and handles SIGHUP, until stop is called.
+// startReloading reloads files when they change or on SIGHUP, until stop is called.
 func (n *Node) startReloading(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
@@ -35,7 +35,7 @@ func (n *Node) startReloading(ctx context.Context) (stop func()) {
 	}
 }
 
-// reload reads the files with tokens, clients, rules and the certificate again.
+// reload rereads the auth files and the TLS certificate.
 func (n *Node) reload() {
 	if err := errors.Join(n.auth.Reload(), n.certificate.reload()); err != nil {
 		n.log.Error("some files could not be reloaded; their previous content stays in effect", slog.Any("error", err))

@@ -12,11 +12,11 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
-// ErrTerminated is the cause with which the context of Run ends after SIGTERM. A service manager sends this signal, so a load
-// balancer may still send requests.
+// ErrTerminated is the cause with which Run's context is canceled on SIGTERM. That signal comes
+// from a service manager, so a load balancer may still be routing requests to the node.
 var ErrTerminated = errors.New("terminated")
 
-// Run serves requests until ctx is done, and then stops the server.
+// Run serves requests until ctx is done, then shuts the node down.
 func (n *Node) Run(ctx context.Context, listener net.Listener) error {
 	stopReloading := n.startReloading(context.WithoutCancel(ctx))
 	defer stopReloading()
@@ -38,16 +38,18 @@ func (n *Node) Run(ctx context.Context, listener net.Listener) error {
 	return err
 }
 
-// mayHaveLoadBalancer reports whether a stop after SIGTERM must wait for the whole shutdown-delay. A developer should
-// not wait for it on their own machine. So the server assumes that it has no load balancer if it listens on a loopback
-// address, nobody has requested /readyz, and shutdown-delay is not set.
+// mayHaveLoadBalancer reports whether a shutdown on SIGTERM must wait out the full shutdown-delay.
+// Developers shouldn't have to wait on their own machines, so the server assumes there is no load
+// balancer if it listens on a loopback address, /readyz was never requested, and shutdown-delay is
+// unset.
 func (n *Node) mayHaveLoadBalancer(listener net.Listener) bool {
 	address, isTCP := listener.Addr().(*net.TCPAddr)
 	return n.shutdownDelay != nil || n.health.probed.Load() || !isTCP || !address.IP.IsLoopback()
 }
 
-// awaitShutdownDelay waits for shutdown-delay, while /readyz reports the stop and other requests are served as usual. Unless
-// wholeDelay is true, it returns when the requests from before the stop have ended.
+// awaitShutdownDelay waits for shutdown-delay, during which /readyz fails but other requests are
+// served as usual. Unless fullDelay is set, it returns as soon as the requests that predate the
+// shutdown have finished.
 func (n *Node) awaitShutdownDelay(fullDelay bool) {
 	delay := min(settings.DefaultShutdownDelay, n.shutdownTimeout/4)
 	if n.shutdownDelay != nil {
@@ -63,7 +65,7 @@ func (n *Node) awaitShutdownDelay(fullDelay bool) {
 	}
 }
 
-// serve handles requests until Stop is called. Then it returns nil.
+// serve handles requests until Stop is called, and then returns nil.
 func (n *Node) serve(listener net.Listener) error {
 	serve := n.http.Serve
 	if n.certificate != nil {
@@ -76,9 +78,8 @@ func (n *Node) serve(listener net.Listener) error {
 	return fmt.Errorf("serving: %w", err)
 }
 
-// Stop waits for the running requests, and then closes everything that the server uses. When ctx is
-// done, it closes the connections of requests that still run. New also calls Stop after an
-// error, when some fields are nil.
+// Stop waits for in-flight requests and then closes the node's resources. If ctx is done first, it
+// closes the remaining connections. New also calls Stop on error, so some fields may be nil.
 func (n *Node) Stop(ctx context.Context) error {
 	var problems []error
 	if n.http != nil {

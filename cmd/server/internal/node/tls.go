@@ -10,13 +10,13 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
-// certificate is the TLS certificate of the server. A nil certificate means plain HTTP.
+// certificate is the server's reloadable TLS certificate. A nil *certificate means plain HTTP.
 type certificate struct {
 	source  *reload.Source
 	current atomic.Pointer[tls.Certificate]
 }
 
-// openCertificate reads the certificate in the settings. It returns nil if there is none.
+// openCertificate loads the configured certificate, or returns nil if there is none.
 func openCertificate(s *settings.Settings) (c *certificate, err error) {
 	if s.TLS.Cert == "" {
 		return nil, nil
@@ -26,14 +26,14 @@ func openCertificate(s *settings.Settings) (c *certificate, err error) {
 	return c, err
 }
 
-// load uses a certificate for new connections, if the key belongs to it.
+// load switches new connections to the given certificate, provided that the key matches it.
 func (c *certificate) load(contents [][]byte, mayBeTruncated bool) error {
 	chain, key := contents[0], contents[1]
 	pair, err := tls.X509KeyPair(chain, key)
 	if err != nil {
 		return err
 	}
-	// Package tls ignores an incomplete certificate at the end, but clients need the whole chain.
+	// Package tls ignores a truncated final certificate, but clients need the whole chain.
 	if mayBeTruncated && bytes.Count(chain, []byte("-----BEGIN CERTIFICATE-")) > len(pair.Certificate) {
 		return errors.New("a certificate of the chain is incomplete")
 	}
@@ -41,7 +41,6 @@ func (c *certificate) load(contents [][]byte, mayBeTruncated bool) error {
 	return nil
 }
 
-// reload reads the files again.
 func (c *certificate) reload() error {
 	if c == nil {
 		return nil
@@ -49,7 +48,7 @@ func (c *certificate) reload() error {
 	return c.source.Reload()
 }
 
-// config returns the TLS configuration of the server, or nil for plain HTTP.
+// config returns the server's TLS configuration, or nil for plain HTTP.
 func (c *certificate) config() *tls.Config {
 	if c == nil {
 		return nil

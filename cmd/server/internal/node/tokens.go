@@ -16,7 +16,7 @@ import (
 // tokenOperation is the operation ID of the token endpoint, which requires no bearer token.
 const tokenOperation = "getToken"
 
-// authenticate returns the middleware that authenticates requests of an operation.
+// authenticate returns the authentication middleware for op.
 func (n *Node) authenticate(op *runtime.Operation) echo.MiddlewareFunc {
 	if op.ID == tokenOperation {
 		return n.auth.TokenEndpointMiddleware
@@ -28,14 +28,16 @@ func (n *Node) authenticate(op *runtime.Operation) echo.MiddlewareFunc {
 				if refusal, ok := errors.AsType[*runtime.Error](err); ok {
 					audit.Refusal(c.Request().Context(), refusal.Message)
 				}
-				return n.guard.Refuse(c.Request(), op, err) // the token may have expired since the first attempt
+				// Let the guard choose the response, because this may be a retry whose token
+				// expired after the first attempt.
+				return n.guard.Refuse(c.Request(), op, err)
 			}
 			return nil
 		}
 	}
 }
 
-// authorize returns the function with which the guard checks the rights of a principal.
+// authorize returns the guard's authorization hook.
 func (n *Node) authorize() func(context.Context, *runtime.Request) error {
 	authorize := n.backend.Authorize(n.auth.Authorizer())
 	return func(ctx context.Context, req *runtime.Request) error {
@@ -51,8 +53,7 @@ func (n *Node) authorize() func(context.Context, *runtime.Request) error {
 	}
 }
 
-// api returns the handlers of the catalog's operations. They include the token endpoint if the
-// settings have clients for it.
+// api returns the catalog's handlers, plus the token endpoint if a client file is configured.
 func (n *Node) api(s *settings.Settings) generated.API {
 	api := n.backend.API()
 	if n.auth.HasTokenEndpoint() {
@@ -65,7 +66,7 @@ func (n *Node) api(s *settings.Settings) generated.API {
 			return nil, err
 		}
 		if n.auth.HasTokenEndpoint() {
-			// Without this, Java's client sends its secret only after several refusals.
+			// Otherwise the Java client sends its secret only after several rejected exchanges.
 			config.Defaults["token-exchange-enabled"] = "false"
 		}
 		if lifetime := runtime.FormatDuration(n.guard.Lifetime()); lifetime != "" && s.Idempotency.LifetimeInDefaults {

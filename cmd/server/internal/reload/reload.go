@@ -1,7 +1,9 @@
-// Package reload loads files again when their content changes.
+// Package reload reloads files when their content changes. [Open] loads them, and [Watch] keeps
+// them current.
 //
-// It compares the content, once a second. Notifications and time stamps would miss changes: Kubernetes replaces a link to a
-// folder above the file, network disks send no notifications, and some tools keep the time and the size.
+// It polls the content once a second, because file notifications and timestamps would miss changes:
+// Kubernetes swaps a symlink to a parent directory, network file systems send no notifications, and
+// some tools preserve the modification time and size.
 package reload
 
 import (
@@ -15,19 +17,21 @@ import (
 
 const interval = time.Second
 
-// These limit the number of intervals for which a changed file waits.
+// Limits on how many polling intervals a changed file waits before it is loaded.
 const (
-	// maxWaitForOthers applies while other files change.
+	// maxWaitForOthers applies while other files are still changing.
 	maxWaitForOthers = 3
-	// maxWaitForWriter applies while the file is open for writing. It may stay open, and a revocation must take effect.
+	// maxWaitForWriter applies while the file is open for writing. It may never be closed, and
+	// revocations must take effect eventually.
 	maxWaitForWriter = 30
 )
 
-// Load applies the contents of a source's files, or returns an error and keeps the previous contents in effect. If mayBeCut
-// is true, a file may have been written in place, so a writer that has failed may have left only its beginning.
+// Load applies the contents of a source's files, or returns an error and leaves the previous
+// contents in effect. mayBeTruncated means that a file may have been written in place, so a failed
+// writer could have left only part of it.
 type Load func(contents [][]byte, mayBeTruncated bool) error
 
-// Source is one or more files that are only valid together. It is safe for concurrent use.
+// Source is one or more files that must be loaded together. It is safe for concurrent use.
 type Source struct {
 	key   string
 	paths []string
@@ -35,19 +39,20 @@ type Source struct {
 
 	mu   sync.Mutex
 	seen snapshot
-	// pending is true if seen was not loaded yet. It has then been the same for age intervals.
+	// pending means that seen has not been loaded yet. age counts the intervals for which it has
+	// been unchanged.
 	pending bool
 	age     int
 	inPlace bool
 }
 
-// Open loads the files for the first time. key is the name of their setting, for errors and the log.
+// Open loads the files for the first time. key names their setting in errors and logs.
 func Open(key string, load Load, paths ...string) (*Source, error) {
 	s := &Source{key: key, paths: paths, load: load}
 	return s, s.Reload()
 }
 
-// Reload loads the files at once. The caller knows that they are complete.
+// Reload loads the files immediately, trusting the caller that they are complete.
 func (s *Source) Reload() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -67,8 +72,8 @@ func (s *Source) loadSeen(mayBeTruncated bool) error {
 	return nil
 }
 
-// Watch loads each source that has changed and then stayed the same for a second, until ctx is done. Sources that change
-// together are loaded together. It logs each result once.
+// Watch reloads each source once it has changed and then been stable for a second, until ctx is
+// done. Sources that change together are loaded together. Each result is logged once.
 func Watch(ctx context.Context, log *slog.Logger, sources ...*Source) {
 	ticker := time.NewTicker(interval)
 	defer ticker.Stop()
@@ -88,7 +93,7 @@ func Watch(ctx context.Context, log *slog.Logger, sources ...*Source) {
 	}
 }
 
-// poll reads the files and reports whether they have changed.
+// poll reads the files and reports whether they changed.
 func (s *Source) poll() bool {
 	if slices.ContainsFunc(s.paths, isStream) {
 		return false
@@ -105,7 +110,7 @@ func (s *Source) poll() bool {
 		}
 		return false
 	}
-	// After a failed read, it is unknown whether the file was renamed.
+	// After a failed read, there is no way to tell whether the file was renamed into place.
 	s.pending, s.age, s.inPlace = true, 0, previous.err != nil || s.seen.sharesFileWith(previous)
 	return true
 }
@@ -120,7 +125,8 @@ func (s *Source) loadIfStable(ctx context.Context, log *slog.Logger, othersChang
 	if isOpen && s.age < maxWaitForWriter {
 		return
 	}
-	if !readFiles(s.paths).hasSameContents(s.seen) { // a writer has finished since poll
+	// A writer may have finished since the last poll.
+	if !readFiles(s.paths).hasSameContents(s.seen) {
 		return
 	}
 	if err := s.loadSeen(s.inPlace || isOpen); err != nil {

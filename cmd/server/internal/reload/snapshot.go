@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// snapshot is the result of reading some files.
+// snapshot is the result of reading a source's files once.
 type snapshot struct {
 	contents [][]byte
 	files    []fs.FileInfo
@@ -44,7 +44,7 @@ func (s snapshot) hasSameContents(other snapshot) bool {
 	return slices.EqualFunc(s.contents, other.contents, bytes.Equal)
 }
 
-// sharesFileWith reports whether at least one path leads to the same file in both snapshots.
+// sharesFileWith reports whether any path refers to the same file in both snapshots.
 func (s snapshot) sharesFileWith(other snapshot) bool {
 	for i := range min(len(s.files), len(other.files)) {
 		if os.SameFile(s.files[i], other.files[i]) {
@@ -54,7 +54,8 @@ func (s snapshot) sharesFileWith(other snapshot) bool {
 	return false
 }
 
-// isStream reports whether a path is a pipe or a device, such as /dev/stdin. A second read would block or return nothing.
+// isStream reports whether path is a pipe or device, such as /dev/stdin, where a second read would
+// block or return nothing.
 func isStream(path string) bool {
 	info, err := os.Stat(path)
 	return err == nil && !info.Mode().IsRegular() && !info.IsDir()

@@ -2,5 +2,5 @@
 
 package reload
 
-// isOpenForWriting returns false, because only Linux has a call that finds writers.
+// isOpenForWriting returns false, because only Linux has a system call that detects writers.
 func isOpenForWriting(string) bool { return false }

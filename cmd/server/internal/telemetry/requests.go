@@ -14,17 +14,17 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// OperationKey is the key under which echo.Context has the operation ID.
+// OperationKey is the echo.Context key for the operation ID.
 const OperationKey = "operation"
 
-// RequestMetrics records the requests of the catalog.
+// RequestMetrics records metrics and spans for catalog requests.
 type RequestMetrics struct {
 	inFlight metric.Int64UpDownCounter
 	duration metric.Float64Histogram
 	tracer   trace.Tracer
 }
 
-// NewRequestMetrics registers the metrics of requests.
+// NewRequestMetrics registers the request metrics.
 func NewRequestMetrics(t *Telemetry) (*RequestMetrics, error) {
 	meter := t.Meter()
 	inFlight, err1 := meter.Int64UpDownCounter("onceberg.http.requests.in_flight",
@@ -38,7 +38,7 @@ func NewRequestMetrics(t *Telemetry) (*RequestMetrics, error) {
 	return &RequestMetrics{inFlight, duration, t.traces.Tracer(scope)}, nil
 }
 
-// Measure returns middleware that records metrics and a span for each request of an operation.
+// Measure returns middleware that records metrics and a span for each request to an operation.
 func (m *RequestMetrics) Measure(operation string) echo.MiddlewareFunc {
 	label := attribute.String("operation", operation)
 	return func(next echo.HandlerFunc) echo.HandlerFunc {
@@ -71,8 +71,8 @@ func (m *RequestMetrics) Measure(operation string) echo.MiddlewareFunc {
 	}
 }
 
-// outcomeLabel returns the value of the metrics label "outcome" for a response status. The status is
-// 0 if the handler has closed the connection without a response.
+// outcomeLabel returns the "outcome" metric label for a response status. Status 0 means that the
+// handler closed the connection without responding.
 func outcomeLabel(status int) string {
 	switch {
 	case status == 0:

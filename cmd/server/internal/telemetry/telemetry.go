@@ -1,4 +1,4 @@
-// Package telemetry exports the metrics and spans of the catalog server.
+// Package telemetry exports the catalog server's metrics to Prometheus and its traces over OTLP.
 package telemetry
 
 import (
@@ -32,7 +32,7 @@ import (
 // scope is the OpenTelemetry scope of the server's metrics and spans.
 const scope = "github.com/onceberg/onceberg/cmd/server"
 
-// tracesPath is the end of the URL to which OTLP over HTTP sends spans.
+// tracesPath is the URL path for spans in OTLP/HTTP.
 const tracesPath = "/v1/traces"
 
 // Telemetry exports metrics and spans.
@@ -40,11 +40,12 @@ type Telemetry struct {
 	registry *prometheus.Registry
 	metrics  *sdkmetric.MeterProvider
 	traces   trace.TracerProvider
-	// stopTraces sends the remaining spans and stops tracing.
+	// stopTraces flushes the remaining spans and stops tracing.
 	stopTraces func(context.Context) error
 }
 
-// New starts to collect metrics, and spans if the settings have an endpoint. version is the server's version.
+// New starts collecting metrics, and traces if an endpoint is configured. version is the server
+// version reported in traces.
 func New(ctx context.Context, s *settings.Settings, version string, log *slog.Logger) (*Telemetry, error) {
 	t := &Telemetry{
 		registry:   prometheus.NewRegistry(),
@@ -65,13 +66,14 @@ func New(ctx context.Context, s *settings.Settings, version string, log *slog.Lo
 	return t, nil
 }
 
-// startTracing starts to send spans to the endpoint, which may still be unavailable.
+// startTracing starts exporting spans to the endpoint, which need not be up yet.
 func (t *Telemetry) startTracing(ctx context.Context, endpoint, version string, log *slog.Logger) error {
 	target, err := url.Parse(endpoint)
 	if err != nil {
-		return errors.New("tracing.otlp-endpoint is not a URL") // the parser's error may contain a password
+		// Don't wrap err, which may contain a password.
+		return errors.New("tracing.otlp-endpoint is not a URL")
 	}
-	// Some people give the address of the collector, and others the whole URL for traces.
+	// Accept both the collector's base URL and the full traces URL.
 	target.Path = strings.TrimSuffix(strings.TrimSuffix(target.Path, "/"), tracesPath) + tracesPath
 	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(target.String()))
 	if err != nil {
@@ -86,13 +88,14 @@ func (t *Telemetry) startTracing(ctx context.Context, endpoint, version string, 
 		resource.NewSchemaless(attribute.String("service.name", "onceberg"), attribute.String("service.version", version))))
 	t.traces = provider
 	t.stopTraces = func(ctx context.Context) error {
-		// If ctx ends, the provider leaves the batcher and its export running, so stop both directly.
+		// If ctx is done, the provider leaves the batcher and exporter running, so stop both
+		// directly.
 		return cmp.Or(provider.Shutdown(ctx), batcher.Shutdown(ctx), exporter.Shutdown(ctx))
 	}
 	return nil
 }
 
-// MetricsHandler returns the handler of /metrics, which responds in the format of Prometheus.
+// MetricsHandler returns the handler for /metrics, which uses the Prometheus format.
 func (t *Telemetry) MetricsHandler() http.Handler {
 	return promhttp.HandlerFor(t.registry, promhttp.HandlerOpts{Registry: t.registry})
 }
@@ -100,12 +103,12 @@ func (t *Telemetry) MetricsHandler() http.Handler {
 // Meter returns the meter for the server's own metrics.
 func (t *Telemetry) Meter() metric.Meter { return t.metrics.Meter(scope) }
 
-// NewObserver returns an observer that records the metrics and spans of a guard.
+// NewObserver returns an observer that records a guard's metrics and spans.
 func (t *Telemetry) NewObserver() (*otelmetrics.Observer, error) {
 	return otelmetrics.New(t.metrics, t.traces)
 }
 
-// Close sends the remaining spans and stops the export.
+// Close flushes the remaining spans and stops exporting.
 func (t *Telemetry) Close(ctx context.Context) error {
 	return errors.Join(t.stopTraces(ctx), t.metrics.Shutdown(ctx))
 }

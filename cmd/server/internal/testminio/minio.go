@@ -1,7 +1,7 @@
 //go:build unix
 
-// Package testminio starts MinIO on a loopback address, as a real S3 and STS service for tests and benchmarks.
-// scripts/deps minio installs the program.
+// Package testminio starts MinIO on a loopback address, as a real S3 and STS service for tests and
+// benchmarks. Install the binary with "scripts/deps minio".
 package testminio
 
 import (
@@ -21,14 +21,15 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/minioproc"
 )
 
-// The region and the keys of the administrator.
+// The region and the administrator's keys.
 const (
 	Region    = minioproc.Region
 	AccessKey = minioproc.AccessKey
 	SecretKey = minioproc.SecretKey
 )
 
-// Role is a role for STS. MinIO accepts every role, and gives a session at most the rights of the caller.
+// Role is a role ARN for STS. MinIO accepts any role, and a session gets at most the caller's
+// permissions.
 const Role = "arn:aws:iam::123456789012:role/tables"
 
 // Endpoint is the URL of MinIO, or of a proxy in front of it.
@@ -41,7 +42,7 @@ func (e Endpoint) Properties() map[string]string {
 	}
 }
 
-// Flag returns the argument --catalog.io of the catalog server.
+// Flag returns the catalog server's --catalog.io flag for this endpoint.
 func (e Endpoint) Flag() string {
 	properties := e.Properties()
 	var pairs []string
@@ -54,14 +55,14 @@ func (e Endpoint) Flag() string {
 // Server is a running MinIO.
 type Server struct {
 	Endpoint
-	// Client has the keys of the administrator.
+	// Client uses the administrator's keys.
 	Client *s3.Client
 
 	http    *http.Client
 	buckets atomic.Int64
 }
 
-// Start starts a server that ends with the test.
+// Start starts a server that runs until the test ends.
 func Start(tb testing.TB) *Server {
 	tb.Helper()
 	s := &Server{Endpoint: Endpoint(minioproc.Start(tb)), http: &http.Client{Transport: &http.Transport{}}}
@@ -76,13 +77,14 @@ type Proxy struct {
 	Endpoint
 }
 
-// Proxy starts a proxy that ends with the test.
+// Proxy starts a proxy that runs until the test ends.
 func (s *Server) Proxy(tb testing.TB) *Proxy {
 	proxy := testkit.StartHTTPProxy(tb, string(s.Endpoint))
 	return &Proxy{proxy, Endpoint(proxy.URL)}
 }
 
-// ClientWith returns a client with other credentials. It reads no settings of the machine.
+// ClientWith returns a client with the given credentials. It ignores the machine's AWS
+// configuration.
 func (s *Server) ClientWith(accessKey, secretKey, sessionToken string) *s3.Client {
 	return s3.New(s3.Options{
 		BaseEndpoint: aws.String(string(s.Endpoint)), Region: Region, UsePathStyle: true, HTTPClient: s.http,
@@ -100,7 +102,7 @@ func (s *Server) Bucket(tb testing.TB) string {
 	return "s3://" + name
 }
 
-// Objects returns the locations of the objects that begin with a prefix, such as "s3://bucket-1/table/".
+// Objects returns the locations of the objects under a prefix, such as "s3://bucket-1/table/".
 func (s *Server) Objects(tb testing.TB, prefix string) (locations []string) {
 	tb.Helper()
 	bucket, key := Split(prefix)

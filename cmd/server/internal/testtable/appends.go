@@ -10,15 +10,17 @@ import (
 	"github.com/apache/iceberg-go"
 )
 
-// Appends describes the history of an unpartitioned table. Each append has a data file, a manifest and a manifest list.
+// Appends describes the history of an unpartitioned table in which each append adds a data file, a
+// manifest and a manifest list.
 type Appends struct {
 	Count int
-	// FirstFile replaces the location of the first data file. Optional.
+	// FirstFile, if set, overrides the location of the first data file.
 	FirstFile string
 }
 
-// Build returns the files for a table in a folder by their locations, and the commit that adds the snapshots 1 to Count.
-// Only the last snapshot lists the manifests of the others, so that the size grows in proportion to Count.
+// Build returns the files of a table in dir, keyed by location, and a commit that adds snapshots 1
+// to Count. Only the last snapshot lists the earlier manifests, which keeps the total size linear
+// in Count.
 func (a Appends) Build(tb testing.TB, dir string) (files map[string][]byte, commit string) {
 	tb.Helper()
 	files = map[string][]byte{}

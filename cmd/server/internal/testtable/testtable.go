@@ -1,4 +1,5 @@
-// Package testtable writes the manifests of large tables for tests and benchmarks. The data files do not exist.
+// Package testtable writes manifests for large tables in tests and benchmarks. It doesn't write
+// real data files.
 package testtable
 
 import (
@@ -13,10 +14,11 @@ import (
 	"github.com/apache/iceberg-go/table"
 )
 
-// Shape describes a table with the long columns c1, c2 and so on. All files have statistics and the partition c1 = 7.
+// Shape describes a table with columns c1, c2 and so on, all of type long. Every file has
+// statistics and is in the partition c1 = 7.
 type Shape struct {
 	Files, PerManifest, Columns int
-	// Deletes adds a position delete file for each data file. Its path is that of the data file with ".deletes".
+	// Deletes adds a position delete file for each data file, at the same path plus ".deletes".
 	Deletes bool
 }
 
@@ -27,7 +29,7 @@ func check(tb testing.TB, err error) {
 	}
 }
 
-// Write writes the manifests of snapshot 1 into a folder, and returns the metadata of the table.
+// Write writes the manifests of snapshot 1 into dir and returns the table metadata.
 func (s Shape) Write(tb testing.TB, dir string) string {
 	tb.Helper()
 	fields := make([]string, s.Columns)

@@ -1,7 +1,7 @@
-// Package releases lists the releases whose programs must keep working.
+// Package releases lists the releases with which onceberg must stay compatible.
 package releases
 
-// Commits has the commit of each release since 0.2, the latest one last.
+// Commits lists the commit of each release since 0.2, oldest first.
 var Commits = []string{"a6b550e", "865bd0a", "86d6441", "53398fde", "b254ba2e", "01f9ed2d", "f85a20b0", "f070de08"}
 
 // Latest returns the commit of the latest release.
