@@ -13,8 +13,8 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// expectAudit stops a server with a log in JSON, and compares its audit lines, except for the first skip lines. Their order
-// does not count, because the next request may begin before a line is written.
+// expectAudit stops a server that logs JSON and compares its audit lines, ignoring the first skip.
+// Order doesn't matter, because the next request may start before a line is written.
 func (p *process) expectAudit(skip int, want ...string) {
 	p.t.Helper()
 	p.stop()
@@ -125,7 +125,8 @@ func TestAuditLineInText(t *testing.T) {
 	}
 }
 
-// slowRefusalLog needs longer for the audit line of a refusal than the server waits for a refused body.
+// slowRefusalLog blocks on the audit line of a rejected request for longer than the server waits
+// for that request's body.
 type slowRefusalLog struct{ t *testing.T }
 
 func (l slowRefusalLog) Write(line []byte) (int, error) {

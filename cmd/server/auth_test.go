@@ -8,12 +8,12 @@ import (
 	"testing"
 )
 
-// tokenLine returns the line for a token in the file of auth.tokens-file.
+// tokenLine returns a line for auth.tokens-file.
 func tokenLine(token, principal string) string {
 	return fmt.Sprintf("%x  %s\n", sha256.Sum256([]byte(token)), principal)
 }
 
-// TestBearerTokens sends requests with static tokens, also with an idempotency key.
+// TestBearerTokens sends requests with static tokens, with and without an idempotency key.
 func TestBearerTokens(t *testing.T) {
 	t.Parallel()
 	file := writeFile(t, "tokens", "# tokens\n\n"+tokenLine("token-of-ann", "ann")+tokenLine("renewed-token-of-ann", "ann")+
@@ -85,8 +85,7 @@ func TestInvalidAuthFiles(t *testing.T) {
 	}
 }
 
-// TestWebPages checks requests that a web page of another origin could send through a user's
-// browser.
+// TestWebPages checks requests that a cross-origin page could send through a user's browser.
 func TestWebPages(t *testing.T) {
 	t.Parallel()
 	tokens := writeFile(t, "tokens", tokenLine("a", "ann"))

@@ -38,8 +38,8 @@ func overwrite(t *testing.T, path, content string) {
 	}
 }
 
-// authzServer is a server with two tables and rules. Alice and bob have all rights on both,
-// dave has some on the first, and carol has none.
+// authzServer is a server with access rules and two tables. Alice and bob have full access to both,
+// dave has limited access to the first, and carol has none.
 type authzServer struct {
 	*process
 	rules, database string
@@ -56,7 +56,7 @@ const (
 	memoryStore = "--idempotency.store-type=in-memory"
 )
 
-// startWithRules starts a rightsServer with further arguments.
+// startWithRules starts an authzServer with additional arguments.
 func startWithRules(t *testing.T, args ...string) authzServer {
 	t.Helper()
 	o := authzServer{rules: writeFile(t, "rules.yaml", testRules), database: "sqlite:" + filepath.Join(t.TempDir(), "catalog.db")}
@@ -78,7 +78,7 @@ func startWithRules(t *testing.T, args ...string) authzServer {
 	return o
 }
 
-// doAs sends a request with the token of a principal.
+// doAs sends a request with a principal's token.
 func (o authzServer) doAs(principal, method, path, body string, headers ...string) httpResponse {
 	o.t.Helper()
 	return o.do(method, path, body, append(headers, "Authorization", "Bearer token-of-"+principal)...)
@@ -108,8 +108,8 @@ func (o authzServer) records() string {
 	return text.String()
 }
 
-// TestKeyOfAnotherPrincipal checks that another principal gets neither the response nor a part
-// of it, and that the record contains no secret.
+// TestKeyOfAnotherPrincipal checks that another principal sees no part of the stored response, and
+// that the record contains no secrets.
 func TestKeyOfAnotherPrincipal(t *testing.T) {
 	t.Parallel()
 	o, key := startWithRules(t, sqlStore), newKey(t)
@@ -143,8 +143,8 @@ func TestKeyOfAnotherPrincipal(t *testing.T) {
 	}
 }
 
-// TestLostRight checks that a retry without the right gets 403 instead of the stored response,
-// and that the response is replayed when the right is back.
+// TestLostRight checks that a retry gets 403 instead of the stored response after a permission is
+// revoked, and is replayed again once the permission is restored.
 func TestLostRight(t *testing.T) {
 	for name, args := range map[string][]string{"in-memory": {memoryStore}, "sql": {sqlStore}} {
 		t.Run(name, func(t *testing.T) {
@@ -223,8 +223,8 @@ func TestSeparatorCausesNoWarning(t *testing.T) {
 	}
 }
 
-// TestRights checks rules with the configured namespace separator, and that a refusal does not
-// reveal whether a table exists.
+// TestRights checks rules with a custom namespace separator, and that a denial doesn't reveal
+// whether a table exists.
 func TestRights(t *testing.T) {
 	t.Parallel()
 	o := startWithRules(t, "--catalog.namespace-separator=%2E")

@@ -19,7 +19,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testdb"
 )
 
-// benchmarkClients is the number of clients that send requests at the same time.
+// benchmarkClients is the number of concurrent clients.
 const benchmarkClients = 16
 
 // tableSizes are the sizes of the tables in BenchmarkKeys.
@@ -125,7 +125,7 @@ func newBenchmarkServer(b *testing.B, args ...string) *benchmarkServer {
 	return s
 }
 
-// registerTables replaces the table of each client. The files are deleted at the end of the benchmark.
+// registerTables replaces each client's table. The files are deleted when the benchmark ends.
 func (s *benchmarkServer) registerTables(b *testing.B, columns, snapshots int) {
 	b.Helper()
 	for client := range benchmarkClients {
@@ -147,7 +147,7 @@ func benchmarkSchema(columns int, prefix string) string {
 	return `{"type":"struct","fields":[` + strings.Join(fields, ",") + `]}`
 }
 
-// send sends a request, with a key if it is not empty.
+// send sends a request. An empty key omits the header.
 func (s *benchmarkServer) send(b *testing.B, method, path, body, key string) {
 	request, err := http.NewRequest(method, s.url+path, strings.NewReader(body))
 	if err != nil {
@@ -200,7 +200,8 @@ func (s *benchmarkServer) measureLoads(b *testing.B) {
 	b.ReportMetric(median(rates), "requests/s")
 }
 
-// compareKeys measures an operation with and without a key. The ratio is the median of the ratios of a round.
+// compareKeys measures an operation with and without a key, and reports the median of the per-round
+// ratios.
 func (s *benchmarkServer) compareKeys(b *testing.B, send func(b *testing.B, client int, key string)) {
 	kinds := []func(client int){
 		func(client int) { send(b, client, "") },
@@ -223,8 +224,7 @@ func (s *benchmarkServer) compareKeys(b *testing.B, send func(b *testing.B, clie
 	b.ReportMetric(ratios[len(ratios)*3/4], "key/none-q3")
 }
 
-// measureRate lets all clients call send for half a second. It returns the number of calls per
-// second.
+// measureRate has all clients call send for half a second, and returns the calls per second.
 func measureRate(send func(client int)) float64 {
 	var sent atomic.Int64
 	var all sync.WaitGroup

@@ -29,9 +29,9 @@ func TestCreateIsAppliedOnce(t *testing.T) {
 	}
 }
 
-// TestRecordOutlivesManyKeys checks that a record stays until its lifetime ends, although
-// another principal sends many keys. The in-memory store refuses new keys of
-// a principal that uses half of it.
+// TestRecordOutlivesManyKeys checks that a record survives for its whole lifetime even if another
+// principal sends many keys. The in-memory store rejects new keys from a principal that already
+// uses half of it.
 func TestRecordOutlivesManyKeys(t *testing.T) {
 	t.Parallel()
 	tokens := writeFile(t, "tokens", tokenLine("token-of-ann", "ann")+tokenLine("token-of-bob", "bob"))
@@ -109,7 +109,7 @@ func TestLifetimeIsAdvertised(t *testing.T) {
 	}
 }
 
-// TestReadsIgnoreTheKey checks that reads with a valid or invalid key leave no record.
+// TestReadsIgnoreTheKey checks that reads leave no record, whether their key is valid or not.
 func TestReadsIgnoreTheKey(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--idempotency.enabled", memoryStore)
@@ -174,7 +174,7 @@ func TestNamespaceLevels(t *testing.T) {
 	}
 }
 
-// TestErrorFormat checks that all errors have Iceberg's JSON format.
+// TestErrorFormat checks that all errors use Iceberg's JSON format.
 func TestErrorFormat(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--idempotency.enabled", "--limits.body", "1 KiB")
@@ -215,8 +215,8 @@ func TestErrorFormat(t *testing.T) {
 	}
 }
 
-// TestResponsesWithoutBody checks that HEAD and 204 have no body, also when replayed.
-// It reads the raw response, because net/http would hide a body.
+// TestResponsesWithoutBody checks that HEAD and 204 responses have no body, even when replayed. It
+// reads the raw response, because net/http would hide a body.
 func TestResponsesWithoutBody(t *testing.T) {
 	t.Parallel()
 	p := start(t, "--idempotency.enabled")
@@ -244,7 +244,7 @@ func TestResponsesWithoutBody(t *testing.T) {
 	}
 }
 
-// sendRaw sends the text of an HTTP request and returns the text of the response.
+// sendRaw sends a raw HTTP request and returns the raw response.
 func (p *process) sendRaw(t *testing.T, request string) string {
 	t.Helper()
 	conn, err := net.Dial("tcp", strings.TrimPrefix(p.url, "http://"))

@@ -17,7 +17,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/settings"
 )
 
-// composeFile has the keys that deploy/compose.yaml uses. Other keys are errors.
+// composeFile declares the keys that deploy/compose.yaml uses. Any other key is an error.
 type composeFile struct {
 	Name     string             `yaml:"name"`
 	Server   yaml.Node          `yaml:"x-server"`
@@ -65,7 +65,7 @@ func readComposeFile(t *testing.T) composeFile {
 	return c
 }
 
-// requiredVariable matches a variable without which Compose refuses to start.
+// requiredVariable matches a variable that Compose requires to be set.
 var requiredVariable = regexp.MustCompile(`\$\{[A-Z_]+:\?[^}]+\}`)
 
 // optionalVariable matches a variable with its default.
@@ -170,7 +170,7 @@ var (
 	serverTimeout = regexp.MustCompile(`(?m)^    timeout server (\S+)$`)
 )
 
-// checkProxy checks that haproxy.cfg contains the node and that its timeout is long enough.
+// checkProxy checks that haproxy.cfg lists the node and that its timeouts suit the node's settings.
 func checkProxy(t *testing.T, name string, s service, got *settings.Settings) {
 	t.Helper()
 	text := readRepositoryFile(t, "deploy/haproxy.cfg")

@@ -105,7 +105,7 @@ func TestDocumentedOutcomes(t *testing.T) {
 	}
 }
 
-// TestDocumentedAlerts checks that the documentation has all alerts.
+// TestDocumentedAlerts checks that every alert is documented.
 func TestDocumentedAlerts(t *testing.T) {
 	t.Parallel()
 	var rules struct {

@@ -28,8 +28,8 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(testdb.Main(m)) }
 
 const testTimeout = 2 * time.Minute
 
-// panicLine matches the stack of a panic in a log with text or JSON. The response to a panic equals that for any
-// unexpected error.
+// panicLine matches a panic's stack trace in a text or JSON log. Only the log reveals a panic,
+// because the response is the same as for any unexpected error.
 var panicLine = regexp.MustCompile(` stack=|"stack":`)
 
 // process is a server that runs in the test's process.
@@ -49,7 +49,7 @@ func start(t testing.TB, args ...string) *process {
 	return startWith(t, generousTiming(), io.Discard, args...)
 }
 
-// generousTiming returns time limits that only end a test that hangs.
+// generousTiming returns timeouts that only a hung test would hit.
 func generousTiming() node.Timing {
 	patient := node.DefaultTiming()
 	patient.ReadyTimeout = testTimeout
@@ -57,7 +57,7 @@ func generousTiming() node.Timing {
 	return patient
 }
 
-// startWith is start with another timing, and with a second writer for the log.
+// startWith is like start, but takes a custom timing and a second writer for the log.
 func startWith(t testing.TB, timing node.Timing, log io.Writer, args ...string) *process {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -126,12 +126,12 @@ func (a httpResponse) errorType() string {
 	return text
 }
 
-// isServerError reports whether the response is a 500 with an error type and a part of a message.
+// isServerError reports whether the response is a 500 of the given type that contains message.
 func (a httpResponse) isServerError(errorType, message string) bool {
 	return a.status == http.StatusInternalServerError && a.errorType() == errorType && strings.Contains(a.text, message)
 }
 
-// do sends a request. headers has names and values in turn.
+// do sends a request. headers alternates names and values.
 func (p *process) do(method, path, body string, headers ...string) httpResponse {
 	p.t.Helper()
 	request, err := http.NewRequest(method, p.url, strings.NewReader(body))
@@ -202,7 +202,7 @@ func run(t testing.TB, args ...string) (code int, stdout, stderr string) {
 	return code, out.String(), errs.String()
 }
 
-// waitForLog waits until the log contains a text.
+// waitForLog waits until the log contains text.
 func (p *process) waitForLog(text string) {
 	p.t.Helper()
 	testkit.Wait(p.t, text+" in the log", func() bool { return strings.Contains(p.stderr.String(), text) })

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// An operator finds each attempt of a request by its key, also an attempt that the authentication has refused.
+// An operator can find every attempt of a request by its key, even one that failed authentication.
 func TestRequestAndAuditLinesHaveTheKey(t *testing.T) {
 	t.Parallel()
 	const (

@@ -18,8 +18,8 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// TestPanics checks that panics in middleware and in the catalog become status 500, and that
-// only the log has the value.
+// TestPanics checks that panics in middleware and in the catalog return 500, and that the panic
+// value appears only in the log.
 func TestPanics(t *testing.T) {
 	t.Parallel()
 	log := new(testproc.Log)

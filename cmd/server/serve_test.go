@@ -27,7 +27,7 @@ func (p *process) beginCreate(t *testing.T, name string) (conn net.Conn, finish 
 	fmt.Fprintf(conn, "POST /v1/namespaces HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Type: application/json\r\n"+
 		"Idempotency-Key: %s\r\nContent-Length: %d\r\n\r\n", newKey(t), len(body))
 	reader := bufio.NewReader(conn)
-	// The server sends 100 Continue when the handler begins to read it.
+	// The server sends 100 Continue when the handler starts reading the body.
 	if line, err := reader.ReadString('\n'); err != nil || !strings.Contains(line, "100 Continue") {
 		t.Fatalf("%q, %v", line, err)
 	}

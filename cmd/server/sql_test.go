@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// databases has a function for each type of database. It creates a database and returns its DSN.
+// databases maps each database type to a function that creates a database and returns its DSN.
 var databases = map[string]func(*testing.T) string{
 	"sqlite":   func(t *testing.T) string { return "sqlite:" + filepath.Join(t.TempDir(), "records.db") },
 	"postgres": func(t *testing.T) string { return testdb.Postgres(t).Database(t) },
@@ -51,7 +51,7 @@ func TestSQLStore(t *testing.T) {
 	}
 }
 
-// migrateDatabase checks that a server with these arguments does not start before "server migrate".
+// migrateDatabase checks that the server won't start on an empty database, then migrates it.
 func migrateDatabase(t *testing.T, args []string) {
 	t.Helper()
 	if code, _, stderr := run(t, append(args, "--listen=127.0.0.1:0")...); code != exitFailure || !strings.Contains(stderr, "server migrate") {
@@ -102,7 +102,7 @@ func TestSharedDatabase(t *testing.T) {
 	}
 }
 
-// TestDamagedRecord checks that the retry gets a 500 and that the log has one line about it.
+// TestDamagedRecord checks that retrying against a corrupt record returns 500 and logs one line.
 func TestDamagedRecord(t *testing.T) {
 	t.Parallel()
 	for name, response := range map[string]string{

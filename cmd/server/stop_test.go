@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// expectStopping waits until /readyz reports the stop, and checks that the server still applies requests.
+// expectStopping waits until /readyz reports the shutdown, and checks that requests still succeed.
 func (p *process) expectStopping() {
 	p.t.Helper()
 	testkit.Wait(p.t, "the failure of /readyz", func() bool {

@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/auth/authtest"
 )
 
-// TestExpiredToken checks that a 401 does not use the key.
+// TestExpiredToken checks that a 401 doesn't consume the key.
 func TestExpiredToken(t *testing.T) {
 	t.Parallel()
 	issuer := authtest.NewIssuer(t)

@@ -17,16 +17,18 @@ import (
 
 const bucketPage = "use-a-bucket.md"
 
-// bucketProject is the server of the tutorial after the steps of bucketPage. It accepts the tokens alice-token and bob-token.
+// bucketProject is the tutorial's server after following bucketPage. It accepts the tokens
+// alice-token and bob-token.
 type bucketProject struct {
 	// reader has a running server.
 	reader *reader
 	binary string
-	// minio is the URL of the store, which has the bucket "lake".
+	// minio is the URL of the store that holds the "lake" bucket.
 	minio string
 }
 
-// buildBucketProject starts MinIO, and follows the tutorial and bucketPage until the server runs on the bucket.
+// buildBucketProject starts MinIO, then follows the tutorial and bucketPage until the server runs
+// on the bucket.
 func buildBucketProject(t *testing.T) *bucketProject {
 	t.Helper()
 	isolateFromAWS(t)
@@ -37,7 +39,8 @@ func buildBucketProject(t *testing.T) *bucketProject {
 	return addBucket(t, r)
 }
 
-// addBucket starts MinIO, and follows bucketPage until the reader's server runs on the bucket. Call isolateFromAWS first.
+// addBucket starts MinIO and follows bucketPage until the reader's server runs on the bucket. Call
+// isolateFromAWS first.
 func addBucket(t *testing.T, r *reader) *bucketProject {
 	t.Helper()
 	p := &bucketProject{reader: r, minio: minioproc.Start(t)}
@@ -49,7 +52,8 @@ func addBucket(t *testing.T, r *reader) *bucketProject {
 	return p
 }
 
-// tryBucket follows the section of bucketPage that uses the bucket with PyIceberg and both suites.
+// tryBucket follows the section of bucketPage that exercises the bucket with PyIceberg and both
+// suites.
 func (p *bucketProject) tryBucket(t *testing.T) {
 	t.Helper()
 	// Without the endpoint and the region, PyIceberg would contact AWS.
@@ -60,7 +64,7 @@ func (p *bucketProject) tryBucket(t *testing.T) {
 	p.reader.Follow(bucketSteps(t, "## Try it", "## In your own application"))
 }
 
-// isolateFromAWS keeps the SDKs of all child processes away from the machine's own account.
+// isolateFromAWS keeps the SDKs in child processes away from the machine's own AWS account.
 func isolateFromAWS(t *testing.T) {
 	for _, variable := range os.Environ() {
 		name, _, _ := strings.Cut(variable, "=")
@@ -74,14 +78,15 @@ func isolateFromAWS(t *testing.T) {
 	t.Setenv("AWS_SHARED_CREDENTIALS_FILE", os.DevNull)
 }
 
-// startNode starts another server on the same database and bucket. The variables, in the form NAME=VALUE, replace those of the pages.
+// startNode starts another server on the same database and bucket. The variables, in NAME=VALUE
+// form, override those from the pages.
 func (p *bucketProject) startNode(t *testing.T, variables ...string) string {
 	t.Helper()
 	url, _ := testproc.Serve(t, p.command(t, p.binary, variables...))
 	return url
 }
 
-// command returns the command for a server with the variables of the pages, in an empty folder.
+// command returns a command that runs a server in an empty directory with the pages' variables.
 func (p *bucketProject) command(t *testing.T, binary string, variables ...string) *exec.Cmd {
 	script := p.reader.Exports + `exec env "$@" "$0" -listen 127.0.0.1:0`
 	cmd := exec.Command("bash", append([]string{"-c", script, binary}, variables...)...)
@@ -89,7 +94,8 @@ func (p *bucketProject) command(t *testing.T, binary string, variables ...string
 	return cmd
 }
 
-// callS3 sends a request without a body to MinIO, and returns the response. It uses curl, because this module has no SDK.
+// callS3 sends MinIO a request without a body and returns the response. It uses curl because this
+// module doesn't depend on the SDK.
 func callS3(t *testing.T, method, url string) string {
 	t.Helper()
 	return testproc.Output(t, exec.CommandContext(t.Context(), "curl", "-fsS", "-X", method, url,

@@ -77,7 +77,8 @@ func tableRequest(name, location string) string {
 	return fmt.Sprintf(`{"name": %q, "location": %q, "schema": {"type": "struct", "fields": []}}`, name, location)
 }
 
-// expect sends a request such as "GET URL" as Alice. It ends the test unless the response has a status and contains a text.
+// expect sends a request such as "GET URL" as Alice, and fails the test unless the response has the
+// given status and contains text.
 func expect(t *testing.T, target, key, body string, status int, text string) {
 	t.Helper()
 	method, url, _ := strings.Cut(target, " ")

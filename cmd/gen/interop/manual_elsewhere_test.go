@@ -19,9 +19,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// This file runs the commands in the files that a reader has saved from docs/tasks/build-elsewhere.md.
+// This file runs the commands in the files that a reader saves from docs/tasks/build-elsewhere.md.
 
-// buildElsewhere pushes the project, and runs its workflows and its Dockerfile in other folders.
+// buildElsewhere pushes the project, then runs its workflows and Dockerfile in fresh clones.
 func (r *reader) buildElsewhere() {
 	r.t.Log("the workflows and the Dockerfile")
 	origin := r.push()
@@ -29,7 +29,7 @@ func (r *reader) buildElsewhere() {
 	r.checkDockerfile(origin)
 }
 
-// push commits the project to a new bare repository, and returns its folder.
+// push commits the project to a new bare repository and returns its directory.
 func (r *reader) push() (origin string) {
 	origin = r.t.TempDir()
 	// Python's virtual environment is a symlink here, and earlier starters don't ignore it.
@@ -39,7 +39,8 @@ func (r *reader) push() (origin string) {
 	return origin
 }
 
-// checkOut clones a branch, and checks that its build uses neither the clone of onceberg nor the reader's folder.
+// checkOut clones a branch and checks that its build depends on neither the onceberg clone nor the
+// reader's directory.
 func (r *reader) checkOut(origin, branch string) (dir string) {
 	dir = testproc.StableDir(r.t)
 	runShell(r.t, dir, `git clone -q -b "$2" "$1" .; test ! -e tokens.json
@@ -47,8 +48,8 @@ func (r *reader) checkOut(origin, branch string) (dir string) {
 	return dir
 }
 
-// checkWorkflows runs the workflow for each push. Then it runs the workflow for the spec on three days: before an update
-// of the spec, after it, and while the pull request is open.
+// checkWorkflows runs the push workflow, and then the spec workflow on three simulated days: before
+// a spec update, after it, and while the pull request is open.
 func (r *reader) checkWorkflows(origin string) {
 	t, checkout := r.t, r.checkOut(origin, "main")
 	r.runWorkflow(checkout, "test.yaml", "")
@@ -75,8 +76,8 @@ func (r *reader) checkWorkflows(origin string) {
 // createPullRequest matches the only command of the workflows that needs GitHub.
 var createPullRequest = regexp.MustCompile(`gh pr create .* --body-file (.*)`)
 
-// runWorkflow runs the commands of a GitHub workflow, with specURL in place of Apache's URL. It opens no pull request,
-// and returns the text that the pull request would have.
+// runWorkflow runs a GitHub workflow's commands with specURL in place of Apache's URL. Instead of
+// opening a pull request, it returns the body that one would have.
 func (r *reader) runWorkflow(checkout, name, specURL string) (pullRequest string) {
 	var workflow struct {
 		Jobs map[string]struct{ Steps []struct{ Run string } }
@@ -100,8 +101,9 @@ func (r *reader) runWorkflow(checkout, name, specURL string) (pullRequest string
 	return readFile(r.t, body)
 }
 
-// checkDockerfile performs the instructions of the Dockerfile without Docker, with an empty folder as the root of each
-// stage. Then it starts the entry point in the project's folder, as the page's "docker run" does.
+// checkDockerfile runs the Dockerfile's instructions without Docker, using an empty directory as
+// each stage's root. It then starts the entry point in the project directory, like the page's
+// "docker run".
 func (r *reader) checkDockerfile(origin string) {
 	t, checkout := r.t, r.checkOut(origin, "main")
 	var root, workdir string

@@ -52,7 +52,7 @@ func listTasks(t *testing.T) []string {
 	})
 }
 
-// tutorialFrom returns the steps of the tutorial from a heading on.
+// tutorialFrom returns the tutorial's steps, starting at heading.
 func tutorialFrom(t *testing.T, heading string) string {
 	t.Helper()
 	return manual.Between(t, manual.Read(t, interop.Root, "docs/tutorial.md"), heading, "## Next steps")
@@ -75,11 +75,11 @@ func TestStarterManualKeepsOapiCodegen(t *testing.T) {
 
 const (
 	oapiCodegenPage = "keep-oapi-codegen.md"
-	// pageDatabase is the address of PostgreSQL in the pages. The test uses a free port instead.
+	// pageDatabase is the PostgreSQL address in the pages. The test substitutes a free port.
 	pageDatabase = "127.0.0.1:5432"
 )
 
-// reader adds the steps that need programs other than Go and gen.
+// reader extends manual.Reader with the steps that need tools other than Go and gen.
 type reader struct {
 	*manual.Reader
 	t *testing.T
@@ -93,7 +93,7 @@ func newReader(t *testing.T) *reader {
 	return r
 }
 
-// prepareTutorial starts the database of the tutorial, and installs its Python packages.
+// prepareTutorial starts the tutorial's database and installs its Python packages.
 func (r *reader) prepareTutorial() {
 	t, admin := r.t, testdb.NewPostgres(r.t).Database(r.t)
 	python, err := interop.PreparePython(interop.PyIceberg.Requirements)
@@ -108,7 +108,8 @@ func (r *reader) prepareTutorial() {
 		"mkdir lake && cd lake\n", "",
 		"sudo -u postgres psql", "psql '"+admin+"'",
 		pageDatabase, database.Host,
-		// The few checks of go test would analyze all dependencies again. Those of go vet share the cache with make vet.
+		// The vet checks in go test would reanalyze all dependencies, whereas go vet shares its
+		// cache with make vet.
 		"go test ", "go vet ./...; go test -vet=off ",
 		"python3 -m venv .venv\n.venv/bin/pip install --quiet 'pyiceberg[pyarrow]'\n", "ln -s '"+filepath.Dir(filepath.Dir(python))+"' .venv\n",
 	)

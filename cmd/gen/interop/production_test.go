@@ -33,7 +33,7 @@ func findBinary(t *testing.T, name string) string {
 	return testproc.Program(name)(t)
 }
 
-// withCatalogServer completes a deployment with cmd/server. All its time limits have their defaults.
+// withCatalogServer completes a deployment with cmd/server, using its default timeouts.
 func withCatalogServer(t *testing.T, d production.Deployment) production.Deployment {
 	server := findBinary(t, "server")
 	rules := filepath.Join(t.TempDir(), "rules.yaml")
@@ -56,7 +56,7 @@ func withCatalogServer(t *testing.T, d production.Deployment) production.Deploym
 	return d
 }
 
-// withStarter completes a deployment with the server of bucketPage, after the user has added a check of tokens.
+// withStarter completes a deployment with the server from bucketPage, plus token verification.
 func withStarter(t *testing.T, d production.Deployment) production.Deployment {
 	p := buildBucketProject(t)
 	writeFile(t, filepath.Join(p.reader.Folder, "auth.go"), readFile(t, "testdata/auth.go"))

@@ -1,6 +1,7 @@
 //go:build interop
 
-// Package interop_test runs real engines on the server of "gen init": make interop INTEROP=TestStarter.
+// Package interop_test runs real engines against the starter server. Run it with "make interop
+// INTEROP=TestStarter".
 package interop_test
 
 import (
@@ -14,7 +15,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(interop.Main(m, "starter")) }
 
-// Everyday use of the server of "gen init". It has neither scan planning nor purge.
+// Everyday use of the starter server, which supports neither scan planning nor purging.
 var (
 	everydayPyIceberg = interop.Suite{Name: "pyiceberg", AtLeast: 24, Run: interop.PyIcebergTests(
 		"-k=not (login or planning or plans or purge)")}
@@ -48,7 +49,7 @@ func TestStarter(t *testing.T) {
 	}
 }
 
-// runShell runs commands in a folder, without go.work. The arguments are $1, $2 and so on.
+// runShell runs commands in dir with GOWORK=off, passing args as $1, $2 and so on.
 func runShell(t *testing.T, dir, commands string, args ...string) {
 	t.Helper()
 	cmd := interop.Command(t.Context(), dir, "sh", append([]string{"-ec", commands, "sh"}, args...)...)

@@ -160,8 +160,8 @@ func TestGrantRefused(t *testing.T) {
 	}
 }
 
-// TestRenewalByExchange renews tokens as Java's client does before release 1.10: it exchanges
-// the token, first without its secret, then with the secret in the header.
+// TestRenewalByExchange renews tokens the way the Java client does before 1.10: by token exchange,
+// first without the client secret and then with the secret in the header.
 func TestRenewalByExchange(t *testing.T) {
 	t.Parallel()
 	c := newClock()
@@ -317,7 +317,7 @@ func TestInvalidIssuedTokens(t *testing.T) {
 	}
 }
 
-// Java's client before 1.10 has no other way to get a new token after the server's signing key has changed.
+// Before 1.10, the Java client has no other way to get a new token after the signing key changes.
 func TestRenewalWithNewSigningKey(t *testing.T) {
 	t.Parallel()
 	c := newClock()

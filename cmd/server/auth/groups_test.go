@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// allows reports whether the sender of a token may read a table in the namespace sales.
+// allows reports whether the token's bearer may read a table in the sales namespace.
 func (sv testServer) allows(token, table string) (allowed bool) {
 	r := httptest.NewRequest(http.MethodGet, "/", nil)
 	r.Header.Set("Authorization", "Bearer "+token)

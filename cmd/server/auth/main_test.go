@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// clock is a clock that changes only if a test calls advance.
+// clock is a fake clock that moves only when a test calls advance.
 type clock struct {
 	mu sync.Mutex
 	at time.Time

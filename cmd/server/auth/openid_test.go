@@ -35,7 +35,7 @@ func openIDSettings(issuer string) settings.Auth {
 	return s
 }
 
-// claims returns valid claims with changes. A nil value removes a claim.
+// claims returns valid claims with the given overrides. A nil value removes a claim.
 func claims(i *authtest.Issuer, c *clock, changed map[string]any) map[string]any {
 	all := map[string]any{"iss": i.URL, "aud": "onceberg", "sub": "ann", "exp": c.now().Add(time.Hour).Unix(), "iat": c.now().Unix()}
 	maps.Copy(all, changed)
@@ -84,7 +84,7 @@ func TestOpenIDClaims(t *testing.T) {
 	}
 }
 
-// TestOpenIDRefusalsAreLogged checks that the log has the reason of a refusal, but not the
+// TestOpenIDRefusalsAreLogged checks that the log says why a token was rejected, but omits the
 // token.
 func TestOpenIDRefusalsAreLogged(t *testing.T) {
 	t.Parallel()
@@ -269,7 +269,7 @@ func TestOpenIDKeysURL(t *testing.T) {
 	}
 }
 
-// The server refuses tokens if the discovery document is invalid or names another issuer.
+// The server rejects tokens if the discovery document is invalid or names another issuer.
 func TestOpenIDInvalidConfiguration(t *testing.T) {
 	t.Parallel()
 	i, c := authtest.NewIssuer(t), newClock()
@@ -296,7 +296,7 @@ func TestOpenIDInvalidConfiguration(t *testing.T) {
 	}
 }
 
-// A removed key stops working although no client uses the new key.
+// A removed key stops working even if no client uses the new key.
 func TestOpenIDRemovedKey(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

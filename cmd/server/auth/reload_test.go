@@ -26,7 +26,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// mount replaces the files in a folder as Kubernetes does.
+// mount replaces the files in dir the way Kubernetes updates a mounted volume.
 func mount(t *testing.T, dir, tokens, rules string) {
 	t.Helper()
 	version := t.TempDir()
@@ -35,7 +35,8 @@ func mount(t *testing.T, dir, tokens, rules string) {
 	check(t, errors.Join(os.Symlink(version, dir+"/..new"), os.Rename(dir+"/..new", dir+"/..data")))
 }
 
-// whileWatching runs a test on a fake clock. The folder has the files tokens and rules.
+// whileWatching runs a test on a fake clock while the server watches the files "tokens" and "rules"
+// in dir.
 func whileWatching(t *testing.T, test func(t *testing.T, sv testServer, dir string)) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
@@ -48,7 +49,7 @@ func whileWatching(t *testing.T, test func(t *testing.T, sv testServer, dir stri
 	})
 }
 
-// expectSoon checks a right after the time in which a change must take effect.
+// expectSoon waits as long as a change may take to be applied, then checks a permission.
 func (sv testServer) expectSoon(after, token, table string, want bool) {
 	sv.t.Helper()
 	time.Sleep(2 * time.Second) //nolint:forbidigo // the clock is fake
@@ -88,7 +89,7 @@ func TestWatch(t *testing.T) {
 	})
 }
 
-// A writer stops after each byte.
+// The writer stops after every possible byte.
 func TestCutFilesGiveNoAccess(t *testing.T) {
 	t.Parallel()
 	whileWatching(t, func(t *testing.T, sv testServer, dir string) {
@@ -118,7 +119,8 @@ func TestChangedRuleKeepsItsName(t *testing.T) {
 	})
 }
 
-// Only a rename shows that a file is complete. A file that returns after a failed read may be cut.
+// Only a rename proves that a file is complete. A file that reappears after a failed read may be
+// truncated.
 func TestCutFileAfterFailedRead(t *testing.T) {
 	t.Parallel()
 	whileWatching(t, func(t *testing.T, sv testServer, dir string) {

@@ -17,8 +17,8 @@ func parseRules(t *testing.T, text string) *auth.Rules {
 	return rules
 }
 
-// parseAccess parses an action, a namespace and an optional table, such as "drop sales|eu orders" or
-// "list sales|eu". "-" is the root namespace, and the table "?" is any table.
+// parseAccess parses an action, a namespace and an optional table, such as "drop sales|eu orders"
+// or "list sales|eu". "-" is the root namespace, and "?" is any table.
 func parseAccess(text string) catalog.Access {
 	words := append(strings.Split(text, " "), "")
 	a := catalog.Access{Action: catalog.Action(words[0]), Kind: "table", Name: words[2]}
@@ -79,8 +79,8 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// TestPrincipals checks that rules add up, and that an empty principal and "*" have only the
-// rights of all principals.
+// TestPrincipals checks that rules are additive, and that the empty principal and "*" get only the
+// permissions granted to everyone.
 func TestPrincipals(t *testing.T) {
 	t.Parallel()
 	rules := parseRules(t, `rules:

@@ -85,8 +85,8 @@ func TestReload(t *testing.T) {
 	}
 }
 
-// TestEmptyFiles checks that empty files revoke all tokens, including those issued to clients,
-// and that the log has a warning.
+// TestEmptyFiles checks that empty files revoke all tokens, including issued ones, and log a
+// warning.
 func TestEmptyFiles(t *testing.T) {
 	t.Parallel()
 	const empty = "# no credentials\n"

@@ -247,8 +247,8 @@ func TestInvalidSettings(t *testing.T) {
 	}
 }
 
-// TestRelativePaths checks that relative paths in the file are resolved from its folder, and
-// all others from the working directory.
+// TestRelativePaths checks that relative paths in the file are resolved against its directory, and
+// all others against the working directory.
 func TestRelativePaths(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir() + "/50%#/"

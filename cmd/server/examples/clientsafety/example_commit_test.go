@@ -12,8 +12,8 @@ import (
 	"github.com/onceberg/onceberg/generated"
 )
 
-// connect opens a catalog that sends each mutation up to three times, until its outcome is known. Other clients use
-// http.Client{Transport: transport}.
+// connect opens a catalog that attempts each mutation up to three times, until its outcome is
+// known. With other clients, use http.Client{Transport: transport}.
 func connect(ctx context.Context, url string) (*rest.Catalog, error) {
 	transport, err := client.NewTransport(client.Options{Operations: generated.Operations, MaxAttempts: 3, ResolveCommits: true})
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package clientsafety_test shows how package client makes iceberg-go safe against lost
-// responses. The tests use the catalog server behind a proxy that causes faults.
+// Package clientsafety_test shows how package client makes iceberg-go safe against lost responses.
+// The tests run the catalog server behind a fault-injecting proxy.
 package clientsafety_test
 
 import (
@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// startCatalog starts a catalog, and fails the test unless all its faults happen.
+// startCatalog starts a catalog, and fails the test if any queued fault is never injected.
 func startCatalog(t *testing.T) *servertest.Catalog {
 	server := servertest.Start(t)
 	t.Cleanup(func() {
@@ -44,7 +44,7 @@ func newCatalog(t *testing.T, url string, options ...rest.Option) *rest.Catalog 
 	return c
 }
 
-// withRetries returns iceberg-go's option for the transport of package client.
+// withRetries returns an iceberg-go option that installs a client.Transport.
 func withRetries(t *testing.T, maxAttempts int) rest.Option {
 	t.Helper()
 	transport, err := client.NewTransport(client.Options{
@@ -114,8 +114,8 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// gatewayResponses are responses of a gateway while the catalog is unavailable. iceberg-go would
-// read a 404 as a response of the catalog, and report that the table does not exist.
+// gatewayResponses are what a gateway might return while the catalog is down. On its own,
+// iceberg-go would attribute the 404 to the catalog and report that the table doesn't exist.
 var gatewayResponses = []clienttest.Fault{
 	{Kind: clienttest.RejectRequest, Status: 404, Body: "default backend - 404"},
 	{Kind: clienttest.RejectRequest, Status: 400, Body: "<html>"},

@@ -1,4 +1,4 @@
-// Package tables_test shows how a catalog reads the manifests of a table with iceberg-go.
+// Package tables_test shows how a catalog can read a table's manifests with iceberg-go.
 package tables_test
 
 import (
@@ -24,13 +24,16 @@ func dataFiles(ctx context.Context, t *metadata.Table) ([]table.FileScanTask, er
 	return table.New(nil, parsed, t.FileLocation(), io.LoadFSFunc(nil, t.Location()), nil).Scan().PlanFiles(ctx)
 }
 
-// To plan scans or to purge files, you must read a table's manifests, which package metadata does not do. Pass the table
-// to iceberg-go 0.7 for that, as dataFiles does. This adds Arrow and gRPC to your build.
+// Planning scans and purging files require reading a table's manifests, which package metadata
+// doesn't do. Pass the table to iceberg-go 0.7 instead, as dataFiles does. This adds Arrow and gRPC
+// to your build.
 //
-//   - Clients choose the locations of manifests. If you don't trust them, pass an io.IO that opens only the table's own files.
-//   - iceberg-go refuses some tables that Java reads, such as a table that is partitioned by a column with the ID 0.
-//   - Keep using package metadata for commits. The metadata builder of iceberg-go drops JSON members that it does not
-//     know, and accepts some schemas that Java cannot load.
+//   - Clients choose manifest locations. If you don't trust them, pass an io.IO that opens only the
+//     table's own files.
+//   - iceberg-go rejects some tables that Java reads, such as one partitioned by a column with ID
+//     0.
+//   - Keep using package metadata for commits. iceberg-go's metadata builder drops unknown JSON
+//     fields and accepts some schemas that Java cannot load.
 func Example() {
 	orders, err := metadata.CreateTable([]byte(`{"name": "orders",
 		"schema": {"type": "struct", "fields": [{"id": 1, "name": "id", "type": "long", "required": true}]}}`), "/lake/orders")
@@ -41,7 +44,7 @@ func Example() {
 	if err != nil {
 		panic(err)
 	}
-	fmt.Println("a new table has", len(files), "data files") // the table of TestDataFiles has a manifest
+	fmt.Println("a new table has", len(files), "data files") // TestDataFiles uses a table with a manifest
 	// Output: a new table has 0 data files
 }
 

@@ -1,5 +1,6 @@
-// Package agreement tests that the starter accepts the requests that the catalog server accepts. The server parses most
-// bodies itself, like Apache's library, while the starter's generated handlers check them against the spec.
+// Package agreement tests that the starter server behaves like the catalog server. In particular,
+// it must accept the same requests, even though the catalog server parses most bodies itself, as
+// Apache's library does, while the starter's generated handlers validate them against the spec.
 package agreement
 
 import (
@@ -20,9 +21,10 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// stricter matches the variations that only the starter refuses.
+// stricter matches the variations that only the starter rejects.
 var stricter = regexp.MustCompile(strings.Join([]string{
-	// The server does not read these members, or replaces them. An application's function may read them, so they must be valid.
+	// The server ignores or replaces these fields. An application's handler may read them, so the
+	// starter requires them to be valid.
 	`/(field-id|last-column-id|updates/0/snapshot-id) is (a string|1\.0)$`,
 	`^/view-version/(schema|version)-id is (absent|null|a string|1\.0)$`,
 	`^/identifier( is empty|/.* is (absent|null|a number))$`,
@@ -30,7 +32,7 @@ var stricter = regexp.MustCompile(strings.Join([]string{
 	`/(summary|properties)/.* is null$`,
 	// Other clients could not read such a snapshot.
 	`/operation is in upper case$`,
-	// The handler accepts this request, but the starter's function does not create the missing parent.
+	// The request is valid, but the starter's handler doesn't create the missing parent.
 	`^/namespace is repeated$`,
 }, "|"))
 
@@ -67,7 +69,7 @@ type variation struct {
 	value any
 }
 
-// variationsOf returns a value with each habit of a serializer, at each place.
+// variationsOf applies each serializer quirk at each position in value, one at a time.
 func variationsOf(value any) []variation {
 	list := []variation{{" is null", nil}}
 	switch value := value.(type) {
@@ -104,7 +106,8 @@ func with(object map[string]any, name string, value any) map[string]any {
 	return changed
 }
 
-// send creates a namespace with the objects that the request needs. It then sends the request with a body, and returns its refusal.
+// send creates a namespace and the objects that the request needs, then sends the request with the
+// given body. It returns an error if the server rejects it.
 func (r request) send(t *testing.T, server, namespace string, body any) error {
 	t.Helper()
 	var created struct {

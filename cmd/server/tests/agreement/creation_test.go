@@ -27,7 +27,7 @@ const (
 	// maxRegistrations is the number of tables that the starter registers at once.
 	maxRegistrations = 4
 
-	// stagedCommit ends a CREATE TABLE AS SELECT.
+	// stagedCommit is the commit that completes a CREATE TABLE AS SELECT.
 	stagedCommit = `"requirements":[{"type":"assert-create"}],"updates":[{"action":"assign-uuid","uuid":"$UUID"},
 		{"action":"add-schema","schema":` + schema + `},{"action":"set-current-schema","schema-id":-1},
 		{"action":"add-spec","spec":` + spec + `},{"action":"set-default-spec","spec-id":-1},

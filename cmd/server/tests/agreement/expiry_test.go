@@ -44,7 +44,7 @@ func TestSnapshotExpiry(t *testing.T) {
 }
 
 func commitTests() map[string]func(writer) {
-	// Only the files 2 and 3 of the log contain the winner's snapshot, and file 4 names it as a parent.
+	// Only files 2 and 3 in the log contain the winner's snapshot; file 4 names it as a parent.
 	overwrite := func(w writer, content []byte) {
 		for _, path := range w.loggedFiles("t")[2:6] {
 			w.check(os.WriteFile(path, content, 0o600))
@@ -86,7 +86,8 @@ func commitTests() map[string]func(writer) {
 				w.apply(w.newAppend("t", "main", 4)) // a reload always helps
 			}
 		}
-		// A long-lived writer creates its snapshot after the expiry, so its commit is newer than the table.
+		// A long-lived writer creates its snapshot after the expiry, so its commit is newer than
+		// the table.
 		tests[fmt.Sprintf("v%d/append written after the expiry", format)] = func(w writer) {
 			w.createWithSnapshot("t", format)
 			outdated := w.newAppendAt("t", "main", 2, time.Now().Add(time.Hour))

@@ -1,6 +1,7 @@
 package agreement
 
-// request is a POST request. $NS stands for the namespace, and $LOCATION and $UUID for those of the table or view.
+// request is a POST request. $NS stands for the namespace, and $LOCATION and $UUID for the location
+// and UUID of the table or view.
 type request struct {
 	name, path, body string
 	after            []request
@@ -38,7 +39,8 @@ func commit(name, requirements, updates string, after ...request) request {
 	return request{name, tables + "/t", `{"requirements":[` + requirements + `],"updates":[` + updates + `]}`, append([]request{newTable}, after...)}
 }
 
-// requests has the bodies to vary, with each update and each requirement for an existing object.
+// requests lists the bodies to vary. They cover every update and every requirement that applies to
+// an existing object.
 var requests = []request{
 	{"createNamespace", "/namespaces", `{"namespace":["$NS_2"],"properties":{"a":"b"}}`, nil},
 	{"updateProperties", "/namespaces/$NS/properties", `{"updates":{"a":"b"},"removals":["c"]}`, nil},

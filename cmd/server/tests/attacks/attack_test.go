@@ -1,8 +1,8 @@
 //go:build linux
 
-// Package attacks sends requests to a real server that try to exhaust its memory or processor, or to
-// get around access rights. Each test starts a server, sends an attack, and checks the responses, the
-// cost, and that the server still works.
+// Package attacks sends a real server requests that try to exhaust its memory or CPU, or to bypass
+// authorization. Each test starts a server, sends an attack, and checks the responses, the
+// resources used, and that the server still works.
 //
 // This is a complete test:
 //
@@ -29,28 +29,28 @@ import (
 
 // attack is a test that attacks a new server.
 type attack struct {
-	// starter is the path of the server of "gen init". If it is empty, the test uses cmd/server.
+	// starter is the path of the starter server's binary. If empty, the test uses cmd/server.
 	starter string
-	// settings contains additional arguments of the server.
+	// settings lists additional server arguments.
 	settings []string
-	// locations has additional folders for tables.
+	// locations lists additional directories in which tables are allowed.
 	locations []string
-	// authorization makes the server require tokens. The principal owner has all authorization, and the principal
-	// stranger has no authorization.
+	// authorization makes the server require tokens. The owner principal has full access, and
+	// stranger has none.
 	authorization bool
-	// rules contains additional access rules as YAML, for a server with rights.
+	// rules adds access rules, as YAML, if authorization is set.
 	rules string
-	// prepare runs before the measurement of memory and processor time. Optional.
+	// prepare, if set, runs before memory and CPU time are measured.
 	prepare func(s *server)
 	// send sends the attack and checks the responses.
 	send func(s *server)
-	// memory is the limit for the growth of the server's peak memory, in bytes.
+	// memory is the maximum growth of the server's peak memory, in bytes.
 	memory int64
-	// cpu is the limit for the processor time that the server uses.
+	// cpu is the maximum CPU time that the server may use.
 	cpu time.Duration
 }
 
-// onBothCatalogs runs attacks on cmd/server and on the server of "gen init".
+// onBothCatalogs runs attacks against cmd/server and the starter server.
 func onBothCatalogs(t *testing.T, attacks map[string]attack) {
 	t.Parallel()
 	for catalog, starter := range map[string]string{"server": "", "starter": testproc.Build(t, "../../../..", "./examples/catalog")} {

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// TestTokenForm sends a large form without a token. JSON would escape each of its characters.
+// TestTokenForm sends a large unauthenticated form in which JSON would escape every character.
 func TestTokenForm(t *testing.T) {
 	form := "client_secret=" + strings.Repeat("\x01", 60<<20)
 	clients := t.TempDir() + "/clients"
@@ -40,7 +40,7 @@ func TestTokenForm(t *testing.T) {
 	}
 }
 
-// manyFields returns members of a JSON object with the given total size.
+// manyFields returns about size bytes of JSON object fields.
 func manyFields(size int) string {
 	var text strings.Builder
 	for i := 0; text.Len() < size; i++ {
@@ -49,7 +49,7 @@ func manyFields(size int) string {
 	return strings.TrimSuffix(text.String(), ",")
 }
 
-// TestBodiesWithoutRights sends large bodies of a principal without rights.
+// TestBodiesWithoutRights sends large bodies as a principal without permissions.
 func TestBodiesWithoutRights(t *testing.T) {
 	body := `{"name":"t",` + manyFields(60<<20) + `}`
 	for name, path := range map[string]string{

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// list returns the texts of the elements 0 to n-1, separated by commas.
+// list joins element(0) through element(n-1) with commas.
 func list(n int, element func(i int) string) string {
 	texts := make([]string, n)
 	for i := range texts {
@@ -18,7 +18,7 @@ func list(n int, element func(i int) string) string {
 	return strings.Join(texts, ",")
 }
 
-// nested returns the fields of a schema. Each column has a type with the given number of nested levels.
+// nested returns schema fields whose types are nested the given number of levels deep.
 func nested(columns, levels int, opening, closing string) string {
 	id := 0
 	return list(columns, func(column int) string {

@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// metadataFile returns the path of a table's metadata file on the disk.
+// metadataFile returns the local path of the table's metadata file.
 func (r response) metadataFile(s *server) string {
 	s.t.Helper()
 	var body struct {
@@ -25,15 +25,15 @@ func (r response) metadataFile(s *server) string {
 	return strings.TrimPrefix(strings.TrimPrefix(body.Location, "file:"), "//")
 }
 
-// tableDir returns the path of a table's folder on the disk.
+// tableDir returns the local path of the table's directory.
 func (r response) tableDir(s *server) string {
 	s.t.Helper()
 	location, _, _ := strings.Cut(r.metadataFile(s), "/metadata/")
 	return location
 }
 
-// waitForDeletions waits until the server has deleted the files of all purged tables. The server deletes
-// them in order, so this method purges another table and waits for its deletion.
+// waitForDeletions waits until the files of all purged tables are gone. The server deletes them in
+// order, so it purges one more table and waits for that one.
 func (s *server) waitForDeletions() {
 	s.t.Helper()
 	last := s.as(owner).createTable("last").metadataFile(s)
@@ -77,7 +77,7 @@ func TestFilesOfAnotherTable(t *testing.T) {
 	}.run(t)
 }
 
-// TestReadWithTheRightToDrop tries to read a table with the right to drop it.
+// TestReadWithTheRightToDrop tries to read a table with only the drop permission.
 func TestReadWithTheRightToDrop(t *testing.T) {
 	attack{
 		authorization: true,

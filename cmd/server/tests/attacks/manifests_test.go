@@ -16,8 +16,8 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/catalog/metadata/metadatatest"
 )
 
-// TestManifests uses manifests with a wrong number of files or with long values. The server reads
-// them to plan a scan, and to purge the table.
+// TestManifests uses manifests with a wrong file count or oversized values. The server reads them
+// when it plans a scan and when it purges the table.
 func TestManifests(t *testing.T) {
 	const list, manifest = "/metadata/list.avro", "/metadata/manifest.avro"
 	for name, test := range map[string]struct {
@@ -59,7 +59,7 @@ func avroFile(t *testing.T, codec ocf.Codec, fields string, record []byte, block
 		strings.Repeat(oneRecord+withLength(string(block))+sync, blocks)
 }
 
-// TestCompressedManifestLists uses small files that need gigabytes when they are decoded.
+// TestCompressedManifestLists uses small files that take gigabytes to decode.
 func TestCompressedManifestLists(t *testing.T) {
 	const (
 		// The first four fields are zero in each record.
@@ -97,7 +97,7 @@ func TestCompressedManifestLists(t *testing.T) {
 	}
 }
 
-// addSnapshot adds the snapshot 1 to the table t.
+// addSnapshot adds snapshot 1 to table t.
 func (s *server) addSnapshot(manifestList string) {
 	s.t.Helper()
 	s.want(200, s.do("POST", "/v1/namespaces/ns/tables/t", fmt.Sprintf(`{"requirements":[],"updates":[{"action":"add-snapshot",`+

@@ -25,7 +25,8 @@ func registration(file string) string {
 	return fmt.Sprintf(`{"name":"new","metadata-location":%q}`, file)
 }
 
-// gzipped compresses a text. Compressed texts can be joined, so a large file needs only one compression of 1 MiB.
+// gzipped compresses text. Gzip streams can be concatenated, so a large file can be built by
+// compressing 1 MiB once.
 func gzipped(text string) string {
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
@@ -34,7 +35,7 @@ func gzipped(text string) string {
 	return out.String()
 }
 
-// wantError fails the test unless a response has a status, and a body with a text.
+// wantError fails the test unless the response has the given status and contains text.
 func (s *server) wantError(status int, text string, r response) {
 	s.t.Helper()
 	if r.status != status || !strings.Contains(r.body, text) {
@@ -42,7 +43,7 @@ func (s *server) wantError(status int, text string, r response) {
 	}
 }
 
-// wantType fails the test unless a response is an error of a type.
+// wantType fails the test unless the response is an error of the given type.
 func (s *server) wantType(errorType string, r response) response {
 	s.t.Helper()
 	if !strings.Contains(r.body, `"type":"`+errorType+`"`) {
@@ -114,7 +115,8 @@ func TestManyReaders(t *testing.T) {
 	onBothCatalogs(t, map[string]attack{"11 MiB": readers(11, 200<<20), "110 MiB": readers(110, 600<<20)})
 }
 
-// statusOfLoad requests a table, and disconnects before the body. It returns 0 if there is no response.
+// statusOfLoad loads a table but disconnects before reading the body. It returns 0 if there is no
+// response.
 func (s *server) statusOfLoad(table string) int {
 	request, _ := http.NewRequest("GET", s.url+tablesPath+"/"+table, nil)
 	request.Header.Set("Accept-Encoding", "identity")

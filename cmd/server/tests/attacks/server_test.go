@@ -19,10 +19,10 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// timeout limits the start of a server and each request.
+// timeout limits server startup and each request.
 const timeout = 2 * time.Minute
 
-// The principals of a server with rights. Their tokens are their names.
+// The principals of a server with authorization. Their tokens are their names.
 const (
 	owner    = "owner"
 	stranger = "stranger"
@@ -89,7 +89,7 @@ type response struct {
 	sent bool
 }
 
-// do sends a request with a JSON body. The headers are pairs: a name, then its value.
+// do sends a request with a JSON body. headers alternates names and values.
 func (s *server) do(method, path, body string, headers ...string) response {
 	s.t.Helper()
 	r := response{request: method + " " + path}
@@ -148,7 +148,7 @@ func (s *server) createTable(name string) response {
 		`{"name":"`+name+`","schema":{"type":"struct","fields":[{"id":1,"name":"id","type":"long","required":false}]}}`))
 }
 
-// peakMemory returns the most memory in bytes that the server has used so far.
+// peakMemory returns the server's peak resident memory so far, in bytes.
 func (s *server) peakMemory() int64 {
 	s.t.Helper()
 	for line := range strings.Lines(s.proc("status")) {
@@ -160,17 +160,17 @@ func (s *server) peakMemory() int64 {
 	return 0
 }
 
-// cpuTime returns the processor time that the server has used so far.
+// cpuTime returns the CPU time that the server has used so far.
 func (s *server) cpuTime() time.Duration {
 	s.t.Helper()
 	stat := s.proc("stat")
-	// The name of the program is in parentheses. The 12th and 13th fields after it
-	// are user and system time, in hundredths of a second.
+	// The command name is in parentheses. The 12th and 13th fields after it are user and system
+	// time, in hundredths of a second.
 	fields := strings.Fields(stat[strings.LastIndex(stat, ")")+1:])
 	return time.Duration(s.parseNumber(fields[11])+s.parseNumber(fields[12])) * 10 * time.Millisecond
 }
 
-// proc returns a file about the server's process in /proc.
+// proc reads a file from the server's /proc directory.
 func (s *server) proc(file string) string {
 	s.t.Helper()
 	text, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(s.process.PID()), file))
@@ -180,7 +180,7 @@ func (s *server) proc(file string) string {
 	return string(text)
 }
 
-// parseNumber fails the test if the text is no integer.
+// parseNumber fails the test if text is not an integer.
 func (s *server) parseNumber(text string) int64 {
 	s.t.Helper()
 	n, err := strconv.ParseInt(text, 10, 64)

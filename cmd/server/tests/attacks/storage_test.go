@@ -33,7 +33,8 @@ func (s *server) check(err error) {
 	}
 }
 
-// TestStorage checks that both catalogs respond alike to the failures of a local disk, and to locations that it cannot have.
+// TestStorage checks that both catalogs respond alike to local disk failures and to locations that
+// cannot exist on disk.
 func TestStorage(t *testing.T) {
 	attacks := map[string]attack{}
 	for name, send := range map[string]func(*server){
@@ -45,7 +46,8 @@ func TestStorage(t *testing.T) {
 	onBothCatalogs(t, attacks)
 }
 
-// checkStoredFiles damages the current file of a table and of a view. After the repair, a commit succeeds with the same key.
+// checkStoredFiles corrupts the current metadata file of a table and of a view. Once the file is
+// restored, a commit with the same key succeeds.
 func checkStoredFiles(s *server) {
 	const javaClient = "Apache Iceberg 1.11.0 (commit 0)"
 	outside := s.t.TempDir() + "/file"
@@ -71,7 +73,8 @@ func checkStoredFiles(s *server) {
 			}
 			loadType := map[int]string{500: "InternalServerException", 503: "ServiceUnavailableException"}[c.status]
 			commitType := loadType
-			if name == "no JSON" { // the catalog does not expect this error, so the commit's outcome counts as unknown
+			// The catalog doesn't expect this error, so the commit's outcome is unknown.
+			if name == "no JSON" {
 				commitType = "CommitStateUnknownException"
 			}
 			for _, r := range []response{s.wantType(loadType, s.do("GET", path, "")), s.wantType(commitType, commit())} {
@@ -86,7 +89,8 @@ func checkStoredFiles(s *server) {
 			s.want(200, commit())
 		}
 	}
-	if strings.Contains(s.process.Log.String(), " stack=") { // the response to a panic equals that for "no JSON"
+	// A panic would produce the same response as the "no JSON" case.
+	if strings.Contains(s.process.Log.String(), " stack=") {
 		s.t.Error("the server has recovered a panic")
 	}
 }
@@ -104,7 +108,8 @@ func checkFilesToRegister(s *server) {
 	}
 }
 
-// checkLocations sends all requests that contain a location, with locations that can never have a file.
+// checkLocations sends every kind of request that contains a location, using locations that can
+// never hold a file.
 func checkLocations(s *server) {
 	table := s.createTable("t")
 	root, outside := filepath.Dir(table.tableDir(s)), s.t.TempDir()
@@ -121,7 +126,8 @@ func checkLocations(s *server) {
 			{tablesPath + "/t", fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-location","location":%q}]}`, location)},
 			{tablesPath + "/t", setProperty("write.metadata.path", location)},
 		}
-		if !strings.HasPrefix(name, "file") { // there the file to register is missing
+		// Under "file", the file to register would just be missing.
+		if !strings.HasPrefix(name, "file") {
 			requests = append(requests, [2]string{registerPath, registration(location + "/m.json")})
 		}
 		for _, request := range requests {
@@ -135,7 +141,8 @@ func checkLocations(s *server) {
 	}
 }
 
-// checkUmask checks that an engine in the server's group can reach and write the folders of a table. The server has the umask 002.
+// checkUmask checks that an engine in the server's group can reach and write to a table's
+// directories. The server runs with umask 002.
 func checkUmask(s *server) {
 	dir := s.createTable("t").tableDir(s)
 	for _, name := range []string{dir, dir + "/metadata"} {
@@ -143,7 +150,8 @@ func checkUmask(s *server) {
 			s.t.Errorf("%s: %v, %v; want the mode 775", name, info, err)
 		}
 	}
-	if data, _, ok := strings.Cut(dir, "/warehouse/"); ok { // cmd/server has created its data folder
+	// Only cmd/server creates a data directory.
+	if data, _, ok := strings.Cut(dir, "/warehouse/"); ok {
 		for name, mode := range map[string]os.FileMode{data: 0o711, data + "/catalog.db": 0o600, data + "/catalog.db-wal": 0o600} {
 			if info, err := os.Stat(name); err != nil || info.Mode().Perm() != mode {
 				s.t.Errorf("%s: %v, %v; want the mode %o", name, info, err, mode)

@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// baseline is the release with which BenchmarkCommits compares.
+// baseline is the release that BenchmarkCommits compares against.
 const baseline = "865bd0a"
 
 func buildBaseline(b *testing.B) string {
@@ -48,7 +48,7 @@ type contender struct {
 func (c *contender) measure(b *testing.B) {
 	var before int64
 	if c.proxy != nil {
-		c.commitFor(b, 50*time.Millisecond) // connections that were idle send a ping
+		c.commitFor(b, 50*time.Millisecond) // idle connections are pinged before reuse
 		before = c.proxy.RoundTrips()
 	}
 	start := time.Now()
@@ -74,7 +74,8 @@ func (c *contender) commitFor(b *testing.B, d time.Duration) float64 {
 	return float64(commits.Load())
 }
 
-// startContenders starts a program on a new database. It returns its clients without and with keys.
+// startContenders starts a server binary on a new database, and returns one contender without keys
+// and one with them.
 func startContenders(b *testing.B, name, binary, database string, clients int) []*contender {
 	var proxy *testkit.TCPProxy
 	dsn := "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")

@@ -25,8 +25,9 @@ var otherServer = flag.String("server", "", "absolute path of another build of t
 
 const latency = 100 * time.Millisecond
 
-// remoteStore is a proxy that counts the round trips to MinIO that follow one another. It holds all responses back until the server
-// has sent no further request for 100 ms, and then releases them together. So the count hardly depends on the speed of the machine.
+// remoteStore is a proxy that counts sequential round trips to MinIO. It holds all responses until
+// the server has sent no new request for 100 ms and then releases them together, so the count
+// barely depends on machine speed.
 type remoteStore struct {
 	endpoint            testminio.Endpoint
 	isRemote            atomic.Bool
@@ -77,7 +78,7 @@ func (s *remoteStore) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, err
 }
 
-// remoteNode is a server with its own distantStore.
+// remoteNode is a server with its own remoteStore.
 type remoteNode struct {
 	server
 	store *remoteStore
@@ -85,8 +86,8 @@ type remoteNode struct {
 	startOther func() remoteNode
 }
 
-// BenchmarkDistance reports the round trips to the storage that follow one another, and the requests that fail or get a wrong result.
-// Each case prepares its tables, and returns the measured work.
+// BenchmarkDistance reports the number of sequential storage round trips, and of requests that fail
+// or get a wrong result. Each case prepares its tables and returns the work to measure.
 func BenchmarkDistance(b *testing.B) {
 	minio := testminio.Start(b)
 	binary := *otherServer
@@ -147,7 +148,8 @@ func (n remoteNode) createWith(b *testing.B, appends testtable.Appends) {
 	n.send(b, "POST", n.tables()+"/t", commit, plain)
 }
 
-// sendOnce sends a request that asks for credentials, and reports whether it has succeeded without them.
+// sendOnce sends a request that asks for credentials, and reports whether it succeeded without
+// getting any.
 func sendOnce(b *testing.B, method, target, body string) bool {
 	request, err := http.NewRequestWithContext(b.Context(), method, target, strings.NewReader(body))
 	check(b, err)
@@ -182,7 +184,8 @@ func (n remoteNode) importedFile(b *testing.B) func() int {
 	}
 }
 
-// transaction changes 20 tables, while another node changes one of them each second. It makes only one attempt.
+// transaction makes a single attempt to change 20 tables while another node changes one of them
+// every second.
 func (n remoteNode) transaction(b *testing.B) func() int {
 	var changes []string
 	for i := range 20 {
@@ -213,7 +216,7 @@ func (n remoteNode) transaction(b *testing.B) func() int {
 	}
 }
 
-// oldMetadata sends 30 commits to each of 16 tables, and waits for the deletion of their old files.
+// oldMetadata sends 30 commits to each of 16 tables and waits for their old files to be deleted.
 func (n remoteNode) oldMetadata(b *testing.B) func() int {
 	const tables, commits = 16, 30
 	for i := range tables {
@@ -239,7 +242,7 @@ func (n remoteNode) oldMetadata(b *testing.B) func() int {
 
 func (n remoteNode) incrementalPlan(b *testing.B) func() int {
 	n.createWith(b, testtable.Appends{Count: 201})
-	n.keys = false // the time limit for an attempt would end a slow plan
+	n.keys = false // the execution timeout would abort a slow plan
 	return func() int {
 		return n.send(b, "POST", n.tables()+"/t/plan", `{"start-snapshot-id":1,"end-snapshot-id":201}`, plain)
 	}

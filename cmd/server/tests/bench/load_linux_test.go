@@ -14,8 +14,8 @@ import (
 	"time"
 )
 
-// BenchmarkMemory reports the peak memory of a new server under concurrent large requests. Clients retry after a 503
-// until all requests have succeeded.
+// BenchmarkMemory reports a fresh server's peak memory under concurrent large requests. Clients
+// retry 503s until every request succeeds.
 func BenchmarkMemory(b *testing.B) {
 	var properties []string
 	for i := range 12_000 {

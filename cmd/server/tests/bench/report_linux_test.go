@@ -36,7 +36,7 @@ func (r results) table() string {
 // writePlot writes the medians for local files as an SVG file with logarithmic axes.
 func (r results) writePlot(path string) error {
 	if len(r[series{"local", "load", "floor", 5000}]) == 0 {
-		return nil // -bench has selected only MinIO
+		return nil // -bench selected only MinIO
 	}
 	var svg strings.Builder
 	element := func(format string, args ...any) { fmt.Fprintf(&svg, format+"\n", args...) }

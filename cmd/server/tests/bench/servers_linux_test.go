@@ -1,5 +1,5 @@
-// Package bench measures the speed and the memory of the catalog server as a process, on Linux.
-// "make bench" runs it, and docs/server/performance.md has the results.
+// Package bench measures the speed and memory use of the catalog server process on Linux. Run it
+// with "make bench"; the results are in docs/server/performance.md.
 package bench
 
 import (
@@ -44,10 +44,10 @@ func check(b *testing.B, err error) {
 	}
 }
 
-// storage is a warehouse in a local folder or on MinIO.
+// storage is a warehouse in a local directory or on MinIO.
 type storage struct {
 	location, endpoint string
-	client             *s3.Client // nil for a local folder
+	client             *s3.Client // nil for a local directory
 }
 
 func newStorage(location, endpoint string) storage {
@@ -81,14 +81,15 @@ type server struct {
 	url     string
 	process *testproc.Process
 	storage storage
-	// keys is false for Apache's server. It does not advertise keys, and runs out of memory if large commits have them.
+	// keys is false for Apache's server, which doesn't advertise keys and runs out of memory if
+	// large commits carry them.
 	keys bool
 	// compilers is the result of compilerStatistics for a Java server.
 	compilers []string
 }
 
-// cpuTime returns the time that the threads of the server have used, without Java's compilers. They work long after
-// the warm-up, but not in a server that has run for days.
+// cpuTime returns the CPU time used by the server, excluding the JVM's compiler threads. Those stay
+// busy long after warm-up, but would be idle in a server that has been up for days.
 func (s server) cpuTime(b *testing.B) time.Duration {
 	var used unix.Timespec
 	check(b, unix.ClockGettime(int32(^s.process.PID()<<3|2), &used)) // the ID that clock_getcpuclockid(3) returns
@@ -104,12 +105,12 @@ func (s server) cpuTime(b *testing.B) time.Duration {
 	return total
 }
 
-// compilerStatistics returns the files that have the CPU time of the compiler threads of a JVM.
+// compilerStatistics returns the /proc files that report the CPU time of a JVM's compiler threads.
 func compilerStatistics(b *testing.B, pid int) (files []string) {
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
 	check(b, err)
 	for _, thread := range threads {
-		if name, _ := os.ReadFile(thread + "/comm"); bytes.Contains(name, []byte("CompilerThre")) { // Linux shortens the name
+		if name, _ := os.ReadFile(thread + "/comm"); bytes.Contains(name, []byte("CompilerThre")) { // Linux truncates the name
 			files = append(files, thread+"/schedstat")
 		}
 	}
@@ -124,7 +125,7 @@ func startOnceberg(b *testing.B, s storage, flags ...string) server {
 	return startBinary(b, binary, s, flags...)
 }
 
-// startBinary migrates the database of a build of our server, and starts it.
+// startBinary migrates the database with the given onceberg server binary, then starts it.
 func startBinary(b *testing.B, binary string, s storage, flags ...string) server {
 	cmd := exec.Command(binary, append(flags, "--listen=127.0.0.1:0", "--idempotency.enabled", "--log.level=error",
 		"--data-folder", b.TempDir(), "--catalog.warehouse", s.location)...)
@@ -140,7 +141,7 @@ func startApache(b *testing.B, s storage) server {
 	dir := b.TempDir()
 	classPath, err := apache.ClassPath(b.Context(), "../../../../tests/clients/java", dir+"/maven.log")
 	check(b, err)
-	env := []string{"JAVA_TOOL_OPTIONS=-XX:-UseDynamicNumberOfCompilerThreads"} // compiler threads never end
+	env := []string{"JAVA_TOOL_OPTIONS=-XX:-UseDynamicNumberOfCompilerThreads"} // keep compiler threads from exiting
 	if s.client != nil {
 		env = append(env, "AWS_EC2_METADATA_DISABLED=true", "AWS_REGION="+testminio.Region,
 			"AWS_ACCESS_KEY_ID="+testminio.AccessKey, "AWS_SECRET_ACCESS_KEY="+testminio.SecretKey,
@@ -155,8 +156,8 @@ func startFloor(b *testing.B, s storage) server {
 	return server{url, process, s, false, nil}
 }
 
-// serveFloor does the work that no catalog can avoid. PUT sets the metadata, GET sends it, and POST stores and sends
-// it. Requests must not overlap.
+// serveFloor does only the work that no catalog can avoid. PUT sets the metadata, GET returns it,
+// and POST stores and returns it. Requests must not overlap.
 func serveFloor(s storage) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// BenchmarkStarter compares the CPU time of the server of "gen init" with that of cmd/server, at 5,000 snapshots.
+// BenchmarkStarter compares the CPU time of the starter server and cmd/server at 5,000 snapshots.
 func BenchmarkStarter(b *testing.B) {
 	s, binary := newStorage(b.TempDir(), ""), testproc.Build(b, "../../../..", "./examples/catalog")
 	url, process := testproc.Serve(b, exec.Command(binary, "-listen=127.0.0.1:0", "-folder", s.location))

@@ -16,7 +16,7 @@ type series struct {
 	snapshots                int
 }
 
-// samples has a value for each round.
+// samples holds one value per round.
 type samples []float64
 
 // quartile returns the first quartile, the median or the third quartile.
@@ -29,7 +29,7 @@ func (s samples) String() string {
 	return fmt.Sprintf("%.3g ±%.0f%%", s.quartile(2), 50*(s.quartile(3)-s.quartile(1))/s.quartile(2))
 }
 
-// results has the server's CPU time for one request, in milliseconds.
+// results holds the server's CPU time per request, in milliseconds.
 type results map[series]samples
 
 // BenchmarkStreaming measures appends and loads on our server, on Apache's test server, and on a server that only stores
@@ -58,13 +58,13 @@ func BenchmarkStreaming(b *testing.B) {
 	check(b, all.writePlot("../../../../bin/performance.svg"))
 }
 
-// comparison has the servers on one storage.
+// comparison is a set of servers that use the same kind of storage.
 type comparison struct {
 	storage             string
 	ours, apache, floor server
 }
 
-// measure adds one round to the results. It uses new tables, so that their size hardly changes.
+// measure adds one round to the results. It uses fresh tables to keep their size nearly constant.
 func (c comparison) measure(b *testing.B, all results, snapshots int) {
 	record := func(s server, name, request string, send func()) {
 		const requests = 8

@@ -18,7 +18,7 @@ import (
 
 var client = &http.Client{Transport: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 128}, Timeout: 5 * time.Minute}
 
-// send sends a request. It repeats the request after a 503, and returns how often. It does not
+// send sends a request, retrying after each 503, and returns the number of retries. It doesn't
 // decode the response.
 func (s server) send(b *testing.B, method, url, body, coding string) (rejections int) {
 	header := http.Header{"Content-Type": {"application/json"}, "Accept-Encoding": {coding}}
@@ -49,17 +49,17 @@ func (s server) send(b *testing.B, method, url, body, coding string) (rejections
 
 const plain = "identity"
 
-// table is a table of a streaming job.
+// table is a table written by a streaming job.
 type table struct {
 	server    server
 	url       string
-	metadata  []byte // at the registration
+	metadata  []byte // as registered
 	snapshots int
 }
 
 var manifestListID = regexp.MustCompile(`[0-9a-f-]{36}\.avro`)
 
-// engineSummary has the members that Spark adds to the summary of each snapshot.
+// engineSummary contains the fields that Spark adds to every snapshot summary.
 const engineSummary = `"operation":"append","spark.app.id":"application_1700000000000_0001","engine-name":"spark",` +
 	`"engine-version":"4.0.1","iceberg-version":"Apache Iceberg 1.11.0"`
 
@@ -68,7 +68,7 @@ func (s server) register(b *testing.B, snapshots int) *table {
 	name := rand.Text()
 	location := s.storage.location + "/" + name
 	metadata := bytes.ReplaceAll(metadatatest.WithSnapshots(location, 10, snapshots), []byte(`"operation":"append"`), []byte(engineSummary))
-	// Equal file names would compress better than those of a real table.
+	// Identical file names would compress better than a real table's.
 	metadata = manifestListID.ReplaceAllFunc(metadata, func([]byte) []byte { return []byte(uuid.NewString() + ".avro") })
 	check(b, s.storage.write(b.Context(), location+".metadata.json", metadata))
 	namespace := s.url + "/v1/namespaces/" + name

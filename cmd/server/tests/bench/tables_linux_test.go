@@ -18,8 +18,8 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// BenchmarkManyTables compares a catalog with 50,000 tables and one with 1,000. Both have rules and issue credentials.
-// The time includes the database and MinIO. The CPU time is that of the server.
+// BenchmarkManyTables compares catalogs with 50,000 and 1,000 tables, both with access rules and
+// credential vending. Wall time includes the database and MinIO; CPU time is only the server's.
 func BenchmarkManyTables(b *testing.B) {
 	minio := testminio.Start(b)
 	for name, newDSN := range map[string]func() string{
@@ -56,7 +56,8 @@ func BenchmarkManyTables(b *testing.B) {
 
 const noColumns = `"schema":{"type":"struct","fields":[]}`
 
-// manyTablesRequests create a table in a default and in a chosen location, and load it for the first time.
+// manyTablesRequests create a table at the default location, create one at an explicit location,
+// and load a table for the first time.
 var manyTablesRequests = []func(name, warehouse string) (path, body string){
 	func(name, _ string) (string, string) { return "", `{"name":"a` + name + `",` + noColumns + `}` },
 	func(name, warehouse string) (string, string) {
@@ -84,7 +85,8 @@ func requestCredentials(b *testing.B, url, body string) {
 	}
 }
 
-// startWithTables starts a server whose namespace n has tables. They have their rows in the database, but no files.
+// startWithTables starts a server with the given number of tables in namespace n. They have
+// database rows but no files.
 func startWithTables(b *testing.B, minio *testminio.Server, dsn string, tables int) server {
 	warehouse, rules, ctx := minio.Bucket(b)+"/w", filepath.Join(b.TempDir(), "rules"), b.Context()
 	check(b, os.WriteFile(rules, []byte(`rules: [{principal: "*", actions: ["*"], namespace: n}]`), 0o600))

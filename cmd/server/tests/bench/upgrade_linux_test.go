@@ -26,8 +26,9 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// BenchmarkUpgrade measures the first start on the SQLite database of an earlier release. Each table has its own data path.
-// It reports the time until /readyz responds, until a table has credentials for its data path, and until all paths are checked.
+// BenchmarkUpgrade measures the first start on an earlier release's SQLite database in which each
+// table has its own data path. It reports the time until /readyz responds, until a table gets
+// credentials for its data path, and until all paths have been checked.
 func BenchmarkUpgrade(b *testing.B) {
 	minio, binary := testminio.Start(b), buildServer(b)
 	silent := testminio.Endpoint(testkit.Intercept(b, string(minio.Endpoint), func(_ http.ResponseWriter, r *http.Request, _ faultproxy.Upstream) {
@@ -109,7 +110,7 @@ func writeOldTables(b *testing.B, s storage, count int) (entries []database.Entr
 	return entries
 }
 
-// newOldDatabase stores entries like release 0.3, or with claims like release 0.4.
+// newOldDatabase stores entries as release 0.3 did, or with claims as release 0.4 did.
 func newOldDatabase(b *testing.B, dsn, warehouse string, entries []database.Entry, hasClaims bool) *bun.DB {
 	ctx := b.Context()
 	pool, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{})

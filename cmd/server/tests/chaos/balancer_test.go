@@ -15,14 +15,14 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// balancer forwards each request to a random node and records the responses, including lost
-// responses. It sends some requests a second time, after a delay.
+// balancer forwards each request to a random node and records every response, including those that
+// are later lost. It also resends some requests after a delay.
 type balancer struct {
 	nodes     []*node
 	faults    *faults
 	transport http.RoundTripper
 	network   *http.Transport
-	ctx       context.Context // ends the delays
+	ctx       context.Context // cancels the delays
 	delayed   sync.WaitGroup
 	copies    atomic.Int64
 
@@ -30,7 +30,7 @@ type balancer struct {
 	responses map[string][]response // by key
 }
 
-// newBalancer returns a balancer that also checks all requests and responses against Iceberg's spec.
+// newBalancer returns a balancer that also validates all traffic against the Iceberg spec.
 func newBalancer(t *testing.T, nodes []*node, f *faults) *balancer {
 	t.Helper()
 	network := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64}
@@ -40,14 +40,14 @@ func newBalancer(t *testing.T, nodes []*node, f *faults) *balancer {
 	}
 }
 
-// maxCopyDelay is the longest delay of a second request, and copyPercent is the share of requests
-// that are sent twice.
+// maxCopyDelay is the longest delay before a request is resent, and copyPercent is the share of
+// requests that are resent.
 const (
 	maxCopyDelay = 1500 * time.Millisecond
 	copyPercent  = 6
 )
 
-// serve handles a request to the balancer's proxy. If a node dies, the connection ends.
+// serve handles a request from the fault proxy. If the node dies, it closes the connection.
 func (b *balancer) serve(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 	b.sendCopyLater(r, next)
 	if response, err := b.forward(r, next); err == nil {

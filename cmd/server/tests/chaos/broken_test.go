@@ -46,9 +46,9 @@ func newAcknowledged(mark, operation, location string, effects ...effect) *mutat
 	}
 }
 
-// validRun returns a history without violations. Two tables t and u are created. The table t has a
-// commit, and both are in a transaction. Then t is renamed, and u is dropped. At last there are a
-// refused mutation and a namespace.
+// validRun returns a history without violations. It creates tables t and u, commits to t, changes
+// both in a transaction, renames t and drops u. It also includes a rejected mutation and a
+// namespace.
 func validRun() *testRun {
 	none := testResponse(404, "NoSuchTableException", "no")
 	rejection := &mutation{
@@ -104,8 +104,7 @@ func validRun() *testRun {
 	}
 }
 
-// TestViolations changes the valid history in many ways and compares the violations that the
-// checker finds.
+// TestViolations alters the valid history in many ways and checks which violations are reported.
 func TestViolations(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -234,8 +233,8 @@ func (m *mutation) setLocation(location string) {
 	m.Response.Location = location
 }
 
-// TestRepeats checks mutations that are executed twice without a change. Only two-phase mode
-// allows them.
+// TestRepeats checks mutations that run twice without changing anything, which only two-phase mode
+// allows.
 func TestRepeats(t *testing.T) {
 	t.Parallel()
 	for f, want := range map[mode]string{transactional: string(doubled), twoPhase: ""} {

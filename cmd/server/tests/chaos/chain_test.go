@@ -2,8 +2,8 @@ package chaos
 
 import "github.com/onceberg/onceberg/internal/conform/workload"
 
-// checkChains follows the versions of each table and view from its creation to its current
-// metadata. Each version must follow the previous version.
+// checkChains follows each table and view from its creation to its current metadata, checking that
+// every version builds on the previous one.
 func (c *checker) checkChains() {
 	last := map[string]event{} // by row
 	for _, e := range c.ledger.events {
@@ -48,7 +48,7 @@ func (c *checker) checkFirst(e event) {
 	}
 }
 
-// checkStep compares the metadata of a version with the previous metadata.
+// checkStep compares a version's metadata with its predecessor's.
 func (c *checker) checkStep(e event) {
 	old, now := c.ledger.files[e.From], c.ledger.files[e.To]
 	if old == nil || now == nil {
@@ -63,7 +63,7 @@ func (c *checker) checkStep(e event) {
 	if n := len(now.Log); n == 0 || now.Log[n-1].File != e.From {
 		c.addViolation(brokenChain, "%v: the metadata log does not contain the previous file: %v", e, now.Log)
 	}
-	// With a new snapshot, a node corrects a time that is more than a minute ahead of its clock.
+	// When it adds a snapshot, a node resets a timestamp that is over a minute ahead of its clock.
 	corrected := now.CurrentID() != old.CurrentID() && old.Updated-now.Updated > 60_000
 	if now.Updated < old.Updated && !corrected {
 		c.addViolation(brokenChain, "%v: the timestamp decreases from %d to %d", e, old.Updated, now.Updated)
@@ -79,7 +79,7 @@ func (c *checker) checkStep(e event) {
 	}
 }
 
-// parentOf returns the ID of the parent of a snapshot, or noSnapshot.
+// parentOf returns the ID of a snapshot's parent, or workload.NoSnapshot.
 func (m *metadataFile) parentOf(id int64) int64 {
 	for _, s := range m.Snapshots {
 		if s.ID == id && s.Parent != nil {

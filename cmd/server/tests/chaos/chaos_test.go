@@ -1,65 +1,65 @@
-// Package chaos runs clients against real servers while nodes, network and database fail,
-// and then checks that each mutation was applied once.
+// Package chaos runs clients against real servers while the nodes, network and database fail, and
+// then checks that each mutation was applied once.
 //
-// Three processes of cmd/server serve one catalog in PostgreSQL. 32 clients with a
-// client.Transport create, change, rename and drop namespaces, tables and views, and commit to
-// shared tables. These are the faults:
+// Three cmd/server processes serve one catalog in PostgreSQL. 32 clients, each with a
+// client.Transport, create, change, rename and drop namespaces, tables and views, and commit to
+// shared tables. The test injects these faults:
 //
-//   - 20% of the responses are lost, cut off, or replaced by a 502, 503 or 504.
-//   - 3% of the requests are dropped, 2% are refused, 10% are delayed, and 14% arrive twice, some
-//     of these 1.5 seconds later.
-//   - About every second, a node is killed with SIGKILL. In transactional mode, nodes are also
-//     frozen until their leases have expired, and then continue.
+//   - 20% of responses are lost, truncated, or replaced by a 502, 503 or 504.
+//   - 3% of requests are dropped, 2% are rejected, 10% are delayed, and 14% arrive twice, some of
+//     them up to 1.5 seconds later.
+//   - A node is killed with SIGKILL about once a second. In transactional mode, nodes are also
+//     frozen until their leases expire, and then resumed.
 //   - The database is stopped or killed every few seconds.
-//   - The clocks of the nodes differ by up to three minutes, which needs the build tag chaos of
-//     cmd/server. Those of the clients differ by up to a minute.
+//   - Node clocks differ by up to three minutes, which requires building cmd/server with the chaos
+//     tag. Client clocks are off by up to a minute.
 //
-// A trigger in the database records every change of the catalog. Each mutation writes its own
-// mark, so that every change belongs to one mutation. A checker compares the changes with the
-// responses to the clients:
+// A database trigger records every change to the catalog. Each mutation writes a unique mark, so
+// every change can be attributed to one mutation. A checker then compares the changes with the
+// responses that clients received:
 //
-//   - An acknowledged mutation was applied once, completely, in one transaction, and with the
-//     version in the response.
-//   - A refused mutation was not applied.
-//   - All final responses to one key are equal, including lost responses.
-//   - There is no change without a request, and no refusal without a reason.
-//   - The metadata files of each table form one chain from its creation to the current version.
-//   - At the end no reservation is left, after clients have retried their open mutations.
-//   - All requests and responses conform to Iceberg's spec (internal/testkit/specwatch).
+//   - An acknowledged mutation was applied exactly once, completely, in one transaction, and
+//     produced the version in the response.
+//   - A rejected mutation was not applied.
+//   - All final responses for a key are equal, including the lost ones.
+//   - Every change has a request, and every rejection has a reason.
+//   - Each table's metadata files form a single chain from creation to the current version.
+//   - No reservation remains once clients have retried their unresolved mutations.
+//   - All requests and responses conform to the Iceberg spec (internal/testkit/specwatch).
 //
-// The test runs transactional and two-phase mode. In two-phase mode a node may die between a
-// mutation and its record. The retry then runs again, which is harmless only if the mutation
-// has a requirement. So clients commit to shared tables with a requirement, as engines do, and
-// no longer use their own objects after an unknown outcome. Unknown outcomes are counted, and
-// are no violation.
+// The test covers both transactional and two-phase mode. In two-phase mode, a node can die after
+// applying a mutation but before recording it. The retry then runs again, which is harmless only if
+// the mutation has a requirement. Clients therefore commit to shared tables with a requirement, as
+// engines do, and stop using their own objects after an unknown outcome. Unknown outcomes are
+// counted but aren't violations.
 //
-// TestFailover has a PostgreSQL server with a synchronous standby. After each kill of the primary,
-// the standby replaces it.
+// TestFailover runs PostgreSQL with a synchronous standby, which is promoted each time the primary
+// is killed.
 //
-// TestPressure needs MinIO, and runs only with CHAOS. It also checks that each running node is
-// ready while the database accepts changes. It has three more faults:
+// TestPressure needs MinIO and runs only if CHAOS is set. It also checks that every running node is
+// ready whenever the database accepts writes, and adds three faults:
 //
 //   - A hot table: 64 more clients commit to one table on MinIO, where an upload takes 200 ms.
-//   - Saturated pools: a namespace is locked for 6 seconds, while 54 more clients change it. Each
+//   - Saturated pools: a namespace is locked for 6 seconds while 54 more clients update it. Each
 //     node has 6 connections for requests.
-//   - An absent standby: the standby stops, the primary restarts and serves retries for 4
-//     seconds, and then the standby replaces it.
+//   - An absent standby: the standby stops, the primary restarts and serves retries for 4 seconds,
+//     and then the standby replaces it.
 //
-// TestAbsentStandby stops the synchronous standby while 10 clients send mutations to a node with
-// a pool of 5. It counts the node's sessions in the database: at most 3 may wait for the standby,
-// and at most 5 may exist. The node must fail /readyz, and recover with the standby.
+// TestAbsentStandby stops the synchronous standby while 10 clients send mutations to a node with a
+// pool size of 5. The node may have at most 5 database sessions, of which at most 3 may wait for
+// the standby. It must fail /readyz, and recover when the standby returns.
 //
-// The checker is tested too. It must find the fault in about 40 short examples, and in a third
-// mode, whose nodes keep their records in memory and so lose them.
+// The checker is tested too. It must find the bug in about 40 short histories, and in a third mode
+// whose nodes keep their records in memory and therefore lose them.
 //
-// The seed determines the mutations and the faults of the network. It does not determine at which
-// point of a request a node is killed.
+// The seed determines the mutations and the network faults, but not the point in a request at which
+// a node is killed.
 //
 //	make chaos                  20 seconds for each mode
 //	make chaos CHAOS=10m        a long run; the results are also in bin/chaos.md
 //	CHAOS_SEED=7 make chaos     a run with the seed 7
 //
-// docs/testing.md has the results.
+// The results are in docs/testing.md.
 package chaos
 
 import (

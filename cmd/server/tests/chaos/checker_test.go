@@ -33,7 +33,7 @@ type violation struct {
 
 func (v violation) String() string { return string(v.Kind) + ": " + v.Text }
 
-// checker compares the responses to clients with the changes in the database.
+// checker compares the responses that clients received with the changes in the database.
 type checker struct {
 	mode      mode
 	mutations []*mutation
@@ -46,7 +46,7 @@ type checker struct {
 	existed map[string]bool   // all objects that ever existed
 	newest  map[string]string // the last metadata file by object
 
-	// repeated counts executions without a change.
+	// repeated counts executions that changed nothing.
 	repeated int
 	found    []violation
 }
@@ -92,8 +92,8 @@ func (c *checker) assignEvents() {
 			c.newest[e.Object] = e.To
 		}
 		if e.Same && c.mode != transactional {
-			// In two-phase mode a retry after a lost attempt runs again. It must not change
-			// anything.
+			// In two-phase mode, the retry of a lost attempt runs again. That's allowed as long as
+			// it changes nothing.
 			c.repeated++
 			continue
 		}
@@ -109,9 +109,9 @@ func (c *checker) assignEvents() {
 	}
 }
 
-// probableCause returns the mutation that probably caused an effect. It prefers acknowledged
-// mutations, then mutations with an unknown outcome, then refused mutations. There are several
-// candidates if a client drops a namespace again that was not empty.
+// probableCause returns the mutation most likely to have caused an effect, preferring acknowledged
+// ones, then those with an unknown outcome, then rejected ones. There are multiple candidates when
+// a client drops a namespace again after finding it non-empty.
 func probableCause(candidates []*mutation) *mutation {
 	for _, o := range []outcome{acknowledged, unknown, refused} {
 		if i := slices.IndexFunc(candidates, func(m *mutation) bool { return m.Outcome == o }); i >= 0 {
@@ -148,9 +148,9 @@ func (c *checker) checkEffects(m *mutation) {
 	}
 }
 
-// isVersion reports whether a metadata file has the version of an event. In two-phase mode it
-// may be a later version: after a lost attempt the response shows a newer state, as the spec
-// allows.
+// isVersion reports whether location is the metadata file that e produced. Two-phase mode also
+// accepts a later version, because the response after a lost attempt shows the newer state, as the
+// spec allows.
 func (c *checker) isVersion(location string, e event) bool {
 	return location == e.To || c.mode == twoPhase && slices.ContainsFunc(c.ledger.events, func(later event) bool {
 		return later.ID == e.ID && later.Seq > e.Seq && later.To == location
@@ -167,7 +167,7 @@ func (c *checker) checkResponses(m *mutation) {
 		case first == nil:
 			first = &m.Responses[i]
 		case c.mode == twoPhase && !a.success() && a.Status == first.Status && a.Type == first.Type:
-			// The record of the first refusal was lost. The second refusal may mention another state.
+			// The first rejection's record was lost, and the second may describe a different state.
 		case !a.equal(*first):
 			c.addViolation(differing, "%v: %v and %v; %s and %s", m, *first, a, first.Digest, a.Digest)
 		}
@@ -180,8 +180,7 @@ func (c *checker) checkResponses(m *mutation) {
 	}
 }
 
-// hasReason reports whether another mutation can be the reason for the refusal of m. The request
-// itself is valid.
+// hasReason reports whether another mutation can explain why m, a valid request, was rejected.
 func (c *checker) hasReason(m *mutation) bool {
 	switch m.Response.Type {
 	case "NoSuchNamespaceException", "NoSuchTableException", "NoSuchViewException":
@@ -206,8 +205,8 @@ func (c *checker) hadEntries(namespace string) bool {
 	return false
 }
 
-// hasChanged reports whether the current snapshot of a table differs from the required snapshot.
-// Snapshots never become current again.
+// hasChanged reports whether any table's current snapshot differs from the required one. A snapshot
+// never becomes current again once replaced.
 func (c *checker) hasChanged(bases map[string]int64) bool {
 	for table, base := range bases {
 		if file := c.ledger.files[c.newest[table]]; file != nil && file.CurrentID() != base {

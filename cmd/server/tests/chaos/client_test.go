@@ -20,19 +20,18 @@ import (
 
 const keyHeader = generated.KeyHeader
 
-// worker is a client of the catalog. It does one step at a time.
+// worker is a catalog client that runs one step at a time.
 type worker struct {
 	run    *run
 	plan   *workload.Plan
 	client *http.Client
-	// lost contains the objects with an unknown state: the outcome of a mutation is unknown.
+	// lost contains the objects whose state is unknown because a mutation's outcome is.
 	lost map[string]bool
 	// maybeNotEmpty contains the namespaces that may contain lost objects.
 	maybeNotEmpty map[string]bool
 }
 
-// newWorker returns a client with its own client.Transport. The clocks of some clients are
-// wrong.
+// newWorker returns a client with its own client.Transport. Some clients get a skewed clock.
 func (r *run) newWorker(id, attempts int) (*worker, error) {
 	transport, err := client.NewTransport(client.Options{
 		Operations: generated.Operations, Base: r.network,
@@ -65,7 +64,7 @@ func (c skewedClock) Wait(ctx context.Context, d time.Duration) error {
 	return wait.For(ctx, d)
 }
 
-// work executes steps until the context active ends. The last step may take until ctx ends.
+// work runs steps until active is done. The last step may continue until ctx is done.
 func (w *worker) work(ctx, active context.Context) {
 	for active.Err() == nil {
 		s := w.plan.Next()
@@ -96,7 +95,7 @@ func (w *worker) usesLostObject(s workload.Step) bool {
 // maxRebuilds is how often a client rebuilds a commit after a conflict.
 const maxRebuilds = 5
 
-// runStep sends the mutation of a step. After a conflict it repeats this with a new commit.
+// runStep sends a step's mutation, rebuilding the commit and trying again after a conflict.
 func (w *worker) runStep(ctx, active context.Context, s workload.Step) {
 	for try := range 1 + maxRebuilds {
 		m, ok := w.buildMutation(ctx, s, fmt.Sprintf("c%02d-%05d-%d", s.Client, s.Number, try))
@@ -109,7 +108,7 @@ func (w *worker) runStep(ctx, active context.Context, s workload.Step) {
 			w.markObjectsLost(s)
 		}
 		if s.DropsFullNamespace() && w.maybeNotEmpty[s.Object] && m.Outcome != refused {
-			w.markLost(s.Object) // its planned content was lost objects, which may not exist
+			w.markLost(s.Object) // it was meant to contain lost objects, which may not exist
 		}
 		if m.Response.Type != "CommitFailedException" || m.Outcome != refused || active.Err() != nil {
 			return
@@ -134,8 +133,8 @@ func (w *worker) markLost(object string) {
 	w.lost[object], w.maybeNotEmpty[namespace] = true, true
 }
 
-// buildMutation returns the mutation of a step. It reads the tables if the mutation depends on their
-// state. It returns false if it cannot read them.
+// buildMutation returns a step's mutation, loading any tables whose state it depends on. It returns
+// false if they cannot be loaded.
 func (w *worker) buildMutation(ctx context.Context, s workload.Step, mark string) (*mutation, bool) {
 	full := s.Operation == "dropNamespace" && w.maybeNotEmpty[s.Object]
 	m := &mutation{Mark: mark, Operation: s.Operation, Certain: s.Certain && !full, Bases: map[string]int64{}}
@@ -155,8 +154,8 @@ func (w *worker) buildMutation(ctx context.Context, s workload.Step, mark string
 		}
 		m.request = workload.Post("/v1/transactions/commit", `{"table-changes":[%s]}`, bodies.String())
 	case s.Operation == "updateTable" && !s.Certain && (!s.Blind || w.run.mode == twoPhase):
-		// In two-phase mode a retry after a lost attempt runs again. Only a requirement
-		// prevents a second commit.
+		// In two-phase mode, the retry of a lost attempt runs again, so only a requirement prevents
+		// a second commit.
 		body, ok := w.buildCommit(ctx, s.Object, m)
 		if !ok {
 			return nil, false
@@ -202,8 +201,8 @@ func (w *worker) settle(ctx context.Context, m *mutation) {
 	}
 }
 
-// send sends a mutation through client.Transport. Further calls use the key of the first call. It
-// reports whether the outcome is settled.
+// send sends a mutation through client.Transport and reports whether its outcome is settled. Later
+// calls reuse the first call's key.
 func (w *worker) send(ctx context.Context, m *mutation) (settled bool) {
 	req, err := http.NewRequestWithContext(ctx, m.request.Method, w.run.url+m.request.Path, bytes.NewReader([]byte(m.request.Body)))
 	if err != nil {
@@ -239,7 +238,7 @@ func (w *worker) send(ctx context.Context, m *mutation) (settled bool) {
 	return true
 }
 
-// setError sets the outcome after an error of the transport. It reports whether the outcome is settled.
+// setError sets the outcome from a transport error, and reports whether it is settled.
 func (m *mutation) setError(err error) (settled bool) {
 	m.Outcome = unknown
 	failure, ok := errors.AsType[*client.Error](err)
@@ -249,8 +248,7 @@ func (m *mutation) setError(err error) (settled bool) {
 	m.Key = failure.Key
 	m.inDoubt = m.inDoubt || failure.StateUnknown
 	if !m.inDoubt {
-		// According to the transport, no attempt was applied so far. There may be more
-		// attempts.
+		// The transport reports that no attempt has been applied so far, but more may follow.
 		m.Outcome = refused
 		return failure.Attempts == 0
 	}

@@ -20,20 +20,20 @@ type mode string
 const (
 	transactional mode = "transactional"
 	twoPhase      mode = "two-phase"
-	// inMemory loses the records when a node dies. It has only one node, because several nodes
-	// would not share their records.
+	// inMemory loses its records when the node dies. It runs a single node, because nodes would not
+	// share records.
 	inMemory mode = "memory"
 )
 
-// lease is short, so that retries do not wait long for a dead node, but long enough for a busy
-// machine to renew it.
+// lease is short enough that retries don't wait long for a dead node, but long enough for a busy
+// machine to renew.
 const lease = 5 * time.Second
 
 // clocks contains the clock offset of each node. The last offset changes during the run.
 var clocks = []string{"90s", "-90s", "45s,-45s/3s"}
 
-// slowestClock is the smallest of these offsets. Snapshots get their time from it, because a node
-// refuses a snapshot that is more than a minute ahead of its clock.
+// slowestClock is the smallest of these offsets. Snapshot timestamps use it, because a node rejects
+// a snapshot that is more than a minute ahead of its clock.
 const slowestClock = -90 * time.Second
 
 // cluster is a database with several nodes.
@@ -41,22 +41,22 @@ type cluster struct {
 	t         *testing.T
 	mode      mode
 	server    *testdb.Server
-	standby   *testdb.Server // nil if the same server starts again after each failure
+	standby   *testdb.Server // nil if the same server restarts after each failure
 	catalog   *bun.DB
-	records   *bun.DB // nil in memory
+	records   *bun.DB // nil in inMemory mode
 	nodes     []*node
 	warehouse string
-	pressure  *pressure // nil without its faults
+	pressure  *pressure // nil except in TestPressure
 }
 
-// newCluster migrates new databases, installs the trigger and starts the nodes. The options are
-// further arguments of the server.
+// newCluster migrates new databases, installs the trigger and starts the nodes. options are
+// additional server arguments.
 func newCluster(t *testing.T, m mode, server *testdb.Server, options ...string) *cluster {
 	t.Helper()
 	return newClusterWithDSN(t, m, server, server.Database(t), options...)
 }
 
-// newClusterWithDSN is newCluster with the catalog in a given database of the server.
+// newClusterWithDSN is like newCluster, but puts the catalog in the given database.
 func newClusterWithDSN(t *testing.T, m mode, server *testdb.Server, dsn string, options ...string) *cluster {
 	t.Helper()
 	binary := build(t)
@@ -78,8 +78,8 @@ func newClusterWithDSN(t *testing.T, m mode, server *testdb.Server, dsn string, 
 		args = append(args, "--idempotency.store-type", "sql", "--idempotency.sql.dsn", own, "--idempotency.lease", "PT5S")
 	case inMemory:
 		args = append(args, "--idempotency.store-type", "in-memory", "--idempotency.max-entries", "1000000")
-		// With a slow clock, no key is older than the process. Otherwise the server would know
-		// that it may have lost records.
+		// A slow clock keeps any key from looking older than the process. Otherwise the server
+		// would know that it may have lost records.
 		names, skews = names[:1], []string{"-90s"}
 	}
 	if out, err := exec.Command(binary, append([]string{"migrate"}, args...)...).CombinedOutput(); err != nil {
@@ -124,8 +124,8 @@ func (c *cluster) startAll(ctx context.Context) {
 	}
 }
 
-// stop kills the node at the end of the test. It checks that the log has no panic, and shows
-// the end of the log if the test has failed.
+// stop kills the node at the end of the test and checks its log for panics. If the test failed, it
+// prints the end of the log.
 func (n *node) stop() {
 	n.kill()
 	var lines []string
@@ -133,7 +133,7 @@ func (n *node) stop() {
 		if strings.Contains(line, "panic") {
 			n.t.Errorf("node %s: %s", n.name, line)
 		}
-		// The history has the responses.
+		// The history already records these responses.
 		if !strings.Contains(line, `msg="request failed"`) {
 			lines = append(lines, line)
 		}

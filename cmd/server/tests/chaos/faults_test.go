@@ -13,15 +13,15 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// markHeader contains the mark of the mutation, for the fault proxy.
+// markHeader passes a mutation's mark to the fault proxy.
 const markHeader = "X-Chaos-Mark"
 
-// faults chooses the fault for each request. The choice depends on the seed, the mark of the
-// mutation and the number of the attempt.
+// faults chooses the fault for each request, based on the seed, the mutation's mark and the attempt
+// number.
 type faults struct {
 	seed     uint64
-	ctx      context.Context // ends delays
-	disabled atomic.Bool     // disables all faults
+	ctx      context.Context // cancels delays
+	disabled atomic.Bool
 
 	mu       sync.Mutex
 	arrivals map[string]uint64
@@ -33,13 +33,13 @@ func newFaults(ctx context.Context, seed uint64) *faults {
 	return &faults{seed: seed, ctx: ctx, arrivals: map[string]uint64{}}
 }
 
-// newRandom returns the random number generator for the next attempt of the mutation with a mark.
+// newRandom returns the random source for the next attempt of the marked mutation.
 func (f *faults) newRandom(mark string) *rand.Rand {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.arrivals[mark]++
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(mark)) // it never fails
+	_, _ = h.Write([]byte(mark)) // never fails
 	return rand.New(rand.NewPCG(f.seed^h.Sum64(), f.arrivals[mark]))
 }
 
@@ -52,7 +52,8 @@ const (
 	duplicates = 8
 )
 
-// chooseFault returns the fault for a request. It also delays some requests: it returns after a pause.
+// chooseFault returns the fault for a request. It delays some requests by pausing before it
+// returns.
 func (f *faults) chooseFault(r *http.Request) clienttest.Fault {
 	mark := r.Header.Get(markHeader)
 	if f.disabled.Load() || r.Method == http.MethodGet || mark == "" {

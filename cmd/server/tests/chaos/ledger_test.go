@@ -19,7 +19,7 @@ type event struct {
 	Was     string // the old name
 	ID      string // row ID
 	Mark    string // of the mutation, for creations and changes
-	Same    bool   // a change to equal values
+	Same    bool   // an update that left the values unchanged
 	Entry   bool   // a table or view; the fields below are set
 	View    bool
 	From    string // the old metadata file
@@ -31,18 +31,18 @@ func (e event) String() string {
 	return fmt.Sprintf("event %d (transaction %d): %s %s, mark %q, %s to %s", e.Seq, e.Tx, e.Action, e.Object, e.Mark, e.From, e.To)
 }
 
-// ledger has all changes of a run.
+// ledger holds every change made during a run.
 type ledger struct {
 	events []event
 	// pointers contains the location of the current metadata file by row ID.
 	pointers map[string]string
 	// files contains the metadata files by location. Missing files are nil.
 	files map[string]*metadataFile
-	// orphans counts metadata files without a reference.
+	// orphans counts unreferenced metadata files.
 	orphans int
 }
 
-// metadataFile has the checked fields of a metadata file.
+// metadataFile holds the metadata fields that the checker uses.
 type metadataFile struct {
 	workload.TableState
 	ViewUUID   string            `json:"view-uuid"`
@@ -55,7 +55,7 @@ type logEntry struct {
 	File string `json:"metadata-file"`
 }
 
-// row is a row of the catalog that the trigger has recorded.
+// row is a catalog row as recorded by the trigger.
 type row struct {
 	ID          string `json:"id"`
 	NamespaceID string `json:"namespace_id"`
@@ -169,8 +169,8 @@ func (c *cluster) readMetadata(location string) *metadataFile {
 	return file
 }
 
-// setRows sets the fields of an event from the row before and after the change, as JSON. names contains
-// the names of namespaces by ID.
+// setRows fills in the event from the JSON of the row before and after the change. names maps
+// namespace IDs to names.
 func (e *event) setRows(table string, before, after []byte, names map[string]string) error {
 	var old, now row
 	for text, r := range map[*[]byte]*row{&before: &old, &after: &now} {
@@ -214,8 +214,8 @@ func fullName(names map[string]string, r row) string {
 	return names[r.NamespaceID] + "." + r.Name
 }
 
-// countOrphans counts the metadata files without an event. Nodes wrote them and died before the
-// commit.
+// countOrphans counts the metadata files that no event refers to, left by nodes that died before
+// committing.
 func (l *ledger) countOrphans(c *cluster) {
 	c.t.Helper()
 	err := filepath.WalkDir(c.warehouse, func(path string, entry fs.DirEntry, err error) error {

@@ -31,7 +31,7 @@ type effect struct {
 	Object string
 }
 
-// effectOf returns the change that a step with one object makes.
+// effectOf returns the change made by a step that affects a single object.
 func effectOf(s workload.Step) effect {
 	switch {
 	case s.Creates():
@@ -44,7 +44,7 @@ func effectOf(s workload.Step) effect {
 	return effect{changes, s.Object}
 }
 
-// outcome is the result of a mutation from the client's view.
+// outcome is the result of a mutation as the client sees it.
 type outcome string
 
 const (
@@ -57,7 +57,7 @@ const (
 	unknown outcome = "unknown"
 )
 
-// mutation is a request with all its attempts. They have one key and one mark.
+// mutation is a request and all its attempts, which share one key and one mark.
 type mutation struct {
 	Mark, Key, Operation string
 	Effects              []effect
@@ -65,8 +65,8 @@ type mutation struct {
 	Bases                map[string]int64 // the required snapshots by table
 
 	Outcome   outcome
-	Response  response   // to the client
-	Responses []response // of the nodes to all attempts, including lost ones
+	Response  response   // what the client received
+	Responses []response // what the nodes sent for all attempts, including lost responses
 
 	request workload.Request
 	inDoubt bool // according to the transport, an attempt may have been applied
@@ -76,8 +76,8 @@ func (m *mutation) String() string {
 	return fmt.Sprintf("%s %s %v key %s", m.Mark, m.Operation, m.Effects, m.Key)
 }
 
-// response is a response. The status is 0 without a response. It has only the checked parts of the
-// body, because a long run has many responses.
+// response keeps only the checked parts of a response, because a long run produces many. Status is
+// 0 if there was no response.
 type response struct {
 	Node     string
 	Status   int

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// node is a server process that can be killed and restarted. Each process has another port.
+// node is a server that can be killed and restarted. Each restart uses a new port.
 type node struct {
 	t      *testing.T
 	name   string
@@ -36,7 +36,7 @@ type nodeProcess struct {
 	url string
 }
 
-// start starts a process. It tries again while the database is down.
+// start starts a process, retrying while the database is down.
 func (n *node) start(ctx context.Context) {
 	for ctx.Err() == nil {
 		cmd := exec.Command(n.binary, n.args...)
@@ -53,7 +53,7 @@ func (n *node) start(ctx context.Context) {
 			n.mu.Unlock()
 			return
 		}
-		_ = process.Kill() // it has usually ended
+		_ = process.Kill() // it has usually exited already
 		wait.For(ctx, 100*time.Millisecond)
 	}
 }
@@ -68,7 +68,7 @@ func (n *node) address() string {
 	return n.current.url
 }
 
-// kill kills the process. It reports an error if the process had ended by itself.
+// kill kills the process, and fails the test if it had already exited.
 func (n *node) kill() {
 	n.mu.Lock()
 	l := n.current
@@ -82,7 +82,7 @@ func (n *node) kill() {
 	}
 }
 
-// freeze stops the process for d. Its connections and its locks in the database stay open.
+// freeze suspends the process for d, leaving its database connections and locks open.
 func (n *node) freeze(ctx context.Context, d time.Duration) {
 	n.frozen.Store(true)
 	n.freezes.Add(1)

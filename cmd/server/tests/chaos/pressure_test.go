@@ -28,11 +28,11 @@ const (
 	lockedNamespace = "locked"
 )
 
-// pressure has the faults of TestPressure.
+// pressure holds the state of TestPressure's faults.
 type pressure struct {
 	minio  *testminio.Server
 	bucket string
-	// outages is odd while the database may refuse changes.
+	// outages is odd while the database may reject writes.
 	outages atomic.Int64
 
 	probes                                 atomic.Int64
@@ -98,7 +98,7 @@ func (r *run) createPressureObjects() {
 	}
 }
 
-// applyPressure causes the faults until active ends.
+// applyPressure injects the faults until active is done.
 func (r *run) applyPressure(ctx, active context.Context) {
 	var all sync.WaitGroup
 	defer all.Wait()
@@ -135,8 +135,8 @@ func (r *run) applyPressure(ctx, active context.Context) {
 	}
 }
 
-// holdLock locks a namespace for some seconds. Its writers then use all connections of the nodes. On a slow machine,
-// the first lock lasts until the writers have filled a pool.
+// holdLock locks a namespace for a few seconds, so that its writers use up the nodes' connections.
+// On a slow machine, the first lock is held until they have filled a pool.
 func (r *run) holdLock(ctx, active context.Context) {
 	tx, err := r.catalog.BeginTx(ctx, nil)
 	if err == nil {
@@ -161,8 +161,9 @@ func (r *run) countSessions(ctx context.Context, condition string) (n int) {
 	return n
 }
 
-// loseStandby stops the standby and restarts the primary, which then shows the commits that have
-// waited. Clients retry them. Then the standby replaces the primary, and those commits are gone.
+// loseStandby stops the standby and restarts the primary, which makes the commits that were waiting
+// for replication visible. Clients retry them. The standby is then promoted, and those commits are
+// lost.
 func (r *run) loseStandby(ctx context.Context) {
 	r.pressure.outages.Add(1)
 	defer r.pressure.outages.Add(1)
@@ -178,8 +179,8 @@ func (r *run) loseStandby(ctx context.Context) {
 	r.promoteStandby()
 }
 
-// watchReadiness fails the test if a node is not ready although it runs and its database accepts changes.
-// The probes of these nodes have a long time limit; see clock_chaos.go in cmd/server.
+// watchReadiness fails the test if a running node isn't ready while its database accepts writes.
+// These nodes have a long readiness timeout; see cmd/server/clock_chaos.go.
 func (r *run) watchReadiness(active context.Context, n *node) {
 	for ; active.Err() == nil; wait.For(active, 250*time.Millisecond) {
 		outages, freezes, url := r.pressure.outages.Load(), n.freezes.Load(), n.address()

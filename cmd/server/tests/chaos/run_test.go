@@ -21,7 +21,7 @@ const (
 	testTimeout = 90 * time.Second
 )
 
-// run is a run of the test with its cluster.
+// run is one chaos run and its cluster.
 type run struct {
 	*cluster
 	tally
@@ -86,8 +86,8 @@ func (r *run) createSharedObjects() {
 	r.faults.disabled.Store(false)
 }
 
-// runClients runs the clients while the nodes, the network and the database fail. It returns when all
-// nodes are up again.
+// runClients runs the clients while the nodes, network and database fail. It returns once all nodes
+// are back up.
 func (r *run) runClients() {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), r.duration+testTimeout)
@@ -133,11 +133,11 @@ func (r *run) killNodes(ctx, active context.Context) {
 	}
 }
 
-// freezeNodes stops the process of a random node for longer than its leases. Other nodes execute
-// its requests meanwhile. Then the process continues, and must not apply them a second time.
+// freezeNodes suspends a random node for longer than its leases, so that other nodes take over its
+// requests. When the node resumes, it must not apply them a second time.
 //
-// In two-phase mode it may apply them a second time, and only the requirements of a commit
-// prevent that. The tests of package runtime cover this mode.
+// In two-phase mode it may do so, unless a commit's requirements prevent it. The tests in package
+// runtime cover that mode.
 func (r *run) freezeNodes(ctx, active context.Context) {
 	random := rand.New(rand.NewPCG(r.seed, 1<<61))
 	for {
@@ -150,8 +150,8 @@ func (r *run) freezeNodes(ctx, active context.Context) {
 	}
 }
 
-// restartDatabase repeatedly stops or kills the database, and starts it again. If the database has a
-// standby, it promotes the standby instead.
+// restartDatabase repeatedly stops or kills the database and restarts it. If there is a standby, it
+// promotes that instead.
 func (r *run) restartDatabase(active context.Context) {
 	r.t.Helper()
 	random := rand.New(rand.NewPCG(r.seed, 1<<63))
@@ -175,14 +175,14 @@ func (r *run) restartDatabase(active context.Context) {
 	}
 }
 
-// promoteStandby exchanges the roles of the stopped primary and its standby.
+// promoteStandby swaps the roles of the stopped primary and its standby.
 func (r *run) promoteStandby() {
 	r.standby.Promote(r.t)
 	r.server, r.standby = r.standby, r.server
 	r.standby.Follow(r.t, r.server)
 }
 
-// conclude settles the open mutations and checks the run.
+// conclude settles the unresolved mutations and checks the run.
 func (r *run) conclude() *summary {
 	r.t.Helper()
 	r.startAll(r.t.Context())

@@ -10,9 +10,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// settleAll waits until all leases have expired, and then retries the open mutations. It returns a
-// violation for each reservation that is left. Two-phase mode has exceptions: unrecorded counts
-// reservations that are left because a node died between the response and the record.
+// settleAll waits for all leases to expire, retries the unresolved mutations, and returns a
+// violation for each remaining reservation. In two-phase mode, reservations left by a node that
+// died between responding and recording the outcome are counted in unrecorded instead.
 func (r *run) settleAll() (found []violation, unrecorded int) {
 	r.t.Helper()
 	if r.records != nil {
@@ -49,9 +49,8 @@ func (r *run) settleAll() (found []violation, unrecorded int) {
 	return append(found, left...), unrecorded
 }
 
-// checkReservations returns a violation for each reservation that must not be left at the end of a
-// run. Two-phase mode may leave reservations if the outcome is unknown, or if the node died after
-// the response.
+// checkReservations returns a violation for each reservation that shouldn't remain at the end of a
+// run. Two-phase mode may leave one if the outcome is unknown or the node died after responding.
 func checkReservations(runMode mode, keys []string, byKey map[string]*mutation) (found []violation, unrecorded int) {
 	for _, key := range keys {
 		m := byKey[key]
@@ -73,8 +72,8 @@ func describeMutation(m *mutation) string {
 	return m.String() + " got " + m.Response.String()
 }
 
-// awaitLeases waits until all leases have expired. A reservation that is renewed without a
-// running request is a violation.
+// awaitLeases waits for all leases to expire. A reservation that keeps being renewed with no
+// request running is a violation.
 func (r *run) awaitLeases() (found []violation) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), lease+testTimeout)
@@ -88,14 +87,14 @@ func (r *run) awaitLeases() (found []violation) {
 	return found
 }
 
-// reservedKeys returns the keys of the records without an outcome. If leased is true, it omits the keys
+// reservedKeys returns the keys of records without an outcome. If leased is true, it omits those
 // whose lease has expired.
 func (r *run) reservedKeys(leased bool) []string {
 	r.t.Helper()
 	var keys []string
 	q := r.records.NewSelect().Table("iceberg_idempotency_key_meta").Column("idempotency_key").Where("http_status IS NULL")
-	// A killed node in transactional mode leaves rows with the attempt 0. Only a recent heartbeat makes
-	// them hold a key.
+	// In transactional mode, a killed node leaves rows with attempt 0. They hold a key only while
+	// there is a recent heartbeat.
 	if leased {
 		q = q.Where("attempt > 0 OR idempotency_key LIKE 'heartbeat-%'")
 		q = q.Where("lease_expires_at > ?", bun.Safe("(extract(epoch from clock_timestamp()) * 1000)::bigint"))

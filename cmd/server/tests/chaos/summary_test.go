@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-// summary has the results of a run.
+// summary holds the results of a run.
 type summary struct {
 	Mode     mode
 	Seed     uint64

@@ -119,8 +119,8 @@ func (s *sender) send(ctx context.Context, n *node, r workload.Request, key stri
 	return newResponse(n.name, resp.StatusCode, resp.Header, body)
 }
 
-// sendDuplicates sends the same request many times to all nodes. Every second client disconnects when
-// the context connected ends.
+// sendDuplicates sends the same request many times across all nodes. Every other client disconnects
+// when connected is done.
 func (s *sender) sendDuplicates(connected context.Context, c *cluster) <-chan response {
 	responses := make(chan response, waitingClients)
 	key := uuid.Must(uuid.NewV7()).String()
@@ -141,7 +141,8 @@ func (s *sender) sendDuplicates(connected context.Context, c *cluster) <-chan re
 	return responses
 }
 
-// checkOtherRequests checks that each node lists namespaces, and creates a table with another key.
+// checkOtherRequests checks that each node can still list namespaces and create a table with a
+// different key.
 func (s *sender) checkOtherRequests(c *cluster) {
 	s.t.Helper()
 	for _, n := range c.nodes {
@@ -192,7 +193,8 @@ func (s *sender) checkConnections(c *cluster) {
 			}
 			used += n
 		}
-		if most := 2*len(c.nodes) + 1; used > most { // one has the lock of the test
+		// One connection holds the test's lock.
+		if most := 2*len(c.nodes) + 1; used > most {
 			s.t.Errorf("%d database connections are in use while %d requests wait; want at most %d", used, waitingClients, most)
 			return
 		}

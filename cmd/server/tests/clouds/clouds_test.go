@@ -1,7 +1,8 @@
 //go:build gcs && azure
 
-// Package clouds tests the catalog server on each kind of object store: Azurite for Azure Storage, fake-gcs-server for Google
-// Cloud Storage, and MinIO and SeaweedFS for S3. ".ci/run clouds" installs them and runs the tests.
+// Package clouds tests the catalog server against each kind of object store: Azurite for Azure
+// Storage, fake-gcs-server for Google Cloud Storage, and MinIO and SeaweedFS for S3. ".ci/run
+// clouds" installs them and runs the tests.
 package clouds
 
 import (
@@ -16,11 +17,12 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// withoutMetadataLookup has the environment variables that keep the SDKs from looking for the credentials of a cloud machine.
+// withoutMetadataLookup lists environment variables that keep the SDKs from looking up cloud
+// instance credentials.
 var withoutMetadataLookup []string
 
 func TestMain(m *testing.M) {
-	// Google's SDKs cannot turn the lookup off, but they accept another address for it.
+	// Google's SDKs cannot disable the lookup, but it can be pointed at another address.
 	var lookups atomic.Int64
 	metadata := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		lookups.Add(1)
@@ -44,7 +46,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// TestStores runs all tests on each store. Each test has its own folder in the bucket.
+// TestStores runs every test against every store. Each test uses its own directory in the bucket.
 func TestStores(t *testing.T) {
 	for name, start := range map[string]func(*testing.T) *objectStore{
 		"Azurite": startAzurite, "fake-gcs-server": startFakeGCS, "MinIO": startMinIO, "SeaweedFS": startSeaweedFS,

@@ -22,10 +22,10 @@ import (
 
 const content = `{"a":"0123456789"}`
 
-// specialDirs are names that each store accepts.
+// specialDirs are unusual directory names that every store accepts.
 var specialDirs = []string{"a b", "a+b", "a%b", "a%20b", "a%2Fb", "a#b", "a?b", `a"b`, "a&b=c;d", "größe", "dots..", "a__0x25__b"}
 
-// The key of an object is the one in its location, as it is for engines.
+// An object's key must match its location exactly, because that is where engines look for it.
 func testExactKeys(t *testing.T, s *objectStore) {
 	store := files.NewStore(s.goProperties)
 	for i, name := range specialDirs {
@@ -47,8 +47,8 @@ func testExactKeys(t *testing.T, s *objectStore) {
 	}
 }
 
-// Earlier releases have written through the Go Cloud Development Kit, which escapes some characters. Their files still open,
-// and their tables still get new files.
+// Earlier releases wrote through the Go CDK, which escapes some characters. Those files must stay
+// readable, and their tables writable.
 func testEscapedKeys(t *testing.T, s *objectStore) {
 	store := files.NewStore(s.goProperties)
 	kit, err := iceio.LoadFS(t.Context(), s.goProperties, s.root+"/")
@@ -66,7 +66,8 @@ func testEscapedKeys(t *testing.T, s *objectStore) {
 	}
 }
 
-// readAndDelete checks each way to find the only file in the folder prefix+name, before and after it deletes the file.
+// readAndDelete checks every way of finding the only file under prefix+name, before and after
+// deleting it.
 func (s *objectStore) readAndDelete(t *testing.T, store *files.Store, prefix, name string) {
 	t.Helper()
 	dir := s.root + "/" + prefix + name
@@ -87,7 +88,7 @@ func (s *objectStore) readAndDelete(t *testing.T, store *files.Store, prefix, na
 	}
 }
 
-// No new file gets another key than the one in its location.
+// A new file is never stored under a key that differs from its location.
 func testForbiddenKeys(t *testing.T, s *objectStore) {
 	store := files.NewStore(s.goProperties)
 	for _, name := range s.forbidden {
@@ -100,7 +101,8 @@ func testForbiddenKeys(t *testing.T, s *objectStore) {
 	}
 }
 
-// Azure and SeaweedFS read a backslash as a slash. A location with a backslash must not reach the files of another folder.
+// Azure and SeaweedFS treat a backslash as a slash. A location that contains one must not reach
+// files in another directory.
 func testBackslash(t *testing.T, s *objectStore) {
 	store := files.NewStore(s.goProperties)
 	check(t, s.put(t.Context(), "second/folder/file", []byte(content)))
@@ -112,7 +114,7 @@ func testBackslash(t *testing.T, s *objectStore) {
 			t.Errorf("%s: read: %v, keys: %q", dir, readErr, keys)
 		}
 	}
-	// The escaped key of a control character still has the backslash.
+	// Escaping a control character in the key leaves the backslash in place.
 	check(t, s.put(t.Context(), "third/folder/a__0x1__/file", []byte(content)))
 	hidden := s.root + "/third\\folder/a\x01"
 	_, readErr := store.Read(t.Context(), hidden+"/file")

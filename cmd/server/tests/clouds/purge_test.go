@@ -11,7 +11,8 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
 )
 
-// A purge deletes a data file with a backslash in its location, but does not reach the file of another table that way.
+// A purge deletes a data file with a backslash in its location, but cannot reach another table's
+// file that way.
 func testPurgeWithBackslash(t *testing.T, s *objectStore) {
 	namespaces := s.serve(t, "purge").URL + "/v1/namespaces"
 	send(t, http.MethodPost, namespaces, `{"namespace":["ns"]}`, http.StatusOK, "")

@@ -25,7 +25,8 @@ import (
 
 var buildServer = testproc.Program("server", "-tags", "gcs,azure")
 
-// serve starts a catalog server whose warehouse is a folder of the bucket. It has no cache, so each load reads from the store.
+// serve starts a catalog server whose warehouse is a directory in the bucket. The cache is
+// disabled, so every load reads from the store.
 func (s *objectStore) serve(t *testing.T, dir string, flags ...string) conformance.Target {
 	cmd := isolated(t, buildServer(t), append([]string{
 		"--listen=127.0.0.1:0", "--idempotency.enabled", "--idempotency.store-type=sql", "--data-folder=data", "--log.level=warn",
@@ -82,13 +83,13 @@ func testPyIceberg(t *testing.T, s *objectStore) {
 	if output := testproc.Output(t, cmd); !strings.Contains(output, " 2 passed") {
 		t.Error(output)
 	}
-	// PyArrow marks folders by objects.
+	// PyArrow creates marker objects for directories.
 	if left := slices.DeleteFunc(s.keys(t, "python/"), func(key string) bool { return strings.HasSuffix(key, "/") }); len(left) > 0 {
 		t.Errorf("the purge has left %q", left)
 	}
 }
 
-// The server responds with the statuses of docs/server/storage.md.
+// The server returns the statuses documented in docs/server/storage.md.
 func testStatuses(t *testing.T, s *objectStore) {
 	inBucket := func(name string) string { return strings.Replace(s.root, bucketName, name, 1) }
 	rejections := map[string]string{inBucket("mistyped"): "the bucket does not exist", inBucket("x"): "Cannot", inBucket("Mis_typed"): "Cannot"}
@@ -107,7 +108,7 @@ func testStatuses(t *testing.T, s *objectStore) {
 	}
 }
 
-// send sends a request as the principal alice, and checks the status of the response and a part of its body.
+// send sends a request as alice, and checks that the response has the status and contains message.
 func send(t *testing.T, method, url, body string, status int, message string) {
 	t.Helper()
 	request, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))

@@ -27,7 +27,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// bucketName is the name of the only bucket of each store.
+// bucketName is the only bucket in each store.
 const bucketName = "lake"
 
 // objectStore is a running object store.
@@ -36,10 +36,10 @@ type objectStore struct {
 	root string
 	// goProperties are for the catalog, and pythonProperties for PyIceberg.
 	goProperties, pythonProperties map[string]string
-	// put and list use the SDK of the store, which does not change keys.
+	// put and list use the store's own SDK, which doesn't rewrite keys.
 	put  func(ctx context.Context, key string, content []byte) error
 	list func(ctx context.Context, prefix string) (keys []string, err error)
-	// forbidden has the names of folders that the store cannot have.
+	// forbidden lists directory names that the store doesn't support.
 	forbidden []string
 	// keepsBackslash is false if the store reads a backslash as a slash.
 	keepsBackslash bool
@@ -56,7 +56,7 @@ func installed(t *testing.T, name string) string {
 	return path
 }
 
-// isolated returns a command that has an empty folder, and no settings of the machine.
+// isolated returns a command that runs in an empty directory, without the machine's configuration.
 func isolated(t *testing.T, binary string, args ...string) *exec.Cmd {
 	cmd := exec.Command(binary, args...)
 	cmd.Dir = t.TempDir()
@@ -145,7 +145,8 @@ func startMinIO(t *testing.T) *objectStore {
 }
 
 func startSeaweedFS(t *testing.T) *objectStore {
-	// SeaweedFS creates a missing bucket for an administrator who writes to it, so the catalog is no administrator.
+	// SeaweedFS creates missing buckets when an administrator writes to them, so the catalog must
+	// not be one.
 	identities := filepath.Join(t.TempDir(), "identities.json")
 	check(t, os.WriteFile(identities, fmt.Appendf(nil, `{"identities": [
 		{"name": "admin", "credentials": [{"accessKey": "admin", "secretKey": "admin"}], "actions": ["Admin"]},

@@ -12,7 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// removedTestPackage matches the folders whose tests all have a build tag. Earlier releases had only a comment in these packages.
+// removedTestPackage matches apidiff's report for directories in which every file has a build tag.
+// In earlier releases, these packages contained only a comment.
 var removedTestPackage = regexp.MustCompile(`(?m)^- package \S+/cmd/server/tests/(differential|storage|interop|interop/gocatalog): removed\n`)
 
 // TestGoAPI compares the packages of both modules. In the workspace, apidiff reads all packages below the library's path.
@@ -35,7 +36,8 @@ func TestGoAPI(t *testing.T) {
 	})
 }
 
-// newModule copies Go code to a new module that uses the library of this checkout. It returns the module's folder.
+// newModule copies Go code into a new module that uses this checkout's library, and returns the
+// module's directory.
 func newModule(t *testing.T, source, path string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -99,7 +101,8 @@ func testServerOfInit(t *testing.T, baseline release) {
 		url, _ := testproc.Serve(t, command(t.TempDir(), server, "--listen=127.0.0.1:0"))
 		arguments := []string{url}
 		if baseline.commit == "a6b550e" || baseline.commit == "865bd0a" {
-			// In the suites of these releases, a case that disconnects can end the request of a parallel case.
+			// In these releases' suites, a case that disconnects can abort a parallel case's
+			// request.
 			arguments = append(arguments, "--parallel=1")
 		}
 		run(t, dir, baseline.binary("conform"), arguments...)

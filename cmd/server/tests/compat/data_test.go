@@ -26,7 +26,8 @@ import (
 
 var record = flag.String("record", "", "COMMIT=SERVER: first write the fixtures of a release with its server")
 
-// fixture is the data that a release has stored, with the requests and responses of that release.
+// fixture is the data that a release stored, along with the requests and responses that produced
+// it.
 type fixture struct {
 	Recorded   time.Time
 	Statements []string          // create the database
@@ -46,15 +47,15 @@ func newDatabase(t testing.TB, kind string) (dsn string) {
 	return "sqlite:" + filepath.Join(t.TempDir(), "catalog.db")
 }
 
-// serverFlags returns the flags of a server with authentication, because the principal is part of each record.
+// serverFlags enables authentication, because the principal is part of each record.
 func serverFlags(t testing.TB, dsn, warehouse string) []string {
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	writeFile(t, tokens, fmt.Sprintf("%x loader\n", sha256.Sum256([]byte(token))))
 	return []string{"--catalog.dsn", dsn, "--catalog.warehouse", warehouse, "--auth.type=tokens", "--auth.tokens-file", tokens}
 }
 
-// fixedWarehouse returns an empty folder that has the same path on every machine, because tables and
-// records contain absolute paths. Other test processes wait for the folder until the test ends.
+// fixedWarehouse returns an empty directory with the same path on every machine, because tables and
+// records contain absolute paths. It locks out other test processes until the test ends.
 func fixedWarehouse(t *testing.T, name string) string {
 	dir := "/tmp/onceberg-" + name
 	lock, err := os.OpenFile(dir+".lock", os.O_CREATE|os.O_RDONLY, 0o644)
@@ -106,7 +107,7 @@ func TestStoredData(t *testing.T) {
 	}
 }
 
-// checkCommit changes a table that sendMutations has created.
+// checkCommit commits to a table created by sendMutations.
 func checkCommit(t *testing.T, url, namespace string) {
 	t.Helper()
 	got := send(t, url, exchange{
@@ -149,8 +150,8 @@ func testRollingUpgrade(t *testing.T, baseline release) {
 	}
 }
 
-// restore writes the fixture to an empty database and warehouse. It delays the expiry of the records
-// by the age of the fixture.
+// restore writes the fixture to an empty database and warehouse, postponing each record's expiry by
+// the fixture's age.
 func (f fixture) restore(t *testing.T, dsn, warehouse string) {
 	db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{})
 	check(t, err)

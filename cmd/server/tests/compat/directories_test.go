@@ -82,7 +82,7 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 	}
 	oldURL := l.url
 
-	if kind == "sqlite" { // the server migrates it at its start
+	if kind == "sqlite" { // the server migrates SQLite at startup
 		check(t, oldNode.Stop(syscall.SIGTERM))
 	} else if expectListed(); !hasTrusted {
 		expectAccess("on the old node", false)
@@ -97,7 +97,8 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 			node.send("sales", "POST", "/sales/tables/"+name, `{"requirements":[],"updates":[`+strings.ReplaceAll(update, "NAME", name)+`]}`)
 		}
 	}
-	if hasTrusted && kind != "sqlite" { // after a move, the old node stores all claims of a table again
+	// After a move, the old node rewrites all of a table's claims.
+	if hasTrusted && kind != "sqlite" {
 		onOldNode := *l
 		onOldNode.url = oldURL
 		commit(&onOldNode, `{"action":"set-location","location":"`+w+`/sales/NAME"}`)
@@ -109,7 +110,8 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 	expectAccess("after another check", true)
 }
 
-// teamLake is a catalog on MinIO with credentials. The principals sales and hr may do everything in the namespace with their name.
+// teamLake is a catalog on MinIO that vends credentials. The principals sales and hr each have full
+// access to the namespace of the same name.
 type teamLake struct {
 	t                   *testing.T
 	minio               *testminio.Server
@@ -137,7 +139,7 @@ func (l *teamLake) command(r release, args ...string) *exec.Cmd {
 
 func (l *teamLake) migrate(r release) string { return testproc.Output(l.t, l.command(r, "migrate")) }
 
-// start starts a node. All further requests go to it.
+// start starts a node and directs all later requests to it.
 func (l *teamLake) start(r release) (process *testproc.Process) {
 	l.url, process = testproc.Serve(l.t, l.command(r))
 	return process
@@ -149,7 +151,7 @@ func (l *teamLake) put(file string) {
 	check(l.t, err)
 }
 
-// send sends a request below /v1/namespaces, which must succeed, and returns the body of the response.
+// send sends a request under /v1/namespaces that must succeed, and returns the response body.
 func (l *teamLake) send(team, method, path, body string) []byte {
 	l.t.Helper()
 	request, err := http.NewRequestWithContext(l.t.Context(), method, l.url+"/v1/namespaces"+path, strings.NewReader(body))
@@ -166,7 +168,8 @@ func (l *teamLake) send(team, method, path, body string) []byte {
 	return text
 }
 
-// reaches reports whether MinIO lets the credentials for a table read a file. The table must have credentials.
+// reaches reports whether MinIO lets a table's vended credentials read file. The catalog must vend
+// credentials for the table.
 func (l *teamLake) reaches(team, table, file string) bool {
 	l.t.Helper()
 	var issued generated.LoadCredentialsResponse

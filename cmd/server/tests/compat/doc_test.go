@@ -1,10 +1,11 @@
-// Package compat tests that programs, settings and databases of earlier releases work with this checkout.
-// Run it with "make compat". It builds the baseline releases from the Git history. With RELEASES=latest it tests
-// only the latest release, and with RELEASES=earlier all others. Package generatedapi compares the generated code.
+// Package compat tests that code, settings and databases from earlier releases work with this
+// checkout. Run it with "make compat", which builds the baseline releases from Git history.
+// RELEASES=latest tests only the latest release, and RELEASES=earlier all the others. Package
+// generatedapi compares the generated code.
 //
-// The folder testdata/databases has databases that the releases wrote. To add those of a new release:
+// testdata/databases contains databases written by each release. To add a new release's:
 //
 //	go test -tags compat ./cmd/server/tests/compat -run TestStoredData -record COMMIT=/path/to/its/server
 //
-// Recording needs the programs sqlite3, pg_dump and mariadb-dump.
+// Recording requires sqlite3, pg_dump and mariadb-dump.
 package compat

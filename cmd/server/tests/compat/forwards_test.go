@@ -15,8 +15,8 @@ import (
 	"testing"
 )
 
-// forwards has the packages below cmd/server with aliases for types that are now in the library.
-// apidiff does not follow an alias into another package, and reports each use of it as a change of the type.
+// forwards lists the packages under cmd/server that alias types in the library. apidiff doesn't
+// follow an alias into another package, and reports each use as a type change.
 var forwards = []string{
 	"catalog/metadata", "catalog/metadata/fault", "catalog/metadata/metadatatest", "catalog/metadata/rawjson",
 	"catalog/metadata/schemas", "catalog/metadata/tables", "catalog/metadata/views", "tests/interop/report",
@@ -62,7 +62,7 @@ func TestForwards(t *testing.T) {
 	})
 }
 
-// apiUser writes Go code that uses the names of packages.
+// apiUser generates Go code that uses a package's exported names.
 type apiUser struct {
 	imports map[string]string
 	code    strings.Builder
@@ -119,9 +119,9 @@ func (p *apiUser) useType(name string, t types.Type) {
 	}
 }
 
-// require writes a statement that compiles only if an expression has a type.
+// require writes a statement that compiles only if expression has type t.
 func (p *apiUser) require(expression string, t types.Type) {
-	if f, ok := t.(*types.Signature); ok { // the type of a variable has no type parameters
+	if f, ok := t.(*types.Signature); ok { // a variable's type cannot have type parameters
 		t = types.NewSignatureType(nil, nil, nil, f.Params(), f.Results(), f.Variadic())
 	}
 	fmt.Fprintf(&p.code, "var _ %s = %s\n", types.TypeString(t, p.qualify), expression)

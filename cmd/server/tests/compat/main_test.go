@@ -18,7 +18,7 @@ import (
 
 const module = "github.com/onceberg/onceberg"
 
-// baselineCommits has the releases whose programs must keep working, the latest one last.
+// baselineCommits lists the releases that must stay compatible, oldest first.
 var baselineCommits = releases.Commits
 
 var selection = flag.String("releases", "all", "the releases to test: all, latest or earlier")
@@ -26,7 +26,7 @@ var selection = flag.String("releases", "all", "the releases to test: all, lates
 // latestCommit returns the commit of the latest release.
 func latestCommit() string { return releases.Latest() }
 
-// isSelected reports whether the flag -releases includes a release.
+// isSelected reports whether the -releases flag includes a release.
 func isSelected(commit string) bool {
 	return *selection == "all" || (*selection == "latest") == (commit == latestCommit())
 }
@@ -40,7 +40,7 @@ func releaseOf(t testing.TB, commit string) release {
 	return baselines[slices.IndexFunc(baselines, func(r release) bool { return r.commit == commit })]
 }
 
-// release has the folders with the source and the programs of a version of onceberg.
+// release locates the source and binaries of one onceberg version.
 type release struct{ commit, source, binDir string }
 
 var (
@@ -60,7 +60,7 @@ func TestMain(m *testing.M) {
 		fmt.Fprintf(os.Stderr, "-releases is %q; want all, latest or earlier\n", *selection)
 		os.Exit(2)
 	}
-	os.Unsetenv("ONCEBERG_SPEC_DIR") // the baseline's server refuses unknown variables
+	os.Unsetenv("ONCEBERG_SPEC_DIR") // baseline servers reject unknown variables
 	dir, err := os.MkdirTemp("", "onceberg-compat-")
 	if err == nil {
 		err = buildReleases(dir)
@@ -99,8 +99,8 @@ func buildReleases(dir string) error {
 	return nil
 }
 
-// build writes the programs of a release. Like testproc.Program, it uses "go run", which keeps linked programs in the
-// build cache. So the programs of this checkout are those that other tests have linked.
+// build builds a release's binaries. Like testproc.Program, it uses "go run", which keeps linked
+// binaries in the build cache, so this checkout's are shared with other tests.
 func (r release) build() error {
 	if err := os.Mkdir(r.binDir, 0o700); err != nil {
 		return err
@@ -117,14 +117,14 @@ func (r release) build() error {
 	return nil
 }
 
-// command returns a command that runs in a folder.
+// command returns a command that runs in dir.
 func command(dir, binary string, args ...string) *exec.Cmd {
 	cmd := exec.Command(binary, args...)
 	cmd.Dir = dir
 	return cmd
 }
 
-// run runs a program in a folder and returns its standard output.
+// run runs a command in dir and returns its standard output.
 func run(t testing.TB, dir, binary string, args ...string) string {
 	t.Helper()
 	return testproc.Output(t, command(dir, binary, args...))
@@ -132,7 +132,7 @@ func run(t testing.TB, dir, binary string, args ...string) string {
 
 func (r release) binary(name string) string { return filepath.Join(r.binDir, name) }
 
-// serve runs the migrations of a catalog server, starts it, and returns its URL.
+// serve migrates a catalog server's database, starts the server, and returns its URL.
 func serve(t testing.TB, server string, flags ...string) string {
 	t.Helper()
 	dir := t.TempDir()

@@ -14,7 +14,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// checkKept checks that the current release has all names of the baselines. Each baseline must have at least minimum names.
+// checkKept checks that this checkout still has every name that list returns for a baseline. Each
+// baseline must have at least minimum names.
 func checkKept(t *testing.T, minimum int, list func(release) []string) {
 	t.Helper()
 	after := list(current)
@@ -71,7 +72,8 @@ func testFlags(t *testing.T, baseline release) {
 			if slices.Contains(shown, flag) {
 				continue
 			}
-			// The help hides deprecated flags. An error about the value also shows that the flag exists.
+			// The help hides deprecated flags, so try the flag. An invalid value error also proves
+			// that it exists.
 			out, _ := command(".", current.binary(words[0]), slices.Concat(words[1:], []string{flag + "=1", "--help"})...).CombinedOutput()
 			if regexp.MustCompile(`unknown (shorthand )?flag`).Match(out) {
 				t.Errorf("%s %s is gone", name, flag)

@@ -47,13 +47,14 @@ func BenchmarkStoredMetadata(b *testing.B) {
 // measuredTable is a table on a server of its own.
 type measuredTable struct{ url, dsn string }
 
-// newMeasuredTable creates a table whose snapshots have random IDs and names. So they compress as badly as those of an engine.
+// newMeasuredTable creates a table whose snapshots have random IDs and file names, so that they
+// compress as poorly as a real engine's.
 func newMeasuredTable(b *testing.B, r release, kind string, snapshots int) measuredTable {
 	m := measuredTable{dsn: newDatabase(b, kind)}
 	m.url = serve(b, r.binary("server"), append(serverFlags(b, m.dsn, b.TempDir()), "--log.level=error")...)
 	send(b, m.url, exchange{Request: "POST /v1/namespaces", Body: `{"namespace":["n"]}`})
 	send(b, m.url, exchange{
-		Request: "POST /v1/namespaces/n/tables", // with a short log, the size of the metadata is constant
+		Request: "POST /v1/namespaces/n/tables", // a short log keeps the metadata size constant
 		Body:    `{"name":"t","properties":{"write.metadata.previous-versions-max":"1"},` + schema + `}`,
 	})
 	for i := range snapshots {

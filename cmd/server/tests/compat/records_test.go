@@ -49,7 +49,7 @@ func TestRecordsWithMetadata(t *testing.T) {
 	}
 }
 
-// sendWithMetadata is sendMutations with the further requests whose replay needs metadata.
+// sendWithMetadata extends sendMutations with the other requests that need metadata to replay.
 func sendWithMetadata(t *testing.T, url, namespace string) []exchange {
 	t.Helper()
 	exchanges := sendMutations(t, url, namespace)

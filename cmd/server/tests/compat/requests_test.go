@@ -50,7 +50,8 @@ func send(t testing.TB, url string, e exchange) exchange {
 
 const schema = `"schema":{"type":"struct","schema-id":0,"fields":[{"id":1,"name":"id","type":"long","required":true}]}`
 
-// sendMutations creates and changes tables, a view and namespaces below a new namespace. Each request has a key.
+// sendMutations creates and changes tables, a view and namespaces under a new namespace. Every
+// request has a key.
 func sendMutations(t *testing.T, url, namespace string) (exchanges []exchange) {
 	t.Helper()
 	fill := strings.NewReplacer("NS", namespace, "NOW", fmt.Sprint(time.Now().UnixMilli()))
@@ -76,13 +77,13 @@ func sendMutations(t *testing.T, url, namespace string) (exchanges []exchange) {
 	mutate(200, "POST /v1/namespaces/NS/tables", `{"name":"draft",`+schema+`}`)
 	mutate(204, "POST /v1/tables/rename", `{"source":{"namespace":["NS"],"name":"draft"},"destination":{"namespace":["NS"],"name":"returns"}}`)
 	mutate(204, "DELETE /v1/namespaces/NS/tables/returns?purgeRequested=false", "")
-	mutate(200, "POST /v1/namespaces/NS/tables", `{"name":"returns",`+schema+`}`) // a second run of the drop would delete it
+	mutate(200, "POST /v1/namespaces/NS/tables", `{"name":"returns",`+schema+`}`) // rerunning the drop would delete it
 	mutate(200, "POST /v1/namespaces/NS/views", `{"name":"recent",`+schema+`,"properties":{},"view-version":{"version-id":1,"schema-id":0,`+
 		`"timestamp-ms":NOW,"summary":{},"default-namespace":["NS"],"representations":[{"type":"sql","sql":"SELECT 1","dialect":"spark"}]}}`)
 	return exchanges
 }
 
-// sendReads reads everything that sendMutations has created.
+// sendReads reads everything that sendMutations created.
 func sendReads(t *testing.T, url, namespace string) (exchanges []exchange) {
 	t.Helper()
 	for _, path := range []string{
@@ -97,7 +98,8 @@ func sendReads(t *testing.T, url, namespace string) (exchanges []exchange) {
 	return exchanges
 }
 
-// checkSameResponses sends requests again. Requests with a key must be replayed, and refused with another body.
+// checkSameResponses resends requests and compares the responses. Requests with a key must be
+// replayed, and rejected if the body changes.
 func checkSameResponses(t *testing.T, url string, exchanges []exchange) {
 	t.Helper()
 	decode := func(text []byte) (value map[string]any) {
@@ -106,7 +108,8 @@ func checkSameResponses(t *testing.T, url string, exchanges []exchange) {
 			decoder.UseNumber()
 			check(t, decoder.Decode(&value))
 		}
-		if properties, ok := value["properties"].(map[string]any); ok { // earlier releases gave namespaces no default location
+		// Earlier releases didn't give namespaces a default location.
+		if properties, ok := value["properties"].(map[string]any); ok {
 			delete(properties, "location")
 		}
 		return value

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
-// These are the tokens of the manual's users. Bob may only read.
+// The tokens of the manual's users. Bob has read-only access.
 const alice, bob = "alice-token", "bob-token"
 
 const (
@@ -27,18 +27,19 @@ const (
 	ordersPath   = "/v1/namespaces/sales/tables/orders"
 )
 
-// starterProject is a project that "gen init" of a release has written. Its commands find the current gen.
+// starterProject is a project created by an earlier release's "gen init", with the current gen on
+// its PATH.
 type starterProject struct {
 	*manual.Reader
 	t       *testing.T
 	release release
-	// addedLines has parts of the lines that the user has added to the files of "gen init".
+	// addedLines holds fragments of the lines that the user added to the starter's files.
 	addedLines []string
 	// hasTokenFile is true if the server reads its tokens from tokens.json.
 	hasTokenFile bool
-	// key is the idempotency key of the request that has created the namespace.
+	// key is the idempotency key of the request that created the namespace.
 	key string
-	// stored has the responses of the released server by their paths.
+	// stored holds the released server's responses by path.
 	stored map[string]string
 }
 
@@ -49,7 +50,8 @@ func newStarterProject(t *testing.T, r release) *starterProject {
 	return p
 }
 
-// protectWithTasks adds the tutorial's users, and follows the release's own page about rights. The server then runs.
+// protectWithTasks adds the tutorial's users and follows the release's own page on permissions,
+// which leaves the server running.
 func protectWithTasks(p *starterProject) {
 	p.Edit("auth.go", usersDiff)
 	p.Follow(manual.Read(p.t, p.release.source, "docs/tasks/authenticate.md"))
@@ -57,8 +59,8 @@ func protectWithTasks(p *starterProject) {
 	p.hasTokenFile = true
 }
 
-// protectWithoutTasks is for releases whose manual has no steps, but says to fill users and to set Config.Authorize.
-// newGuard is the start of the line that creates the guard.
+// protectWithoutTasks is for releases whose manual has no step-by-step page, and only says to fill
+// in users and set Config.Authorize. newGuard is the start of the line that creates the guard.
 func protectWithoutTasks(usersFile, newGuard string) func(*starterProject) {
 	return func(p *starterProject) {
 		p.Edit(usersFile, usersDiff)
@@ -71,7 +73,7 @@ func protectWithoutTasks(usersFile, newGuard string) func(*starterProject) {
 	}
 }
 
-// expect sends a request such as "GET /path" with a token, and returns the body of the response.
+// expect sends a request such as "GET /path", checks the status, and returns the response body.
 func (p *starterProject) expect(token, request, body string, status int, headers ...string) string {
 	p.t.Helper()
 	method, path, _ := strings.Cut(request, " ")
@@ -82,7 +84,8 @@ func (p *starterProject) expect(token, request, body string, status int, headers
 	return text
 }
 
-// storeData creates a namespace with a key, a table with a snapshot, and a view if the server has views.
+// storeData creates a namespace (with a key), a table with a snapshot, and a view if the server
+// supports views.
 func (p *starterProject) storeData() {
 	p.expect(alice, "POST /v1/namespaces", salesRequest, http.StatusOK, "Idempotency-Key", p.key)
 	p.expect(alice, "POST /v1/namespaces/sales/tables", `{"name":"orders",`+schema+`}`, http.StatusOK)
@@ -102,7 +105,8 @@ func (p *starterProject) storeData() {
 	p.checkDataAndPermissions()
 }
 
-// checkDataAndPermissions checks that the running server has the data and the record of storeData, and the application's rights.
+// checkDataAndPermissions checks that the running server still has storeData's data and record, and
+// enforces the application's permissions.
 func (p *starterProject) checkDataAndPermissions() {
 	t := p.t
 	t.Helper()

@@ -14,15 +14,16 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
-// TestStarterUpgrade follows docs/upgrade.md and docs/upgrade-older.md with the server that "gen init" of each release writes.
-// The user has added tokens and rights before the first commit, so the history cannot tell these lines from those of "gen init".
+// TestStarterUpgrade follows docs/upgrade.md and docs/upgrade-older.md with each release's starter
+// server. The user adds tokens and permissions before the first commit, so Git history cannot tell
+// those lines from the generated ones.
 func TestStarterUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, starter := range []struct {
 		name, commit string
-		// protect adds tokens and rights, as the manual of the release says.
+		// protect adds tokens and permissions as that release's manual describes.
 		protect func(*starterProject)
-		// upgrade follows the page's section for the release. It is nil if the server lacks nothing.
+		// upgrade follows the release's section of the page. It is nil if no upgrade is needed.
 		upgrade func(*starterProject)
 	}{
 		{"move 0.3", "865bd0a", protectWithoutTasks("server.go", "s.guard, s.closeGuard, err = sqlguard.New(ctx, s.db"), (*starterProject).move},
@@ -55,12 +56,13 @@ func TestStarterUpgrade(t *testing.T) {
 	}
 }
 
-// upgradeSteps returns the part of the page for older releases between two texts.
+// upgradeSteps returns the part of docs/upgrade-older.md between from and to.
 func (p *starterProject) upgradeSteps(from, to string) string {
 	return manual.Between(p.t, manual.Read(p.t, current.source, "docs/upgrade-older.md"), from, to)
 }
 
-// patch applies the page's patch. It checks first that the patch refuses to replace a line of the application.
+// patch applies the page's patch, after checking that it won't overwrite a line that the user
+// edited.
 func (p *starterProject) patch() {
 	steps := p.upgradeSteps("### Patch a 0.6 server", "\n### ")
 	command := manual.Step.FindStringSubmatch(steps)[3]
@@ -68,7 +70,8 @@ func (p *starterProject) patch() {
 	p.Save("views.go", strings.Replace(views, "s.files.NewLocation()", `s.files.NewLocation()+"-view"`, 1))
 	p.Run("git add -A\nif " + command + "then exit 1; fi\ngit diff --exit-code")
 
-	// A line at the top of a patched function, such as a check of rights, is no obstacle.
+	// A line added at the top of a patched function, such as an authorization check, doesn't block
+	// the patch.
 	const teamLine = "\t// The team has added this line.\n"
 	p.Save("views.go", strings.Replace(views, "\tview, err := metadata.CreateView", teamLine+"\tview, err := metadata.CreateView", 1))
 	p.Follow(steps)
@@ -117,7 +120,7 @@ func (p *starterProject) patchReadiness() {
 	testkit.CallOK(p.t, "GET", p.URL+"/readyz", "")
 }
 
-// move follows the steps to a new server. Between them, it does what the page's sentences tell the reader.
+// move follows the steps for moving to a new server, including the manual ones in the page's prose.
 func (p *starterProject) move() {
 	const (
 		heading    = "### Move to a new server"
@@ -126,7 +129,7 @@ func (p *starterProject) move() {
 	)
 	p.Save("internal/billing/billing.go", "// Package billing belongs to the team.\npackage billing\n")
 	p.Save("own notes.go", "package main\n")
-	if p.release.commit == "865bd0a" { // a new server has a file with this name
+	if p.release.commit == "865bd0a" { // the new starter also has a file with this name
 		const line = "// The team has written this file.\n"
 		p.Save("views.go", "package main\n\n"+line)
 		p.addedLines = append(p.addedLines, line)
@@ -139,7 +142,7 @@ func (p *starterProject) move() {
 	p.Run("mv internal _old")
 	p.Follow(p.upgradeSteps(newServer, ownChanges))
 
-	// A second run must not replace the application's files in _old by the new ones.
+	// A second run must not overwrite the application's files in _old with the new ones.
 	p.Run("cp -R _old _before\nif " + p.Machine.Replace(moveAside) + "then exit 1; fi\ndiff -r _old _before")
 
 	p.Run("test -e internal/billing/billing.go; test -e 'own notes.go'; if go build -o /dev/null .; then exit 1; fi")
@@ -160,7 +163,7 @@ func (p *starterProject) move() {
 	p.Follow(p.upgradeSteps(ownChanges, "\n## "))
 }
 
-// checkPromisedFeatures checks the abilities that the page's table promises after its steps.
+// checkPromisedFeatures checks the features that the page's table promises after the upgrade.
 func (p *starterProject) checkPromisedFeatures() {
 	t := p.t
 	testkit.CallOK(t, "GET", p.URL+"/healthz", "")

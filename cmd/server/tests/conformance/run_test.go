@@ -1,5 +1,5 @@
 // Package conformance_test runs the conformance suite against servers that are incomplete,
-// unreliable or behind a proxy. Package faulty tests which faults the suite finds.
+// unreliable or behind a proxy. Package faulty tests which bugs the suite detects.
 package conformance_test
 
 import (
@@ -80,7 +80,7 @@ func countFiles(t *testing.T, dir string) (files int) {
 		if err == nil && !entry.IsDir() {
 			files++
 		}
-		return nil // the server deletes files at the same time
+		return nil // the server deletes files concurrently
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -116,12 +116,12 @@ func isNamespace(r *http.Request) bool {
 	return strings.HasPrefix(r.URL.Path, "/v1/namespaces/") && strings.Count(r.URL.Path, "/") == 3
 }
 
-// The report contains everything that could not be removed.
+// The report lists everything that could not be removed.
 func TestLeftovers(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		keep bool
-		// refuses reports whether the server refuses the n-th deletion. Optional.
+		// refuses, if set, reports whether the server rejects the nth deletion.
 		rejects func(r *http.Request, n int64) bool
 		want    string
 	}{
@@ -210,7 +210,7 @@ const (
 
 var pathParameter = regexp.MustCompile(`\\\{[a-z]+\\\}`)
 
-// startPartial starts a server that has only some endpoints.
+// startPartial starts a server that implements only the given endpoints.
 func startPartial(t *testing.T, endpoints ...string) string {
 	t.Helper()
 	var served []*regexp.Regexp

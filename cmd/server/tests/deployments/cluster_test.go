@@ -14,7 +14,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// TestCluster kills three servers on PostgreSQL in turn. With records in memory, the retries must fail.
+// TestCluster kills three PostgreSQL-backed servers in turn. With in-memory records, the retry
+// cases must fail.
 func TestCluster(t *testing.T) {
 	t.Parallel()
 	for m, test := range map[mode]struct {

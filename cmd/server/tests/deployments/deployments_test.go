@@ -1,7 +1,7 @@
 // Package deployments runs the conformance suite against cmd/server in each supported deployment.
 //
-// Deployments differ in the database, the mode of idempotency, and the number of servers. In
-// each of them, all requests and responses must also conform to Iceberg's specification.
+// Deployments differ in database, idempotency mode and number of servers. In each one, all requests
+// and responses must also conform to the Iceberg spec.
 package deployments
 
 import (
@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(800) // the heap is small, so the collector would run very often
-	os.Unsetenv("GOGC")     // for the same reason, the servers choose a higher value than the Makefile
+	os.Unsetenv("GOGC")     // let the servers pick their own value, higher than the Makefile's
 	goleak.VerifyTestMain(testproc.Main(testdb.Main(m)))
 }
 
@@ -88,8 +88,9 @@ func TestDeployments(t *testing.T) {
 	}
 }
 
-// selectCases returns the cases for a deployment. The events before a retry need many requests, so only one deployment of
-// each mode has them for all operations. The others have them for commits.
+// selectCases returns the cases to run for a deployment. Cases with an event before the retry need
+// many requests, so only one deployment per mode runs them for all operations. The others run them
+// only for commits.
 func selectCases(deployment string) []string {
 	if slices.Contains([]string{"sqlite, in memory", "sqlite, transactional", "postgres, two-phase, three servers"}, deployment) {
 		return nil // all cases
@@ -103,7 +104,8 @@ func selectCases(deployment string) []string {
 	return only
 }
 
-// TestCatalog runs the catalog suite on each database. With three servers, concurrent requests reach different servers.
+// TestCatalog runs the catalog suite on each database. With three servers, concurrent requests
+// reach different ones.
 func TestCatalog(t *testing.T) {
 	t.Parallel()
 	for name, d := range map[string]deployment{
@@ -131,7 +133,7 @@ func TestCatalog(t *testing.T) {
 	}
 }
 
-// skipped contains the operations for which the suite skips a case, by case. It skips all cases of
+// skipped maps each case to the operations for which the suite skips it. All cases are skipped for
 // fetchScanTasks.
 var skipped = map[string][]string{
 	"lifetime-end":    {conformance.ServerWide}, // see TestLifetime

@@ -13,7 +13,8 @@ import (
 
 var latency = flag.Duration("distance", 0, "delay in each direction for TestDistance, such as 150ms")
 
-// TestDistance logs the time of both suites on loopback and at a distance. Each case must have the same result in both runs.
+// TestDistance logs how long both suites take on loopback and with added latency. Every case must
+// have the same result in both runs.
 func TestDistance(t *testing.T) {
 	if *latency == 0 {
 		t.Skip("it takes minutes; set -distance")

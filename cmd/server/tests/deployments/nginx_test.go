@@ -22,7 +22,7 @@ import (
 
 var http1 = flag.Bool("http1", false, "let the gateway of TestNginx offer only HTTP/1.1")
 
-// nginxConfig needs the arguments of listen, and the address of the server.
+// nginxConfig is a format string that takes the listen arguments and the server's address.
 const nginxConfig = `
 daemon off;
 master_process off;
@@ -108,7 +108,7 @@ func TestNginx(t *testing.T) {
 	}
 }
 
-// startNginx starts a gateway for a server. Its files are in the folder.
+// startNginx starts a gateway in front of server, with its files in dir.
 func startNginx(t *testing.T, dir, server string) conformance.Target {
 	t.Helper()
 	binary, err := exec.LookPath("nginx")
@@ -144,7 +144,8 @@ func startNginx(t *testing.T, dir, server string) conformance.Target {
 	}
 }
 
-// loopbackCertificate returns the certificate and the key of package httptest as PEM, and a pool that trusts them.
+// loopbackCertificate returns package httptest's certificate and key as PEM, and a pool that trusts
+// the certificate.
 func loopbackCertificate(t *testing.T) ([]byte, *x509.CertPool) {
 	t.Helper()
 	server := httptest.NewTLSServer(nil)

@@ -21,7 +21,7 @@ const (
 	// Bearer tokens of two principals.
 	token      = "token-of-alice"
 	otherToken = "token-of-bob"
-	// The credential with which the first principal gets further tokens.
+	// The client credentials with which the first principal obtains more tokens.
 	clientID     = "client-of-alice"
 	clientSecret = "secret-of-alice"
 )
@@ -59,8 +59,8 @@ func (d deployment) prepare(t *testing.T, args ...string) []string {
 	return append([]string{"serve", "--listen", "127.0.0.1:0"}, args...)
 }
 
-// start starts the servers with additional arguments and returns their common URL. All
-// requests and responses are compared with Iceberg's specification.
+// start starts the servers with additional arguments and returns their shared URL. All traffic is
+// validated against the Iceberg spec.
 func (d deployment) start(t *testing.T, args ...string) string {
 	t.Helper()
 	args = d.prepare(t, args...)
@@ -73,7 +73,7 @@ func (d deployment) start(t *testing.T, args ...string) string {
 	pooled, separate := specwatch.Transport(t, newPool(t)), specwatch.Transport(t, &http.Transport{DisableCompression: true, DisableKeepAlives: true})
 	var requests atomic.Int64
 	return testkit.Intercept(t, "", func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
-		// Each request goes to the next server, so a retry reaches another server than the first attempt.
+		// Use round-robin, so that a retry reaches a different server than the first attempt.
 		next.URL, next.Transport = urls[int(requests.Add(1))%len(urls)], pooled
 		if needsOwnConnection(r) {
 			next.Transport = separate
@@ -89,9 +89,9 @@ func newPool(t *testing.T) *http.Transport {
 	return pool
 }
 
-// needsOwnConnection reports whether a proxy must forward a request on a new connection. On a reused connection,
-// net/http could repeat a request that has a key and no body, and a client that disconnects could end another request.
-// The suite sends "Connection: close" before it disconnects.
+// needsOwnConnection reports whether the proxy must forward r on a new connection. On a reused one,
+// net/http could resend a request that has a key and no body, and one client's disconnect could
+// abort another's request. The suite sends "Connection: close" before it disconnects.
 func needsOwnConnection(r *http.Request) bool {
 	return r.Close || r.Header["Idempotency-Key"] != nil && r.ContentLength == 0
 }

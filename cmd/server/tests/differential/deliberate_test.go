@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// harmless lists the differences in which the server accepts more requests than Java, or stores a different result.
-// Each value describes the behaviour of the server.
+// harmless lists the differences where the server accepts more requests than Java or stores a
+// different result. Each value describes the server's behavior.
 var harmless = map[string]string{
 	"Null and omitted members":     "Treats null as absent and does not store it. Fills in the time and summary of a view version.",
 	"IDs that the catalog assigns": "Does not need the IDs of new schemas, specs, partition fields and sort orders.",
@@ -29,9 +29,10 @@ var harmless = map[string]string{
 		"them to each response. The next commit stores them.",
 }
 
-// deliberate has the differences from Java. docs/server/metadata.md lists the refusals under the same names, and harmless
-// has the others. A pattern matches the damage of the input, a colon, and the error. Metadata that Java cannot read is
-// never deliberate.
+// deliberate lists the intended differences from Java. The rejections appear under the same names
+// in docs/server/metadata.md, and the rest in harmless. Each pattern matches a description of the
+// input's corruption, a colon, and the error. Producing metadata that Java cannot read is never
+// deliberate.
 var deliberate = []struct {
 	name, kind string
 	pattern    *regexp.Regexp
@@ -68,7 +69,7 @@ var deliberate = []struct {
 
 var wrongType = regexp.MustCompile(`^[^:]*=.*expected (a string|an array)`)
 
-// deliberateDifference returns the name of a difference, or an empty string if it is a fault.
+// deliberateDifference returns the name of a deliberate difference, or "" if it is a bug.
 func deliberateDifference(kind, message string) string {
 	for _, difference := range deliberate {
 		if difference.kind == kind && difference.pattern.MatchString(message) {

@@ -61,11 +61,12 @@ type sequence struct {
 	seed   int
 	noun   string
 	engine engine
-	// stored is the catalog's metadata, and canonical is the same as Java writes it.
+	// stored is the catalog's metadata, and canonical is the same metadata rewritten by Java.
 	stored, canonical string
-	// input is the request or file under comparison. change describes its damage, if it has any.
+	// input is the request or file being compared. change describes how it was corrupted, if at
+	// all.
 	input, change string
-	// unchanged is true if the last accepted request has not changed the metadata of the catalog.
+	// unchanged is true if the last accepted request left the catalog's metadata as it was.
 	unchanged bool
 }
 
@@ -135,7 +136,8 @@ func (s *sequence) compareResult(ours, theirs string, javaErr error) {
 	if javaErr != nil {
 		s.report(onlyJavaRejects, javaErr.Error())
 	} else if s.noun == "view" && strings.Count(s.input, `"schema-id":-1`) > 1 {
-		// Java compares a version with the others before it resolves -1, so it may add an equal version twice.
+		// Java compares a version with the existing ones before resolving -1, so it may add a
+		// duplicate.
 		s.counts["requests accepted by both: several view versions"]++
 	} else {
 		got, want := withoutTimes(canonical), withoutTimes(theirs)
@@ -149,7 +151,7 @@ func (s *sequence) compareResult(ours, theirs string, javaErr error) {
 	s.stored, s.canonical = ours, canonical
 }
 
-// unknownField matches a member that damage has renamed.
+// unknownField matches a field that damage renamed.
 var unknownField = regexp.MustCompile(`"[A-Z-]{2,}":`)
 
 func (s *sequence) describeDifference(name string, got, want object) string {
@@ -165,7 +167,7 @@ func (s *sequence) describeDifference(name string, got, want object) string {
 	return fmt.Sprintf("%s\n got %s\nwant %s", title, encode(got[name]), encode(want[name]))
 }
 
-// withoutTimes decodes metadata without the parts that depend on clocks, on chance, or on the order of a hash map.
+// withoutTimes decodes metadata, omitting whatever depends on clocks, randomness or hash map order.
 func withoutTimes(text string) object {
 	decoded := decode[object](text)
 	for _, name := range []string{"table-uuid", "view-uuid", "last-updated-ms", "metadata-log"} {
@@ -179,7 +181,7 @@ func withoutTimes(text string) object {
 	return decoded
 }
 
-// compareFile registers the input. If both sides accept it, compareFile returns the metadata of both.
+// compareFile registers the input. If both sides accept it, it returns each side's metadata.
 func (s *sequence) compareFile() (registered, canonical string) {
 	served, err := s.engine.register([]byte(s.input))
 	canonical, javaErr := s.java.call("read "+s.noun, cmp.Or(string(served), s.input))
@@ -199,7 +201,8 @@ func (s *sequence) compareFile() (registered, canonical string) {
 
 var details = regexp.MustCompile(`(?s)-?\d+|[\n{"].*`)
 
-// report fails the test unless the difference is deliberate. It prints the first of several similar differences.
+// report fails the test unless the difference is deliberate. Only the first of several similar
+// differences is printed.
 func (s *sequence) report(kind, message string) {
 	name := deliberateDifference(kind, s.change+": "+message)
 	if name == "" && s.unchanged && (kind == onlyJavaRejects || kind == otherResult) {

@@ -1,21 +1,27 @@
 //go:build interop
 
-// Package differential compares the catalog with Iceberg's Java library and with PyIceberg, on seeded random input.
+// Package differential compares the catalog with Iceberg's Java library and with PyIceberg on
+// seeded random input.
 //
-//   - TestMetadata applies sequences of updates to tables and views, with the metadata engine and with Java.
-//   - TestPlanning lets Java write tables, and reads them with scans that the server plans and that the client plans.
+//   - TestMetadata applies sequences of table and view updates with both the metadata engine and
+//     Java.
+//   - TestPlanning has Java write tables, then reads them with server-side and client-side scan
+//     planning.
 //
-// A sequence of TestMetadata creates a table or view and sends 14 commits. A quarter of the requests are damaged, and so
-// are copies of the files to register. The test fails if Java cannot read a result, or if the decisions or results differ
-// in a way that the variable deliberate does not list.
+// Each TestMetadata sequence creates a table or view and sends 14 commits. A quarter of the
+// requests are corrupted, as are copies of the files to register. The test fails if Java cannot
+// read a result, or if the two sides' decisions or results differ in a way not listed in
+// deliberate.
 //
-// The tables of TestPlanning have all primitive types and transforms, evolved schemas and partition specs, and all three
-// kinds of deletes. Java and PyIceberg read them with random filters. Both plans must give the same rows, unless
-// docs/server/planning.md lists the case. The clients' own planners miss some rows and some deletes. So if a row differs,
-// the test reads all files of the table, and that result must agree with the server's plan.
+// TestPlanning's tables cover all primitive types and transforms, evolved schemas and partition
+// specs, and all three kinds of delete. Java and PyIceberg read them with random filters. Both
+// plans must return the same rows unless docs/server/planning.md lists the case. The clients' own
+// planners miss some rows and deletes, so when a row differs, the test reads all of the table's
+// files, and that result must agree with the server's plan.
 //
-// Each test starts one JVM, with the classes in tests/clients/java/src/test/java/onceberg/differential. A failure names its
-// seed, and -seed repeats it:
+// Each test starts one JVM with the classes in
+// tests/clients/java/src/test/java/onceberg/differential. A failure prints its seed, which you can
+// rerun with -seed:
 //
 //	make differential SEQUENCES=2000 TABLES=200
 //	go test -tags interop -v ./cmd/server/tests/differential -run TestMetadata -seed 17 -sequences 1
@@ -49,12 +55,13 @@ type oracle struct {
 	results *json.Decoder
 }
 
-// startOracle starts a process that ends with the test.
+// startOracle starts a process that runs until the test ends.
 func startOracle(t *testing.T, binary string, arguments ...string) *oracle {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), binary, arguments...)
 	cmd.Stderr = os.Stderr
-	cmd.Env = append(os.Environ(), "PYICEBERG_MAX_WORKERS=1", "OMP_NUM_THREADS=1") // threads only cost time with such small files
+	// With files this small, threads only add overhead.
+	cmd.Env = append(os.Environ(), "PYICEBERG_MAX_WORKERS=1", "OMP_NUM_THREADS=1")
 	in, inErr := cmd.StdinPipe()
 	out, outErr := cmd.StdoutPipe()
 	if err := errors.Join(inErr, outErr, cmd.Start()); err != nil {
@@ -80,7 +87,7 @@ func startJava(t *testing.T) *oracle {
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error", "-cp", path, "onceberg.differential.Oracle")...)
 }
 
-// call runs a function in the process. The error is the exception of the function.
+// call runs a function in the process. If the function throws, call returns that as an error.
 func (o *oracle) call(functionAndArguments ...string) (string, error) {
 	var result struct{ Value, Error string }
 	if err := errors.Join(o.calls.Encode(functionAndArguments), o.results.Decode(&result)); err != nil {
@@ -101,7 +108,7 @@ func (counts tally) log(t *testing.T) {
 	}
 }
 
-// require fails a test of the usual size that had no case with one of the outcomes.
+// require fails the test unless each of the outcomes occurred. It is meant for full-size runs.
 func (counts tally) require(t *testing.T, outcomes ...string) {
 	for _, outcome := range outcomes {
 		if counts[outcome] == 0 {

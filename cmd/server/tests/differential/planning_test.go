@@ -25,14 +25,15 @@ var (
 
 func TestMain(m *testing.M) { os.Exit(testproc.Main(m).Run()) }
 
-// scan has the results of reading a table with one filter.
+// scan holds the results of reading a table with one filter.
 type scan struct {
 	Table, Filter string
 	// OldSchema is true if the filter refers to the schema of an old snapshot.
 	OldSchema bool
 	// Lost is the number of rows that a compaction with the server's plan would not read.
 	Lost int
-	// Client and Server are the results with a plan of each. If they differ, Unplanned is the result of reading all files.
+	// Client and Server are the results of each side's plan. If they differ, Unplanned is the
+	// result of reading all files.
 	Client, Server, Unplanned struct {
 		Rows  []string
 		Error string
@@ -41,7 +42,7 @@ type scan struct {
 
 const equalRows = "equal rows"
 
-// outcome describes the results of a scan. It returns an empty string for a fault of the server.
+// outcome classifies a scan's results. It returns "" if they show a server bug.
 func (s scan) outcome() string {
 	switch {
 	case s.Lost > 0:
@@ -77,7 +78,7 @@ func (s scan) outcome() string {
 	return ""
 }
 
-// without returns the rows that remain if each of the others removes one equal row.
+// without returns the multiset difference of rows and others.
 func without(rows, others []string) []string {
 	rows = slices.Clone(rows)
 	for _, other := range others {

@@ -14,7 +14,7 @@ import (
 
 type object = map[string]any
 
-// random makes random JSON values.
+// random generates random JSON values.
 type random struct{ *rand.Rand }
 
 func (r random) oneIn(n int) bool { return r.IntN(n) == 0 }
@@ -26,7 +26,7 @@ func (r random) pick(values ...any) any {
 	return values[r.IntN(len(values))]
 }
 
-// mostly returns the usual value, and sometimes one of the others.
+// mostly returns usual, or occasionally one of the others.
 func (r random) mostly(usual any, others ...any) any {
 	if r.oneIn(8) {
 		return r.pick(others...)
@@ -70,7 +70,7 @@ func elements(value any) []any {
 	return list
 }
 
-// fieldValues returns one member of each object in a list.
+// fieldValues returns the named field of each object in a list.
 func fieldValues(list any, name string) []any {
 	values := []any{}
 	for _, element := range elements(list) {
@@ -96,7 +96,7 @@ func objectsIn(value any) (found []object) {
 var unusualValues = decode[[]any](`[null, null, true, "", "x", "main", "1", "\u0000", 0, -1, 1, 2, 4, 1000, 1.0, 2147483647, 2147483648,
 	9223372036854775807, -9223372036854775808, [], {}, [null], [1], ["\u0000"], {"k": 1}]`)
 
-// damage changes one member of a JSON text. It also returns a description of the change.
+// damage corrupts one field of a JSON document, and describes the change.
 func (r random) damage(text string) (damaged, change string) {
 	root := decode[object](text)
 	var owners []object

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// defaults has values for each type. Some are valid defaults, and the others are similar.
+// defaults lists default values for each type, some valid and some near misses.
 var defaults = decode[map[string][]any](`{
 	"boolean": [true, "true", 1], "int": [7, -0, -2147483648, 3000000000, 1.0, "1"], "long": [9007199254740993, 9223372036854775808, 1e3],
 	"float": [1.5, 0, 1e3, "NaN"], "double": [-0.0, 7, 1E-3, "1.5"], "string": ["", "ü", 1],
@@ -34,10 +34,11 @@ var (
 	}
 )
 
-// generator makes requests for a table or view. Most of them are valid.
+// generator produces mostly valid requests for a table or view.
 type generator struct {
 	random
-	// current is the metadata as Java writes it. The generator changes it for later updates of the same commit.
+	// current is the metadata as Java writes it. The generator modifies it as it goes, for later
+	// updates in the same commit.
 	current object
 	// schema is the current schema.
 	schema object
@@ -55,14 +56,14 @@ func newGenerator(r random, text string) *generator {
 
 func (g *generator) version() int64 { return number(g.current["format-version"]) }
 
-// next increases a counter in the metadata.
+// next increments a counter in the metadata.
 func (g *generator) next(counter string) int64 {
 	n := number(g.current[counter]) + 1
 	g.current[counter] = n
 	return n
 }
 
-// name returns a name for a column or a partition field. Some names repeat, so that they conflict.
+// name returns a column or partition field name. Some names repeat, to cause conflicts.
 func (g *generator) name() any {
 	if g.oneIn(3) {
 		return g.mostly(g.pick("a", "b", "c"), "a.b", "A", "a.element", "ü \"")

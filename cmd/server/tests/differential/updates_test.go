@@ -18,14 +18,15 @@ func update(action string, namesAndValues ...any) object {
 	return u
 }
 
-// idIn returns the ID of an item in a list of the metadata, or sometimes an unknown ID.
+// idIn returns the ID of an item in a metadata list, or occasionally an unknown ID.
 func (g *generator) idIn(list, name string) any {
 	return g.mostly(cmp.Or(g.pick(fieldValues(g.current[list], name)...), any(77)), 77)
 }
 
 func (g *generator) snapshotID() any { return g.idIn("snapshots", "snapshot-id") }
 
-// timestamp returns a time near the present, or far from it. No distance between two times is near the limit of a minute.
+// timestamp returns a time that is either near the present or far from it. No two offsets differ by
+// anything close to the one-minute limit.
 func (g *generator) timestamp() int64 {
 	return time.Now().UnixMilli() + 1000*number(g.mostly(0, -40, -80, 40, 120, -3600, 8*3600))
 }

@@ -43,7 +43,7 @@ func TestDocumentedSettings(t *testing.T) {
 	}
 }
 
-// TestDocumentedSnippets checks that the tests use the settings in the snippets of docs/server/clients.md.
+// TestDocumentedSnippets checks that the tests use the settings shown in docs/server/clients.md.
 func TestDocumentedSnippets(t *testing.T) {
 	t.Parallel()
 	source := sourceOf(t, interop.ClientPath("engines")) + sourceOf(t, interop.ClientPath("s3")) + sourceOf(t, interop.ClientPath("python"))
@@ -167,7 +167,7 @@ func (e engineRow) summaries(outcomes outcomesBySetup) (cells []string) {
 	return cells
 }
 
-// summarize describes the outcomes of all statements by the worst of them.
+// summarize describes the worst outcome among the statements.
 func summarize(want expectation, all []statement) string {
 	var failures, failuresOfRows int
 	for _, s := range all {
@@ -202,7 +202,7 @@ func (f flinkFault) summaries() (cells []string) {
 	return cells
 }
 
-// summarizeSinks describes the outcomes of Flink's sinks by the worst of them.
+// summarizeSinks describes the worst outcome among Flink's sinks.
 func summarizeSinks(want expectation) string {
 	summary := "succeeds"
 	for _, sink := range flinkSinks {
@@ -221,7 +221,7 @@ func summarizeSinks(want expectation) string {
 
 func tableRow(cells ...string) string { return "| " + strings.Join(cells, " | ") + " |" }
 
-// checkTableRows compares the rows of all tables in a section, without their heads.
+// checkTableRows compares the rows of all tables in a section, excluding header rows.
 func checkTableRows(t *testing.T, page, heading string, want []string) {
 	t.Helper()
 	var got []string
@@ -261,7 +261,7 @@ func repositoryFile(t *testing.T, name string) string {
 	return string(text)
 }
 
-// sourceOf returns the text of all files in a folder.
+// sourceOf returns the concatenated text of all files under dir.
 func sourceOf(t *testing.T, dir string) string {
 	t.Helper()
 	var all strings.Builder

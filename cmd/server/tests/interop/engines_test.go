@@ -60,7 +60,7 @@ func TestConflict(t *testing.T) {
 }
 
 func startOnSQLiteWithConflicts(t *testing.T, r interop.Run) interop.Server {
-	var commits sync.Map // by their body
+	var commits sync.Map // by body
 	isRepeated := func(q *http.Request) bool {
 		body := faultproxy.ReadBody(q)
 		_, repeated := commits.LoadOrStore(string(body), true)

@@ -14,14 +14,15 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// flinkRun is the surroundings of one job. Each method sets a fault, and returns a function that reports whether it has happened.
+// flinkRun is the environment of one job. Each method arms a fault and returns a function that
+// reports whether it was injected.
 type flinkRun struct {
 	path     lossyPath
 	catalog  *restartableCatalog
 	hasProxy bool
 }
 
-// commitsSecondBatch reports whether a request adds the second ten rows to a table that has the first ten.
+// commitsSecondBatch reports whether r adds the second ten rows to a table that has the first ten.
 func commitsSecondBatch(r *http.Request) bool {
 	body := faultproxy.ReadBody(r)
 	return bytes.Contains(body, []byte(`"added-records":"10"`)) && bytes.Contains(body, []byte(`"total-records":"20"`))
@@ -31,7 +32,8 @@ func (f flinkRun) loseResponse() func() bool {
 	return f.path.loseNextResponse(commitsSecondBatch, faultproxy.DropRequest).Load
 }
 
-// crashCatalog kills the catalog after the commit. It starts again when Flink has given up, or when the proxy has retried often enough.
+// crashCatalog kills the catalog after the commit. It restarts once Flink has given up or the proxy
+// has retried enough times.
 func (f flinkRun) crashCatalog() func() bool {
 	endsOutage := opensCatalog
 	if f.hasProxy {
@@ -40,10 +42,12 @@ func (f flinkRun) crashCatalog() func() bool {
 	return f.path.loseNextResponse(commitsSecondBatch, f.catalog.crash(endsOutage)).Load
 }
 
-// opensCatalog reports whether a request is the first of a new client, which a job creates when it restarts.
+// opensCatalog reports whether r is a new client's first request. A job creates a new client when
+// it restarts.
 func opensCatalog(r *http.Request) bool { return strings.HasSuffix(r.URL.Path, "/v1/config") }
 
-// delayCommit lets the commit take longer than shortTimeout, and than the proxy waits before it looks for a commit in the table.
+// delayCommit delays the commit beyond both shortTimeout and the time after which the proxy looks
+// for the commit in the table.
 func (f flinkRun) delayCommit() func() bool {
 	var isDelayed atomic.Bool
 	f.path.network.SetFaultFor(commitsSecondBatch, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
@@ -54,8 +58,9 @@ func (f flinkRun) delayCommit() func() bool {
 	return isDelayed.Load
 }
 
-// holdCommit holds the commit until Flink has given up, and the restarted job sends a new commit with the same rows. The catalog
-// then gets both commits in their order, as if they had waited for a lock of its database.
+// holdCommit holds the commit until Flink gives up and the restarted job sends a new commit with
+// the same rows. The catalog then receives both in order, as if they had been waiting for a
+// database lock.
 func (f flinkRun) holdCommit() func() bool {
 	var held heldCommit
 	f.path.network.SetFaultFor(commitsSecondBatch, held.handle)

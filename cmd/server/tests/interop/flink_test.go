@@ -19,13 +19,14 @@ import (
 
 const (
 	flinkTitle = "Flink 2.1 with Iceberg 1.12"
-	flinkRows  = 30 // of flink/Batches.java
+	flinkRows  = 30 // written by flink/Batches.java
 
-	// restartsJob means that the job has failed and restarted from its checkpoint, and that the table has each row once.
+	// restartsJob means that the job failed, restarted from its checkpoint, and wrote each row
+	// once.
 	restartsJob conformance.Outcome = "written once after a restart of the job"
 	duplicates                      = conformance.WrittenTwice
 
-	// These are values of rest.client.socket-timeout-ms.
+	// Values of rest.client.socket-timeout-ms.
 	documentedTimeout = 2 * time.Minute
 	shortTimeout      = 5 * time.Second
 
@@ -34,7 +35,8 @@ const (
 
 var flinkSinks = []string{"FlinkSink", "IcebergSink", dynamicSink}
 
-// flinkFault disturbs the second of a job's three commits. The tests in docs_test.go compare the manual with its outcomes.
+// flinkFault disrupts the second of a job's three commits. docs_test.go checks the manual against
+// its outcomes.
 type flinkFault struct {
 	name    string
 	title   string // in the manual
@@ -112,7 +114,7 @@ func (f flinkFault) suite(flink *session, catalog *restartableCatalog, setup int
 
 func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
 
-// flinkResult is the record Result of flink/Jobs.java.
+// flinkResult mirrors the Result record in flink/Jobs.java.
 type flinkResult struct {
 	IDs      []int
 	Restarts int
@@ -134,7 +136,7 @@ func (r flinkResult) outcome() conformance.Outcome {
 	return succeeds
 }
 
-// testFlinkSnippet runs the statements of the manual. It replaces only the address.
+// testFlinkSnippet runs the manual's statements, replacing only the address.
 func testFlinkSnippet(t *testing.T, flink *session) {
 	_, snippet, _ := strings.Cut(clientsSection(t, "Flink"), "```sql\n")
 	snippet, _, _ = strings.Cut(snippet, "```")
@@ -158,7 +160,8 @@ func testFlinkSnippet(t *testing.T, flink *session) {
 	}
 }
 
-// startFlink compiles the folder flink, and starts a cluster in one process that ends with the test.
+// startFlink compiles the flink directory and starts a single-process cluster that runs until the
+// test ends.
 func startFlink(t *testing.T) *session {
 	dir := t.TempDir()
 	classPath := dir + string(filepath.ListSeparator) + mavenClassPath(t, "flink")

@@ -14,7 +14,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
-// icebergGo returns a function that runs the tests of package gocatalog. The flag of go test selects tests.
+// icebergGo returns a function that runs package gocatalog's tests. which is a go test flag that
+// selects among them.
 func icebergGo(which string) func(context.Context, *testing.T, interop.Run) ([]report.Test, error) {
 	return func(ctx context.Context, _ *testing.T, r interop.Run) ([]report.Test, error) {
 		output := filepath.Join(r.Dir, "output.log")

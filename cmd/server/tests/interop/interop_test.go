@@ -1,32 +1,35 @@
 //go:build interop
 
-// Package interop_test runs test suites of several Iceberg clients against servers, and prints a table of
-// the results:
+// Package interop_test runs the test suites of several Iceberg clients against real servers and
+// prints a table of results. The suites are:
 //
 //   - Apache's REST Compatibility Kit, for tables and views;
-//   - tests with Apache's Java client that lose responses, retry running requests, and compare scans
-//     that the server plans with those of the client (java);
-//   - tests with PyIceberg (python) and iceberg-go (gocatalog);
-//   - logins of all three clients, by the server's token endpoint and by an identity provider;
-//   - Java 1.12 and DuckDB with faults, on an ordinary Echo server with the manual's Protect snippet (TestProtect);
-//   - SQL statements with DuckDB, Spark and Trino, and conform engine with these and PyIceberg (engines);
-//   - each kind of statement of these four engines with a lost response (TestLostResponses).
+//   - Java client tests that lose responses, retry in-flight requests, and compare server-side with
+//     client-side scan planning (java);
+//   - PyIceberg (python) and iceberg-go (gocatalog) tests;
+//   - logins with all three clients, through the server's token endpoint and through an identity
+//     provider;
+//   - Java 1.12 and DuckDB under faults, against a plain Echo server with the manual's Protect
+//     snippet (TestProtect);
+//   - SQL statements with DuckDB, Spark and Trino, and "conform engine" with those and PyIceberg
+//     (engines);
+//   - each kind of statement in those four engines with a lost response (TestLostResponses).
 //
-// The folders java, python and engines are in tests/clients.
+// The java, python and engines directories are in tests/clients.
 //
-// The servers are cmd/server on SQLite and on PostgreSQL, and Apache's RESTCatalogServer as the
+// The servers are cmd/server on SQLite and on PostgreSQL, with Apache's RESTCatalogServer as the
 // reference. Known failures of Apache's server are listed with their reasons. An unexpected skip is
-// an error, and so is a known failure that now passes.
+// an error, and so is a known failure that passes.
 //
-// Package specwatch checks the requests to our server, and its responses, against Iceberg's spec.
+// Package specwatch validates our server's requests and responses against the Iceberg spec.
 //
 //	go test -tags interop -v -count=1 -timeout 60m ./cmd/server/tests/interop
 //	go test -tags interop -v -count=1 ./cmd/server/tests/interop -run 'TestInterop/postgres/java-lost'
 //	go test -tags interop -v -count=1 ./cmd/server/tests/interop -url http://127.0.0.1:8181 -run TestInterop/given
 //
-// The tests need Java 17 with Maven, and Python 3. Trino needs JDK 25 too: scripts/deps finds or
-// installs it, unless JAVA25_HOME is set. The first run downloads packages. Logs and reports
-// are in the folder of -out, by default bin/interop.
+// The tests need Java 17 with Maven, and Python 3. Trino also needs JDK 25, which scripts/deps
+// finds or installs unless JAVA25_HOME is set. The first run downloads packages. Logs and reports
+// go to the -out directory, bin/interop by default.
 package interop_test
 
 import (
@@ -66,8 +69,8 @@ func TestInterop(t *testing.T) {
 	}
 }
 
-// runningSuite is the only suite in which our server stops waiting for a first attempt. In the other suites, the response
-// to a concurrent duplicate would then depend on the speed of the machine.
+// runningSuite is the only suite in which our server gives up waiting for a first attempt. Doing so
+// in the others would make the response to a concurrent duplicate depend on machine speed.
 const runningSuite = "java-running"
 
 func suites(s interop.Subject) []interop.Suite {

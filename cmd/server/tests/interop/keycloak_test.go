@@ -17,18 +17,18 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/keycloak"
 )
 
-// inKeycloak returns the client of a principal.
+// inKeycloak returns the principal's Keycloak client.
 func (p principal) inKeycloak(tokenLifetime time.Duration) keycloak.Client {
 	return keycloak.Client{ID: p.id, Secret: p.secret, TokenLifetime: tokenLifetime}
 }
 
-// keycloakRules name the principals by their clients, because the claim sub of Keycloak is a random ID.
+// keycloakRules identify principals by client ID, because Keycloak's sub claim is a random ID.
 const keycloakRules = `rules:
   - {principal: alice-client, actions: ["*"], namespace: "**"}
   - {group: analysts, actions: [list], namespace: "**"}
 `
 
-// TestKeycloak uses the server with the tokens of Keycloak.
+// TestKeycloak tests the server with tokens from Keycloak.
 func TestKeycloak(t *testing.T) {
 	interop.SkipIfShort(t)
 	owner := newPrincipal("alice")

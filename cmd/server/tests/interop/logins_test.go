@@ -22,7 +22,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
-// principal has a token, and the ID and secret of a client that can get tokens.
+// principal has a static token, and a client ID and secret for obtaining more tokens.
 type principal struct{ name, token, id, secret string }
 
 func newPrincipal(name string) principal {
@@ -31,12 +31,12 @@ func newPrincipal(name string) principal {
 
 func (p principal) credential() string { return p.id + ":" + p.secret }
 
-// newPrincipals returns the principals of the rules.
+// newPrincipals returns the principals named in rules.
 func newPrincipals() []principal {
 	return []principal{newPrincipal("alice"), newPrincipal("bob"), newPrincipal("carol")}
 }
 
-// rules allow alice and carol everything, and bob little.
+// rules give alice and carol full access, and bob limited access.
 const rules = `rules:
   - {principal: alice, actions: ["*"], namespace: "**"}
   - {principal: carol, actions: ["*"], namespace: "**"}
@@ -51,7 +51,7 @@ func startWithTokens(t *testing.T, r interop.Run, principals []principal) intero
 	return startWithRules(t, r, "known", tokenSettings(t, principals)...)
 }
 
-// tokenSettings returns the flags of a server that accepts the tokens and secrets of the principals.
+// tokenSettings returns server flags that accept the principals' tokens and secrets.
 func tokenSettings(t *testing.T, principals []principal) []string {
 	t.Helper()
 	var tokens, clients strings.Builder
@@ -125,8 +125,7 @@ func (p *provider) token(c principal, after time.Duration) string {
 	})
 }
 
-// ServeHTTP implements http.Handler. It returns a token for a client's ID and secret, which are in
-// the form or in the Authorization header.
+// ServeHTTP issues a token for a client ID and secret in the form or the Authorization header.
 func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id, secret, basic := r.BasicAuth()
 	if !basic {
@@ -146,8 +145,8 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// startWithLogins starts a server with its own tokens, and a server with tokens of an identity
-// provider. It returns the first server, and the variables for the clients.
+// startWithLogins starts one server with its own tokens and another that uses an identity provider.
+// It returns the first, and the variables that clients need.
 func startWithLogins(t *testing.T, r interop.Run) (interop.Server, map[string]string) {
 	t.Helper()
 	principals := newPrincipals()
@@ -163,7 +162,7 @@ func startWithLogins(t *testing.T, r interop.Run) (interop.Server, map[string]st
 	return startWithTokens(t, r, principals), variables
 }
 
-// runJavaLogins runs the tests of logins and rights with Apache's Java client.
+// runJavaLogins runs the login and permission tests with Apache's Java client.
 func runJavaLogins(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
 	s, variables := startWithLogins(t, r)
 	r.Server = s
@@ -174,8 +173,8 @@ func runJavaLogins(ctx context.Context, t *testing.T, r interop.Run) ([]report.T
 	return interop.JUnit(ctx, t, r, properties, append(interop.Selectors(interop.JavaPackage+"LoginTest", nil), interop.Selectors(interop.JavaPackage+"RightsTest", nil)...)...)
 }
 
-// withLogins returns a suite that runs on a server with authentication. It gets the tokens and secrets in
-// environment variables.
+// withLogins wraps a suite to run against a server with authentication, passing it the tokens and
+// secrets in environment variables.
 func withLogins(suite func(context.Context, *testing.T, interop.Run) ([]report.Test, error)) func(context.Context, *testing.T, interop.Run) ([]report.Test, error) {
 	return func(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
 		s, variables := startWithLogins(t, r)

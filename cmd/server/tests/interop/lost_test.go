@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
-// setups are the columns of the tables of outcomes. Apache's server advertises no keys.
+// setups are the columns of the outcome tables. Apache's server doesn't advertise keys.
 var setups = [...]struct {
 	subject  interop.Subject
 	hasProxy bool
@@ -51,7 +51,8 @@ const (
 	retryAfter
 )
 
-// expectation has the outcomes by the kind of statement or of sink. The default is the entry for others, and then WrittenOnce.
+// expectation maps a kind of statement or sink to its outcome. Missing kinds fall back to the entry
+// for others, and then to WrittenOnce.
 type expectation map[string]conformance.Outcome
 
 const others = "others"
@@ -71,13 +72,14 @@ type (
 	outcomesByFault [len(lostResponses)]outcomesBySetup
 )
 
-// engineRow has the expected outcomes of an engine. The tests in docs_test.go compare the manual with them.
+// engineRow holds an engine's expected outcomes. docs_test.go checks the manual against them.
 type engineRow struct {
 	interop.Engine
 	title string
-	lacks []string // the kinds of statement that the engine does not have
+	lacks []string // the kinds of statement that the engine doesn't support
 	want  outcomesByFault
-	// afterRestart has the outcomes if the catalog dies before it responds. Only the setups of restartSetups are tested.
+	// afterRestart holds the outcomes if the catalog dies before responding. Only restartSetups are
+	// tested.
 	afterRestart outcomesBySetup
 }
 
@@ -87,9 +89,10 @@ func (e engineRow) statements() []statement {
 
 var (
 	allFail = expectation{others: falseFailure}
-	// Java's client repeats a DELETE request without a key too.
+	// The Java client retries DELETE requests even without a key.
 	allButDropFail = expectation{others: falseFailure, "DROP TABLE": succeeds}
-	// DuckDB repeats each request without a key, whatever the fault. The server recognises only a commit that adds a snapshot or a table.
+	// DuckDB retries every request without a key, whatever the fault. The server recognizes a retry
+	// only if it is a commit that adds a snapshot or a table.
 	duckDBOutcomes = outcomesBySetup{
 		withoutKeys: {others: falseFailure, "INSERT": unreadable, "UPDATE": unreadable, "DELETE": unreadable, "CREATE TABLE AS": unreadable},
 		withKeys:    {"CREATE SCHEMA": falseFailure, "ADD COLUMN": falseFailure, "RENAME": falseFailure, "DROP TABLE": falseFailure},
@@ -186,7 +189,7 @@ func (s *session) suite(name string, setup int, cases []statementCase) interop.S
 	return interop.Suite{Name: name, AtLeast: len(cases), Run: run}
 }
 
-// compareOutcome logs an outcome, and returns a test that has passed if the outcome is the expected one.
+// compareOutcome logs an outcome and returns a test result that passes if it is the expected one.
 func compareOutcome(t *testing.T, name string, got, want conformance.Outcome, detail string) report.Test {
 	t.Logf("%s: %s %.200q", name, got, detail)
 	if got != want {

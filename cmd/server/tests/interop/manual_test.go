@@ -41,8 +41,8 @@ func TestSnippets(t *testing.T) {
 	})
 }
 
-// behindProxy puts cmd/proxy in front of a subject. The network between them loses the first response to each change,
-// and every second response with a token.
+// behindProxy puts cmd/proxy in front of a subject. The network between them loses the first
+// response to each mutation and every other token response.
 func behindProxy(s interop.Subject) interop.Subject {
 	return interop.Subject{Name: "proxy-" + s.Name, Start: func(t *testing.T, r interop.Run) interop.Server {
 		var keys sync.Map

@@ -35,7 +35,8 @@ func createNamespaceWithKey(t *testing.T, server, name, key string) {
 	testkit.Call(t, http.MethodPost, server+"/v1/namespaces", fmt.Sprintf(`{"namespace":[%q]}`, name), "Idempotency-Key", key)
 }
 
-// mayBeEmpty matches the queries whose series begin with the first failure, or exist only for the store in memory.
+// mayBeEmpty matches queries whose series appear only after the first failure, or only with the
+// in-memory store.
 var mayBeEmpty = regexp.MustCompile(`outcome=~?"(failed|server_error)|onceberg_store_records`)
 
 // TestPrometheus lets Prometheus scrape the server, and evaluate our alerts and the queries of our dashboard.
@@ -83,7 +84,7 @@ scrape_configs: [{job_name: catalog, static_configs: [{targets: [%q]}]}]
 	}
 }
 
-// dashboardQueries returns the queries of the dashboard by their panels, with values for Grafana's variables.
+// dashboardQueries returns the dashboard's queries by panel, with Grafana's variables filled in.
 func dashboardQueries(t *testing.T) map[string]string {
 	t.Helper()
 	var dashboard struct {

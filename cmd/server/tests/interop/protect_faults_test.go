@@ -20,10 +20,11 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// plainFault disturbs one request to a plainServer. The response is lost, except for a timeout or a plan.
+// plainFault disrupts one request to a plainServer. It loses the response, except in the timeout
+// and plan cases.
 type plainFault struct {
 	selects func(*http.Request) bool
-	skips   int32 // the selected requests before the fault
+	skips   int32 // how many selected requests pass before the fault
 
 	timesOutBefore bool // the handler makes no change, and returns silently at its deadline
 	timesOutAfter  bool // the handler makes its change, and the timeout middleware sends 503
@@ -60,7 +61,8 @@ func (s *plainServer) chooseFault(r *http.Request) clienttest.Fault {
 		return clienttest.Fault{}
 	}
 	s.isArmed.Store(true)
-	if s.fault.plansScans { // Java sends no key for a plan; DuckDB's main branch sends a UUID of version 4
+	// Java sends no key for a plan, but DuckDB's main branch sends a UUIDv4.
+	if s.fault.plansScans {
 		r.Header.Set("Idempotency-Key", uuid.NewString())
 	}
 	if s.fault.plansScans || s.fault.timesOutBefore || s.fault.timesOutAfter {
@@ -81,8 +83,9 @@ func growMetadata(s *plainServer, name plaincatalog.Name) error {
 	return s.change(s.UpdateTable, name, fmt.Sprintf(`{"requirements":[],"updates":[{"action":"set-properties","updates":{"noise":"%x"}}]}`, noise))
 }
 
-// crashAndCreateTable replaces the node while its handler runs. The new node has a copy of the records, in
-// which the key is reserved and never gets an outcome. Then another user creates the table again.
+// crashAndCreateTable replaces the node while its handler is running. The new node gets a copy of
+// the records in which the key is reserved but never finalized. Another user then recreates the
+// table.
 func crashAndCreateTable(s *plainServer, name plaincatalog.Name) error {
 	db, err := sqlstore.OpenDB(s.t.Context(), "sqlite:"+s.recordsFile(), sqlstore.Options{})
 	if err != nil {
@@ -105,7 +108,8 @@ func (s *plainServer) change(handle plaincatalog.Handler, name plaincatalog.Name
 	return nil
 }
 
-// checkAfterFault checks that the fault has occurred, and that the records are small and have no storage key.
+// checkAfterFault checks that the fault was injected, and that the records are small and contain no
+// storage credentials.
 func (s *plainServer) checkAfterFault() {
 	if s.matches.Load() <= s.fault.skips || s.isArmed.Load() {
 		s.t.Errorf("%s: the fault has not occurred", s.name)

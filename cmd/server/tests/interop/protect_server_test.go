@@ -30,7 +30,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 )
 
-// plainServer is an Echo server whose handlers know no keys, behind a fault proxy.
+// plainServer is an Echo server whose handlers know nothing about keys, behind a fault proxy.
 type plainServer struct {
 	plaincatalog.Catalog
 	t           *testing.T
@@ -41,10 +41,10 @@ type plainServer struct {
 	dir     string
 	node    atomic.Pointer[echo.Echo]
 	matches atomic.Int32 // the requests that fault.selects has matched
-	isArmed atomic.Bool  // the next mutation has the fault
+	isArmed atomic.Bool  // the next mutation gets the fault
 }
 
-// start returns the URL for clients. The server ends with the test.
+// start returns the URL for clients. The server runs until the test ends.
 func (s *plainServer) start(minio testminio.Endpoint, bucket string) (string, error) {
 	if s.fault = plainFaults[s.name]; s.fault.selects == nil {
 		return "", errors.New("unknown fault")
@@ -78,7 +78,7 @@ func (s *plainServer) start(minio testminio.Endpoint, bucket string) (string, er
 
 func (s *plainServer) recordsFile() string { return filepath.Join(s.dir, "keys.db") }
 
-// newTableDir also creates the subfolders, because DuckDB does not.
+// newTableDir also creates the subdirectories, because DuckDB doesn't.
 func (s *plainServer) newTableDir() string {
 	dir := filepath.Join(s.dir, rand.Text())
 	s.report(errors.Join(os.MkdirAll(dir+"/data", 0o700), os.MkdirAll(dir+"/metadata", 0o700)))
@@ -91,7 +91,7 @@ func (s *plainServer) report(err error) {
 	}
 }
 
-// startNode starts a node that gets all further requests.
+// startNode starts a node and directs all later requests to it.
 func (s *plainServer) startNode(recordsFile string) error {
 	if !s.isProtected {
 		s.node.Store(s.newEcho(nil))
@@ -101,12 +101,12 @@ func (s *plainServer) startNode(recordsFile string) error {
 	if err != nil {
 		return err
 	}
-	s.t.Cleanup(func() { _ = closeGuard() }) // a node that has crashed may leave work unfinished
+	s.t.Cleanup(func() { _ = closeGuard() }) // a crashed node may leave work unfinished
 	s.node.Store(s.newEcho(guard))
 	return nil
 }
 
-// newEcho has the manual's lines for authentication on a group. With a nil guard, they change nothing.
+// newEcho uses the manual's lines for an authenticated group. With a nil guard, they do nothing.
 func (s *plainServer) newEcho(guard *runtime.Guard) *echo.Echo {
 	e := echo.New()
 	e.Use(middleware.Recover(), middleware.ContextTimeout(time.Second))

@@ -47,8 +47,8 @@ func TestProtect(t *testing.T) {
 	}
 }
 
-// runProtectTest uses the first release that retries after a broken connection. The tests run concurrently,
-// because a retry after a crash waits for the lease.
+// runProtectTest uses the first Java release that retries after a broken connection. The tests run
+// concurrently, because a retry after a crash has to wait out the lease.
 func runProtectTest(ctx context.Context, t *testing.T, r interop.Run) ([]report.Test, error) {
 	classPath, err := interop.ClassPathWith(ctx, r, "1.12.0")
 	if err != nil {
@@ -61,7 +61,8 @@ func runProtectTest(ctx context.Context, t *testing.T, r interop.Run) ([]report.
 	}, interop.Selectors(interop.JavaPackage+"ProtectTest", nil)...)
 }
 
-// checkDocumentedLines checks that the server uses the manual's code for an authenticated group, with an empty configuration.
+// checkDocumentedLines checks that the server uses the manual's code for an authenticated group,
+// with an empty Config.
 func checkDocumentedLines(t *testing.T) {
 	const page = "docs/library/existing-server.md"
 	for _, line := range []string{

@@ -22,7 +22,7 @@ import (
 // login is a client that has used its first token.
 type login struct {
 	name, server string
-	// firstToken is a value of the header Authorization.
+	// firstToken is the Authorization header value that the client used first.
 	firstToken string
 	// listTables fails unless it finds the table sales.orders.
 	listTables func() error
@@ -145,7 +145,7 @@ func viaIcebergGo(p principal, tokenURL string) connector {
 	}
 }
 
-// wantOrders checks a list of tables, because an engine may hide a refusal behind an empty list.
+// wantOrders checks the list of tables, because an engine may report a denial as an empty list.
 func wantOrders(names []string) error {
 	if !slices.Equal(names, []string{"orders"}) {
 		return fmt.Errorf("got the tables %v, want orders", names)

@@ -18,7 +18,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// restartableCatalog is our server on SQLite. A test can kill it, and start it again with the same port and data.
+// restartableCatalog is our server on SQLite, which a test can kill and restart with the same port
+// and data.
 type restartableCatalog struct {
 	t       *testing.T
 	args    []string
@@ -29,7 +30,7 @@ type restartableCatalog struct {
 	endsOutage func(*http.Request) bool // nil unless a request can start the catalog
 }
 
-// subject returns a subject that starts the catalog with further settings.
+// subject returns a subject that starts the catalog with additional settings.
 func (c *restartableCatalog) subject(name string, settings ...string) interop.Subject {
 	return interop.Subject{Name: name, Start: func(t *testing.T, r interop.Run) interop.Server {
 		logFile, err := os.Create(filepath.Join(r.Dir, "server.log"))
@@ -49,8 +50,9 @@ func (c *restartableCatalog) subject(name string, settings ...string) interop.Su
 	}}
 }
 
-// forward passes a request to the catalog, or closes the connection if the catalog is down. A request that ends
-// the outage waits for the start, so that the outcome does not depend on the speed of the machine.
+// forward passes a request to the catalog, or closes the connection if the catalog is down. A
+// request that ends the outage waits for the restart, so the outcome doesn't depend on machine
+// speed.
 func (c *restartableCatalog) forward(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 	c.mu.Lock()
 	endsOutage := c.endsOutage
@@ -58,11 +60,12 @@ func (c *restartableCatalog) forward(w http.ResponseWriter, r *http.Request, nex
 	if endsOutage != nil && endsOutage(r) {
 		c.start()
 	}
-	w.Header().Set("Connection", "close") // on a reused connection, net/http would add retries of its own
+	// On a reused connection, net/http would add retries of its own.
+	w.Header().Set("Connection", "close")
 	next.ServeHTTP(w, r)
 }
 
-// start returns when the catalog accepts requests. It has no effect on a running catalog.
+// start starts the catalog if it is down, and returns once it accepts requests.
 func (c *restartableCatalog) start() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -84,7 +87,7 @@ func (c *restartableCatalog) start() {
 	c.endsOutage = nil
 }
 
-// kill ends the catalog with SIGKILL. It has no effect on a catalog that is down.
+// kill sends SIGKILL to the catalog if it is running.
 func (c *restartableCatalog) kill() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -97,8 +100,8 @@ func (c *restartableCatalog) kill() {
 	c.process = nil
 }
 
-// crash returns a fault that kills the catalog instead of sending a response. The catalog is down until a request
-// matches endsOutage, which may be nil, or until the test calls start.
+// crash returns a fault that kills the catalog instead of responding. The catalog stays down until
+// the test calls start or a request matches endsOutage, which may be nil.
 func (c *restartableCatalog) crash(endsOutage func(*http.Request) bool) faultproxy.Fault {
 	return func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 		c.kill()
@@ -109,17 +112,19 @@ func (c *restartableCatalog) crash(endsOutage func(*http.Request) bool) faultpro
 	}
 }
 
-// retriesOfEngines is the highest number of retries that an engine makes by default. It is that of Iceberg's Java library.
+// retriesOfEngines is the most retries that any engine makes by default, which is the Java
+// library's limit.
 const retriesOfEngines = 5
 
-// afterRetriesOfEngines returns a function that becomes true when a change has more retries than any engine makes by itself.
+// afterRetriesOfEngines returns a function that reports true once a mutation has been retried more
+// often than any engine would on its own.
 func afterRetriesOfEngines() func(*http.Request) bool {
 	var retries atomic.Int64
 	return func(r *http.Request) bool { return changesCatalog(r) && retries.Add(1) > retriesOfEngines }
 }
 
-// outage returns a disturbance in which the catalog dies. It starts again when the engine has given up,
-// or when the proxy has retried often enough.
+// outage returns a disturbance that kills the catalog. It restarts once the engine has given up or
+// the proxy has retried enough times.
 func (c *restartableCatalog) outage(hasProxy bool) disturbance {
 	if hasProxy {
 		return disturbance{fault: c.crash(afterRetriesOfEngines()), end: c.start}

@@ -59,7 +59,8 @@ func onMinIO(minio *testminio.Server, settings ...string) interop.Subject {
 	}}
 }
 
-// withoutStorageKeys returns environment variables that leave a client only the credentials that a catalog vends.
+// withoutStorageKeys returns environment variables that leave a client with only vended
+// credentials.
 func withoutStorageKeys(t *testing.T) []string {
 	wrong := wrongEndpoint(t)
 	return []string{
@@ -80,7 +81,8 @@ func wrongEndpoint(t *testing.T) string {
 	return s.URL
 }
 
-// writerAndReader returns the settings for the principals writer and reader, whose tokens are their names.
+// writerAndReader returns settings for the principals writer and reader, whose tokens are their
+// names.
 func writerAndReader(t *testing.T) []string {
 	settings := []string{"--auth.type=tokens"}
 	for name, text := range map[string]string{
@@ -98,8 +100,8 @@ func writerAndReader(t *testing.T) []string {
 
 var secretOrExpiry = regexp.MustCompile(`("s3\.(secret-access-key|session-token-expires-at-ms)":)"[^"]*"`)
 
-// withExpiredCredentials returns the URL of a proxy. Its credentials are expired and invalid, except those of
-// loadCredentials. Real credentials are valid for at least 15 minutes.
+// withExpiredCredentials returns the URL of a proxy that makes vended credentials expired and
+// invalid, except in loadCredentials responses. Real ones last at least 15 minutes.
 func withExpiredCredentials(t *testing.T, target string) string {
 	proxy := testkit.StartHTTPProxy(t, target)
 	isExpired := func(r *http.Request) bool { return !strings.HasSuffix(r.URL.Path, "/credentials") }

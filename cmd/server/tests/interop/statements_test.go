@@ -22,12 +22,13 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
-// statement is a kind of statement in tests/clients/engines/statements.py. Each gets a new namespace.
+// statement is a kind of statement in tests/clients/engines/statements.py. Each runs in a new
+// namespace.
 type statement struct {
 	kind  string
 	isDDL bool
 	after []string // the statements that run before it, without a fault
-	state string   // of the namespace, if the statement is applied once
+	state string   // the namespace's state if the statement is applied once
 }
 
 var (
@@ -53,7 +54,7 @@ type session struct {
 	results  *json.Decoder
 }
 
-// startSession starts an engine that ends with the test.
+// startSession starts an engine that runs until the test ends.
 func startSession(t *testing.T, e interop.Engine) *session {
 	python, err := interop.PreparePython(e.Requirements)
 	if err != nil {
@@ -64,7 +65,8 @@ func startSession(t *testing.T, e interop.Engine) *session {
 	return startSessionWith(t, e.Name, cmd)
 }
 
-// startSessionWith starts a command that reads requests from its standard input, and writes results to file descriptor 3.
+// startSessionWith starts a command that reads requests from standard input and writes results to
+// file descriptor 3.
 func startSessionWith(t *testing.T, name string, cmd *exec.Cmd) *session {
 	if err := os.MkdirAll(interop.OutFolder(), 0o755); err != nil {
 		t.Fatal(err)
@@ -88,25 +90,25 @@ func startSessionWith(t *testing.T, name string, cmd *exec.Cmd) *session {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Wait() // the end of the test's context has killed it
+		_ = cmd.Wait() // already killed by the test's context
 		results.Close()
 	})
 	return &session{json.NewEncoder(requests), json.NewDecoder(results)}
 }
 
-// statementResult has the sorted rows of a statement, or the error that the engine has reported.
+// statementResult holds a statement's sorted rows, or the error that the engine reported.
 type statementResult struct {
 	Rows  json.RawMessage
 	Error string
 }
 
-// run runs a statement on the catalog at a URL. Its error means that the session has ended.
+// run runs a statement against the catalog at url. An error means that the session has exited.
 func (s *session) run(url, kind, namespace, table string) (result statementResult, err error) {
 	err = s.exchange(map[string]string{"url": url, "kind": kind, "namespace": namespace, "table": table}, &result)
 	return result, err
 }
 
-// exchange sends a request as JSON, and decodes the result. Its error means that the session has ended.
+// exchange sends a JSON request and decodes the result. An error means that the session has exited.
 func (s *session) exchange(request map[string]string, result any) error {
 	err := s.requests.Encode(request)
 	if err == nil {
@@ -118,7 +120,7 @@ func (s *session) exchange(request map[string]string, result any) error {
 	return nil
 }
 
-// lossyPath is the way from an engine to a catalog, on which a response can be lost.
+// lossyPath is a network path from an engine to a catalog that can lose responses.
 type lossyPath struct {
 	url     string // for the engine
 	catalog string // without faults
@@ -134,8 +136,8 @@ func newLossyPath(t *testing.T, catalog string, hasProxy bool) lossyPath {
 	return path
 }
 
-// loseNextResponse lets the catalog apply the next change that matches, and then causes a fault instead of sending the response.
-// The returned value becomes true when that has happened.
+// loseNextResponse lets the catalog apply the next matching mutation, then injects fault in place
+// of the response. The result becomes true once that has happened.
 func (p lossyPath) loseNextResponse(matches func(*http.Request) bool, fault faultproxy.Fault) *atomic.Bool {
 	var isLost atomic.Bool
 	p.network.SetFaultFor(matches, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
@@ -152,7 +154,7 @@ func (p lossyPath) loseNextResponse(matches func(*http.Request) bool, fault faul
 	return &isLost
 }
 
-// changesCatalog is false for reads, logins, metrics, and the staged creation that precedes a commit.
+// changesCatalog is false for reads, logins, metrics, and the staged create that precedes a commit.
 func changesCatalog(r *http.Request) bool {
 	if r.Method == http.MethodGet || r.Method == http.MethodHead || strings.HasSuffix(r.URL.Path, "/metrics") || strings.HasSuffix(r.URL.Path, "/tokens") {
 		return false
@@ -167,8 +169,8 @@ func isStagedCreation(r *http.Request) bool {
 	return json.Unmarshal(faultproxy.ReadBody(r), &body) == nil && body.IsStaged
 }
 
-// startApacheWithDirs starts Apache's server, and creates the metadata folder of each staged table. DuckDB's
-// CREATE TABLE AS needs that folder on a local disk, although not in an object store.
+// startApacheWithDirs starts Apache's server and creates each staged table's metadata directory,
+// which DuckDB's CREATE TABLE AS needs on a local disk but not in an object store.
 func startApacheWithDirs(t *testing.T, r interop.Run) interop.Server {
 	front := testkit.StartHTTPProxy(t, interop.StartApache(t, r).URL)
 	front.SetFaultFor(isStagedCreation, func(w http.ResponseWriter, request *http.Request, next faultproxy.Upstream) {
@@ -190,7 +192,7 @@ func startApacheWithDirs(t *testing.T, r interop.Run) interop.Server {
 	return interop.Server{URL: front.URL}
 }
 
-// missingFile matches the errors with which Spark, Trino and DuckDB report that a file of the table is gone.
+// missingFile matches the errors that Spark, Trino and DuckDB report when a table's file is gone.
 var missingFile = regexp.MustCompile(`Failed to open input stream for file|ICEBERG_MISSING_METADATA|No such file`)
 
 // disturbance replaces the response to one applied statement.
@@ -199,8 +201,8 @@ type disturbance struct {
 	end   func() // optional; runs when the engine has reported its result
 }
 
-// outcomeOf runs a statement and loses its response. The outcome comes from the engine's report and from
-// the rows that the engine then reads on another connection to the catalog.
+// outcomeOf runs a statement and loses its response. It derives the outcome from what the engine
+// reports and from the rows that it then reads over a separate connection to the catalog.
 func (s *session) outcomeOf(ctx context.Context, st statement, path lossyPath, namespace string, d disturbance) (outcome conformance.Outcome, detail string, err error) {
 	for _, kind := range st.after {
 		if result, err := s.run(path.url, kind, namespace, ""); err != nil || result.Error != "" {

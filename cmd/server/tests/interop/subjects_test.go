@@ -30,20 +30,20 @@ func startOnSQLite(t *testing.T, r interop.Run) interop.Server {
 
 func startOnPostgres(t *testing.T, r interop.Run) interop.Server {
 	dsn := testdb.Postgres(t).Database(t)
-	// A request must wait for the lock of a test until the test releases it.
+	// Requests must wait for as long as a test holds its lock.
 	return interop.Server{URL: startOnceberg(t, r, dsn+"&lock_timeout=0"), Hold: interop.PostgresLocker(dsn)}
 }
 
 var buildServer = testproc.Program("server")
 
 // startOnceberg starts our server with one database for the catalog and the records. It returns the
-// URL of a proxy that checks requests and responses against Iceberg's spec.
+// URL of a proxy that validates traffic against the Iceberg spec.
 func startOnceberg(t *testing.T, r interop.Run, dsn string) string {
 	t.Helper()
 	return r.Serve(t, buildServer(t), prepareOnceberg(t, r, dsn)...)
 }
 
-// prepareOnceberg creates the tables of the database, and returns the arguments that start our server on it.
+// prepareOnceberg migrates the database and returns the arguments that start our server on it.
 func prepareOnceberg(t *testing.T, r interop.Run, dsn string) []string {
 	t.Helper()
 	binary := buildServer(t)
@@ -70,8 +70,8 @@ func prepareOnceberg(t *testing.T, r interop.Run, dsn string) []string {
 	return append([]string{"serve"}, settings...)
 }
 
-// apache is the server with which Apache tests its own clients. It uses the JDBC catalog of the Java
-// library.
+// apache is the server that Apache tests its own clients against. It uses the Java library's JDBC
+// catalog.
 var apache = interop.Subject{
 	Name:  "apache",
 	Start: interop.StartApache,

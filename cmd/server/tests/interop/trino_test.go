@@ -46,13 +46,14 @@ func TestTrinoStatements(t *testing.T) {
 	})
 }
 
-// trinoRules give the principal sales rights in only one namespace.
+// trinoRules restrict the sales principal to one namespace.
 const trinoRules = `rules:
   - {principal: admin, actions: ["*"], namespace: "**"}
   - {principal: sales, actions: ["*"], namespace: sales}
 `
 
-// startTrino returns the URL of a Trino server that ends with the test. An empty version means that of trino/pom.xml.
+// startTrino starts a Trino server that runs until the test ends, and returns its URL. An empty
+// version selects the one in trino/pom.xml.
 func startTrino(t *testing.T, version string) string {
 	java, dir := findJava25(t), t.TempDir()
 	var properties []string
@@ -74,7 +75,8 @@ func startTrino(t *testing.T, version string) string {
 	return "http://127.0.0.1:" + port
 }
 
-// mavenClassPath downloads the libraries of the pom.xml in a folder, and returns their class path.
+// mavenClassPath downloads the dependencies of the pom.xml in projectDir and returns their class
+// path.
 func mavenClassPath(t *testing.T, projectDir string, properties ...string) string {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "classpath")

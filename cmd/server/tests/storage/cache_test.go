@@ -16,7 +16,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// expectRequests compares the methods of the requests to the object store since its last call.
+// expectRequests checks the methods of the object store requests made since its last call.
 func (l *lake) expectRequests(want ...string) {
 	l.t.Helper()
 	if got := l.proxy.TakeMethods(); !slices.Equal(got, want) {
@@ -43,7 +43,8 @@ func testRequests(_ *testing.T, l *lake) {
 	l.expectRequests("GET", "HEAD") // a purge may have deleted the file since the GET
 }
 
-// No node returns old metadata after a change on another node, also if a file is replaced and registered again.
+// No node returns stale metadata after a change on another node, even if a file is overwritten and
+// registered again.
 func testTwoNodes(t *testing.T, l *lake) {
 	nodes := []server{l.start(), l.start()}
 	nodes[0].create("t")
@@ -77,7 +78,8 @@ func testTwoNodes(t *testing.T, l *lake) {
 	}
 }
 
-// A full cache removes the least recently used table. A table that is too large removes none.
+// A full cache evicts the least recently used table. A table that is too large to cache evicts
+// nothing.
 func testCacheSize(_ *testing.T, l *lake) {
 	s := l.start("--catalog.cache-size=1MiB")
 	properties := func(size int) string { return `"properties":{"p":"` + strings.Repeat("x", size) + `"}` }
@@ -94,7 +96,8 @@ func testCacheSize(_ *testing.T, l *lake) {
 	}
 }
 
-// A load does not wait for the stalled read of another load. TestLoadsShareRead of package catalog counts the reads of many loads.
+// A load doesn't wait for another load's stalled read. TestLoadsShareRead in package catalog counts
+// the reads of many concurrent loads.
 func testSharedRead(t *testing.T, l *lake) {
 	l.start().create("t")
 	s := l.start()
@@ -121,9 +124,9 @@ func testSharedRead(t *testing.T, l *lake) {
 	l.expectRequests("GET", "GET")
 }
 
-// Commits and reads of large metadata count against the limit for work in progress. Cached loads do not.
+// Commits and reads of large metadata count against the work limit. Cached loads don't.
 func testWorkLimit(t *testing.T, l *lake) {
-	s := l.start("--limits.work=4MiB") // two commits fill the part for metadata
+	s := l.start("--limits.work=4MiB") // two commits fill the share for metadata
 	large := `"properties":{"large":"` + strings.Repeat("x", 1<<20) + `"}`
 	stalled := []string{"a", "b"} // commits to the same table would wait for each other
 	for _, name := range stalled {

@@ -30,7 +30,7 @@ const (
 	readWrite = "get list put delete"
 )
 
-// expectAccess compares what MinIO allows the credentials in a response to do with a file and its folder.
+// expectAccess checks what MinIO lets the credentials in r do with a file and its directory.
 func (l *lake) expectAccess(r response, file, want string) {
 	t := l.t
 	t.Helper()
@@ -61,7 +61,8 @@ func (l *lake) expectAccess(r response, file, want string) {
 	}
 }
 
-// All operations that vend credentials, and their replays, give the principal's access to one table.
+// Every operation that vends credentials, and its replay, grants the principal's level of access to
+// exactly one table.
 func testCredentials(t *testing.T, l *lake) {
 	s := l.start(vendingFlag)
 	var secrets []string
@@ -71,7 +72,8 @@ func testCredentials(t *testing.T, l *lake) {
 		for _, other := range []string{location + "2/file", l.warehouse + "/file"} {
 			l.expectAccess(r, other, "")
 		}
-		if prefix := r.Credentials[0].Prefix; prefix != location+"/" { // Java would use it for the files in location+"2" too
+		// Without the slash, Java would also use them for files in location+"2".
+		if prefix := r.Credentials[0].Prefix; prefix != location+"/" {
 			t.Errorf("the prefix is %s", prefix)
 		}
 		config := r.Credentials[0].Config
@@ -125,7 +127,8 @@ func testCredentials(t *testing.T, l *lake) {
 	}
 }
 
-// Names and locations are text in a policy. MinIO cannot express that for all locations, and those get no credentials.
+// Names and locations must be literal text in a policy. MinIO cannot express that for some
+// locations, and those get no credentials.
 func testSpecialCharacters(t *testing.T, l *lake) {
 	s := l.start(vendingFlag)
 	neighbour := s.create("n", at(l.warehouse+"/n")).Metadata.Location + "/file"
@@ -151,7 +154,8 @@ func testSpecialCharacters(t *testing.T, l *lake) {
 	}
 }
 
-// One session covers all folders of a table, also in other buckets. A move that no policy can describe is refused.
+// One session covers all of a table's directories, even in other buckets. A move that no policy can
+// describe is rejected.
 func testFolders(t *testing.T, l *lake) {
 	other := l.minio.Bucket(t)
 	s := l.start(vendingFlag, "--catalog.locations="+other)
@@ -189,7 +193,7 @@ func testFolders(t *testing.T, l *lake) {
 		t.Errorf("no location is near the limit of a policy: %v", issued)
 	}
 
-	// Hadoop marks folders by empty objects.
+	// Hadoop creates empty marker objects for directories.
 	s.must(200, "POST", "/v1/namespaces", `{"namespace":["red"]}`)
 	l.put(other+"/marked/a/", nil)
 	l.put(other+"/used/a/file", []byte("rows"))
@@ -198,7 +202,8 @@ func testFolders(t *testing.T, l *lake) {
 	}
 }
 
-// If STS fails, no table is created, so the request can be repeated. Clients that need no credentials still work.
+// If STS fails, no table is created, so the request can be retried. Clients that don't need
+// credentials keep working.
 func testWithoutSTS(_ *testing.T, l *lake) {
 	s := l.start(vendingFlag, "--idempotency.store-type=in-memory") // the guard cannot roll back
 	l.proxy.SetFaultFor(func(r *http.Request) bool { return r.Method == http.MethodPost }, faultproxy.DropRequest)

@@ -51,7 +51,7 @@ func respond(status int, code string) faultproxy.Fault {
 	}
 }
 
-// afterFirstByte causes a fault in the middle of a response.
+// afterFirstByte injects a fault in the middle of a response.
 func afterFirstByte(fault faultproxy.Fault) faultproxy.Fault {
 	return func(w http.ResponseWriter, r *http.Request, minio faultproxy.Upstream) {
 		w.Header().Set("Content-Length", "100")
@@ -61,7 +61,8 @@ func afterFirstByte(fault faultproxy.Fault) faultproxy.Fault {
 	}
 }
 
-// No outage looks like a missing file, whatever the name contains. Afterwards, requests succeed with the same keys.
+// An outage is never mistaken for a missing file, whatever the file is named. Afterward, retries
+// with the same keys succeed.
 func testOutages(t *testing.T, l *lake) {
 	s := l.start(withoutCache)
 	const name = "sales_20260301_404_NoSuchKey"
@@ -89,11 +90,11 @@ func testOutages(t *testing.T, l *lake) {
 	s.must(500, "GET", tables+"/"+name, "")
 }
 
-// An object store that does not respond holds neither a key nor the shutdown.
+// An unresponsive object store neither ties up a key nor blocks shutdown.
 func testStall(t *testing.T, l *lake) {
 	s := l.start("--idempotency.wait-timeout=PT1M")
 	s.create("t")
-	// Only the request that must time out goes to the node with the short time limit.
+	// Only the request that must time out goes to the node with the short timeout.
 	hasty, key := l.start("--idempotency.execution-timeout=PT2S"), newKey()
 	var isSilent atomic.Bool
 	l.proxy.SetFaultFor(func(*http.Request) bool { return isSilent.Load() }, faultproxy.StaySilent)
@@ -101,7 +102,7 @@ func testStall(t *testing.T, l *lake) {
 	hasty.must(503, "POST", tables+"/t", setProperty("1"), key)
 	isSilent.Store(false)
 	s.must(200, "POST", tables+"/t", setProperty("1"), key)
-	check(t, hasty.process.Kill()) // it must not take the purge
+	check(t, hasty.process.Kill()) // it must not pick up the purge
 
 	isSilent.Store(true)
 	l.proxy.TakeMethods()
@@ -112,12 +113,12 @@ func testStall(t *testing.T, l *lake) {
 	select {
 	case err := <-stopped:
 		check(t, err)
-	case <-time.After(25 * time.Second): // less than the limit for a call
+	case <-time.After(25 * time.Second): // shorter than the storage call timeout
 		t.Error("the server does not end")
 	}
 }
 
-// Calls also end if their context has no deadline.
+// Storage calls time out even if their context has no deadline.
 func testNoDeadline(t *testing.T, l *lake) {
 	store, silent, half := l.store(), l.warehouse+"/silent", l.warehouse+"/half"
 	l.proxy.SetFault(func(w http.ResponseWriter, r *http.Request, minio faultproxy.Upstream) {
@@ -145,7 +146,8 @@ func testNoDeadline(t *testing.T, l *lake) {
 	calls.Wait()
 }
 
-// The retry of an upload whose response was lost succeeds. If the commit fails instead, its file is deleted.
+// Retrying an upload whose response was lost succeeds. If the commit fails instead, its file is
+// deleted.
 func testLostUpload(t *testing.T, l *lake) {
 	var lose atomic.Bool
 	l.proxy.SetFaultFor(func(*http.Request) bool { return lose.Swap(false) }, faultproxy.ReplaceResponse(respond(502, "")))
@@ -159,7 +161,7 @@ func testLostUpload(t *testing.T, l *lake) {
 	testkit.Wait(t, "the deletion of the unused file", func() bool { return len(l.minio.Objects(t, location)) == 1 })
 }
 
-// Some object stores have no conditional uploads.
+// Some object stores don't support conditional uploads.
 func testUnconditional(t *testing.T, l *lake) {
 	l.proxy.SetFaultFor(func(r *http.Request) bool { return r.Header.Get("If-None-Match") != "" }, respond(501, "NotImplemented"))
 	checkWriteOnce(t, l)
@@ -195,14 +197,15 @@ func testMissingFile(t *testing.T, l *lake) {
 	s.must(204, "DELETE", tables+"/t", "")
 }
 
-// A purge that fails at any file deletes all files when it is repeated.
+// Whichever file a purge fails on, retrying it deletes them all.
 func testPurge(t *testing.T, l *lake) {
 	s := l.start()
 	names := []string{"GET.metadata.json", "GET-list", "GET-manifest", "DELETE-data", "DELETE-manifest", "DELETE-list"}
 	for _, name := range names {
 		addDataFile(t, l, s, name)
 	}
-	l.proxy.SetFaultFor(func(r *http.Request) bool { // the name of the table has the method and the end of the file's name
+	// Each table's name gives the method and file suffix of the request to drop.
+	l.proxy.SetFaultFor(func(r *http.Request) bool {
 		suffix, ok := strings.CutPrefix(strings.Split(r.URL.Path, "/")[3], r.Method)
 		return ok && strings.HasSuffix(r.URL.Path, suffix)
 	}, faultproxy.DropRequest)
@@ -215,7 +218,7 @@ func testPurge(t *testing.T, l *lake) {
 	l.proxy.Restore()
 	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+filepath.Join(l.dir, "catalog.db"), sqlstore.Options{})
 	check(t, err)
-	_, err = db.ExecContext(t.Context(), "UPDATE iceberg_deletions SET due_at = 0") // saves the wait for the retry
+	_, err = db.ExecContext(t.Context(), "UPDATE iceberg_deletions SET due_at = 0") // skip the retry backoff
 	check(t, errors.Join(err, db.Close()))
 	l.start()
 	testkit.Wait(t, "the deletion of all files", func() bool { return len(l.minio.Objects(t, l.warehouse)) == 0 })
@@ -239,7 +242,8 @@ func addDataFile(t *testing.T, l *lake, s server, name string) {
 		"sequence-number":1,"timestamp-ms":%d,"manifest-list":%q,"summary":{"operation":"append"}}}]}`, time.Now().UnixMilli(), list))
 }
 
-// An object has exactly the key in its location, so that engines find it. An impossible location gets a 400 with the reason.
+// An object's key matches its location exactly, so that engines can find it. An impossible location
+// gets a 400 that explains why.
 func testNames(t *testing.T, l *lake) {
 	s := l.start(withoutCache, "--catalog.locations=s3://no-such-bucket")
 	for i, dir := range []string{"a b", "a+b", "a%20b", "a?b#c", "größe", "dots.."} {
@@ -258,7 +262,7 @@ func testNames(t *testing.T, l *lake) {
 			t.Error(r.text)
 		}
 	}
-	// Earlier releases have changed some keys.
+	// Earlier releases escaped some keys.
 	l.put(l.warehouse+"/old..__0x2f__file", []byte("{}"))
 	_, err := l.store().Read(t.Context(), l.warehouse+"/old../file")
 	check(t, errors.Join(err, l.store().Delete(t.Context(), l.warehouse+"/old../file")))

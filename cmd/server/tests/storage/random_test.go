@@ -24,17 +24,18 @@ var (
 	steps = flag.Int("steps", 400, "number of random changes")
 )
 
-// teams has the principals that may do everything in the namespace with their name, and nothing else.
+// teams lists the principals that have full access to the namespace of the same name, and to
+// nothing else.
 var teams = []string{"red", "green", "blue"}
 
-// modelTable is a table as the test knows it.
+// modelTable is the test's model of a table.
 type modelTable struct {
 	team, name string
-	// stagedBy is the principal that has staged the table, until a commit creates it.
+	// stagedBy is the principal that staged the table, until a commit creates it.
 	stagedBy         string
 	isLive, isPurged bool
 	last             response
-	// folders and metadataFiles have all that the table has ever had.
+	// dirs and metadataFiles include every one that the table has ever had.
 	dirs, metadataFiles []string
 }
 
@@ -44,27 +45,29 @@ func (m *modelTable) dataPath() string { return m.last.Metadata.Properties["writ
 
 type modelFile struct {
 	location string
-	owner    *modelTable // nil for a file of another program
+	owner    *modelTable // nil for a file written outside the catalog
 }
 
-// randomRun makes random changes, and knows the owner of each file.
+// randomRun makes random changes and tracks the owner of each file.
 type randomRun struct {
 	*lake
 	server server
 	random *rand.Rand
 	tables []*modelTable
 	files  []*modelFile
-	// probes has the results of MinIO by session, method and file.
+	// probes caches MinIO's verdicts by session, method and file.
 	probes map[[3]string]bool
 	counts map[string]int
-	// earlier has all credentials that each team has got. They stay valid for the whole test.
+	// earlier holds all credentials issued to each team. They stay valid for the whole test.
 	earlier map[string][]generated.StorageCredential
-	// given has the folders of the tables that the administrator has moved to another team. Earlier credentials still reach them.
+	// given lists the directories of tables that the administrator moved to another team. Earlier
+	// credentials still reach them.
 	given []string
 }
 
-// After any changes by any principals, no new credential reaches a file without the right on its table, and each team reads
-// all files of its tables. Earlier credentials reach no file that another team writes later.
+// Whatever changes any principal makes, new credentials never reach a file without permission on
+// its table, and each team can read all of its tables' files. Earlier credentials never reach a
+// file that another team writes later.
 func testRandomChanges(t *testing.T, l *lake) {
 	r := &randomRun{lake: l, server: l.start(vendingFlag), random: rand.New(rand.NewPCG(*seed, 0)), probes: map[[3]string]bool{}, counts: map[string]int{}}
 	r.earlier = map[string][]generated.StorageCredential{}
@@ -100,7 +103,7 @@ func testRandomChanges(t *testing.T, l *lake) {
 
 func pick[T any](r *randomRun, values []T) T { return values[r.random.IntN(len(values))] }
 
-// pickTable returns a table with a property, or nil.
+// pickTable returns a random table that satisfies wanted, or nil.
 func (r *randomRun) pickTable(wanted func(*modelTable) bool) *modelTable {
 	candidates := slices.DeleteFunc(slices.Clone(r.tables), func(m *modelTable) bool { return !wanted(m) })
 	if len(candidates) == 0 {
@@ -111,7 +114,8 @@ func (r *randomRun) pickTable(wanted func(*modelTable) bool) *modelTable {
 
 func isLive(m *modelTable) bool { return m.isLive }
 
-// pickDir returns a folder that often overlaps with others. New folders appear while the test runs.
+// pickDir returns a directory that often overlaps with others. The set of candidates grows as the
+// test runs.
 func (r *randomRun) pickDir() string {
 	if len(r.tables) > 0 && r.random.IntN(4) == 0 {
 		return pick(r, r.tables).last.Metadata.Location + pick(r, []string{"", "", "/data"})
@@ -128,7 +132,7 @@ func (r *randomRun) pickPrincipal(team string) string {
 }
 func (r *randomRun) pickName() string { return fmt.Sprint("t", r.random.IntN(5)) }
 
-// send sends a change. The catalog may refuse it, but must not fail.
+// send sends a mutation, which the catalog may reject but must not fail on.
 func (r *randomRun) send(kind, who, method, path, body string) (_ response, ok bool) {
 	return r.judge(kind, who, method, path, body, r.server.do(method, path, body, "Authorization: Bearer "+who, delegation))
 }
@@ -169,7 +173,8 @@ func (r *randomRun) create() {
 	}
 }
 
-// createInParallel creates tables with one data path at the same time, like the threads of dbt. All get the same status.
+// createInParallel concurrently creates tables that share a data path, as dbt's threads do. All
+// must get the same status.
 func (r *randomRun) createInParallel() {
 	team, dir := pick(r, teams), r.pickDir()
 	path, first := "/v1/namespaces/"+team+"/tables", len(r.tables)
@@ -193,7 +198,7 @@ func (r *randomRun) createInParallel() {
 	}
 }
 
-// purge purges a table. Then a team asks for its location.
+// purge purges a table, and then has a random team request its location.
 func (r *randomRun) purge() {
 	m := r.pickTable(isLive)
 	if m == nil {
@@ -201,7 +206,8 @@ func (r *randomRun) purge() {
 	}
 	r.server.must(204, "DELETE", m.path()+"?purgeRequested=true", "", "Authorization: Bearer "+m.team)
 	m.isLive, m.isPurged = false, true
-	// No manifest lists the files of this test, so the test deletes them like a purge: only in the location, and before the next step.
+	// No manifest lists this test's files, so delete them as a purge would: only inside the
+	// location, and before the next step.
 	location, useless := m.last.Metadata.Location, m.metadataFiles
 	r.files = slices.DeleteFunc(r.files, func(f *modelFile) bool {
 		if f.owner != m || !strings.HasPrefix(f.location, location+"/") {
@@ -268,7 +274,7 @@ func (r *randomRun) rename() {
 	}
 }
 
-// give follows a rename or a registration.
+// give updates the model after a rename or registration.
 func (r *randomRun) give(m *modelTable, team, name string) {
 	if team != m.team {
 		r.given = append(r.given, m.dirs...)
@@ -281,7 +287,8 @@ func (r *randomRun) drop() {
 		request := pick(r, [][2]string{{"DELETE", ""}, {"POST", "/unregister"}})
 		_, ok := r.send("drop", m.team, request[0], m.path()+request[1], "")
 		m.isLive = !ok
-		for _, f := range r.files { // a table that got its name by a rename takes over the files of that name only now
+		// A table that was renamed takes over the files of earlier tables with that name only now.
+		for _, f := range r.files {
 			isShared := func(dir string) bool {
 				return slices.Contains(m.dirs, dir) && strings.HasPrefix(f.location, dir+"/")
 			}
@@ -309,7 +316,8 @@ func (r *randomRun) register() {
 	}
 }
 
-// changed follows a change of a table's folders. It hands over files as the manual describes, checks the credentials, and adds a file.
+// changed updates the model after a table's directories change. It transfers files as the manual
+// describes, checks the credentials, and adds a file.
 func (r *randomRun) changed(m *modelTable, who string, got response) {
 	m.last = got
 	data := cmp.Or(m.dataPath(), got.Metadata.Location+"/data")
@@ -349,7 +357,8 @@ func (r *randomRun) remember(who string, issued []generated.StorageCredential) {
 	}
 }
 
-// checkEarlierCredentials tries to write a new file with the earlier credentials that match it, and with one other of each team.
+// checkEarlierCredentials tries to write a new file with each team's earlier credentials: all that
+// match it, plus a random one.
 func (r *randomRun) checkEarlierCredentials(f *modelFile) {
 	if slices.ContainsFunc(r.given, func(dir string) bool { return strings.HasPrefix(f.location, dir+"/") }) {
 		return
@@ -380,7 +389,8 @@ func (r *randomRun) checkLoads(m *modelTable) {
 	}
 }
 
-// checkCredentials tries the files that a principal has no right on: all near the folders of the credentials, and some others.
+// checkCredentials probes files that a principal has no permission for: all those near the
+// credentials' directories, and a sample of the rest.
 func (r *randomRun) checkCredentials(who string, issued []generated.StorageCredential) {
 	for i, f := range r.files {
 		if who == "admin" || f.owner != nil && f.owner.team == who {

@@ -1,7 +1,8 @@
 //go:build interop
 
-// Package storage tests the catalog server on MinIO: faults of the object store, the metadata cache, and vended credentials.
-// The tests have the build tag interop; ".ci/run storage" installs MinIO and runs them.
+// Package storage tests the catalog server on MinIO: object store faults, the metadata cache, and
+// vended credentials. The tests need the interop build tag; ".ci/run storage" installs MinIO and
+// runs them.
 package storage
 
 import (
@@ -70,10 +71,10 @@ func testConformance(t *testing.T, l *lake) {
 	}
 }
 
-// testTimeout limits each wait, also on a busy machine.
+// testTimeout limits each wait, and is long enough for a busy machine.
 const testTimeout = 2 * time.Minute
 
-// lake has the warehouse and the database of one or more servers.
+// lake is a warehouse and database shared by one or more servers.
 type lake struct {
 	t              *testing.T
 	minio          *testminio.Server
@@ -81,7 +82,7 @@ type lake struct {
 	warehouse, dir string
 }
 
-// rules has the rights of the principals. The token of a principal is its name.
+// rules defines the principals' permissions. A principal's token is its name.
 const rules = `rules:
   - {principal: admin, actions: ["*"], namespace: "**"}
   - {principal: deputy, actions: ["*"], namespace: "**"}
@@ -119,8 +120,8 @@ func (l *lake) start(flags ...string) server {
 	}, flags...)...)
 	cmd.Dir = home
 	cmd.Env = []string{"HOME=" + home, "AWS_EC2_METADATA_DISABLED=true"}
-	// Retries of the SDK would make the tests of faults slow. But calls of STS need them, as in production:
-	// if a response arrives before the SDK has finished its request, the SDK can close its own connection.
+	// SDK retries would slow down the fault tests, but STS calls need them, as in production: if a
+	// response arrives before the SDK has finished sending, the SDK can close its own connection.
 	if !slices.Contains(flags, vendingFlag) {
 		cmd.Env = append(cmd.Env, "AWS_MAX_ATTEMPTS=1")
 	}
@@ -142,7 +143,7 @@ func check(t *testing.T, err error) {
 	}
 }
 
-// response is a response of the catalog. Without one, the status is 0 and the text is the error.
+// response is a catalog response. If none was received, status is 0 and text is the error.
 type response struct {
 	status int
 	header http.Header
@@ -181,11 +182,11 @@ func (s server) do(method, path, body string, headers ...string) response {
 	return r
 }
 
-// storageRejection matches the messages for a request that the object store has refused.
+// storageRejection matches the messages for a request that the object store rejected.
 var storageRejection = regexp.MustCompile(`^Cannot \w+ file: s3://.*: (this server has no access|.*bucket does not exist)`)
 
-// must is do, but fails the test unless the response has a status. A 500 must report a refusal of the object store, so that
-// a panic cannot pass.
+// must is like do, but fails the test unless the response has the given status. A 500 must report
+// an object store rejection, so that a panic cannot pass for one.
 func (s server) must(status int, method, path, body string, headers ...string) response {
 	s.t.Helper()
 	r := s.do(method, path, body, headers...)
@@ -208,7 +209,7 @@ func (s server) create(name string, fields ...string) response {
 	return s.must(200, "POST", tables, newTable(name, fields...))
 }
 
-// newTable returns the body of createTable. The members are JSON text such as `"stage-create":true`.
+// newTable returns a createTable body. The extra fields are JSON such as `"stage-create":true`.
 func newTable(name string, fields ...string) string {
 	const schema = `"schema":{"type":"struct","fields":[{"id":1,"name":"id","required":false,"type":"long"}]}`
 	return fmt.Sprintf(`{"name":%q,%s}`, name, strings.Join(append(fields, schema), ","))

@@ -17,7 +17,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// If one data folder fails, a node still serves and checks the others. "server migrate" reports that folder in its exit code.
+// If checking one data directory fails, a node still serves requests and checks the others. "server
+// migrate" reports the failure in its exit code.
 func testCheckOfFolders(t *testing.T, l *lake) {
 	s := l.start()
 	for _, name := range []string{"broken", "small"} {

@@ -11,16 +11,18 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-// rule returns a line for each change of one kind after which a program for the old package may stop working.
+// rule detects one kind of change that could break users of the old package, and returns a line for
+// each occurrence.
 type rule func(old, new *types.Package) []string
 
 var (
-	// rulesExceptMerges accepts an alias in place of a type, also if it leads to another old type.
+	// rulesExceptMerges allows replacing a type with an alias, even an alias of another existing
+	// type.
 	rulesExceptMerges = []rule{findIncompatibleChanges, findChangedJSONTags, findFirstUnexportedFields, findFirstOpaqueFields}
 	allRules          = append([]rule{findMergedTypes}, rulesExceptMerges...)
 )
 
-// findBreaks returns the sorted lines of all rules.
+// findBreaks applies the rules and returns their findings, sorted.
 func findBreaks(old, new *types.Package, rules []rule) (breaks []string) {
 	for _, find := range rules {
 		breaks = append(breaks, find(old, new)...)
@@ -29,7 +31,8 @@ func findBreaks(old, new *types.Package, rules []rule) (breaks []string) {
 	return breaks
 }
 
-// findIncompatibleChanges returns a line for each change that apidiff rejects. It adds variables to both packages.
+// findIncompatibleChanges reports the changes that apidiff rejects. As a side effect, it adds
+// variables to both packages.
 func findIncompatibleChanges(old, new *types.Package) (breaks []string) {
 	declareTypeArguments(old)
 	declareTypeArguments(new)
@@ -41,8 +44,8 @@ func findIncompatibleChanges(old, new *types.Package) (breaks []string) {
 	return breaks
 }
 
-// findMergedTypes returns a line for each type of the old package that is now the same as another type. apidiff accepts
-// that change, but a type switch with a case for both types no longer compiles.
+// findMergedTypes reports old types that have become identical to another type. apidiff accepts
+// that, but a type switch with a case for each no longer compiles.
 func findMergedTypes(old, new *types.Package) (breaks []string) {
 	firstNames := map[types.Type]string{} // the first old name of each new type
 	for _, name := range old.Scope().Names() {
@@ -72,14 +75,15 @@ func exportedType(pkg *types.Package, name string) types.Type {
 	return types.Unalias(typeName.Type())
 }
 
-// isDefinedIn reports whether a type definition of the package has created t.
+// isDefinedIn reports whether t is a named type defined in pkg.
 func isDefinedIn(pkg *types.Package, t types.Type) bool {
 	named, ok := t.(*types.Named)
 	return ok && named.Obj().Pkg() == pkg
 }
 
-// declareTypeArguments adds a variable to a package for each type argument in its API. apidiff compares an imported type
-// only by its name, so it would accept nullable.Nullable[int] in place of nullable.Nullable[string]. It does compare the variables.
+// declareTypeArguments adds a variable to pkg for each type argument in its API. apidiff compares
+// imported types only by name, so it would accept nullable.Nullable[int] in place of
+// nullable.Nullable[string], but it does compare the variables.
 func declareTypeArguments(pkg *types.Package) {
 	for _, name := range pkg.Scope().Names() {
 		if !token.IsExported(name) {
@@ -100,7 +104,8 @@ func declareTypeArguments(pkg *types.Package) {
 	}
 }
 
-// declareArgumentsIn declares the type arguments in a type. The names of the variables begin with place.
+// declareArgumentsIn declares a variable for each type argument in t, with names that start with
+// place.
 func declareArgumentsIn(pkg *types.Package, place string, t types.Type) {
 	switch t := types.Unalias(t).(type) {
 	case *types.Named:
@@ -129,7 +134,7 @@ func declareArgumentsIn(pkg *types.Package, place string, t types.Type) {
 	}
 }
 
-// declareArgumentsOfMember declares the type arguments in a field or a method, if it is exported.
+// declareArgumentsOfMember declares the type arguments of a field or method if it is exported.
 func declareArgumentsOfMember(pkg *types.Package, owner string, member types.Object) {
 	if member.Exported() {
 		declareArgumentsIn(pkg, owner+"."+member.Name(), member.Type())

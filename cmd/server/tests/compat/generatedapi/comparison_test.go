@@ -9,8 +9,9 @@ import (
 	"testing"
 )
 
-// TestComparison checks that the comparison reports each kind of break, and accepts each kind of addition.
-// It is not parallel, because Linux cannot run a script while a concurrent fork still has the file open for writing.
+// TestComparison checks that every kind of break is reported and every kind of addition accepted.
+// It isn't parallel, because Linux cannot run a script while a concurrent fork still has the file
+// open for writing.
 func TestComparison(t *testing.T) {
 	for name, c := range map[string]struct{ old, new, want string }{
 		"new names":             {"type A int", "type A int; const AOne A = 1; func (A) Get() {}; type B int", ""},
@@ -104,7 +105,8 @@ var _ url.URL
 var _ time.Time
 `
 
-// fakeGen returns a program that writes Go declarations into the folder of --out. Without declarations, it refuses each spec.
+// fakeGen returns a script that writes Go declarations into the --out directory. With no
+// declarations, it rejects every spec.
 func fakeGen(t *testing.T, declarations string) string {
 	t.Helper()
 	script := "#!/bin/sh\necho refused >&2; exit 1\n"

@@ -1,7 +1,8 @@
-// Package generatedapi tests that "go generate" with an unchanged spec breaks no program. It generates each spec with the
-// gen of the latest release and with that of this checkout, and compares the two Go packages.
+// Package generatedapi tests that rerunning "go generate" on an unchanged spec breaks no existing
+// code. It runs both the latest release's gen and this checkout's on each spec, and compares the
+// two Go packages.
 //
-// The test has no list of exceptions. If it fails, keep the released type, and let a setting select the better one.
+// The test allows no exceptions. If it fails, keep the released type and make the new one opt-in.
 //
 //	make compat-generated                              the specs in this repository
 //	make compat-generated ONCEBERG_SPEC_DIR=FOLDER     also the public specs

@@ -8,7 +8,7 @@ import (
 	"reflect"
 )
 
-// structVersions is an exported struct in the old and in the new package.
+// structVersions pairs the old and new versions of an exported struct.
 type structVersions struct {
 	name     string
 	old, new *types.Struct
@@ -35,8 +35,8 @@ func exportedStruct(pkg *types.Package, name string) *types.Struct {
 	return structure
 }
 
-// findChangedJSONTags returns a line for each old field with another json tag, because programs encode these structs.
-// apidiff compares tags only in structs without a name.
+// findChangedJSONTags reports fields whose json tag changed, which matters because users encode
+// these structs. apidiff compares tags only in anonymous structs.
 func findChangedJSONTags(old, new *types.Package) (breaks []string) {
 	for _, s := range commonStructs(old, new) {
 		newTags := jsonTags(s.new)
@@ -49,7 +49,7 @@ func findChangedJSONTags(old, new *types.Package) (breaks []string) {
 	return breaks
 }
 
-// jsonTags returns the json tag of each exported field. It is empty for a field without that tag.
+// jsonTags returns the json tag of each exported field, or "" for a field without one.
 func jsonTags(structure *types.Struct) map[string]string {
 	tags := map[string]string{}
 	for i := range structure.NumFields() {
@@ -60,8 +60,8 @@ func jsonTags(structure *types.Struct) map[string]string {
 	return tags
 }
 
-// findFirstUnexportedFields returns a line for each struct that had only exported fields, and now has another one.
-// apidiff accepts that change, but cmp.Diff panics for such a struct.
+// findFirstUnexportedFields reports structs that gained their first unexported field. apidiff
+// accepts that, but it makes cmp.Diff panic.
 func findFirstUnexportedFields(old, new *types.Package) (breaks []string) {
 	for _, s := range commonStructs(old, new) {
 		if field := unexportedField(s.new); field != "" && unexportedField(s.old) == "" {
@@ -81,7 +81,8 @@ func unexportedField(structure *types.Struct) string {
 	return ""
 }
 
-// findFirstOpaqueFields returns a line for each exported field with an opaque type, in a struct that was not opaque.
+// findFirstOpaqueFields reports exported fields of an opaque type in structs that weren't opaque
+// before.
 func findFirstOpaqueFields(old, new *types.Package) (breaks []string) {
 	for _, s := range commonStructs(old, new) {
 		if isOpaque(s.old, map[types.Type]bool{}) {
@@ -96,8 +97,8 @@ func findFirstOpaqueFields(old, new *types.Package) (breaks []string) {
 	return breaks
 }
 
-// isOpaque reports whether cmp.Diff can reach an unexported field in a value of a type, and then panics.
-// visited ends the search in types that contain themselves.
+// isOpaque reports whether cmp.Diff could reach an unexported field in a value of type t, which
+// makes it panic. visited guards against recursive types.
 func isOpaque(t types.Type, visited map[types.Type]bool) bool {
 	if visited[t] || hasEqualMethod(t) {
 		return false
@@ -117,7 +118,8 @@ func isOpaque(t types.Type, visited map[types.Type]bool) bool {
 	return false
 }
 
-// hasEqualMethod reports whether a type has a method Equal that cmp.Diff calls in place of reading the fields.
+// hasEqualMethod reports whether t has an Equal method that cmp.Diff calls instead of comparing
+// fields.
 func hasEqualMethod(t types.Type) bool {
 	method := types.NewMethodSet(t).Lookup(nil, "Equal")
 	if method == nil {

@@ -34,7 +34,7 @@ func TestDescribedReferences(t *testing.T) {
 	}
 }
 
-// compareAll compares the code of each project, with both versions of the models.
+// compareAll compares each project's generated code for both model versions.
 func compareAll(t *testing.T, projects []project) {
 	oldGen := buildGen(t, *oldCommit)
 	newGen := buildGen(t, *newCommit)
@@ -54,11 +54,12 @@ func compareAll(t *testing.T, projects []project) {
 	}
 }
 
-// mayBeRejected reports whether a project may be invalid, or need a new feature. Each release accepts Iceberg's spec, so a
-// mistake in the arguments of gen cannot skip all comparisons.
+// mayBeRejected reports whether the old gen may reject a project, as invalid or as needing a newer
+// feature. Every release accepts the Iceberg spec, so a mistake in gen's arguments cannot silently
+// skip all comparisons.
 func mayBeRejected(p project) bool { return !strings.HasPrefix(p.name, "iceberg/") }
 
-// buildGen returns the path of the gen of a commit. An empty commit selects this checkout.
+// buildGen builds gen at a commit and returns its path. An empty commit selects this checkout.
 func buildGen(t *testing.T, commit string) string {
 	t.Helper()
 	source := root
@@ -69,7 +70,7 @@ func buildGen(t *testing.T, commit string) string {
 		}
 	}
 	gen := filepath.Join(t.TempDir(), "gen")
-	// Unlike "go build", "go run" keeps the linked program in the build cache.
+	// Unlike "go build", "go run" keeps the linked binary in the build cache.
 	if _, err := output(source, "go", "run", "-exec", "cp", "./cmd/gen", gen); err != nil {
 		t.Fatal(err)
 	}
@@ -78,8 +79,8 @@ func buildGen(t *testing.T, commit string) string {
 
 var errNeverGenerated = errors.New("no program can use this spec, because the old gen refuses it")
 
-// compare generates a project with two programs, into an empty folder. It returns an error if a program for the code of oldGen
-// may fail with the code of newGen.
+// compare generates a project into an empty directory with both generators. It returns an error if
+// code written against oldGen's output could break with newGen's.
 func compare(oldGen, newGen string, p project, models, dir string, rules []rule) error {
 	generate := func(gen, out string) error {
 		_, err := output(p.dir, gen, slices.Concat(p.flags, []string{"--models", models, "--out", out, "--package", "api"})...)

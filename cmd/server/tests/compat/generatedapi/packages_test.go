@@ -18,10 +18,10 @@ import (
 	"sync"
 )
 
-// root is the folder of this checkout.
+// root is the root directory of this checkout.
 const root = "../../../../.."
 
-// loadPackage type-checks the Go files in a folder, with the library of this checkout.
+// loadPackage type-checks the Go files in dir against this checkout's library.
 func loadPackage(dir string) (*types.Package, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
@@ -40,10 +40,10 @@ func loadPackage(dir string) (*types.Package, error) {
 	return checker.Check("api", positions, files, nil)
 }
 
-// exportFiles has a func() (string, error) for each import path, which compiles that package once.
+// exportFiles maps each import path to a func() (string, error) that compiles the package once.
 var exportFiles sync.Map
 
-// openExportData opens the file in which the compiler describes a package.
+// openExportData opens the compiler's export data for a package.
 func openExportData(importPath string) (io.ReadCloser, error) {
 	compile, _ := exportFiles.LoadOrStore(importPath, sync.OnceValues(func() (string, error) {
 		return output(root, "go", "list", "-export", "-f", "{{.Export}}", importPath)
@@ -55,7 +55,7 @@ func openExportData(importPath string) (io.ReadCloser, error) {
 	return os.Open(strings.TrimSpace(file))
 }
 
-// output runs a program in a folder, and returns its standard output. The error has its standard error.
+// output runs a command in dir and returns its standard output. Errors include its standard error.
 func output(dir, binary string, args ...string) (string, error) {
 	cmd := exec.Command(binary, args...)
 	cmd.Dir = dir

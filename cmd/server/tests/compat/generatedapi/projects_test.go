@@ -13,16 +13,17 @@ import (
 // project is a spec with its settings.
 type project struct {
 	name  string
-	dir   string // gen runs here, and reads the onceberg.yaml if there is one
+	dir   string // gen runs here, and reads onceberg.yaml if there is one
 	flags []string
 }
 
-// projectOf returns a project for the file of a spec.
+// projectOf returns a project for a spec file.
 func projectOf(name, spec string) project {
 	return project{name, filepath.Dir(spec), []string{"--spec", filepath.Base(spec)}}
 }
 
-// ownProjects returns the golden cases, the other specs of the golden tests, the examples, and Iceberg's spec for each router.
+// ownProjects returns the golden cases, the golden tests' other specs, the examples, and the
+// Iceberg spec for each router.
 func ownProjects(t *testing.T) (projects []project) {
 	for _, spec := range glob(t, "tests/golden/cases/*/openapi.*") {
 		projects = append(projects, projectOf("cases/"+filepath.Base(filepath.Dir(spec)), spec))
@@ -54,7 +55,7 @@ func publicProjects(t *testing.T) (projects []project) {
 	return projects
 }
 
-// glob returns the files of this checkout that match a pattern. The test fails if there is none.
+// glob returns the files in this checkout that match pattern, and fails the test if there are none.
 func glob(t *testing.T, pattern string) []string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, pattern))

@@ -1,14 +1,14 @@
 //go:build interop
 
-// Package gocatalog_test tests an Iceberg REST server with iceberg-go's client. It runs iceberg-go's test
-// suite for catalogs, and further tests that write and read tables.
+// Package gocatalog_test tests an Iceberg REST server with the iceberg-go client. It runs
+// iceberg-go's catalog test suite, plus tests that write and read tables.
 //
-// The tests need the build tag interop and a running server:
+// The tests need the interop build tag and a running server:
 //
 //	ONCEBERG_TEST_URL=http://127.0.0.1:8181 go test -tags interop ./cmd/server/tests/interop/gocatalog
 //
-// The server's warehouse must be a folder that the tests can read and write.
-// Package interop starts servers and runs these tests.
+// The server's warehouse must be a directory that the tests can read and write. Package interop
+// starts servers and runs these tests.
 package gocatalog_test
 
 import (

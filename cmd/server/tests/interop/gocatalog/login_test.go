@@ -86,8 +86,8 @@ func TestLoginRefused(t *testing.T) {
 	}
 }
 
-// TestLoginRights checks the rights of bob, who may list everything, read open_*, and read and write
-// shared_*.
+// TestLoginRights checks the permissions of bob, who may list everything, read open_*, and read and
+// write shared_*.
 func TestLoginRights(t *testing.T) {
 	t.Parallel()
 	alice := connect(t, rest.WithOAuthToken(secret(t, "ALICE_TOKEN")))

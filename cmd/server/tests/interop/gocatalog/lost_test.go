@@ -21,9 +21,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// addLifetime adds the lifetime of keys to the configuration if the server does not advertise one.
+// addLifetime adds a key lifetime to the config response, for servers that don't advertise one.
 func addLifetime(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
-	r.Host = "" // a server of -url expects its own name
+	r.Host = "" // a server given with -url expects its own host name
 	r.Header.Del("Accept-Encoding")
 	response, err := next.Fetch(r)
 	if err != nil {
