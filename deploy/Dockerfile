@@ -1,11 +1,11 @@
-# An image with only the server. Run in the root of the repository:
+# An image that contains only the server. Build it from the repository root:
 #
 #   docker build -f deploy/Dockerfile -t onceberg-server \
 #     --build-arg VERSION=$(git describe --tags --always --dirty) .
 #
 # The build has no Git history, so VERSION sets the version that the server reports.
 #
-# There is no HEALTHCHECK, because the image has no shell. Check /readyz from outside.
+# There is no HEALTHCHECK because the image has no shell. Probe /readyz from outside.
 FROM golang:1.26-bookworm AS build
 WORKDIR /src
 COPY go.mod go.sum go.work go.work.sum ./
@@ -16,7 +16,7 @@ ARG VERSION=
 RUN CGO_ENABLED=0 go build -tags gcs,azure -ldflags="-s -X main.release=${VERSION}" -o /out/server ./cmd/server
 RUN mkdir /out/data
 
-# The image has certificates and time zones. 65532 is its user nonroot.
+# The base image includes CA certificates and time zone data. 65532 is its nonroot user.
 FROM gcr.io/distroless/static-debian12
 COPY --from=build /out/server /usr/local/bin/server
 COPY --from=build --chown=65532:65532 /out/data /var/lib/onceberg

@@ -1,10 +1,10 @@
-# Three nodes with one PostgreSQL database, behind a proxy:
+# Three nodes that share one PostgreSQL database, behind a proxy:
 #
 #   DATABASE_PASSWORD=… docker compose -f deploy/compose.yaml up --build
 #   curl http://127.0.0.1:8181/v1/config
 #
-# The nodes share a volume as their warehouse. Clients cannot access it. For tables with data, set
-# ONCEBERG_CATALOG_WAREHOUSE to an object store, and ONCEBERG_CATALOG_IO to its properties.
+# The nodes' warehouse is a shared volume that clients cannot access. To store table data, set
+# ONCEBERG_CATALOG_WAREHOUSE to an object store and ONCEBERG_CATALOG_IO to its properties.
 name: onceberg
 
 x-server: &server
@@ -18,7 +18,7 @@ x-server: &server
     ONCEBERG_IDEMPOTENCY_ENABLED: "true"
     ONCEBERG_IDEMPOTENCY_STORE_TYPE: sql
     ONCEBERG_LOG_FORMAT: json
-    # The port is published on a loopback address, and there is no authentication.
+    # Restrict host names, since the port is published on loopback without authentication.
     ONCEBERG_ALLOWED_HOSTS: proxy
 
 x-node: &node
@@ -30,7 +30,7 @@ x-node: &node
   volumes:
     - warehouse:/var/lib/onceberg
   restart: unless-stopped
-  # Longer than shutdown-timeout, which includes shutdown-delay, so that running requests can finish.
+  # Longer than shutdown-timeout (which includes shutdown-delay), so in-flight requests can finish.
   stop_grace_period: 30s
 
 services:
@@ -43,15 +43,15 @@ services:
     volumes:
       - database:/var/lib/postgresql/data
     healthcheck:
-      # During its first start, the image runs a temporary server that has only a Unix socket.
+      # On first start, the image runs a temporary server that listens only on a Unix socket.
       test: [CMD, pg_isready, --host=127.0.0.1, --username=onceberg, --dbname=onceberg]
       interval: 2s
       timeout: 2s
       retries: 30
     restart: unless-stopped
 
-  # Runs before the nodes start, also before each new version. Only this service builds the image,
-  # because concurrent builds of the same name fail.
+  # Runs before the nodes start, including on every upgrade. Only this service builds the image,
+  # because concurrent builds with the same name fail.
   migrate:
     <<: *server
     build:

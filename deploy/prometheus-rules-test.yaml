@@ -1,4 +1,4 @@
-# Tests of the alert rules, for ".ci/run faults". Each series has a value for each minute.
+# Alert rule tests, run by ".ci/run faults". Each series has one value per minute.
 rule_files: [prometheus-rules.yaml]
 tests:
   - name: first failed call of the store

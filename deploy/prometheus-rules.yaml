@@ -1,10 +1,11 @@
-# Alert rules. docs/server/monitoring.md describes what to do.
+# Alert rules. docs/server/monitoring.md explains how to respond to each.
 groups:
   - name: onceberg
     rules:
       - alert: OncebergDown
-        # Each node has this metric from its start. Unlike "up", it needs no name of a job, and also shows that the
-        # targets have vanished. The first part finds one catalog among several; the second part has no time limit.
+        # Every node exports this metric from startup. Unlike "up", it needs no job name and also
+        # detects vanished targets. The first clause catches one catalog among several; the second
+        # has no time limit.
         expr: >-
           (group by (job) (last_over_time(onceberg_catalog_reports_total[1d]))
           unless group by (job) (onceberg_catalog_reports_total))
@@ -15,8 +16,8 @@ groups:
           summary: Prometheus reaches no node of the catalog.
 
       - alert: OncebergStoreFailing
-        # The series of a histogram appears with the first failure, so it has no increase then. The counters
-        # of events start at 0.
+        # A histogram series first appears with the first failure, so increase() misses that one.
+        # The event counters start at 0.
         expr: >-
           sum by (job) (increase(onceberg_store_call_duration_seconds_count{outcome="failed"}[5m])) > 0
           or sum by (job) (onceberg_store_call_duration_seconds_count{outcome="failed"}

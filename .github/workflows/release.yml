@@ -1,6 +1,6 @@
 name: Release
 
-# The server's tag is the second tag of a release; see CONTRIBUTING.md.
+# A release has two tags, and the server's is the second; see CONTRIBUTING.md.
 on:
   push:
     tags: ["cmd/server/v*"]

@@ -14,8 +14,8 @@ import (
 // clock, such as "-90s". The value "90s,-90s/3s" alternates between two offsets every 3 seconds.
 const clockVariable = "ONCEBERG_CHAOS_CLOCK"
 
-// init replaces the server's clock by the clock that the environment variable clockVariable describes, if it is set.
-// It then also gives the readiness checks a time limit that a busy machine can meet.
+// init installs the skewed clock if clockVariable is set, and then also raises the readiness
+// timeout to one that a busy machine can meet.
 func init() {
 	text := os.Getenv(clockVariable)
 	if text == "" {

@@ -1,4 +1,4 @@
-# An image with only conform. Run in the root of the repository:
+# An image that contains only conform. Build it from the repository root:
 #
 #   docker build -f deploy/conform/Dockerfile -t conform --build-arg VERSION=$(git describe --tags --always) .
 #   docker run --rm --network host conform http://localhost:8181
@@ -11,7 +11,7 @@ COPY . .
 ARG VERSION=
 RUN go build -trimpath -ldflags="-s -X main.release=${VERSION}" -o /out/conform ./cmd/conform
 
-# The image has certificates. 65532 is its user nonroot.
+# The base image includes CA certificates. 65532 is its nonroot user.
 FROM gcr.io/distroless/static-debian12
 COPY --from=build /out/conform /usr/local/bin/conform
 USER 65532:65532

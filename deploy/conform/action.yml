@@ -1,4 +1,4 @@
-# Tests the Idempotency-Key support or the catalog of an Iceberg REST server:
+# Tests an Iceberg REST server's Idempotency-Key support or its catalog operations:
 #
 #   - uses: onceberg/onceberg/deploy/conform@main
 #     with:
@@ -7,7 +7,7 @@
 #       CONFORM_TOKEN: ${{ secrets.CATALOG_TOKEN }}
 #       CONFORM_BASELINE: known-problems.txt
 #
-# Each option of conform is an environment variable; see docs/conformance/README.md.
+# Every conform option can be set as an environment variable; see docs/conformance/README.md.
 name: Iceberg REST conformance
 description: Tests whether an Iceberg REST server follows the specification
 inputs:

@@ -1,4 +1,4 @@
-"""PyIceberg with its own storage keys, on a table with special characters in its name and in the keys of its files."""
+"""PyIceberg with its own credentials, and special characters in table names and object keys."""
 
 import json
 import os
@@ -11,7 +11,7 @@ from pyiceberg.catalog import Catalog, load_catalog
 from pyiceberg.table import StaticTable, Table
 
 NAME = "a b%c#d"
-# The partition values become parts of the keys, with percent signs.
+# Partition values end up percent-encoded in the object keys.
 ROWS = pa.table({"id": [1, 2], "part": [NAME, "%20?é"]})
 STORAGE = json.loads(os.environ["ONCEBERG_TEST_STORAGE_KEYS"])
 WAREHOUSE = os.environ["ONCEBERG_TEST_WAREHOUSE"]
@@ -35,8 +35,9 @@ def wait_until(condition: Callable[[], bool]) -> None:
         time.sleep(0.1)
 
 
-# The server chooses a folder without special characters, but a client can choose any. PyIceberg's file IO for S3 and Google Cloud
-# Storage ends a location at "#", so only the location in Azure has one.
+# The server picks a directory without special characters, but a client can pick any. PyIceberg's S3
+# and Google Cloud Storage file IO truncates a location at "#", so only the Azure location contains
+# one.
 CHOSEN = f"{WAREHOUSE}/{NAME if WAREHOUSE.startswith('abfs') else NAME.replace('#', '')}"
 
 

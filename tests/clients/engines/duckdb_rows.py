@@ -13,9 +13,9 @@ EXTENSIONS = ["avro", "httpfs", "iceberg"]
 
 
 def connect(url: str, login: str = "AUTHORIZATION_TYPE 'none'") -> duckdb.DuckDBPyConnection:
-    """Returns a session in which the catalog at the URL has the name lake."""
-    # DuckDB checks the signature of an extension when import_extension installs it.
-    # Another check at each LOAD would take most of the time of this program.
+    """Returns a session with the catalog at the URL attached as lake."""
+    # DuckDB verifies an extension's signature when import_extension installs it. Verifying it again
+    # on every LOAD would dominate this script's run time.
     session = duckdb.connect(config={"allow_unsigned_extensions": True})
     for extension in EXTENSIONS:
         import_extension(extension)  # copies it from the Python package

@@ -12,7 +12,7 @@ ICEBERG = "org.apache.iceberg:iceberg-spark-runtime-4.1_2.13:1.12.0"
 
 
 def connect(url: str) -> SparkSession:
-    """Returns a session in which the catalog at the URL has the name lake."""
+    """Returns a session with the catalog at the URL configured as lake."""
     return (
         SparkSession.builder.master("local[1]")
         .config("spark.jars.packages", ICEBERG)
@@ -20,7 +20,7 @@ def connect(url: str) -> SparkSession:
         .config("spark.sql.catalog.lake", "org.apache.iceberg.spark.SparkCatalog")
         .config("spark.sql.catalog.lake.type", "rest")
         .config("spark.sql.catalog.lake.uri", url)
-        # By default the client waits for responses without a time limit.
+        # By default, the client has no response timeout.
         .config("spark.sql.catalog.lake.rest.client.socket-timeout-ms", "20000")
         .config("spark.sql.shuffle.partitions", "1")
         .config("spark.ui.enabled", "false")

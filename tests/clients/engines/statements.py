@@ -14,7 +14,7 @@ from collections.abc import Callable
 
 Rows = list[list[object]]
 
-# The kind SELECT also gets the name of a table.
+# SELECT also takes a table name.
 SQL = {
     "CREATE SCHEMA": "CREATE SCHEMA {schema}",
     "CREATE TABLE": "CREATE TABLE {schema}.t (id INTEGER, n INTEGER)",

@@ -1,4 +1,4 @@
-"""Statements of DuckDB. It supports no branches, and no views in an Iceberg catalog."""
+"""DuckDB SQL tests. DuckDB supports neither branches nor views in an Iceberg catalog."""
 
 import os
 import uuid

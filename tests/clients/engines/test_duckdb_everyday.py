@@ -1,4 +1,4 @@
-"""The tests of test_duckdb.py, and more statements that the server of "gen init" must support."""
+"""The tests in test_duckdb.py, plus more statements that the starter server must support."""
 
 from test_duckdb import *  # noqa: F403
 from test_duckdb import rows

@@ -1,4 +1,4 @@
-"""DuckDB on an ordinary Echo server with the manual's Protect snippet. protect_faults_test.go has the faults."""
+"""DuckDB on a plain Echo server with the manual's Protect snippet; see protect_faults_test.go."""
 
 import os
 import urllib.request
@@ -34,7 +34,8 @@ def rows(url: str) -> list[tuple[int]]:
     return log_in(url).execute(f"SELECT id FROM {TABLE} ORDER BY id").fetchall()
 
 
-# DuckDB 1.5.5 does not let the server plan scans, so only the Java client has the fault "plan".
+# DuckDB 1.5.5 doesn't use server-side scan planning, so only the Java client tests the "plan"
+# fault.
 @pytest.mark.parametrize("fault", ["lost", "timeout", "silence", "token", "large", "create"])
 def test_insert(fault: str) -> None:
     url = start(fault)
@@ -54,7 +55,7 @@ def test_unprotected_table_is_destroyed(fault: str) -> None:
 
 @pytest.mark.parametrize("fault", ["drop", "drop?unprotected"])
 def test_repeated_drop_removes_the_new_table(fault: str) -> None:
-    """Without a key, no server can distinguish the repetition from a new request."""
+    """Without a key, no server can tell the retry from a new request."""
     url = start(fault)
     with_first_row(url).execute(f"DROP TABLE {TABLE}")
     with pytest.raises(duckdb.CatalogException, match="does not exist"):

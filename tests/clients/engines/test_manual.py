@@ -1,4 +1,6 @@
-"""Runs the snippets of docs/server/clients.md. Each test imports its engine itself, because each engine has its own environment."""
+"""Runs the snippets in docs/server/clients.md. Each test imports its own engine, because each
+engine has a separate environment.
+"""
 
 import os
 import re
@@ -11,7 +13,7 @@ PAGE = Path(__file__).parents[3] / "docs" / "server" / "clients.md"
 
 
 def snippets(heading, language):
-    """Returns the blocks of a section, with the addresses of the test's servers."""
+    """Returns a section's code blocks with the test servers' addresses substituted."""
     section = PAGE.read_text().split(f"\n## {heading}\n")[1].split("\n## ")[0]
     for placeholder, variable in {
         "http://127.0.0.1:8181": "ONCEBERG_TEST_URL",

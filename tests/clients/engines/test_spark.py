@@ -1,4 +1,4 @@
-"""Statements of Spark SQL."""
+"""Spark SQL tests."""
 
 import os
 import uuid

@@ -137,7 +137,7 @@ def test_drop_table(table: str) -> None:
 
 
 def test_drop_and_create_in_one_location(table: str) -> None:
-    """Does what dbt does. Trino refuses a location that still has a file of the dropped table."""
+    """Mimics dbt. Trino rejects a location that still contains a file of the dropped table."""
     run(f"CREATE TABLE {table}_other AS SELECT 1 AS id")
     location = f"{location_of(f'{table}_other')}-fixed"
     for n in range(20):

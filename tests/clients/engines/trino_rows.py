@@ -36,7 +36,7 @@ def create_catalog(url: str) -> str:
 
 
 if __name__ == "__main__":
-    lake = create_catalog(os.environ["CONFORM_URL"])  # each run has another URL
+    lake = create_catalog(os.environ["CONFORM_URL"])  # each run has a different URL
     table = f"{lake}.{os.environ['CONFORM_NAMESPACE']}.{os.environ['CONFORM_TABLE']}"
     try:
         if sys.argv[1] == "count":

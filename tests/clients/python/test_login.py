@@ -52,7 +52,7 @@ def test_a_token(connect: Callable[..., RestCatalog], namespace: str) -> None:
 
 
 def test_renew_expired_token(catalog: RestCatalog, namespace: str) -> None:
-    """After a 401 the client gets a new token and repeats the request."""
+    """After a 401, the client gets a new token and retries the request."""
     manager = catalog._session.auth.auth_manager  # type: ignore[union-attr]
     manager._token = "ended"
     use(catalog, namespace)

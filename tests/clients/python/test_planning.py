@@ -1,4 +1,4 @@
-"""Compares scans that the server plans with those that PyIceberg plans."""
+"""Compares server-side scan planning with PyIceberg's own."""
 
 import datetime
 import decimal
@@ -66,7 +66,7 @@ def sales(*ids: int, region: str | None) -> pa.Table:
 def both(
     connect: Callable[..., RestCatalog], catalog: RestCatalog, namespace: str
 ) -> Iterator[tuple[Table, Table]]:
-    """Returns a partitioned table twice: for plans of PyIceberg and for plans of the server."""
+    """Returns a partitioned table twice, for client-side and for server-side planning."""
     table = catalog.create_table((namespace, "t"), SALES)
     with table.update_spec() as update:
         update.add_field("region", IdentityTransform(), "region")
@@ -157,7 +157,7 @@ def test_every_snapshot(both: tuple[Table, Table]) -> None:
 
 
 def test_a_null_in_a_partition(both: tuple[Table, Table]) -> None:
-    """PyIceberg refuses a null in a plan, so the server omits it."""
+    """PyIceberg rejects a null in a plan, so the server omits it."""
     here, there = both
     here.append(sales(10, region=None).rename_columns({"sold": "gone"}))
     there.refresh()

@@ -94,7 +94,7 @@ def test_branches_and_tags(catalog: RestCatalog, namespace: str, rows: pa.Table)
 def test_concurrent_appends(
     connect: Callable[..., RestCatalog], catalog: RestCatalog, namespace: str
 ) -> None:
-    """Writers repeat an append after a conflict. At the end, each row exists once."""
+    """Writers retry an append after a conflict. At the end, each row exists once."""
     writers, appends = 6, 4
     catalog.create_table((namespace, "t"), PEOPLE)
 

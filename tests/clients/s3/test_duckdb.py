@@ -1,4 +1,4 @@
-"""DuckDB without storage keys: the catalog's rules decide what it can do in the object store."""
+"""DuckDB without its own credentials, so the catalog's rules decide its object store access."""
 
 import json
 import os
@@ -58,7 +58,8 @@ def test_neighbour(writer):
     own, other = (writer.execute(f"SELECT file_path FROM iceberg_metadata({t})").fetchone()[0] for t in (table, neighbour))
     session = connect("writer")
     session.execute(f"BEGIN; SELECT id FROM {table}").fetchall()
-    # DuckDB uses the table's credentials only in its location. A copy makes it use them everywhere.
+    # DuckDB uses a table's credentials only within its location. Copying them lifts that
+    # restriction.
     (text,) = session.execute("SELECT secret_string FROM duckdb_secrets(redact = false) WHERE type = 's3'").fetchone()
     secret = dict(pair.split("=", 1) for pair in text.split(";") if "=" in pair)
     options = ", ".join(f"{name} '{secret[name]}'" for name in ["key_id", "secret", "session_token", "region", "endpoint"])

@@ -1,4 +1,4 @@
-"""PyIceberg without storage keys: the catalog's rules decide what it can do in the object store."""
+"""PyIceberg without its own credentials, so the catalog's rules decide its object store access."""
 
 import json
 import os
@@ -56,7 +56,7 @@ def test_neighbour():
 
 
 def new_folder(location: str) -> str:
-    """Returns an unused folder in the bucket of a location."""
+    """Returns an unused directory in the same bucket as a location."""
     return f"s3://{location.split('/')[2]}/{uuid.uuid4().hex}"
 
 

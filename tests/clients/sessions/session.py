@@ -17,7 +17,7 @@ IS_VENDED = os.environ["ONCEBERG_TEST_VENDED"] == "true"
 
 
 def serve(client):
-    """Calls the method that the first word of each line names. It repeats no statement."""
+    """Calls the method named by the first word of each line. It never retries a statement."""
     for line in sys.stdin:
         verb, *arguments = line.split()
         try:
@@ -29,7 +29,9 @@ def serve(client):
 
 
 class SQLClient:
-    """The statements that are equal in all dialects. A subclass has the method query, which returns the first column."""
+    """The statements that are the same in all dialects. Subclasses implement query, which returns
+    the first column.
+    """
 
     def name(self, table):
         return f"lake.{table}"

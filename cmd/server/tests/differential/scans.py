@@ -1,4 +1,4 @@
-"""Reads the tables of TestPlanning with PyIceberg. Each call and each result is a line of JSON."""
+"""Reads TestPlanning's tables with PyIceberg. Each call and result is one line of JSON."""
 
 import datetime
 import decimal
@@ -95,7 +95,7 @@ def read(scan: DataScan, files_of: DataScan) -> dict[str, Any]:
 
 
 def scan_table(uri: str, seed: str) -> list[dict[str, Any]]:
-    """Returns the results of all scans; see the type scan of the Go test."""
+    """Returns the results of all scans; see the scan type in the Go test."""
     chance = random.Random(seed)
     try:
         here, there = (client(uri, mode).load_table(("n", "t" + seed)) for mode in ("client", "server"))

@@ -11,8 +11,8 @@ import org.apache.flink.table.data.GenericRowData;
 import org.apache.flink.table.data.RowData;
 
 /**
- * A source of the IDs 0 to 29 in three batches. Each batch waits for a checkpoint of the previous
- * batch, so a sink makes three commits on a machine of any speed.
+ * A source that emits the IDs 0 to 29 in three batches. Each batch waits for the previous one to be
+ * checkpointed, so a sink makes three commits regardless of machine speed.
  */
 final class Batches implements SourceFunction<RowData>, CheckpointedFunction, CheckpointListener {
   private static final int ROWS = 30;

@@ -29,18 +29,18 @@ import org.apache.iceberg.rest.RESTCatalog;
 import org.apache.iceberg.types.Types;
 
 /**
- * Runs the jobs of TestFlink on one cluster in this process. Each line of the standard input is a
- * request in JSON, and the result is a line on file descriptor 3.
+ * Runs TestFlink's jobs on one in-process cluster. Each line of standard input is a JSON request,
+ * and each result is a line on file descriptor 3.
  */
 public final class Jobs {
   /**
-   * Has either SQL statements, or the other members for a streaming job. The job uses url, and the
-   * check of its rows uses directUrl, which has no faults.
+   * Holds either SQL statements or the other fields, which describe a streaming job. The job uses
+   * url, and its rows are checked through directUrl, which has no faults.
    */
   public record Request(
       String sql, String sink, String namespace, String url, String directUrl, String timeoutMs) {}
 
-  /** Has the IDs in the table, and the number of times that the job was restored from a checkpoint. */
+  /** The IDs in the table, and how many times the job was restored from a checkpoint. */
   public record Result(List<Object> ids, long restarts, String error) {}
 
   private static final Schema SCHEMA =
@@ -71,7 +71,7 @@ public final class Jobs {
             "jobmanager.bind-host", LOOPBACK,
             "taskmanager.host", LOOPBACK,
             "taskmanager.bind-host", LOOPBACK,
-            "heartbeat.timeout", "10 min", // a stall of the machine must not restart a job
+            "heartbeat.timeout", "10 min", // a stalled machine must not restart a job
             "security.delegation.tokens.enabled", "false");
     return new MiniCluster(
         new MiniClusterConfiguration.Builder()
@@ -99,7 +99,7 @@ public final class Jobs {
     var ids = new ArrayList<Object>();
     for (String statement : statements.strip().split(";")) {
       ids.clear();
-      // The rows of an INSERT arrive when its job has ended.
+      // An INSERT returns its rows once its job has finished.
       tables.executeSql(statement).collect().forEachRemaining(row -> ids.add(row.getField(0)));
     }
     return new Result(ids, 0, "");
@@ -120,9 +120,9 @@ public final class Jobs {
     }
   }
 
-  /** Runs a streaming job to its end, and returns the number of its restarts. */
+  /** Runs a streaming job to completion and returns its restart count. */
   private static long write(MiniCluster cluster, Request request) throws Exception {
-    // This is Flink's default strategy with a limit, so that a job which always fails ends.
+    // Flink's default strategy, but with a limit so that a job that always fails terminates.
     var settings =
         Map.of(
             "restart-strategy.type", "exponential-delay",

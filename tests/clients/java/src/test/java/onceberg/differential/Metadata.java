@@ -78,7 +78,7 @@ final class Metadata {
 
   static String readView(String text) {
     ViewMetadata view = ViewMetadataParser.fromJson(text);
-    view.schema(); // the parser checks the current version and its schema only when they are used
+    view.schema(); // the parser validates the current version and its schema lazily
     try {
       return ViewMetadataParser.toJson(view);
     } catch (UnsupportedOperationException e) { // it reads unknown representations, but cannot write them

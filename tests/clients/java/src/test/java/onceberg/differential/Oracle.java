@@ -9,7 +9,7 @@ import java.io.PrintStream;
 import java.nio.charset.StandardCharsets;
 import org.apache.iceberg.util.JsonUtil;
 
-/** Runs calls of the Go tests in one JVM. Each call and each result is a line of JSON. */
+/** Serves the Go tests' calls in one JVM. Each call and result is one line of JSON. */
 public final class Oracle {
   private Oracle() {}
 

@@ -26,14 +26,14 @@ import org.apache.iceberg.rest.RESTCatalog;
 import org.apache.iceberg.util.ByteBuffers;
 import org.apache.iceberg.util.JsonUtil;
 
-/** Writes a random table, and reads it with plans of the client and of the server. */
+/** Writes a random table and reads it with client-side and server-side planning. */
 final class Planning {
   private static final int SCANS = 12;
   private static final Map<String, RESTCatalog> CLIENTS = new HashMap<>();
 
   private Planning() {}
 
-  /** Returns the results of all scans as JSON; see the type scan of the Go test. */
+  /** Returns the results of all scans as JSON; see the scan type in the Go test. */
   static String scanTable(String uri, long seed) throws IOException {
     Values values = new Values(seed);
     TableIdentifier name = TableIdentifier.of("n", "t" + seed);
@@ -64,7 +64,10 @@ final class Planning {
     return JsonUtil.mapper().writeValueAsString(results);
   }
 
-  /** Counts the rows that a reader skips in the planned files. A compaction replaces these files by the rows that it reads. */
+  /**
+   * Counts the rows that a reader skips in the planned files. A compaction would replace those
+   * files with only the rows that it reads.
+   */
   private static long lostInRewrite(Table table, Expression filter) throws IOException {
     long lost = 0;
     try (var tasks = table.newScan().filter(filter).ignoreResiduals().planFiles()) {

@@ -11,7 +11,7 @@ import org.apache.iceberg.expressions.Literal;
 import org.apache.iceberg.types.Type;
 import org.apache.iceberg.types.Types;
 
-/** Makes filters for a table, with literals in the forms that engines use. */
+/** Generates filters for a table, with literals in the forms that engines use. */
 record RandomFilters(Values values, Table table, Schema schema) {
   Expression filter(int depth) {
     return switch (depth == 0 ? -1 : values.below(7)) {

@@ -17,7 +17,7 @@ import org.apache.iceberg.types.Type;
 import org.apache.iceberg.types.TypeUtil;
 import org.apache.iceberg.types.Types;
 
-/** Writes a table with random appends, deletes, and changes of its schema and partition spec. */
+/** Writes a table with random appends, deletes, schema changes and partition spec changes. */
 final class RandomTable {
   private final Values values;
   private final Table table;
@@ -82,7 +82,8 @@ final class RandomTable {
       Type newer = Types.fromTypeName(values.pick("variant", "unknown", "geometry", "geography"));
       table.updateSchema().addColumn("other", version > 2 ? newer : map).commit();
     }
-    // Java cannot merge or filter manifests with the partitions of a dropped column, so this is last.
+    // This comes last, because Java cannot merge or filter manifests that are partitioned by a
+    // dropped column.
     if (values.oneIn(5)) {
       dropColumn();
     }
@@ -143,7 +144,7 @@ final class RandomTable {
     update.commit();
   }
 
-  /** Gives the name of an old column to a new one. */
+  /** Reuses an old column's name for a new column. */
   private void changeColumns() {
     table.updateSchema().renameColumn("b", "b" + names++).makeColumnOptional("c").commit();
     if (version > 2 && values.oneIn(2)) {

@@ -16,7 +16,7 @@ import org.apache.iceberg.transforms.Transforms;
 import org.apache.iceberg.types.Type;
 import org.apache.iceberg.types.Types;
 
-/** Makes random types and values. The values are few, so that filters and deletes meet them. */
+/** Generates random types and values. It uses few values, so that filters and deletes match. */
 final class Values {
   private static final List<String> TYPES =
       List.of(
@@ -51,7 +51,7 @@ final class Values {
     return Types.fromTypeName(isNew ? pick("timestamp_ns", "timestamptz_ns") : from(TYPES));
   }
 
-  /** Returns a value of a generic record. It is neither null nor NaN. */
+  /** Returns a value for a generic record, never null or NaN. */
   Object of(Type type) {
     return switch (type.typeId()) {
       case BOOLEAN -> oneIn(2);

@@ -9,8 +9,8 @@ import java.net.http.HttpResponse;
 import java.net.http.HttpResponse.BodyHandlers;
 
 /**
- * Holds requests that change the catalog. The Go tests lock the server's database for this, so a
- * request runs as long as a test needs.
+ * Blocks requests that change the catalog. The Go tests do this by locking the server's database,
+ * so a request stays in flight for as long as a test needs.
  */
 final class Hold {
   private final HttpClient http =

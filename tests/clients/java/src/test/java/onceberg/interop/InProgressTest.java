@@ -21,12 +21,12 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Retries while the first attempt still runs. The client must wait. After a conflict it would
- * delete the files of its commit.
+ * Retries while the first attempt is still running. The client must wait, because a conflict would
+ * make it delete its commit's files.
  */
 @Timeout(120)
 class InProgressTest {
-  /** How long the test holds a server whose retries wait for the first attempt. */
+  /** How long the test blocks a server whose retries wait for the first attempt. */
   private static final long HOLD_SECONDS = 8;
 
   @Test
@@ -107,8 +107,8 @@ class InProgressTest {
     }
 
     /**
-     * Sends the retry, and then lets the first attempt end. The two requests are equal, and the
-     * server may get them in either order. So the first one with a response counts as the retry.
+     * Sends the retry, then lets the first attempt finish. The two requests are identical and may
+     * reach the server in either order, so whichever is answered first counts as the retry.
      */
     Optional<Response> retryWhileItRuns(Request request) throws IOException, InterruptedException {
       assertThat(running).as("the first attempt, before the retry").isNotDone();
@@ -131,7 +131,7 @@ class InProgressTest {
       return Optional.of(retried);
     }
 
-    /** Releases the attempt if necessary, and waits for its end. */
+    /** Releases the attempt if necessary and waits for it to finish. */
     Response finish() throws IOException, InterruptedException {
       hold.release();
       return get(running);

@@ -26,7 +26,7 @@ import org.apache.iceberg.rest.RESTSessionCatalog;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Logins of the Java client, with tokens and secrets, and their renewal. */
+/** Tests Java client logins with tokens and secrets, and token renewal. */
 @Timeout(120)
 class LoginTest {
   private static final Predicate<Request> FOR_TOKENS =
@@ -55,7 +55,7 @@ class LoginTest {
     }
   }
 
-  /** The configured token endpoint is also the default of the client. */
+  /** The configured token endpoint is also the client's default. */
   @Test
   void clientUsesConfiguredTokenEndpoint() throws Exception {
     Map<String, String> login =
@@ -71,8 +71,8 @@ class LoginTest {
   }
 
   /**
-   * The client gets a new token before the old one expires. It uses its credential, because the
-   * server has disabled the exchange of tokens. The new token has the same principal.
+   * The client gets a new token for the same principal before the old one expires. It uses its
+   * credential, because the server disables token exchange.
    */
   @Test
   void clientRenewsTokenWithCredential() throws Exception {
@@ -98,7 +98,7 @@ class LoginTest {
   }
 
   /**
-   * Clients before 1.10 exchange tokens. The server refuses the token alone, and accepts it
+   * Clients before 1.10 use token exchange. The server rejects the token alone, but accepts it
    * together with the secret.
    */
   @Test
@@ -159,7 +159,7 @@ class LoginTest {
     }
   }
 
-  /** One catalog for several users, as in Trino. Each request has the principal of its user. */
+  /** One catalog shared by several users, as in Trino. Each request has its user's principal. */
   @Test
   void eachSessionHasItsOwnRights() throws Exception {
     try (LossyProxy proxy = newProxy();
@@ -181,7 +181,7 @@ class LoginTest {
     }
   }
 
-  /** Tokens of the identity provider, from its token endpoint and from the configuration. */
+  /** Identity provider tokens, both from its token endpoint and from the configuration. */
   @Test
   void serverAcceptsTokensOfIdentityProvider() throws Exception {
     Map<String, String> byCredential =
@@ -231,8 +231,8 @@ class LoginTest {
   }
 
   /**
-   * Returns a client whose first token expires at once. The proxy returns this token, which the
-   * server accepts and which does not contain its lifetime.
+   * Returns a client whose first token expires immediately. The proxy hands out that token, which
+   * the server accepts and which carries no expiry of its own.
    */
   private static RESTCatalog newClientWithExpiringToken(
       LossyProxy proxy, Map<String, String> login) {

@@ -16,9 +16,9 @@ import java.util.function.Predicate;
 import onceberg.interop.Http.Response;
 import onceberg.interop.Http.Request;
 
-/** A proxy that records all requests, and applies faults to some of them. */
+/** A proxy that records all requests and injects faults into some of them. */
 final class LossyProxy implements AutoCloseable {
-  /** A fault. It returns the response for the client. An empty result closes the connection. */
+  /** A fault returns the response for the client, or an empty result to close the connection. */
   interface Fault {
     Optional<Response> apply(Request request) throws IOException, InterruptedException;
   }
@@ -55,7 +55,7 @@ final class LossyProxy implements AutoCloseable {
     armed.add(new Armed(matching, fault));
   }
 
-  /** Loses the response of the server, and sends a 503 instead. */
+  /** Replaces the server's response with a 503. */
   void loseResponseTo(Predicate<Request> matching) {
     onNext(
         matching,

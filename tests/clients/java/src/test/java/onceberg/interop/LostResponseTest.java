@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Lost responses: the server applies a change, but the client gets no success. */
+/** Lost responses: the server applies a change, but the client never sees it succeed. */
 @Timeout(120)
 class LostResponseTest {
 
@@ -136,8 +136,8 @@ class LostResponseTest {
   }
 
   /**
-   * Returns whether a server has stopped waiting for the first attempt. Only a server with a fixed
-   * limit for this wait may do that, such as the one of gen init.
+   * Returns whether the server gave up waiting for the first attempt. Only a server with a fixed
+   * wait timeout, such as the starter server, may do that.
    */
   private static boolean hasStoppedWaiting(Response response) {
     return !Subject.duplicatesWait() && response.isInProgress(503);

@@ -33,7 +33,7 @@ record Mutation(
     Consumer<World> act,
     Consumer<World> check) {
 
-  // Not Map.of, which does not let the client ask for a null key.
+  // Not Map.of, which throws when the client looks up a null key.
   private static final Map<String, String> OWNER = Collections.singletonMap("owner", "me");
 
   @Override

@@ -49,7 +49,7 @@ import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Compares scans that the server plans with those that the client plans. */
+/** Compares server-side with client-side scan planning. */
 @Timeout(120)
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 class PlanningTest {
@@ -81,7 +81,7 @@ class PlanningTest {
     }
   }
 
-  /** For a filter with a transform, the server may return further files and a residual filter. */
+  /** For a filter with a transform, the server may return extra files and a residual filter. */
   @ParameterizedTest(name = "{0}")
   @MethodSource("onceberg.interop.Scans#transforms")
   void filterWithTransformHasAllTasks(Expression filter) {
@@ -259,7 +259,7 @@ class PlanningTest {
     assertThat(there.newScan().filter(equal("id", 1L)).planFiles()).isEmpty();
   }
 
-  /** The client refuses unknown columns, and the server refuses invalid literals. */
+  /** The client rejects unknown columns, and the server rejects invalid literals. */
   @Test
   void invalidFilterIsRefused() {
     Table there = planner.loadTable(tables.get(2).name);

@@ -12,7 +12,9 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.EnumSource;
 
-/** An ordinary Echo server with the manual's Protect snippet. protect_faults_test.go has the faults. */
+/**
+ * A plain Echo server with the manual's Protect snippet. protect_faults_test.go defines the faults.
+ */
 class ProtectTest extends ServerWithFault {
   @ParameterizedTest
   @CsvSource({

@@ -25,8 +25,8 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /**
- * Rights of the principals. Alice and Carol may do everything. Bob may list, read {@code open_*},
- * and read and write {@code shared_*}.
+ * Tests permissions. Alice and Carol have full access. Bob may list, read {@code open_*}, and read
+ * and write {@code shared_*}.
  */
 @Timeout(120)
 class RightsTest {
@@ -58,7 +58,7 @@ class RightsTest {
     assertThat(Rows.read(alice.direct.loadTable(named("shared_t")))).isEqualTo(Rows.ids(1, 2, 3));
   }
 
-  /** A refusal does not show whether the table exists. */
+  /** A denial doesn't reveal whether the table exists. */
   @Test
   void otherRequestsAreForbidden() {
     for (String name : List.of("closed_t", "closed_and_not_there")) {
@@ -79,7 +79,7 @@ class RightsTest {
     assertThat(alice.direct.listTables(alice.namespace)).hasSize(3);
   }
 
-  /** After a refused commit the client deletes only the files of this commit. */
+  /** After a denied commit, the client deletes only that commit's files. */
   @Test
   void forbiddenCommitHasNoEffect() {
     Table table = bob.loadTable(named("open_t"));
@@ -90,7 +90,7 @@ class RightsTest {
     assertThat(Rows.read(left)).isEqualTo(Rows.ids(1, 2));
   }
 
-  /** A transaction is refused if the principal may not write one of its tables. */
+  /** A transaction is denied if the principal may not write to one of its tables. */
   @Test
   void transactionNeedsRightsOnAllTables() {
     TableCommit[] commits =
@@ -116,8 +116,8 @@ class RightsTest {
   }
 
   /**
-   * Only the principal of the first request gets the stored response, with any token. Others get
-   * 422, or 403 without the right.
+   * Only the first request's principal gets the stored response, whichever token it uses. Others
+   * get 422, or 403 if they lack the permission.
    */
   @Test
   void storedResponseBelongsToPrincipal() throws Exception {

@@ -100,7 +100,7 @@ final class ScannedTable {
     table.newAppend().appendFile(data("work", 15)).toBranch("work").commit();
   }
 
-  /** Returns the snapshots of the main branch, the oldest first. */
+  /** Returns the main branch's snapshots, oldest first. */
   List<Long> snapshots() {
     return snapshots;
   }

@@ -79,7 +79,7 @@ final class Scans {
         equal("note", "none"));
   }
 
-  /** Returns filters with transforms, and one for which the order of UUIDs is in doubt. */
+  /** Returns filters with transforms, and one that depends on the ambiguous ordering of UUIDs. */
   static Stream<Expression> transforms() {
     return Stream.of(
         lessThan("code", new UUID(8, 0)),
@@ -88,7 +88,7 @@ final class Scans {
         and(equal(truncate("id", 10), 10L), equal("sold", true)));
   }
 
-  /** Returns scans with other options than a filter. */
+  /** Returns scans with options other than a filter. */
   static Stream<NamedScan> scans() {
     return Stream.of(
         new NamedScan("of everything", scan -> scan),

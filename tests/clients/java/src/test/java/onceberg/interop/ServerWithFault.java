@@ -45,12 +45,12 @@ abstract class ServerWithFault {
 
   @Test
   void clientHasTheRightRelease() {
-    // IcebergBuild would report the release of the kit, which is first in the class path.
+    // IcebergBuild would report the kit's version, because the kit is first on the class path.
     assertThat(RESTCatalog.class.getResource("RESTCatalog.class").getPath())
         .contains("iceberg-core-1.12.");
   }
 
-  /** Creates a table with the row 1, and returns a second commit with the row 2. */
+  /** Creates a table with row 1, and returns a second commit that adds row 2. */
   SnapshotUpdate<?> prepare(Write write) {
     Table table = catalog.createTable(NAME, Rows.SCHEMA);
     DataFile first = Rows.write(table, 1);

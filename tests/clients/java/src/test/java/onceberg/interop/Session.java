@@ -19,7 +19,10 @@ import org.apache.iceberg.parquet.Parquet;
 import org.apache.iceberg.rest.RESTCatalog;
 import org.apache.iceberg.types.Types;
 
-/** A session of Iceberg's Java library, with the protocol of tests/clients/sessions/session.py. */
+/**
+ * A session of Iceberg's Java library that speaks the protocol in
+ * tests/clients/sessions/session.py.
+ */
 public final class Session {
   private static final Schema SCHEMA =
       new Schema(Types.NestedField.optional(1, "id", Types.LongType.get()));
@@ -95,7 +98,7 @@ public final class Session {
     }
   }
 
-  /** Appends a file in Parquet, because the other clients cannot read the Avro of {@link Rows}. */
+  /** Appends a Parquet file, because the other clients cannot read {@link Rows}'s Avro files. */
   private static void insert(Table table, List<String> ids) throws IOException {
     String location = table.locationProvider().newDataLocation(UUID.randomUUID() + ".parquet");
     DataWriter<Record> writer =

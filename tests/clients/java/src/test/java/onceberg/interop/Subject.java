@@ -27,7 +27,7 @@ import org.apache.iceberg.rest.RESTCatalog;
  * </ul>
  */
 final class Subject {
-  /** The limit for a response, so that each test ends. */
+  /** The response timeout, which keeps tests from hanging. */
   static final Duration TIMEOUT = Duration.ofSeconds(60);
 
   private Subject() {}
@@ -81,7 +81,7 @@ final class Subject {
     return client(uri, Map.of());
   }
 
-  /** Returns a new client with further properties. */
+  /** Returns a new client with additional properties. */
   static RESTCatalog client(String uri, Map<String, String> more) {
     Map<String, String> properties = new HashMap<>(more);
     properties.put("uri", uri);

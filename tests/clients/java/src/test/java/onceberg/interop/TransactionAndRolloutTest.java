@@ -11,8 +11,8 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /**
- * A server that runs each request in a transaction of PostgreSQL. The Go test in
- * cmd/gen/interop/transaction_test.go has the faults.
+ * Tests a server that runs each request in a PostgreSQL transaction. The faults are defined in
+ * cmd/gen/interop/transaction_test.go.
  */
 class TransactionAndRolloutTest extends ServerWithFault {
   @Test
@@ -41,7 +41,7 @@ class TransactionAndRolloutTest extends ServerWithFault {
     assertTable(2, Write.APPEND.rows);
   }
 
-  /** The client sends no key, so it does not repeat the commit, and keeps its files. */
+  /** The client sends no key, so it doesn't retry the commit, and keeps its files. */
   @ParameterizedTest
   @ValueSource(strings = {"no-guard", "transaction-before", "transaction-behind"})
   void firstDeployKeepsTheTable(String position) throws Exception {

@@ -53,7 +53,7 @@ final class Upstream {
         .thenApply(response -> note(request, response));
   }
 
-  /** Returns all responses to a key in their order. */
+  /** Returns all responses for a key, in order. */
   synchronized List<Response> responsesTo(String key) {
     return List.copyOf(responses.getOrDefault(key, List.of()));
   }
@@ -94,7 +94,7 @@ final class Upstream {
     return addLifetime(request, recorded);
   }
 
-  /** Adds the lifetime of keys to the configuration if the server does not advertise one. */
+  /** Adds a key lifetime to the config response if the server doesn't advertise one. */
   private Response addLifetime(Request request, Response response) {
     boolean config = request.matches("GET", "/v1/config") && response.status() == 200;
     if (!config || advertise.isEmpty() || response.text().contains("idempotency-key-lifetime")) {

@@ -18,7 +18,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** A client without storage keys: the catalog's rules decide what it can do in the object store. */
+/**
+ * A client without its own storage credentials, so the catalog's rules decide what it can do in the
+ * object store.
+ */
 class VendingTest {
   private final RESTCatalog writer = connect(Subject.uri(), "writer", "client");
 
@@ -82,7 +85,10 @@ class VendingTest {
     }
   }
 
-  /** Returns a table with one row in each folder: its first location, its new one, and write.data.path. */
+  /**
+   * Returns a table with one row in each directory: its original location, its new one, and
+   * write.data.path.
+   */
   private TableIdentifier newMovedTable() {
     TableIdentifier name = newTable();
     String bucket = "s3://" + writer.loadTable(name).location().split("/")[2] + "/";

@@ -6,8 +6,9 @@ import org.eclipse.jetty.ee10.servlet.ServletContextHandler;
 import org.eclipse.jetty.server.Server;
 
 /**
- * Serves the catalog of {@link RESTCatalogServer} on 127.0.0.1. That class listens on all addresses, without
- * authentication. This class is in Apache's package because the parts of the server are not public.
+ * Serves the catalog of {@link RESTCatalogServer} on 127.0.0.1, because that class listens on all
+ * addresses without authentication. This class lives in Apache's package because the server's
+ * components aren't public.
  */
 public final class LoopbackServer {
   private LoopbackServer() {}
