@@ -49,7 +49,7 @@ func parseCredentialLines(content []byte, parse func(line string) error) error {
 	return parseLines([]byte(text), func(line string) (err error) {
 		if !utf8.ValidString(line) { // what Windows calls ANSI
 			if line, err = charmap.Windows1252.NewDecoder().String(line); err != nil {
-				return fmt.Errorf("decode the text: %w", err)
+				return fmt.Errorf("decode as Windows-1252: %w", err)
 			}
 		}
 		return parse(trailingComment.ReplaceAllString(line, ""))
@@ -82,9 +82,9 @@ func parseHashedSecret(text string) (hashedSecret, error) {
 	sum, err := hex.DecodeString(word)
 	switch {
 	case err != nil || len(sum) != sha256.Size:
-		return hashedSecret{}, errors.New("expected a SHA-256 of 64 hexadecimal digits")
+		return hashedSecret{}, errors.New("expected a SHA-256 digest (64 hexadecimal digits)")
 	case principal == "":
-		return hashedSecret{}, errors.New("the principal is missing after the SHA-256")
+		return hashedSecret{}, errors.New("missing principal after the SHA-256 digest")
 	}
 	return hashedSecret{digest(sum), principal}, nil
 }

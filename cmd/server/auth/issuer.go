@@ -39,7 +39,7 @@ func parseSigningKeys(content []byte) ([][]byte, error) {
 	var keys [][]byte
 	err := parseLines(content, func(line string) error {
 		if len(line) < minKeyLength {
-			return fmt.Errorf("the key has less than %d characters", minKeyLength)
+			return fmt.Errorf("the key is shorter than %d characters", minKeyLength)
 		}
 		keys = append(keys, []byte(line))
 		return nil

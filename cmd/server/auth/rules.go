@@ -102,7 +102,7 @@ func ParseRules(content []byte) (*Rules, error) {
 		return nil, errors.New(yamlValue.ReplaceAllString(err.Error(), "") + yamlhint.For(string(content)))
 	}
 	if file.Rules == nil {
-		return nil, errors.New("the key rules is missing; a file that allows nothing contains rules: []")
+		return nil, errors.New("missing required key 'rules'; to deny all access, write rules: []")
 	}
 	if err := decoder.Decode(new(yaml.Node)); !errors.Is(err, io.EOF) {
 		return nil, errors.New("more than one document")
@@ -121,10 +121,10 @@ func (r *Rules) add(from *ruleYAML) error {
 	key, subject, rules := "principal", &from.Principal, r.byPrincipal
 	if !from.Group.IsZero() {
 		if !subject.IsZero() {
-			return fmt.Errorf("line %d: a rule has either a principal or a group", from.Group.Line)
+			return fmt.Errorf("line %d: a rule cannot have both a principal and a group", from.Group.Line)
 		}
 		if from.Group.Value == wildcard {
-			return fmt.Errorf(`group: line %d: must be a name; for everybody, write principal: "*"`, from.Group.Line)
+			return fmt.Errorf(`group: line %d: must be a group name; to match everyone, write principal: "*"`, from.Group.Line)
 		}
 		key, subject, rules = "group", &from.Group, r.byGroup
 	}
@@ -166,9 +166,9 @@ func compilePattern(text string) *regexp.Regexp {
 func parseText(node *yaml.Node) (string, error) {
 	switch {
 	case node.IsZero():
-		return "", errors.New("the key is missing")
+		return "", errors.New("missing required key")
 	case node.Kind != yaml.ScalarNode || node.Tag == "!!null" || node.Value == "":
-		return "", fmt.Errorf("line %d: must be text, and not empty", node.Line)
+		return "", fmt.Errorf("line %d: must be a non-empty string", node.Line)
 	}
 	return node.Value, nil
 }
@@ -185,7 +185,7 @@ func parseActions(node *yaml.Node) ([]string, error) {
 			return nil, err
 		}
 		if action != wildcard && !slices.Contains(catalog.Actions, catalog.Action(action)) {
-			return nil, fmt.Errorf("line %d: unknown action %s; use %s or some of %v", element.Line, action, wildcard, catalog.Actions)
+			return nil, fmt.Errorf("line %d: unknown action %s; use %s or any of %v", element.Line, action, wildcard, catalog.Actions)
 		}
 		actions[i] = action
 	}

@@ -36,12 +36,12 @@ func (s *Settings) checkCombinations() error {
 	rejectIf(a.Type == AuthOIDC && a.OIDC.Issuer == "", "auth.oidc.issuer", "is required with auth.type oidc")
 	rejectIf(a.Type == AuthOIDC && len(a.AcceptedAudiences()) == 0, "auth.oidc.audience", "or auth.oidc.audiences is required with auth.type oidc")
 	rejectIf(a.Type == AuthOIDC && a.OIDC.PrincipalClaim == "", "auth.oidc.principal-claim", "must not be empty")
-	rejectIf(a.Type != AuthOIDC && a.OIDC.Issuer+a.OIDC.Audience+a.Audiences+a.OIDC.JWKSURL != "", "auth.type", "must be oidc if keys of auth.oidc are set")
+	rejectIf(a.Type != AuthOIDC && a.OIDC.Issuer+a.OIDC.Audience+a.Audiences+a.OIDC.JWKSURL != "", "auth.type", "must be oidc if any auth.oidc setting is set")
 	rejectIf(i.Lease > i.KeyLifetime+i.Grace, "idempotency.lease", fmt.Sprintf(
 		"must not be longer than idempotency.key-lifetime plus idempotency.grace; %s sets %s",
 		s.origin("idempotency.lease"), runtime.FormatDuration(i.Lease)))
 	rejectIf(catalog.CheckSeparator(s.Catalog.NamespaceSeparator) != nil, "catalog.namespace-separator", fmt.Sprintf(
-		"must be URL-encoded text without a letter, a digit or a slash; %s sets %q",
+		"must be URL-encoded and contain no letters, digits or slashes; %s sets %q",
 		s.origin("catalog.namespace-separator"), s.Catalog.NamespaceSeparator))
 	rejectIf(s.ShutdownDelay != nil && *s.ShutdownDelay >= s.ShutdownTimeout, "shutdown-delay", "must be shorter than shutdown-timeout, which includes it")
 	if err := files.CheckProperties(s.Catalog.IO); err != nil {
@@ -56,13 +56,13 @@ func (s *Settings) checkDatabases(rejectIf func(invalid bool, key, requirement s
 	i := &s.Idempotency
 	hasUser := func(s SQL) bool { return s.User+s.Password != "" }
 	rejectIf(isSQLite(s.CatalogDSN()) && hasUser(s.Catalog.SQL), "catalog.dsn",
-		"must be of PostgreSQL or MySQL if catalog.user or catalog.password is set")
+		"must be a PostgreSQL or MySQL DSN if catalog.user or catalog.password is set")
 	if i.StoreType != StoreSQL {
-		rejectIf(i.SQL.DSN != "" || hasUser(i.SQL), "idempotency.store-type", "must be sql if keys of idempotency.sql are set")
+		rejectIf(i.SQL.DSN != "" || hasUser(i.SQL), "idempotency.store-type", "must be sql if any idempotency.sql setting is set")
 		return
 	}
 	rejectIf((i.SQL.DSN == "" || isSQLite(i.SQL.DSN)) && hasUser(i.SQL), "idempotency.sql.dsn",
-		"must be of PostgreSQL or MySQL if idempotency.sql.user or idempotency.sql.password is set")
+		"must be a PostgreSQL or MySQL DSN if idempotency.sql.user or idempotency.sql.password is set")
 }
 
 // checkLocations validates the warehouse and the other allowed table locations.

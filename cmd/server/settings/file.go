@@ -117,13 +117,13 @@ func (f *fileReader) set(key Key, content *yaml.Node) {
 	case joinedListValue:
 		if content.Kind == yaml.SequenceNode {
 			if text, ok = joinItems(content.Content); text != "" && strings.Count(text, ",") >= len(content.Content) {
-				f.addProblem("%s: a name in the list must not contain a comma; put it in auth.oidc.audience", key.Name)
+				f.addProblem("%s: list items must not contain commas; use auth.oidc.audience for such a name", key.Name)
 				return
 			}
 		}
 	case mapValue:
 		if text, ok = propertiesText(content); !ok {
-			f.addProblem("%s must be a list of name=value, or have a text for each name, such as s3.region: eu-central-1", key.Name)
+			f.addProblem("%s must be a list of name=value pairs or a mapping of names to strings, such as s3.region: eu-central-1", key.Name)
 			return
 		}
 	}

@@ -36,7 +36,7 @@ true True FALSE yes 2026-01-02 2026-01-02T03:04:05Z`) {
 func TestAudienceListWithComma(t *testing.T) {
 	t.Parallel()
 	_, err := load(t, `auth: {type: oidc, oidc: {issuer: "http://h", audiences: ["CN=a,O=b", c]}}`, nil, nil)
-	if err == nil || !strings.Contains(err.Error(), "auth.oidc.audiences: a name in the list must not contain a comma") {
+	if err == nil || !strings.Contains(err.Error(), "auth.oidc.audiences: list items must not contain commas") {
 		t.Error(err)
 	}
 }

@@ -33,7 +33,7 @@ func (v mapValue) set(s string) error {
 	}
 	if strings.HasPrefix(strings.TrimSpace(s), "{") {
 		if json.Unmarshal([]byte(s), v.to) != nil { // its error may quote a secret
-			return errors.New("a valid JSON object in which all values are strings")
+			return errors.New("a valid JSON object with only string values")
 		}
 		return nil
 	}

@@ -58,7 +58,7 @@ func (s *Settings) storageKeys() []Key {
 func (s *Settings) checkVending(rejectIf func(invalid bool, key, requirement string)) {
 	v := &s.Storage.Vending
 	rejectIf(v.Role == "" && v.ExternalID+v.STSEndpoint+v.ClientEndpoint != "", "catalog.vending.role",
-		"is required with other keys of catalog.vending")
+		"is required with other catalog.vending settings")
 }
 
 // sizeOrZeroValue accepts a size or 0.

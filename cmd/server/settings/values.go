@@ -35,7 +35,7 @@ const mask = "xxxxx"
 func quoteUnlessSecret(v value, text string) string {
 	switch v.(type) {
 	case secretValue, mapValue, dsnValue, urlValue:
-		return "another value, which is hidden because it may contain a secret"
+		return "an invalid value (not shown because it may contain a secret)"
 	}
 	return strconv.Quote(text)
 }
@@ -106,7 +106,7 @@ func (v intValue) describeFormat() string { return "number" }
 func (v intValue) set(s string) error {
 	n, err := strconv.Atoi(s)
 	if err != nil || n < v.min || n > v.max {
-		return fmt.Errorf("a whole number from %d to %d", v.min, v.max)
+		return fmt.Errorf("an integer from %d to %d", v.min, v.max)
 	}
 	*v.to = n
 	return nil
@@ -125,7 +125,7 @@ func (v listValue) set(s string) error {
 	}
 	for name := range strings.SplitSeq(s, ",") {
 		if name = strings.TrimSpace(name); name == "" {
-			return errors.New("a list of names separated by commas, without an empty name")
+			return errors.New("a comma-separated list of non-empty names")
 		}
 		*v.to = append(*v.to, name)
 	}
@@ -230,7 +230,7 @@ func (v sizeValue) set(s string) error {
 	}
 	n, err := strconv.ParseInt(number, 10, 64)
 	if err != nil || n < 1 || n > v.max/factor {
-		return fmt.Errorf("a size such as 65536, 64 KiB or 16 MiB, at least one byte and at most %s", sizeValue{&v.max, 0})
+		return fmt.Errorf("a size such as 65536, 64 KiB or 16 MiB, from 1 byte to %s", sizeValue{&v.max, 0})
 	}
 	*v.to = n * factor
 	return nil
@@ -248,7 +248,7 @@ func (v durationValue) describeFormat() string { return "duration" }
 func (v durationValue) set(s string) error {
 	d, err := durations.Parse(s)
 	if err != nil || d < v.min || d > v.max {
-		return fmt.Errorf("a duration such as PT30M or 30m, without years and months, from %s to %s",
+		return fmt.Errorf("a duration such as PT30M or 30m (no years or months), from %s to %s",
 			formatDuration(v.min), runtime.FormatDuration(v.max))
 	}
 	*v.to = d

@@ -48,7 +48,7 @@ func newMigrateCommand(file *string) *cobra.Command {
 				log.WarnContext(cmd.Context(), "not all folders were checked; the nodes check the rest in the background. "+
 					"If they have the same keys, allow them to list and read these folders, or requests for the tables get 503", slog.Any("cause", err))
 			} else if err != nil {
-				return markFailure(fmt.Errorf("not all folders were checked; run the command again, or let the nodes check the rest: %w", err))
+				return markFailure(fmt.Errorf("some directories could not be checked; rerun the command, or let the nodes check the rest: %w", err))
 			}
 			return nil
 		},

@@ -36,7 +36,7 @@ func newReleaseClaimCommand(file *string) *cobra.Command {
 			}
 			owner := strings.Join(append(claim.Namespace, claim.Name), ".")
 			log.InfoContext(cmd.Context(), "audit", "operation", "release-claim", "objects", []string{owner}, "folders", []string{claim.Location})
-			fmt.Fprintf(cmd.OutOrStdout(), "released %q of the %s %q\n", claim.Location, claim.Kind, owner)
+			fmt.Fprintf(cmd.OutOrStdout(), "released %q from %s %q\n", claim.Location, claim.Kind, owner)
 			return nil
 		},
 	}

@@ -35,7 +35,7 @@ func (c *certificate) load(contents [][]byte, mayBeTruncated bool) error {
 	}
 	// Package tls ignores a truncated final certificate, but clients need the whole chain.
 	if mayBeTruncated && bytes.Count(chain, []byte("-----BEGIN CERTIFICATE-")) > len(pair.Certificate) {
-		return errors.New("a certificate of the chain is incomplete")
+		return errors.New("a certificate in the chain is incomplete")
 	}
 	c.current.Store(&pair)
 	return nil
