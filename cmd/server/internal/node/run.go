@@ -84,7 +84,7 @@ func (n *Node) Stop(ctx context.Context) error {
 	var problems []error
 	if n.http != nil {
 		if err := n.http.Shutdown(ctx); err != nil {
-			problems = append(problems, fmt.Errorf("aborted in-flight requests: %w", err), n.http.Close())
+			problems = append(problems, fmt.Errorf("in-flight requests were aborted: %w", err), n.http.Close())
 		}
 	}
 	problems = append(problems, n.guard.Close(ctx))
