@@ -121,7 +121,7 @@ func TestLeftovers(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		keep bool
-		// refuses, if set, reports whether the server rejects the nth deletion.
+		// rejects, if set, reports whether the server rejects the nth deletion.
 		rejects func(r *http.Request, n int64) bool
 		want    string
 	}{
