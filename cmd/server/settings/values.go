@@ -230,7 +230,7 @@ func (v sizeValue) set(s string) error {
 	}
 	n, err := strconv.ParseInt(number, 10, 64)
 	if err != nil || n < 1 || n > v.max/factor {
-		return fmt.Errorf("a size such as 65536, 64 KiB or 16 MiB, from 1 byte to %s", sizeValue{&v.max, 0})
+		return fmt.Errorf("a size such as 65536, 64 KiB or 16 MiB, at least one byte and at most %s", sizeValue{&v.max, 0})
 	}
 	*v.to = n * factor
 	return nil
