@@ -10,19 +10,19 @@ import (
 	"time"
 )
 
-// clockVariable is an environment variable with the offset of the server's clock from the system's
-// clock, such as "-90s". "90s,-90s/3s" changes between two offsets every 3 seconds.
+// clockVariable names the environment variable that offsets the server's clock from the system
+// clock, such as "-90s". The value "90s,-90s/3s" alternates between two offsets every 3 seconds.
 const clockVariable = "ONCEBERG_CHAOS_CLOCK"
 
-// init replaces the server's clock by the clock that the environment variable clockVariable describes, if it is set.
-// It then also gives the readiness checks a time limit that a busy machine can meet.
+// init installs the skewed clock if clockVariable is set, and then also raises the readiness
+// timeout to one that a busy machine can meet.
 func init() {
 	text := os.Getenv(clockVariable)
 	if text == "" {
 		return
 	}
 	clock, err := parseClock(text)
-	// Package settings rejects unknown variables.
+	// Unset the variable, because package settings rejects unknown ones.
 	if err = errors.Join(err, os.Unsetenv(clockVariable)); err != nil {
 		panic(fmt.Sprintf("%s: %v", clockVariable, err))
 	}

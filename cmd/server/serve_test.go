@@ -27,7 +27,7 @@ func (p *process) beginCreate(t *testing.T, name string) (conn net.Conn, finish 
 	fmt.Fprintf(conn, "POST /v1/namespaces HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\nContent-Type: application/json\r\n"+
 		"Idempotency-Key: %s\r\nContent-Length: %d\r\n\r\n", newKey(t), len(body))
 	reader := bufio.NewReader(conn)
-	// The server sends 100 Continue when the handler begins to read it.
+	// The server sends 100 Continue when the handler starts reading the body.
 	if line, err := reader.ReadString('\n'); err != nil || !strings.Contains(line, "100 Continue") {
 		t.Fatalf("%q, %v", line, err)
 	}
@@ -82,8 +82,8 @@ func TestShutdownTimeout(t *testing.T) {
 // the shutdown.
 func TestClientThatDoesNotRead(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	p := start(t, "--data-folder", folder)
+	dir := t.TempDir()
+	p := start(t, "--data-folder", dir)
 	// The server writes this response in several parts.
 	value := strings.Repeat("x", 200<<10)
 	p.createNamespace("a", "")
@@ -96,14 +96,14 @@ func TestClientThatDoesNotRead(t *testing.T) {
 	}
 	p.stop()
 
-	hasty := patientTiming()
+	hasty := generousTiming()
 	hasty.WriteTimeout = func(shutdownTimeout time.Duration) time.Duration {
 		if usual := node.DefaultTiming().WriteTimeout(shutdownTimeout); usual >= shutdownTimeout {
 			t.Errorf("the write timeout %v is not below the shutdown timeout %v", usual, shutdownTimeout)
 		}
 		return 10 * time.Millisecond
 	}
-	p = startWith(t, hasty, io.Discard, "--data-folder", folder)
+	p = startWith(t, hasty, io.Discard, "--data-folder", dir)
 	conn, err := net.Dial("tcp", strings.TrimPrefix(p.url, "http://"))
 	if err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// expectStopping waits until /readyz reports the stop, and checks that the server still applies requests.
+// expectStopping waits until /readyz reports the shutdown, and checks that requests still succeed.
 func (p *process) expectStopping() {
 	p.t.Helper()
 	testkit.Wait(p.t, "the failure of /readyz", func() bool {
@@ -42,7 +42,7 @@ func TestStopIsReportedDuringRequests(t *testing.T) {
 // TestIdleServerWaitsForLoadBalancer sends a signal. It reaches all servers in this process, so the test must not run in
 // parallel.
 func TestIdleServerWaitsForLoadBalancer(t *testing.T) {
-	manual, delayEnd := patientTiming(), make(chan time.Time)
+	manual, delayEnd := generousTiming(), make(chan time.Time)
 	manual.StartShutdownDelay = func(delay time.Duration) <-chan time.Time {
 		if delay != settings.DefaultShutdownDelay {
 			t.Errorf("the delay is %v", delay)

@@ -17,8 +17,8 @@ func parseRules(t *testing.T, text string) *auth.Rules {
 	return rules
 }
 
-// parseAccess parses an action, a namespace and an optional table, such as "drop sales|eu orders" or
-// "list sales|eu". "-" is the root namespace, and the table "?" is any table.
+// parseAccess parses an action, a namespace and an optional table, such as "drop sales|eu orders"
+// or "list sales|eu". "-" is the root namespace, and "?" is any table.
 func parseAccess(text string) catalog.Access {
 	words := append(strings.Split(text, " "), "")
 	a := catalog.Access{Action: catalog.Action(words[0]), Kind: "table", Name: words[2]}
@@ -79,8 +79,8 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// TestPrincipals checks that rules add up, and that an empty principal and "*" have only the
-// rights of all principals.
+// TestPrincipals checks that rules are additive, and that the empty principal and "*" get only the
+// permissions granted to everyone.
 func TestPrincipals(t *testing.T) {
 	t.Parallel()
 	rules := parseRules(t, `rules:
@@ -109,8 +109,8 @@ func TestPrincipals(t *testing.T) {
 func TestInvalidRules(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
-		"":                               "the key rules is missing",
-		"rules:\n":                       "the key rules is missing",
+		"":                               "missing required key 'rules'",
+		"rules:\n":                       "missing required key 'rules'",
 		"rules: 7\n":                     "line 1: cannot unmarshal",
 		"rule: []\n":                     "line 1: field rule not found",
 		"rules: []\nrules: []\n":         "line 2: mapping key \"rules\" already defined",
@@ -119,27 +119,27 @@ func TestInvalidRules(t *testing.T) {
 		"- rules\n- []\n":                "line 1: cannot unmarshal",
 		"rules: [\n":                     "line 1",
 		"rules:\n  - ann\n":              "line 2: cannot unmarshal",
-		"rules:\n  - {}\n":               "rule 1: principal: the key is missing",
+		"rules:\n  - {}\n":               "rule 1: principal: missing required key",
 		"rules:\n  - {principal: ann}\n": "actions: must be a list",
-		"rules:\n  - {principal: ann, actions: [read]}\n":                                            "namespace: the key is missing",
+		"rules:\n  - {principal: ann, actions: [read]}\n":                                            "namespace: missing required key",
 		"rules:\n\n  - {principal: ann, actions: [raed], namespace: a}\n":                            "actions: line 3: unknown action raed",
 		"rules:\n  - principal: ann\n    actions:\n      - read\n      - raed\n    namespace: a\n":   "line 5: unknown action raed",
-		"rules:\n  - principal: ann\n    actions: [read]\n    namespace:\n      - a\n      - \"\"\n": "namespace: line 6: must be text",
+		"rules:\n  - principal: ann\n    actions: [read]\n    namespace:\n      - a\n      - \"\"\n": "namespace: line 6: must be a non-empty string",
 		"rules:\n  - principal: ann\n    actions: [read]\n    namespace:\n      - a**\n      - b\n":  "namespace: line 5: ** is only",
 		"rules:\n  - principal: ann\n    actions: [read]\n    namespace: a\n    title: t\n":          "line 5: field title not found",
 		"rules:\n  - principal: ann\n    actions: [read]\n    principal: bob\n    namespace: a\n":    "line 4: mapping key \"principal\" already defined",
 		"rules:\n  - {principal: ann, actions: [], namespace: a}\n":                                  "at least one action",
 		"rules:\n  - {principal: ann, actions: read, namespace: a}\n":                                "must be a list",
-		"rules:\n  - {principal: ann, actions: [[read]], namespace: a}\n":                            "actions: line 2: must be text",
-		"rules:\n  - {principal: ann, actions: [read], namespace: }\n":                               "namespace: line 2: must be text",
-		"rules:\n  - {principal: ann, actions: [read], namespace: \"\"}\n":                           "namespace: line 2: must be text",
-		"rules:\n  - {principal: ann, actions: [read], namespace: a..b}\n":                           "line 2: must be text",
+		"rules:\n  - {principal: ann, actions: [[read]], namespace: a}\n":                            "actions: line 2: must be a non-empty string",
+		"rules:\n  - {principal: ann, actions: [read], namespace: }\n":                               "namespace: line 2: must be a non-empty string",
+		"rules:\n  - {principal: ann, actions: [read], namespace: \"\"}\n":                           "namespace: line 2: must be a non-empty string",
+		"rules:\n  - {principal: ann, actions: [read], namespace: a..b}\n":                           "line 2: must be a non-empty string",
 		"rules:\n  - {principal: ann, actions: [read], namespace: a.**.b}\n":                         "last level",
 		"rules:\n  - {principal: ann, actions: [read], namespace: a.x**}\n":                          "last level",
-		"rules:\n  - {principal: ann, actions: [read], namespace: {a: b}}\n":                         "namespace: line 2: must be text",
-		"rules:\n  - {principal: ann, actions: [read], namespace: a, name: }\n":                      "name: line 2: must be text",
-		"rules:\n  - {principal: \"\", actions: [read], namespace: a}\n":                             "principal: line 2: must be text",
-		"rules:\n  - {principal: [ann], actions: [read], namespace: a}\n":                            "principal: line 2: must be text",
+		"rules:\n  - {principal: ann, actions: [read], namespace: {a: b}}\n":                         "namespace: line 2: must be a non-empty string",
+		"rules:\n  - {principal: ann, actions: [read], namespace: a, name: }\n":                      "name: line 2: must be a non-empty string",
+		"rules:\n  - {principal: \"\", actions: [read], namespace: a}\n":                             "principal: line 2: must be a non-empty string",
+		"rules:\n  - {principal: [ann], actions: [read], namespace: a}\n":                            "principal: line 2: must be a non-empty string",
 		"x: &r {principal: ann, actions: [read], namespace: a}\nrules:\n  - {<<: *r, name: \"*\"}":   "line 1: field x not found",
 	} {
 		if _, err := auth.ParseRules([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {

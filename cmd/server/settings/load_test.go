@@ -213,10 +213,10 @@ func TestInvalidSettings(t *testing.T) {
 		"sql keys in memory":           {args: []string{"--idempotency.store-type=in-memory", "--idempotency.sql.dsn=sqlite:x.db"}, want: []string{"idempotency.store-type must be sql"}},
 		"sql user in memory":           {args: []string{"--idempotency.store-type=in-memory", "--idempotency.sql.user=u"}, want: []string{"idempotency.store-type must be sql"}},
 		"sql password in memory":       {args: []string{"--idempotency.store-type=in-memory", "--idempotency.sql.password=p"}, want: []string{"idempotency.store-type must be sql"}},
-		"user without database":        {args: []string{"--idempotency.sql.user=u"}, want: []string{"idempotency.sql.dsn must be of PostgreSQL or MySQL"}},
-		"user of SQLite":               {args: []string{"--catalog.user=u"}, want: []string{"catalog.dsn must be of PostgreSQL or MySQL"}},
-		"password of SQLite":           {args: []string{"--catalog.dsn=:memory:", "--catalog.password=p"}, want: []string{"catalog.dsn must be of PostgreSQL or MySQL"}},
-		"user of SQLite's file":        {args: []string{"--idempotency.store-type=sql", "--idempotency.sql.dsn=sqlite:x.db", "--idempotency.sql.user=u"}, want: []string{"idempotency.sql.dsn must be of PostgreSQL or MySQL"}},
+		"user without database":        {args: []string{"--idempotency.sql.user=u"}, want: []string{"idempotency.sql.dsn must be a PostgreSQL or MySQL DSN"}},
+		"user of SQLite":               {args: []string{"--catalog.user=u"}, want: []string{"catalog.dsn must be a PostgreSQL or MySQL DSN"}},
+		"password of SQLite":           {args: []string{"--catalog.dsn=:memory:", "--catalog.password=p"}, want: []string{"catalog.dsn must be a PostgreSQL or MySQL DSN"}},
+		"user of SQLite's file":        {args: []string{"--idempotency.store-type=sql", "--idempotency.sql.dsn=sqlite:x.db", "--idempotency.sql.user=u"}, want: []string{"idempotency.sql.dsn must be a PostgreSQL or MySQL DSN"}},
 		"unknown database":             {args: []string{"--catalog.dsn=oracle://x"}, want: []string{"catalog.dsn must be a DSN", "postgres://", "--catalog.dsn"}},
 		"database without scheme":      {file: "idempotency: {store-type: sql, sql: {dsn: records}}", want: []string{"idempotency.sql.dsn must be a DSN", "server.yaml"}},
 		"SQLite without a file":        {args: []string{"--catalog.dsn=sqlite:"}, want: []string{"catalog.dsn must be a DSN", "no file"}},
@@ -247,21 +247,21 @@ func TestInvalidSettings(t *testing.T) {
 	}
 }
 
-// TestRelativePaths checks that relative paths in the file are resolved from its folder, and
-// all others from the working directory.
+// TestRelativePaths checks that relative paths in the file are resolved against its directory, and
+// all others against the working directory.
 func TestRelativePaths(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir() + "/50%#/"
-	file := folder + "server.yaml"
-	if err := os.Mkdir(folder, 0o700); err != nil {
+	dir := t.TempDir() + "/50%#/"
+	file := dir + "server.yaml"
+	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	inDSN := strings.ReplaceAll(folder, "%#", "%25%23")
+	inDSN := strings.ReplaceAll(dir, "%#", "%25%23")
 	for text, want := range map[string]string{
-		"tls: {cert: c.pem, key: ../k.pem}":   "cert: " + folder + "c.pem # ",
+		"tls: {cert: c.pem, key: ../k.pem}":   "cert: " + dir + "c.pem # ",
 		"tls: {cert: /c.pem, key: k.pem}":     "cert: /c.pem # ",
-		"data-folder: data":                   "data-folder: " + folder + "data # ",
-		"auth: {rules-file: rules.yaml}":      "rules-file: " + folder + "rules.yaml # ",
+		"data-folder: data":                   "data-folder: " + dir + "data # ",
+		"auth: {rules-file: rules.yaml}":      "rules-file: " + dir + "rules.yaml # ",
 		"catalog: {dsn: 'sqlite:a/c.db?x=y'}": "dsn: sqlite:" + inDSN + "a/c.db # ",
 		"catalog: {dsn: 'file:c.db'}":         "dsn: file:" + inDSN + "c.db # ",
 		"catalog: {dsn: 'sqlite:/c.db'}":      "dsn: sqlite:/c.db # ",

@@ -40,14 +40,15 @@ func newMigrateCommand(file *string) *cobra.Command {
 			}
 			fmt.Fprintln(cmd.OutOrStdout(), "the tables are up to date")
 			refused, err := backend.CheckFolders(cmd.Context(), s, log)
-			for _, folder := range refused {
-				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q\n", folder.Location, folder.Owner, folder.Reason)
+			for _, dir := range refused {
+				fmt.Fprintf(cmd.OutOrStdout(), "no credentials for %q of %q: %q\n", dir.Location, dir.Owner, dir.Reason)
 			}
-			if errors.Is(err, backend.ErrNoStorageAccess) { // a job that migrates often has no keys for the storage
+			// Migration jobs often run without storage credentials, so this is only a warning.
+			if errors.Is(err, backend.ErrNoStorageAccess) {
 				log.WarnContext(cmd.Context(), "not all folders were checked; the nodes check the rest in the background. "+
 					"If they have the same keys, allow them to list and read these folders, or requests for the tables get 503", slog.Any("cause", err))
 			} else if err != nil {
-				return markFailure(fmt.Errorf("not all folders were checked; run the command again, or let the nodes check the rest: %w", err))
+				return markFailure(fmt.Errorf("some directories could not be checked; rerun the command, or let the nodes check the rest: %w", err))
 			}
 			return nil
 		},

@@ -1,4 +1,5 @@
-// Package testtable writes the manifests of large tables for tests and benchmarks. The data files do not exist.
+// Package testtable writes manifests for large tables in tests and benchmarks. It doesn't write
+// real data files.
 package testtable
 
 import (
@@ -13,10 +14,11 @@ import (
 	"github.com/apache/iceberg-go/table"
 )
 
-// Shape describes a table with the long columns c1, c2 and so on. All files have statistics and the partition c1 = 7.
+// Shape describes a table with columns c1, c2 and so on, all of type long. Every file has
+// statistics and is in the partition c1 = 7.
 type Shape struct {
 	Files, PerManifest, Columns int
-	// Deletes adds a position delete file for each data file. Its path is that of the data file with ".deletes".
+	// Deletes adds a position delete file for each data file, at the same path plus ".deletes".
 	Deletes bool
 }
 
@@ -27,8 +29,8 @@ func check(tb testing.TB, err error) {
 	}
 }
 
-// Write writes the manifests of snapshot 1 into a folder, and returns the metadata of the table.
-func (s Shape) Write(tb testing.TB, folder string) string {
+// Write writes the manifests of snapshot 1 into dir and returns the table metadata.
+func (s Shape) Write(tb testing.TB, dir string) string {
 	tb.Helper()
 	fields := make([]string, s.Columns)
 	for i := range fields {
@@ -39,7 +41,7 @@ func (s Shape) Write(tb testing.TB, folder string) string {
 		`"default-spec-id":0,"partition-specs":[{"spec-id":0,"fields":[{"name":"p","transform":"identity","source-id":1,"field-id":1000}]}],`+
 		`"last-partition-id":1000,"default-sort-order-id":0,"sort-orders":[{"order-id":0,"fields":[]}],"current-snapshot-id":1,`+
 		`"snapshots":[{"snapshot-id":1,"sequence-number":1,"timestamp-ms":1,"schema-id":0,"summary":{"operation":"append"},"manifest-list":%q}]}`,
-		folder, s.Columns, strings.Join(fields, ","), folder+"/list.avro")
+		dir, s.Columns, strings.Join(fields, ","), dir+"/list.avro")
 	metadata, err := table.ParseMetadataString(text)
 	check(tb, err)
 	var all []iceberg.ManifestFile
@@ -50,7 +52,7 @@ func (s Shape) Write(tb testing.TB, folder string) string {
 	}
 	var list bytes.Buffer
 	check(tb, iceberg.WriteManifestList(2, &list, 1, nil, new(int64(1)), 0, all))
-	check(tb, os.WriteFile(folder+"/list.avro", list.Bytes(), 0o600))
+	check(tb, os.WriteFile(dir+"/list.avro", list.Bytes(), 0o600))
 	return text
 }
 

@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// metadataFile returns the path of a table's metadata file on the disk.
+// metadataFile returns the local path of the table's metadata file.
 func (r response) metadataFile(s *server) string {
 	s.t.Helper()
 	var body struct {
@@ -25,15 +25,15 @@ func (r response) metadataFile(s *server) string {
 	return strings.TrimPrefix(strings.TrimPrefix(body.Location, "file:"), "//")
 }
 
-// tableFolder returns the path of a table's folder on the disk.
-func (r response) tableFolder(s *server) string {
+// tableDir returns the local path of the table's directory.
+func (r response) tableDir(s *server) string {
 	s.t.Helper()
 	location, _, _ := strings.Cut(r.metadataFile(s), "/metadata/")
 	return location
 }
 
-// waitForDeletions waits until the server has deleted the files of all purged tables. The server deletes
-// them in order, so this method purges another table and waits for its deletion.
+// waitForDeletions waits until the files of all purged tables are gone. The server deletes them in
+// order, so it purges one more table and waits for that one.
 func (s *server) waitForDeletions() {
 	s.t.Helper()
 	last := s.as(owner).createTable("last").metadataFile(s)
@@ -47,10 +47,10 @@ func (s *server) waitForDeletions() {
 // TestFilesOfAnotherTable tries to delete the files of a table with the right to read it.
 func TestFilesOfAnotherTable(t *testing.T) {
 	attack{
-		rights: true,
-		rules:  `{principal: stranger, actions: [read], namespace: ns}, {principal: stranger, actions: ["*"], namespace: own}`,
-		memory: 50 << 20,
-		cpu:    5 * time.Second,
+		authorization: true,
+		rules:         `{principal: stranger, actions: [read], namespace: ns}, {principal: stranger, actions: ["*"], namespace: own}`,
+		memory:        50 << 20,
+		cpu:           5 * time.Second,
 		send: func(s *server) {
 			victim := s.createTable("victim").metadataFile(s)
 			s.want(200, s.do("POST", "/v1/namespaces", `{"namespace":["own"]}`))
@@ -77,13 +77,13 @@ func TestFilesOfAnotherTable(t *testing.T) {
 	}.run(t)
 }
 
-// TestReadWithTheRightToDrop tries to read a table with the right to drop it.
+// TestReadWithTheRightToDrop tries to read a table with only the drop permission.
 func TestReadWithTheRightToDrop(t *testing.T) {
 	attack{
-		rights: true,
-		rules:  `{principal: stranger, actions: [drop], namespace: ns}, {principal: stranger, actions: ["*"], namespace: own}`,
-		memory: 50 << 20,
-		cpu:    5 * time.Second,
+		authorization: true,
+		rules:         `{principal: stranger, actions: [drop], namespace: ns}, {principal: stranger, actions: ["*"], namespace: own}`,
+		memory:        50 << 20,
+		cpu:           5 * time.Second,
 		send: func(s *server) {
 			victim := s.createTable("victim").metadataFile(s)
 			s.want(200, s.do("POST", "/v1/namespaces", `{"namespace":["own"]}`))

@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// baseline is the release with which BenchmarkCommits compares.
+// baseline is the release that BenchmarkCommits compares against.
 const baseline = "865bd0a"
 
 func buildBaseline(b *testing.B) string {
@@ -48,7 +48,7 @@ type contender struct {
 func (c *contender) measure(b *testing.B) {
 	var before int64
 	if c.proxy != nil {
-		c.commitFor(b, 50*time.Millisecond) // connections that were idle send a ping
+		c.commitFor(b, 50*time.Millisecond) // idle connections are pinged before reuse
 		before = c.proxy.RoundTrips()
 	}
 	start := time.Now()
@@ -74,8 +74,9 @@ func (c *contender) commitFor(b *testing.B, d time.Duration) float64 {
 	return float64(commits.Load())
 }
 
-// startContenders starts a program on a new database. It returns its clients without and with keys.
-func startContenders(b *testing.B, name, program, database string, clients int) []*contender {
+// startContenders starts a server binary on a new database, and returns one contender without keys
+// and one with them.
+func startContenders(b *testing.B, name, binary, database string, clients int) []*contender {
 	var proxy *testkit.TCPProxy
 	dsn := "sqlite:" + filepath.Join(b.TempDir(), "catalog.db")
 	if database != "sqlite" {
@@ -85,7 +86,7 @@ func startContenders(b *testing.B, name, program, database string, clients int) 
 		proxy, dsn = testdb.Postgres(b).Proxy(b, dsn)
 		proxy.SetDelay(2 * time.Millisecond)
 	}
-	s := startProgram(b, program, newStorage(b.TempDir(), ""), "--catalog.dsn", dsn, "--catalog.max-pool-size=16")
+	s := startBinary(b, binary, newStorage(b.TempDir(), ""), "--catalog.dsn", dsn, "--catalog.max-pool-size=16")
 	tables := make([]*table, clients)
 	for i := range tables {
 		tables[i] = s.register(b, 10)

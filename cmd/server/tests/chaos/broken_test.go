@@ -46,12 +46,12 @@ func newAcknowledged(mark, operation, location string, effects ...effect) *mutat
 	}
 }
 
-// validRun returns a history without violations. Two tables t and u are created. The table t has a
-// commit, and both are in a transaction. Then t is renamed, and u is dropped. At last there are a
-// refused mutation and a namespace.
+// validRun returns a history without violations. It creates tables t and u, commits to t, changes
+// both in a transaction, renames t and drops u. It also includes a rejected mutation and a
+// namespace.
 func validRun() *testRun {
 	none := testResponse(404, "NoSuchTableException", "no")
-	refusal := &mutation{
+	rejection := &mutation{
 		Mark: "m6", Key: "key-m6", Operation: "dropTable", Effects: []effect{{drops, "x.nothing"}},
 		Outcome: refused, Response: none, Responses: []response{testResponse(409, runtime.TypeInProgress, "wait"), none},
 	}
@@ -75,7 +75,7 @@ func validRun() *testRun {
 			newAcknowledged("m3", "updateTable", "t1", effect{changes, "x.t"}),
 			newAcknowledged("m4", "commitTransaction", "", effect{changes, "x.t"}, effect{changes, "x.u"}),
 			newAcknowledged("m5", "renameTable", "", effect{renames, "x.s"}),
-			refusal, undecided,
+			rejection, undecided,
 			newAcknowledged("m8", "dropTable", "", effect{drops, "x.u"}),
 			newAcknowledged("m9", "createNamespace", "", effect{creates, "x"}),
 			newAcknowledged("m10", "updateProperties", "", effect{changes, "x"}),
@@ -104,8 +104,7 @@ func validRun() *testRun {
 	}
 }
 
-// TestViolations changes the valid history in many ways and compares the violations that the
-// checker finds.
+// TestViolations alters the valid history in many ways and checks which violations are reported.
 func TestViolations(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -234,8 +233,8 @@ func (m *mutation) setLocation(location string) {
 	m.Response.Location = location
 }
 
-// TestRepeats checks mutations that are executed twice without a change. Only two-phase mode
-// allows them.
+// TestRepeats checks mutations that run twice without changing anything, which only two-phase mode
+// allows.
 func TestRepeats(t *testing.T) {
 	t.Parallel()
 	for f, want := range map[mode]string{transactional: string(doubled), twoPhase: ""} {

@@ -11,12 +11,13 @@ import (
 	"github.com/onceberg/onceberg/cmd/server/internal/testtable"
 )
 
-// A purge deletes a data file with a backslash in its location, but does not reach the file of another table that way.
+// A purge deletes a data file with a backslash in its location, but cannot reach another table's
+// file that way.
 func testPurgeWithBackslash(t *testing.T, s *objectStore) {
 	namespaces := s.serve(t, "purge").URL + "/v1/namespaces"
 	send(t, http.MethodPost, namespaces, `{"namespace":["ns"]}`, http.StatusOK, "")
-	create := func(name, folder string) {
-		body := `{"name":"` + name + `","location":"` + s.root + "/purge/" + folder + `","schema":{"type":"struct","fields":[]}}`
+	create := func(name, dir string) {
+		body := `{"name":"` + name + `","location":"` + s.root + "/purge/" + dir + `","schema":{"type":"struct","fields":[]}}`
 		send(t, http.MethodPost, namespaces+"/ns/tables", body, http.StatusOK, "")
 	}
 	const foreign = "purge/t/inner/rival/1.parquet"

@@ -26,7 +26,8 @@ import (
 
 var record = flag.String("record", "", "COMMIT=SERVER: first write the fixtures of a release with its server")
 
-// fixture is the data that a release has stored, with the requests and responses of that release.
+// fixture is the data that a release stored, along with the requests and responses that produced
+// it.
 type fixture struct {
 	Recorded   time.Time
 	Statements []string          // create the database
@@ -46,27 +47,27 @@ func newDatabase(t testing.TB, kind string) (dsn string) {
 	return "sqlite:" + filepath.Join(t.TempDir(), "catalog.db")
 }
 
-// serverFlags returns the flags of a server with authentication, because the principal is part of each record.
+// serverFlags enables authentication, because the principal is part of each record.
 func serverFlags(t testing.TB, dsn, warehouse string) []string {
 	tokens := filepath.Join(t.TempDir(), "tokens")
 	writeFile(t, tokens, fmt.Sprintf("%x loader\n", sha256.Sum256([]byte(token))))
 	return []string{"--catalog.dsn", dsn, "--catalog.warehouse", warehouse, "--auth.type=tokens", "--auth.tokens-file", tokens}
 }
 
-// fixedWarehouse returns an empty folder that has the same path on every machine, because tables and
-// records contain absolute paths. Other test processes wait for the folder until the test ends.
+// fixedWarehouse returns an empty directory with the same path on every machine, because tables and
+// records contain absolute paths. It locks out other test processes until the test ends.
 func fixedWarehouse(t *testing.T, name string) string {
-	folder := "/tmp/onceberg-" + name
-	lock, err := os.OpenFile(folder+".lock", os.O_CREATE|os.O_RDONLY, 0o644)
+	dir := "/tmp/onceberg-" + name
+	lock, err := os.OpenFile(dir+".lock", os.O_CREATE|os.O_RDONLY, 0o644)
 	check(t, err)
 	check(t, syscall.Flock(int(lock.Fd()), syscall.LOCK_EX))
 	t.Cleanup(func() {
-		os.RemoveAll(folder)
+		os.RemoveAll(dir)
 		lock.Close()
 	})
-	check(t, os.RemoveAll(folder))
-	check(t, os.Mkdir(folder, 0o700))
-	return folder
+	check(t, os.RemoveAll(dir))
+	check(t, os.Mkdir(dir, 0o700))
+	return dir
 }
 
 func TestStoredData(t *testing.T) {
@@ -98,7 +99,7 @@ func TestStoredData(t *testing.T) {
 			}
 			dsn, warehouse := newDatabase(t, kind), fixedWarehouse(t, name)
 			f.restore(t, dsn, warehouse)
-			url := serve(t, current.program("server"), serverFlags(t, dsn, warehouse)...)
+			url := serve(t, current.binary("server"), serverFlags(t, dsn, warehouse)...)
 			checkSameResponses(t, url, f.Exchanges)
 			sendMutations(t, url, "new")
 			checkCommit(t, url, "sales")
@@ -106,7 +107,7 @@ func TestStoredData(t *testing.T) {
 	}
 }
 
-// checkCommit changes a table that sendMutations has created.
+// checkCommit commits to a table created by sendMutations.
 func checkCommit(t *testing.T, url, namespace string) {
 	t.Helper()
 	got := send(t, url, exchange{
@@ -131,9 +132,9 @@ func testRollingUpgrade(t *testing.T, baseline release) {
 				t.Skip("this release cannot connect to Oracle's MySQL")
 			}
 			flags := serverFlags(t, newDatabase(t, kind), t.TempDir())
-			oldNode := serve(t, baseline.program("server"), flags...)
+			oldNode := serve(t, baseline.binary("server"), flags...)
 			before := sendMutations(t, oldNode, "before")
-			newNode := serve(t, current.program("server"), flags...)
+			newNode := serve(t, current.binary("server"), flags...)
 			checkSameResponses(t, newNode, before)
 			if got := send(t, oldNode, exchange{Request: "GET /readyz"}); got.Status != 200 {
 				t.Errorf("the old node is not ready: %s", got.Response)
@@ -143,14 +144,14 @@ func testRollingUpgrade(t *testing.T, baseline release) {
 				checkCommit(t, nodes[1], namespace)
 				checkSameResponses(t, nodes[0], sendReads(t, nodes[1], namespace))
 			}
-			rolledBack := serve(t, baseline.program("server"), flags...)
+			rolledBack := serve(t, baseline.binary("server"), flags...)
 			checkSameResponses(t, rolledBack, sendReads(t, newNode, "new"))
 		})
 	}
 }
 
-// restore writes the fixture to an empty database and warehouse. It delays the expiry of the records
-// by the age of the fixture.
+// restore writes the fixture to an empty database and warehouse, postponing each record's expiry by
+// the fixture's age.
 func (f fixture) restore(t *testing.T, dsn, warehouse string) {
 	db, err := sqlstore.OpenDB(t.Context(), dsn, sqlstore.Options{})
 	check(t, err)

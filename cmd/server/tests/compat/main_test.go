@@ -18,7 +18,7 @@ import (
 
 const module = "github.com/onceberg/onceberg"
 
-// baselineCommits has the releases whose programs must keep working, the latest one last.
+// baselineCommits lists the releases that must stay compatible, oldest first.
 var baselineCommits = releases.Commits
 
 var selection = flag.String("releases", "all", "the releases to test: all, latest or earlier")
@@ -26,7 +26,7 @@ var selection = flag.String("releases", "all", "the releases to test: all, lates
 // latestCommit returns the commit of the latest release.
 func latestCommit() string { return releases.Latest() }
 
-// isSelected reports whether the flag -releases includes a release.
+// isSelected reports whether the -releases flag includes a release.
 func isSelected(commit string) bool {
 	return *selection == "all" || (*selection == "latest") == (commit == latestCommit())
 }
@@ -40,8 +40,8 @@ func releaseOf(t testing.TB, commit string) release {
 	return baselines[slices.IndexFunc(baselines, func(r release) bool { return r.commit == commit })]
 }
 
-// release has the folders with the source and the programs of a version of onceberg.
-type release struct{ commit, source, programs string }
+// release locates the source and binaries of one onceberg version.
+type release struct{ commit, source, binDir string }
 
 var (
 	baselines []release
@@ -60,10 +60,10 @@ func TestMain(m *testing.M) {
 		fmt.Fprintf(os.Stderr, "-releases is %q; want all, latest or earlier\n", *selection)
 		os.Exit(2)
 	}
-	os.Unsetenv("ONCEBERG_SPEC_DIR") // the baseline's server refuses unknown variables
-	folder, err := os.MkdirTemp("", "onceberg-compat-")
+	os.Unsetenv("ONCEBERG_SPEC_DIR") // baseline servers reject unknown variables
+	dir, err := os.MkdirTemp("", "onceberg-compat-")
 	if err == nil {
-		err = buildReleases(folder)
+		err = buildReleases(dir)
 	}
 	code := 1
 	if err != nil {
@@ -71,16 +71,16 @@ func TestMain(m *testing.M) {
 	} else {
 		code = testdb.Main(m).Run()
 	}
-	os.RemoveAll(folder)
+	os.RemoveAll(dir)
 	os.Exit(code)
 }
 
-func buildReleases(folder string) error {
+func buildReleases(dir string) error {
 	root, err := filepath.Abs("../../../..")
 	if err != nil {
 		return err
 	}
-	current = release{"HEAD", root, filepath.Join(folder, "current")}
+	current = release{"HEAD", root, filepath.Join(dir, "current")}
 	for _, commit := range baselineCommits {
 		if !isSelected(commit) {
 			continue
@@ -89,7 +89,7 @@ func buildReleases(folder string) error {
 		if err != nil {
 			return err
 		}
-		baselines = append(baselines, release{commit, source, filepath.Join(folder, commit)})
+		baselines = append(baselines, release{commit, source, filepath.Join(dir, commit)})
 	}
 	for _, r := range append([]release{current}, baselines...) {
 		if err := r.build(); err != nil {
@@ -99,17 +99,17 @@ func buildReleases(folder string) error {
 	return nil
 }
 
-// build writes the programs of a release. Like testproc.Program, it uses "go run", which keeps linked programs in the
-// build cache. So the programs of this checkout are those that other tests have linked.
+// build builds a release's binaries. Like testproc.Program, it uses "go run", which keeps linked
+// binaries in the build cache, so this checkout's are shared with other tests.
 func (r release) build() error {
-	if err := os.Mkdir(r.programs, 0o700); err != nil {
+	if err := os.Mkdir(r.binDir, 0o700); err != nil {
 		return err
 	}
 	for _, name := range []string{"gen", "conform", "server", "proxy"} {
 		if name == "proxy" && r.commit == "a6b550e" {
 			continue
 		}
-		cmd := command(r.source, "go", "run", "-exec", "cp", "./cmd/"+name, r.program(name))
+		cmd := command(r.source, "go", "run", "-exec", "cp", "./cmd/"+name, r.binary(name))
 		if out, err := cmd.CombinedOutput(); err != nil {
 			return fmt.Errorf("%s: %w\n%s", cmd, err, out)
 		}
@@ -117,28 +117,28 @@ func (r release) build() error {
 	return nil
 }
 
-// command returns a command that runs in a folder.
-func command(folder, program string, args ...string) *exec.Cmd {
-	cmd := exec.Command(program, args...)
-	cmd.Dir = folder
+// command returns a command that runs in dir.
+func command(dir, binary string, args ...string) *exec.Cmd {
+	cmd := exec.Command(binary, args...)
+	cmd.Dir = dir
 	return cmd
 }
 
-// run runs a program in a folder and returns its standard output.
-func run(t testing.TB, folder, program string, args ...string) string {
+// run runs a command in dir and returns its standard output.
+func run(t testing.TB, dir, binary string, args ...string) string {
 	t.Helper()
-	return testproc.Output(t, command(folder, program, args...))
+	return testproc.Output(t, command(dir, binary, args...))
 }
 
-func (r release) program(name string) string { return filepath.Join(r.programs, name) }
+func (r release) binary(name string) string { return filepath.Join(r.binDir, name) }
 
-// serve runs the migrations of a catalog server, starts it, and returns its URL.
+// serve migrates a catalog server's database, starts the server, and returns its URL.
 func serve(t testing.TB, server string, flags ...string) string {
 	t.Helper()
-	folder := t.TempDir()
+	dir := t.TempDir()
 	flags = append([]string{"--listen=127.0.0.1:0", "--idempotency.enabled", "--idempotency.store-type=sql"}, flags...)
-	run(t, folder, server, append([]string{"migrate"}, flags...)...)
-	url, _ := testproc.Serve(t, command(folder, server, flags...))
+	run(t, dir, server, append([]string{"migrate"}, flags...)...)
+	url, _ := testproc.Serve(t, command(dir, server, flags...))
 	return url
 }
 

@@ -1,5 +1,5 @@
 // Package conformance_test runs the conformance suite against servers that are incomplete,
-// unreliable or behind a proxy. Package faulty tests which faults the suite finds.
+// unreliable or behind a proxy. Package faulty tests which bugs the suite detects.
 package conformance_test
 
 import (
@@ -74,13 +74,13 @@ func namespaces(t *testing.T, server string) (names []string) {
 	return names
 }
 
-func countFiles(t *testing.T, folder string) (files int) {
+func countFiles(t *testing.T, dir string) (files int) {
 	t.Helper()
-	err := filepath.WalkDir(folder, func(_ string, entry fs.DirEntry, err error) error {
+	err := filepath.WalkDir(dir, func(_ string, entry fs.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
 			files++
 		}
-		return nil // the server deletes files at the same time
+		return nil // the server deletes files concurrently
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -116,13 +116,13 @@ func isNamespace(r *http.Request) bool {
 	return strings.HasPrefix(r.URL.Path, "/v1/namespaces/") && strings.Count(r.URL.Path, "/") == 3
 }
 
-// The report contains everything that could not be removed.
+// The report lists everything that could not be removed.
 func TestLeftovers(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		keep bool
-		// refuses reports whether the server refuses the n-th deletion. Optional.
-		refuses func(r *http.Request, n int64) bool
+		// rejects, if set, reports whether the server rejects the nth deletion.
+		rejects func(r *http.Request, n int64) bool
 		want    string
 	}{
 		"keep":               {true, nil, "namespaces conform_"},
@@ -136,8 +136,8 @@ func TestLeftovers(t *testing.T) {
 			catalog := faulty.Start(t, nil).URL
 			var deletions atomic.Int64
 			proxy := testkit.StartHTTPProxy(t, catalog)
-			if test.refuses != nil {
-				proxy.SetFaultFor(func(r *http.Request) bool { return r.Method == http.MethodDelete && test.refuses(r, deletions.Add(1)) }, forbid)
+			if test.rejects != nil {
+				proxy.SetFaultFor(func(r *http.Request) bool { return r.Method == http.MethodDelete && test.rejects(r, deletions.Add(1)) }, forbid)
 			}
 			report := run(t, proxy.URL, conformance.Options{Only: []string{"updateTable/replay"}, Keep: test.keep})
 			leftovers := strings.Join(report.Leftovers, "\n")
@@ -210,7 +210,7 @@ const (
 
 var pathParameter = regexp.MustCompile(`\\\{[a-z]+\\\}`)
 
-// startPartial starts a server that has only some endpoints.
+// startPartial starts a server that implements only the given endpoints.
 func startPartial(t *testing.T, endpoints ...string) string {
 	t.Helper()
 	var served []*regexp.Regexp

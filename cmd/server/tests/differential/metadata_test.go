@@ -25,8 +25,8 @@ const requestsPerSequence = 14
 // The kinds of differences.
 const (
 	unreadable      = "Java cannot read the stored metadata"
-	onlyJavaRefuses = "only Java refuses the request"
-	onlyWeRefuse    = "only the catalog refuses the request"
+	onlyJavaRejects = "only Java refuses the request"
+	onlyWeReject    = "only the catalog refuses the request"
 	notRegistered   = "the catalog does not register a file that Java reads"
 	noChange        = "only Java has a result for a commit without a change"
 	otherResult     = "the results differ"
@@ -61,11 +61,12 @@ type sequence struct {
 	seed   int
 	noun   string
 	engine engine
-	// stored is the catalog's metadata, and canonical is the same as Java writes it.
+	// stored is the catalog's metadata, and canonical is the same metadata rewritten by Java.
 	stored, canonical string
-	// input is the request or file under comparison. change describes its damage, if it has any.
+	// input is the request or file being compared. change describes how it was corrupted, if at
+	// all.
 	input, change string
-	// unchanged is true if the last accepted request has not changed the metadata of the catalog.
+	// unchanged is true if the last accepted request left the catalog's metadata as it was.
 	unchanged bool
 }
 
@@ -117,7 +118,7 @@ func (s *sequence) compareRequest(operation string, request object) {
 	case err != nil && javaErr != nil:
 		s.counts["requests refused by both"]++
 	case err != nil:
-		s.report(onlyWeRefuse, err.Error())
+		s.report(onlyWeReject, err.Error())
 		s.input = theirs
 		s.compareFile()
 	default:
@@ -133,9 +134,10 @@ func (s *sequence) compareResult(ours, theirs string, javaErr error) {
 	}
 	s.unchanged = ours == s.stored
 	if javaErr != nil {
-		s.report(onlyJavaRefuses, javaErr.Error())
+		s.report(onlyJavaRejects, javaErr.Error())
 	} else if s.noun == "view" && strings.Count(s.input, `"schema-id":-1`) > 1 {
-		// Java compares a version with the others before it resolves -1, so it may add an equal version twice.
+		// Java compares a version with the existing ones before resolving -1, so it may add a
+		// duplicate.
 		s.counts["requests accepted by both: several view versions"]++
 	} else {
 		got, want := withoutTimes(canonical), withoutTimes(theirs)
@@ -149,8 +151,8 @@ func (s *sequence) compareResult(ours, theirs string, javaErr error) {
 	s.stored, s.canonical = ours, canonical
 }
 
-// unknownMember matches a member that damage has renamed.
-var unknownMember = regexp.MustCompile(`"[A-Z-]{2,}":`)
+// unknownField matches a field that damage renamed.
+var unknownField = regexp.MustCompile(`"[A-Z-]{2,}":`)
 
 func (s *sequence) describeDifference(name string, got, want object) string {
 	title := name
@@ -158,28 +160,28 @@ func (s *sequence) describeDifference(name string, got, want object) string {
 		title = "refs without main"
 	}
 	for _, list := range []string{"schemas", "partition-specs", "sort-orders", "versions"} {
-		if len(elements(got[list])) > len(elements(want[list])) && unknownMember.MatchString(s.input+encode(decode[object](s.stored)[list])) {
+		if len(elements(got[list])) > len(elements(want[list])) && unknownField.MatchString(s.input+encode(decode[object](s.stored)[list])) {
 			title += " with an item that differs in an unknown member"
 		}
 	}
 	return fmt.Sprintf("%s\n got %s\nwant %s", title, encode(got[name]), encode(want[name]))
 }
 
-// withoutTimes decodes metadata without the parts that depend on clocks, on chance, or on the order of a hash map.
+// withoutTimes decodes metadata, omitting whatever depends on clocks, randomness or hash map order.
 func withoutTimes(text string) object {
 	decoded := decode[object](text)
 	for _, name := range []string{"table-uuid", "view-uuid", "last-updated-ms", "metadata-log"} {
 		delete(decoded, name)
 	}
-	decoded["snapshot-log"] = members(decoded["snapshot-log"], "snapshot-id")
-	decoded["version-log"] = members(decoded["version-log"], "version-id")
+	decoded["snapshot-log"] = fieldValues(decoded["snapshot-log"], "snapshot-id")
+	decoded["version-log"] = fieldValues(decoded["version-log"], "version-id")
 	for _, name := range []string{"statistics", "partition-statistics", "versions"} {
 		slices.SortFunc(elements(decoded[name]), func(a, b any) int { return strings.Compare(encode(a), encode(b)) })
 	}
 	return decoded
 }
 
-// compareFile registers the input. If both sides accept it, compareFile returns the metadata of both.
+// compareFile registers the input. If both sides accept it, it returns each side's metadata.
 func (s *sequence) compareFile() (registered, canonical string) {
 	served, err := s.engine.register([]byte(s.input))
 	canonical, javaErr := s.java.call("read "+s.noun, cmp.Or(string(served), s.input))
@@ -199,10 +201,11 @@ func (s *sequence) compareFile() (registered, canonical string) {
 
 var details = regexp.MustCompile(`(?s)-?\d+|[\n{"].*`)
 
-// report fails the test unless the difference is deliberate. It prints the first of several similar differences.
+// report fails the test unless the difference is deliberate. Only the first of several similar
+// differences is printed.
 func (s *sequence) report(kind, message string) {
 	name := deliberateDifference(kind, s.change+": "+message)
-	if name == "" && s.unchanged && (kind == onlyJavaRefuses || kind == otherResult) {
+	if name == "" && s.unchanged && (kind == onlyJavaRejects || kind == otherResult) {
 		name = deliberateDifference(noChange, s.change+": "+message)
 	}
 	if name != "" {

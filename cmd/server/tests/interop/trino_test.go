@@ -35,24 +35,25 @@ func TestTrinoStatements(t *testing.T) {
 			interop.Suite{Name: "trino", AtLeast: 9, Run: interop.Pytest("engines", interop.Trino.Requirements, "test_trino.py")})
 	})
 	t.Run("minio", func(t *testing.T) {
-		minio, folder := testminio.Start(t), t.TempDir()
+		minio, dir := testminio.Start(t), t.TempDir()
 		t.Setenv("ONCEBERG_TEST_S3_ENDPOINT", string(minio.Endpoint))
 		t.Setenv("ONCEBERG_TEST_S3_REGION", testminio.Region)
 		subject := onMinIO(minio, "--auth.type=tokens",
-			"--auth.clients-file="+write(t, folder, "clients", fmt.Sprintf("sales %s sales\nadmin %[1]s admin\n", digest("secret"))),
-			"--auth.rules-file="+write(t, folder, "rules.yaml", trinoRules))
+			"--auth.clients-file="+write(t, dir, "clients", fmt.Sprintf("sales %s sales\nadmin %[1]s admin\n", digest("secret"))),
+			"--auth.rules-file="+write(t, dir, "rules.yaml", trinoRules))
 		interop.RunSuite(t, subject,
 			interop.Suite{Name: "trino", AtLeast: 10, Run: interop.Pytest("engines", interop.Trino.Requirements, "test_trino.py")})
 	})
 }
 
-// trinoRules give the principal sales rights in only one namespace.
+// trinoRules restrict the sales principal to one namespace.
 const trinoRules = `rules:
   - {principal: admin, actions: ["*"], namespace: "**"}
   - {principal: sales, actions: ["*"], namespace: sales}
 `
 
-// startTrino returns the URL of a Trino server that ends with the test. An empty version means that of trino/pom.xml.
+// startTrino starts a Trino server that runs until the test ends, and returns its URL. An empty
+// version selects the one in trino/pom.xml.
 func startTrino(t *testing.T, version string) string {
 	java, dir := findJava25(t), t.TempDir()
 	var properties []string
@@ -74,11 +75,12 @@ func startTrino(t *testing.T, version string) string {
 	return "http://127.0.0.1:" + port
 }
 
-// mavenClassPath downloads the libraries of the pom.xml in a folder, and returns their class path.
-func mavenClassPath(t *testing.T, folder string, properties ...string) string {
+// mavenClassPath downloads the dependencies of the pom.xml in projectDir and returns their class
+// path.
+func mavenClassPath(t *testing.T, projectDir string, properties ...string) string {
 	dir := t.TempDir()
 	file := filepath.Join(dir, "classpath")
-	maven := interop.Command(t.Context(), folder, "mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+file)
+	maven := interop.Command(t.Context(), projectDir, "mvn", "-q", "-B", "dependency:build-classpath", "-Dmdep.outputFile="+file)
 	maven.Args = append(maven.Args, properties...)
 	if err := interop.RunToFile(maven, filepath.Join(dir, "maven.log")); err != nil {
 		t.Fatal(err)

@@ -30,7 +30,7 @@ const (
 	readWrite = "get list put delete"
 )
 
-// expectAccess compares what MinIO allows the credentials in a response to do with a file and its folder.
+// expectAccess checks what MinIO lets the credentials in r do with a file and its directory.
 func (l *lake) expectAccess(r response, file, want string) {
 	t := l.t
 	t.Helper()
@@ -61,7 +61,8 @@ func (l *lake) expectAccess(r response, file, want string) {
 	}
 }
 
-// All operations that vend credentials, and their replays, give the principal's access to one table.
+// Every operation that vends credentials, and its replay, grants the principal's level of access to
+// exactly one table.
 func testCredentials(t *testing.T, l *lake) {
 	s := l.start(vendingFlag)
 	var secrets []string
@@ -71,7 +72,8 @@ func testCredentials(t *testing.T, l *lake) {
 		for _, other := range []string{location + "2/file", l.warehouse + "/file"} {
 			l.expectAccess(r, other, "")
 		}
-		if prefix := r.Credentials[0].Prefix; prefix != location+"/" { // Java would use it for the files in location+"2" too
+		// Without the slash, Java would also use them for files in location+"2".
+		if prefix := r.Credentials[0].Prefix; prefix != location+"/" {
 			t.Errorf("the prefix is %s", prefix)
 		}
 		config := r.Credentials[0].Config
@@ -109,7 +111,7 @@ func testCredentials(t *testing.T, l *lake) {
 	}
 	stored := s.log.String() + s.must(200, "GET", tables+"/t", "").text
 	for _, name := range []string{"catalog.db", "catalog.db-wal"} {
-		text, err := os.ReadFile(filepath.Join(l.folder, name))
+		text, err := os.ReadFile(filepath.Join(l.dir, name))
 		check(t, err)
 		stored += string(text)
 	}
@@ -125,7 +127,8 @@ func testCredentials(t *testing.T, l *lake) {
 	}
 }
 
-// Names and locations are text in a policy. MinIO cannot express that for all locations, and those get no credentials.
+// Names and locations must be literal text in a policy. MinIO cannot express that for some
+// locations, and those get no credentials.
 func testSpecialCharacters(t *testing.T, l *lake) {
 	s := l.start(vendingFlag)
 	neighbour := s.create("n", at(l.warehouse+"/n")).Metadata.Location + "/file"
@@ -138,12 +141,12 @@ func testSpecialCharacters(t *testing.T, l *lake) {
 	for _, name := range []string{"*", "?", "${aws:username}", "a+b c/d$", strings.Repeat("表", 300)} {
 		expect(s.must(200, "POST", tables, newTable(name), delegation))
 	}
-	for i, folder := range []string{`a","b`, "a$b", "表😀 <&>"} {
-		expect(s.must(200, "POST", tables, newTable(fmt.Sprint("plain", i), at(l.warehouse+"/"+folder)), delegation))
+	for i, dir := range []string{`a","b`, "a$b", "表😀 <&>"} {
+		expect(s.must(200, "POST", tables, newTable(fmt.Sprint("plain", i), at(l.warehouse+"/"+dir)), delegation))
 	}
-	for i, folder := range []string{"*", "?", "${aws:username}", "${*}"} {
-		if r := s.must(200, "POST", tables, newTable(fmt.Sprint(i), at(l.warehouse+"/"+folder)), delegation); len(r.Credentials) > 0 {
-			t.Errorf("%s has credentials", folder)
+	for i, dir := range []string{"*", "?", "${aws:username}", "${*}"} {
+		if r := s.must(200, "POST", tables, newTable(fmt.Sprint(i), at(l.warehouse+"/"+dir)), delegation); len(r.Credentials) > 0 {
+			t.Errorf("%s has credentials", dir)
 		}
 		if r := s.must(403, "GET", fmt.Sprint(tables, "/", i, "/credentials"), ""); !strings.Contains(r.text, "as text") {
 			t.Error(r.text)
@@ -151,7 +154,8 @@ func testSpecialCharacters(t *testing.T, l *lake) {
 	}
 }
 
-// One session covers all folders of a table, also in other buckets. A move that no policy can describe is refused.
+// One session covers all of a table's directories, even in other buckets. A move that no policy can
+// describe is rejected.
 func testFolders(t *testing.T, l *lake) {
 	other := l.minio.Bucket(t)
 	s := l.start(vendingFlag, "--catalog.locations="+other)
@@ -166,13 +170,13 @@ func testFolders(t *testing.T, l *lake) {
 		t.Errorf("after %d moves: %d %s", moves, r.status, r.text)
 	}
 	for _, r := range []response{s.must(200, "GET", tables+"/t", "", delegation), s.must(200, "GET", tables+"/t/credentials", "")} {
-		for _, folder := range []string{first, other + "/data", fmt.Sprint(first, "-", moves-1)} {
-			l.expectAccess(r, folder+"/file", readWrite)
+		for _, dir := range []string{first, other + "/data", fmt.Sprint(first, "-", moves-1)} {
+			l.expectAccess(r, dir+"/file", readWrite)
 		}
 		l.expectAccess(r, other+"/data/1.metadata.json", "get list delete")
 		l.expectAccess(r, other+"/file", "")
 	}
-	release := exec.Command(buildServer(t), "release-claim", "--data-folder", l.folder, "--catalog.warehouse", l.warehouse, l.proxy.Flag(), first)
+	release := exec.Command(buildServer(t), "release-claim", "--data-folder", l.dir, "--catalog.warehouse", l.warehouse, l.proxy.Flag(), first)
 	release.Env = []string{"HOME=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true"}
 	if out := testproc.Output(t, release); !strings.Contains(out, "released") || move(moves).status != 200 {
 		t.Errorf("the release has freed no room: %s", out)
@@ -181,24 +185,25 @@ func testFolders(t *testing.T, l *lake) {
 	// MinIO accepts the longest policy that the server sends.
 	issued := map[bool]bool{}
 	for length := 700; length < 800; length += 4 {
-		folder := fmt.Sprint(other, "/", length, strings.Repeat("/"+strings.Repeat("x", 199), 4))
-		r := s.must(200, "POST", tables, newTable(fmt.Sprint(length), at(folder[:length]), `"stage-create":true`), delegation)
+		dir := fmt.Sprint(other, "/", length, strings.Repeat("/"+strings.Repeat("x", 199), 4))
+		r := s.must(200, "POST", tables, newTable(fmt.Sprint(length), at(dir[:length]), `"stage-create":true`), delegation)
 		issued[len(r.Credentials) > 0] = true
 	}
 	if len(issued) != 2 {
 		t.Errorf("no location is near the limit of a policy: %v", issued)
 	}
 
-	// Hadoop marks folders by empty objects.
+	// Hadoop creates empty marker objects for directories.
 	s.must(200, "POST", "/v1/namespaces", `{"namespace":["red"]}`)
 	l.put(other+"/marked/a/", nil)
 	l.put(other+"/used/a/file", []byte("rows"))
-	for folder, status := range map[string]int{"/marked": 200, "/used": 403} {
-		s.must(status, "POST", "/v1/namespaces/red/tables", newTable(folder, at(other+folder)), "Authorization: Bearer red")
+	for dir, status := range map[string]int{"/marked": 200, "/used": 403} {
+		s.must(status, "POST", "/v1/namespaces/red/tables", newTable(dir, at(other+dir)), "Authorization: Bearer red")
 	}
 }
 
-// If STS fails, no table is created, so the request can be repeated. Clients that need no credentials still work.
+// If STS fails, no table is created, so the request can be retried. Clients that don't need
+// credentials keep working.
 func testWithoutSTS(_ *testing.T, l *lake) {
 	s := l.start(vendingFlag, "--idempotency.store-type=in-memory") // the guard cannot roll back
 	l.proxy.SetFaultFor(func(r *http.Request) bool { return r.Method == http.MethodPost }, faultproxy.DropRequest)

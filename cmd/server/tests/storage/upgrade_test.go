@@ -17,7 +17,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// If one data folder fails, a node still serves and checks the others. "server migrate" reports that folder in its exit code.
+// If checking one data directory fails, a node still serves requests and checks the others. "server
+// migrate" reports the failure in its exit code.
 func testCheckOfFolders(t *testing.T, l *lake) {
 	s := l.start()
 	for _, name := range []string{"broken", "small"} {
@@ -45,7 +46,7 @@ func testCheckOfFolders(t *testing.T, l *lake) {
 
 	migrate := func(wantCode int, wantText, storageFlag string) {
 		t.Helper()
-		cmd := exec.Command(buildServer(t), "migrate", "--data-folder", l.folder, "--catalog.warehouse", l.warehouse, vendingFlag, storageFlag)
+		cmd := exec.Command(buildServer(t), "migrate", "--data-folder", l.dir, "--catalog.warehouse", l.warehouse, vendingFlag, storageFlag)
 		cmd.Env = []string{"HOME=" + t.TempDir(), "AWS_EC2_METADATA_DISABLED=true", "AWS_MAX_ATTEMPTS=1"}
 		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != wantCode || !strings.Contains(string(out), wantText) {
 			t.Errorf("exit code %d, not %d with %q:\n%s", cmd.ProcessState.ExitCode(), wantCode, wantText, out)

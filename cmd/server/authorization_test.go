@@ -38,9 +38,9 @@ func overwrite(t *testing.T, path, content string) {
 	}
 }
 
-// rightsServer is a server with two tables and rules. Alice and bob have all rights on both,
-// dave has some on the first, and carol has none.
-type rightsServer struct {
+// authzServer is a server with access rules and two tables. Alice and bob have full access to both,
+// dave has limited access to the first, and carol has none.
+type authzServer struct {
 	*process
 	rules, database string
 }
@@ -56,10 +56,10 @@ const (
 	memoryStore = "--idempotency.store-type=in-memory"
 )
 
-// startWithRules starts a rightsServer with further arguments.
-func startWithRules(t *testing.T, args ...string) rightsServer {
+// startWithRules starts an authzServer with additional arguments.
+func startWithRules(t *testing.T, args ...string) authzServer {
 	t.Helper()
-	o := rightsServer{rules: writeFile(t, "rules.yaml", testRules), database: "sqlite:" + filepath.Join(t.TempDir(), "catalog.db")}
+	o := authzServer{rules: writeFile(t, "rules.yaml", testRules), database: "sqlite:" + filepath.Join(t.TempDir(), "catalog.db")}
 	var tokens strings.Builder
 	for _, name := range []string{"alice", "bob", "carol", "dave"} {
 		tokens.WriteString(tokenLine("token-of-"+name, name))
@@ -78,14 +78,14 @@ func startWithRules(t *testing.T, args ...string) rightsServer {
 	return o
 }
 
-// doAs sends a request with the token of a principal.
-func (o rightsServer) doAs(principal, method, path, body string, headers ...string) httpResponse {
+// doAs sends a request with a principal's token.
+func (o authzServer) doAs(principal, method, path, body string, headers ...string) httpResponse {
 	o.t.Helper()
 	return o.do(method, path, body, append(headers, "Authorization", "Bearer token-of-"+principal)...)
 }
 
 // records returns the content of the records table.
-func (o rightsServer) records() string {
+func (o authzServer) records() string {
 	o.t.Helper()
 	db, err := sqlstore.OpenDB(o.t.Context(), o.database, sqlstore.Options{})
 	if err != nil {
@@ -108,8 +108,8 @@ func (o rightsServer) records() string {
 	return text.String()
 }
 
-// TestKeyOfAnotherPrincipal checks that another principal gets neither the response nor a part
-// of it, and that the record contains no secret.
+// TestKeyOfAnotherPrincipal checks that another principal sees no part of the stored response, and
+// that the record contains no secrets.
 func TestKeyOfAnotherPrincipal(t *testing.T) {
 	t.Parallel()
 	o, key := startWithRules(t, sqlStore), newKey(t)
@@ -143,8 +143,8 @@ func TestKeyOfAnotherPrincipal(t *testing.T) {
 	}
 }
 
-// TestLostRight checks that a retry without the right gets 403 instead of the stored response,
-// and that the response is replayed when the right is back.
+// TestLostRight checks that a retry gets 403 instead of the stored response after a permission is
+// revoked, and is replayed again once the permission is restored.
 func TestLostRight(t *testing.T) {
 	for name, args := range map[string][]string{"in-memory": {memoryStore}, "sql": {sqlStore}} {
 		t.Run(name, func(t *testing.T) {
@@ -223,8 +223,8 @@ func TestSeparatorCausesNoWarning(t *testing.T) {
 	}
 }
 
-// TestRights checks rules with the configured namespace separator, and that a refusal does not
-// reveal whether a table exists.
+// TestRights checks rules with a custom namespace separator, and that a denial doesn't reveal
+// whether a table exists.
 func TestRights(t *testing.T) {
 	t.Parallel()
 	o := startWithRules(t, "--catalog.namespace-separator=%2E")

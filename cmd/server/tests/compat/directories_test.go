@@ -43,8 +43,8 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 		l.send(team, "POST", "", `{"namespace":["`+team+`"]}`)
 	}
 	live, dropped, own := w+"/gold/pay/data/1", w+"/archive/leavers/data/1", w+"/own/1"
-	for name, folder := range map[string]string{"pay": "/gold/pay", "leavers": "/archive/leavers"} {
-		l.send("hr", "POST", "/hr/tables", fmt.Sprintf(`{"name":%q,"location":%q,%s}`, name, w+folder, schema))
+	for name, dir := range map[string]string{"pay": "/gold/pay", "leavers": "/archive/leavers"} {
+		l.send("hr", "POST", "/hr/tables", fmt.Sprintf(`{"name":%q,"location":%q,%s}`, name, w+dir, schema))
 	}
 	l.send("hr", "DELETE", "/hr/tables/leavers", "")
 	for _, name := range []string{"gold", "archive", "own"} {
@@ -82,7 +82,7 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 	}
 	oldURL := l.url
 
-	if kind == "sqlite" { // the server migrates it at its start
+	if kind == "sqlite" { // the server migrates SQLite at startup
 		check(t, oldNode.Stop(syscall.SIGTERM))
 	} else if expectListed(); !hasTrusted {
 		expectAccess("on the old node", false)
@@ -97,10 +97,11 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 			node.send("sales", "POST", "/sales/tables/"+name, `{"requirements":[],"updates":[`+strings.ReplaceAll(update, "NAME", name)+`]}`)
 		}
 	}
-	if hasTrusted && kind != "sqlite" { // after a move, the old node stores all claims of a table again
-		beside := *l
-		beside.url = oldURL
-		commit(&beside, `{"action":"set-location","location":"`+w+`/sales/NAME"}`)
+	// After a move, the old node rewrites all of a table's claims.
+	if hasTrusted && kind != "sqlite" {
+		onOldNode := *l
+		onOldNode.url = oldURL
+		commit(&onOldNode, `{"action":"set-location","location":"`+w+`/sales/NAME"}`)
 		expectAccess("after a commit on the old node", true)
 	}
 	commit(l, `{"action":"set-properties","updates":{"a":"b"}}`)
@@ -109,18 +110,19 @@ func testOldDataPaths(t *testing.T, old release, l *teamLake, kind string, hasTr
 	expectAccess("after another check", true)
 }
 
-// teamLake is a catalog on MinIO with credentials. The principals sales and hr may do everything in the namespace with their name.
+// teamLake is a catalog on MinIO that vends credentials. The principals sales and hr each have full
+// access to the namespace of the same name.
 type teamLake struct {
-	t                      *testing.T
-	minio                  *testminio.Server
-	warehouse, folder, url string
-	flags                  []string
+	t                   *testing.T
+	minio               *testminio.Server
+	warehouse, dir, url string
+	flags               []string
 }
 
 func newTeamLake(t *testing.T, minio *testminio.Server, kind string) *teamLake {
-	l := &teamLake{t: t, minio: minio, warehouse: minio.Bucket(t) + "/w", folder: t.TempDir()}
-	writeFile(t, filepath.Join(l.folder, "tokens"), fmt.Sprintf("%x sales\n%x hr\n", sha256.Sum256([]byte("sales")), sha256.Sum256([]byte("hr"))))
-	writeFile(t, filepath.Join(l.folder, "rules"),
+	l := &teamLake{t: t, minio: minio, warehouse: minio.Bucket(t) + "/w", dir: t.TempDir()}
+	writeFile(t, filepath.Join(l.dir, "tokens"), fmt.Sprintf("%x sales\n%x hr\n", sha256.Sum256([]byte("sales")), sha256.Sum256([]byte("hr"))))
+	writeFile(t, filepath.Join(l.dir, "rules"),
 		`rules: [{principal: sales, actions: ["*"], namespace: sales}, {principal: hr, actions: ["*"], namespace: hr}]`)
 	l.flags = []string{
 		"--listen=127.0.0.1:0", "--catalog.dsn", newDatabase(t, kind), "--catalog.warehouse", l.warehouse, minio.Flag(),
@@ -130,14 +132,14 @@ func newTeamLake(t *testing.T, minio *testminio.Server, kind string) *teamLake {
 }
 
 func (l *teamLake) command(r release, args ...string) *exec.Cmd {
-	cmd := command(l.folder, r.program("server"), append(args, l.flags...)...)
-	cmd.Env = []string{"HOME=" + l.folder, "AWS_EC2_METADATA_DISABLED=true"}
+	cmd := command(l.dir, r.binary("server"), append(args, l.flags...)...)
+	cmd.Env = []string{"HOME=" + l.dir, "AWS_EC2_METADATA_DISABLED=true"}
 	return cmd
 }
 
 func (l *teamLake) migrate(r release) string { return testproc.Output(l.t, l.command(r, "migrate")) }
 
-// start starts a node. All further requests go to it.
+// start starts a node and directs all later requests to it.
 func (l *teamLake) start(r release) (process *testproc.Process) {
 	l.url, process = testproc.Serve(l.t, l.command(r))
 	return process
@@ -149,7 +151,7 @@ func (l *teamLake) put(file string) {
 	check(l.t, err)
 }
 
-// send sends a request below /v1/namespaces, which must succeed, and returns the body of the response.
+// send sends a request under /v1/namespaces that must succeed, and returns the response body.
 func (l *teamLake) send(team, method, path, body string) []byte {
 	l.t.Helper()
 	request, err := http.NewRequestWithContext(l.t.Context(), method, l.url+"/v1/namespaces"+path, strings.NewReader(body))
@@ -166,7 +168,8 @@ func (l *teamLake) send(team, method, path, body string) []byte {
 	return text
 }
 
-// reaches reports whether MinIO lets the credentials for a table read a file. The table must have credentials.
+// reaches reports whether MinIO lets a table's vended credentials read file. The catalog must vend
+// credentials for the table.
 func (l *teamLake) reaches(team, table, file string) bool {
 	l.t.Helper()
 	var issued generated.LoadCredentialsResponse
