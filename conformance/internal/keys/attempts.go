@@ -13,7 +13,8 @@ type preparation = func(*caseRun) *preparedRequest
 
 // attemptKind is a kind of first attempt.
 type attemptKind struct {
-	name string // for findings and baselines
+	id    string // a symptom in baselines, so it must not change
+	title string // for findings
 	// requests contains the request of each operationId that has this kind of attempt.
 	requests map[string]preparation
 	// send sends the request with a new key. It returns an error if the response is of another kind.
@@ -22,8 +23,8 @@ type attemptKind struct {
 
 // Kinds of first attempts that change something.
 var (
-	change    = &attemptKind{"change", preparations, (*caseRun).sendFirstAttempt}
-	appending = &attemptKind{"append", map[string]preparation{
+	change    = &attemptKind{"change", "a successful change", preparations, (*caseRun).sendFirstAttempt}
+	appending = &attemptKind{"append", "an append", map[string]preparation{
 		"updateTable":       prepareAppend,
 		"commitTransaction": inTransaction(prepareAppend),
 	}, (*caseRun).sendAppend}
@@ -31,20 +32,20 @@ var (
 
 // Kinds of first attempts that succeed, but change nothing. Servers often return early from them, before they store the key.
 var (
-	noChange = &attemptKind{"no-change", map[string]preparation{
+	noChange = &attemptKind{"no-change", "the removal of a missing property", map[string]preparation{
 		"updateProperties":  prepareIdleUpdate(removeAbsentProperty),
 		"updateTable":       prepareIdleCommit(rest.Tables, removeAbsentProperty),
 		"commitTransaction": inTransaction(prepareIdleCommit(rest.Tables, removeAbsentProperty)),
 		"replaceView":       prepareIdleCommit(rest.Views, removeAbsentProperty),
 	}, (*caseRun).sendIdleAttempt}
-	sameValue = &attemptKind{"same-value", map[string]preparation{
+	sameValue = &attemptKind{"same-value", "an update to the current value", map[string]preparation{
 		"updateProperties":  prepareIdleUpdate(setSameValue),
 		"updateTable":       prepareIdleCommit(rest.Tables, setSameValue),
 		"commitTransaction": inTransaction(prepareIdleCommit(rest.Tables, setSameValue)),
 		"replaceView":       prepareIdleCommit(rest.Views, setSameValue),
 		"registerTable":     prepareIdleOverwrite,
 	}, (*caseRun).sendIdleAttempt}
-	noUpdates = &attemptKind{"no-updates", map[string]preparation{
+	noUpdates = &attemptKind{"no-updates", "a commit without updates", map[string]preparation{
 		"updateTable":       prepareEmptyCommit,
 		"commitTransaction": inTransaction(prepareEmptyCommit),
 	}, (*caseRun).sendIdleAttempt}
@@ -52,8 +53,8 @@ var (
 
 // Kinds of first attempts that are refused. Most operations can get both 404 and 409, from different parts of a server.
 var (
-	refusal      = &attemptKind{"refusal", preparations, (*caseRun).sendRefusedVariant}
-	otherRefusal = &attemptKind{"other-refusal", map[string]preparation{
+	refusal      = &attemptKind{"refusal", "a rejected request", preparations, (*caseRun).sendRefusedVariant}
+	otherRefusal = &attemptKind{"other-refusal", "a request rejected because of another object", map[string]preparation{
 		"dropNamespace":     prepareDropOfUsedNamespace,
 		"createTable":       prepareCreationWithoutNamespace(rest.Tables),
 		"createView":        prepareCreationWithoutNamespace(rest.Views),
@@ -114,17 +115,17 @@ func (r *caseRun) sendRefusedAttempt(p *preparedRequest) (*firstAttempt, error) 
 	}
 	if f.response.OK() && r.caseID != "refusal" {
 		// The request has changed the catalog, so a comparison without a key would prove nothing.
-		return nil, runner.Skipf("the server does not refuse the request: %v", f.response)
+		return nil, runner.Skipf("the case needs a rejected request, but the server returned %v", f.response)
 	}
 	plain := r.Send(p.request, compareWithoutKey)
 	switch {
 	case plain.Refused() && f.response.OK():
-		return nil, runner.Failf("a request succeeds with a key and is refused without one: %v, %v", f.response, plain).
+		return nil, runner.Failf("a request got %v with a key, but %v without one", f.response, plain).
 			Wantf("%d, as without a key", plain.Status)
 	case plain.Refused():
-		return nil, runner.Skipf("a request is refused without a key, but with a key the response is %v; see the case replay", f.response)
+		return nil, runner.Skipf("a request that is rejected without a key got %v with one; see the replay case", f.response)
 	}
-	return nil, fmt.Errorf("the server should refuse the request: %v", plain)
+	return nil, fmt.Errorf("the request should have been rejected, but got %v", plain)
 }
 
 // initialProperties are the properties of a new table or view of the suite.

@@ -53,8 +53,10 @@ func prepareCommitTransaction(r *caseRun) *preparedRequest {
 		return mutation{
 			rest.Post("/transactions/commit", map[string]any{"table-changes": []any{one.commitBody(steps), two.commitBody(steps, requirements...)}}),
 			func() catalogState {
-				first, second := r.stateReader(one)(), r.stateReader(two)()
-				return catalogState{first.text + "; " + second.text, first.commits}
+				first := r.stateReader(one)()
+				both := first.join(r.stateReader(two)())
+				both.commits = first.commits
+				return both
 			},
 			one,
 		}

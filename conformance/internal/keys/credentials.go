@@ -20,20 +20,20 @@ func testAuthorization(r *caseRun, p *preparedRequest) error {
 	case refusal.OK():
 		return runner.Skipf("the server does not check tokens")
 	case !refusal.IsCallerSpecific():
-		return fmt.Errorf("with an invalid token the response is %v", refusal)
+		return fmt.Errorf("a request with an invalid token got %v instead of 401", refusal)
 	}
 	if got := r.Send(p.request, rest.WithKey(key)); got.Refused() {
 		if !r.Send(p.request, compareWithoutKey).OK() {
-			return fmt.Errorf("the request fails with and without a key: %v", got)
+			return fmt.Errorf("the request failed both with and without a key: %v", got)
 		}
 		r.Decide() // the token has not expired
-		return runner.RefusedRequest.Failf("the retry with a valid token is refused: %v. With an invalid token the response was %v", got, refusal).
+		return runner.RefusedRequest.Failf("the retry with a valid token got %v, after an attempt with an invalid token got %v", got, refusal).
 			Wantf("a success")
 	} else if !got.OK() {
 		return r.explainKeyFailure(p.request, got)
 	}
 	if again := r.Send(p.request, withInvalidToken(key)); again.OK() {
-		return runner.Failf("the server replays the response to a request with an invalid token: %v", again).Wantf("401")
+		return runner.Failf("a retry with an invalid token got the stored response: %v", again).Wantf("401")
 	}
 	return nil
 }
@@ -42,14 +42,14 @@ func testAuthorization(r *caseRun, p *preparedRequest) error {
 // client that cannot renew its token takes any 4xx as proof that the commit has failed.
 func testExpiredToken(r *caseRun) error {
 	if r.Client.Config.Lifetime == nil && !r.Options.All {
-		return runner.Skipf(noLifetime)
+		return runner.Skipf(needsAll)
 	}
-	outcome := runner.Skipf("the server does not check tokens, or accepts no append with a key")
-	for _, f := range []form{{"updateTable", prepareAppend}, {"commitTransaction", inTransaction(prepareAppend)}} {
-		if r.findHonoringOperation(f.name) == "" {
+	outcome := runner.Skipf("the server does not check tokens, or does not accept an append with a key")
+	for _, operation := range []string{"updateTable", "commitTransaction"} {
+		if r.findHonoringOperation(operation) == "" {
 			continue
 		}
-		commit, key := f.prepare(r), newKey()
+		commit, key := appending.requests[operation](r), newKey()
 		if !r.Send(commit.request, rest.WithKey(key)).OK() {
 			continue
 		}
@@ -57,8 +57,8 @@ func testExpiredToken(r *caseRun) error {
 		case got.Err != nil:
 			return got.Err
 		case got.Refused():
-			return runner.LostData.Failf("%s was applied, but its retry with a token that is no longer valid gets %v. "+
-				"Clients then delete files that the table uses; after 500 CommitStateUnknownException they keep them", f.name, got).
+			return runner.LostData.Failf("%s was applied, but its retry with an invalid token got %v. "+
+				"Clients then delete files that the table uses; they keep them after 500 CommitStateUnknownException", operation, got).
 				Wantf("500 CommitStateUnknownException")
 		case !got.OK():
 			outcome = nil

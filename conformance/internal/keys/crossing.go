@@ -14,9 +14,9 @@ import (
 
 // Reasons why a kind of attempt or an event does not apply to an operation, on any server.
 var (
-	errNoSuchAttempt = runner.Skipf("the case does not apply to the operation")
-	errNoRefusal     = runner.Skipf("the suite has no request that is refused at first")
-	errInvisible     = runner.Skipf("the effect of the operation is not visible")
+	errNoSuchAttempt = runner.Skipf("does not apply to this operation")
+	errNoRefusal     = runner.Skipf("the suite cannot provoke a 4xx for this operation")
+	errInvisible     = runner.Skipf("the operation has no effect that the suite can observe")
 )
 
 // mainKinds are the kinds of first attempts that meet each event.
@@ -58,13 +58,13 @@ func (e *event) checkRetry(r *caseRun, f *firstAttempt) error {
 	if e.wait != nil {
 		age := time.Since(f.started).Round(time.Second)
 		if e.testsExpiry {
-			label += fmt.Sprintf(", after %v of the lifetime %v,", age, r.Client.Config.KeyLifetime())
+			label += fmt.Sprintf(", sent after %v of the %s key lifetime,", age, formatDuration(r.Client.Config.KeyLifetime()))
 		}
 		f.retryOptions.Note = fmt.Sprint(rest.LateNote, age.Seconds())
 	}
 	if e.happen != nil || f.response.Refused() {
 		now := f.readState()
-		f.isOutdated = f.isOutdated || now != f.after
+		f.isOutdated = f.isOutdated || !now.equal(f.after)
 		f.after = now
 	}
 	if e.happen != nil && f.state == nil {
@@ -84,8 +84,7 @@ func (e *event) rate(r *caseRun, f *firstAttempt, err error) error {
 	if !isOutcome || failure.Status != runner.Fail {
 		return err
 	}
-	lifetime := r.Client.Config.KeyLifetime()
-	if lifetime > 0 && time.Since(f.started) >= lifetime {
+	if r.hasOutlived(f) {
 		return errTooSlow
 	}
 	if e.testsExpiry {
@@ -106,7 +105,10 @@ type cellRun struct {
 func cross(kinds []*attemptKind, events ...*event) func(*caseRun) error {
 	return func(r *caseRun) error {
 		if r.probeOperation(r.operation.ID).ignoresKey {
-			return runner.Repeatsf("the server ignores the key; see the cases replay and undone")
+			return runner.Repeatsf("the server ignores the key; see the replay and undone cases")
+		}
+		if r.suite.hasUnsharedKeys.Load() {
+			return runner.Repeatsf("the server's nodes probably don't share their keys; see the replay case")
 		}
 		var all []*cellRun
 		for _, e := range events {
@@ -163,7 +165,7 @@ func (r *caseRun) runEvent(e *event, kinds []*attemptKind) ([]*cellRun, error) {
 // step runs a part of a cell. It keeps the requests and the error apart from those of the other cells.
 func (r *caseRun) step(run *cellRun, part func() error) {
 	r.Calls = run.calls
-	err := part()
+	err := r.explainStall(part())
 	run.err = cmp.Or(r.Err, err)
 	run.calls = r.Calls
 	r.Err = nil
@@ -207,7 +209,7 @@ func (r *caseRun) skipRepeatedFailure(run *cellRun) {
 		r.step(&control, func() error { return basic.test(r) })
 		hasFailed := runner.NewResult("", control.err).Status == runner.Fail
 		if hasFailed && !runner.IsWorse(runner.Must, run.err, control.err) {
-			run.err = runner.Repeatsf("a simpler retry fails too; see the case %s", basic.caseID)
+			run.err = runner.Repeatsf("a simpler retry also fails; see the %s case", basic.caseID)
 			return
 		}
 	}
@@ -222,13 +224,14 @@ func (r *caseRun) summarize(runs []*cellRun) error {
 		return errNoSuchAttempt
 	}
 	worst := runs[0]
-	var failed, remarks []string
+	var failed, titles, remarks []string
 	for _, run := range runs {
 		switch result := runner.NewResult("", run.err); {
-		case result.Status == runner.Fail && !slices.Contains(failed, run.kind.name):
-			failed = append(failed, run.kind.name)
+		case result.Status == runner.Fail && !slices.Contains(failed, run.kind.id):
+			failed = append(failed, run.kind.id)
+			titles = append(titles, run.kind.title)
 		case result.Status == runner.Skipped:
-			remarks = append(remarks, fmt.Sprintf("not tested with %s (%s)", run.kind.name, result.Finding))
+			remarks = append(remarks, fmt.Sprintf("not tested with %s (%s)", run.kind.title, result.Finding))
 		case result.Status == runner.Pass && result.Finding != "":
 			remarks = append(remarks, result.Finding)
 		}
@@ -240,11 +243,21 @@ func (r *caseRun) summarize(runs []*cellRun) error {
 	r.Calls = worst.calls
 	result := runner.NewResult("", worst.err)
 	if result.Status == runner.Fail {
-		return result.Harm.Failf("these kinds of first attempts fail: %s. With %s, %v", strings.Join(failed, ", "), worst.kind.name, worst.err).
-			At(result.Level).With(failed...).WithSymptomsOf(result)
+		return result.Harm.Failf("for %s, %v%s", worst.kind.title, worst.err, alsoFails(titles, worst.kind.title)).
+			At(result.Level).Because(result.Cause).With(failed...).WithSymptomsOf(result)
 	}
 	if result.Status == runner.Pass && len(remarks) > 0 {
 		return runner.Passf("%s", strings.Join(remarks, "; "))
 	}
 	return worst.err
+}
+
+// alsoFails returns a sentence that lists the failed variants other than the one that a finding
+// describes, or "" if there are none.
+func alsoFails(titles []string, described string) string {
+	others := slices.DeleteFunc(slices.Clone(titles), func(title string) bool { return title == described })
+	if len(others) == 0 {
+		return ""
+	}
+	return ". The case also fails for " + strings.Join(others, ", ")
 }

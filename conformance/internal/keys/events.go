@@ -33,13 +33,13 @@ type event struct {
 // The table of events. A row of definitions crosses an event with kinds of first attempts, and runs for each operation.
 var (
 	nothing     = &event{retry: "the retry"}
-	undone      = &event{retry: "the retry, after another client's change,", happen: undoAttempt}
+	undone      = &event{retry: "the retry after another client's change", happen: undoAttempt}
 	laterCommit = &event{retry: "the retry after a later commit", happen: commitLater(1), checkBody: checkSameObject}
 	renamed     = &event{retry: "the retry after a rename", appliesTo: concernsObject, happen: renameSubject, checkBody: checkSameObject}
 	dropped     = &event{retry: "the retry after a drop", happen: dropSubject, checkBody: checkSameObject}
 	purged      = &event{retry: "the retry after a purge", appliesTo: changesTable, happen: purgeSubject, wait: waitForPurge, checkBody: checkSameObject}
-	recreated   = &event{retry: "the retry after a drop and a new creation", happen: recreateSubject, checkBody: checkSameObject}
-	newToken    = &event{retry: "the retry with a new token of the same principal", require: requireCredential, happen: renewToken}
+	recreated   = &event{retry: "the retry after the object was dropped and recreated", happen: recreateSubject, checkBody: checkSameObject}
+	newToken    = &event{retry: "the retry with a new token for the same principal", require: requireCredential, happen: renewToken}
 	timePasses  = &event{retry: "the late retry", require: requireLifetime, happen: exposeSecondRun, wait: waitForEndOfRun, testsExpiry: true}
 	otherKeys   = &event{retry: fmt.Sprintf("the retry after %d requests with other keys", manyKeys), happen: sendOtherKeys}
 	busyTable   = &event{retry: fmt.Sprintf("the retry after %d commits with other keys", manyCommits), happen: commitLater(manyCommits), testsExpiry: true}
@@ -90,7 +90,7 @@ func (r *caseRun) sendAsRival(q rest.Request) error {
 	}
 	got := r.Send(q, rest.SendOptions{Keys: []string{newKey()}, Note: "another client"})
 	if !got.OK() {
-		return fmt.Errorf("%s of another client fails: %v", operation, got)
+		return fmt.Errorf("another client's %s failed: %v", operation, got)
 	}
 	return nil
 }
@@ -139,7 +139,7 @@ func renameSubject(r *caseRun, f *firstAttempt) error {
 	// A server that finds objects by their UUID could apply the retry under the new name.
 	original := f.mutation
 	f.state = func() catalogState {
-		return catalogState{original.readState().text + "; " + r.stateReader(to)().text, -1}
+		return original.readState().join(r.stateReader(to)())
 	}
 	return r.sendAsRival(r.newRename(from, to).request)
 }
@@ -163,7 +163,7 @@ func purgeSubject(r *caseRun, f *firstAttempt) error {
 // waitForPurge gives a server time to delete the files in the background. A replay that needs them would succeed before that.
 // The API does not show the end of a purge, except through a registration, which could stop it.
 func waitForPurge(r *caseRun, _ time.Time) error {
-	pause := min(max(r.pause, minPurgeWait), maxPurgeWait)
+	pause := min(max(r.suite.Pause, minPurgeWait), maxPurgeWait)
 	if lifetime := r.Client.Config.KeyLifetime(); lifetime > 0 {
 		pause = min(pause, lifetime/4)
 	}
@@ -186,11 +186,11 @@ func checkSameObject(first, retry rest.Response) error {
 			continue
 		}
 		if got == "" {
-			return runner.WrongDetail.Failf("the first response has metadata, but the retry gets none: %v", retry).At(runner.Should).
+			return runner.WrongDetail.Failf("the first response had metadata, but the replay had none: %v", retry).At(runner.Should).
 				Wantf("a response with metadata")
 		}
-		return runner.WrongData.Failf("the retry gets the metadata of another object: its %s is %s instead of %s. "+
-			"The specification allows a newer state, but the client takes that object for its own", member, got, want).At(runner.Quality).
+		return runner.WrongData.Failf("the retry got the metadata of a different object, with %s %s instead of %s. "+
+			"The spec allows a newer state, but the client will mistake this object for its own", member, got, want).At(runner.Quality).
 			About(retry).Wantf("the %s %s", member, want)
 	}
 	return nil
@@ -198,7 +198,7 @@ func checkSameObject(first, retry rest.Response) error {
 
 func requireCredential(r *caseRun) error {
 	if r.Client.Target.OAuth == nil {
-		return runner.SkipForOptions("this case needs a credential, to get a new token")
+		return runner.SkipForOptions("needs --credential, to request a new token")
 	}
 	_, err := r.clientWithNewToken()
 	return err
@@ -226,7 +226,7 @@ func (r *caseRun) clientWithNewToken() (*rest.Client, error) {
 
 func requireLifetime(r *caseRun) error {
 	if r.Client.Config.KeyLifetime() <= 0 {
-		return runner.Skipf(noLifetime)
+		return runner.Skipf("needs a valid %s at the top level of GET /v1/config", rest.LifetimeField)
 	}
 	return nil
 }
@@ -237,10 +237,10 @@ func waitForEndOfRun(r *caseRun, started time.Time) error {
 	lifetime := r.Client.Config.KeyLifetime()
 	age := time.Since(started)
 	untilHalf := lifetime/2 - age
-	if lifetime <= r.pause {
+	if lifetime <= r.suite.Pause {
 		return r.Pause(untilHalf, untilHalf)
 	}
-	least := min(r.pause, lifetime/10*9-age)
+	least := min(r.suite.Pause, lifetime/10*9-age)
 	return r.Pause(least, max(least, untilHalf))
 }
 

@@ -12,48 +12,77 @@ import (
 
 // form is another kind of request of an operation. Servers often have separate code for it, which can miss the key.
 type form struct {
-	name    string
+	id      string // a symptom in baselines, so it must not change
+	title   string // for findings
 	prepare func(*caseRun) *preparedRequest
 }
 
-// largeForm has a body of more than 64 KiB, which a gateway may forward without its key. It is the last form of its operation.
+// largeForm has a body of more than 64 KiB, which a gateway may forward without its key.
 const largeForm = "large-body"
 
-// isRedundant reports whether the form can be omitted after these forms have failed. If a small request fails,
-// the failure of a large request says nothing about its size.
-func (f form) isRedundant(failed []string) bool { return f.name == largeForm && len(failed) > 0 }
+// textForm sets a property to nonASCIIText. No other request contains such text, so a server that
+// rejects it can still run every other check.
+const (
+	textForm     = "non-ascii"
+	textTitle    = "a non-ASCII property value"
+	nonASCIIText = "Grüße, 世界 🧊" // characters of two, three and four bytes
+)
+
+// isRedundant reports whether the form can be omitted after these forms have failed. If an ordinary request
+// fails, the failure of one with unusual content says nothing about that content. Such forms come last.
+func (f form) isRedundant(failed []string) bool {
+	return (f.id == largeForm || f.id == textForm) && len(failed) > 0
+}
 
 // forms contains the forms of each operationId, besides the one in preparations.
 var forms = map[string][]form{
-	"createNamespace":  {{"no-properties", without(prepareCreateNamespace, "properties")}, {"nested", prepareNestedCreation}},
-	"dropNamespace":    {{"nested", prepareNestedDrop}},
-	"updateProperties": {{"only-updates", without(prepareUpdateProperties, "removals")}, {"only-removals", without(prepareUpdateProperties, "updates")}},
-	"createTable":      {{"staged", prepareStaging}, {largeForm, prepareLargeCreation}},
-	"registerTable":    {{"overwrite", prepareOverwrite}},
+	"createNamespace": {
+		{"no-properties", "a namespace without properties", without(prepareCreateNamespace, "properties")},
+		{"nested", "a nested namespace", prepareNestedCreation},
+		{textForm, textTitle, prepareTextNamespace},
+	},
+	"dropNamespace": {{"nested", "a nested namespace", prepareNestedDrop}},
+	"updateProperties": {
+		{"only-updates", "a request with only updates", without(prepareUpdateProperties, "removals")},
+		{"only-removals", "a request with only removals", without(prepareUpdateProperties, "updates")},
+	},
+	"createTable": {
+		{"staged", "a staged creation", prepareStaging},
+		{largeForm, "a body over 64 KiB", prepareCreationWith(largeProperties())},
+		{textForm, textTitle, prepareCreationWith(textProperties)},
+	},
+	"registerTable": {{"overwrite", "an overwrite", prepareOverwrite}},
 	"updateTable": {
-		{"append", prepareAppend},
-		{"staged", prepareStagedCommit},
-		{"schema", prepareSchemaChange},
-		{"tag", prepareTag},
-		{"no-requirements", prepareBlindCommit(rest.Tables)},
-		{largeForm, prepareLargeCommit},
+		{"append", "an append", prepareAppend},
+		{"staged", "a staged creation", prepareStagedCommit},
+		{"schema", "a schema change", prepareSchemaChange},
+		{"tag", "a new tag", prepareTag},
+		{"no-requirements", "a commit without requirements", prepareBlindCommit(rest.Tables)},
+		{largeForm, "a body over 64 KiB", prepareCommitOf(rest.Tables, largeProperties())},
+		{textForm, textTitle, prepareCommitOf(rest.Tables, textProperties)},
 	},
 	"commitTransaction": {
-		{"append", inTransaction(prepareAppend)},
-		{"staged", inTransaction(prepareStagedCommit)},
-		{"no-requirements", inTransaction(prepareBlindCommit(rest.Tables))},
+		{"append", "an append", inTransaction(prepareAppend)},
+		{"staged", "a staged creation", inTransaction(prepareStagedCommit)},
+		{"no-requirements", "a commit without requirements", inTransaction(prepareBlindCommit(rest.Tables))},
 	},
-	"dropTable":   {{"purge", prepareDropWith(rest.Purge)}, {"no-query", prepareDropWith("")}},
-	"renameTable": {{"move", prepareMove(rest.Tables)}},
-	"renameView":  {{"move", prepareMove(rest.Views)}},
-	"replaceView": {{"no-requirements", prepareBlindCommit(rest.Views)}},
+	"dropTable": {
+		{"purge", "a purge", prepareDropWith(rest.Purge)},
+		{"no-query", "a drop without purgeRequested", prepareDropWith("")},
+	},
+	"renameTable": {{"move", "a move to another namespace", prepareMove(rest.Tables)}},
+	"renameView":  {{"move", "a move to another namespace", prepareMove(rest.Views)}},
+	"replaceView": {
+		{"no-requirements", "a commit without requirements", prepareBlindCommit(rest.Views)},
+		{textForm, textTitle, prepareCommitOf(rest.Views, textProperties)},
+	},
 }
 
 // testForms tests retries and concurrent duplicates for each form that works without a key.
 func testForms(r *caseRun) error {
 	all := forms[r.operation.ID]
 	var unsupported, failed []string
-	var untested []string
+	var untested, failedTitles []string
 	failures := map[string]runner.Result{} // by FORM/CHECK
 	var worst error
 	var worstForm string
@@ -62,29 +91,33 @@ func testForms(r *caseRun) error {
 			break
 		}
 		r.WithChild(strconv.Itoa(i), func(child *runner.Session) {
-			check, err := (&caseRun{Session: child, caseID: "replay", operation: r.operation, probes: r.probes, form: f.prepare}).testForm()
+			run := r.suite.newRun(child, "replay", r.operation)
+			run.form = f.prepare
+			check, err := run.testForm(f)
 			switch result := runner.NewResult(runner.Must, err); result.Status {
 			case runner.Skipped:
-				unsupported = append(unsupported, f.name)
+				unsupported = append(unsupported, f.id)
 			case runner.Fail:
-				failures[f.name+"/"+check] = result
-				if failed = append(failed, f.name); len(failed) == 1 || runner.IsWorse(runner.Must, err, worst) {
-					worstForm = f.name
+				failures[f.id+"/"+check] = result
+				failedTitles = append(failedTitles, f.title)
+				if failed = append(failed, f.id); len(failed) == 1 || runner.IsWorse(runner.Must, err, worst) {
+					worstForm = f.title
 					worst, r.Calls = err, child.Calls
 				}
 			case runner.Inconclusive:
 				if !slices.Contains(result.Symptoms, runner.Transient) {
-					untested = append(untested, f.name)
+					untested = append(untested, f.id)
 				}
 				if worst == nil {
-					worst, r.Calls = fmt.Errorf("form %s: %w", f.name, err), child.Calls
+					worst, r.Calls = fmt.Errorf("for %s, %w", f.title, err), child.Calls
 				}
 			}
 		})
 	}
 	if len(failed) > 0 {
 		result := runner.NewResult("", worst)
-		outcome := result.Harm.Failf("these forms fail: %s. With %s, %v", strings.Join(failed, ", "), worstForm, worst).At(result.Level).With(failed...)
+		outcome := result.Harm.Failf("for %s, %v%s", worstForm, worst, alsoFails(failedTitles, worstForm)).
+			At(result.Level).Because(result.Cause).With(failed...)
 		for part, failure := range failures {
 			outcome = outcome.WithFailure(failure, part)
 		}
@@ -100,9 +133,11 @@ func testForms(r *caseRun) error {
 func describeUnsupported(unsupported []string, all []form) error {
 	switch {
 	case len(unsupported) == len(all):
-		return runner.Skipf("the operation has no other form that works without a key")
+		return runner.Skipf("the operation has no other variant that the server supports")
 	case len(unsupported) > 0:
-		return runner.Passf("not tested, because they fail without a key: the forms %s", strings.Join(unsupported, ", "))
+		omitted := slices.DeleteFunc(slices.Clone(all), func(f form) bool { return !slices.Contains(unsupported, f.id) })
+		titles := rest.Map(omitted, func(f form) string { return f.title })
+		return runner.Passf("not tested with %s, which the server rejects even without a key", strings.Join(titles, " or "))
 	}
 	return nil
 }
@@ -125,23 +160,28 @@ func SteadyForms(symptoms []string) (names []string) {
 
 // testForm returns the first problem of a form, and the name of the check that has found it. The race comes last, so that
 // it cannot hide a steady fault.
-func (r *caseRun) testForm() (string, error) {
+func (r *caseRun) testForm(f form) (string, error) {
 	var p probe
 	if p.sendWithoutKey(r); p.err != nil {
 		r.Err = nil
 		return "", r.Conclude(runner.Skipf("%v", p.err))
 	}
 	for _, check := range []struct {
-		name string
-		run  func(*caseRun) error
+		id    string // part of a symptom in baselines
+		run   func(*caseRun) error
+		cause runner.Cause // unless the failure has its own
 	}{
-		{"replay", after((*caseRun).prepareAndSend, testReplay)},
-		{"undone", after((*caseRun).prepareAndSend, testRetryAfterUndo)},
-		{raceCheck, after((*caseRun).prepare, testConcurrent)},
+		{"replay", after((*caseRun).prepareAndSend, testReplay), runner.SecondEffect},
+		{"undone", after((*caseRun).prepareAndSend, testRetryAfterUndo), runner.StateDependent},
+		{raceCheck, after((*caseRun).prepare, testConcurrent), runner.UnguardedAttempt},
 	} {
 		r.Calls = nil
-		if err := r.Conclude(check.run(r)); err != nil && runner.NewResult("", err).Status != runner.Skipped {
-			return check.name, err
+		err := r.Conclude(r.assignCause(r.explainStall(check.run(r)), check.cause))
+		if err != nil && runner.NewResult("", err).Status != runner.Skipped {
+			return check.id, err
+		}
+		if f.id == textForm {
+			break // garbled text shows in a plain replay
 		}
 	}
 	return "", nil
@@ -223,7 +263,7 @@ func prepareTag(r *caseRun) *preparedRequest {
 	r.SendOrSetError(r.newAppend(table, 1).request)
 	commit := func(update map[string]any) mutation { return r.newCommit(table, table.commitBody([]any{update})) }
 	return &preparedRequest{
-		mutation: commit(map[string]any{"action": "set-snapshot-ref", "ref-name": "v1", "type": "tag", "snapshot-id": 1}),
+		mutation: commit(map[string]any{"action": "set-snapshot-ref", "ref-name": "v1", "type": "tag", "snapshot-id": snapshotID(1)}),
 		undo:     r.newSender(commit(map[string]any{"action": "remove-snapshot-ref", "ref-name": "v1"}).request),
 	}
 }
@@ -262,12 +302,23 @@ func largeProperties() map[string]string {
 	return properties
 }
 
-func prepareLargeCreation(r *caseRun) *preparedRequest {
-	table := object{kind: rest.Tables, namespace: r.CreateNamespace(nil), name: "large"}
-	return &preparedRequest{mutation: r.onObject(table.createRequest(largeProperties()), table), undo: r.newSender(table.dropRequest())}
+var textProperties = map[string]string{"conform.step": nonASCIIText}
+
+func prepareTextNamespace(r *caseRun) *preparedRequest {
+	name := namespaceName(r.NewNamespaceName())
+	return &preparedRequest{mutation: r.onNamespace(name.createRequest(textProperties), string(name)), undo: r.newSender(name.dropRequest())}
 }
 
-func prepareLargeCommit(r *caseRun) *preparedRequest {
-	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "large")
-	return &preparedRequest{mutation: r.onObject(table.setRequest(largeProperties()), table), undo: r.newSender(table.setRequest(initialProperties))}
+func prepareCreationWith(properties map[string]string) preparation {
+	return func(r *caseRun) *preparedRequest {
+		table := object{kind: rest.Tables, namespace: r.CreateNamespace(nil), name: "unusual"}
+		return &preparedRequest{mutation: r.onObject(table.createRequest(properties), table), undo: r.newSender(table.dropRequest())}
+	}
+}
+
+func prepareCommitOf(k rest.Kind, properties map[string]string) preparation {
+	return func(r *caseRun) *preparedRequest {
+		o := r.createObject(k, r.CreateNamespace(nil), "unusual")
+		return &preparedRequest{mutation: r.onObject(o.setRequest(properties), o), undo: r.newSender(o.setRequest(initialProperties))}
+	}
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
@@ -19,7 +18,7 @@ func CheckRetriesOnOtherNodes(session *runner.Session) error {
 		if node == first {
 			return ""
 		}
-		return fmt.Sprintf("on the node %s after a first attempt on %s", node.URL, first.URL)
+		return fmt.Sprintf("on node %s after a first attempt on %s", node.URL, first.URL)
 	})
 }
 
@@ -38,7 +37,7 @@ func CheckRetriesAfterRestart(session *runner.Session, restart func() error) err
 // on a node, or "" to omit that retry. The result is the worst of all retries, so the order of the nodes does not change it.
 func checkRetries(session *runner.Session, change func() error, describe func(first, node *rest.Client) string) (worst error) {
 	if session.Client.Config.Lifetime == nil && !session.Options.All {
-		return runner.Skipf(noLifetime)
+		return runner.Skipf(needsAll)
 	}
 	r := &caseRun{Session: session}
 	var attempts []undoneAttempt
@@ -75,19 +74,19 @@ func checkRetries(session *runner.Session, change func() error, describe func(fi
 
 func (r *caseRun) checkUndoneRetry(f undoneAttempt, when string) error {
 	operation := f.request.Operation().ID
-	if now := f.readState(); now != f.after {
+	if now := f.readState(); !now.equal(f.after) {
 		return runner.LostData.Failf("%s, acknowledged changes are missing. %s", when, describeChange(f.after, now)).
-			About(rest.LastResponse(r.Calls)).Wantf("%s", f.after.text)
+			About(rest.LastResponse(r.Calls)).Wantf("the state after the last acknowledged change")
 	}
 	got := r.Send(f.request, rest.WithKey(f.key))
-	if lifetime := r.Client.Config.KeyLifetime(); lifetime > 0 && time.Since(f.started) >= lifetime {
+	if r.hasOutlived(f.firstAttempt) {
 		return errTooSlow
 	}
 	if err := cmp.Or(got.Err, checkUnchanged(f.mutation, f.after, "the retry of "+operation+" "+when, got)); err != nil {
 		return err
 	}
 	if got.Status != f.response.Status {
-		return runner.WrongStatus.Failf("the retry of %s %s gets %v; the first response was %v", operation, when, got, f.response).At(runner.Should).
+		return runner.WrongStatus.Failf("the retry of %s %s got %v, but the first attempt got %v", operation, when, got, f.response).At(runner.Should).
 			Wantf("%s", likeFirst(f.response, got))
 	}
 	return nil
@@ -102,7 +101,7 @@ type undoneAttempt struct {
 
 // sendAndUndoAll sends a first attempt of each mutation that works on a node, and undoes its effect.
 func (r *caseRun) sendAndUndoAll(node *rest.Client) (attempts []undoneAttempt, err error) {
-	r.Client, r.probes = node, NewSuite().probes
+	r.Client, r.suite = node, NewSuite()
 	for _, op := range generated.Operations {
 		// The spec declares no key for createView.
 		if preparations[op.ID] == nil || op.ID == "createView" || r.RequireAdvertised(op.ID) != nil {

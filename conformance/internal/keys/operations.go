@@ -2,9 +2,6 @@ package keys
 
 import (
 	"fmt"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 )
@@ -16,13 +13,6 @@ type mutation struct {
 	state func() catalogState
 	// subject is the object that events change before the retry.
 	subject subject
-}
-
-// catalogState describes objects of the catalog. Two states are equal if the objects did not change.
-type catalogState struct {
-	text string
-	// commits is the number of commits to a table, or -1 if it is unknown.
-	commits int
 }
 
 // preparedRequest is a mutation that the server can execute, with variants for the cases.
@@ -65,29 +55,6 @@ var preparations = map[string]func(*caseRun) *preparedRequest{
 	"registerView":   func(r *caseRun) *preparedRequest { return r.prepareRegister(rest.Views) },
 	"planTableScan":  preparePlanTableScan,
 	"cancelPlanning": prepareCancelPlanning,
-}
-
-// namespaceStateReader returns a function that reads the state of a namespace.
-func (r *caseRun) namespaceStateReader(name string) func() catalogState {
-	return func() catalogState {
-		namespace := r.Get(rest.NamespacePath(name))
-		if namespace == nil {
-			return catalogState{fmt.Sprintf("no namespace %s", name), -1}
-		}
-		return catalogState{fmt.Sprintf("namespace %s with %s", name, formatSuiteProperties(namespace["properties"])), -1}
-	}
-}
-
-// formatSuiteProperties formats the properties whose names begin with "conform.". It ignores properties that servers add.
-func formatSuiteProperties(properties any) string {
-	object, _ := properties.(map[string]any)
-	var texts []string
-	for _, name := range slices.Sorted(maps.Keys(object)) {
-		if strings.HasPrefix(name, "conform.") {
-			texts = append(texts, fmt.Sprintf("%s=%v", name, object[name]))
-		}
-	}
-	return "{" + strings.Join(texts, " ") + "}"
 }
 
 // newSender returns a function that sends the requests in order. If a request fails, the case is inconclusive.
@@ -168,26 +135,9 @@ func (r *caseRun) createObject(k rest.Kind, namespace, name string) object {
 	got := r.SendOrSetError(k.CreateRequest(namespace, name))
 	o := object{k, namespace, name, got.Field("metadata", string(k)+"-uuid"), got.Field("metadata-location")}
 	if r.Err == nil && (o.uuid == "" || o.location == "") {
-		r.Err = fmt.Errorf("the response to creating a %s has no uuid or metadata-location: %v", k, got)
+		r.Err = fmt.Errorf("the response to creating a %s lacks its UUID or metadata-location: %v", k, got)
 	}
 	return o
-}
-
-// stateReader returns a function that reads the state of a table or view.
-func (r *caseRun) stateReader(o object) func() catalogState {
-	return func() catalogState {
-		loaded := r.Get(o.path())
-		if loaded == nil {
-			return catalogState{fmt.Sprintf("no %s %s.%s", o.kind, o.namespace, o.name), 0}
-		}
-		metadata, _ := loaded["metadata"].(map[string]any)
-		commits := -1
-		if log, ok := metadata["metadata-log"].([]any); ok {
-			commits = len(log)
-		}
-		return catalogState{fmt.Sprintf("%s %s.%s with uuid %v, %s, metadata %v", o.kind, o.namespace, o.name, metadata[string(o.kind)+"-uuid"],
-			formatSuiteProperties(metadata["properties"]), loaded["metadata-location"]), commits}
-	}
 }
 
 // prepareNewObject prepares a request that creates or registers a table or view.
@@ -283,7 +233,7 @@ func (r *caseRun) newRename(from, to object) mutation {
 	return mutation{
 		rest.Post("/"+string(from.kind)+"s/rename", body),
 		func() catalogState {
-			return catalogState{r.stateReader(from)().text + "; " + r.stateReader(to)().text, -1}
+			return r.stateReader(from)().join(r.stateReader(to)())
 		},
 		to,
 	}

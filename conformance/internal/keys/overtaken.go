@@ -26,10 +26,10 @@ func testClockAhead(r *caseRun) error { return r.checkOvertakenRetries(clockSkew
 // A server can use the time in a key to guess that the key is new. These retries defeat such a guess.
 func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Duration) error {
 	if r.Client.Config.Lifetime == nil && !r.Options.All {
-		return runner.Skipf(noLifetime)
+		return runner.Skipf(needsAll)
 	}
-	if r.findHonoringOperation("updateTable") == "" {
-		return runner.Skipf("the server ignores keys for updateTable, or the operation is missing or fails")
+	if r.selectOperation("updateTable") == "" {
+		return errNoHonoredCommits
 	}
 	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "overtaken")
 	commit, key := r.newAppend(table, 1), newKeyAt(time.Now().Add(skew))
@@ -38,11 +38,11 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 	switch {
 	case first.OK():
 	case !r.Send(commit.request, compareWithoutKey).OK():
-		return runner.Skipf("the server refuses the suite's snapshot, which has no files: %v", first)
+		return runner.Skipf("the server rejects the suite's snapshot, whose files don't exist: %v", first)
 	case skew > 0 && first.Refused():
-		return runner.FailAt(runner.Quality, "a key from a clock that is %v ahead is refused: %v", skew, first).Wantf("a success")
+		return runner.FailAt(runner.Quality, "a key from a client whose clock is %s ahead got %v", formatDuration(skew), first).Wantf("a success")
 	default:
-		return runner.Skipf("the request fails with a new key, and succeeds without one; see the case replay: %v", first)
+		return runner.Skipf(failsOnlyWithKey, first)
 	}
 	r.SendOrSetError(r.newAppend(table, 2).request)
 	want := commit.readState()
@@ -58,27 +58,31 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 			return err
 		}
 		if got.Err != nil {
-			return runner.RefusedRequest.Failf("the retry after another client's commit gets %v", got).Wantf("%s", likeFirst(first, got))
+			return runner.RefusedRequest.Failf("the retry after another client's commit got %v", got).Wantf("%s", likeFirst(first, got))
 		}
 		if !got.OK() { // the body may show the newer state
-			return runner.LostData.Failf("the commit was applied, but its retry after another client's commit gets %v", got).Wantf("%s", likeFirst(first, got))
+			return runner.LostData.Failf("the commit was applied, but its retry after another client's commit got %v", got).Wantf("%s", likeFirst(first, got))
 		}
 	}
 	return nil
 }
 
+// snapshotID returns the ID of a table's n-th snapshot. Like the random IDs of real engines, it is
+// too large for a float64 to represent exactly.
+func snapshotID(n int) int64 { return 3_051_729_675_574_597_001 + int64(n)*1_000_000_000_000 }
+
 // newAppend returns a commit that adds the n-th snapshot to the main branch and sets a property.
 func (r *caseRun) newAppend(table object, n int) mutation {
 	snapshot := map[string]any{
-		"snapshot-id": n, "sequence-number": n, "timestamp-ms": time.Now().UnixMilli(), "schema-id": 0,
+		"snapshot-id": snapshotID(n), "sequence-number": n, "timestamp-ms": time.Now().UnixMilli(), "schema-id": 0,
 		"manifest-list": fmt.Sprintf("%s.snap-%d.avro", table.location, n), "summary": map[string]string{"operation": "append"},
 	}
 	if n > 1 {
-		snapshot["parent-snapshot-id"] = n - 1
+		snapshot["parent-snapshot-id"] = snapshotID(n - 1)
 	}
 	updates := append(setPropertySteps(strconv.Itoa(n)),
 		map[string]any{"action": "add-snapshot", "snapshot": snapshot},
-		map[string]any{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": n})
+		map[string]any{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": snapshotID(n)})
 	return r.newCommit(table, table.commitBody(updates,
 		map[string]any{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": snapshot["parent-snapshot-id"]}))
 }

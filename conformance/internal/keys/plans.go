@@ -34,7 +34,7 @@ func prepareCancelPlanning(r *caseRun) *preparedRequest {
 	cancel := func(table object) mutation {
 		id := r.SendOrSetError(planScanRequest(table, map[string]any{})).Field("plan-id")
 		if id == "" && r.Err == nil {
-			r.Err = runner.Skipf("the server returns no plan-id, so there is no plan to cancel")
+			r.Err = runner.Skipf("the server returned no plan-id, so there is no plan to cancel")
 		}
 		return mutation{request: rest.DeleteRequest(table.path() + "/plan/" + url.PathEscape(id)), subject: table}
 	}

@@ -25,6 +25,9 @@ type probe struct {
 	ignoresKey bool
 }
 
+// probeConnections is the number of further connections on which a probe retries its request.
+const probeConnections = 3
+
 // maxProbes limits the probes of an operation on a server that stays busy.
 const maxProbes = 3
 
@@ -33,11 +36,14 @@ type sharedProbe struct {
 	mu   sync.Mutex
 	runs int
 	last probe
+
+	checkPlainRetry sync.Once
+	plainRetryCause runner.Cause
 }
 
 // probeOperation returns the probe of an operation. A later call sends requests only if the server was busy before.
 func (r *caseRun) probeOperation(operationID string) probe {
-	shared := r.probes[operationID]
+	shared := r.suite.probes[operationID]
 	shared.mu.Lock()
 	defer shared.mu.Unlock()
 	mayRepeat := isTransient(shared.last.err) && shared.runs < maxProbes
@@ -50,15 +56,16 @@ func (r *caseRun) probeOperation(operationID string) probe {
 
 func (r *caseRun) runProbe(operationID string, number int) (p probe) {
 	r.WithSharedChild(fmt.Sprint(operationID, number), func(child *runner.Session) {
-		run := &caseRun{Session: child, probes: r.probes, caseID: "probe", operation: generated.FindOperation(operationID)}
+		run := r.suite.newRun(child, "probe", generated.FindOperation(operationID))
 		p = probe{}
 		p.sendWithoutKey(run)
 		p.err = child.Conclude(p.err)
 		switch {
 		case p.err == nil:
 			p.retryWithKey(run)
+			_ = run.explainStall(nil) // the cases report a stuck key, and needn't wait as long for it
 		case p.problem() != "" && !r.Client.Advertises(run.operation):
-			p.err = runner.Skipf("the server does not advertise the operation, and it does not work without a key: %v", p.err)
+			p.err = runner.Skipf("the server does not advertise the operation, and it fails even without a key: %v", p.err)
 		}
 	})
 	return p
@@ -83,16 +90,16 @@ func (p *probe) sendWithoutKey(r *caseRun) {
 	case r.Err != nil:
 		p.err = r.Err
 	case !got.OK():
-		p.err = fmt.Errorf("the operation also fails without a key: %v", got)
+		p.err = fmt.Errorf("the operation fails even without a key: %v", got)
 		if prepared.request.LacksFeature(got) {
 			p.err = runner.Skipf("the server does not support this use of %s (%d)", r.operation.ID, got.Status)
 		}
-		if got.Refused() && after != before {
+		if got.Refused() && !after.equal(before) {
 			p.calls = r.Calls
-			p.partialEffect = fmt.Sprintf("the request is refused, but changes the catalog: %v. %s", got, describeChange(before, after))
+			p.partialEffect = fmt.Sprintf("the request was rejected with %v, but still had an effect. %s", got, describeChange(before, after))
 		}
-	case prepared.state != nil && after == before:
-		p.err = fmt.Errorf("the operation also has no effect without a key: %v. %s", got, describeChange(before, after))
+	case prepared.state != nil && after.equal(before):
+		p.err = fmt.Errorf("the operation has no effect even without a key, although it got %v", got)
 	}
 }
 
@@ -103,29 +110,35 @@ func (p *probe) retryWithKey(r *caseRun) {
 	if err != nil {
 		return
 	}
-	key := newKey()
-	first := r.Send(prepared.request, rest.WithKey(key))
-	if !first.OK() {
+	f := r.sendWithNewKey(prepared)
+	if !f.response.OK() {
 		return
 	}
 	p.acceptsKey = true
 	if prepared.undo != nil {
 		prepared.undo()
 	}
-	before := prepared.readState()
-	retry := r.Send(prepared.request, rest.WithKey(key))
+	f.after = prepared.readState()
+	retry := r.Send(prepared.request, rest.WithKey(f.key))
 	after := prepared.readState()
+	isSometimesExecuted := false
 	switch {
 	case r.Err != nil || retry.Err != nil:
-	case after != before:
+	case !after.equal(f.after), f.hasNewPlan(retry):
 		p.ignoresKey = true
 	case retry.OK():
-		// A plan changes nothing in the catalog, so only a new ID shows a second execution.
-		id := retry.Field("plan-id")
-		p.ignoresKey = id != "" && id != first.Field("plan-id")
+		isSometimesExecuted = r.isExecutedAgain(f, probeConnections)
 	case retry.Refused() && !retry.IsCallerSpecific():
 		// The server has executed the retry if it refuses the request without a key in the same way.
 		p.ignoresKey = rest.Difference(retry, r.Send(prepared.request, compareWithoutKey)) == ""
+	}
+
+	if !p.ignoresKey && !isSometimesExecuted {
+		return
+	}
+	if r.suite.hasUnsharedKeys.Load() || r.keepsKeysPerConnection() {
+		r.suite.hasUnsharedKeys.Store(true)
+		p.ignoresKey = false
 	}
 }
 
@@ -154,17 +167,24 @@ func (r *caseRun) findHonoringOperation(operationIDs ...string) string {
 	return ""
 }
 
+// selectOperation is findHonoringOperation for a server-wide case. It makes the result the case's operation.
+func (r *caseRun) selectOperation(operationIDs ...string) string {
+	id := r.findHonoringOperation(operationIDs...)
+	r.operation = generated.FindOperation(id)
+	return id
+}
+
 // runDefinition runs a case. If the operation fails even without a key, it returns that error instead.
 func (r *caseRun) runDefinition(d *definition) error {
 	if r.operation != nil {
 		p := r.probeOperation(r.operation.ID)
 		if p.partialEffect != "" && d.ID == "partial-effect" {
 			r.Calls = p.calls
-			return runner.Failf("%s", p.partialEffect).About(rest.LastResponse(p.calls))
+			return runner.Failf("%s", p.partialEffect).About(rest.LastResponse(p.calls)).Because(d.cause)
 		}
 		isBroken := p.problem() != "" && !isTransient(p.err)
 		if isBroken && slices.Contains(crossedDefinitions, d) {
-			return runner.Repeatsf("the operation fails even without a key; see the case replay")
+			return runner.Repeatsf("the operation fails even without a key; see the replay case")
 		}
 		if p.err != nil {
 			return p.err
@@ -173,7 +193,7 @@ func (r *caseRun) runDefinition(d *definition) error {
 			return runner.Skipf("the server ignores the key, so there is no stored response")
 		}
 	}
-	err := d.run(r)
+	err := r.assignCause(r.explainStall(d.run(r)), d.cause)
 	if len(r.Calls) == 0 && runner.NewResult("", err).Status == runner.Fail {
 		r.SendOnce(r.Client.ConfigRequest(), rest.SendOptions{}) // the finding is about the configuration, and needs a request
 	}
@@ -190,10 +210,10 @@ func testPartialEffect(r *caseRun, p *preparedRequest) error {
 	got := r.Send(m.request, rest.SendOptions{})
 	after := m.readState()
 	switch {
-	case got.Refused() && after != before:
-		return runner.Failf("the request is refused, but changes the catalog: %v. %s", got, describeChange(before, after))
+	case got.Refused() && !after.equal(before):
+		return runner.Failf("the request was rejected with %v, but still had an effect. %s", got, describeChange(before, after))
 	case !got.Refused():
-		return fmt.Errorf("the server should refuse the request: %v", got)
+		return fmt.Errorf("the request should have been rejected, but got %v", got)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -25,6 +26,8 @@ func likeFirst(first, retry rest.Response) string {
 	}
 	return fmt.Sprintf("%d, like the first response", first.Status)
 }
+
+const failsOnlyWithKey = "the request succeeds only without a key (see the replay case); with one it got %v"
 
 var compareWithoutKey = rest.SendOptions{Note: "without a key, to compare"}
 
@@ -57,14 +60,6 @@ func (r *caseRun) prepare() (*preparedRequest, error) {
 	return p, r.Err
 }
 
-// readState returns the state of the objects that a mutation changes.
-func (m mutation) readState() catalogState {
-	if m.state == nil {
-		return catalogState{"no visible effect", -1}
-	}
-	return m.state()
-}
-
 // prepareAndSend prepares the operation and sends it with a new key.
 func (r *caseRun) prepareAndSend() (*firstAttempt, error) {
 	p, err := r.prepare()
@@ -89,28 +84,13 @@ func (r *caseRun) sendFirstAttempt(p *preparedRequest) (*firstAttempt, error) {
 	before := p.readState()
 	f := r.sendWithNewKey(p)
 	if !f.response.OK() {
-		if r.caseID == "replay" && f.response.Status == http.StatusServiceUnavailable {
-			return nil, r.checkStored503(f)
-		}
 		return nil, r.explainKeyFailure(p.request, f.response)
 	}
 	f.after = p.readState()
-	if p.state != nil && f.after == before {
-		return nil, fmt.Errorf("the first request succeeds without an effect: %v. The catalog contains %s", f.response, before.text)
+	if p.state != nil && f.after.equal(before) {
+		return nil, fmt.Errorf("the first attempt got %v, but did not change the catalog", f.response)
 	}
 	return f, r.Err
-}
-
-// checkStored503 distinguishes a stored 503 from a busy server: only the first key gets the stored one.
-func (r *caseRun) checkStored503(f *firstAttempt) error {
-	for range 3 {
-		if r.SendOnce(f.request, rest.WithKey(newKey())).IsThrottled() || r.SendOnce(f.request, rest.WithKey(f.key)).Status != f.response.Status {
-			return fmt.Errorf("the server is busy: %v", f.response)
-		}
-	}
-	r.Decide()
-	return runner.RefusedRequest.Failf("the server has stored a 503: it processes the request with new keys, but the first key still gets %v", f.response).
-		Wantf("a success")
 }
 
 // harmOfRefusal returns the harm of a 4xx for a request that was applied. After a commit, the client deletes its files.
@@ -128,39 +108,45 @@ func (r *caseRun) harmOfRefusal(got rest.Response) runner.Harm {
 // without a key. If that succeeds, the case replay fails, and all other cases are skipped. The case no-change fails
 // if only its own requests have this problem.
 func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
+	if errors.Is(got.Err, runner.ErrBusy) {
+		return got.Err // explainStall handles this
+	}
 	switch plain := r.Send(q, compareWithoutKey); {
 	case q.LacksFeature(plain):
 		return runner.Skipf("the server does not support this use of %s (%d)", q.Operation().ID, plain.Status)
 	case !plain.OK():
-		return fmt.Errorf("the request fails with and without a key: %v", got)
+		return fmt.Errorf("the request failed both with and without a key: %v", got)
 	case r.caseID == "replay", r.caseID == "no-change" && r.probeOperation(r.operation.ID).acceptsKey:
-		return runner.RefusedRequest.Failf("the request fails with a new key: %v. It succeeds without a key", got).Wantf("a success")
+		return runner.RefusedRequest.Failf("the request succeeds without a key, but with a new key it got %v", got).
+			Because(runner.KeyRejected).Wantf("a success")
 	}
-	return runner.Skipf("the request fails with a new key, and succeeds without one; see the case replay: %v", got)
+	return runner.Skipf(failsOnlyWithKey, got)
 }
 
 // checkUnchanged returns a failure if the state of the catalog differs from want. The label names
 // the request in the failure.
 func checkUnchanged(m mutation, want catalogState, label string, got rest.Response) error {
-	if now := m.readState(); now != want {
-		return runner.LostData.Failf("%s was executed: %v. %s", label, got, describeChange(want, now)).At(runner.Must).Wantf("no effect on the catalog")
+	if now := m.readState(); !now.equal(want) {
+		return runner.LostData.Failf("%s was executed and got %v. %s", label, got, describeChange(want, now)).At(runner.Must).
+			Because(runner.SecondEffect).Wantf("no change to the catalog")
 	}
 	return nil
-}
-
-// describeChange describes a change of the catalog.
-func describeChange(before, after catalogState) string {
-	if before == after {
-		return "The catalog is unchanged: " + after.text
-	}
-	return fmt.Sprintf("The catalog contained %s; now it contains %s", before.text, after.text)
 }
 
 // checkRetry sends the request again with its key. It returns a failure if the retry has an effect, or
 // if the responses are not equivalent.
 func (r *caseRun) checkRetry(f *firstAttempt, label string) error {
 	_, err := r.sendRetry(f, label)
+	if err != nil && r.hasOutlived(f) {
+		return errTooSlow
+	}
 	return err
+}
+
+// hasOutlived reports whether the key of an attempt may have expired.
+func (r *caseRun) hasOutlived(f *firstAttempt) bool {
+	lifetime := r.Client.Config.KeyLifetime()
+	return lifetime > 0 && time.Since(f.started) >= lifetime
 }
 
 // sendRetry is checkRetry that also returns the response.
@@ -169,7 +155,7 @@ func (r *caseRun) sendRetry(f *firstAttempt, label string) (rest.Response, error
 	options.Keys = []string{f.key}
 	got := r.Send(f.request, options)
 	if f.response.Refused() {
-		label = fmt.Sprintf("the request was refused (%v), but %s", f.response, label)
+		label = fmt.Sprintf("the first attempt got %v, but %s", f.response, label)
 	}
 	if err := checkUnchanged(f.mutation, f.after, label, got); err != nil {
 		return got, err
@@ -177,7 +163,7 @@ func (r *caseRun) sendRetry(f *firstAttempt, label string) (rest.Response, error
 	plain := compareWithoutKey
 	plain.Via = options.Via
 	if got.Status == http.StatusForbidden && !f.keepsRights && r.Send(f.request, plain).Status == got.Status {
-		return got, fmt.Errorf("the principal may no longer send the request, also without a key: %v", got)
+		return got, fmt.Errorf("the principal is no longer allowed to send the request, even without a key: %v", got)
 	}
 	return got, r.checkEquivalent(f, label, got)
 }
@@ -186,7 +172,8 @@ func (r *caseRun) sendRetry(f *firstAttempt, label string) (rest.Response, error
 func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Response) error {
 	if f.response.Refused() {
 		if d := rest.Difference(f.response, got); d != "" {
-			return runner.Failf("%s gets another response: %s", label, d).About(got).Wantf("%s", likeFirst(f.response, got))
+			return runner.Failf("%s got a different response: %s", label, d).Because(causeOfDifference(f.response, got)).
+				About(got).Wantf("%s", likeFirst(f.response, got))
 		}
 		return nil
 	}
@@ -198,29 +185,85 @@ func (r *caseRun) checkEquivalent(f *firstAttempt, label string, got rest.Respon
 		if f.addsFiles && got.Refused() {
 			harm = runner.LostData
 		}
-		return harm.Failf("%s gets %v; the first response was %v", label, got, f.response).At(runner.Should).Wantf("%s", likeFirst(f.response, got))
+		return harm.Failf("%s got %v, but the first attempt got %v", label, got, f.response).At(runner.Should).
+			Wantf("%s", likeFirst(f.response, got))
 	}
-	if d := rest.Difference(f.response, got); d != "" {
+	if d := rest.Difference(f.response, got); d != "" && !r.isReload(f.mutation, f.response, got) {
 		harm := runner.WrongDetail
 		if !got.OK() {
 			harm = r.harmOfRefusal(got)
 		}
-		return harm.Failf("%s gets another response than the first request: %s", label, d).About(got).Wantf("%s", likeFirst(f.response, got))
+		return harm.Failf("%s got a different response than the first attempt: %s", label, d).Because(causeOfDifference(f.response, got)).
+			About(got).Wantf("%s", likeFirst(f.response, got))
 	}
 	return nil
+}
+
+// causeOfDifference returns the cause of a retry's different response, or "" if it depends on the case.
+func causeOfDifference(first, retry rest.Response) runner.Cause {
+	for _, id := range [][]string{{"metadata", "table-uuid"}, {"plan-id"}} {
+		if other := retry.Field(id...); other != "" && other != first.Field(id...) {
+			return runner.SecondEffect // of a request that changes nothing visible, such as a staged creation
+		}
+	}
+	if first.OK() && retry.OK() || retry.Err == nil && first.Status == retry.Status && retry.ErrorType() == "" {
+		return runner.ReplayDiffers
+	}
+	return ""
+}
+
+// loadedFields lists, for each operation that returns a loaded object, the fields of that object.
+var loadedFields = map[string][]string{
+	"createNamespace": {"namespace", "properties"},
+	"createTable":     metadataFields,
+	"registerTable":   metadataFields,
+	"updateTable":     metadataFields,
+	"createView":      metadataFields,
+	"registerView":    metadataFields,
+	"replaceView":     metadataFields,
+}
+
+var metadataFields = []string{"metadata-location", "metadata"}
+
+// isReload reports whether a replay matches a fresh load of the object, which the spec allows in
+// place of the first response. The caller must already have ruled out a second effect.
+func (r *caseRun) isReload(m mutation, first, replay rest.Response) bool {
+	fields := loadedFields[m.request.Operation().ID]
+	isAlike := replay.OK() && replay.Status == first.Status && replay.MediaType() == first.MediaType()
+	if fields == nil || m.subject == nil || !isAlike {
+		return false
+	}
+	loaded := r.Get(m.subject.path())
+	return loaded != nil && !slices.ContainsFunc(fields, func(name string) bool {
+		return rest.JSONDifference(name, loaded[name], replay.Value(name)) != ""
+	})
 }
 
 // checkOneEffect returns a failure if a table has more than one new commit.
 func checkOneEffect(before, after catalogState, label string) error {
 	if before.commits >= 0 && after.commits > before.commits+1 {
-		return runner.LostData.Failf("%s had %d effects. %s", label, after.commits-before.commits, describeChange(before, after)).At(runner.Must).
+		return runner.LostData.Failf("%s created %d commits instead of one. %s", label, after.commits-before.commits, describeChange(before, after)).At(runner.Must).
 			Wantf("one new commit in the table")
 	}
 	return nil
 }
 
+// testReplay checks an immediate retry. If the nodes don't share their keys, a single retry may
+// reach the right node by chance, so it tries several connections.
 func testReplay(r *caseRun, f *firstAttempt) error {
-	return nothing.test(r, f)
+	if !r.suite.hasUnsharedKeys.Load() {
+		return nothing.test(r, f)
+	}
+	for range newConnections {
+		err := nothing.test(r, f)
+		if result := runner.NewResult("", err); result.Status == runner.Fail {
+			return result.Harm.Failf("%v. Retries are replayed on the connection of the first attempt but not on a new one, "+
+				"so the server's nodes probably don't share their keys", err).At(result.Level).WithSymptomsOf(result)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func testWithoutKey(r *caseRun, p *preparedRequest) error {
@@ -229,8 +272,8 @@ func testWithoutKey(r *caseRun, p *preparedRequest) error {
 	}
 	before := p.readState()
 	got := r.Send(p.request, rest.SendOptions{})
-	if after := p.readState(); !got.OK() || after == before {
-		return fmt.Errorf("the request fails or has no effect without a key: %v. %s", got, describeChange(before, after))
+	if after := p.readState(); !got.OK() || after.equal(before) {
+		return fmt.Errorf("without a key, the request failed or had no effect: %v. %s", got, describeChange(before, after))
 	}
 	p.undo()
 	before = p.readState()
@@ -238,18 +281,18 @@ func testWithoutKey(r *caseRun, p *preparedRequest) error {
 	after := p.readState()
 	switch {
 	case got.IsCallerSpecific():
-		return fmt.Errorf("the principal may not repeat the request: %v", got)
+		return fmt.Errorf("the principal is not allowed to repeat the request: %v", got)
 	case got.Refused():
-		return runner.Passf("the second request was executed and refused: %v", got)
-	case !got.OK() || after == before:
-		return runner.Failf("the second request without a key was not executed: %v. %s", got, describeChange(before, after))
+		return runner.Passf("the second request was executed and rejected with %v", got)
+	case !got.OK() || after.equal(before):
+		return runner.Failf("a second request without a key got %v, but was not executed. %s", got, describeChange(before, after))
 	}
 	return nil
 }
 
 func testRetryAfterDisconnect(r *caseRun, p *preparedRequest) error {
 	before := p.readState()
-	key := newKey()
+	key, started := newKey(), time.Now()
 	r.Send(p.request, rest.SendOptions{Keys: []string{key}, Disconnect: true, Note: "the client disconnects"})
 	if err := wait.For(r.Ctx, disconnectPause); err != nil {
 		return err
@@ -257,22 +300,22 @@ func testRetryAfterDisconnect(r *caseRun, p *preparedRequest) error {
 	got := r.Send(p.request, rest.WithKey(key))
 	after := p.readState()
 	if !got.OK() {
-		if after == before && (got.Status >= 500 || !r.Send(p.request, compareWithoutKey).OK()) {
+		if after.equal(before) && (got.Status >= 500 || !r.Send(p.request, compareWithoutKey).OK()) {
 			return r.explainKeyFailure(p.request, got)
 		}
 		if again := r.Send(p.request, rest.WithKey(key)); again.OK() {
-			return r.harmOfRefusal(got).Failf("the retry after a disconnect fails, although the first request succeeds: %v%s", got, r.explainConflict(got)).At(runner.Should).
+			return r.harmOfRefusal(got).Failf("the first attempt succeeded, but the retry after a disconnect got %v%s", got, r.explainConflict(got)).At(runner.Should).
 				Wantf("a success")
 		}
-		return runner.Failf("the retry after a disconnect fails: %v. %s", got, describeChange(before, after)).Wantf("a success")
+		return runner.Failf("the retry after a disconnect got %v. %s", got, describeChange(before, after)).Wantf("a success")
 	}
-	if p.state != nil && after == before {
-		return runner.Failf("the retry after a disconnect succeeds without an effect: %v. %s", got, describeChange(before, after))
+	if p.state != nil && after.equal(before) {
+		return runner.Failf("the retry after a disconnect got %v, but the request was never applied", got)
 	}
 	if err := checkOneEffect(before, after, "the request and its retry"); err != nil {
 		return err
 	}
-	return r.checkRetry(&firstAttempt{preparedRequest: p, key: key, response: got, after: after}, "the second retry")
+	return r.checkRetry(&firstAttempt{preparedRequest: p, key: key, started: started, response: got, after: after}, "the second retry")
 }
 
 // testRetryAfterUndo undoes the change of a request, and checks that a retry does not repeat the change. It also
@@ -283,18 +326,20 @@ func testRetryAfterUndo(r *caseRun, f *firstAttempt) error {
 	}
 	got := r.Send(f.request, rest.WithKey(newKey()))
 	after := f.readState()
-	if got.OK() && after == f.after {
-		return runner.Failf("the same request with a new key is not executed: %v. %s", got, describeChange(f.after, after)).Wantf("an effect on the catalog")
+	if got.OK() && after.equal(f.after) {
+		return runner.Failf("the same request with a new key got %v, but was not executed", got).
+			Because(runner.MergedRequests).Wantf("a change to the catalog")
 	}
 	if !got.OK() && r.Send(f.request, compareWithoutKey).OK() {
-		return runner.Failf("the same request with a new key fails: %v. It succeeds without a key", got).Wantf("a success")
+		return runner.Failf("the same request succeeds without a key, but with a new key it got %v", got).
+			Because(runner.MergedRequests).Wantf("a success")
 	}
 	return nil
 }
 
 func testConcurrent(r *caseRun, p *preparedRequest) error {
 	before := p.readState()
-	key := newKey()
+	key, started := newKey(), time.Now()
 	responses := make([]rest.Response, r.Options.Duplicates)
 	var wait sync.WaitGroup
 	for i := range responses {
@@ -304,34 +349,39 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 	}
 	wait.Wait()
 	after := p.readState()
-	label := fmt.Sprintf("%d concurrent requests", len(responses))
+	label := fmt.Sprintf("%d concurrent requests with the same key", len(responses))
 	failed := slices.IndexFunc(responses, func(r rest.Response) bool { return !r.OK() })
 	if err := checkOneEffect(before, after, label); err != nil {
 		return err
 	}
 	switch {
-	case failed >= 0 && after == before && !slices.ContainsFunc(responses, rest.Response.OK):
+	case failed >= 0 && after.equal(before) && !slices.ContainsFunc(responses, rest.Response.OK):
 		return r.explainKeyFailure(p.request, responses[0])
-	case failed >= 0 && after != before:
-		return r.harmOfRefusal(responses[failed]).Failf("%s have one effect, but some fail: %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should).
+	case failed >= 0 && !after.equal(before):
+		return r.harmOfRefusal(responses[failed]).Failf("%s were applied once, but some got %v%s", label, responses[failed], r.explainConflict(responses[failed])).At(runner.Should).
 			Wantf("a success")
 	case failed >= 0:
-		return runner.Failf("%s get: %s. %s", label, formatResponses(responses), describeChange(before, after)).About(responses[failed]).Wantf("a success")
-	case p.state != nil && after == before:
-		return runner.Failf("%s succeed without an effect: %s. %s", label, formatResponses(responses), describeChange(before, after)).About(responses[0])
+		return runner.Failf("%s got %s. %s", label, formatResponses(responses), describeChange(before, after)).About(responses[failed]).Wantf("a success")
+	case p.state != nil && after.equal(before):
+		return runner.Failf("%s got %s, but none was applied", label, formatResponses(responses)).About(responses[0])
 	}
+	original := responses[0]
 	for _, other := range responses[1:] {
-		if d := rest.Difference(responses[0], other); d != "" {
-			return runner.Failf("%s get different responses: %s", label, d).About(other).Wantf("the same response for all")
+		switch d := rest.Difference(original, other); {
+		case d == "", r.isReload(p.mutation, original, other):
+		case r.isReload(p.mutation, other, original):
+			original = other
+		default:
+			return runner.Failf("%s got different responses: %s", label, d).About(other).Wantf("the same response for all")
 		}
 	}
-	if err := r.checkRetry(&firstAttempt{preparedRequest: p, key: key, response: responses[0], after: after}, "a later retry"); err != nil {
+	if err := r.checkRetry(&firstAttempt{preparedRequest: p, key: key, started: started, response: original, after: after}, "a later retry"); err != nil {
 		return err
 	}
 	for _, call := range r.Calls {
 		if got := call.Response; got.Header.Get("Retry-After") != "" && r.explainConflict(got) != "" {
-			return r.harmOfRefusal(got).Failf("%s have one effect, but some get 409 with Retry-After%s", label, r.explainConflict(got)).At(runner.Should).
-				About(got).Wantf("a success, or 503")
+			return r.harmOfRefusal(got).Failf("%s were applied once, but some got 409 with Retry-After%s", label, r.explainConflict(got)).At(runner.Should).
+				Because(runner.ConflictInProgress).About(got).Wantf("a success, or 503")
 		}
 	}
 	return nil
@@ -342,7 +392,8 @@ func (r *caseRun) explainConflict(got rest.Response) string {
 	if !r.operation.StateUnknown || got.Status != http.StatusConflict {
 		return ""
 	}
-	return ". After a 409, Iceberg's clients delete the files of the commit. They retry a 503 with Retry-After"
+	return ". updateTable defines 409 as a failed commit, so clients delete the commit's files. " +
+		"Wait for the first attempt, or return 503 with Retry-After"
 }
 
 // formatResponses lists the different responses, each with its number of occurrences.
@@ -353,7 +404,7 @@ func formatResponses(responses []rest.Response) string {
 	}
 	var texts []string
 	for _, text := range slices.Sorted(maps.Keys(counts)) {
-		texts = append(texts, fmt.Sprintf("%d times %s", counts[text], text))
+		texts = append(texts, fmt.Sprintf("%s (%d times)", text, counts[text]))
 	}
 	return strings.Join(texts, "; ")
 }
@@ -365,7 +416,7 @@ func testReplayedETag(r *caseRun, f *firstAttempt) error {
 	}
 	replay := r.Send(f.request, rest.WithKey(f.key))
 	if got := replay.Header.Get("ETag"); got != want {
-		return runner.Failf("the first response has the ETag %s, the replay %q", want, got).About(replay).Wantf("the ETag %s", want)
+		return runner.Failf("the first response had the ETag %s, but the replay had %q", want, got).About(replay).Wantf("the ETag %s", want)
 	}
 	return nil
 }

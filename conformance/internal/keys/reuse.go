@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/google/uuid"
@@ -19,22 +20,22 @@ func (r *caseRun) checkReuse(f *firstAttempt, other mutation, label string) erro
 	before := other.readState()
 	got := r.Send(other.request, rest.WithKey(f.key))
 	if err := checkUnchanged(other, before, label, got); err != nil {
-		return runner.WrongStatus.Failf("%v", err).With("executed") // the client wanted this change
+		return runner.WrongStatus.Failf("%v", err).With("executed").Because(runner.UncheckedReuse) // the client wanted this change
 	}
 	switch {
 	case got.Refused():
 	case got.IsUnsupported() && r.Send(other.request, compareWithoutKey).IsUnsupported():
 		return runner.Skipf("the server does not support %s (%d)", label, got.Status)
 	case !got.OK() && !r.Send(other.request, compareWithoutKey).OK():
-		return fmt.Errorf("%s fails, also without a key: %v", label, got)
+		return fmt.Errorf("%s failed, even without a key: %v", label, got)
 	default:
-		return runner.WrongStatus.Failf("%s is not refused: %v. The catalog contains %s", label, got, before.text).Wantf("4xx")
+		return runner.WrongStatus.Failf("%s got %v, but was neither executed nor rejected", label, got).Because(runner.UncheckedReuse).Wantf("4xx")
 	}
 	if name := f.revealedField(got); name != "" {
-		return runner.Failf("%s is refused with a response that contains the %s of the first response", label, name).
-			About(got).Wantf("a response without that %s", name)
+		return runner.Failf("%s was rejected, but the error reveals the %s from the first response", label, name).
+			Because(runner.UncheckedReuse).About(got).Wantf("a response without that %s", name)
 	}
-	return r.checkRetry(f, "the retry of the first request after that")
+	return r.checkRetry(f, "the retry of the original request, after its key was reused,")
 }
 
 // revealedField returns the name of a field, such as "plan-id", whose value in the first response is
@@ -52,7 +53,7 @@ func testOtherOperation(r *caseRun, f *firstAttempt) error {
 	candidates := []string{"createNamespace", "dropNamespace", "createTable", "updateTable"}
 	other := r.findHonoringOperation(slices.DeleteFunc(candidates, func(id string) bool { return id == r.operation.ID })...)
 	if other == "" {
-		return runner.Skipf("the server honors keys for no other operation of the suite")
+		return runner.Skipf("needs a second operation that honors keys")
 	}
 	p := preparations[other](r)
 	if r.Err != nil {
@@ -63,16 +64,16 @@ func testOtherOperation(r *caseRun, f *firstAttempt) error {
 
 func testOtherResource(r *caseRun, f *firstAttempt) error {
 	if f.otherResource == nil {
-		return runner.Skipf("the path of the operation has no resource that could be another one")
+		return runner.Skipf("the operation's path does not name a resource")
 	}
-	return r.checkReuse(f, f.otherResource(), "the operation on another resource with the same key")
+	return r.checkReuse(f, f.otherResource(), "a request with the same key for a different resource")
 }
 
 func testOtherBody(r *caseRun, f *firstAttempt) error {
 	if f.otherBody == nil {
 		return runner.Skipf("the operation has no body or query")
 	}
-	return r.checkReuse(f, f.otherBody(), "the operation with another body or query and the same key")
+	return r.checkReuse(f, f.otherBody(), "a request with the same key but a different body or query")
 }
 
 // testOtherPrincipal sends a request, undoes its effect, and sends the same request with the same key
@@ -80,7 +81,7 @@ func testOtherBody(r *caseRun, f *firstAttempt) error {
 // principal has its own keys. It must not replay the first response.
 func testOtherPrincipal(r *caseRun) error {
 	if !r.Client.Target.HasSecondPrincipal() {
-		return runner.SkipForOptions("this case needs a second token")
+		return runner.SkipForOptions("needs --second-token or --second-credential")
 	}
 	f, err := r.prepareAndSend()
 	if err != nil {
@@ -94,39 +95,39 @@ func testOtherPrincipal(r *caseRun) error {
 	got := r.Send(f.request, rest.SendOptions{Keys: []string{f.key}, SecondPrincipal: true, Note: "second principal"})
 	after := f.readState()
 	switch {
-	case got.OK() && after == before:
-		return runner.WrongData.Failf("the second principal gets the response to the first: %v", got)
-	case !got.OK() && after != before:
-		return runner.Failf("the request of the second principal fails, but has an effect: %v. %s", got, describeChange(before, after))
+	case got.OK() && after.equal(before):
+		return runner.WrongData.Failf("a second principal with the same key got the first principal's response: %v", got).Because(runner.SharedByPrincipals)
+	case !got.OK() && !after.equal(before):
+		return runner.Failf("the second principal's request got %v, but was applied. %s", got, describeChange(before, after))
 	case !got.OK() && !got.Refused():
-		return runner.Failf("the request of the second principal is not refused: %v", got).Wantf("4xx")
+		return runner.Failf("the second principal's request got %v instead of a 4xx", got).Wantf("4xx")
 	}
 	// The response to an executed request describes the same table, so it can have the same values.
 	if name := f.revealedField(got); name != "" && !got.OK() {
-		return runner.WrongData.Failf("the second principal gets a response that contains the %s of the first response", name).
-			About(got).Wantf("a response without that %s", name)
+		return runner.WrongData.Failf("the error for the second principal reveals the %s from the first response", name).
+			Because(runner.UncheckedReuse).About(got).Wantf("a response without that %s", name)
 	}
-	const label = "the retry of the first principal, after a request of the second with the same key,"
+	const label = "the first principal's retry, after a second principal used the same key,"
 	again := r.Send(f.request, rest.WithKey(f.key))
 	if err := checkUnchanged(f.mutation, after, label, again); err != nil {
 		return err
 	}
 	if again.Status != f.response.Status {
-		return runner.Failf("%s gets %v; the first response was %v", label, again, f.response).Wantf("%s", likeFirst(f.response, again))
+		return runner.Failf("%s got %v, but the first attempt got %v", label, again, f.response).Wantf("%s", likeFirst(f.response, again))
 	}
-	if after != before {
-		return runner.Passf("each principal has its own keys: the request of the second principal was executed")
+	if !after.equal(before) {
+		return runner.Passf("keys are scoped per principal, so the second principal's request was executed")
 	}
 	if plain := r.Send(f.request, rest.SendOptions{SecondPrincipal: true, Note: "second principal, without a key"}); !plain.OK() {
-		return fmt.Errorf("the second principal is refused with a key (%v) and without one (%v): "+
-			"it must have the permissions of the first", got, plain)
+		return fmt.Errorf("the second principal was rejected with a key (%v) and without one (%v); "+
+			"it needs the same permissions as the first", got, plain)
 	}
 	return nil
 }
 
 func testUpperCaseKey(r *caseRun, f *firstAttempt) error {
 	f.key = strings.ToUpper(f.key)
-	return r.checkRetry(f, "the retry with the key in upper case")
+	return r.checkRetry(f, "the retry with the key in uppercase")
 }
 
 // malformedKey is an invalid value of the Idempotency-Key header.
@@ -139,25 +140,25 @@ type malformedKey struct {
 }
 
 var malformedKeys = []malformedKey{
-	{"UUID version 4", func(k string) string { return k[:14] + "4" + k[15:] }, true},
-	{"UUID version 1", func(k string) string { return k[:14] + "1" + k[15:] }, true},
-	{"nil UUID", func(string) string { return uuid.Nil.String() }, false},
-	{"max UUID", func(string) string { return uuid.Max.String() }, false},
-	{"Microsoft variant", func(k string) string { return k[:19] + "c" + k[20:] }, false},
-	{"NCS variant", func(k string) string { return k[:19] + "1" + k[20:] }, false},
-	{"one digit missing", func(k string) string { return k[:35] }, false},
-	{"additional digit", func(k string) string { return k + "0" }, false},
-	{"no hyphens", func(k string) string { return strings.ReplaceAll(k, "-", "") }, false},
-	{"moved hyphen", func(k string) string { return k[:7] + "-" + k[7:8] + k[9:] }, false},
-	{"braces", func(k string) string { return "{" + k + "}" }, false},
-	{"urn:uuid: prefix", func(k string) string { return "urn:uuid:" + k }, false},
-	{"letter g", func(k string) string { return k[:35] + "g" }, false},
-	{"space", func(k string) string { return k[:20] + " " + k[21:] }, false},
-	{"quotes", func(k string) string { return `"` + k + `"` }, false},
-	{"non-ASCII letter", func(k string) string { return k[:34] + "é" }, false},
-	{"empty value", func(string) string { return "" }, false},
-	{"two values in one header", func(k string) string { return k + ", " + newKey() }, false},
-	{"two headers", func(k string) string { return k + "\n" + newKey() }, false},
+	{"a UUIDv4 key", func(k string) string { return k[:14] + "4" + k[15:] }, true},
+	{"a UUIDv1 key", func(k string) string { return k[:14] + "1" + k[15:] }, true},
+	{"the nil UUID as its key", func(string) string { return uuid.Nil.String() }, false},
+	{"the max UUID as its key", func(string) string { return uuid.Max.String() }, false},
+	{"a Microsoft-variant UUID", func(k string) string { return k[:19] + "c" + k[20:] }, false},
+	{"an NCS-variant UUID", func(k string) string { return k[:19] + "1" + k[20:] }, false},
+	{"a key that is one digit short", func(k string) string { return k[:35] }, false},
+	{"a key that is one digit too long", func(k string) string { return k + "0" }, false},
+	{"a key without hyphens", func(k string) string { return strings.ReplaceAll(k, "-", "") }, false},
+	{"a misplaced hyphen in the key", func(k string) string { return k[:7] + "-" + k[7:8] + k[9:] }, false},
+	{"a key in braces", func(k string) string { return "{" + k + "}" }, false},
+	{"a urn:uuid: prefix", func(k string) string { return "urn:uuid:" + k }, false},
+	{"a non-hex digit in the key", func(k string) string { return k[:35] + "g" }, false},
+	{"a space in the key", func(k string) string { return k[:20] + " " + k[21:] }, false},
+	{"a key in quotes", func(k string) string { return `"` + k + `"` }, false},
+	{"a non-ASCII letter in the key", func(k string) string { return k[:34] + "é" }, false},
+	{"an empty key", func(string) string { return "" }, false},
+	{"two keys in one header", func(k string) string { return k + ", " + newKey() }, false},
+	{"two Idempotency-Key headers", func(k string) string { return k + "\n" + newKey() }, false},
 }
 
 // testMalformedKeys sends an otherwise valid request with each malformed key.
@@ -172,19 +173,19 @@ func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 		got := r.Send(p.request, rest.SendOptions{Keys: strings.Split(m.change(newKey()), "\n"), Note: m.name})
 		after := p.readState()
 		switch {
-		case got.Status == http.StatusBadRequest && after != before:
-			return runner.Failf("the request with a malformed key (%s) gets 400, but was executed. %s", m.name, describeChange(before, after)).
-				About(got).Wantf("no effect on the catalog")
+		case got.Status == http.StatusBadRequest && !after.equal(before):
+			return runner.Failf("a request with %s got 400, but was executed. %s", m.name, describeChange(before, after)).
+				About(got).Wantf("no change to the catalog")
 		case got.Status == http.StatusBadRequest:
 			continue
-		case !got.OK() && after == before:
+		case !got.OK() && after.equal(before):
 			lastRefused = got
-			refused = append(refused, fmt.Sprintf("%s: %v", m.name, got))
+			refused = append(refused, m.name)
 			continue
 		}
 		lastAccepted = got
-		accepted = append(accepted, fmt.Sprintf("%s: %d", m.name, got.Status))
-		if after != before {
+		accepted = append(accepted, m.name)
+		if !after.equal(before) {
 			if p.undo(); r.Err != nil {
 				r.Err = nil
 				break
@@ -194,12 +195,18 @@ func testMalformedKeys(r *caseRun, p *preparedRequest) error {
 	}
 	switch {
 	case len(accepted) > 0:
-		return runner.Failf("%d of %d malformed keys are accepted (%s)", len(accepted), len(malformedKeys), strings.Join(accepted, "; ")).
+		return runner.Failf("%s", describeMalformed(accepted, strconv.Itoa(lastAccepted.Status))).
 			About(lastAccepted).Wantf("400")
 	case len(refused) > 0:
-		return runner.FailAt(runner.Quality, "%d of %d malformed keys are not refused with 400 (%s)", len(refused), len(malformedKeys), strings.Join(refused, "; ")).
+		return runner.FailAt(runner.Quality, "%s", describeMalformed(refused, lastRefused.String()+" instead of 400")).
 			About(lastRefused).Wantf("400")
 	}
 	_, err := r.sendFirstAttempt(p) // the request succeeds with a valid key
 	return err
+}
+
+// describeMalformed describes the response to the last of the named keys, and lists the others.
+func describeMalformed(names []string, response string) string {
+	last := names[len(names)-1]
+	return fmt.Sprintf("a request with %s got %s%s", last, response, alsoFails(names, last))
 }

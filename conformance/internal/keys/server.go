@@ -12,7 +12,6 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
 	"github.com/onceberg/onceberg/conformance/internal/runner"
-	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
@@ -22,11 +21,16 @@ func testAdvertisedLifetime(r *caseRun) error {
 	parsed, err := duration.Parse(text)
 	switch {
 	case config.Lifetime == nil && config.Property(rest.LifetimeField) != "":
-		return runner.Failf("%s is a property, but clients expect it at the top level of the configuration", rest.LifetimeField)
+		section := "defaults"
+		if config.Overrides[rest.LifetimeField] != nil {
+			section = "overrides"
+		}
+		return runner.Failf("%s is inside %q, where clients don't look for it; move it to the top level of the GET /v1/config response. "+
+			"Until then, use --all to test keys anyway", rest.LifetimeField, section)
 	case config.Lifetime == nil && r.Options.All:
 		return runner.Failf(noLifetime)
 	case config.Lifetime == nil:
-		return runner.Skipf(noLifetime)
+		return runner.Skipf(needsAll)
 	case !isString || err != nil:
 		return runner.Failf("%s is %s, which is not an ISO 8601 duration", rest.LifetimeField, rest.EncodeJSON(config.Lifetime))
 	case parsed.ToTimeDuration() <= 0:
@@ -35,7 +39,23 @@ func testAdvertisedLifetime(r *caseRun) error {
 	return nil
 }
 
-var errTooSlow = errors.New("the requests took longer than the lifetime of the key")
+var (
+	errTooSlow             = errors.New("the requests took longer than the key lifetime; this case needs a longer lifetime on the server")
+	errNoHonoredCommits    = runner.Skipf("needs an updateTable that works and honors keys")
+	errNoHonoringOperation = runner.Skipf("needs a createNamespace, createTable or updateTable that works and honors keys")
+)
+
+// formatDuration formats a duration as a flag value, without trailing zero units: 30m, not 30m0s.
+func formatDuration(d time.Duration) string {
+	text := d.String()
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return text
+}
 
 // javaDuration matches the durations that java.time.Duration can parse.
 var javaDuration = regexp.MustCompile(`^(?i)P(\d+D)?(T(\d+H)?(\d+M)?(\d+([.,]\d{0,9})?S)?)?$`)
@@ -46,7 +66,7 @@ func testLifetimeForJava(r *caseRun) error {
 		return runner.Skipf(noLifetime)
 	}
 	if last := text[len(text)-1]; !javaDuration.MatchString(text) || last == 'T' || last == 'P' {
-		return runner.Failf("%s is %q. java.time.Duration cannot parse it, so Java clients do not start", rest.LifetimeField, text)
+		return runner.Failf("%s is %q, which java.time.Duration cannot parse, so Java clients fail to start", rest.LifetimeField, text)
 	}
 	return nil
 }
@@ -57,15 +77,11 @@ func (r *caseRun) sendToHonoringOperation() (*firstAttempt, error) {
 	if err := r.RequireAdvertised("createNamespace", "loadNamespaceMetadata"); err != nil {
 		return nil, err
 	}
-	id := r.findHonoringOperation("createNamespace", "createTable", "updateTable")
+	id := r.selectOperation("createNamespace", "createTable", "updateTable")
 	if id == "" {
-		return nil, runner.Skipf("the server ignores keys for createNamespace, createTable and updateTable, or these operations fail")
+		return nil, errNoHonoringOperation
 	}
-	p := preparations[id](r)
-	if r.Err != nil {
-		return nil, r.Err
-	}
-	return r.sendFirstAttempt(p)
+	return r.prepareAndSend()
 }
 
 // testLifetimeEnd sends a retry after 90% of the key's lifetime, and another retry after its end.
@@ -73,9 +89,9 @@ func testLifetimeEnd(r *caseRun) error {
 	lifetime := r.Client.Config.KeyLifetime()
 	switch {
 	case lifetime <= 0:
-		return runner.Skipf(noLifetime)
+		return requireLifetime(r)
 	case lifetime > r.Options.LifetimeWait:
-		return runner.Skipf("the lifetime is %v, and the suite waits only for %v", lifetime, r.Options.LifetimeWait)
+		return runner.Skipf("needs --lifetime-wait %s, or a shorter lifetime on the server", formatDuration(lifetime))
 	}
 	started := time.Now()
 	f, err := r.sendToHonoringOperation()
@@ -85,7 +101,7 @@ func testLifetimeEnd(r *caseRun) error {
 	if err := wait.For(r.Ctx, lifetime*9/10-time.Since(started)); err != nil {
 		return err
 	}
-	err = r.checkRetry(f, fmt.Sprintf("a retry after 90%% of the lifetime (%v)", lifetime))
+	err = r.checkRetry(f, fmt.Sprintf("a retry after 90%% of the %s key lifetime", formatDuration(lifetime)))
 	if err != nil && time.Since(started) >= lifetime {
 		return errTooSlow
 	}
@@ -97,14 +113,14 @@ func testLifetimeEnd(r *caseRun) error {
 	}
 	late := r.Send(f.request, rest.WithKey(f.key))
 	if late.Err != nil || late.Status >= 500 {
-		return runner.FailAt(runner.Quality, "a retry after the end of the lifetime (%v) gets %v", lifetime, late).Wantf("a success or 4xx")
+		return runner.FailAt(runner.Quality, "a retry after the key expired got %v", late).Wantf("a success or 4xx")
 	}
-	return runner.Passf("a retry after the end of the lifetime (%v) gets %d", lifetime, late.Status)
+	return runner.Passf("a retry after the key expired got %d", late.Status)
 }
 
 func testRetryAfterManyKeys(r *caseRun) error {
 	if r.Client.Config.Lifetime == nil && !r.Options.All {
-		return runner.Skipf(noLifetime)
+		return runner.Skipf(needsAll)
 	}
 	return after((*caseRun).sendToHonoringOperation, otherKeys.test)(r)
 }
@@ -113,11 +129,21 @@ func testRetryAfterManyCommits(r *caseRun) error {
 	if err := requireLifetime(r); err != nil {
 		return err
 	}
-	if r.findHonoringOperation("updateTable") == "" {
-		return runner.Skipf("the server ignores keys for updateTable, or the operation is missing or fails")
+	if r.selectOperation("updateTable") == "" {
+		return errNoHonoredCommits
 	}
-	r.operation = generated.FindOperation("updateTable")
-	return cross([]*attemptKind{change}, busyTable)(r)
+	err := cross([]*attemptKind{change}, busyTable)(r)
+	if failure, isOutcome := errors.AsType[*runner.Outcome](err); isOutcome && failure.Status == runner.Fail {
+		// If a single commit is enough, the number of keys is not the problem.
+		calls := r.Calls
+		var control cellRun
+		r.step(&control, func() error { return cell{change, laterCommit}.test(r) })
+		r.Calls = calls
+		if runner.NewResult("", control.err).Status == runner.Fail {
+			return failure.Because(runner.StateDependent)
+		}
+	}
+	return err
 }
 
 // testReadsIgnoreKeys checks that reads ignore valid and invalid keys, and that a key is still unused
@@ -155,7 +181,7 @@ func testReadsIgnoreKeys(r *caseRun) error {
 		for label, key := range map[string]string{"a key": newKey(), "an invalid key": "invalid"} {
 			if got := r.Send(q, rest.WithKey(key)); got.Status != plain.Status {
 				lastWrong = got
-				wrong = append(wrong, fmt.Sprintf("%s %s gets %d, and with %s %v", q.Method, q.Path, plain.Status, label, got))
+				wrong = append(wrong, fmt.Sprintf("%s %s got %d without a key, but with %s it got %v", q.Method, q.Path, plain.Status, label, got))
 			}
 		}
 	}
@@ -169,19 +195,19 @@ func testReadsIgnoreKeys(r *caseRun) error {
 	update := rest.Post(rest.NamespacePath(namespace)+"/properties", map[string]any{"updates": map[string]string{"conform.step": "1"}})
 	if got := r.Send(update, rest.WithKey(key)); !got.OK() {
 		if plain := r.Send(update, compareWithoutKey); !plain.OK() {
-			return runner.Passf("the effect of a read on a later mutation is not tested, because updateProperties fails without a key: %v", plain)
+			return runner.Passf("reusing a read's key for a mutation was not tested, because updateProperties fails even without a key: %v", plain)
 		}
 		if other := r.Send(update, rest.WithKey(newKey())); !other.OK() {
 			return r.explainKeyFailure(update, other)
 		}
-		return runner.Failf("a key cannot be used for a mutation after it was sent with a read: %v", got)
+		return runner.Failf("a mutation whose key was first sent with a read got %v", got)
 	}
 	after := r.Send(read, rest.WithKey(key))
 	if !before.OK() || !after.OK() {
 		return fmt.Errorf("reading namespace %s: %v, then %v", namespace, before, after)
 	}
 	if rest.Difference(before, after) == "" {
-		return runner.Failf("a read with a key gets a stored response, which does not show a change: %v", after)
+		return runner.Failf("a read with a key got a stale, stored response: %v", after)
 	}
 	return nil
 }
@@ -200,14 +226,14 @@ func testErrorFormat(r *caseRun, f *firstAttempt) error {
 		refusals++
 		if got.Field("error", "type") == "" || got.Field("error", "message") == "" || fmt.Sprint(got.Value("error", "code")) != fmt.Sprint(got.Status) {
 			lastWrong = got
-			wrong = append(wrong, fmt.Sprintf("the error for %s needs error.type, error.message and the status as error.code: %v", label, got))
+			wrong = append(wrong, fmt.Sprintf("the error for %s lacks error.type, error.message or an error.code that matches the status: %v", label, got))
 		}
 	}
 	switch {
 	case len(wrong) > 0:
 		return runner.Failf("%s", strings.Join(wrong, "; ")).About(lastWrong)
 	case refusals == 0:
-		return runner.Skipf("the server refuses neither a malformed key nor a reused key")
+		return runner.Skipf("the server rejects neither malformed nor reused keys")
 	}
 	return nil
 }

@@ -2,6 +2,7 @@
 package keys
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -12,7 +13,10 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-const noLifetime = "the server does not advertise " + rest.LifetimeField + ", so clients send no keys"
+const (
+	noLifetime = "the server does not advertise " + rest.LifetimeField + ", so clients send no keys"
+	needsAll   = "needs --all, because " + noLifetime
+)
 
 // Suite contains the state that the cases of one run share.
 type Suite struct {
@@ -20,6 +24,9 @@ type Suite struct {
 	Pause time.Duration
 
 	probes map[string]*sharedProbe // by operationId
+
+	hasStuckKey     atomic.Bool // a case has proven that a key stays busy forever
+	hasUnsharedKeys atomic.Bool // a probe has found a retry that is executed only on a new connection
 }
 
 // NewSuite returns a suite for one run.
@@ -56,10 +63,9 @@ func (s *Suite) Cases() (cases []runner.Case) {
 func (s *Suite) newCase(operation string, d *definition) runner.Case {
 	c := runner.Case{Description: runner.Description{Operation: operation, ID: d.ID, Title: d.Title, Level: d.Level}, Run: func(session *runner.Session) error {
 		if !d.Server && !session.Options.All && session.Client.Config.Lifetime == nil {
-			return runner.Skipf(noLifetime)
+			return runner.Skipf(needsAll)
 		}
-		r := &caseRun{Session: session, caseID: d.ID, operation: generated.FindOperation(operation), probes: s.probes, pause: s.Pause}
-		return r.runDefinition(d)
+		return s.newRun(session, d.ID, generated.FindOperation(operation)).runDefinition(d)
 	}}
 	c.Pauses = d.ID == lateRetry
 	if operation == "createView" {
@@ -69,7 +75,9 @@ func (s *Suite) newCase(operation string, d *definition) runner.Case {
 }
 
 // IgnoresKey reports, after the run, whether the server executes retries of the operation again.
-func (s *Suite) IgnoresKey(operation string) bool { return s.probes[operation].last.ignoresKey }
+func (s *Suite) IgnoresKey(operation string) bool {
+	return s.probes[operation].last.ignoresKey && !s.hasUnsharedKeys.Load()
+}
 
 // Problem explains, after the run, why the operation fails even without a key. It returns "" if the operation works.
 func (s *Suite) Problem(operation string) string { return s.probes[operation].last.problem() }
@@ -77,11 +85,17 @@ func (s *Suite) Problem(operation string) string { return s.probes[operation].la
 // caseRun is the execution of a case for an operation.
 type caseRun struct {
 	*runner.Session
+	suite     *Suite
 	caseID    string
-	pause     time.Duration                   // before a late retry
-	operation *runtime.Operation              // nil for cases of the whole server
-	probes    map[string]*sharedProbe         // by operationId, shared by all cases
+	operation *runtime.Operation              // nil for a server-wide case until it selects an operation
 	form      func(*caseRun) *preparedRequest // replaces the usual request of the operation; optional
+	log       keyLog
+}
+
+func (s *Suite) newRun(session *runner.Session, caseID string, operation *runtime.Operation) *caseRun {
+	r := &caseRun{Session: session, suite: s, caseID: caseID, operation: operation}
+	session.OnResponse = r.log.noteResponse
+	return r
 }
 
 // newKey returns a valid key.

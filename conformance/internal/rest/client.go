@@ -144,6 +144,7 @@ type SendOptions struct {
 	InvalidCredentials bool     // send an invalid token or signature
 	Via                *Client  // replaces the client of a session; optional
 	Disconnect         bool     // close the connection after sending the request
+	SameConnection     bool     // send a retry on an idle connection instead of a new one
 	Note               string   // for the report
 }
 

@@ -173,10 +173,24 @@ func Difference(first, second Response) string {
 		return ""
 	}
 	a, b := deleteSecrets(DecodeJSON(first.Body)), deleteSecrets(DecodeJSON(second.Body))
+	if (a == nil) != (b == nil) {
+		return fmt.Sprintf("first %s, then %s", describeBody(first.Body), describeBody(second.Body))
+	}
 	if a == nil && b == nil && !bytes.Equal(first.Body, second.Body) {
 		return fmt.Sprintf("first body %q, then %q", Excerpt(first.Body), Excerpt(second.Body))
 	}
 	return JSONDifference("body", a, b)
+}
+
+// describeBody states the size of a body and whether it can be parsed.
+func describeBody(body []byte) string {
+	switch {
+	case len(body) == 0:
+		return "an empty body"
+	case json.Valid(body):
+		return fmt.Sprintf("%d bytes of JSON", len(body))
+	}
+	return fmt.Sprintf("%d bytes of invalid JSON", len(body))
 }
 
 // JSONDifference describes the first difference between two JSON values, or returns "". A

@@ -19,6 +19,10 @@ func (r *Session) sendAndRecover(q rest.Request, o rest.SendOptions) rest.Respon
 	isRetry := r.reusesKey(o)
 	if r.avoidsIdleConnections && !q.IsRead() {
 		o.Via = o.Via.WithNewConnections()
+	} else if isRetry && !o.IsConcurrent() && !o.SameConnection {
+		// A real client retries because its connection failed, so its retry may reach another node.
+		o.Via = o.Via.WithOwnConnections()
+		defer o.Via.Transport.CloseIdleConnections()
 	}
 	first := r.sendAndMeasure(q, o, isRetry)
 	if !first.IsLost() || o.Disconnect || r.ExpectsOutages {

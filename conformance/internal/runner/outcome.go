@@ -40,6 +40,7 @@ type Outcome struct {
 	harm     Harm
 	symptoms []string
 	mark     rest.Mark
+	cause    Cause
 }
 
 func (o *Outcome) Error() string { return o.finding }
@@ -88,6 +89,8 @@ type Result struct {
 	ErrorType   string
 
 	mark rest.Mark
+
+	Cause Cause // of a failure, if the suite knows it
 }
 
 // NewResult converts the error that a case returns to a result.
@@ -99,6 +102,7 @@ func NewResult(level Level, err error) Result {
 	if o, ok := errors.AsType[*Outcome](err); ok {
 		r.Status, r.Harm, r.Symptoms = o.Status, o.harm, slices.Compact(slices.Sorted(slices.Values(o.symptoms)))
 		r.mark = o.mark
+		r.Cause = o.cause
 		if o.level != "" && (level != Quality || o.isFirm) {
 			r.Level = o.level
 		}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -20,12 +21,20 @@ const (
 	maxBackoff = 2 * time.Second
 )
 
+// ErrBusy is the error of a response that still asks for a retry when the retry timeout expires.
+var ErrBusy = errors.New("the server is still busy")
+
 // Send sends a request. If the server is busy and a retry is allowed, it retries for Options.RetryTimeout.
 // Without a final response the case is inconclusive, whatever it returns.
 func (r *Session) Send(q rest.Request, o rest.SendOptions) rest.Response {
+	return r.SendWithin(q, o, func() time.Duration { return r.Options.RetryTimeout })
+}
+
+// SendWithin is Send with a different retry timeout, which may change while the request is waiting.
+func (r *Session) SendWithin(q rest.Request, o rest.SendOptions, timeout func() time.Duration) rest.Response {
 	done := r.waitForTurn(o)
 	defer done()
-	deadline, mayBeApplied := time.Now().Add(r.Options.RetryTimeout), false
+	started, mayBeApplied := time.Now(), false
 	repeatable := q.IsRead() || o.Keys != nil
 	for backoff := rest.MinPause; ; backoff = min(2*backoff, maxBackoff) {
 		got := r.SendOnce(q, o)
@@ -36,11 +45,11 @@ func (r *Session) Send(q rest.Request, o rest.SendOptions) rest.Response {
 		switch {
 		case o.Disconnect, o.InvalidCredentials && got.IsStateUnknown():
 			return got
-		case retry && time.Now().Add(pause).Before(deadline) && wait.For(r.Ctx, pause) == nil:
+		case retry && time.Since(started)+pause < timeout() && wait.For(r.Ctx, pause) == nil:
 			mayBeApplied = mayBeApplied || !repeatable && got.Status >= http.StatusInternalServerError
 			continue
 		case retry:
-			got.Err = fmt.Errorf("the server is still busy after %v", r.Options.RetryTimeout)
+			got.Err = fmt.Errorf("%w after %v", ErrBusy, timeout())
 		}
 		r.mu.Lock()
 		switch {

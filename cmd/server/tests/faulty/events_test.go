@@ -98,7 +98,8 @@ func TestFindingsOfEvents(t *testing.T) {
 			if !strings.Contains(commands, want.command) || strings.Contains(commands, Token) {
 				t.Errorf("want %q and no token in:\n%s", want.command, commands)
 			}
-			if r.Level != want.level || !strings.Contains(r.Finding, "change, no-change, refusal") {
+			isMissing := func(kind string) bool { return !slices.Contains(r.Symptoms, kind) }
+			if r.Level != want.level || slices.ContainsFunc([]string{"change", "no-change", "refusal"}, isMissing) {
 				t.Errorf("%s: %s", r.Level, r.Finding)
 			}
 		})

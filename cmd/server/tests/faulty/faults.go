@@ -31,7 +31,11 @@ type Fault struct {
 	Golden string
 	// Parent is the namespace for conformance.Target.ParentNamespace. Optional.
 	Parent string
+	// Finding is a text that the finding of every failed case must contain. Optional.
+	Finding string
 
+	// retryTimeout replaces the default of conformance.Options.RetryTimeout. Optional.
+	retryTimeout time.Duration
 	// install adds the fault to a guard. It returns the handler of the server.
 	install func(*guard) http.Handler
 }
@@ -76,7 +80,7 @@ func changeFingerprint(f func(*request)) func(*guard) http.Handler {
 var objectNames = regexp.MustCompile(`/(namespaces|tables|views)/[^/]+`)
 
 // Faults are all faults.
-var Faults = slices.Concat(otherFaults, eventFaults, []Fault{
+var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	{
 		Name: "executes every retry",
 		Fails: []string{
@@ -161,8 +165,10 @@ var Faults = slices.Concat(otherFaults, eventFaults, []Fault{
 	},
 	{
 		Name:         "stores a 503",
-		Fails:        []string{"replay"},
-		Inconclusive: true,
+		Fails:        []string{"replay", "undone", "refusal"},
+		Operations:   []string{"createTable/replay", "createTable/undone", "updateTable/replay", "updateTable/refusal", "dropTable/replay"},
+		Finding:      "stored a temporary error",
+		retryTimeout: shortRetryTimeout,
 		install: changeGuard(func(g *guard) {
 			g.catalog = unavailableOnce(g.catalog)
 			g.isFinal = func(*http.Request, *response) bool { return true }

@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"runtime/debug"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -42,9 +43,7 @@ func runSuiteAt(ctx context.Context, t *testing.T, server Server, fault *Fault, 
 		options.Pause = time.Millisecond
 	}
 	options.Keep = fault.Golden == "" // the clean-up takes much time, and only a golden file checks its result here
-	if fault.Name == "stores a 503" { // no retry succeeds, so each case waits for the whole limit
-		options.RetryTimeout = 2 * time.Second
-	}
+	options.RetryTimeout = fault.retryTimeout
 	target := conformance.Target{URL: server.URL, Token: Token, SecondToken: OtherToken, ParentNamespace: fault.Parent}
 	target.OAuth = &conformance.OAuth{ClientID: "alice", ClientSecret: "secret"}
 	report, err := conformance.Run(ctx, target, options)
@@ -156,6 +155,9 @@ func TestFaults(t *testing.T) {
 				switch {
 				case r.Status == conformance.Fail:
 					expectMark(t, r)
+					if !strings.Contains(r.Finding, fault.Finding) {
+						t.Errorf("%s/%s does not mention %q: %s", r.Operation, r.Case, fault.Finding, r.Finding)
+					}
 					failed[r.Case] = r.Operation + ": " + r.Finding
 				case r.Status == conformance.Inconclusive && !fault.Inconclusive:
 					t.Errorf("%s/%s is inconclusive: %s", r.Operation, r.Case, r.Finding)

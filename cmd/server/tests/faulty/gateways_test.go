@@ -2,6 +2,7 @@ package faulty
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -32,7 +33,7 @@ func TestGatewaysThatDropKeys(t *testing.T) {
 				g.ServeHTTP(w, r)
 			})
 			r := runSuite(t, &Fault{install: gateway}, operation+"/forms").Results[0]
-			if r.Status != conformance.Fail || !strings.Contains(r.Finding, "these forms fail: "+test.form+".") {
+			if r.Status != conformance.Fail || !slices.Contains(r.Symptoms, test.form) || strings.Contains(r.Finding, "also fails") {
 				t.Errorf("%s: %s", r.Status, r.Finding)
 			}
 		})
@@ -50,7 +51,7 @@ func TestGatewayThatRefusesLargeBodies(t *testing.T) {
 		g.ServeHTTP(w, r)
 	})
 	r := runSuite(t, &Fault{install: gateway}, "createTable/forms").Results[0]
-	if r.Status != conformance.Pass || !strings.Contains(r.Finding, "without a key: the forms large-body") {
+	if r.Status != conformance.Pass || !strings.Contains(r.Finding, "not tested with a body over 64 KiB, which") {
 		t.Errorf("%s: %s", r.Status, r.Finding)
 	}
 }

@@ -129,9 +129,14 @@ func (g *guard) delayTested() {
 // unavailableOnce responds with 503 to the first attempt of the request under test. A correct
 // server may do this.
 func unavailableOnce(catalog http.Handler) http.Handler {
+	return unavailableOnceFor(catalog, isUnderTest)
+}
+
+// unavailableOnceFor returns 503 the first time it sees each selected request.
+func unavailableOnceFor(catalog http.Handler, selects func(*http.Request) bool) http.Handler {
 	var seen sync.Map
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if isUnderTest(r) {
+		if selects(r) {
 			if _, loaded := seen.LoadOrStore(readRequest(r).fingerprint(), true); !loaded {
 				retryLater().send(w)
 				return

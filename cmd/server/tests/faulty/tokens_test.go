@@ -17,7 +17,7 @@ func TestStateUnknownForNewKeyDoesNotPass(t *testing.T) {
 		}
 	})
 	r := runSuite(t, &Fault{install: refusesNothing}, "updateTable/authorization").Results[0]
-	if r.Status != conformance.Inconclusive || !strings.Contains(r.Finding, "with an invalid token the response is 500") {
+	if r.Status != conformance.Inconclusive || !strings.Contains(r.Finding, "with an invalid token got 500") {
 		t.Errorf("%s: %s", r.Status, r.Finding)
 	}
 }

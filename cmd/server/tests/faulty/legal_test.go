@@ -1,0 +1,186 @@
+package faulty
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+// retryCases are the cases that compare a replay with the first response in different ways.
+var retryCases = []string{"replay", "undone", "concurrent", "disconnect", "refusal", "recreated", "key-case"}
+
+// reuseCases send keys that a strict server rejects.
+var reuseCases = []string{"replay", "other-operation", "other-resource", "other-body", "malformed-key"}
+
+func casesOf(ids []string, operations ...string) (only []string) {
+	for _, operation := range operations {
+		for _, id := range ids {
+			only = append(only, operation+"/"+id)
+		}
+	}
+	return only
+}
+
+// Servers that differ from ours in ways that the spec allows fail no must or should case. None of
+// them marks its replays with a header.
+func TestLegalServers(t *testing.T) {
+	t.Parallel()
+	commits := casesOf(retryCases, "updateTable")
+	for name, test := range map[string]struct {
+		install func(*guard) http.Handler
+		only    []string
+	}{
+		"replays by loading the current state": {replayByLoading, casesOf(retryCases, "createNamespace", "createTable", "updateTable", "replaceView")},
+		"has no replay header":                 {changeReplay(func(a *response) { a.header.Del("Idempotency-Replayed") }), commits},
+		"does not check the key's format": {changeGuard(func(g *guard) {
+			g.parseKey = func(values []string) (string, bool) { return values[0], true }
+		}), append(casesOf(reuseCases, "updateTable"), "server/reads", "server/error-format")},
+		"does not compare the body": {changeFingerprint(func(r *request) { r.body = "" }), casesOf(reuseCases, "createNamespace", "updateTable")},
+		"scopes keys per operation": {changeGuard(func(g *guard) {
+			g.recordName = func(key, fingerprint string) string {
+				parts := strings.Split(fingerprint, "\n") // the principal, method and path come first
+				return key + parts[1] + objectNames.ReplaceAllString(parts[2], "/$1/*")
+			}
+		}), casesOf(reuseCases, "createNamespace", "updateTable")},
+		"returns 503 before the change":  {changeGuard(func(g *guard) { g.catalog = unavailableOnce(g.catalog) }), commits},
+		"makes a duplicate wait":         {changeGuard((*guard).delayTested), []string{"updateTable/concurrent", "updateTable/disconnect"}},
+		"returns 503 to a duplicate":     {respondWhileRunning(retryLater()), []string{"updateTable/concurrent", "updateTable/disconnect"}},
+		"rejects keys that look expired": {addMiddleware(rejectOldKeys), []string{"server/clock-behind"}},
+		"rejects non-ASCII text":         {addMiddleware(rejectNonASCII), casesOf([]string{"replay", "forms"}, "createNamespace", "replaceView")},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			expectLegal(t, runSuite(t, &Fault{install: test.install}, test.only...))
+		})
+	}
+	t.Run("keeps keys for ten seconds", func(t *testing.T) {
+		t.Parallel()
+		only := append([]string{"server/clock-*", "updateTable/late-retry", "updateTable/dropped"}, commits...)
+		expectLegal(t, runOnFakeClock(t, Fault{Operations: only, install: func(g *guard) http.Handler {
+			g.lifetime = 10 * time.Second
+			return changeConfig(func(config map[string]any) { config[lifetimeField] = "PT10S" })(g)
+		}}))
+	})
+}
+
+func expectLegal(t *testing.T, report *conformance.Report) {
+	t.Helper()
+	for _, r := range report.Results {
+		isAllowed := r.Status == conformance.Pass || r.Status == conformance.Fail && r.Level == conformance.Quality && r.Case != "replay"
+		if !isAllowed {
+			t.Errorf("%s/%s: %s (%s): %s", r.Operation, r.Case, r.Status, r.Level, r.Finding)
+		}
+	}
+}
+
+// A server may hold a key for a whole lease if the first attempt's response never reached the
+// client, so that is not a stuck key.
+func TestLeaseAfterDisconnectDoesNotFail(t *testing.T) {
+	t.Parallel()
+	var pending disconnects
+	var leased sync.Map
+	holdsLease := &Fault{retryTimeout: shortRetryTimeout, install: func(g *guard) http.Handler {
+		return pending.serveFirst(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			key := r.Header.Get("Idempotency-Key")
+			if willDisconnect(r) {
+				leased.Store(key, true)
+			}
+			if _, isLeased := leased.Load(key); isLeased {
+				retryLater().send(w)
+				return
+			}
+			g.ServeHTTP(w, r)
+		}))
+	}}
+	options := conformance.Options{Only: []string{"updateTable/disconnect"}}
+	r := runSuiteAt(pending.watch(t.Context()), t, Start(t, holdsLease), holdsLease, options).Results[0]
+	if r.Status != conformance.Inconclusive {
+		t.Errorf("%s: %s", r.Status, r.Finding)
+	}
+}
+
+// Only a response with a load's schema may be replaced by a load.
+func TestReloadOfAnotherSchemaFails(t *testing.T) {
+	t.Parallel()
+	loadsNamespace := addMiddleware(func(g *guard, w http.ResponseWriter, r *http.Request) {
+		if g.hasRecord(r) {
+			g.load(path.Dir(r.URL.Path)).send(w)
+			return
+		}
+		g.ServeHTTP(w, r)
+	})
+	if r := runSuite(t, &Fault{install: loadsNamespace}, "updateProperties/replay").Results[0]; r.Status != conformance.Fail {
+		t.Errorf("%s: %s", r.Status, r.Finding)
+	}
+}
+
+var objectPathPattern = regexp.MustCompile(`/(tables|views)/[^/]+$`)
+
+// replayByLoading replays a success by loading its object, if that still exists. Its loads include
+// a property that the first response lacks.
+func replayByLoading(g *guard) http.Handler {
+	load := func(r *http.Request) *response {
+		a := serve(g.catalog, r)
+		body := decode(string(a.body))
+		for _, holder := range []members{body, object(body["metadata"])} {
+			if properties := object(holder["properties"]); properties != nil {
+				properties["location"] = "file:/warehouse"
+				a.setBody([]byte(encode(body)))
+			}
+		}
+		return a
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodGet && principalOf(r) != "" {
+			load(r).send(w)
+			return
+		}
+		q, isRetry := readRequest(r), g.hasRecord(r)
+		a := serve(g, r)
+		if isRetry && a.status == http.StatusOK {
+			get, _ := http.NewRequestWithContext(context.WithoutCancel(r.Context()), http.MethodGet, targetOf(q), nil)
+			if current := load(get); current.status == http.StatusOK {
+				a = current
+			}
+		}
+		a.send(w)
+	})
+}
+
+// targetOf returns the path of the object that a request creates or changes.
+func targetOf(q request) string {
+	if objectPathPattern.MatchString(q.path) {
+		return q.path
+	}
+	var body struct {
+		Name      string
+		Namespace []string
+	}
+	_ = json.Unmarshal([]byte(q.body), &body)
+	return q.path + "/" + body.Name + strings.Join(body.Namespace, "%1F")
+}
+
+func rejectOldKeys(g *guard, w http.ResponseWriter, r *http.Request) {
+	if looksExpired(r.Header.Get("Idempotency-Key")) {
+		errorResponse(http.StatusBadRequest, "BadRequestException", "The key is too old").send(w)
+		return
+	}
+	g.ServeHTTP(w, r)
+}
+
+func rejectNonASCII(g *guard, w http.ResponseWriter, r *http.Request) {
+	if slices.ContainsFunc([]byte(readRequest(r).body), func(b byte) bool { return b >= 0x80 }) {
+		errorResponse(http.StatusBadRequest, "BadRequestException", "Only ASCII is allowed").send(w)
+		return
+	}
+	g.ServeHTTP(w, r)
+}

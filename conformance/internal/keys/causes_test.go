@@ -1,0 +1,174 @@
+package keys
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+	"github.com/onceberg/onceberg/internal/testkit/pipenet"
+)
+
+// namespaceServer is a minimal catalog with namespaces and keys. A test adds a bug by setting a hook.
+type namespaceServer struct {
+	// scope returns a prefix for the names of a request's keys.
+	scope func(*http.Request) string
+	// replay changes the response to a retry.
+	replay func(stored reply) reply
+
+	mu         sync.Mutex
+	namespaces map[string]string
+	replies    map[string]reply
+}
+
+type reply struct {
+	status int
+	body   string
+}
+
+func (s *namespaceServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	key := strings.ToLower(r.Header.Get("Idempotency-Key"))
+	if key != "" && s.scope != nil {
+		key += s.scope(r)
+	}
+	got, isRetry := s.replies[key]
+	switch {
+	case !isRetry:
+		got = s.execute(r, body)
+	case s.replay != nil:
+		got = s.replay(got)
+	}
+	if key != "" && !isRetry {
+		s.replies[key] = got
+	}
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(got.status)
+	fmt.Fprint(w, got.body)
+}
+
+func (s *namespaceServer) execute(r *http.Request, body []byte) reply {
+	name := path.Base(r.URL.Path)
+	switch {
+	case r.Method == http.MethodPost:
+		name = fmt.Sprint(rest.AsList(rest.AsObject(rest.DecodeJSON(body))["namespace"])...)
+		if s.namespaces[name] != "" {
+			return reply{http.StatusConflict, `{"error":{"type":"AlreadyExistsException"}}`}
+		}
+		s.namespaces[name] = string(body)
+	case name == "config", name == "namespaces":
+		return reply{http.StatusOK, `{"idempotency-key-lifetime":"PT30M"}`}
+	case s.namespaces[name] == "":
+		return reply{http.StatusNotFound, `{"error":{"type":"NoSuchNamespaceException"}}`}
+	case r.Method == http.MethodDelete:
+		delete(s.namespaces, name)
+		return reply{status: http.StatusNoContent}
+	}
+	return reply{http.StatusOK, s.namespaces[name]}
+}
+
+// Every case that one bug fails reports the same cause, and a stuck key costs the full timeout once.
+func TestOneBugHasOneCause(t *testing.T) {
+	t.Parallel()
+	var requests, connections int
+	nodes := map[any]int{}
+	for want, server := range map[runner.Cause]*namespaceServer{
+		runner.SecondEffect: {scope: func(*http.Request) string {
+			requests++
+			return fmt.Sprint(requests)
+		}},
+		runner.UnsharedKeys: {scope: func(r *http.Request) string {
+			connection := r.Context().Value(connectionKey{})
+			if _, isKnown := nodes[connection]; !isKnown {
+				connections++
+				nodes[connection] = connections % 3
+			}
+			return fmt.Sprint(nodes[connection])
+		}},
+		runner.StuckKey:      {replay: func(reply) reply { return reply{http.StatusServiceUnavailable, "{}"} }},
+		runner.RetryRejected: {replay: func(reply) reply { return reply{http.StatusBadRequest, `{"error":{"type":"Duplicate"}}`} }},
+		runner.ReplayDiffers: {replay: func(stored reply) reply { return reply{stored.status, stored.body[:len(stored.body)/2]} }},
+	} {
+		t.Run(string(want), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				started := time.Now()
+				causes := map[runner.Cause][]string{}
+				for id, result := range runNamespaceCases(t, server) {
+					if result.Status == runner.Fail || result.Status == runner.Inconclusive {
+						causes[result.Cause] = append(causes[result.Cause], id+": "+result.Finding)
+					}
+				}
+				if len(causes) != 1 || len(causes[want]) < 2 {
+					t.Errorf("got the causes %q: %q", slices.Sorted(maps.Keys(causes)), causes)
+				}
+				if took := time.Since(started); took > 2*retryTimeout {
+					t.Errorf("the cases took %v", took)
+				}
+			})
+		})
+	}
+}
+
+const retryTimeout = 30 * time.Second
+
+type connectionKey struct{}
+
+func runNamespaceCases(t *testing.T, server *namespaceServer) map[string]runner.Result {
+	t.Helper()
+	server.namespaces, server.replies = map[string]string{}, map[string]reply{}
+	url := pipenet.Serve(t, &http.Server{Handler: server, ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+		return context.WithValue(ctx, connectionKey{}, c)
+	}})
+	ctx := rest.WithDialer(t.Context(), pipenet.Dial)
+	client, err := rest.Connect(ctx, rest.Target{URL: url}, rest.Limits{Timeout: time.Minute, Connections: 8})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Transport.CloseIdleConnections()
+	ids := []string{"replay", "disconnect", "undone", "concurrent", "key-case", "refusal", "dropped"}
+	cases := slices.DeleteFunc(NewSuite().Cases(), func(c runner.Case) bool {
+		return c.Operation != "createNamespace" || !slices.Contains(ids, c.ID)
+	})
+	results := map[string]runner.Result{}
+	options := runner.Options{Keep: true, Parallel: 1, Duplicates: 4, RetryTimeout: retryTimeout}
+	if _, err := runner.Run(ctx, client, options, cases, func(i int, r runner.Result) { results[cases[i].ID] = r }); err != nil {
+		t.Fatal(err)
+	}
+	return results
+}
+
+func TestEveryCaseExplainsItsCause(t *testing.T) {
+	t.Parallel()
+	for _, d := range definitions {
+		if e := d.cause.Explain(); e.Title == "" || e.Why == "" || e.Advice == "" {
+			t.Errorf("%s: %+v", d.ID, e)
+		}
+	}
+}
+
+func TestChangeListsOnlyDifferences(t *testing.T) {
+	t.Parallel()
+	state := func(step, file string) catalogState {
+		return catalogState{objects: map[string]map[string]string{
+			"table a.one": {"UUID": "u", "property conform.step": step, "property conform.other": "x", metadataFile: "s3://bucket/" + file},
+			"table a.two": {"UUID": "v"},
+		}}
+	}
+	const want = "In the catalog, table a.one changed (metadata file from 1.json to 2.json; property conform.step from 0 to 5)"
+	if got := describeChange(state("0", "1.json"), state("5", "2.json")); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
