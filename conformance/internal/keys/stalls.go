@@ -46,7 +46,7 @@ type keyLog struct {
 func (l *keyLog) update(o rest.SendOptions, change func(*keyHistory)) keyHistory {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	key := strings.Join(o.Keys, " ")
+	key := strings.ToLower(strings.Join(o.Keys, " "))
 	history := l.keys[key]
 	if change != nil {
 		change(&history)

@@ -44,13 +44,13 @@ func TestLegalServers(t *testing.T) {
 		"does not check the key's format": {changeGuard(func(g *guard) {
 			g.parseKey = func(values []string) (string, bool) { return values[0], true }
 		}), append(casesOf(reuseCases, "updateTable"), "server/reads", "server/error-format")},
-		"does not compare the body": {changeFingerprint(func(r *request) { r.body = "" }), casesOf(reuseCases, "createNamespace", "updateTable")},
+		"does not compare the body": {changeFingerprint(func(r *request) { r.body = "" }), casesOf(reuseCases, "createTable", "updateTable")},
 		"scopes keys per operation": {changeGuard(func(g *guard) {
 			g.recordName = func(key, fingerprint string) string {
 				parts := strings.Split(fingerprint, "\n") // the principal, method and path come first
 				return key + parts[1] + objectNames.ReplaceAllString(parts[2], "/$1/*")
 			}
-		}), casesOf(reuseCases, "createNamespace", "updateTable")},
+		}), casesOf(reuseCases, "createTable", "updateTable")},
 		"returns 503 before the change":  {changeGuard(func(g *guard) { g.catalog = unavailableOnce(g.catalog) }), commits},
 		"makes a duplicate wait":         {changeGuard((*guard).delayTested), []string{"updateTable/concurrent", "updateTable/disconnect"}},
 		"returns 503 to a duplicate":     {respondWhileRunning(retryLater()), []string{"updateTable/concurrent", "updateTable/disconnect"}},
