@@ -104,10 +104,12 @@ type cellRun struct {
 // cross returns a case that tests each kind of first attempt with each event.
 func cross(kinds []*attemptKind, events ...*event) func(*caseRun) error {
 	return func(r *caseRun) error {
-		if r.probeOperation(r.operation.ID).ignoresKey {
+		switch p := r.probeOperation(r.operation.ID); {
+		case p.ignoresKey:
 			return runner.Repeatsf("the server ignores the key; see the replay and undone cases")
-		}
-		if r.suite.hasUnsharedKeys.Load() {
+		case p.isStuck:
+			return runner.Repeatsf("keys stay in progress after their first attempt; see the replay case")
+		case r.suite.hasUnsharedKeys.Load():
 			return runner.Repeatsf("the server's nodes probably don't share their keys; see the replay case")
 		}
 		var all []*cellRun

@@ -23,6 +23,8 @@ type probe struct {
 	acceptsKey bool
 	// ignoresKey is true if the server executes a retry again.
 	ignoresKey bool
+	// isStuck is true if a retry is still told to wait long after its first attempt has completed.
+	isStuck bool
 }
 
 // probeConnections is the number of further connections on which a probe retries its request.
@@ -63,7 +65,7 @@ func (r *caseRun) runProbe(operationID string, number int) (p probe) {
 		switch {
 		case p.err == nil:
 			p.retryWithKey(run)
-			_ = run.explainStall(nil) // the cases report a stuck key, and needn't wait as long for it
+			p.isStuck = runner.NewResult("", run.explainStall(nil)).Cause == runner.StuckKey
 		case p.problem() != "" && !r.Client.Advertises(run.operation):
 			p.err = runner.Skipf("the server does not advertise the operation, and it fails even without a key: %v", p.err)
 		}

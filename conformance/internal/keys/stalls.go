@@ -42,7 +42,7 @@ type keyLog struct {
 	stalled *rest.Call
 }
 
-// update calls change, which may be nil, with the history of a request's key, and returns the result.
+// update returns the history of a request's key, after applying change to it unless change is nil.
 func (l *keyLog) update(o rest.SendOptions, change func(*keyHistory)) keyHistory {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -70,18 +70,16 @@ func (l *keyLog) noteResponse(c rest.Call) {
 		switch got := c.Response; {
 		case got.Err != nil, got.Status == http.StatusBadGateway, got.Status == http.StatusGatewayTimeout, got.IsStateUnknown():
 			h.mayBeRunning = true
-		case h.completed.IsZero() && (got.OK() || got.Refused() && !got.IsCallerSpecific() && !isInProgress(got)):
+		case h.completed.IsZero() && (got.OK() || got.Refused() && !got.IsCallerSpecific() && !asksForRetry(got)):
 			h.completed = time.Now()
 		}
 	})
 }
 
-// isInProgress reports whether a response asks for a retry in a way that can be specific to the key.
-// A 429 is excluded, because a rate limiter may legitimately single out repeated requests.
-func isInProgress(got rest.Response) bool {
+// asksForRetry reports whether a response tells the client to try again later.
+func asksForRetry(got rest.Response) bool {
 	_, hasRetryAfter := got.RetryAfter(time.Now())
-	isUnavailable := got.Status == http.StatusServiceUnavailable || got.Status == http.StatusTooEarly
-	return isUnavailable || hasRetryAfter && got.Status == http.StatusConflict
+	return hasRetryAfter || got.IsThrottled()
 }
 
 // retryTimeout returns how long to retry a request with a key.
@@ -129,10 +127,8 @@ func (r *caseRun) explainStall(err error) error {
 	// A gateway that loses its connection to the server sends a 503 of its own, not in Iceberg's format.
 	isFromGateway := history.first.ErrorType() == "" && rest.Difference(history.first, got) != ""
 	switch {
-	case !isInProgress(got):
-		return err
-	case isCompleted && r.Options.RetryTimeout <= rest.MinPause:
-		return err // a timeout that allows no retry gives the server no time to record the outcome
+	case r.Options.RetryTimeout <= rest.MinPause && (isCompleted || got.Status != http.StatusServiceUnavailable):
+		return err // the server had no time to record the outcome or to recover
 	case !isCompleted && (history.mayBeRunning || isFromGateway):
 		// A correct server may hold this key until its lease expires.
 		if r.suite.hasStuckKey.Load() {
@@ -178,10 +174,10 @@ func (r *caseRun) isStuck(stalled rest.Call, history keyHistory) bool {
 	processed := 0
 	for range maxFreshKeys {
 		fresh.Keys = []string{newKey()}
-		if got := r.SendOnce(stalled.Request, fresh); got.Err == nil && !got.IsThrottled() && !isInProgress(got) {
+		if got := r.SendOnce(stalled.Request, fresh); got.Err == nil && !asksForRetry(got) {
 			processed++
 		}
-		if !isInProgress(r.SendOnce(stalled.Request, retry)) {
+		if !asksForRetry(r.SendOnce(stalled.Request, retry)) {
 			return false
 		}
 		if processed == minFreshKeys {

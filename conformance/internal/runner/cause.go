@@ -73,9 +73,9 @@ var explanations = map[Cause]Explanation{
 		Source:   "rest-catalog-open-api.yaml, parameter Idempotency-Key",
 	},
 	Stored503: {
-		Title:    "A 503 is stored as the outcome of a key",
+		Title:    "A temporary error, such as 503, is stored as the outcome of a key",
 		Why:      "A brief outage becomes permanent for that request, because no retry can succeed.",
-		Advice:   "Release the key after a 5xx that changed nothing, so that the retry runs.",
+		Advice:   "Release the key after a 429 or 5xx that changed nothing, so that the retry runs.",
 		Sentence: "A 5xx is not a final outcome, and is neither stored nor replayed",
 		Source:   "rest-catalog-open-api.yaml, parameter Idempotency-Key",
 	},
