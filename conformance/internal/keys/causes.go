@@ -3,6 +3,7 @@ package keys
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -22,11 +23,11 @@ var independentCauses = []runner.Cause{
 // assignCause gives a failure its final cause and returns err. A basic bug fails many cases, so it
 // takes precedence over fallback, which is the bug that the case was designed to find.
 func (r *caseRun) assignCause(err error, fallback runner.Cause) error {
-	failure, isOutcome := errors.AsType[*runner.Outcome](err)
-	if !isOutcome || failure.Status != runner.Fail {
+	result := runner.NewResult("", err)
+	if result.Status != runner.Fail {
 		return err
 	}
-	observed := runner.NewResult("", err).Cause
+	observed := result.Cause
 	cause := cmp.Or(observed, fallback)
 	switch {
 	case slices.Contains(independentCauses, cause), r.operation == nil:
@@ -38,7 +39,30 @@ func (r *caseRun) assignCause(err error, fallback runner.Cause) error {
 	case observed == "", observed == runner.SecondEffect:
 		cause = cmp.Or(r.causeOfPlainRetry(), fallback) // unless a plain retry fails too, the case's circumstances are to blame
 	}
-	return failure.Because(cause)
+	return because(err, cause)
+}
+
+// because sets the cause of a failure, and returns err.
+func because(err error, cause runner.Cause) error {
+	if failure, isOutcome := errors.AsType[*runner.Outcome](err); isOutcome {
+		return failure.Because(cause)
+	}
+	return err
+}
+
+// failsToo reports whether err is a failure and a simpler check fails as well. The check runs in a
+// separate session, so it affects neither the outcome of the case nor its evidence.
+func (r *caseRun) failsToo(err error, check func(*caseRun) error) bool {
+	return runner.NewResult("", err).Status == runner.Fail && r.runControl(check).Status == runner.Fail
+}
+
+func (r *caseRun) runControl(check func(*caseRun) error) (result runner.Result) {
+	r.controls++
+	r.WithChild(fmt.Sprint("control", r.controls), func(child *runner.Session) {
+		run := r.suite.newRun(child, "replay", r.operation)
+		result = runner.NewResult("", run.Conclude(run.explainStall(check(run))))
+	})
+	return result
 }
 
 // causeOfPlainRetry returns the reason why an immediate retry of the operation fails, or "" if it
@@ -46,13 +70,9 @@ func (r *caseRun) assignCause(err error, fallback runner.Cause) error {
 func (r *caseRun) causeOfPlainRetry() runner.Cause {
 	shared := r.suite.probes[r.operation.ID]
 	shared.checkPlainRetry.Do(func() {
-		r.WithChild("plain", func(child *runner.Session) {
-			run := r.suite.newRun(child, "replay", r.operation)
-			result := runner.NewResult("", run.Conclude(run.explainStall(cell{change, nothing}.test(run))))
-			if result.Status == runner.Fail {
-				shared.plainRetryCause = cmp.Or(result.Cause, runner.RetryRejected)
-			}
-		})
+		if result := r.runControl(cell{change, nothing}.test); result.Status == runner.Fail {
+			shared.plainRetryCause = cmp.Or(result.Cause, runner.RetryRejected)
+		}
 	})
 	return shared.plainRetryCause
 }

@@ -18,7 +18,16 @@ const (
 
 func testQuickRetry(r *caseRun) error { return r.checkOvertakenRetries(0, 0) }
 
-func testClockAhead(r *caseRun) error { return r.checkOvertakenRetries(clockSkew, 0, skewPause) }
+func testClockAhead(r *caseRun) error {
+	err := r.checkOvertakenRetries(clockSkew, 0, skewPause)
+	switch {
+	case r.failsToo(err, testQuickRetry):
+		return because(err, runner.StateDependent)
+	case r.failsToo(err, func(r *caseRun) error { return r.checkOvertakenRetries(0, skewPause) }):
+		return because(err, runner.ForgottenKey)
+	}
+	return err
+}
 
 // checkOvertakenRetries appends a snapshot with a key, appends a second snapshot as another client would, and retries
 // the first commit after each pause. The clock of the first client is ahead by skew.

@@ -133,15 +133,8 @@ func testRetryAfterManyCommits(r *caseRun) error {
 		return errNoHonoredCommits
 	}
 	err := cross([]*attemptKind{change}, busyTable)(r)
-	if failure, isOutcome := errors.AsType[*runner.Outcome](err); isOutcome && failure.Status == runner.Fail {
-		// If a single commit is enough, the number of keys is not the problem.
-		calls := r.Calls
-		var control cellRun
-		r.step(&control, func() error { return cell{change, laterCommit}.test(r) })
-		r.Calls = calls
-		if runner.NewResult("", control.err).Status == runner.Fail {
-			return failure.Because(runner.StateDependent)
-		}
+	if r.failsToo(err, cell{change, laterCommit}.test) {
+		return because(err, runner.StateDependent) // one commit is enough, so the number of keys is not to blame
 	}
 	return err
 }

@@ -90,6 +90,7 @@ type caseRun struct {
 	operation *runtime.Operation              // nil for a server-wide case until it selects an operation
 	form      func(*caseRun) *preparedRequest // replaces the usual request of the operation; optional
 	log       keyLog
+	controls  int // calls of runControl, each of which needs its own namespaces
 }
 
 func (s *Suite) newRun(session *runner.Session, caseID string, operation *runtime.Operation) *caseRun {
