@@ -15,8 +15,10 @@ import (
 // trial is one of several valid inputs that a case tests.
 type trial[T any] struct {
 	input T
-	// name is for findings and baselines.
-	name string
+	// id identifies the input in users' baselines, so it must never change.
+	id string
+	// label describes the input in findings.
+	label string
 	// refusable is true if a server may refuse the input.
 	refusable bool
 }
@@ -91,7 +93,7 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 		}
 		return r.try(func() { test(inputs) })
 	}
-	var results trialResults
+	results := trialResults{labels: map[string]string{}}
 	control := sync.OnceValue(func() attempt {
 		c := run()
 		if c.Status == runner.Fail {
@@ -116,9 +118,10 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 				alone = run(t)
 			}
 			if alone.repeats(c) {
-				results.unjudged = append(results.unjudged, t.name)
+				results.unjudged = append(results.unjudged, t.id)
 			} else {
-				results.add(t.name, t.refusable, alone)
+				results.labels[t.id] = t.label
+				results.add(t.id, t.refusable, alone)
 			}
 		}
 	}
@@ -138,12 +141,13 @@ func (r *caseRun) reportControls(failed []attempt) {
 // trialResults collects the results of single inputs.
 type trialResults struct {
 	passed                    int
-	refused, failed, unjudged []string // the names of inputs
+	refused, failed, unjudged []string          // the IDs of inputs
+	labels                    map[string]string // by ID
 	// worst is the failure with the highest level and the worst harm. It is the first one in failed.
 	worst, inconclusive attempt
 }
 
-func (t *trialResults) add(name string, refusable bool, a attempt) {
+func (t *trialResults) add(id string, refusable bool, a attempt) {
 	if refusable && a.Harm == runner.RefusedRequest {
 		a.Finding = "the server may refuse this, but should then respond with 4xx: " + a.Finding
 		if !slices.Contains(a.Symptoms, "500") {
@@ -154,25 +158,25 @@ func (t *trialResults) add(name string, refusable bool, a attempt) {
 	case a.err == nil:
 		t.passed++
 	case a.Status == runner.Skipped, refusable && a.isRefusal():
-		t.refused = append(t.refused, name)
+		t.refused = append(t.refused, id)
 	case a.Status != runner.Fail:
 		t.inconclusive = a
 	case a.Level.Rank() > t.worst.Level.Rank(), a.Level == t.worst.Level && a.Harm.Rank() > t.worst.Harm.Rank():
-		t.worst, t.failed = a, slices.Insert(t.failed, 0, name)
+		t.worst, t.failed = a, slices.Insert(t.failed, 0, id)
 	default:
-		t.failed = append(t.failed, name)
+		t.failed = append(t.failed, id)
 	}
 }
 
 func (t *trialResults) conclude(r *caseRun, controlCase string) {
-	refused, untested := rest.Truncate(strings.Join(t.refused, ", "), maxValue), slices.Concat(t.refused, t.unjudged)
+	refused, untested := t.describe(t.refused), slices.Concat(t.refused, t.unjudged)
 	switch {
 	case t.inconclusive.err != nil && t.worst.Level != should:
 		r.endWith(t.inconclusive, t.inconclusive.err)
 	case t.failed != nil:
-		finding := fmt.Sprintf("%s: %s", t.failed[0], t.worst.Finding)
+		finding := fmt.Sprintf("%s: %s", t.labels[t.failed[0]], t.worst.Finding)
 		if len(t.failed) > 1 {
-			finding += ". Also wrong: " + rest.Truncate(strings.Join(t.failed[1:], ", "), maxValue)
+			finding += ". Also wrong: " + t.describe(t.failed[1:])
 		}
 		outcome := t.worst.Harm.Failf("%s", finding).WithMarkOf(t.worst.Result).With(t.failed...).Except(untested...)
 		if t.worst.Level == quality {
@@ -188,4 +192,10 @@ func (t *trialResults) conclude(r *caseRun, controlCase string) {
 	case t.passed > 1 || untested != nil:
 		r.end(runner.Passf("").Except(untested...))
 	}
+}
+
+// describe lists the labels of the inputs with the given IDs.
+func (t *trialResults) describe(ids []string) string {
+	labels := rest.Map(ids, func(id string) string { return t.labels[id] })
+	return rest.Truncate(strings.Join(labels, ", "), maxValue)
 }

@@ -77,14 +77,14 @@ func structOf(field string) string {
 
 func typeTrials(format int) (trials []trial[column]) {
 	for _, name := range boundaryTypes {
-		trials = append(trials, trial[column]{input: column{typeJSON: encode(name)}, name: name})
+		trials = append(trials, trial[column]{input: column{typeJSON: encode(name)}, id: name, label: "type " + name})
 	}
 	for _, nested := range nestedTypes {
-		trials = append(trials, trial[column]{input: column{typeJSON: nested[1]}, name: nested[0]})
+		trials = append(trials, trial[column]{input: column{typeJSON: nested[1]}, id: nested[0], label: "a " + nested[0]})
 	}
 	for _, name := range format3Types {
 		if format >= 3 { // servers add the types of format 3 one by one
-			trials = append(trials, trial[column]{column{typeJSON: encode(name)}, name, true})
+			trials = append(trials, trial[column]{column{typeJSON: encode(name)}, name, "type " + name, true})
 		}
 	}
 	return trials
@@ -94,7 +94,8 @@ func transformTrials(format int) (trials []trial[column]) {
 	add := func(transforms, types string, refusable bool) {
 		for transform := range strings.FieldsSeq(transforms) {
 			for name := range strings.FieldsSeq(types) {
-				trials = append(trials, trial[column]{column{typeJSON: encode(name), transform: transform}, transform + " of " + name, refusable})
+				c := column{typeJSON: encode(name), transform: transform}
+				trials = append(trials, trial[column]{c, transform + " of " + name, transform + " on " + name, refusable})
 			}
 		}
 	}
@@ -111,7 +112,7 @@ func transformTrials(format int) (trials []trial[column]) {
 func defaultTrials(int) (trials []trial[column]) {
 	for _, row := range defaultValues {
 		c := column{typeJSON: encode(row[0]), more: fmt.Sprintf(`,"initial-default":%s,"write-default":%[1]s`, row[1])}
-		trials = append(trials, trial[column]{c, row[0] + " " + row[1], true})
+		trials = append(trials, trial[column]{c, row[0] + " " + row[1], row[0] + " default " + row[1], true})
 	}
 	return trials
 }

@@ -109,7 +109,7 @@ func (s sample) test(r *caseRun, controlCase string, variants []variant.Variant)
 	for _, group := range variant.Combine(variants) {
 		var trials []trial[variant.Variant]
 		for _, v := range group {
-			trials = append(trials, trial[variant.Variant]{v, v.Member + " " + cmp.Or(v.Label, "omitted"), v.Refusable})
+			trials = append(trials, trial[variant.Variant]{v, v.ID(), v.String(), v.Refusable})
 		}
 		groups = append(groups, trials)
 	}

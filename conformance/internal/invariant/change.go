@@ -48,7 +48,8 @@ func (s *step) isNew(c collection, id string) bool { return s.before.find(c, id)
 // checkKept reports a member that has changed, although no update has one of the actions.
 func (f *findings) checkKept(s *step, level runner.Level, source, member string, actions ...string) {
 	if was, is := s.before.text(member), s.after.text(member); was != "" && was != is && len(s.sent(actions...)) == 0 {
-		f.addf(level, source, member, "has changed from %.200q to %.200q, but no update changes it", was, is)
+		f.addRulef(level, source, member, "has-changed-from",
+			"has changed from %.200q to %.200q, but no update changes it", was, is)
 	}
 }
 
@@ -62,7 +63,8 @@ func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 		old := s.before.find(c, id)
 		if old == nil {
 			if isUnsorted := c == orders && id == "0"; len(s.sent(c.add)) == 0 && !isUnsorted {
-				f.addf(runner.Should, c.source, at(c.member, i), "is new, but no update adds it")
+				f.addRulef(runner.Should, c.source, at(c.member, i), "is-new-but",
+					"is new, but no update adds it")
 			}
 			continue
 		}
@@ -71,7 +73,8 @@ func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 			defaults = []string{"sequence-number"} // an upgrade may write the default of format 1
 		}
 		if difference := rest.JSONDifference("", old.without(defaults...), item.without(defaults...)); difference != "" && !s.names(id, c.remove) {
-			f.addf(level, c.source, at(c.member, i), "keeps the %s %s, but has changed at %s", c.id, id, difference)
+			f.addRulef(level, c.source, at(c.member, i), "keeps-the-but",
+				"keeps the %s %s, but has changed at %s", c.id, id, difference)
 		}
 	}
 }
@@ -80,7 +83,8 @@ func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 func (f *findings) checkProperties(s *step, source string) {
 	for _, key := range slices.Sorted(maps.Keys(s.before.child("properties"))) {
 		if !s.after.child("properties").has(key) && !s.names(key, "remove-properties") {
-			f.addf(runner.Quality, source, "properties/"+jsonread.EscapePointerToken(key), "is gone, but no update removes it")
+			f.addRulef(runner.Quality, source, "properties/"+jsonread.EscapePointerToken(key), "is-gone-but",
+				"is gone, but no update removes it")
 		}
 	}
 }
@@ -113,7 +117,8 @@ func (s *step) hasChanged() bool {
 // checkNewFile checks that a change has its own file. Clients notice a change by the location of the file.
 func (f *findings) checkNewFile(s *step, source string) {
 	if s.after.file != "" && s.after.file == s.before.file && s.hasChanged() {
-		f.addf(runner.Should, source, "/metadata-location", "is the same as before the change, but each change has a new file")
+		f.addRulef(runner.Should, source, "/metadata-location", "is-the-same",
+			"is the same as before the change, but each change has a new file")
 	}
 }
 

@@ -79,20 +79,23 @@ func (v Violation) member() string {
 // findings collects violations.
 type findings []Violation
 
-// addf adds a violation at a path below the member "metadata", or at a JSON pointer. The first words of the format name
-// the rule in baselines.
+// addf adds a violation at a path below the "metadata" field, or at a JSON pointer. Baselines
+// identify the violations of a single document by their pointer.
 func (f *findings) addf(level runner.Level, source, path, format string, args ...any) {
 	if !strings.HasPrefix(path, "/") {
 		path = "/metadata/" + path
 	}
-	rule := strings.Join(ruleWord.FindAllString(" "+format, 3), "")
-	*f = append(*f, Violation{Level: level, Source: source, Pointer: path, Text: fmt.Sprintf(format, args...), Symptom: strings.ReplaceAll(rule, " ", "-")})
+	*f = append(*f, Violation{Level: level, Source: source, Pointer: path, Text: fmt.Sprintf(format, args...)})
 }
 
-var (
-	ruleWord = regexp.MustCompile(` [a-z]+`)
-	indexes  = regexp.MustCompile(`/\d+`)
-)
+// addRulef is like addf, for a rule about changes. Users' baselines contain the rule's ID, so it
+// must never change, even if it no longer resembles the message.
+func (f *findings) addRulef(level runner.Level, source, path, id, format string, args ...any) {
+	f.addf(level, source, path, format, args...)
+	(*f)[len(*f)-1].Symptom = "-" + id
+}
+
+var indexes = regexp.MustCompile(`/\d+`)
 
 // assignCases returns the violations of a document, or of the change that has led to it, with the highest level first.
 func (f *findings) assignCases(d *Document, isChange bool) []Violation {

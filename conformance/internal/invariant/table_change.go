@@ -23,13 +23,15 @@ func (f *findings) checkTableChange(s *step) {
 	for _, counter := range counters {
 		member, action := counter[0], counter[1]
 		if was, is := s.before.number(member), s.after.number(member); is < was {
-			f.addf(runner.Must, tableFields, member, "has decreased from %d to %d", was, is)
+			f.addRulef(runner.Must, tableFields, member, "has-decreased-from",
+				"has decreased from %d to %d", was, is)
 		} else {
 			f.checkKept(s, runner.Should, tableFields, member, action, "upgrade-format-version")
 		}
 	}
 	if s.before.format() < 3 && s.after.number("next-row-id") != 0 && len(s.sent(snapshots.add)) == 0 {
-		f.addf(runner.Should, upgradedLineage, "next-row-id", "is %d after the upgrade; want 0", s.after.number("next-row-id"))
+		f.addRulef(runner.Should, upgradedLineage, "next-row-id", "is-after-the",
+			"is %d after the upgrade; want 0", s.after.number("next-row-id"))
 	}
 	f.checkKept(s, runner.Should, tableFields, "location", "set-location")
 	f.checkKept(s, runner.Should, tableFields, "current-schema-id", "set-current-schema")
@@ -61,7 +63,8 @@ func (f *findings) checkRemovedItems(s *step, c collection) {
 	}
 	for _, item := range s.before.list(c.member) {
 		if id := item.text(c.id); s.after.find(c, id) == nil && !s.names(id, c.remove) && (c != orders || id != "0") {
-			f.addf(level, c.source, c.member, "no longer has the %s %s, but no update removes it", c.id, id)
+			f.addRulef(level, c.source, c.member, "no-longer-has",
+				"no longer has the %s %s, but no update removes it", c.id, id)
 		}
 	}
 }
@@ -78,7 +81,8 @@ func (f *findings) checkNewSpecs(s *step) {
 				continue
 			}
 			if areEquivalent(old.list("fields"), spec.list("fields")) {
-				f.addf(runner.Should, partitioning, at(specs.member, i), "is new, but equivalent to the spec %s", old.text(specs.id))
+				f.addRulef(runner.Should, partitioning, at(specs.member, i), "is-new-but",
+					"is new, but equivalent to the spec %s", old.text(specs.id))
 			} else if s.before.format() >= 2 {
 				f.checkPartitionIDs(at(specs.member, i), spec, old)
 			}
@@ -93,7 +97,8 @@ func (f *findings) checkPartitionIDs(path string, spec, old object) {
 			// Format 1 drops a field by giving it the transform void.
 			isDropped := field.text("transform") == "void" || other.text("transform") == "void"
 			if !isDropped && (isSameID && !hasSameValues(field, other) || !isSameID && isEquivalentField(field, other)) {
-				f.addf(runner.Should, partitioning, at(path+"/fields", i), "is %s, but the spec %s has %s: equal fields, and only these, share an ID",
+				f.addRulef(runner.Should, partitioning, at(path+"/fields", i), "is-but-the",
+					"is %s, but the spec %s has %s: equal fields, and only these, share an ID",
 					rest.EncodeJSON(field), old.text(specs.id), rest.EncodeJSON(other))
 			}
 		}
@@ -108,7 +113,8 @@ func (f *findings) checkNewDuplicates(s *step) {
 				return s.after.find(c, old.text(c.id)) != nil && equal(old.without(c.id), item.without(c.id))
 			}
 			if s.isNew(c, item.text(c.id)) && slices.ContainsFunc(s.before.list(c.member), isEqual) {
-				f.addf(runner.Quality, c.source, at(c.member, i), "has a new ID, but equals an earlier item")
+				f.addRulef(runner.Quality, c.source, at(c.member, i), "has-a-new",
+					"has a new ID, but equals an earlier item")
 			}
 		}
 	}
@@ -154,13 +160,15 @@ func (f *findings) checkRefChanges(s *step) {
 		return s.names(name, "set-snapshot-ref", "remove-snapshot-ref") || snapshot != "" && s.names(snapshot, snapshots.remove)
 	}
 	if was, is := s.before.currentSnapshot(), s.after.currentSnapshot(); was != is && !mayChange("main", was) {
-		f.addf(runner.Should, tableFields, "current-snapshot-id", "has changed from %q to %q, but no update changes main", was, is)
+		f.addRulef(runner.Should, tableFields, "current-snapshot-id", "has-changed-from",
+			"has changed from %q to %q, but no update changes main", was, is)
 	}
 	was, is := s.before.child("refs"), s.after.child("refs")
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(was)), maps.Keys(is))))) {
 		isImplicit := name == "main" && (!was.has(name) || !is.has(name))
 		if !equal(was[name], is[name]) && !isImplicit && !mayChange(name, was.child(name).text("snapshot-id")) {
-			f.addf(runner.Should, references, "refs/"+jsonread.EscapePointerToken(name), "has changed from %s to %s, but no update changes it",
+			f.addRulef(runner.Should, references, "refs/"+jsonread.EscapePointerToken(name), "has-changed-from",
+				"has changed from %s to %s, but no update changes it",
 				rest.EncodeJSON(was[name]), rest.EncodeJSON(is[name]))
 		}
 	}
@@ -173,9 +181,11 @@ func (f *findings) checkStatisticsChanges(s *step) {
 			switch file := s.after.find(c, id); {
 			case s.names(id, c.add, c.remove):
 			case s.after.find(snapshots, id) != nil && (file == nil || !equal(old.without(), file.without())):
-				f.addf(runner.Should, c.source, c.member, "has lost or changed the file of the snapshot %s, but no update changes it", id)
+				f.addRulef(runner.Should, c.source, c.member, "has-lost-or",
+					"has lost or changed the file of the snapshot %s, but no update changes it", id)
 			case file != nil && s.after.find(snapshots, id) == nil && s.names(id, snapshots.remove):
-				f.addf(runner.Quality, c.source, c.member, "keeps the file of the removed snapshot %s", id)
+				f.addRulef(runner.Quality, c.source, c.member, "keeps-the-file",
+					"keeps the file of the removed snapshot %s", id)
 			}
 		}
 	}

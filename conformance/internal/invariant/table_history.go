@@ -56,9 +56,11 @@ func (f *findings) checkUpdateTime(s *step) {
 	was, is := s.before.updated(), s.after.updated()
 	switch {
 	case is < was-maxSkew:
-		f.addf(runner.Should, tableFields, "last-updated-ms", "has gone back from %d to %d", was, is)
+		f.addRulef(runner.Should, tableFields, "last-updated-ms", "has-gone-back",
+			"has gone back from %d to %d", was, is)
 	case is != was && s.after.file != "" && s.after.file == s.before.file:
-		f.addf(runner.Should, tableFields, "last-updated-ms", "has changed from %d to %d, but the metadata file is the same", was, is)
+		f.addRulef(runner.Should, tableFields, "last-updated-ms", "has-changed-from",
+			"has changed from %d to %d, but the metadata file is the same", was, is)
 	}
 }
 
@@ -83,17 +85,21 @@ func (f *findings) checkFileName(s *step) {
 	const pointer = "/metadata-location"
 	switch was, is := s.before.fileVersion(), s.after.fileVersion(); {
 	case is < 0:
-		f.addf(runner.Quality, metastoreTables, pointer, "lacks the form <V>-<random-uuid>.metadata.json: %.200q", s.after.file)
+		f.addRulef(runner.Quality, metastoreTables, pointer, "lacks-the-form",
+			"lacks the form <V>-<random-uuid>.metadata.json: %.200q", s.after.file)
 	case is < was:
-		f.addf(runner.Should, metastoreTables, pointer, "has gone back from the version %d to %d", was, is)
+		f.addRulef(runner.Should, metastoreTables, pointer, "has-gone-back",
+			"has gone back from the version %d to %d", was, is)
 	case was >= 0 && is != was+1:
-		f.addf(runner.Quality, metastoreTables, pointer, "has the version %d after the version %d", is, was)
+		f.addRulef(runner.Quality, metastoreTables, pointer, "has-the-version",
+			"has the version %d after the version %d", is, was)
 	}
 	isInside := func(d *Document) bool {
 		return strings.HasPrefix(d.file, strings.TrimRight(d.text("location"), "/")+"/")
 	}
 	if isInside(s.before) && !isInside(s.after) {
-		f.addf(runner.Quality, metastoreTables, pointer, "is not below the location of the table: %.200q", s.after.file)
+		f.addRulef(runner.Quality, metastoreTables, pointer, "is-not-below",
+			"is not below the location of the table: %.200q", s.after.file)
 	}
 }
 
@@ -106,11 +112,13 @@ func (f *findings) checkTableClock(s *step) {
 	}
 	// Some servers copy the time of a new snapshot. That is close enough, unless the snapshot is older than the last change.
 	if is := s.after.updated(); isOld(is) || is < s.before.updated() && hasTime(s.after.list(snapshots.member), is) {
-		f.addf(runner.Should, tableFields, "last-updated-ms", "is the earlier time %d, not the time of the change; before, it was %d", is, s.before.updated())
+		f.addRulef(runner.Should, tableFields, "last-updated-ms", "is-the-earlier",
+			"is the earlier time %d, not the time of the change; before, it was %d", is, s.before.updated())
 	}
 	log, current := s.after.list("snapshot-log"), s.after.currentSnapshot()
 	if n := len(log) - 1; n >= 0 && current != "" && current != s.before.currentSnapshot() && !s.isNew(snapshots, current) && isOld(log[n].time()) {
-		f.addf(runner.Should, tableFields, at("snapshot-log", n)+"/timestamp-ms", "is the earlier time %d, not the time at which the snapshot %s became current", log[n].time(), current)
+		f.addRulef(runner.Should, tableFields, at("snapshot-log", n)+"/timestamp-ms", "is-the-earlier",
+			"is the earlier time %d, not the time at which the snapshot %s became current", log[n].time(), current)
 	}
 }
 
@@ -123,15 +131,18 @@ func (f *findings) checkSnapshotLogChange(s *step) {
 	due := afterLastRemoved(old, s.after, snapshots)
 	kept, added := splitLog(due, log)
 	if len(log) > 1 && hasEntry(old, log[0]) && !hasEntry(due, log[0]) {
-		f.addf(runner.Should, tableFields, "snapshot-log/0", "stays, although a later entry is for an expired snapshot, so the log has a gap")
+		f.addRulef(runner.Should, tableFields, "snapshot-log/0", "stays-although-a",
+			"stays, although a later entry is for an expired snapshot, so the log has a gap")
 		return
 	}
 	if kept < len(due) {
-		f.addf(runner.Should, tableFields, "snapshot-log", "has lost or changed entries: it begins with %d of the %d entries that must stay", kept, len(due))
+		f.addRulef(runner.Should, tableFields, "snapshot-log", "has-lost-or",
+			"has lost or changed entries: it begins with %d of the %d entries that must stay", kept, len(due))
 		return
 	}
 	if len(added) == 0 && current != "" && current != s.before.currentSnapshot() {
-		f.addf(runner.Should, tableFields, "snapshot-log", "has no new entry, although the snapshot %s has become current", current)
+		f.addRulef(runner.Should, tableFields, "snapshot-log", "has-no-new",
+			"has no new entry, although the snapshot %s has become current", current)
 	}
 	f.checkNewSnapshotEntries(s, kept, added)
 }
@@ -142,13 +153,16 @@ func (f *findings) checkNewSnapshotEntries(s *step, first int, added []object) {
 		id, path := entry.text(snapshots.id), at("snapshot-log", first+i)
 		switch {
 		case i >= len(moves):
-			f.addf(runner.Should, tableFields, path, "is a new entry for the snapshot %q, but no update of main explains it", id)
+			f.addRulef(runner.Should, tableFields, path, "is-a-new",
+				"is a new entry for the snapshot %q, but no update of main explains it", id)
 		case id != s.after.currentSnapshot() && s.isNew(snapshots, id):
-			f.addf(runner.Should, tableFields, path, "has the snapshot %q, which was never current in a metadata file", id)
+			f.addRulef(runner.Should, tableFields, path, "has-the-snapshot",
+				"has the snapshot %q, which was never current in a metadata file", id)
 		case s.isNew(snapshots, id) && entry.time() == s.after.find(snapshots, id).time():
 			// The spec asks for last-updated-ms, but Java writes the time of a new snapshot.
 		case entry.time() < min(s.before.updated(), s.after.updated()):
-			f.addf(runner.Should, tableFields, path+"/timestamp-ms", "is %d, which is before the previous change; want last-updated-ms, %d", entry.time(), s.after.updated())
+			f.addRulef(runner.Should, tableFields, path+"/timestamp-ms", "is-which-is",
+				"is %d, which is before the previous change; want last-updated-ms, %d", entry.time(), s.after.updated())
 		}
 	}
 }
@@ -163,7 +177,8 @@ func (f *findings) checkMetadataLogChange(s *step) {
 	case s.before.file != s.after.file && len(s.updates) > 0:
 		f.checkNewMetadataLog(s, old, log)
 	case s.before.file == s.after.file && !slices.EqualFunc(old, log, isSameEntry):
-		f.addf(runner.Should, tableFields, "metadata-log", "has changed, but the metadata file is the same")
+		f.addRulef(runner.Should, tableFields, "metadata-log", "has-changed-but",
+			"has changed, but the metadata file is the same")
 	}
 }
 
@@ -177,12 +192,16 @@ func (f *findings) checkNewMetadataLog(s *step, old, log []object) {
 	}
 	switch {
 	case len(added) == 0 || added[0].text("metadata-file") != s.before.file || hasEntry(old, added[len(added)-1]):
-		f.addf(runner.Should, tableFields, "metadata-log", "should consist of the newest earlier entries and an entry for the previous file %.200q", s.before.file)
+		f.addRulef(runner.Should, tableFields, "metadata-log", "should-consist-of",
+			"should consist of the newest earlier entries and an entry for the previous file %.200q", s.before.file)
 	case added[0].time() != s.before.updated():
-		f.addf(runner.Should, tableFields, at("metadata-log", kept)+"/timestamp-ms", "is %d, but its file has the last-updated-ms %d", added[0].time(), s.before.updated())
+		f.addRulef(runner.Should, tableFields, at("metadata-log", kept)+"/timestamp-ms", "is-but-its",
+			"is %d, but its file has the last-updated-ms %d", added[0].time(), s.before.updated())
 	case len(log) < due:
-		f.addf(runner.Should, tableFields, "metadata-log", "has lost entries: it has %d; want at least %d", len(log), due)
+		f.addRulef(runner.Should, tableFields, "metadata-log", "has-lost-entries",
+			"has lost entries: it has %d; want at least %d", len(log), due)
 	case limit > 0 && len(log) > limit:
-		f.addf(runner.Quality, tableFields, "metadata-log", "has %d entries, but %s is %d", len(log), metadataLogLimit, limit)
+		f.addRulef(runner.Quality, tableFields, "metadata-log", "has-entries-but",
+			"has %d entries, but %s is %d", len(log), metadataLogLimit, limit)
 	}
 }

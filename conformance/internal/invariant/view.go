@@ -71,12 +71,14 @@ func (f *findings) checkRetainedVersions(s *step) {
 	}
 	for _, old := range s.before.list(versions.member) {
 		if id := old.text(versions.id); s.after.find(versions, id) == nil && count < cmp.Or(limit, usualVersionLimit) {
-			f.addf(level, viewMetadata, versions.member, "has lost the version %s, although it has only %d versions", id, count)
+			f.addRulef(level, viewMetadata, versions.member, "has-lost-the",
+				"has lost the version %s, although it has only %d versions", id, count)
 		}
 	}
 	added := len(s.sent(versions.add))
 	if s.isNew(versions, s.after.currentVersion()) && limit > 0 && count > max(limit, added) {
-		f.addf(runner.Should, viewMetadata, versions.member, "has %d versions, but %s is %d", count, versionLimit, limit)
+		f.addRulef(runner.Should, viewMetadata, versions.member, "has-versions-but",
+			"has %d versions, but %s is %d", count, versionLimit, limit)
 	}
 }
 
@@ -90,9 +92,11 @@ func (f *findings) checkVersionLogChange(s *step) {
 	// A server may also apply the limit of the versions to the log.
 	due := min(len(afterLastRemoved(old, s.after, versions)), cmp.Or(s.after.limit(versionLimit), usualVersionLimit)-len(added))
 	if kept < due || kept == 0 && len(added) > moves {
-		f.addf(runner.Must, versionLog, "version-log", "has lost or changed entries: it begins with %d of its %d earlier entries, and has %d others", kept, len(old), len(added))
+		f.addRulef(runner.Must, versionLog, "version-log", "has-lost-or",
+			"has lost or changed entries: it begins with %d of its %d earlier entries, and has %d others", kept, len(old), len(added))
 	} else if len(added) > moves {
-		f.addf(runner.Should, versionLog, at("version-log", len(log)-1), "is a new entry, but no change of current-version-id explains it")
+		f.addRulef(runner.Should, versionLog, at("version-log", len(log)-1), "is-a-new",
+			"is a new entry, but no change of current-version-id explains it")
 	}
 }
 
@@ -105,6 +109,7 @@ func (f *findings) checkViewClock(s *step) {
 	last := log[len(log)-1]
 	isClientTime := s.isNew(versions, current) && last.time() == s.after.find(versions, current).time()
 	if !isClientTime && hasTime(slices.Concat(s.before.list(versions.member), s.before.list("version-log")), last.time()) {
-		f.addf(runner.Must, versionLog, at("version-log", len(log)-1)+"/timestamp-ms", "is the earlier time %d, not the time at which the version %s became current", last.time(), current)
+		f.addRulef(runner.Must, versionLog, at("version-log", len(log)-1)+"/timestamp-ms", "is-the-earlier",
+			"is the earlier time %d, not the time at which the version %s became current", last.time(), current)
 	}
 }

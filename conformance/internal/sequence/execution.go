@@ -206,7 +206,7 @@ func (e *execution) runStep(s step) {
 	if c.request.Operation().ID == "createTable" && e.format != 0 && e.format != formats[0] {
 		subject += fmt.Sprint(" in format ", e.format)
 	}
-	s.text = fmt.Sprintf("%s %s (%d)", s.action, subject, got.Status)
+	s.text = fmt.Sprintf("%s: %s (%d)", subject, actionLabels[s.action], got.Status)
 	e.sent, e.hasSent[s.action] = append(e.sent, s), true
 	feature, isRequired := e.feature(s, c)
 	switch {

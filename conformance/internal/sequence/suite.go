@@ -265,10 +265,10 @@ func (s *search) describeRefusals(steps []string) error {
 		return fmt.Errorf("the case needs createTable, which fails: %v", got)
 	}
 	if !s.works[s.needs] {
-		return runner.Skipf("the case needs the step %s, which the server lacks or refuses", s.needs)
+		return runner.Skipf("the case needs the step %s, which the server lacks or refuses", actionLabels[s.needs])
 	}
 	if len(steps) > 0 {
-		return runner.Passf("the server refuses these steps: %s", strings.Join(steps, ", ")).Except(steps...)
+		return runner.Passf("the server refuses these steps: %s", strings.Join(rest.Map(steps, featureLabel), ", ")).Except(steps...)
 	}
 	return runner.Passf("").Except()
 }

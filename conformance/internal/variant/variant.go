@@ -7,6 +7,7 @@
 package variant
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"reflect"
@@ -64,11 +65,28 @@ type Variant struct {
 
 	path     []string // from the request to the member; indexes are decimal
 	replaced any
+	entryKey string   // the key of the map entry that the variant adds, or ""
 	links    []string // the names of the members that refer to the same thing
 }
 
 // Omits reports whether the variant removes a member.
 func (v Variant) Omits() bool { return v.Label == "" }
+
+// ID identifies the variant in users' baselines, so neither its form nor the labels may change.
+func (v Variant) ID() string { return v.Member + " " + cmp.Or(v.Label, "omitted") }
+
+// String describes the variant for a report, such as `doc = ""`.
+func (v Variant) String() string {
+	const maxValue = 40 // bytes
+	if v.Omits() {
+		return "omitting " + v.Member
+	}
+	field := v.Member
+	if v.entryKey != "" {
+		field += fmt.Sprintf("[%q]", v.entryKey)
+	}
+	return field + " = " + rest.Truncate(string(rest.EncodeJSON(v.Value)), maxValue)
+}
 
 // Derive returns the variants of a sample, in a fixed order. If a member occurs several times in updates of one
 // kind, only its last occurrence has variants.
@@ -152,7 +170,7 @@ func (w *walker) vary(at Variant, of schema, current any, isOptional bool) {
 	if w.resolve(of.keywords["additionalProperties"])["type"] == "string" {
 		for _, e := range entries {
 			added := at.child(e.key, "", at.Place)
-			added.Label, added.Value = e.label, e.text
+			added.Label, added.Value, added.entryKey = e.label, e.text, e.key
 			w.variants = append(w.variants, added)
 		}
 	}
