@@ -213,7 +213,7 @@ func (f knownFailure) covers(r Result) bool {
 	level, harm := runner.Level(r.Level).Rank()-f.level.Rank(), runner.Harm(r.Harm).Rank()-f.harm.Rank()
 	isNew := func(symptom string) bool {
 		return !describesExtent(symptom) && !slices.ContainsFunc(f.symptoms, func(known string) bool {
-			return known == symptom || isEarlierForm(known, symptom, r.Finding)
+			return known == symptom || isEarlierForm(known, symptom, r.MissingField)
 		})
 	}
 	if level > 0 || harm > 0 {
@@ -251,9 +251,9 @@ func (b Baseline) remove(name string) {
 
 // isEarlierForm reports whether an earlier release could have written the known symptom for this one. It named only the list
 // for a wrong element, and the first member for a missing object.
-func isEarlierForm(known, symptom, finding string) bool {
+func isEarlierForm(known, symptom string, isMissing bool) bool {
 	known = runner.At + strings.Replace(known, "snapshots-is-but-the", "/snapshots", 1) + "/"
-	return strings.HasPrefix(symptom+"/", known) || strings.HasPrefix(known, symptom+"/") && strings.Contains(finding, " is missing; want ")
+	return strings.HasPrefix(symptom+"/", known) || strings.HasPrefix(known, symptom+"/") && isMissing
 }
 
 // Apply sets Result.Known on problems listed in the baseline, so that they don't fail the run. A
@@ -281,6 +281,7 @@ func (b Baseline) Apply(r *Report) {
 		case !r.hasJudged(result), result.Known:
 		case known == "":
 			if listsAllCases && result.FailsRun() {
+				r.Results[i].NewCase = true
 				r.Results[i].Finding = strings.TrimSuffix(result.Finding, newCaseNote) + newCaseNote
 			}
 		case known != Pass && result.Status == Pass && !isRace(result.Case):

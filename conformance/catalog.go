@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"regexp"
+	"net/http"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/conformance/internal/catalog"
@@ -65,14 +67,19 @@ func WriteCatalogCases(w io.Writer) error {
 // minCasesOfCause is the number of cases that make their common finding a root cause.
 const minCasesOfCause = 3
 
-var refusesCreation = regexp.MustCompile(`needs create\w+, which fails: 4\d[^49]`) // a conflict says nothing about the place
+// wasDeniedCreation reports whether the server rejected an object that the case needed, possibly
+// because of its location. A 404 or a conflict says nothing about the location.
+func (r Result) wasDeniedCreation() bool {
+	isRejected := r.ErrorStatus/100 == 4 && !slices.Contains([]int{http.StatusNotFound, http.StatusConflict, http.StatusTooManyRequests}, r.ErrorStatus)
+	return isRejected && strings.HasPrefix(r.Prerequisite, "create")
+}
 
 // catalogCauses returns the symptoms that several cases have in common.
 func (r *Report) catalogCauses() (causes []string) {
 	for _, group := range r.content().Findings() {
 		if first := group[0]; first.Blocks() && len(group) >= minCasesOfCause {
 			text := fmt.Sprintf("%s and %d more (%s): %s", first.Name(), len(group)-1, first.Status, first.Finding)
-			if refusesCreation.MatchString(text) {
+			if r.Result(first.Operation, first.Case).wasDeniedCreation() {
 				text += parentHint
 			}
 			causes = append(causes, text)

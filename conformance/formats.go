@@ -91,7 +91,7 @@ func (r Result) content() render.Result {
 			Exchanges: rest.Map(r.Exchanges, func(e Exchange) rest.Exchange { return rest.Exchange(e) }),
 		},
 		Operation: r.Operation, Case: r.Case, Known: r.Known, FailsRun: r.FailsRun(), PreventsPass: r.preventsPass(),
-		IsNewCase: strings.HasSuffix(r.Finding, newCaseNote), IsUnsteady: strings.HasPrefix(r.Finding, unsteadyNote),
+		IsNewCase: r.NewCase, IsUnsteady: r.Intermittent, SavedSignature: r.Signature,
 	}
 }
 

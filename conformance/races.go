@@ -78,7 +78,8 @@ func (r *Report) confirmRaces(b Baseline, cases []runner.Case, run caseRunner) {
 		switch {
 		case isWorse(next):
 		case earlier.counts() && earlier.Status != Skipped:
-			earlier.Known, earlier.Finding = true, unsteadyNote+earlier.Finding
+			earlier.Known, earlier.Intermittent = true, true
+			earlier.Finding = unsteadyNote + earlier.Finding
 		default:
 			*earlier = next
 		}

@@ -154,6 +154,19 @@ type Result struct {
 	ErrorStatus int `json:"error_status,omitempty"`
 	// ErrorType is the type of that error, such as "NoSuchTableException", or "".
 	ErrorType string `json:"error_type,omitempty"`
+	// Signature is an opaque value that is equal for the problems in a RunCatalog or RunCluster
+	// report that probably have the same cause. It may change between releases.
+	Signature string `json:"signature,omitempty"`
+	// Prerequisite is the operationId of the setup request whose failure made the case
+	// inconclusive, or "".
+	Prerequisite string `json:"prerequisite,omitempty"`
+	// MissingField is true if the finding is about an expected JSON field that was absent.
+	MissingField bool `json:"missing_field,omitempty"`
+	// NewCase is true if the case fails the run and the baseline has no entry for it.
+	NewCase bool `json:"new_case,omitempty"`
+	// Intermittent is true if a race case did worse than the baseline in only some of its
+	// repetitions.
+	Intermittent bool `json:"intermittent,omitempty"`
 }
 
 // counts reports whether a problem of the case changes the exit code.

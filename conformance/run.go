@@ -73,11 +73,16 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 	}
 	runCases := func(cases []runner.Case, onResult func(int, Result)) (isComplete bool) {
 		leftovers, err := runner.Run(ctx, client, options.forRunner(), cases, func(i int, got runner.Result) {
+			var signature string
+			if r.Suite != "" && (got.Status == runner.Fail || got.Status == runner.Inconclusive) {
+				signature = got.Signature(cases[i].Operation, cases[i].ID)
+			}
 			onResult(i, Result{
 				Operation: cases[i].Operation, Case: cases[i].ID, Level: Level(got.Level), Status: Status(got.Status),
 				Finding: got.Finding, Exchanges: rest.Map(got.Exchanges, newExchange), Duration: got.Duration,
 				Commands: got.Commands, Harm: Harm(got.Harm), Symptoms: got.Symptoms, Strict: options.Strict,
 				ErrorStatus: got.ErrorStatus, ErrorType: got.ErrorType,
+				Signature: signature, Prerequisite: got.Facts.Prerequisite, MissingField: got.Facts.IsMissing,
 			})
 		})
 		r.Leftovers = slices.Compact(slices.Sorted(slices.Values(append(r.Leftovers, leftovers...))))

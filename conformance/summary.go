@@ -2,7 +2,6 @@ package conformance
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -148,7 +147,8 @@ func (r *Report) knownNote(g Grade) string {
 
 // hint returns advice if the server refuses to create the objects that the cases need.
 func (r *Report) hint() string {
-	if slices.ContainsFunc(r.Results, func(result Result) bool { return result.preventsPass() && refusesCreation.MatchString(result.Finding) }) {
+	isBlocked := func(result Result) bool { return result.preventsPass() && result.wasDeniedCreation() }
+	if r.Suite != "" && slices.ContainsFunc(r.Results, isBlocked) { // for the key suite, Causes gives the advice
 		return "The server refuses to create objects that the cases need" + parentHint + "."
 	}
 	return ""
@@ -156,7 +156,13 @@ func (r *Report) hint() string {
 
 const parentHint = ". If the server allows tables only below certain namespaces, use --parent-namespace; if it needs a location, use --base-location"
 
-var refusesTables = regexp.MustCompile(`/(tables|views) failed: 4\d[^4]`)
+// wasDeniedTable reports whether the server rejected a table or view that the cases of an operation
+// needed.
+func (r *Report) wasDeniedTable(operation string) bool {
+	return slices.ContainsFunc(r.Results, func(result Result) bool {
+		return result.Operation == operation && result.Prerequisite != "createNamespace" && result.wasDeniedCreation()
+	})
+}
 
 // Causes returns one sentence for each root cause shared by many failed or inconclusive cases. For
 // the catalog and cluster suites, it returns findings common to several cases. Those are not
@@ -186,7 +192,7 @@ func (r *Report) Causes() (causes []string) {
 	for _, same := range render.GroupBy(failing, func(op Operation) string { return op.Problem }) {
 		problem, affected := same[0].Problem, rest.Map(same, func(op Operation) string { return op.ID })
 		text := fmt.Sprintf("The cases of %s are inconclusive: %s", strings.Join(affected, ", "), problem)
-		if refusesTables.MatchString(problem) {
+		if slices.ContainsFunc(affected, r.wasDeniedTable) {
 			text += parentHint
 		}
 		causes = append(causes, text)

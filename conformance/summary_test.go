@@ -126,22 +126,18 @@ func TestBaselineOfUntestedParts(t *testing.T) {
 	}
 }
 
-// Findings that differ in their case, their paths and their names are one entry. The page begins with the entries,
-// and marks a shortened one.
-func TestFindingsAreGroupedBySymptom(t *testing.T) {
+// Findings with one signature are one entry. The page begins with the entries, and marks a
+// shortened one.
+func TestFindingsAreGroupedBySignature(t *testing.T) {
 	t.Parallel()
 	r := &conformance.Report{Suite: conformance.CatalogSuite, Operations: []conformance.Operation{{ID: "updateTable"}}}
-	for i, finding := range []string{
-		"updateTable fails: 500 Internal Server Error (IOException: Cannot write s3://lake/a/1.json)",
-		"the metadata of the loaded table: /refs/v1/type is missing; want \"tag\"",
-		"time: createTable fails: 500 Internal Server Error (IOException: Cannot write s3://lake/b/2.json). Also wrong: date",
-		"updateTable fails: 500 Internal Server Error (NullPointerException: spec is null)" + strings.Repeat(" long", 50),
-		"the metadata in the response: /refs/audit is missing",
-	} {
+	for i, signature := range []string{"a", "b", "a", "c", "b"} {
 		r.Results = append(r.Results, conformance.Result{
-			Operation: "updateTable", Case: fmt.Sprint(i), Level: conformance.Must, Status: conformance.Fail, Harm: conformance.WrongData, Finding: finding,
+			Operation: "updateTable", Case: fmt.Sprint(i), Level: conformance.Must, Status: conformance.Fail, Harm: conformance.WrongData,
+			Finding: "the same text", Signature: signature,
 		})
 	}
+	r.Results[3].Finding += strings.Repeat(" long", 70)
 	var got struct{ Findings [][]string }
 	const want = "[[updateTable/0 updateTable/2] [updateTable/1 updateTable/4] [updateTable/3]]"
 	if err := json.Unmarshal(written(t, r.WriteJSON), &got); err != nil || fmt.Sprint(got.Findings) != want {
@@ -153,39 +149,24 @@ func TestFindingsAreGroupedBySymptom(t *testing.T) {
 	}
 }
 
-// Two findings share an entry only if one fault probably causes both. The entry begins with the higher level.
-func TestPairsOfFindings(t *testing.T) {
+// Release 0.9 wrote no signatures, so its results are grouped by their errors and symptoms. Each
+// entry begins with its highest level.
+func TestFindingsOfEarlierJSON(t *testing.T) {
 	t.Parallel()
-	for _, test := range []struct {
-		first, second string
-		want          int
-	}{
-		{`dropNamespace/has-table gets the error type ""; want A`, `updateTable/assert gets the error type ""; want B`, 1},
-		{"dropTable/is-view gets 400 Bad Request (E: Expecting a table)", "dropView/is-table gets 400 Bad Request (E: Expecting a view)", 1},
-		{"updateTable/a gets 406 Not Acceptable (E: No update); want 400", "updateTable/b gets 406 Not Acceptable (E: No requirement); want 400", 1},
-		{"planTableScan/values filter true: 500 Internal Server Error", "reportMetrics/values-scan filter true: 500 Internal Server Error", 1},
-		{"planTableScan/values filter true: 500 Internal Server Error", "planTableScan/values-b select empty: 500 Internal Server Error", 2},
-		{"createTable/schema response 500, /error: it is required", "replaceView/schema response 500, body: it is no JSON value", 1},
-		{"updateTable/repeat-overtaken it changes /metadata/current-snapshot-id", "updateTable/branch loaded: /current-snapshot-id is 2", 2},
-		{"cancelPlanning/missing-plan gets 204 No Content; want 404", "reportMetrics/missing-table gets 204 No Content; want 404", 2},
-	} {
-		r := &conformance.Report{Suite: conformance.CatalogSuite}
-		for i, text := range []string{test.first, test.second} {
-			name, finding, _ := strings.Cut(text, " ")
-			operation, id, _ := strings.Cut(name, "/")
-			if strings.HasPrefix(finding, "gets") {
-				finding = operation + " " + finding
-			}
-			r.Results = append(r.Results, conformance.Result{
-				Operation: operation, Case: id, Level: []conformance.Level{conformance.Quality, conformance.Must}[i],
-				Status: conformance.Fail, Harm: conformance.WrongStatus, Finding: finding,
-			})
-		}
-		var got struct{ Findings [][]string }
-		err := json.Unmarshal(written(t, r.WriteJSON), &got)
-		if err != nil || len(got.Findings) != test.want || !strings.HasPrefix(test.second, got.Findings[0][0]+" ") {
-			t.Errorf("%q and %q: got %v, %v; want %d entries", test.first, test.second, got.Findings, err, test.want)
-		}
+	const saved = `{"suite":"catalog","results":[
+{"operation":"updateTable","case":"a","level":"should","status":"fail","harm":"refused-request","finding":"one","error_status":500,"error_type":"IOException"},
+{"operation":"updateTable","case":"b","level":"must","status":"fail","harm":"refused-request","finding":"two","error_status":500,"error_type":"IOException"},
+{"operation":"updateTable","case":"c","level":"should","status":"fail","harm":"refused-request","finding":"one","error_status":500,"error_type":"Other"},
+{"operation":"updateTable","case":"d","level":"must","status":"fail","harm":"wrong-data","finding":"three","symptoms":["at/refs/v*/type"]},
+{"operation":"loadTable","case":"e","level":"must","status":"fail","harm":"wrong-data","finding":"four","symptoms":["at/refs/audit"]}]}`
+	var r conformance.Report
+	if err := json.Unmarshal([]byte(saved), &r); err != nil {
+		t.Fatal(err)
+	}
+	var got struct{ Findings [][]string }
+	const want = "[[updateTable/d loadTable/e] [updateTable/b updateTable/a] [updateTable/c]]"
+	if err := json.Unmarshal(written(t, r.WriteJSON), &got); err != nil || fmt.Sprint(got.Findings) != want {
+		t.Errorf("got %v, %v; want %s", got.Findings, err, want)
 	}
 }
 

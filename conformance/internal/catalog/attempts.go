@@ -54,15 +54,24 @@ func (a attempt) isRefusal() bool {
 var (
 	// entryName matches the beginning of a pointer into a map. Variants rename its entries, so only their members are compared.
 	entryName = regexp.MustCompile(`^(` + runner.At + `/(?:refs|properties))/[^/]*`)
-	// missingEntry matches a finding about a map that lacks a whole entry.
-	missingEntry = regexp.MustCompile(`: (/refs|/properties)(/[^/ ]*)? is missing`)
+	// entryPointer matches the pointer of the refs, the properties, or one of their entries.
+	entryPointer = regexp.MustCompile(`^(/refs|/properties)(/[^/]*)?$`)
 )
+
+// incompleteMap returns "/refs" or "/properties" if the attempt failed because that map or one of
+// its entries was missing, and "" otherwise.
+func (a attempt) incompleteMap() string {
+	if match := entryPointer.FindStringSubmatch(a.Facts.Pointer); match != nil && a.Facts.IsMissing {
+		return match[1]
+	}
+	return ""
+}
 
 // repeats reports whether the failure of the control explains the problem of the attempt.
 func (a attempt) repeats(control attempt) bool {
-	lacking := missingEntry.FindStringSubmatch(control.Finding)
+	lacking := control.incompleteMap()
 	switch {
-	case a.err == nil || control.err == nil, lacking == nil && missingEntry.MatchString(a.Finding):
+	case a.err == nil || control.err == nil, lacking == "" && a.incompleteMap() != "":
 		return false
 	case a.Status != runner.Fail:
 		return true
@@ -71,7 +80,7 @@ func (a attempt) repeats(control attempt) bool {
 		return !slices.ContainsFunc(control.Symptoms, func(symptom string) bool { return !slices.Contains(a.Symptoms, symptom) })
 	}
 	return a.Harm.Rank() <= control.Harm.Rank() && !slices.ContainsFunc(a.Symptoms, func(symptom string) bool {
-		if lacking != nil && strings.HasPrefix(symptom, runner.At+lacking[1]) {
+		if lacking != "" && strings.HasPrefix(symptom, runner.At+lacking) {
 			return false // a server that loses the entry of the control cannot show anything about other entries
 		}
 		place := entryName.ReplaceAllString(symptom, "$1")
@@ -178,6 +187,8 @@ func (t *trialResults) conclude(r *caseRun, controlCase string) {
 		if len(t.failed) > 1 {
 			finding += ". Also wrong: " + t.describe(t.failed[1:])
 		}
+		t.worst.Facts.Variant = t.failed[0]
+		t.worst.Facts.Headline = t.worst.Finding
 		outcome := t.worst.Harm.Failf("%s", finding).WithMarkOf(t.worst.Result).With(t.failed...).Except(untested...)
 		if t.worst.Level == quality {
 			outcome = outcome.At(quality)

@@ -18,7 +18,7 @@ func clientCases() (cases []definition) {
 				if got := r.send(request(r)); !got.OK() {
 					r.skipf("the request gets %d", got.Status)
 				} else if bodyOf(got)[member] == nil {
-					r.end(runner.WrongDetail.Failf("the response lacks an empty list that PyIceberg needs: /%s", member))
+					r.end(runner.WrongDetail.Failf("the response lacks an empty list that PyIceberg needs: /%s", member).WithFacts(runner.Facts{Pointer: "/" + member}))
 				}
 			}))
 	}

@@ -176,7 +176,7 @@ func (c commitCase) prepare(r *caseRun, k rest.Kind) (o *object) {
 }
 
 func (r *caseRun) requireColumnIDs(o *object) {
-	if findMismatch("", parse(`{"fields":[`+columns+`]}`), o.metadata["current-schema"]) != "" {
+	if findMismatch("", parse(`{"fields":[`+columns+`]}`), o.metadata["current-schema"]) != nil {
 		r.skipf("the case needs the column IDs 1 to 3, but the server assigns others")
 	}
 }
@@ -189,7 +189,7 @@ func (c commitCase) run(r *caseRun, o *object) {
 	if r.format == 1 {
 		want = lastSequenceNumber.ReplaceAllString(want, "")
 	}
-	contains := func(pattern string) bool { return findMismatch("", parse(pattern), o.metadata) == "" }
+	contains := func(pattern string) bool { return findMismatch("", parse(pattern), o.metadata) == nil }
 	switch {
 	case c.isInvalid():
 		r.refuseInvalid(q, o)

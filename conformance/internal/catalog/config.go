@@ -35,7 +35,7 @@ var configCases = []definition{
 		case got.OK():
 			r.skipf("the server does not check tokens")
 		case !got.IsCallerSpecific():
-			r.failf("with an invalid token, listNamespaces gets %v; want 401, 403 or 419", got)
+			r.end(runner.Failf("with an invalid token, listNamespaces gets %v; want 401, 403 or 419", got).Wantf("401, 403 or 419"))
 		}
 	}),
 }
@@ -61,7 +61,7 @@ func testEndpointFormat(r *caseRun) {
 		}
 		for _, op := range generated.Operations {
 			if strings.Contains(op.Path, "{prefix}") && simplify(endpoint) == simplify(op.Endpoint()) && !slices.Contains(endpoints, op.Endpoint()) {
-				r.failf("clients do not recognize the endpoint %q; want %q", endpoint, op.Endpoint())
+				r.end(runner.Failf("clients do not recognize the endpoint %q; want %q", endpoint, op.Endpoint()).Wantf("%q", op.Endpoint()))
 			}
 		}
 	}

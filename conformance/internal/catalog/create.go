@@ -207,7 +207,7 @@ func (r *caseRun) expectRequiredMembers(metadata members, format int) {
 	}
 	for name := range strings.FieldsSeq(required) {
 		if metadata[name] == nil {
-			r.failf("/metadata/%s is missing, but format %d requires it", name, format)
+			r.failAtf("/"+name, "/metadata/%s is missing, but format %d requires it", name, format)
 		}
 	}
 }

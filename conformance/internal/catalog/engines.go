@@ -31,7 +31,7 @@ var engineCases = []definition{
 			r.requireColumnIDs(o)
 			updates := join(evolveSchema, evolveSpec, evolveOrder)
 			r.prepareFeature("", control, updates)
-			if findMismatch("", parse(`{"current-schema-id":1,"default-spec-id":1,"default-sort-order-id":1}`), control.metadata) != "" {
+			if findMismatch("", parse(`{"current-schema-id":1,"default-spec-id":1,"default-sort-order-id":1}`), control.metadata) != nil {
 				r.skipf("the server replaces the IDs that the client proposes")
 			}
 			r.commit("", o, strings.ReplaceAll(updates, ":-1", ":1"))

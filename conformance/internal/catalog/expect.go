@@ -43,6 +43,11 @@ func (r *caseRun) inspect(got rest.Response) { r.inspected = &got }
 
 func (r *caseRun) failf(format string, args ...any) { r.end(runner.Failf(format, args...)) }
 
+// failAtf is like failf, for a problem with the field at a JSON pointer.
+func (r *caseRun) failAtf(pointer, format string, args ...any) {
+	r.end(runner.Failf(format, args...).WithFacts(runner.Facts{Pointer: pointer}))
+}
+
 // lostf fails the case because the server has lost or damaged data.
 func (r *caseRun) lostf(format string, args ...any) { r.end(runner.LostData.Failf(format, args...)) }
 
@@ -51,8 +56,13 @@ func (r *caseRun) skipf(format string, args ...any) { r.end(runner.Skipf(format,
 // notef records a failure, but continues the case, which may find a worse failure.
 // It has no effect after the end of the case, because the case then sends no requests and sees only empty responses.
 func (r *caseRun) notef(level runner.Level, format string, args ...any) {
+	r.note(level, runner.WrongDetail.Failf(format, args...))
+}
+
+// note is like notef, for an existing outcome.
+func (r *caseRun) note(level runner.Level, failure *runner.Outcome) {
 	if r.Err == nil && level.Rank() > runner.NewResult("", r.minorProblem).Level.Rank() {
-		r.minorProblem = r.mark(runner.WrongDetail.Failf(format, args...).At(level))
+		r.minorProblem = r.mark(failure.At(level))
 	}
 }
 
@@ -122,7 +132,7 @@ func (r *caseRun) skipMissing(operation string) {
 func (r *caseRun) prepare(q rest.Request) rest.Response {
 	got := r.send(q)
 	if r.skipUnsupported(q, got); !got.OK() {
-		r.end(fmt.Errorf("the case needs %s, which fails: %v", q.Operation().ID, got))
+		r.end(runner.PrerequisiteFailed(q.Operation().ID, got))
 	}
 	return got
 }
@@ -222,13 +232,15 @@ func (r *caseRun) refuse(q rest.Request, want refusal, unchanged ...*object) {
 	case got.Status == http.StatusForbidden:
 		r.skipf("the server responds with 403, which it may do before any other check")
 	case change != "":
-		r.end(runner.LostData.Failf("%s gets %v instead of %d, and has an effect: %s", operation, got, want.status, change).Wantf("%d", want.status))
+		r.end(runner.LostData.Failf("%s gets %v instead of %d, and has an effect: %s", operation, got, want.status, change).WantStatus(want.status))
 	case got.OK():
-		r.failf("%s gets %v; want %d", operation, got, want.status)
+		r.end(runner.Failf("%s gets %v; want %d", operation, got, want.status).WantStatus(want.status))
 	case got.Status != want.status:
-		r.end(runner.WrongStatus.Failf("%s gets %v; want %d", operation, got, want.status))
+		r.end(runner.WrongStatus.Failf("%s gets %v; want %d", operation, got, want.status).WantStatus(want.status))
 	case want.types != nil && q.Method != http.MethodHead && !slices.Contains(want.types, errorType):
-		r.notef(want.typeLevel, "%s gets the error type %q; want %s", operation, errorType, strings.Join(want.types, " or "))
+		wanted := strings.Join(want.types, " or ")
+		failure := runner.WrongDetail.Failf("%s gets the error type %q; want %s", operation, errorType, wanted).Wantf("%s", wanted)
+		r.note(want.typeLevel, failure.WithFacts(runner.Facts{Topic: "error-type " + errorType}))
 	}
 }
 
@@ -247,13 +259,14 @@ func (r *caseRun) refuseInvalid(q rest.Request, unchanged ...*object) {
 	case got.IsStateUnknown() && bytes.Contains(q.EncodedBody(), []byte("add-snapshot")):
 	// The request could be the retry of an applied commit, whose files the client would delete after a 4xx.
 	case !got.Refused():
-		r.notef(quality, "the invalid request changes nothing, but gets %v; want 4xx", got)
+		r.note(quality, runner.WrongDetail.Failf("the invalid request changes nothing, but gets %v; want 4xx", got).Wantf("4xx"))
 	}
 }
 
 func (r *caseRun) expectNoChange(got rest.Response, change string) {
 	if change != "" {
-		r.end(runner.LostData.Failf("the request gets %v, but has an effect: %s", got, change).Wantf("no effect on the catalog"))
+		failure := runner.LostData.Failf("the request gets %v, but has an effect: %s", got, change).Wantf("no effect on the catalog")
+		r.end(failure.WithFacts(runner.Facts{Topic: "effect-despite-error"}))
 	}
 }
 
@@ -270,19 +283,16 @@ func (r *caseRun) expectPattern(harm runner.Harm, label string, value, pattern a
 	if text, isText := pattern.(string); isText {
 		pattern = parse(text)
 	}
-	if d := findMismatch("", pattern, value); d != "" {
-		pointer := strings.Fields(d)[0]
-		failure := harm.Failf("%s: %s", label, d).With(runner.At + pointer)
-		if _, wanted, ok := strings.Cut(d, "; want "); ok {
-			failure = failure.Wantf("%s at %s", wanted, pointer)
-		}
-		r.end(failure)
+	if d := findMismatch("", pattern, value); d != nil {
+		failure := harm.Failf("%s: %s", label, d).With(runner.At+d.pointer).Wantf("%s at %s", d.wanted, d.pointer)
+		r.end(failure.WithFacts(runner.Facts{Pointer: d.pointer, IsMissing: d.isMissing}))
 	}
 }
 
 // expectNames fails the case unless two lists have the same names, in any order.
 func (r *caseRun) expectNames(label string, got []string, want ...string) {
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
-		r.failf("%s has %s; want %s", label, show(append([]string{}, got...)), show(append([]string{}, want...)))
+		wanted := show(append([]string{}, want...))
+		r.end(runner.Failf("%s has %s; want %s", label, show(append([]string{}, got...)), wanted).Wantf("%s", wanted))
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/onceberg/onceberg/conformance/internal/invariant"
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // invariantCases compare all metadata of a run, and its changes, with the table spec and the view spec. A wrong log thus
@@ -41,7 +42,7 @@ func (l *responseLog) checkInvariants(call rest.Call) {
 	l.update(operation+"/"+invariant.CaseID, func(*caseLog) {})
 	for _, v := range invariant.Check(invariant.Parse(body)) {
 		l.update(v.Case, func(log *caseLog) {
-			log.add(example{v.Level, v.Harm(), v.Symptom, v.String(), []rest.Call{call}}, v.Symptom, false)
+			log.add(newExample(v, v.String(), []rest.Call{call}), v.Symptom, false)
 		})
 	}
 }
@@ -51,7 +52,7 @@ func (l *responseLog) addFromSequence(v invariant.Violation, shorten func() (str
 	if _, isKnown := l.shortened.LoadOrStore([3]string{v.Case, v.Symptom, string(v.Level)}, true); !isKnown {
 		text, calls := shorten()
 		l.update(v.Case, func(log *caseLog) {
-			log.add(example{v.Level, v.Harm(), v.Symptom, text, calls}, v.Symptom, true)
+			log.add(newExample(v, text, calls), v.Symptom, true)
 			log.isDue = true
 		})
 	}
@@ -65,8 +66,12 @@ func (r *caseRun) checkChange(before []byte, q rest.Request, got rest.Response) 
 	r.log.update(q.Operation().ID+"/"+invariant.CaseID, func(*caseLog) {})
 	for _, v := range invariant.CheckChange(invariant.Change{Before: invariant.Parse(before), After: invariant.Parse(got.Body), Request: q.EncodedBody()}) {
 		r.log.update(v.Case, func(log *caseLog) {
-			log.add(example{v.Level, v.Harm(), v.Symptom, "after the commit, " + v.String(), slices.Clone(rest.CallsUntil(r.Calls, got))}, v.Symptom, false)
+			log.add(newExample(v, "after the commit, "+v.String(), slices.Clone(rest.CallsUntil(r.Calls, got))), v.Symptom, false)
 			log.isDue = true
 		})
 	}
+}
+
+func newExample(v invariant.Violation, text string, calls []rest.Call) example {
+	return example{v.Level, v.Harm(), v.Symptom, text, calls, runner.Facts{Pointer: v.Pointer}}
 }

@@ -67,15 +67,36 @@ type (
 // MarshalJSON shows the value in findings.
 func (p ifPresent) MarshalJSON() ([]byte, error) { return json.Marshal(p.value) }
 
-// findMismatch describes the first part of a pattern that a JSON value lacks, or returns "". The value can have more
-// members and more elements, in any order. In the pattern, null means that the member is missing or null.
-func findMismatch(pointer string, pattern, value any) string {
+// mismatch is the first place at which a JSON value differs from a pattern.
+type mismatch struct {
+	pointer   string
+	found     string // completes a sentence that begins with the pointer
+	wanted    string
+	isMissing bool
+}
+
+func (m *mismatch) String() string {
+	return fmt.Sprintf("%s %s; expected %s", m.pointer, m.found, m.wanted)
+}
+
+func wrongValue(pointer string, want, value any) *mismatch {
+	m := &mismatch{pointer: pointer, found: "was " + show(value), wanted: show(want), isMissing: value == nil}
+	if want == nil {
+		m.wanted = "no value"
+	}
+	return m
+}
+
+// findMismatch returns the first part of a pattern that a JSON value lacks, or nil. The value may
+// have additional fields and elements, in any order. In the pattern, null means that the field is
+// absent or null.
+func findMismatch(pointer string, pattern, value any) *mismatch {
 	switch want := pattern.(type) {
 	case members:
 		for _, name := range slices.Sorted(maps.Keys(want)) {
-			if d := findMismatch(pointer+"/"+pointerStep.Replace(name), want[name], rest.AsObject(value)[name]); d != "" {
+			if d := findMismatch(pointer+"/"+pointerStep.Replace(name), want[name], rest.AsObject(value)[name]); d != nil {
 				if value == nil && pointer != "" {
-					return fmt.Sprintf("%s is missing; want %s", pointer, show(want))
+					return wrongValue(pointer, want, nil)
 				}
 				return d
 			}
@@ -86,33 +107,33 @@ func findMismatch(pointer string, pattern, value any) string {
 		}
 	case exactSet:
 		if len(want) != len(rest.AsList(value)) {
-			return fmt.Sprintf("%s has %d elements; want %s", pointer, len(rest.AsList(value)), show(append([]any{}, want...)))
+			return &mismatch{pointer: pointer, found: fmt.Sprint("had length ", len(rest.AsList(value))), wanted: show(append([]any{}, want...))}
 		}
 		return findMismatch(pointer, []any(want), value)
 	case exactList:
 		if len(want) != len(rest.AsList(value)) {
-			return fmt.Sprintf("%s is %s; want %s", pointer, show(value), show(want))
+			return wrongValue(pointer, want, value)
 		}
 		for i, element := range want {
-			if d := findMismatch(fmt.Sprint(pointer, "/", i), element, rest.AsList(value)[i]); d != "" {
+			if d := findMismatch(fmt.Sprint(pointer, "/", i), element, rest.AsList(value)[i]); d != nil {
 				return d
 			}
 		}
 	case []any:
 		for _, element := range want {
-			if !slices.ContainsFunc(rest.AsList(value), func(v any) bool { return findMismatch("", element, v) == "" }) {
+			if !slices.ContainsFunc(rest.AsList(value), func(v any) bool { return findMismatch("", element, v) == nil }) {
 				if i := slices.IndexFunc(rest.AsList(value), func(v any) bool { return isSameItem(rest.AsObject(element), rest.AsObject(v)) }); i >= 0 {
 					return findMismatch(fmt.Sprint(pointer, "/", i), element, rest.AsList(value)[i])
 				}
-				return fmt.Sprintf("%s has no element with %s; it is %s", pointer, show(element), show(value))
+				return &mismatch{pointer: pointer, found: "was " + show(value), wanted: "an element with " + show(element)}
 			}
 		}
 	default:
 		if sameSpelling.Replace(encode(value)) != sameSpelling.Replace(encode(want)) {
-			return fmt.Sprintf("%s is %s; want %s", pointer, show(value), show(want))
+			return wrongValue(pointer, want, value)
 		}
 	}
-	return ""
+	return nil
 }
 
 // isSameItem reports whether a pattern has the ID or the name of an element of a list.

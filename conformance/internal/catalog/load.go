@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 var loadCases = []definition{
@@ -34,14 +35,14 @@ var loadCases = []definition{
 	newCase("loadTable/etag-current", quality, "response 304", "the current ETag gets 304", func(r *caseRun) {
 		q := rest.Get(r.newObject(rest.Tables).path())
 		if got := r.send(r.conditional(q, q)); got.Status != http.StatusNotModified {
-			r.failf("with the current ETag, loadTable gets %d; want 304", got.Status)
+			r.end(runner.Failf("with the current ETag, loadTable gets %d; want 304", got.Status).WantStatus(http.StatusNotModified))
 		}
 	}),
 	newCase("loadTable/etag-from-commit", quality, "response 304", "the ETag of a creation or a commit gets 304", func(r *caseRun) {
 		o := r.newName(rest.Tables)
 		for _, q := range []rest.Request{o.createRequest(""), o.commitRequest("", setProperty)} {
 			if got := r.send(r.conditional(rest.Get(o.path()), q)); got.Status != http.StatusNotModified {
-				r.failf("with the ETag from %s, loadTable gets %d; want 304", q.Operation().ID, got.Status)
+				r.end(runner.Failf("with the ETag from %s, loadTable gets %d; want 304", q.Operation().ID, got.Status).WantStatus(http.StatusNotModified))
 			}
 		}
 	}),

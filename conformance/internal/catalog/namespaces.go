@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 var namespaceCases = []definition{
@@ -146,7 +147,9 @@ func (r *caseRun) expectListed(name string, list rest.Request) {
 func (r *caseRun) expectNamespace(got rest.Response, name string) {
 	if levels := bodyOf(got)["namespace"]; !slices.Equal(asStrings(levels), rest.SplitNamespace(name)) {
 		r.inspect(got)
-		r.failf("/namespace of the response is %s; want %s", show(levels), show(rest.SplitNamespace(name)))
+		wanted := show(rest.SplitNamespace(name))
+		failure := runner.Failf("/namespace of the response is %s; want %s", show(levels), wanted).Wantf("%s", wanted)
+		r.end(failure.WithFacts(runner.Facts{Pointer: "/namespace"}))
 	}
 }
 

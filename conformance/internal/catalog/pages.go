@@ -79,7 +79,7 @@ func (r *caseRun) testPages(list rest.Request, want []string) {
 func (r *caseRun) testWithoutPageToken(list rest.Request, want []string) {
 	names, token := r.listPage(list)
 	if token != nil {
-		r.failf("the response has the next-page-token %s; want null or no token", show(token))
+		r.end(runner.Failf("the response has the next-page-token %s; want null or no token", show(token)).Wantf("null or no token"))
 	}
 	r.expectNames("the response", names, want...)
 }

@@ -1,9 +1,8 @@
 package catalog
 
 import (
-	"fmt"
-
 	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
 // registration is an attempt to register the metadata file of source under the name of target.
@@ -36,7 +35,7 @@ func (r *caseRun) register(k rest.Kind) registration {
 func (r *caseRun) prepareRegistration(k rest.Kind) registration {
 	g := r.register(k)
 	if !g.response.OK() {
-		r.end(fmt.Errorf("the case needs register%s, which fails: %v", kindName(k), g.afterDrop))
+		r.end(runner.PrerequisiteFailed("register"+kindName(k), g.afterDrop))
 	}
 	return g
 }

@@ -1,6 +1,9 @@
 package catalog
 
-import "github.com/onceberg/onceberg/conformance/internal/rest"
+import (
+	"github.com/onceberg/onceberg/conformance/internal/rest"
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
 
 // repeatCases send a commit twice without a key, as some engines do after a lost response. The spec allows 409, but the
 // engine then deletes the files of a commit that was applied.
@@ -38,9 +41,11 @@ func (r *caseRun) repeat(o *object, commit rest.Request, nextSnapshot int64) {
 	got := r.send(commit)
 	if change := findChange(); change != "" {
 		r.inspect(got)
-		r.lostf("the repeated commit gets %d and changes the table again: %s", got.Status, change)
+		failure := runner.LostData.Failf("the repeated commit gets %d and changes the table again: %s", got.Status, change)
+		r.end(failure.WithFacts(runner.Facts{Topic: "repeat-applied"}))
 	}
 	if got.Refused() {
-		r.lostf("the commit was applied, but its repetition gets %v. Engines then delete files that the table uses", got)
+		failure := runner.LostData.Failf("the commit was applied, but its repetition gets %v. Engines then delete files that the table uses", got)
+		r.end(failure.WithFacts(runner.Facts{Topic: "repeat-rejected"}))
 	}
 }

@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,6 +51,7 @@ type example struct {
 	harm        runner.Harm
 	place, text string
 	calls       []rest.Call
+	facts       runner.Facts
 }
 
 // update changes the log of a case, which it creates if necessary.
@@ -90,7 +92,8 @@ func (l *responseLog) check(call rest.Call) {
 	violations := declared.CheckResponse(op.ID, got.Status, got.Header, got.Body)
 	l.update(op.ID+"/"+SchemaCase, func(log *caseLog) {
 		for _, v := range violations {
-			e := example{must, runner.WrongDetail, v.Place, rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue), []rest.Call{call}}
+			text := rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue)
+			e := example{must, runner.WrongDetail, v.Place, text, []rest.Call{call}, schemaFacts(got.Status, v)}
 			if v.Severity == speccheck.Minor {
 				e.level = quality
 			}
@@ -165,5 +168,16 @@ func (r *caseRun) reportViolations(examples map[string]example) {
 		texts = append(texts, fmt.Sprint(len(keys)-maxViolations, " more"))
 	}
 	r.inspect(rest.LastResponse(examples[keys[0]].calls))
-	r.end(harm.Failf("%s", strings.Join(texts, ". Also: ")).At(level).With(places...))
+	r.end(harm.Failf("%s", strings.Join(texts, ". Also: ")).At(level).With(places...).WithFacts(examples[keys[0]].facts))
+}
+
+// schemaFacts describes a schema violation in a response with the given status.
+func schemaFacts(status int, v speccheck.Violation) runner.Facts {
+	switch {
+	case status == http.StatusInternalServerError:
+		return runner.Facts{Topic: "body-of-500"} // one handler usually writes them all
+	case strings.HasPrefix(v.Place, "/"):
+		return runner.Facts{Pointer: v.Place}
+	}
+	return runner.Facts{Topic: v.Place + " " + v.Rule}
 }

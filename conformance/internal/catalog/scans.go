@@ -40,7 +40,7 @@ var scanCases = []definition{
 	newCase("loadCredentials/load", must, "", "the response has a list of credentials, or is a refusal", func(r *caseRun) {
 		got := r.tryFeature("credentials for this storage", rest.Get(r.newObject(rest.Tables).path()+"/credentials"))
 		if bodyOf(got)["storage-credentials"] == nil {
-			r.failf("/storage-credentials is missing")
+			r.failAtf("/storage-credentials", "/storage-credentials is missing")
 		}
 	}),
 	newCase("reportMetrics/scan", must, "schema ScanReport", "a report about a scan is accepted", func(r *caseRun) {

@@ -149,7 +149,7 @@ func (s sample) send(r *caseRun, o *object, changes []variant.Variant) {
 			v.Relink(q.Body)
 		}
 		refs := commitEffect(nil, rest.AsObject(q.Body))["refs"]
-		if d := findMismatch("/refs", refs, o.update(r.sendValid(feature, q))["refs"]); d != "" && len(changes) == 0 {
+		if d := findMismatch("/refs", refs, o.update(r.sendValid(feature, q))["refs"]); d != nil && len(changes) == 0 {
 			r.end(runner.Repeatsf("the case needs a ref that the server accepts, but does not keep: %s", d))
 		}
 	}

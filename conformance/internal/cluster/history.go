@@ -189,5 +189,5 @@ func explain(events []event) (calls []rest.Call, err error) {
 	}
 	return calls, runner.LostData.Failf("no order of the requests for %s explains their responses: on %s, %s. The last acknowledged change was %s. "+
 		"A change was lost, applied twice or applied despite a 4xx, or a read was stale", e.path, call.Options.Via.URL, text, last).
-		About(call.Response).Wantf("a response that fits the earlier ones")
+		About(call.Response).Wantf("a response that fits the earlier ones").WithFacts(runner.Facts{Topic: "history"})
 }

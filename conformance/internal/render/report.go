@@ -83,6 +83,8 @@ type Result struct {
 	IsNewCase bool
 	// IsUnsteady is true for a race that is worse than in the baseline, but not in each repetition.
 	IsUnsteady bool
+	// SavedSignature is conformance.Result.Signature.
+	SavedSignature string
 }
 
 // Name returns OPERATION/CASE.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -26,9 +25,10 @@ func (o *Outcome) Wantf(format string, args ...any) *Outcome {
 	return o
 }
 
-// WithMarkOf takes the wrong and the right response from the result of a part of the case. It returns o.
+// WithMarkOf copies the wrong response, the expected one and the facts from the result of a part of
+// the case. It returns o.
 func (o *Outcome) WithMarkOf(r Result) *Outcome {
-	o.mark = r.mark
+	o.mark, o.facts = r.mark, r.Facts
 	return o
 }
 
@@ -39,9 +39,6 @@ func MarkByDefault(err error, wrong rest.Response) error {
 	}
 	return err
 }
-
-// wantedPart matches the part of a finding that states the right status or value.
-var wantedPart = regexp.MustCompile(`; want (.+?)(?:\. [A-Z]|$)`)
 
 // findMark returns the mark for the first response or failure among the arguments of a finding.
 func findMark(args []any) rest.Mark {
@@ -59,20 +56,24 @@ func findMark(args []any) rest.Mark {
 // addEvidence adds the requests of a case that has a problem. The title of the case describes the right
 // behaviour, so it stands for the expected response if the finding has nothing more exact.
 func (r *Result) addEvidence(calls []rest.Call, title string) {
-	if wanted := wantedPart.FindStringSubmatch(r.Finding); wanted != nil {
-		r.mark.Expected = cmp.Or(r.mark.Expected, wanted[1])
-	}
 	r.mark.Expected = cmp.Or(r.mark.Expected, title)
 	r.Exchanges = rest.Exchanges(calls[max(0, len(calls)-maxExchanges):], r.Finding)
 	r.Commands = rest.Commands(calls, r.mark)
 
-	got := r.mark.Response
-	if r.Status == Inconclusive {
-		got = quotedError(calls, r.Finding)
+	switch {
+	case r.Status == Fail:
+		r.setError(r.mark.Response)
+	case r.Facts.Prerequisite == "":
+		r.setError(quotedError(calls, r.Finding))
 	}
+}
+
+// setError records the response that the finding is about, if it is an error.
+func (r *Result) setError(got rest.Response) {
 	if got.Status >= http.StatusBadRequest {
 		r.ErrorStatus = got.Status
 		r.ErrorType = rest.Truncate(got.ErrorType(), maxErrorType)
+		r.errorMessage = got.Field("error", "message")
 	}
 }
 

@@ -37,6 +37,7 @@ type Outcome struct {
 	level    Level // replaces the level of the case; optional
 	isFirm   bool  // the level also replaces Quality
 	finding  string
+	facts    Facts
 	harm     Harm
 	symptoms []string
 	mark     rest.Mark
@@ -78,14 +79,16 @@ type Result struct {
 	Level     Level
 	Status    Status
 	Finding   string
+	Facts     Facts
 	Exchanges []rest.Exchange // only if the case fails or is inconclusive
 	Commands  []string        // as Exchanges
 	Harm      Harm            // only if the case fails
 	Symptoms  []string
 	Duration  time.Duration
 	// ErrorStatus and ErrorType describe the error response that the finding is about, if there is one.
-	ErrorStatus int
-	ErrorType   string
+	ErrorStatus  int
+	ErrorType    string
+	errorMessage string
 
 	mark rest.Mark
 }
@@ -98,10 +101,14 @@ func NewResult(level Level, err error) Result {
 	r := Result{Level: level, Status: Inconclusive, Finding: err.Error()}
 	if o, ok := errors.AsType[*Outcome](err); ok {
 		r.Status, r.Harm, r.Symptoms = o.Status, o.harm, slices.Compact(slices.Sorted(slices.Values(o.symptoms)))
-		r.mark = o.mark
+		r.mark, r.Facts = o.mark, o.facts
 		if o.level != "" && (level != Quality || o.isFirm) {
 			r.Level = o.level
 		}
+	}
+	if failed, ok := errors.AsType[*prerequisiteError](err); ok && r.Status == Inconclusive {
+		r.Facts.Prerequisite = failed.operation
+		r.setError(failed.response)
 	}
 	if r.Status == Fail && r.Harm == "" {
 		if r.Harm = WrongData; r.Level == Quality {

@@ -118,8 +118,10 @@ func (r *Session) setError(q rest.Request, got rest.Response) {
 	if r.Err != nil {
 		return
 	}
-	r.Err = fmt.Errorf("%s %s failed: %v", q.Method, r.Client.Path(q), got)
+	failed := &prerequisiteError{response: got, text: fmt.Sprintf("%s %s failed: %v", q.Method, r.Client.Path(q), got)}
+	r.Err = failed
 	if op := q.Operation(); op != nil {
+		failed.operation = op.ID
 		if err := r.RequireAdvertised(op.ID); err != nil {
 			r.Err = err
 		} else if q.LacksFeature(got) {

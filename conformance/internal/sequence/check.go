@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/rest"
@@ -146,7 +147,9 @@ func (e *execution) compareFacts(want, found facts, label string, harm runner.Ha
 		harm = runner.WrongData
 	}
 	group, _, _ := strings.Cut(key, "/")
-	e.reportf(runner.Should, harm, group, "in %s, %s is %.200q; want %q", label, key, found[key], want[key])
+	p := e.newProblem(runner.Should, harm, group, fmt.Sprintf("in %s, %s is %.200q; want %q", label, key, found[key], want[key]))
+	p.facts.Pointer, p.wanted = "/"+key, strconv.Quote(want[key])
+	e.report(p)
 }
 
 // namespaceResponse has the members of the responses about a namespace and its content.
@@ -232,6 +235,8 @@ func (e *execution) checkList(q rest.Request, label string, want []string) {
 	slices.Sort(names)
 	slices.Sort(want)
 	if got.OK() && body.NextPage == "" && !slices.Equal(names, want) {
-		e.reportf(runner.Should, runner.WrongData, "list", "the list of %s has %.300s; want %v", label, fmt.Sprint(names), want)
+		p := e.newProblem(runner.Should, runner.WrongData, "list", fmt.Sprintf("the list of %s has %.300s; want %v", label, fmt.Sprint(names), want))
+		p.facts.Topic, p.wanted = q.Operation().ID, fmt.Sprint(want) // groups it with that operation's own cases
+		e.report(p)
 	}
 }

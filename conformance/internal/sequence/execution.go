@@ -51,6 +51,8 @@ type problem struct {
 	variant       variant
 	violation     invariant.Violation // only for a broken invariant
 	isStaleTime   bool
+	facts         runner.Facts
+	wanted        string // the expected value, or ""
 }
 
 func (p *problem) resembles(other *problem) bool {
@@ -106,16 +108,21 @@ func (e *execution) hasEnded() bool { return e.ended || e.session.Conclude(nil) 
 
 // reportf records a problem. A violation of the spec ends the execution.
 func (e *execution) reportf(level runner.Level, harm runner.Harm, symptom, format string, args ...any) {
-	if e.hasEnded() || e.problem != nil && level == runner.Quality {
+	e.report(e.newProblem(level, harm, symptom, fmt.Sprintf(format, args...)))
+}
+
+// report is like reportf, for an existing problem.
+func (e *execution) report(p *problem) {
+	if e.hasEnded() || e.problem != nil && p.level == runner.Quality {
 		return
 	}
-	e.problem, e.ended = e.newProblem(level, harm, symptom, fmt.Sprintf(format, args...)), level != runner.Quality
+	e.problem, e.ended = p, p.level != runner.Quality
 }
 
 func (e *execution) newProblem(level runner.Level, harm runner.Harm, symptom, text string) *problem {
 	return &problem{
 		level: level, harm: harm, symptom: symptom, text: text, variant: e.variant,
-		steps: slices.Clone(e.sent), calls: slices.Clone(e.session.Calls), wrong: e.inspected,
+		steps: slices.Clone(e.sent), calls: slices.Clone(e.session.Calls), wrong: e.inspected, facts: runner.Facts{Headline: text},
 	}
 }
 

@@ -33,7 +33,7 @@ func (e *execution) checkHistory(h *history, body []byte, label string) {
 func (e *execution) noteViolations(label string, violations []invariant.Violation, isStaleTime bool) {
 	for _, v := range violations {
 		if p := e.newProblem(v.Level, v.Harm(), v.Symptom, "in "+label+", "+v.String()); !e.hasEnded() && !slices.ContainsFunc(e.violations, p.resembles) {
-			p.violation, p.isStaleTime = v, isStaleTime
+			p.violation, p.isStaleTime, p.facts.Pointer = v, isStaleTime, v.Pointer
 			e.violations = append(e.violations, p)
 		}
 	}

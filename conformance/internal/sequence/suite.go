@@ -248,6 +248,7 @@ func (s *search) report(problems []*problem, untested, unfinished []string) erro
 		finding += " (not tested after an inconclusive step: " + strings.Join(unfinished, ", ") + ")"
 	}
 	outcome := p.harm.Failf("%s", finding).About(p.wrong).At(p.level).Except(slices.Concat(untested, unfinished)...)
+	outcome = outcome.WithFacts(p.facts).Wantf("%s", p.wanted)
 	if p.wrong.Status >= http.StatusBadRequest {
 		outcome = outcome.Wantf("a success")
 	}
@@ -262,7 +263,7 @@ func (s *search) report(problems []*problem, untested, unfinished []string) erro
 // describeRefusals returns the outcome of a case without a problem. Sequences of refused steps prove nothing.
 func (s *search) describeRefusals(steps []string) error {
 	if got, refused := s.refusals["create-table"]; refused {
-		return fmt.Errorf("the case needs createTable, which fails: %v", got)
+		return runner.PrerequisiteFailed("createTable", got)
 	}
 	if !s.works[s.needs] {
 		return runner.Skipf("the case needs the step %s, which the server lacks or refuses", actionLabels[s.needs])
