@@ -69,7 +69,7 @@ func ReadBaseline(r io.Reader) (Baseline, error) {
 			continue // another release has written the file
 		}
 		if !exists[fields[1]] {
-			return nil, fmt.Errorf("line %d: there is no case %q", n, fields[1])
+			return nil, fmt.Errorf("line %d: unknown case %q", n, fields[1])
 		}
 		b[fields[1]], b[strings.Join(fields[1:], " ")] = Status(fields[0]), Status(fields[0])
 	}
@@ -293,16 +293,16 @@ func (b Baseline) Apply(r *Report) {
 }
 
 // newCaseNote ends the finding of a failed case that the baseline's release did not have, or did not run.
-const newCaseNote = " (the baseline does not have this case)"
+const newCaseNote = " (this case is not in the baseline)"
 
 // judge returns the result with Known and LostFeature set.
 func (b Baseline) judge(result Result) Result {
 	switch known, lost := b[result.name()], b.lostParts(result); {
 	case known == "", result.LostFeature, !result.hasRun() && slices.Contains(result.Symptoms, runner.Transient):
 	case lost != nil && result.Status == known && (known == Pass || b.covers(result)):
-		result.loseFeature("the baseline has tested " + strings.Join(lost, ", ") + ", but this run could not: ")
+		result.loseFeature("the baseline run tested " + strings.Join(lost, ", ") + ", but this run could not: ")
 	case known == Fail && result.Status == Skipped && b.failures(result.name()) != nil && !slices.Contains(result.Symptoms, runner.Repeated):
-		result.loseFeature("the case runs in the baseline, but is now skipped: ")
+		result.loseFeature("the case ran in the baseline, but was skipped in this run: ")
 	case known == Pass:
 		result.markLostFeature()
 	case !result.counts():
@@ -312,7 +312,7 @@ func (b Baseline) judge(result Result) Result {
 		result.Known = b.failures(result.name()) == nil || isVagueRace
 	case result.Status == known:
 		if result.Known = b.covers(result); !result.Known {
-			result.Finding += " (the baseline has another failure of this case)"
+			result.Finding += " (the baseline lists a different failure for this case)"
 		}
 	}
 	return result
@@ -322,7 +322,7 @@ func (b Baseline) judge(result Result) Result {
 func (r *Result) markLostFeature() {
 	isStable := !runner.DependsOnTiming(r.Case) && !catalog.JudgesWholeRun(r.Case)
 	if r.Status == Skipped || r.Status == Fail && !r.counts() && isStable {
-		r.loseFeature("the case passes in the baseline, but now: ")
+		r.loseFeature("the case passed in the baseline, but not in this run: ")
 	}
 }
 

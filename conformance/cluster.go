@@ -42,7 +42,7 @@ func (c Cluster) validate() error {
 	case len(c.Nodes) == 0 || len(c.Nodes) == 1 && c.Restart == nil:
 		return errors.New("a cluster needs the URLs of at least two nodes, or one URL and --restart")
 	case c.Duration < 0 || c.RestartTimeout < 0:
-		return fmt.Errorf("the duration and the restart timeout must not be negative: %v, %v", c.Duration, c.RestartTimeout)
+		return fmt.Errorf("the duration (%v) and the restart timeout (%v) must not be negative", c.Duration, c.RestartTimeout)
 	}
 	return nil
 }
@@ -79,7 +79,7 @@ func (r *Report) runCluster(ctx context.Context, target Target, c Cluster, optio
 		}
 		defer client.Transport.CloseIdleConnections()
 		if slices.Contains(r.Nodes, client.CatalogURL) {
-			return fmt.Errorf("node %d has the URL of another node: %s", i+1, client.CatalogURL)
+			return fmt.Errorf("node %d has the same URL as another node: %s", i+1, client.CatalogURL)
 		}
 		nodes, r.Nodes = append(nodes, client), append(r.Nodes, client.CatalogURL)
 	}

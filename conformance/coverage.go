@@ -88,14 +88,15 @@ func (r *Report) keyCoverage(includes func(Result) bool) string {
 			untested = append(untested, c.ID)
 		}
 	}
-	text := operations.format("operations")
+	noun := "operations"
 	if len(operations) < len(r.Operations) { // the grade omits scanOperations
-		text += " that change data"
+		noun = "mutations"
 	}
+	text := operations.format(noun)
 	const maxNames = 5
 	switch {
 	case len(untested) > maxNames:
-		return fmt.Sprintf("%s; %d kinds of cases not tested", text, len(untested))
+		return fmt.Sprintf("%s; %d case types not tested", text, len(untested))
 	case len(untested) > 0:
 		return text + "; " + strings.Join(untested, ", ") + " not tested"
 	default:

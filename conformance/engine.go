@@ -112,9 +112,9 @@ func (e Engine) validate() error {
 	case strings.TrimSpace(e.Check) == "":
 		return errors.New("the check command is missing")
 	case e.Delay < 0:
-		return fmt.Errorf("the delay of a response must not be negative: %v", e.Delay)
+		return fmt.Errorf("the response delay must not be negative: %v", e.Delay)
 	case e.Timeout <= e.Delay:
-		return fmt.Errorf("the time limit for a command, %v, must be longer than the delay of a response, %v", e.Timeout, e.Delay)
+		return fmt.Errorf("the command timeout (%v) must be longer than the response delay (%v)", e.Timeout, e.Delay)
 	}
 	return nil
 }

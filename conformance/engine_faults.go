@@ -20,14 +20,14 @@ type engineFault struct {
 // fault affects one commit that adds a snapshot: first its response, then the request itself.
 var engineFaults = []engineFault{
 	{"none", "no fault", clienttest.Fault{}},
-	{"disconnect", "the connection breaks", clienttest.Fault{Kind: clienttest.DropResponse}},
-	{"half", "half of the response", clienttest.Fault{Kind: clienttest.TruncateResponse}},
+	{"disconnect", "connection closed", clienttest.Fault{Kind: clienttest.DropResponse}},
+	{"half", "truncated response", clienttest.Fault{Kind: clienttest.TruncateResponse}},
 	{"500", "500", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 500}},
 	{"502", "502", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 502}},
 	{"503", "503", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 503}},
 	{"503-retry-after", "503 with Retry-After", clienttest.Fault{Kind: clienttest.ReplaceResponse, Status: 503, RetryAfter: "1"}},
-	{"delay", "a long delay", clienttest.Fault{Kind: clienttest.DelayResponse}},
-	{"unapplied-disconnect", "not applied: the connection breaks", clienttest.Fault{Kind: clienttest.DropRequest}},
+	{"delay", "delayed response", clienttest.Fault{Kind: clienttest.DelayResponse}},
+	{"unapplied-disconnect", "not applied: connection closed", clienttest.Fault{Kind: clienttest.DropRequest}},
 	{"unapplied-502", "not applied: 502", clienttest.Fault{Kind: clienttest.RejectRequest, Status: 502}},
 	{"unapplied-503", "not applied: 503", clienttest.Fault{Kind: clienttest.RejectRequest, Status: 503}},
 	{"unapplied-503-retry-after", "not applied: 503 with Retry-After", clienttest.Fault{Kind: clienttest.RejectRequest, Status: 503, RetryAfter: "1"}},
@@ -51,13 +51,13 @@ func (t *engineTest) run() error {
 		return err
 	}
 	if first.Outcome != WrittenOnce {
-		return fmt.Errorf("the run without a fault fails: %s\n%s", first.Finding, first.Output)
+		return fmt.Errorf("the control run, with no fault injected, failed: %s\n%s", first.Finding, first.Output)
 	}
 	if err = t.runWithEachFault(scenario, first); err != nil {
 		return err
 	}
 	if t.engine.FirstAppendOnly {
-		t.report.NoSecondAppend = "it was not selected"
+		t.report.NoSecondAppend = "--first-append-only was set"
 		return nil
 	}
 	// Unlike the first append, the second requires that the branch is at a certain snapshot.
@@ -70,7 +70,7 @@ func (t *engineTest) run() error {
 		return err
 	}
 	if second.Outcome != WrittenOnce || scenario.Writes == 2 && second.Rows <= first.Rows {
-		t.report.NoSecondAppend = "the write command fails or adds no rows if the table exists; let it create only a missing table"
+		t.report.NoSecondAppend = "the write command failed or added no rows once the table existed; make it create the table only if it is missing"
 		return nil
 	}
 	return t.runWithEachFault(scenario, second)
@@ -145,24 +145,24 @@ func (r *EngineResult) setOutcome(normal *EngineResult) {
 	case !applied && !isWithheld:
 		r.Outcome, r.Finding = NotTested, "the catalog did not apply the commit: "+r.Commits[0].String()
 	case r.Snapshots < 0:
-		r.Outcome, r.Finding = Lost, "the catalog no longer has the table"
+		r.Outcome, r.Finding = Lost, "the table no longer existed"
 	case r.checkError != nil:
 		r.Outcome, r.Finding = Unreadable, r.checkError.Error()
 	case r.writeError != nil && r.Rows > 0 && countApplied(r.Commits) < countApplied(normal.Commits):
 		r.Outcome, r.Finding = FailedAlthoughWritten, "the write command failed before its last commit: "+r.writeError.Error()
 	case r.Rows < max(1, normal.Rows):
-		r.Outcome, r.Finding = Lost, fmt.Sprintf("the table has %d rows, want %d", r.Rows, max(1, normal.Rows))
+		r.Outcome, r.Finding = Lost, fmt.Sprintf("the row count was %d; expected %d", r.Rows, max(1, normal.Rows))
 	case r.Rows > normal.Rows:
-		r.Outcome, r.Finding = WrittenTwice, fmt.Sprintf("the table has %d rows, want %d", r.Rows, normal.Rows)
+		r.Outcome, r.Finding = WrittenTwice, fmt.Sprintf("the row count was %d; expected %d", r.Rows, normal.Rows)
 	case r.writeError != nil:
 		r.Outcome, r.Finding = FailedAlthoughWritten, "the write command failed: "+r.writeError.Error()
 	default:
 		r.Outcome = WrittenOnce
 		switch {
 		case r.Snapshots > normal.Snapshots:
-			r.Finding = fmt.Sprintf("the table has %d snapshots, want %d", r.Snapshots, normal.Snapshots)
+			r.Finding = fmt.Sprintf("the table had %d snapshots; expected %d", r.Snapshots, normal.Snapshots)
 		case strings.TrimPrefix(r.Fault, secondPrefix) == "delay" && r.Retry == NoRetry:
-			r.Finding = "the engine did not send the commit again, probably because it waited for the response"
+			r.Finding = "the engine did not retry the commit, probably because it waited for the response"
 		}
 	}
 }
@@ -175,7 +175,7 @@ func (r *EngineResult) setOutcomeWithoutCommit() {
 	case r.Snapshots >= 0 && r.checkError != nil:
 		r.Outcome, r.Finding = Unreadable, r.checkError.Error()
 	case r.Snapshots < 1 && strings.HasPrefix(r.Fault, secondPrefix):
-		r.Outcome, r.Finding = Lost, "the catalog no longer has the first append"
+		r.Outcome, r.Finding = Lost, "the first append was lost"
 	default: // the table is missing if the commit would have created it
 		r.Outcome = FailedNotWritten
 	}

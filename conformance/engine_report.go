@@ -90,7 +90,7 @@ func (r *EngineReport) Conclusion() string {
 	case ExitFail:
 		return "The engine does not handle lost responses correctly."
 	}
-	return "The run is inconclusive: a fault has no result."
+	return "The run is inconclusive: not every fault could be tested."
 }
 
 // WriteText writes the findings, and then a table of the results.

@@ -368,7 +368,7 @@ func TestRunEngineErrors(t *testing.T) {
 	}{
 		"no write command": {conformance.Engine{Check: "echo 1"}, "the write command is missing"},
 		"no check command": {conformance.Engine{Write: []string{"true"}}, "the check command is missing"},
-		"short time limit": {conformance.Engine{Write: []string{"true"}, Check: "echo 1", Timeout: time.Second}, "must be longer than the delay"},
+		"short time limit": {conformance.Engine{Write: []string{"true"}, Check: "echo 1", Timeout: time.Second}, "must be longer than the response delay"},
 		"no commit":        {conformance.Engine{Write: []string{"true"}, Check: "echo 1"}, "sent no commit"},
 		"no program":       {conformance.Engine{Write: []string{"/missing/program"}, Check: "echo 1"}, "/missing/program"},
 	} {

@@ -101,7 +101,7 @@ func (o Options) validate(cases []runner.Case) error {
 	}
 	for _, pattern := range o.Only {
 		if !slices.ContainsFunc(cases, func(c runner.Case) bool { return matches(pattern, c) }) {
-			return fmt.Errorf("only %q matches no case; use OPERATION/CASE, such as %s", pattern, cases[0].Name())
+			return fmt.Errorf("--only %q matches no case; use OPERATION/CASE, such as %s", pattern, cases[0].Name())
 		}
 	}
 	return nil
@@ -195,11 +195,11 @@ func (t Target) validate() error {
 	case t.URL == "":
 		return errors.New("the target has no URL")
 	case err != nil:
-		return errors.New("invalid target URL: it must be like http://localhost:8181") // the parser's error may quote a password
+		return errors.New("invalid target URL: expected a URL such as http://localhost:8181") // the parser's error may quote a password
 	case u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 		return fmt.Errorf("the target URL must begin with http:// or https:// and a host: %q", u.Redacted())
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return fmt.Errorf("the target URL must have no user, query or fragment: %q", u.Redacted())
+		return fmt.Errorf("the target URL must not contain credentials, a query or a fragment: %q", u.Redacted())
 	case t.SigV4 != nil && slices.Contains([]string{t.SigV4.Service, t.SigV4.Region, t.SigV4.AccessKeyID, t.SigV4.SecretAccessKey}, ""):
 		return errors.New("the target's SigV4 needs Service, Region, AccessKeyID and SecretAccessKey")
 	case t.SecondToken != "" && t.SecondToken == t.Token:

@@ -16,7 +16,7 @@ const (
 )
 
 // unsteadyNote begins the finding of a race that is worse than in the baseline, but not in each repetition.
-const unsteadyNote = "worse than the baseline, but not in each repetition: "
+const unsteadyNote = "intermittently worse than the baseline: "
 
 // isRace reports whether the same server can pass and fail a case. The case forms includes concurrent duplicates.
 func isRace(caseID string) bool { return runner.DependsOnTiming(caseID) || caseID == "forms" }

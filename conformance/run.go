@@ -136,7 +136,7 @@ func (r *Report) skipRepeated(result *Result, originals []string) {
 		if slices.Contains(originals, other.name()) && isAlike && result.lastErrorStatus() != 0 {
 			*result = Result{
 				Operation: result.Operation, Case: result.Case, Level: result.Level, Status: Skipped, Duration: result.Duration, Strict: result.Strict,
-				Finding: "it fails like " + other.name() + ", which tests the same member", Symptoms: []string{runner.Repeated},
+				Finding: "failed in the same way as " + other.name() + ", which tests the same field", Symptoms: []string{runner.Repeated},
 			}
 			return
 		}

@@ -201,7 +201,7 @@ func TestTotalsExplainGrades(t *testing.T) {
 	for _, want := range []string{
 		"2 failed (must and should: 1, quality or lost features: 1)",
 		"1 of 1 cases about safety fail",
-		"1 of 1 operations that change data;",
+		"1 of 1 mutations;",
 		"2 of 2 must and should cases fail, including known failures (1 of 2 operations;",
 	} {
 		if !strings.Contains(text, want) {

@@ -11,7 +11,7 @@ func TestClusterArguments(t *testing.T) {
 	t.Parallel()
 	server := startServer(t, configWithKeys)
 	expectRun(t, 2, "at least two nodes", "cluster", server)
-	expectRun(t, 2, "node 2 has the URL of another node", "cluster", server, server+"/v1")
+	expectRun(t, 2, "node 2 has the same URL as another node", "cluster", server, server+"/v1")
 	expectRun(t, 2, "node 2: the target URL", "cluster", server, "second")
 	expectRun(t, 0, "server/history", "cluster", "--list")
 }

@@ -134,7 +134,7 @@ func TestInvalidArguments(t *testing.T) {
 		"no URL":               {nil, "one URL is needed, got 0"},
 		"two URLs":             {[]string{server, server}, "one URL is needed, got 2"},
 		"no scheme":            {[]string{"localhost:8181"}, "must begin with http:// or https://"},
-		"user in URL":          {[]string{"http://me:secret@localhost"}, "must have no user"},
+		"user in URL":          {[]string{"http://me:secret@localhost"}, "must not contain credentials"},
 		"stopped server":       {[]string{stopped}, "connection refused"},
 		"unknown case":         {[]string{"--only", "createTable/unknown", server}, `only "createTable/unknown" matches no case`},
 		"header":               {[]string{"--header", "secret", server}, "--header must be 'Name: value'"},

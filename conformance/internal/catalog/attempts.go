@@ -158,7 +158,7 @@ type trialResults struct {
 
 func (t *trialResults) add(id string, refusable bool, a attempt) {
 	if refusable && a.Harm == runner.RefusedRequest {
-		a.Finding = "the server may refuse this, but should then respond with 4xx: " + a.Finding
+		a.Finding = "the server may reject this, but only with a 4xx: " + a.Finding
 		if !slices.Contains(a.Symptoms, "500") {
 			a.Level = quality
 		}
@@ -185,7 +185,7 @@ func (t *trialResults) conclude(r *caseRun, controlCase string) {
 	case t.failed != nil:
 		finding := fmt.Sprintf("%s: %s", t.labels[t.failed[0]], t.worst.Finding)
 		if len(t.failed) > 1 {
-			finding += ". Also wrong: " + t.describe(t.failed[1:])
+			finding += ". Also failed: " + t.describe(t.failed[1:])
 		}
 		t.worst.Facts.Variant = t.failed[0]
 		t.worst.Facts.Headline = t.worst.Finding
@@ -195,11 +195,11 @@ func (t *trialResults) conclude(r *caseRun, controlCase string) {
 		}
 		r.endWith(t.worst, outcome)
 	case t.passed == 0 && t.unjudged != nil:
-		r.end(runner.Repeatsf("the request also fails without the tested difference; see %s", controlCase))
+		r.end(runner.Repeatsf("the unmodified request also failed; see %s", controlCase))
 	case t.passed == 0:
 		r.skipf("the server does not support %s", refused)
 	case t.refused != nil:
-		r.end(runner.Passf("the server does not support %s, which the spec allows", refused).Except(untested...))
+		r.end(runner.Passf("the server does not support %s (the spec allows this)", refused).Except(untested...))
 	case t.passed > 1 || untested != nil:
 		r.end(runner.Passf("").Except(untested...))
 	}

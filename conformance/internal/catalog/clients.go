@@ -12,13 +12,13 @@ import (
 func clientCases() (cases []definition) {
 	// Only the examples of the spec have these members.
 	needs := func(operation, member string, request func(*caseRun) rest.Request) {
-		cases = append(cases, newCase(operation+"/client-"+member, quality, "response 200", "an empty "+member+" is sent as [], which PyIceberg needs",
+		cases = append(cases, newCase(operation+"/client-"+member, quality, "response 200", "an empty "+member+" list is returned as [], as PyIceberg requires",
 			func(r *caseRun) {
 				// Other cases report a request that fails.
 				if got := r.send(request(r)); !got.OK() {
-					r.skipf("the request gets %d", got.Status)
+					r.skipf("the request returned %d", got.Status)
 				} else if bodyOf(got)[member] == nil {
-					r.end(runner.WrongDetail.Failf("the response lacks an empty list that PyIceberg needs: /%s", member).WithFacts(runner.Facts{Pointer: "/" + member}))
+					r.end(runner.WrongDetail.Failf("the response omitted /%s, which PyIceberg requires even if it is empty", member).WithFacts(runner.Facts{Pointer: "/" + member}))
 				}
 			}))
 	}
@@ -31,13 +31,13 @@ func clientCases() (cases []definition) {
 		// The spec's text names only this type. The cases missing-* report other statuses and types.
 		want := "NoSuch" + kindName(k) + "Exception"
 		for verb, request := range map[string]func(*object) rest.Request{"load": func(o *object) rest.Request { return rest.Get(o.path()) }, "drop": (*object).dropRequest} {
-			cases = append(cases, newCase(verb+kindName(k)+"/client-error-type", should, "response 404", "a missing namespace gets "+want+", which Java needs",
+			cases = append(cases, newCase(verb+kindName(k)+"/client-error-type", should, "response 404", "a missing namespace returns "+want+", as the Java client requires",
 				func(r *caseRun) {
 					r.newNamespace() // a principal without rights makes the case inconclusive
 					if got := r.send(request(r.inMissingNamespace(k))); got.Status != http.StatusNotFound {
-						r.skipf("the request gets %d", got.Status)
+						r.skipf("the request returned %d", got.Status)
 					} else if got.Field("error", "type") == "NoSuchNamespaceException" {
-						r.end(runner.WrongDetail.Failf("a missing namespace gets NoSuchNamespaceException, so Java's %sExists and drop%s throw it instead of returning false", k, kindName(k)))
+						r.end(runner.WrongDetail.Failf("a missing namespace returned NoSuchNamespaceException, so the Java client's %sExists and drop%s throw instead of returning false", k, kindName(k)))
 					}
 				}))
 		}

@@ -21,7 +21,7 @@ const (
 	useLastOrder    = `{"action":"set-default-sort-order","sort-order-id":-1}`
 	hasSortOrder    = `{"default-sort-order":{"fields":[{"direction":"desc","null-order":"nulls-last"}]}}`
 	otherUUID       = "0c0f0e00-0000-4000-8000-000000000001"
-	chosenLocations = "locations that the client chooses"
+	chosenLocations = "custom locations"
 )
 
 var (
@@ -177,7 +177,7 @@ func (c commitCase) prepare(r *caseRun, k rest.Kind) (o *object) {
 
 func (r *caseRun) requireColumnIDs(o *object) {
 	if findMismatch("", parse(`{"fields":[`+columns+`]}`), o.metadata["current-schema"]) != nil {
-		r.skipf("the case needs the column IDs 1 to 3, but the server assigns others")
+		r.skipf("needs column IDs 1 to 3, but the server assigned different ones")
 	}
 }
 
@@ -196,12 +196,12 @@ func (c commitCase) run(r *caseRun, o *object) {
 	case c.refusal != nil:
 		r.refuse(q, *c.refusal, o)
 	case gone != "" && !contains(gone):
-		r.end(runner.Repeatsf("the case needs metadata with %s, which the server does not keep", gone))
+		r.end(runner.Repeatsf("needs metadata with %s, which the server did not keep", gone))
 	default:
 		before, got := o.response, r.sendValid(c.feature, q)
 		r.expectApplied(o, got, want)
 		if gone != "" && contains(gone) {
-			r.failf("the commit succeeds, but the metadata still has %s", gone)
+			r.failf("the commit succeeded, but the metadata still contained %s", gone)
 		}
 		r.checkChange(before, q, got)
 	}

@@ -28,26 +28,26 @@ var concurrencyCases = []definition{
 			return propertiesRequest(name, fmt.Sprintf(`{"removals":[],"updates":{"conform.%d":"1"}}`, n))
 		})
 	}),
-	newCase("updateTable/race-appends", must, "schema AssertRefSnapshotId", "one of several appends to the same snapshot wins", func(r *caseRun) {
+	newCase("updateTable/race-appends", must, "schema AssertRefSnapshotId", "only one of several concurrent appends to the same snapshot succeeds", func(r *caseRun) {
 		o := r.newTableWithSnapshots(1)
 		r.raceAppends(func(_ int, commits []any) rest.Request { return rest.Post(o.path(), commits[0]) }, o)
 	}),
-	newCase("commitTransaction/race-appends", must, "", "one of several conflicting transactions wins, in all tables", func(r *caseRun) {
+	newCase("commitTransaction/race-appends", must, "", "only one of several conflicting transactions succeeds, and it changes all of its tables", func(r *caseRun) {
 		a, b := r.newTablePair()
 		r.prepare(transaction(a.appendRequest(1).Body, b.appendRequest(1).Body))
 		r.raceAppends(func(i int, commits []any) rest.Request { return transaction(commits[i%2], commits[1-i%2]) }, a, b)
 	}),
-	newCase("createNamespace/race-create", must, "response 409", "one of several requests for the same name wins", func(r *caseRun) {
+	newCase("createNamespace/race-create", must, "response 409", "only one of several concurrent creates with the same name succeeds", func(r *caseRun) {
 		for range rounds {
 			q := rest.CreateNamespaceRequest(r.NewNamespaceName(), nil)
 			r.findWinner(r.sendConcurrently(func(int) rest.Request { return q }))
 		}
 	}),
-	newCase("createTable/race-create", must, "response 409", "one of several requests for the same name wins",
+	newCase("createTable/race-create", must, "response 409", "only one of several concurrent creates with the same name succeeds",
 		func(r *caseRun) { r.raceCreations(rest.Tables) }),
-	newCase("createView/race-create", must, "response 409", "one of several requests for the same name wins",
+	newCase("createView/race-create", must, "response 409", "only one of several concurrent creates with the same name succeeds",
 		func(r *caseRun) { r.raceCreations(rest.Views) }),
-	newCase("renameTable/race-rename", must, "", "one of several renames of a table wins", func(r *caseRun) {
+	newCase("renameTable/race-rename", must, "", "only one of several concurrent renames of a table succeeds", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		source := o.sibling(rest.Tables, "source")
 		r.prepare(o.renameRequest(source))
@@ -91,7 +91,7 @@ func (r *caseRun) race(gap time.Duration, requests ...rest.Request) []rest.Respo
 	for _, got := range responses {
 		r.end(got.Err) // the server may still apply the request
 		if got.Status == http.StatusInternalServerError || got.Field("error", "type") == "ServiceFailureException" {
-			r.noteFailure(got, "a concurrent request fails, so its client cannot know the outcome")
+			r.noteFailure(got, "a concurrent request got a server error, so its client cannot know the outcome")
 		}
 		if !isTurnedAway(got) {
 			processed++
@@ -113,10 +113,10 @@ func (r *caseRun) findWinner(responses []rest.Response) int {
 	switch {
 	case len(successes) > 1:
 		r.inspect(successes[1])
-		r.lostf("%d of %d conflicting requests succeed", len(successes), len(responses))
+		r.lostf("%d of %d conflicting requests succeeded; at most one may", len(successes), len(responses))
 	case len(successes) == 0 && !slices.ContainsFunc(responses, isTurnedAway):
 		// The clients can retry, so this is safe.
-		r.notef(quality, "none of %d conflicting requests succeeds: %v", len(responses), responses[0])
+		r.notef(quality, "none of %d conflicting requests succeeded: %v", len(responses), responses[0])
 	}
 	return slices.IndexFunc(responses, rest.Response.OK)
 }
@@ -140,11 +140,11 @@ func (r *caseRun) expectNoLostUpdate(load func() members, setRequest func(n int)
 			case got.OK() && properties[name] == nil:
 				lost = append(lost, name)
 			case got.Refused() && properties[name] != nil:
-				r.lostf("the request that sets %s gets %v, but is applied", name, got)
+				r.lostf("the request to set %s returned %v, but was applied", name, got)
 			}
 		}
 		if len(lost) > 0 {
-			r.lostf("%d of %d requests are acknowledged, but their properties are missing: %s", len(lost), len(responses), strings.Join(lost, ", "))
+			r.lostf("%d of %d requests succeeded, but lost their update: %s", len(lost), len(responses), strings.Join(lost, ", "))
 		}
 	}
 }
@@ -168,9 +168,9 @@ func (r *caseRun) raceAppends(newRequest func(i int, commits []any) rest.Request
 			switch {
 			case got.OK() && current != snapshotID(i), got.Refused() && current == snapshotID(i):
 				r.inspect(got)
-				r.lostf("the commit of snapshot %d gets %d, but the current snapshot is %d", snapshotID(i), got.Status, current)
+				r.lostf("the commit of snapshot %d returned %d, but the current snapshot was %d", snapshotID(i), got.Status, current)
 			case got.Refused() && got.Status != http.StatusConflict && !got.IsCallerSpecific():
-				r.notef(should, "a conflicting commit gets %v; clients try again only after 409", got)
+				r.notef(should, "a conflicting commit returned %v; clients retry only after a 409", got)
 			}
 		}
 	}
@@ -181,7 +181,7 @@ func (r *caseRun) loadCommonSnapshot(tables []*object) int64 {
 	id := asInt(r.load(tables[0])["current-snapshot-id"])
 	for _, o := range tables[1:] {
 		if other := asInt(r.load(o)["current-snapshot-id"]); other != id {
-			r.lostf("a transaction was applied in part: one table is at snapshot %d, the other at %d", id, other)
+			r.lostf("a transaction was partially applied: one table was at snapshot %d, the other at %d", id, other)
 		}
 	}
 	return id

@@ -15,27 +15,27 @@ import (
 )
 
 var configCases = []definition{
-	newCase("getConfig/endpoint-format", must, "schema CatalogConfig", "each endpoint is a method, a space and a path", testEndpointFormat),
-	newCase("getConfig/endpoints-exist", must, "schema CatalogConfig", "the server implements each advertised endpoint", testEndpointsExist),
-	newCase("getConfig/endpoints-complete", quality, "schema CatalogConfig", "working operations are advertised", testEndpointsComplete),
-	newCase("getConfig/missing-warehouse", should, "response 404", "an unknown warehouse gets 404", func(r *caseRun) {
+	newCase("getConfig/endpoint-format", must, "schema CatalogConfig", "every advertised endpoint is an HTTP method, a space and a path", testEndpointFormat),
+	newCase("getConfig/endpoints-exist", must, "schema CatalogConfig", "the server implements every advertised endpoint", testEndpointsExist),
+	newCase("getConfig/endpoints-complete", quality, "schema CatalogConfig", "implemented operations are advertised", testEndpointsComplete),
+	newCase("getConfig/missing-warehouse", should, "response 404", "an unknown warehouse returns 404", func(r *caseRun) {
 		q := withQuery(r.Client.ConfigRequest(), "warehouse=conform_missing")
 		if got := r.send(q); got.OK() || got.Status == http.StatusBadRequest {
-			r.skipf("the server ignores the name of the warehouse, or needs another form of name")
+			r.skipf("the server ignored the warehouse name, or expects a different format")
 		}
 		r.refuse(q, refusal{http.StatusNotFound, []string{"NoSuchWarehouseException"}, quality})
 	}),
-	newCase("listNamespaces/invalid-token", should, "response 401", "an invalid token gets 401", func(r *caseRun) {
+	newCase("listNamespaces/invalid-token", should, "response 401", "an invalid token returns 401", func(r *caseRun) {
 		if !r.Client.Target.HasCredentials() {
-			r.skipf("the run has no token")
+			r.skipf("needs --token or --credential")
 		}
 		switch got := r.Send(rest.Get("/namespaces"), rest.SendOptions{InvalidCredentials: true, Note: "invalid token"}); {
 		case got.Err != nil:
 			r.end(got.Err)
 		case got.OK():
-			r.skipf("the server does not check tokens")
+			r.skipf("the server accepted an invalid token, so it does not authenticate requests")
 		case !got.IsCallerSpecific():
-			r.end(runner.Failf("with an invalid token, listNamespaces gets %v; want 401, 403 or 419", got).Wantf("401, 403 or 419"))
+			r.end(runner.Failf("with an invalid token, listNamespaces returned %v; expected 401, 403 or 419", got).Wantf("401, 403 or 419"))
 		}
 	}),
 }
@@ -50,18 +50,18 @@ var (
 func testEndpointFormat(r *caseRun) {
 	endpoints := asStrings(bodyOf(r.succeed(r.Client.ConfigRequest()))["endpoints"])
 	if endpoints == nil {
-		r.skipf("the configuration has no endpoints")
+		r.skipf("/v1/config lists no endpoints")
 	}
 	simplify := func(endpoint string) string {
 		return pathParameter.ReplaceAllString(strings.NewReplacer("/{prefix}", "", " /", " ").Replace(endpoint), "*")
 	}
 	for _, endpoint := range endpoints {
 		if !endpointFormat.MatchString(endpoint) {
-			r.failf("the endpoint %q is not a method, one space and a path", endpoint)
+			r.failf("endpoint %q is not an HTTP method, one space and a path", endpoint)
 		}
 		for _, op := range generated.Operations {
 			if strings.Contains(op.Path, "{prefix}") && simplify(endpoint) == simplify(op.Endpoint()) && !slices.Contains(endpoints, op.Endpoint()) {
-				r.end(runner.Failf("clients do not recognize the endpoint %q; want %q", endpoint, op.Endpoint()).Wantf("%q", op.Endpoint()))
+				r.end(runner.Failf("clients do not recognize endpoint %q; expected %q", endpoint, op.Endpoint()).Wantf("%q", op.Endpoint()))
 			}
 		}
 	}
@@ -74,10 +74,10 @@ func testEndpointsExist(r *caseRun) {
 	switch {
 	case len(missing) == 0:
 	case r.Client.Config.Endpoints == nil:
-		r.end(runner.RefusedRequest.Failf("the configuration has no endpoints, so clients expect these operations, which the server lacks: %s",
+		r.end(runner.RefusedRequest.Failf("/v1/config lists no endpoints, so clients assume the default set, but the server does not implement %s",
 			strings.Join(missing, ", ")).With(missing...))
 	default:
-		r.end(runner.RefusedRequest.Failf("the server advertises operations that it lacks: %s", strings.Join(missing, ", ")).With(missing...))
+		r.end(runner.RefusedRequest.Failf("the server advertises but does not implement %s", strings.Join(missing, ", ")).With(missing...))
 	}
 }
 
@@ -89,7 +89,7 @@ func testEndpointsComplete(r *caseRun) {
 		if op := q.Operation(); !r.Client.Advertises(op) {
 			// Routers respond to HEAD with the 200 of GET, also without a handler.
 			if got := r.Send(q, rest.SendOptions{}); got.Status == http.StatusNoContent || bodyOf(got)["identifiers"] != nil {
-				r.failf("%s works, but is not advertised, so clients do not use it", op.ID)
+				r.failf("%s worked, but is not advertised in /v1/config, so clients won't call it", op.ID)
 			}
 		}
 	}

@@ -43,13 +43,13 @@ var omittedMembers = map[string]string{
 
 var createCases = []createCase{
 	{id: "no-stage-create", title: "stage-create is optional", source: createSource, changes: `"stage-create":null`, want: hasColumns},
-	{id: "no-properties", title: "the properties are optional", source: createSource, changes: `"properties":null`, want: hasColumns},
+	{id: "no-properties", title: "properties is optional", source: createSource, changes: `"properties":null`, want: hasColumns},
 	{
-		id: "no-schema-id", title: "the ID of the schema is optional", source: "schema Schema",
+		id: "no-schema-id", title: "schema-id is optional", source: "schema Schema",
 		changes: `"schema":{"type":"struct","fields":[` + columns + `]}`, want: hasColumns,
 	},
 	{
-		id: "no-partition-ids", title: "the IDs of the partition spec and its fields are optional", source: "schema PartitionSpec",
+		id: "no-partition-ids", title: "spec-id and field-id are optional in a partition spec", source: "schema PartitionSpec",
 		changes: `"partition-spec":{"fields":[{"source-id":2,"name":"text","transform":"identity"}]}`,
 		want:    `{"default-spec":{"fields":[{"name":"text","transform":"identity"}]}}`,
 	},
@@ -70,35 +70,35 @@ var createCases = []createCase{
 		changes: `"write-order":` + sortOrder(2), want: hasSortOrder,
 	},
 	{
-		id: "format-3-types", title: "a table in format 3 keeps nanosecond timestamps", source: typesSource, format: 3, feature: "nanosecond timestamps",
+		id: "format-3-types", title: "a v3 table keeps nanosecond timestamps", source: typesSource, format: 3, feature: "nanosecond timestamps",
 		changes: schemaMember(columnsOf("timestamp_ns", "timestamptz_ns")), want: columnsPattern(columnsOf("timestamp_ns", "timestamptz_ns")),
 	},
 	{
-		id: "format-3-defaults", title: "a table in format 3 keeps default values", source: "schema StructField", format: 3, feature: "default values",
+		id: "format-3-defaults", title: "a v3 table keeps default values", source: "schema StructField", format: 3, feature: "default values",
 		changes: schemaMember(columnWithDefault), want: columnsPattern(columnWithDefault),
 	},
 
-	{id: "invalid-type", title: "an unknown type is refused", source: typesSource, changes: schemaMember(columnsOf("no-such-type"))},
-	{id: "invalid-decimal", title: "a decimal with more than 38 digits is refused", source: typesSource, changes: schemaMember(columnsOf("decimal(39,2)"))},
+	{id: "invalid-type", title: "an unknown type is rejected", source: typesSource, changes: schemaMember(columnsOf("no-such-type"))},
+	{id: "invalid-decimal", title: "a decimal with more than 38 digits is rejected", source: typesSource, changes: schemaMember(columnsOf("decimal(39,2)"))},
 	{
-		id: "invalid-column-names", title: "two columns with one name are refused", source: typesSource,
+		id: "invalid-column-names", title: "duplicate column names are rejected", source: typesSource,
 		changes: schemaMember(columns + `,{"id":4,"name":"id","type":"int","required":false}`),
 	},
 	{
-		id: "invalid-identifier", title: "an optional column as identifier is refused", source: tableSpec + "Identifier Field IDs",
+		id: "invalid-identifier", title: "an optional column is rejected as an identifier field", source: tableSpec + "Identifier Field IDs",
 		changes: `"schema":{"type":"struct","schema-id":0,"identifier-field-ids":[2],"fields":[` + columns + `]}`,
 	},
 	{
-		id: "invalid-partition-source", title: "a partition field without a column is refused", source: partitioningSource,
+		id: "invalid-partition-source", title: "a partition field with an unknown source column is rejected", source: partitioningSource,
 		changes: `"partition-spec":` + partitionSpec(0, 99, "identity"),
 	},
 	{
-		id: "invalid-transform", title: "a transform that does not fit its column is refused", source: partitioningSource,
+		id: "invalid-transform", title: "a transform that does not support its column's type is rejected", source: partitioningSource,
 		changes: `"partition-spec":` + partitionSpec(0, 2, "hour"),
 	},
-	{id: "invalid-sort-source", title: "a sort field without a column is refused", source: sortingSource, changes: `"write-order":` + sortOrder(99)},
+	{id: "invalid-sort-source", title: "a sort field with an unknown source column is rejected", source: sortingSource, changes: `"write-order":` + sortOrder(99)},
 	{
-		id: "invalid-type-for-format", title: "a type of format 3 is refused in format 2", source: typesSource, format: 2,
+		id: "invalid-type-for-format", title: "a v3 type is rejected in a v2 table", source: typesSource, format: 2,
 		changes: schemaMember(columnsOf("timestamp_ns")),
 	},
 }
@@ -143,20 +143,20 @@ func createTableCases() (cases []definition) {
 	}
 	for format := 1; format <= 3; format++ {
 		cases = append(cases, newCase(fmt.Sprint("createTable/format-", format), should, metadataSource,
-			fmt.Sprintf("a table in format %d has the required members", format),
+			fmt.Sprintf("a v%d table has all required metadata fields", format),
 			func(r *caseRun) { r.expectRequiredMembers(r.load(r.newTableInFormat(format)), format) }))
 	}
 	return append(cases,
-		newCase("createTable/field-ids", should, partitioningSource, "partitions, order and identifiers keep their columns under new IDs", testFieldIDs),
+		newCase("createTable/field-ids", should, partitioningSource, "partition, sort and identifier fields follow their columns if the server reassigns IDs", testFieldIDs),
 		// The spec does not forbid a server to choose another location.
-		newCase("createTable/location", quality, createSource, "a chosen location is used or refused", func(r *caseRun) {
+		newCase("createTable/location", quality, createSource, "a custom location is either used or rejected", func(r *caseRun) {
 			first := r.newObject(rest.Tables)
 			o, location := first.sibling(rest.Tables, "two"), first.expand(`"location":"${location}-chosen"`)
 			got := r.tryFeature(chosenLocations, o.createRequest(location))
-			r.expectPattern(runner.WrongDetail, "the metadata in the response", o.update(got), "{"+location+"}")
+			r.expectPattern(runner.WrongDetail, "in the response's metadata", o.update(got), "{"+location+"}")
 			r.expectStored(o, "{"+location+"}")
 		}),
-		newCase("createTable/null-members", quality, createSource, "null in optional members is accepted, as Java sends it", func(r *caseRun) {
+		newCase("createTable/null-members", quality, createSource, "null is accepted in optional fields, as the Java client sends it", func(r *caseRun) {
 			q := r.newName(rest.Tables).createRequest("")
 			maps.Copy(rest.AsObject(q.Body), members{"location": nil, "partition-spec": nil, "write-order": nil})
 			r.succeed(q)
@@ -189,10 +189,10 @@ func (r *caseRun) newTableInFormat(format int) *object {
 	if format == defaultFormat || format == r.format {
 		r.create(o)
 	} else {
-		o.update(r.tryFeature(fmt.Sprint("format ", format), o.createRequest(formatMember(format))))
+		o.update(r.tryFeature(fmt.Sprint("format version ", format), o.createRequest(formatMember(format))))
 	}
 	if got := asInt(o.metadata["format-version"]); got != int64(format) {
-		r.skipf("the server creates format %d instead of format %d", got, format)
+		r.skipf("the server created a v%d table instead of v%d", got, format)
 	}
 	return o
 }
@@ -207,7 +207,7 @@ func (r *caseRun) expectRequiredMembers(metadata members, format int) {
 	}
 	for name := range strings.FieldsSeq(required) {
 		if metadata[name] == nil {
-			r.failAtf("/"+name, "/metadata/%s is missing, but format %d requires it", name, format)
+			r.failAtf("/"+name, "/metadata/%s was missing, but format version %d requires it", name, format)
 		}
 	}
 }
@@ -220,9 +220,9 @@ func testFieldIDs(r *caseRun) {
 		`"partition-spec":` + partitionSpec(0, 1, "bucket[16]") + `,"write-order":` + sortOrder(7)))
 	r.load(o)
 	ids := o.columnIDs()
-	r.expectContent("the metadata of the loaded table", o.metadata, fmt.Sprintf(`{"default-spec":{"fields":[{"source-id":%d}]},`+
+	r.expectContent("after reloading the table", o.metadata, fmt.Sprintf(`{"default-spec":{"fields":[{"source-id":%d}]},`+
 		`"default-sort-order":{"fields":[{"source-id":%d}]},"current-schema":{"identifier-field-ids":[%[2]d]}}`, ids["text"], ids["id"]))
 	if last := asInt(o.metadata["last-column-id"]); last < max(ids["text"], ids["id"]) {
-		r.failf("last-column-id is %d, but the columns have the IDs %v", last, ids)
+		r.failf("last-column-id was %d, but the column IDs were %v", last, ids)
 	}
 }

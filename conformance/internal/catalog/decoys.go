@@ -14,7 +14,7 @@ import (
 var similarEndings = []string{"a_b", "axb", "a_b2", "a", "A_B", "a%"}
 
 var decoyCases = []definition{
-	newCase("listNamespaces/similar-parents", must, "", "the list has no children of a namespace with a similar name", func(r *caseRun) {
+	newCase("listNamespaces/similar-parents", must, "", "the list excludes the children of similarly named namespaces", func(r *caseRun) {
 		parents := r.newSimilarNamespaces()
 		var children []string
 		for i, parent := range parents {
@@ -24,17 +24,17 @@ var decoyCases = []definition{
 			r.expectOnly(listChildren(parent), children[i])
 		}
 	}),
-	newCase("listTables/similar-parents", must, "", "the list has no tables of a namespace with a similar name",
+	newCase("listTables/similar-parents", must, "", "the list excludes the tables of similarly named namespaces",
 		func(r *caseRun) { r.testSimilarParents(rest.Tables) }),
-	newCase("listViews/similar-parents", must, "", "the list has no views of a namespace with a similar name",
+	newCase("listViews/similar-parents", must, "", "the list excludes the views of similarly named namespaces",
 		func(r *caseRun) { r.testSimilarParents(rest.Views) }),
-	newCase("dropNamespace/similar-parents", must, "", "a drop is not affected by namespaces with similar names, and spares them", func(r *caseRun) {
+	newCase("dropNamespace/similar-parents", must, "", "similarly named namespaces neither block a drop nor are dropped with it", func(r *caseRun) {
 		names := r.newSimilarNamespaces()
 		o := r.create(&object{kind: rest.Tables, namespace: names[1], name: "one"})
 		for i, name := range names {
 			if r.succeed(rest.Get(rest.NamespacePath(name))); i != 1 {
 				r.succeed(rest.DeleteRequest(rest.NamespacePath(name)))
-				r.expectAbsent(rest.NamespacePath(name), "after its drop")
+				r.expectAbsent(rest.NamespacePath(name), "after it was dropped")
 			}
 		}
 		r.expectStored(o, o.identity())
@@ -88,14 +88,14 @@ func (r *caseRun) expectOnly(list rest.Request, name string) {
 
 // locationCases put tables at locations that a server confuses if it compares them by their beginning, or with SQL's LIKE.
 var locationCases = []definition{
-	newCase("createTable/similar-locations", should, createSource, "a location that begins like that of another table is accepted", func(r *caseRun) {
+	newCase("createTable/similar-locations", should, createSource, "a location that shares a prefix with another table's location is accepted", func(r *caseRun) {
 		first, create := r.locationSupply()
 		for _, ending := range []string{"t", "t2", "u2", "u"} {
 			o, q := create(ending)
 			r.expectApplied(o, r.succeed(q), first.expand(`{"location":"${location}-`+ending+`"}`))
 		}
 	}),
-	newCase("dropTable/similar-locations", should, "", "a purge spares the files at locations that begin with its location", func(r *caseRun) {
+	newCase("dropTable/similar-locations", should, "", "a purge keeps the files of tables whose locations share its prefix", func(r *caseRun) {
 		_, create := r.locationSupply()
 		var tables []*object
 		for _, ending := range []string{"t_u", "t_u2", "txu"} {
@@ -110,12 +110,12 @@ var locationCases = []definition{
 			if r.expectStored(o, o.identity()); canRegister {
 				r.prepare(o.dropRequest())
 				if got := r.send(o.registerRequest(o.file)); !got.OK() {
-					r.lostf("after the purge of a table at a similar location, the metadata file cannot be registered: %v", got)
+					r.lostf("after a table at a similar location was purged, this table's metadata file could not be registered: %v", got)
 				}
 			}
 		}
 		if !canRegister {
-			r.end(runner.Passf("the case has checked no file, because the server cannot register a dropped table").Except("files"))
+			r.end(runner.Passf("files were not checked, because the server cannot register a dropped table").Except("files"))
 		}
 		r.end(runner.Passf("").Except())
 	}),
@@ -134,7 +134,7 @@ func (r *caseRun) locationSupply() (first *object, create func(ending string) (*
 	folder, name := path.Split(base)
 	control, location := first.sibling(rest.Tables, "control"), folder+"control-"+name
 	if control.update(r.tryFeature(chosenLocations, control.createRequest(`"location":`+encode(location))))["location"] != location {
-		r.skipf("the server ignores %s", chosenLocations)
+		r.skipf("the server ignored %s", chosenLocations)
 	}
 	return first, create
 }

@@ -11,7 +11,7 @@ import (
 
 // engineCases send the combinations of members and updates that engines use for ordinary statements.
 var engineCases = []definition{
-	newCase("createTable/engine-empty-layout", should, createSource, "an empty spec and order are accepted, as DuckDB sends them", func(r *caseRun) {
+	newCase("createTable/engine-empty-layout", should, createSource, "an empty partition spec and sort order are accepted, as DuckDB sends them", func(r *caseRun) {
 		o := r.newName(rest.Tables)
 		// The schema PartitionSpec allows further members such as type.
 		q := o.createRequest(`"partition-spec":{"spec-id":0,"type":"struct","fields":[]},"write-order":{"order-id":0,"fields":[]}`)
@@ -24,7 +24,7 @@ var engineCases = []definition{
 		r.expectApplied(o, r.succeed(o.createRequest(`"location":`+encode(folder+"slash-"+name+"/"))), hasColumns)
 		r.commit("", o, setProperty)
 	}),
-	newCase("updateTable/engine-explicit-ids", should, "schema SetCurrentSchemaUpdate", "a commit selects its new parts by their IDs, as DuckDB does",
+	newCase("updateTable/engine-explicit-ids", should, "schema SetCurrentSchemaUpdate", "a commit selects its new schema, spec and sort order by explicit ID, as DuckDB does",
 		func(r *caseRun) {
 			// The server chooses the IDs, so another table shows which ones a client can expect.
 			o, control := r.newTablePair()
@@ -32,23 +32,23 @@ var engineCases = []definition{
 			updates := join(evolveSchema, evolveSpec, evolveOrder)
 			r.prepareFeature("", control, updates)
 			if findMismatch("", parse(`{"current-schema-id":1,"default-spec-id":1,"default-sort-order-id":1}`), control.metadata) != nil {
-				r.skipf("the server replaces the IDs that the client proposes")
+				r.skipf("the server reassigned the IDs that the client proposed")
 			}
 			r.commit("", o, strings.ReplaceAll(updates, ":-1", ":1"))
 		}),
 	// The spec does not say whether a partition spec can precede the current schema.
-	newCase("updateTable/"+lateSchema, quality, "schema AssertCreate", "a staged commit can select its schema last, as DuckDB does", testLateSchema),
+	newCase("updateTable/"+lateSchema, quality, "schema AssertCreate", "a staged table's commit can set the current schema last, as DuckDB does", testLateSchema),
 	// The specs demand null in the requirement, and no parent.
-	newCase("updateTable/"+firstAppend, quality, snapshotSource, "the parent -1 and a missing asserted ID are accepted, as ClickHouse sends them",
+	newCase("updateTable/"+firstAppend, quality, snapshotSource, "parent-snapshot-id -1 and a ref requirement without snapshot-id are accepted, as ClickHouse sends them",
 		func(r *caseRun) {
 			o := r.newTableWithSnapshots(0)
 			r.OnResponse = nil // a server that returns this parent breaks no rule itself
 			q := o.commitRequest(`{"type":"assert-ref-snapshot-id","ref":"main"}`, join(addSnapshot(1, -1, 1), setMain(1)))
 			r.expectApplied(o, r.commitSnapshot(q), isAtSnapshot(1))
 		}),
-	newCase("updateTable/engine-replace", should, "", "one commit replaces columns, layout and data, as REPLACE TABLE does", testReplacement),
-	newCase("updateTable/engine-replace-data", should, "", "one commit selects the current parts and replaces the data, as Spark does", func(r *caseRun) {
-		r.prepareFeature("the removal of main", r.newTableWithSnapshots(1), removeMain)
+	newCase("updateTable/engine-replace", should, "", "one commit replaces the schema, partition spec, sort order and data, as REPLACE TABLE does", testReplacement),
+	newCase("updateTable/engine-replace-data", should, "", "one commit reselects the current schema, spec and sort order and replaces the data, as Spark does", func(r *caseRun) {
+		r.prepareFeature("removing the main branch", r.newTableWithSnapshots(1), removeMain)
 		r.commit("", r.newTableWithSnapshots(1), `{"action":"set-current-schema","schema-id":${current-schema-id}}`,
 			`{"action":"set-default-spec","spec-id":${default-spec-id}}`, `{"action":"set-default-sort-order","sort-order-id":${default-sort-order-id}}`,
 			removeMain, setProperty, addSnapshot(2, 0, 2), setMain(2))
@@ -63,7 +63,7 @@ var engineCases = []definition{
 			q := o.stagedCommit(join(`{"action":"remove-properties","removals":["conform.old"]}`, appendSnapshot(1), setStatistics))
 			r.expectCommitted(o, q, r.succeed(q))
 		}),
-	newCase("reportMetrics/engine-masked-filter", should, "schema ScanReport", "a filter can have masked values, as Java sends them", func(r *caseRun) {
+	newCase("reportMetrics/engine-masked-filter", should, "schema ScanReport", "a filter can contain sanitized values, as the Java client sends them", func(r *caseRun) {
 		report := strings.Replace(scanReport, "true", `{"type":"eq","term":"id","value":"(1-digit-int)"}`, 1)
 		r.succeed(rest.Post(r.newTableWithSnapshots(1).path()+"/metrics", parse(report)))
 	}),
@@ -104,7 +104,7 @@ func testLateSchema(r *caseRun) {
 
 // testReplacement drops the columns of the old partition spec and order, and starts main again with a snapshot without a parent.
 func testReplacement(r *caseRun) {
-	r.prepareFeature("the removal of main", r.newTableWithSnapshots(1), removeMain)
+	r.prepareFeature("removing the main branch", r.newTableWithSnapshots(1), removeMain)
 	o := commitCase{snapshots: 1, before: join(evolveSpec, evolveOrder)}.prepare(r, rest.Tables)
 	updates := join(removeMain, addSchema(newColumn), useLastSchema,
 		`{"action":"add-spec","spec":{"spec-id":2,"fields":[{"field-id":1001,"source-id":4,"name":"added_month","transform":"month"}]}}`, useLastSpec,

@@ -20,13 +20,13 @@ func evolutionCases() []definition {
 				o := r.newObject(k)
 				q := o.commitRequest("", "")
 				rest.AsObject(q.Body)["updates"] = []any{members{"action": "remove-properties", "removals": slices.Sorted(maps.Keys(rest.AsObject(o.metadata["properties"])))}}
-				r.expectApplied(o, r.tryFeature("the removal of its own properties", q), `{"properties":{"conform.old":null}}`)
+				r.expectApplied(o, r.tryFeature("removing server-assigned properties", q), `{"properties":{"conform.old":null}}`)
 			}),
-			newCase(commitOperation(k)+"/same-location-as-load", quality, "response 200", "a commit and the next load name the same file", func(r *caseRun) {
+			newCase(commitOperation(k)+"/same-location-as-load", quality, "response 200", "a commit and the next load return the same metadata-location", func(r *caseRun) {
 				o := r.newObject(k)
 				committed := r.prepare(o.commitRequest("", setProperty)).Field("metadata-location")
 				if r.load(o); o.file != committed {
-					r.failf("the commit returns the metadata-location %q, but a load returns %q", committed, o.file)
+					r.failf("the commit returned metadata-location %q, but the next load returned %q", committed, o.file)
 				}
 			}))
 	}
@@ -45,11 +45,11 @@ var longProperty = `{"conform.long":"` + strings.Repeat("0123456789", 500) + `"}
 
 var unusualProperties = []commitCase{
 	{
-		id: "property-case", title: "properties keep upper case and empty values", source: "schema SetPropertiesUpdate", level: should,
+		id: "property-case", title: "properties preserve letter case and empty values", source: "schema SetPropertiesUpdate", level: should,
 		updates: `{"action":"set-properties","updates":` + mixedCase + `}`, want: `{"properties":` + mixedCase + `}`,
 	},
 	{
-		id: "property-length", title: "a long property is stored whole or refused", source: "schema SetPropertiesUpdate", feature: "long properties",
+		id: "property-length", title: "a long property value is either stored in full or rejected", source: "schema SetPropertiesUpdate", feature: "long properties",
 		updates: `{"action":"set-properties","updates":` + longProperty + `}`, want: `{"properties":` + longProperty + `}`,
 	},
 }
@@ -64,18 +64,18 @@ var combinedUpdates = []commitCase{
 		updates: join(appendSnapshot(2), appendSnapshot(3)), want: `{"current-snapshot-id":3,"last-sequence-number":3}`,
 	},
 	{
-		id: "replace-statistics", title: "new statistics of a snapshot replace the old ones", source: "schema SetStatisticsUpdate", level: should,
+		id: "replace-statistics", title: "new statistics for a snapshot replace the old ones", source: "schema SetStatisticsUpdate", level: should,
 		feature: "statistics", snapshots: 1, before: setStatistics, updates: strings.Replace(setStatistics, "1.stats", "2.stats", 1),
 		want: `{"statistics":[{"statistics-path":"${location}/metadata/2.stats"}]}`, gone: `{"statistics":[` + statistics + `]}`,
 	},
 	{
-		id: "separate-statistics", title: "statistics stay if partition statistics are removed", source: "schema RemovePartitionStatisticsUpdate",
+		id: "separate-statistics", title: "removing partition statistics keeps the table statistics", source: "schema RemovePartitionStatisticsUpdate",
 		feature: "partition statistics", snapshots: 1, before: join(setStatistics, setPartitionStatistics),
 		updates: `{"action":"remove-partition-statistics","snapshot-id":1}`, want: `{"statistics":[` + statistics + `]}`,
 	},
 	// Two appends to different branches meet their requirements, but can have the same sequence number.
 	{
-		id: "late-sequence-number", title: "a used sequence number gets 409, so that the client tries again", source: tableSpec + "Sequence Numbers",
+		id: "late-sequence-number", title: "a stale sequence number returns 409, so that the client retries", source: tableSpec + "Sequence Numbers",
 		level: quality, feature: otherRefs, snapshots: 1, before: join(addSnapshot(2, 1, 2), setRef("audit", "branch", 2)),
 		requirements: assertMain(1), updates: join(addSnapshot(3, 1, 2), setMain(3)), refusal: &commitFailed,
 	},
@@ -86,14 +86,14 @@ var combinedUpdates = []commitCase{
 }
 
 var combinedCases = []definition{
-	newCase("createTable/nested-layout", should, partitioningSource, "a partition and an order can use a column of a struct", func(r *caseRun) {
+	newCase("createTable/nested-layout", should, partitioningSource, "a partition spec and a sort order can use a nested column", func(r *caseRun) {
 		r.testNestedColumn(`"schema":{`+nestedSchema+`},"partition-spec":`+partitionSpec(0, 2, "bucket[16]")+`,"write-order":`+sortOrder(2),
 			`{"default-spec":{"fields":[{"source-id":%d}]},"default-sort-order":{"fields":[{"source-id":%[1]d}]}}`)
 	}),
-	newCase("createTable/nested-identifier", should, tableSpec+"Identifier Field IDs", "a column of a struct can be an identifier", func(r *caseRun) {
+	newCase("createTable/nested-identifier", should, tableSpec+"Identifier Field IDs", "a nested column can be an identifier field", func(r *caseRun) {
 		r.testNestedColumn(`"schema":{"identifier-field-ids":[2],`+nestedSchema+`}`, `{"current-schema":{"identifier-field-ids":[%d]}}`)
 	}),
-	newCase("createTable/field-id-zero", quality, typesSource, "a column can have the ID 0, as Spark and Paimon send it", func(r *caseRun) {
+	newCase("createTable/field-id-zero", quality, typesSource, "a column can have ID 0, as Spark and Paimon send it", func(r *caseRun) {
 		o := r.newName(rest.Tables)
 		r.expectApplied(o, r.succeed(o.createRequest(schemaMember(strings.Replace(columns, `"id":1`, `"id":0`, 1)))), hasColumns)
 	}),
@@ -112,33 +112,33 @@ var combinedCases = []definition{
 		r.tryFeature(otherRefs, o.commitRequest("", setRef("v1", "tag", 1)))
 		r.send(o.commitRequest("", removeFirst)) // the server may refuse this, or remove the tag too
 		if rest.AsObject(r.load(o)["refs"])["v1"] != nil {
-			r.expectContent("the metadata with the tag", o.metadata, `{"snapshots":[{"snapshot-id":1}]}`)
+			r.expectContent("the tag was kept without its snapshot", o.metadata, `{"snapshots":[{"snapshot-id":1}]}`)
 		}
 	}),
-	newCase("updateTable/metadata-log", quality, metadataSource, "the log has the previous metadata files", func(r *caseRun) {
+	newCase("updateTable/metadata-log", quality, metadataSource, "metadata-log lists the previous metadata files", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		var log []any
 		for n := range 2 {
 			log = append(log, members{"metadata-file": o.file})
 			o.update(r.prepare(o.commitRequest("", setNumbered(n))))
 		}
-		r.expectPattern(runner.WrongDetail, "the metadata", r.load(o), encode(members{"metadata-log": log}))
+		r.expectPattern(runner.WrongDetail, "in the metadata", r.load(o), encode(members{"metadata-log": log}))
 	}),
-	newCase("replaceView/old-version", should, "schema SetCurrentViewVersionUpdate", "a version from an hour ago can become current again", func(r *caseRun) {
+	newCase("replaceView/old-version", should, "schema SetCurrentViewVersionUpdate", "a view version from an hour ago can become current again", func(r *caseRun) {
 		o := r.newName(rest.Views)
 		version := rest.ViewVersion(1, o.namespace, "select 1")
 		version["timestamp-ms"] = time.Now().Add(-time.Hour).UnixMilli()
-		o.update(r.tryFeature("versions with an old time", o.createRequest(`"view-version":`+encode(version))))
+		o.update(r.tryFeature("view versions with an old timestamp", o.createRequest(`"view-version":`+encode(version))))
 		if len(rest.AsList(o.update(r.prepare(o.commitRequest("", replaceVersion(-1, sparkSQL))))["versions"])) < 2 {
-			r.skipf("the server keeps only one version")
+			r.skipf("the server kept only one view version")
 		}
 		r.expectApplied(o, r.succeed(o.commitRequest("", `{"action":"set-current-view-version","view-version-id":${first:current-version-id}}`)),
 			`{"current-version":{"representations":[{"sql":"select 1"}]}}`)
 	}),
-	newCase("updateProperties/remove-last-property", must, "", "a namespace stays if all its properties are removed", func(r *caseRun) {
+	newCase("updateProperties/remove-last-property", must, "", "a namespace still exists after all of its properties are removed", func(r *caseRun) {
 		name := r.newNamespaceWithProperties()
 		body := members{"removals": slices.Sorted(maps.Keys(r.loadProperties(name)))}
-		r.tryFeature("the removal of its own properties", propertiesRequest(name, encode(body)))
+		r.tryFeature("removing server-assigned properties", propertiesRequest(name, encode(body)))
 		r.succeed(rest.Get(rest.NamespacePath(name)))
 		r.expectProperties(name, `{"conform.old":null,"conform.kept":null}`)
 	}),
@@ -154,5 +154,5 @@ func (r *caseRun) testNestedColumn(changes, pattern string) {
 			id = asInt(rest.AsObject(inner)["id"])
 		}
 	}
-	r.expectContent("the metadata of the loaded table", o.metadata, fmt.Sprintf(pattern, id))
+	r.expectContent("after reloading the table", o.metadata, fmt.Sprintf(pattern, id))
 }

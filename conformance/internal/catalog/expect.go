@@ -94,7 +94,7 @@ var coreOperations = []string{
 // skipUnsupported skips the case if the server states that it does not support a valid use of an optional operation.
 func (r *caseRun) skipUnsupported(q rest.Request, got rest.Response) {
 	if id := q.Operation().ID; isUnsupported(got) && !slices.Contains(coreOperations, id) {
-		r.skipf("the server does not support this use of %s (%d)", id, got.Status)
+		r.skipf("the server does not support this %s request (%d)", id, got.Status)
 	}
 }
 
@@ -110,11 +110,11 @@ func (r *caseRun) send(q rest.Request) rest.Response {
 	got := r.Send(r.inFormat(q), rest.SendOptions{})
 	switch {
 	case got.Status == http.StatusNotAcceptable && slices.Contains(mayBeUnsupported, op.ID):
-		r.skipf("the server does not support this use of %s (406)", op.ID)
+		r.skipf("the server does not support this %s request (406)", op.ID)
 	case got.Status >= http.StatusNotFound && slices.Contains(r.routes.missingOperations(r.Session), op.ID):
 		r.skipMissing(op.ID)
 	case got.Err != nil, got.Status == http.StatusServiceUnavailable, got.IsCallerSpecific() && got.Status != http.StatusForbidden:
-		r.end(fmt.Errorf("%s gets no final response: %v", op.ID, got))
+		r.end(fmt.Errorf("%s got no conclusive response: %v", op.ID, got))
 	}
 	return got
 }
@@ -122,7 +122,7 @@ func (r *caseRun) send(q rest.Request) rest.Response {
 // skipMissing skips a case that needs an operation without a handler, so that this fault fails only one case.
 func (r *caseRun) skipMissing(operation string) {
 	if r.Client.Advertises(generated.FindOperation(operation)) {
-		r.skipf("the server lacks %s; see getConfig/endpoints-exist", operation)
+		r.skipf("the server advertises %s but does not implement it; see getConfig/endpoints-exist", operation)
 	} else {
 		r.skipf("the server neither advertises nor implements %s", operation)
 	}
@@ -158,9 +158,9 @@ func (r *caseRun) succeed(q rest.Request) rest.Response { return r.expectSuccess
 
 func (r *caseRun) expectSuccess(q rest.Request, got rest.Response) rest.Response {
 	if r.skipUnsupported(q, got); got.Status == http.StatusForbidden {
-		r.end(fmt.Errorf("the principal may not call %s: %v", q.Operation().ID, got))
+		r.end(fmt.Errorf("the test user lacks permission to call %s: %v", q.Operation().ID, got))
 	} else if !got.OK() {
-		r.end(runner.RefusedRequest.Failf("%s fails: %v", q.Operation().ID, got).With(q.Operation().ID).Wantf("a success"))
+		r.end(runner.RefusedRequest.Failf("%s returned %v", q.Operation().ID, got).With(q.Operation().ID).Wantf("a success"))
 	}
 	return got
 }
@@ -174,9 +174,9 @@ func (r *caseRun) tryFeature(feature string, q rest.Request) rest.Response {
 	case got.Refused() || got.Status == http.StatusNotImplemented:
 		r.skipf("the server does not support %s (%d)", feature, got.Status)
 	case isServerError(got):
-		r.end(runner.ServerErrorf("the server need not support %s, but should then respond with 4xx: %v", feature, got).Wantf("a success or 4xx"))
+		r.end(runner.ServerErrorf("support for %s is optional, but the server should reject the request with a 4xx; it returned %v", feature, got).Wantf("a success or 4xx"))
 	default:
-		r.end(runner.FailAt(quality, "the server need not support %s, but should then respond with 4xx: %v", feature, got).Wantf("a success or 4xx"))
+		r.end(runner.FailAt(quality, "support for %s is optional, but the server should reject the request with a 4xx; it returned %v", feature, got).Wantf("a success or 4xx"))
 	}
 	return r.expectSuccess(q, got)
 }
@@ -230,16 +230,16 @@ func (r *caseRun) refuse(q rest.Request, want refusal, unchanged ...*object) {
 	case got.Status == http.StatusNotImplemented && change == "" && !slices.Contains(coreOperations, operation):
 		r.skipUnsupported(q, got)
 	case got.Status == http.StatusForbidden:
-		r.skipf("the server responds with 403, which it may do before any other check")
+		r.skipf("the server returned 403, which may precede any other check")
 	case change != "":
-		r.end(runner.LostData.Failf("%s gets %v instead of %d, and has an effect: %s", operation, got, want.status, change).WantStatus(want.status))
+		r.end(runner.LostData.Failf("%s returned %v instead of %d, and changed the catalog: %s", operation, got, want.status, change).WantStatus(want.status))
 	case got.OK():
-		r.end(runner.Failf("%s gets %v; want %d", operation, got, want.status).WantStatus(want.status))
+		r.end(runner.Failf("%s returned %v; expected %d", operation, got, want.status).WantStatus(want.status))
 	case got.Status != want.status:
-		r.end(runner.WrongStatus.Failf("%s gets %v; want %d", operation, got, want.status).WantStatus(want.status))
+		r.end(runner.WrongStatus.Failf("%s returned %v; expected %d", operation, got, want.status).WantStatus(want.status))
 	case want.types != nil && q.Method != http.MethodHead && !slices.Contains(want.types, errorType):
 		wanted := strings.Join(want.types, " or ")
-		failure := runner.WrongDetail.Failf("%s gets the error type %q; want %s", operation, errorType, wanted).Wantf("%s", wanted)
+		failure := runner.WrongDetail.Failf("%s returned error type %q; expected %s", operation, errorType, wanted).Wantf("%s", wanted)
 		r.note(want.typeLevel, failure.WithFacts(runner.Facts{Topic: "error-type " + errorType}))
 	}
 }
@@ -251,21 +251,21 @@ func (r *caseRun) refuseInvalid(q rest.Request, unchanged ...*object) {
 	got := r.send(q)
 	switch change := findChange(); {
 	case got.OK() && change != "":
-		r.end(runner.Failf("%s accepts the invalid request: %s", q.Operation().ID, change).About(got).Wantf("4xx"))
+		r.end(runner.Failf("%s accepted an invalid request: %s", q.Operation().ID, change).About(got).Wantf("4xx"))
 	case change != "":
 		r.expectNoChange(got, change)
 	case got.Status == http.StatusForbidden || got.Status == http.StatusNotAcceptable:
-		r.skipf("the server responds with %d, which it may do before any other check", got.Status)
+		r.skipf("the server returned %d, which may precede any other check", got.Status)
 	case got.IsStateUnknown() && bytes.Contains(q.EncodedBody(), []byte("add-snapshot")):
 	// The request could be the retry of an applied commit, whose files the client would delete after a 4xx.
 	case !got.Refused():
-		r.note(quality, runner.WrongDetail.Failf("the invalid request changes nothing, but gets %v; want 4xx", got).Wantf("4xx"))
+		r.note(quality, runner.WrongDetail.Failf("the invalid request changed nothing, but returned %v; expected a 4xx", got).Wantf("4xx"))
 	}
 }
 
 func (r *caseRun) expectNoChange(got rest.Response, change string) {
 	if change != "" {
-		failure := runner.LostData.Failf("the request gets %v, but has an effect: %s", got, change).Wantf("no effect on the catalog")
+		failure := runner.LostData.Failf("the request returned %v, but changed the catalog: %s", got, change).Wantf("no effect on the catalog")
 		r.end(failure.WithFacts(runner.Facts{Topic: "effect-despite-error"}))
 	}
 }
@@ -293,6 +293,6 @@ func (r *caseRun) expectPattern(harm runner.Harm, label string, value, pattern a
 func (r *caseRun) expectNames(label string, got []string, want ...string) {
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
 		wanted := show(append([]string{}, want...))
-		r.end(runner.Failf("%s has %s; want %s", label, show(append([]string{}, got...)), wanted).Wantf("%s", wanted))
+		r.end(runner.Failf("%s contained %s; expected %s", label, show(append([]string{}, got...)), wanted).Wantf("%s", wanted))
 	}
 }

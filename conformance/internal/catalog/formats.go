@@ -22,7 +22,7 @@ func inOtherFormats(all []definition) (cases []definition) {
 				continue
 			}
 			run := d.run
-			d.ID, d.Title = fmt.Sprintf("v%d-%s", format, d.ID), fmt.Sprintf("in format %d: %s", format, d.Title)
+			d.ID, d.Title = fmt.Sprintf("v%d-%s", format, d.ID), fmt.Sprintf("v%d table: %s", format, d.Title)
 			d.run = func(r *caseRun) {
 				r.useFormat(format)
 				run(r)
@@ -42,11 +42,11 @@ func (r *caseRun) useFormat(format int) {
 		var o *object
 		switch probe := r.try(func() { o = r.newTableInFormat(format) }); {
 		case probe.Level == quality, probe.Harm == runner.RefusedRequest:
-			r.skipf("the server does not support format %d; see createTable/format-%[1]d", format)
+			r.skipf("the server does not support format version %d; see createTable/format-%[1]d", format)
 		case probe.err != nil:
 			r.endWith(probe, probe.err)
 		case o.metadata["current-schema"] == nil || o.metadata["default-spec"] == nil:
-			r.skipf("the case needs the lists of schemas and partition specs, which are optional in format 1")
+			r.skipf("needs the schemas and partition-specs fields, which are optional in v1 and which the server omitted")
 		default:
 			r.formats.Store(format, true)
 		}
@@ -65,7 +65,7 @@ func (r *caseRun) inFormat(q rest.Request) rest.Request {
 // expectFormat fails the case if a table lacks the format of the case, which the server is known to support.
 func (r *caseRun) expectFormat(o *object) {
 	if r.format != 0 && o.kind == rest.Tables {
-		r.expectContent("the metadata of the table", o.metadata, members{"format-version": r.format})
+		r.expectContent("in the table metadata", o.metadata, members{"format-version": r.format})
 	}
 }
 
@@ -97,7 +97,7 @@ const upgradeSource = "schema UpgradeFormatVersionUpdate"
 func upgradeCases() (cases []definition) {
 	for _, formats := range [][2]int{{1, 2}, {2, 3}, {1, 3}} {
 		from, to := formats[0], formats[1]
-		name, title := fmt.Sprintf("updateTable/upgrade-%d-to-%d", from, to), fmt.Sprintf("an upgrade from format %d to %d", from, to)
+		name, title := fmt.Sprintf("updateTable/upgrade-%d-to-%d", from, to), fmt.Sprintf("an upgrade from v%d to v%d", from, to)
 		cases = append(cases,
 			newCase(name, should, upgradeSource, title+" keeps the history, and later commits work",
 				func(r *caseRun) { r.testUpgrade(from, to) }).covering("upgrade-format-version"),
@@ -108,7 +108,7 @@ func upgradeCases() (cases []definition) {
 				r.commit("", o, upgradeTo(to), o.nextAppend(2))
 			}).covering("upgrade-format-version"))
 	}
-	same := newCase("updateTable/upgrade-to-same", should, upgradeSource, "an upgrade to the current format is accepted", func(r *caseRun) {
+	same := newCase("updateTable/upgrade-to-same", should, upgradeSource, "an upgrade to the current format version is accepted", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		r.commit("", o, upgradeTo(int(asInt(o.metadata["format-version"]))), setProperty)
 	})
@@ -119,7 +119,7 @@ func upgradeCases() (cases []definition) {
 // tryUpgrade upgrades a table without snapshots. It skips the case if the server refuses format 3.
 func (r *caseRun) tryUpgrade(o *object, format int) {
 	if format > defaultFormat {
-		r.commit(fmt.Sprint("upgrades to format ", format), o, upgradeTo(format))
+		r.commit(fmt.Sprint("upgrades to format version ", format), o, upgradeTo(format))
 	}
 }
 

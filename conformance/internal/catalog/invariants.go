@@ -20,10 +20,10 @@ func invariantCases() (cases []definition) {
 			name := operation + "/" + invariant.CaseID
 			cases = append(cases, newCase(name+suffix, should, source, title, func(r *caseRun) { r.reportLog(operation, name, name+suffix) }))
 		}
-		add("load"+kindName(k), "", fmt.Sprintf("all %s metadata of the run follows the rules of its spec", k))
-		add(commitOperation(k), "", fmt.Sprintf("no commit of the run has a side effect that the %s spec forbids", k))
+		add("load"+kindName(k), "", fmt.Sprintf("all %s metadata returned during the run is valid under the spec", k))
+		add(commitOperation(k), "", fmt.Sprintf("no commit has a side effect that the %s spec forbids", k))
 		for _, member := range invariant.OwnCases[commitOperation(k)] {
-			add(commitOperation(k), "-"+member, fmt.Sprintf("each commit of the run changes %s as the %s spec states", member, k))
+			add(commitOperation(k), "-"+member, fmt.Sprintf("every commit updates %s as the %s spec requires", member, k))
 		}
 	}
 	return cases

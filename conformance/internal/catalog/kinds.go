@@ -29,9 +29,9 @@ func namings() []naming {
 	all := []naming{
 		{prefix: "createNamespace/", title: "a namespace", kind: namespaceKind, prepare: nameNamespace},
 		{prefix: stagingPrefix, title: "a staged table", kind: rest.Tables, prepare: nameByStaging},
-		{prefix: "updateTable/staged-", title: "the commit of a staged table", kind: rest.Tables, prepare: nameByCommit},
-		{prefix: "commitTransaction/staged-", title: "the commit of a staged table", kind: rest.Tables, prepare: nameByTransaction},
-		{prefix: "registerTable/overwrite-", title: "a table that is registered with overwrite", kind: rest.Tables, prepare: nameByOverwrite},
+		{prefix: "updateTable/staged-", title: "a staged table's commit", kind: rest.Tables, prepare: nameByCommit},
+		{prefix: "commitTransaction/staged-", title: "a staged table's commit", kind: rest.Tables, prepare: nameByTransaction},
+		{prefix: "registerTable/overwrite-", title: "a table registered with overwrite", kind: rest.Tables, prepare: nameByOverwrite},
 	}
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
 		name := kindName(k)
@@ -96,7 +96,7 @@ func sharedNameCases() (cases []definition) {
 			if held == n.kind || hasOwnCase {
 				continue
 			}
-			title := fmt.Sprintf("%s with the name of a %s works or is refused", n.title, held)
+			title := fmt.Sprintf("%s that has the name of a %s either works or is rejected", n.title, held)
 			cases = append(cases, newCase(n.prefix+"named-like-"+string(held), should, "", title, func(r *caseRun) { n.test(r, held) }))
 		}
 	}
@@ -130,7 +130,7 @@ func (n naming) judgeRefusal(r *caseRun, got rest.Response, target, source *obje
 		r.expectKept(source)
 	}
 	if got.Refused() && target.kind != namespaceKind { // some servers take each folder for a namespace
-		r.expectAbsent(target.path(), "although the request for it was refused")
+		r.expectAbsent(target.path(), "although the request to create it was rejected")
 	}
 	if got.Status == http.StatusConflict || r.Err != nil {
 		return
@@ -139,11 +139,11 @@ func (n naming) judgeRefusal(r *caseRun, got rest.Response, target, source *obje
 	q, _ := n.prepare(r, r.newName(n.kind))
 	control := r.send(q)
 	if !control.OK() {
-		r.skipf("the request also fails for a free name (%d)", control.Status)
+		r.skipf("the request also failed with an unused name (%d)", control.Status)
 	}
 	r.Calls = calls
 	if !got.Refused() {
-		r.noteFailure(got, "the server may refuse a name that another kind of object has, but should then respond with 409")
+		r.noteFailure(got, "the server may reject a name that another kind of object uses, but should return 409")
 	}
 }
 
@@ -172,7 +172,7 @@ func (r *caseRun) expectKept(objects ...*object) {
 		q := rest.Get(o.path())
 		got := r.send(q)
 		if got.Status == http.StatusNotFound {
-			r.lostf("the namespace %q is gone: %v", o.name, got)
+			r.lostf("namespace %q could no longer be loaded: %v", o.name, got)
 		}
 		r.expectSuccess(q, got)
 	}

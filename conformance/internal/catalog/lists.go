@@ -42,7 +42,7 @@ func (c listCommit) run(r *caseRun) {
 		r.prepareFeature(c.feature, o, updates)
 	}
 	r.commit("", o, c.updates)
-	r.expectContent("the loaded metadata", o.metadata, c.want)
+	r.expectContent("in the reloaded metadata", o.metadata, c.want)
 }
 
 // prepareFeature sends a commit that another case tests. It skips the case if the server lacks the feature, or fails with it.
@@ -52,7 +52,7 @@ func (r *caseRun) prepareFeature(feature string, o *object, updates string) {
 	}
 	a := r.try(func() { r.commit(feature, o, updates) })
 	if a.Status == runner.Fail {
-		a.err = runner.Repeatsf("the case needs a simpler commit, which fails: %s", a.Finding)
+		a.err = runner.Repeatsf("depends on a simpler commit, which failed: %s", a.Finding)
 	}
 	r.endWith(a, a.err)
 }
@@ -60,7 +60,7 @@ func (r *caseRun) prepareFeature(feature string, o *object, updates string) {
 // requireElements skips the case if a list of the metadata is too short, because the server keeps no history.
 func (r *caseRun) requireElements(o *object, list string, n int) {
 	if len(rest.AsList(o.metadata[list])) < n {
-		r.end(runner.Repeatsf("the case needs %d %s, which the server does not keep", n, list))
+		r.end(runner.Repeatsf("needs %d %s, but the server kept fewer", n, list))
 	}
 }
 
@@ -103,10 +103,10 @@ func commitLists() []listCommit {
 		})
 	}
 	return append(all, listCommit{
-		id: "versions", title: "-1 selects the last of several new versions", source: "schema SetCurrentViewVersionUpdate", kind: rest.Views,
+		id: "versions", title: "version ID -1 selects the last of several added versions", source: "schema SetCurrentViewVersionUpdate", kind: rest.Views,
 		updates: join(addSchema(columns, newColumn), addVersion(2, sparkSQL), addVersion(3, strings.Replace(sparkSQL, "2", "3", 1)), useLastVersion),
 	}, listCommit{
-		id: "default-levels", title: "a version keeps a default namespace with several levels", source: "schema ViewVersion", kind: rest.Views,
+		id: "default-levels", title: "a view version keeps a multi-level default namespace", source: "schema ViewVersion", kind: rest.Views,
 		updates: withDefaultLevels(replaceVersion(-1, sparkSQL)),
 	})
 }
@@ -142,12 +142,12 @@ func snapshotLists() []listCommit {
 			updates: forEach(nthTagRemoval, 3, 1), want: `{"refs":{"v2":{"snapshot-id":2}}}`,
 		},
 		{
-			id: "blobs", title: "statistics keep a blob for each column, as Trino sends them", source: "schema SetStatisticsUpdate", snapshots: 2,
+			id: "blobs", title: "a statistics file keeps one blob per column, as Trino sends it", source: "schema SetStatisticsUpdate", snapshots: 2,
 			feature: "statistics", before: []string{forEach(template(setStatistics), 2)},
 			updates: strings.Replace(setStatistics, `"fields":[1]}`, `"fields":[1]},`+forEach(nthBlob, 2, 3), 1),
 		},
 		{
-			id: "blob-fields", title: "a blob keeps several fields in their order", source: "schema SetStatisticsUpdate", snapshots: 2,
+			id: "blob-fields", title: "a statistics blob keeps its fields in order", source: "schema SetStatisticsUpdate", snapshots: 2,
 			feature: "statistics", before: []string{forEach(template(setStatistics), 2)},
 			updates: strings.Replace(setStatistics, `"fields":[1]`, `"fields":[3,1,2]`, 1),
 		},
@@ -174,26 +174,26 @@ func snapshotLists() []listCommit {
 
 var layoutLists = []listCommit{
 	{
-		id: "schemas", title: "-1 selects the last of several new schemas", source: "schema SetCurrentSchemaUpdate",
+		id: "schemas", title: "schema ID -1 selects the last of several added schemas", source: "schema SetCurrentSchemaUpdate",
 		updates: forEach(nthSchema, 1, 2, 3), want: `{"schemas":[` + forEach(`{"fields":[{"name":"added#"}]}`, 1, 2) + `]}`,
 	},
 	{
-		id: "specs", title: "-1 selects the last of several new partition specs", source: "schema SetDefaultSpecUpdate", format: 2,
+		id: "specs", title: "spec ID -1 selects the last of several added partition specs", source: "schema SetDefaultSpecUpdate", format: 2,
 		updates: join(nthSpec(1), nthSpec(2), nthSpec(3)), want: `{"partition-specs":[` + forEach(`{"fields":[{"name":"part#"}]}`, 1, 2) + `]}`,
 	},
 	{
-		id: "orders", title: "-1 selects the last of several new sort orders", source: "schema SetDefaultSortOrderUpdate",
+		id: "orders", title: "sort order ID -1 selects the last of several added sort orders", source: "schema SetDefaultSortOrderUpdate",
 		updates: forEach(nthOrder, 1, 2, 3), want: `{"sort-orders":[` + forEach(`{"fields":[{"source-id":#}]}`, 1, 2) + `]}`,
 	},
 	{
-		id: "partition-fields", title: "a partition spec keeps several fields, also of one column", source: partitioningSource,
+		id: "partition-fields", title: "a partition spec keeps several fields, even with the same source column", source: partitioningSource,
 		updates: `{"action":"add-spec","spec":{"spec-id":1,"fields":[{"field-id":1000,"source-id":3,"name":"n","transform":"identity"},` +
 			`{"field-id":1001,"source-id":2,"name":"text_trunc","transform":"truncate[4]"},` +
 			`{"field-id":1002,"source-id":2,"name":"text_bucket","transform":"bucket[8]"}]}},` + useLastSpec,
 		want: `{"last-partition-id":1002}`,
 	},
 	{
-		id: "sort-fields", title: "a sort order keeps several fields in their order", source: sortingSource,
+		id: "sort-fields", title: "a sort order keeps its fields in order", source: sortingSource,
 		updates: `{"action":"add-sort-order","sort-order":{"order-id":1,"fields":[` +
 			`{"source-id":3,"transform":"bucket[8]","direction":"asc","null-order":"nulls-first"},` +
 			`{"source-id":1,"transform":"identity","direction":"desc","null-order":"nulls-first"},` +
@@ -205,7 +205,7 @@ var removalLists = []definition{
 	newCase("updateTable/several-schema-ids", should, "schema RemoveSchemasUpdate", "one update removes several unused schemas", func(r *caseRun) {
 		r.testRemovals("remove-schemas", "current-schema-id", func(n int) string { return forEach(nthSchema, n) })
 	}),
-	newCase("updateTable/several-spec-ids", should, "schema RemovePartitionSpecsUpdate", "one update removes several unused specs", func(r *caseRun) {
+	newCase("updateTable/several-spec-ids", should, "schema RemovePartitionSpecsUpdate", "one update removes several unused partition specs", func(r *caseRun) {
 		r.testRemovals("remove-partition-specs", "default-spec-id", nthSpec)
 	}),
 	newCase("updateProperties/several-removals", should, "", "one request removes and sets several properties", func(r *caseRun) {
@@ -214,7 +214,7 @@ var removalLists = []definition{
 		got := r.succeed(propertiesRequest(name, `{"removals":[`+numberedRemovals+`],"updates":{"conform.old":"2","conform.new":"1"}}`))
 		r.expectProperties(name, `{"conform.old":"2","conform.new":"1","conform.item3":"3",`+forEach(`"conform.item#":null`, 1, 2, 4)+`}`)
 		r.inspect(got)
-		r.expectNames("/removed of the response", asStrings(bodyOf(got)["removed"]), "conform.item1", "conform.item2", "conform.item4")
+		r.expectNames("/removed in the response", asStrings(bodyOf(got)["removed"]), "conform.item1", "conform.item2", "conform.item4")
 	}),
 }
 
@@ -236,7 +236,7 @@ func (r *caseRun) testRemovals(action, selector string, replace func(n int) stri
 }
 
 var requirementLists = []definition{
-	newCase("updateTable/several-requirements", must, "response 409", "a commit needs each of its requirements", func(r *caseRun) {
+	newCase("updateTable/several-requirements", must, "response 409", "a commit is applied only if all of its requirements are met", func(r *caseRun) {
 		o := commitCase{snapshots: 2, before: join(evolveSchema, evolveSpec, evolveOrder)}.prepare(r, rest.Tables)
 		all := []requirement{uuidRequirement(rest.Tables), {assertMain(2), assertMain(1)}}
 		for _, id := range idRequirements {
@@ -244,7 +244,7 @@ var requirementLists = []definition{
 		}
 		r.testRequirements(o, all...)
 	}),
-	newCase("updateTable/several-ref-requirements", must, "schema AssertRefSnapshotId", "a commit needs the requirement for each ref", func(r *caseRun) {
+	newCase("updateTable/several-ref-requirements", must, "schema AssertRefSnapshotId", "a commit is applied only if the requirement for every ref is met", func(r *caseRun) {
 		const assertTag = `{"type":"assert-ref-snapshot-id","ref":"v1","snapshot-id":#}`
 		const assertNew = `{"type":"assert-ref-snapshot-id","ref":"new","snapshot-id":%s}`
 		o := r.newTableWithSnapshots(2)
@@ -252,7 +252,7 @@ var requirementLists = []definition{
 		r.testRequirements(o, requirement{assertMain(2), assertMain(1)},
 			requirement{fmt.Sprintf(assertNew, "null"), fmt.Sprintf(assertNew, "1")}, requirement{forEach(assertTag, 1), forEach(assertTag, 2)})
 	}),
-	newCase("replaceView/several-requirements", should, "schema AssertViewUUID", "a commit needs each of its requirements", func(r *caseRun) {
+	newCase("replaceView/several-requirements", should, "schema AssertViewUUID", "a commit is applied only if all of its requirements are met", func(r *caseRun) {
 		r.testRequirements(r.newObject(rest.Views), uuidRequirement(rest.Views), uuidRequirement(rest.Views))
 	}),
 }
@@ -271,12 +271,12 @@ func (r *caseRun) testRequirements(o *object, all ...requirement) {
 const setFilter = `{"type":"or","left":{"type":"in","term":"id","values":[3,1,2]},"right":{"type":"not-in","term":"text","values":["a","b","c"]}}`
 
 var otherLists = []definition{
-	newCase("commitTransaction/several-tables", must, "", "a transaction changes all of four tables, or none", testLongTransaction),
-	newCase("createTable/several-levels", should, "parameter namespace", "a table works in a namespace with four levels",
+	newCase("commitTransaction/several-tables", must, "", "a transaction on four tables changes all of them or none", testLongTransaction),
+	newCase("createTable/several-levels", should, "parameter namespace", "a table works in a four-level namespace",
 		func(r *caseRun) { r.testDeepNamespace(rest.Tables) }),
-	newCase("createView/several-levels", should, "parameter namespace", "a view works in a namespace with four levels",
+	newCase("createView/several-levels", should, "parameter namespace", "a view works in a four-level namespace",
 		func(r *caseRun) { r.testDeepNamespace(rest.Views) }),
-	newCase("createView/several-default-levels", should, "schema ViewVersion", "a view keeps a default namespace with several levels", func(r *caseRun) {
+	newCase("createView/several-default-levels", should, "schema ViewVersion", "a view keeps a multi-level default namespace", func(r *caseRun) {
 		o := r.newName(rest.Views)
 		q := o.createRequest(o.expand(`"view-version":` + withDefaultLevels(viewVersion(1, 0, sparkSQL))))
 		r.expectCreated(o, q, r.succeed(q))
@@ -287,13 +287,13 @@ var otherLists = []definition{
 		changed := strings.ReplaceAll(join(trinoSQL, sparkSQL), "select", "select distinct")
 		r.expectApplied(o, r.succeed(o.commitRequest("", replaceVersion(-1, changed))), `{"current-version":{"representations":[`+changed+`]}}`)
 	}),
-	newCase("planTableScan/several-fields", should, "", "a scan can name several columns and values", func(r *caseRun) {
+	newCase("planTableScan/several-fields", should, "", "a scan can select several columns and filter on several values", func(r *caseRun) {
 		path := r.newObject(rest.Tables).path() + "/plan"
-		r.tryFeature("plans for a table without snapshots", rest.Post(path, parse(fullPlan)))
+		r.tryFeature("scan planning for a table without snapshots", rest.Post(path, parse(fullPlan)))
 		plan := strings.NewReplacer(`["id"]`, `["n","id","text"]`, textFilter, setFilter).Replace(fullPlan)
 		r.expectEmptyPlan(r.succeed(rest.Post(path, parse(plan))))
 	}),
-	newCase("reportMetrics/several-fields", should, "schema ScanReport", "a report can have several columns, values and metrics", func(r *caseRun) {
+	newCase("reportMetrics/several-fields", should, "schema ScanReport", "a scan report can contain several columns, filter values and metrics", func(r *caseRun) {
 		const metrics = `"metrics":{"total-planning-duration":{"time-unit":"nanoseconds","count":1,"total-duration":5},` +
 			`"total-file-size-in-bytes":{"unit":"bytes","value":8589934592},`
 		report := strings.NewReplacer(`[1]`, `[3,1,2]`, `["id"]`, `["n","id","text"]`, "true", setFilter, `"metrics":{`, metrics).Replace(scanReport)
@@ -324,7 +324,7 @@ func (r *caseRun) testDeepNamespace(k rest.Kind) {
 	parent := r.newChild(r.newChild(r.newNamespace(), "b"), "a")
 	o := &object{kind: k, namespace: r.newChild(parent, "b"), name: "one"}
 	o.update(r.tryFeature(string(k)+"s in nested namespaces", o.createRequest("")))
-	r.expectNames("the list of "+parent, r.listAll(listChildren(parent)), o.namespace)
+	r.expectNames("the list of namespaces in "+parent, r.listAll(listChildren(parent)), o.namespace)
 	r.expectNames("the list", r.listAll(o.listRequest()), o.fullName())
 	r.commit("", o, setProperty)
 	r.rename("", o, o.sibling(k, "two"))

@@ -16,7 +16,7 @@ func missingCases() (cases []definition) {
 	add := func(k rest.Kind, missing string, want refusal, requests func(*object) []rest.Request) {
 		for i, example := range requests(&object{kind: k, namespace: "n", name: "n"}) {
 			name := example.Operation().ID + "/missing-" + missing
-			cases = append(cases, newCase(name, must, "response 404", "a missing "+missing+" gets 404", func(r *caseRun) {
+			cases = append(cases, newCase(name, must, "response 404", "a missing "+missing+" returns 404", func(r *caseRun) {
 				newName := r.newName
 				if missing == "namespace" {
 					newName = r.inMissingNamespace

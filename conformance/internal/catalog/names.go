@@ -15,11 +15,11 @@ func nameCases() (cases []definition) {
 		{"plus", "a plus sign", "a+b"},
 		{"percent", "a percent sign", "a%41b"},
 		{"slash", "a slash", "a/b"},
-		{"unicode", "letters beyond ASCII", "grün雪"},
+		{"unicode", "non-ASCII letters", "grün雪"},
 		{"punctuation", "punctuation", "a-'b'&c=d"},
 		{"dot", "a dot", "a.b"},
 	} {
-		feature, title := "names with "+n.feature, "a name with "+n.feature+" works or is refused"
+		feature, title := "names with "+n.feature, "a name with "+n.feature+" either works or is rejected"
 		for _, k := range []rest.Kind{rest.Tables, rest.Views} {
 			cases = append(cases, newCase("create"+kindName(k)+"/name-"+n.id, should, "parameter "+string(k), title,
 				func(r *caseRun) { r.testObjectName(feature, r.newName(k).sibling(k, n.name)) }))

@@ -15,7 +15,7 @@ var namespaceCases = []definition{
 		r.expectNamespace(r.succeed(rest.CreateNamespaceRequest(name, nil)), name)
 		r.succeed(rest.Get(rest.NamespacePath(name)))
 	}),
-	newCase("createNamespace/exists", must, "response 409", "an existing namespace gets 409", func(r *caseRun) {
+	newCase("createNamespace/exists", must, "response 409", "creating an existing namespace returns 409", func(r *caseRun) {
 		name := r.newNamespace()
 		r.refuse(rest.CreateNamespaceRequest(name, map[string]string{"conform.new": "1"}), alreadyExists)
 		r.expectProperties(name, `{"conform.new":null}`)
@@ -24,17 +24,17 @@ var namespaceCases = []definition{
 		child := r.newChild(r.newNamespace(), "child")
 		r.expectNamespace(r.succeed(rest.Get(rest.NamespacePath(child))), child)
 	}),
-	newCase("createNamespace/invalid-json", should, "response 400", "invalid JSON gets 400", func(r *caseRun) {
+	newCase("createNamespace/invalid-json", should, "response 400", "invalid JSON returns 400", func(r *caseRun) {
 		r.refuse(rest.Post("/namespaces", rest.RawBody(`{"namespace":[`)), badRequest)
 	}),
-	newCase("createNamespace/no-name", should, "response 400", "a request without the namespace gets 400", func(r *caseRun) {
+	newCase("createNamespace/no-name", should, "response 400", "a request without the namespace returns 400", func(r *caseRun) {
 		r.refuse(rest.Post("/namespaces", members{"properties": members{}}), badRequest)
 	}),
-	newCase("loadNamespaceMetadata/load", must, "", "the response has the name of the namespace", func(r *caseRun) {
+	newCase("loadNamespaceMetadata/load", must, "", "the response contains the namespace's name", func(r *caseRun) {
 		name := r.newNamespace()
 		r.expectNamespace(r.succeed(rest.Get(rest.NamespacePath(name))), name)
 	}),
-	newCase("loadNamespaceMetadata/separator", must, "parameter namespace", "%1F works besides the advertised separator", func(r *caseRun) {
+	newCase("loadNamespaceMetadata/separator", must, "parameter namespace", "%1F is accepted as well as the advertised separator", func(r *caseRun) {
 		child := r.newChild(r.newNamespace(), "child")
 		q := rest.Get(rest.NamespacePath(child))
 		q.UnitSeparator = true
@@ -43,36 +43,36 @@ var namespaceCases = []definition{
 	newCase("namespaceExists/exists", must, "response 204", "HEAD finds an existing namespace", func(r *caseRun) {
 		r.succeed(head(rest.NamespacePath(r.newNamespace())))
 	}),
-	newCase("listNamespaces/list", must, "", "the list has a new namespace", func(r *caseRun) {
+	newCase("listNamespaces/list", must, "", "the list contains a newly created namespace", func(r *caseRun) {
 		r.expectListed(r.newNamespace(), listChildren(r.Client.Target.ParentNamespace))
 	}),
 	newCase("listNamespaces/empty-parent", should, "", "an empty parent selects the top level", func(r *caseRun) {
 		r.expectListed(rest.SplitNamespace(r.newNamespace())[0], withQuery(listChildren(""), "parent="))
 	}),
-	newCase("listNamespaces/top-level", must, "", "without a parent, the list has no nested namespaces", func(r *caseRun) {
+	newCase("listNamespaces/top-level", must, "", "without a parent, the list excludes nested namespaces", func(r *caseRun) {
 		child := r.newChild(r.newNamespace(), "child")
 		if slices.Contains(r.listAll(listChildren("")), child) {
-			r.failf("the list of the top level has %s", child)
+			r.failf("the top-level list contained nested namespace %s", child)
 		}
 	}),
-	newCase("listNamespaces/parent", must, "", "the list has the direct children of the parent, with full names", func(r *caseRun) {
+	newCase("listNamespaces/parent", must, "", "the list contains the parent's direct children, with their full names", func(r *caseRun) {
 		parent := r.newNamespace()
 		a, b := r.newChild(parent, "a"), r.newChild(parent, "ab")
 		grandchild := r.newChild(a, "c")
-		r.expectNames("the list of "+parent, r.listAll(listChildren(parent)), a, b)
-		r.expectNames("the list of "+a, r.listAll(listChildren(a)), grandchild)
+		r.expectNames("the list of namespaces in "+parent, r.listAll(listChildren(parent)), a, b)
+		r.expectNames("the list of namespaces in "+a, r.listAll(listChildren(a)), grandchild)
 	}),
-	newCase("listNamespaces/no-children", must, "", "a parent without children has an empty list", func(r *caseRun) {
+	newCase("listNamespaces/no-children", must, "", "a parent without children returns an empty list", func(r *caseRun) {
 		r.expectNames("the list", r.listAll(listChildren(r.newNamespace())))
 	}),
-	newCase("dropNamespace/drop", must, "", "a dropped namespace is gone, and its name is free", func(r *caseRun) {
+	newCase("dropNamespace/drop", must, "", "a dropped namespace is gone, and its name can be reused", func(r *caseRun) {
 		name := r.newNamespace()
 		r.succeed(rest.DeleteRequest(rest.NamespacePath(name)))
-		r.expectAbsent(rest.NamespacePath(name), "after its drop")
+		r.expectAbsent(rest.NamespacePath(name), "after it was dropped")
 		r.succeed(rest.CreateNamespaceRequest(name, nil))
 	}),
 	// The spec does not say whether a namespace with only namespaces is empty.
-	newCase("dropNamespace/has-namespace", quality, "response 409", "a namespace with a nested namespace gets 409", func(r *caseRun) {
+	newCase("dropNamespace/has-namespace", quality, "response 409", "dropping a namespace that has a child namespace returns 409", func(r *caseRun) {
 		parent := r.newNamespace()
 		child := r.newChild(parent, "child")
 		r.refuse(rest.DeleteRequest(rest.NamespacePath(parent)), notEmpty)
@@ -86,29 +86,29 @@ var propertyCases = []definition{
 		properties := map[string]string{"conform.old": "1", "conform.text": `ü 雪 "a" \`}
 		got := r.tryFeature(namespaceProperties, rest.CreateNamespaceRequest(name, properties))
 		if rest.AsObject(bodyOf(got)["properties"])["conform.old"] == nil {
-			r.skipf("the server does not store %s", namespaceProperties)
+			r.skipf("the server did not store %s", namespaceProperties)
 		}
 		r.expectProperties(name, encode(properties))
 	}),
 	newCase("updateProperties/set", must, "", "updates add and replace properties, and keep the others", func(r *caseRun) {
 		got := r.updateProperties(`{"updates":{"conform.old":"2","conform.new":"1"}}`, `{"conform.old":"2","conform.new":"1","conform.kept":"1"}`)
-		r.expectContent("the response", got, `{"updated":["conform.old","conform.new"]}`)
+		r.expectContent("in the response", got, `{"updated":["conform.old","conform.new"]}`)
 	}),
-	newCase("updateProperties/remove", must, "", "removals remove properties, and keep the others", func(r *caseRun) {
+	newCase("updateProperties/remove", must, "", "removals delete only the listed properties", func(r *caseRun) {
 		got := r.updateProperties(`{"removals":["conform.old"]}`, `{"conform.old":null,"conform.kept":"1"}`)
-		r.expectNames("/removed of the response", asStrings(got["removed"]), "conform.old")
+		r.expectNames("/removed in the response", asStrings(got["removed"]), "conform.old")
 	}),
 	newCase("updateProperties/set-and-remove", must, "", "one request sets and removes properties", func(r *caseRun) {
 		r.updateProperties(`{"removals":["conform.old"],"updates":{"conform.new":"1"}}`, `{"conform.old":null,"conform.new":"1"}`)
 	}),
-	newCase("updateProperties/missing-list", must, "schema UpdateNamespacePropertiesResponse", "missing has only removals that were not found",
+	newCase("updateProperties/missing-list", must, "schema UpdateNamespacePropertiesResponse", "the missing list contains only the removals that were not found",
 		func(r *caseRun) {
 			got := r.updateProperties(`{"removals":["conform.absent"],"updates":{"conform.new":"1"}}`, `{"conform.new":"1"}`)
 			if missing := asStrings(got["missing"]); len(missing) > 0 { // the list is optional
-				r.expectNames("/missing of the response", missing, "conform.absent")
+				r.expectNames("/missing in the response", missing, "conform.absent")
 			}
 		}),
-	newCase("updateProperties/same-key", must, "response 422", "a key in both updates and removals gets 422", func(r *caseRun) {
+	newCase("updateProperties/same-key", must, "response 422", "a key in both updates and removals returns 422", func(r *caseRun) {
 		name := r.newNamespaceWithProperties()
 		r.refuse(propertiesRequest(name, `{"removals":["conform.old"],"updates":{"conform.old":"2","conform.new":"1"}}`),
 			refusal{status: http.StatusUnprocessableEntity})
@@ -141,14 +141,14 @@ func (r *caseRun) expectListed(name string, list rest.Request) {
 			return
 		}
 	}
-	r.failf("the list lacks %s", name)
+	r.failf("the list did not contain %s", name)
 }
 
 func (r *caseRun) expectNamespace(got rest.Response, name string) {
 	if levels := bodyOf(got)["namespace"]; !slices.Equal(asStrings(levels), rest.SplitNamespace(name)) {
 		r.inspect(got)
 		wanted := show(rest.SplitNamespace(name))
-		failure := runner.Failf("/namespace of the response is %s; want %s", show(levels), wanted).Wantf("%s", wanted)
+		failure := runner.Failf("/namespace in the response was %s; expected %s", show(levels), wanted).Wantf("%s", wanted)
 		r.end(failure.WithFacts(runner.Facts{Pointer: "/namespace"}))
 	}
 }
@@ -158,7 +158,7 @@ func (r *caseRun) loadProperties(namespace string) members {
 }
 
 func (r *caseRun) expectProperties(namespace string, pattern any) {
-	r.expectContent("the properties of the loaded namespace", r.loadProperties(namespace), pattern)
+	r.expectContent("in the reloaded namespace's properties", r.loadProperties(namespace), pattern)
 }
 
 func propertiesRequest(namespace, body string) rest.Request {
@@ -170,7 +170,7 @@ func (r *caseRun) newNamespaceWithProperties() string {
 	name := r.NewNamespaceName()
 	r.tryFeature(namespaceProperties, rest.CreateNamespaceRequest(name, map[string]string{"conform.old": "1", "conform.kept": "1"}))
 	if r.loadProperties(name)["conform.old"] == nil {
-		r.skipf("the server does not store %s", namespaceProperties)
+		r.skipf("the server did not store %s", namespaceProperties)
 	}
 	return name
 }

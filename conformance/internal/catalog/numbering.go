@@ -19,11 +19,11 @@ type numbering struct {
 }
 
 var numberings = []numbering{
-	{"from-zero", "from 0, as by Spark", []int{0, 1, 5, 4, 6, 2, 7, 8, 3}, 1000},
-	{"by-level", "level by level, as by PyIceberg", []int{1, 2, 5, 7, 6, 3, 8, 9, 4}, 1000},
-	{"columns-first", "before their nested fields, with partitions from 1001", []int{1, 2, 5, 6, 7, 3, 8, 9, 4}, 1001},
-	{"depth-first", "together with their nested fields", []int{1, 2, 3, 4, 5, 6, 7, 8, 9}, 1000},
-	{"with-gaps", "with gaps, as in the copy of an old table", []int{12, 3, 40, 41, 7, 1000, 1001, 1002, 1}, 1004},
+	{"from-zero", "from 0, as Spark does", []int{0, 1, 5, 4, 6, 2, 7, 8, 3}, 1000},
+	{"by-level", "level by level, as PyIceberg does", []int{1, 2, 5, 7, 6, 3, 8, 9, 4}, 1000},
+	{"columns-first", "before their nested fields, with partition field IDs from 1001", []int{1, 2, 5, 6, 7, 3, 8, 9, 4}, 1001},
+	{"depth-first", "depth-first", []int{1, 2, 3, 4, 5, 6, 7, 8, 9}, 1000},
+	{"with-gaps", "with gaps, as in a copy of an old table", []int{12, 3, 40, 41, 7, 1000, 1001, 1002, 1}, 1004},
 }
 
 var numberedColumns = join(
@@ -41,7 +41,7 @@ func numberingCases() (cases []definition) {
 		add("createTable/", "a table", n.testTable)
 		add("createTable/staged-", "a staged table", n.testStagedTable)
 		add("createView/", "a view", n.testView)
-		add("replaceView/", "a new version", n.testViewVersion)
+		add("replaceView/", "a new view version", n.testViewVersion)
 	}
 	return cases
 }
@@ -75,7 +75,7 @@ func (n numbering) testTable(r *caseRun) {
 func (n numbering) testStagedTable(r *caseRun) {
 	o := r.newName(rest.Tables)
 	staging := o.createRequest(n.tableMembers() + `,"stage-create":true`)
-	r.expectContent("the metadata in the response", o.update(r.succeed(staging)), creationEffect(rest.AsObject(staging.Body)))
+	r.expectContent("in the response's metadata", o.update(r.succeed(staging)), creationEffect(rest.AsObject(staging.Body)))
 	r.expectReferences(o)
 	// The engine writes its files with the staged IDs, so the commit must keep them.
 	q := o.stagedCommitWithLayout()
@@ -100,7 +100,7 @@ func (r *caseRun) expectReferences(o *object) {
 	ids := o.columnIDs()
 	first := members{"source-id": ids["id"]}
 	last := members{"source-id": ids["last"]}
-	r.expectContent("the metadata of the table", o.metadata, members{
+	r.expectContent("in the table metadata", o.metadata, members{
 		"current-schema":     members{"identifier-field-ids": exactSet{ids["id"], ids["last"]}},
 		"default-spec":       members{"fields": exactList{last, first}},
 		"default-sort-order": members{"fields": exactList{first, last}},

@@ -185,9 +185,9 @@ func (r *caseRun) load(o *object) members { return o.update(r.succeed(rest.Get(o
 func (r *caseRun) expectStored(o *object, pattern any) {
 	got := r.send(rest.Get(o.path()))
 	if got.Status == http.StatusNotFound {
-		r.end(runner.LostData.Failf("the %s %q is gone: %v", o.kind, o.name, got).Wantf("200"))
+		r.end(runner.LostData.Failf("%s %q could no longer be loaded: %v", o.kind, o.name, got).Wantf("200"))
 	}
-	r.expectPattern(runner.LostData, "the metadata of the loaded "+string(o.kind), o.update(r.expectSuccess(rest.Get(o.path()), got)), pattern)
+	r.expectPattern(runner.LostData, "after reloading the "+string(o.kind), o.update(r.expectSuccess(rest.Get(o.path()), got)), pattern)
 	r.expectFormat(o)
 }
 
@@ -196,14 +196,14 @@ func (r *caseRun) expectApplied(o *object, got rest.Response, pattern any) {
 	returned := o.update(got)
 	r.expectStored(o, pattern) // first, because this failure is worse
 	r.inspect(got)
-	r.expectContent("the metadata in the response", returned, pattern)
+	r.expectContent("in the response's metadata", returned, pattern)
 	r.inspected = nil // later expectations are about the loaded metadata
 }
 
 // expectAbsent fails the case if the resource at a path can be loaded. Other cases test the status of the refusal.
 func (r *caseRun) expectAbsent(path, when string) {
 	if r.send(rest.Get(path)).OK() {
-		r.end(runner.Failf("%s exists %s", path, when).Wantf("404"))
+		r.end(runner.Failf("%s could be loaded %s", path, when).Wantf("404"))
 	}
 }
 
@@ -228,9 +228,9 @@ func (r *caseRun) watch(objects ...*object) func() string {
 			switch d := rest.JSONDifference("/metadata", before[o.name], after[o.name]); {
 			case d == "":
 			case before[o.name] == nil:
-				return label + " now exists"
+				return label + " was created"
 			case after[o.name] == nil:
-				return label + " can no longer be loaded"
+				return label + " could no longer be loaded"
 			default:
 				return label + ", " + d
 			}

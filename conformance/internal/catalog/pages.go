@@ -24,13 +24,13 @@ func pageCases() (cases []definition) {
 		"listViews":      func(r *caseRun, size int) (rest.Request, []string) { return r.newObjectList(rest.Views, size) },
 	} {
 		cases = append(cases,
-			newCase(operation+"/pages", must, "schema PageToken", "the pages have each entry once, and at most pageSize entries",
+			newCase(operation+"/pages", must, "schema PageToken", "pagination returns every entry once, with at most pageSize entries per page",
 				func(r *caseRun) { r.testPages(fill(r, listSize)) }),
 			newCase(operation+"/long-list", must, "schema PageToken", "a list of more than 100 entries is complete",
 				func(r *caseRun) { r.testLongList(operation, fill) }),
-			newCase(operation+"/drop-between-pages", quality, "schema PageToken", "a drop between two pages hides no other entry",
+			newCase(operation+"/drop-between-pages", quality, "schema PageToken", "dropping an entry between two pages does not skip other entries",
 				func(r *caseRun) { r.testDropBetweenPages(fill(r, listSize)) }),
-			newCase(operation+"/no-page-token", must, "schema PageToken", "without pageToken, one response has all entries",
+			newCase(operation+"/no-page-token", must, "schema PageToken", "without pageToken, a single response contains all entries",
 				func(r *caseRun) { r.testWithoutPageToken(fill(r, listSize)) }))
 	}
 	return cases
@@ -64,13 +64,13 @@ func (o *object) listRequest() rest.Request { return rest.Get(o.kind.Path(o.name
 
 func (r *caseRun) testPages(list rest.Request, want []string) {
 	pages := r.listPages(addQuery(list, fmt.Sprint("pageSize=", pageSize)), "pageToken=")
-	r.expectNames("the sum of the pages", slices.Concat(pages...), want...)
+	r.expectNames("the pages together", slices.Concat(pages...), want...)
 	if len(pages) == 1 {
-		r.end(runner.Passf("the server does not paginate, which the spec allows"))
+		r.end(runner.Passf("the server does not paginate (the spec allows this)"))
 	}
 	for i, page := range pages {
 		if len(page) > pageSize {
-			r.failf("page %d has %d entries, although pageSize is %d", i+1, len(page), pageSize)
+			r.failf("page %d had %d entries, although pageSize was %d", i+1, len(page), pageSize)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func (r *caseRun) testPages(list rest.Request, want []string) {
 func (r *caseRun) testWithoutPageToken(list rest.Request, want []string) {
 	names, token := r.listPage(list)
 	if token != nil {
-		r.end(runner.Failf("the response has the next-page-token %s; want null or no token", show(token)).Wantf("null or no token"))
+		r.end(runner.Failf("the response had next-page-token %s; expected null or no token", show(token)).Wantf("null or no token"))
 	}
 	r.expectNames("the response", names, want...)
 }
@@ -102,10 +102,10 @@ func (r *caseRun) testLongList(operation string, fill func(*caseRun, int) (rest.
 		pages := r.listPages(list, parameter)
 		found := slices.DeleteFunc(slices.Concat(pages...), func(name string) bool { return !slices.Contains(want, name) })
 		if distinct := len(slices.Compact(slices.Sorted(slices.Values(found)))); distinct != longList || len(found) != longList {
-			r.failf("the list has %d of the %d names, in %d entries", distinct, longList, len(found))
+			r.failf("the list contained %d of the %d expected names, in %d entries", distinct, longList, len(found))
 		}
 		if parameter == "" && len(pages) > 1 {
-			r.failf("without pageToken, the response has only %d entries; clients without pagination miss the others", len(pages[0]))
+			r.failf("without pageToken, the response had only %d entries; clients that don't paginate miss the rest", len(pages[0]))
 		}
 	}
 }
@@ -114,7 +114,7 @@ func (r *caseRun) testDropBetweenPages(list rest.Request, want []string) {
 	list = addQuery(list, fmt.Sprint("pageSize=", pageSize))
 	first, token := r.listPage(addQuery(list, "pageToken="))
 	if token == nil || len(first) == 0 || !slices.Contains(want, first[0]) {
-		r.skipf("the server does not paginate, which the spec allows")
+		r.skipf("the server does not paginate (the spec allows this)")
 		return
 	}
 	path := list.Path + "/" + first[0][strings.LastIndex(first[0], ".")+1:]
@@ -123,7 +123,7 @@ func (r *caseRun) testDropBetweenPages(list rest.Request, want []string) {
 	}
 	r.prepare(rest.DeleteRequest(path))
 	others := r.listPages(list, "pageToken="+url.QueryEscape(fmt.Sprint(token)))
-	r.expectNames("the sum of the pages", append(first, slices.Concat(others...)...), want...)
+	r.expectNames("the pages together", append(first, slices.Concat(others...)...), want...)
 }
 
 func addQuery(q rest.Request, parameter string) rest.Request {
@@ -144,7 +144,7 @@ func (r *caseRun) listPages(list rest.Request, parameter string) (pages [][]stri
 		}
 		parameter = "pageToken=" + url.QueryEscape(fmt.Sprint(token))
 	}
-	r.failf("the list does not end: page %d leads to %s", len(pages), rest.Truncate(parameter, maxValue))
+	r.failf("pagination never ended: page %d pointed to %s", len(pages), rest.Truncate(parameter, maxValue))
 	return pages
 }
 

@@ -12,11 +12,11 @@ import (
 
 // raceCases send different operations on the same objects at the same time.
 var raceCases = []definition{
-	newCase("dropNamespace/race-create-table", must, "response 409", "a table that is created during a drop is not lost", func(r *caseRun) {
+	newCase("dropNamespace/race-create-table", must, "response 409", "a table created while its namespace is being dropped is not lost", func(r *caseRun) {
 		r.raceWithNamespaceDrop(func(o *object) rest.Request { return o.createRequest("") })
 	}),
-	newCase("dropNamespace/race-move", must, "response 409", "a table that is moved in during a drop is not lost", func(r *caseRun) {
-		r.tryFeature("moves between namespaces", r.newObject(rest.Tables).renameRequest(r.newName(rest.Tables)))
+	newCase("dropNamespace/race-move", must, "response 409", "a table moved into a namespace that is being dropped is not lost", func(r *caseRun) {
+		r.tryFeature("renames across namespaces", r.newObject(rest.Tables).renameRequest(r.newName(rest.Tables)))
 		r.raceWithNamespaceDrop(func(o *object) rest.Request { return r.newObject(rest.Tables).renameRequest(o) })
 	}),
 	newCase("renameTable/race-commit", must, concurrencySource, "a commit during a rename is not lost", func(r *caseRun) { r.raceRenameAndCommit(rest.Tables) }),
@@ -25,22 +25,22 @@ var raceCases = []definition{
 	newCase("dropTable/race-commit", must, "", "a commit during a drop does not bring the table back", func(r *caseRun) {
 		r.forEachTiming(rest.Tables, func(o *object, t timing) {
 			if dropped, _ := r.racePair(t, r.create(o).dropRequest(), o.commitRequest("", setProperty)); dropped.OK() {
-				r.expectAbsent(o.path(), "after its drop")
+				r.expectAbsent(o.path(), "after it was dropped")
 			}
 		})
 	}),
-	newCase("dropTable/race-drop", quality, "response 404", "concurrent drops get 204 or 404", func(r *caseRun) {
+	newCase("dropTable/race-drop", quality, "response 404", "concurrent drops return 204 or 404", func(r *caseRun) {
 		first := r.newName(rest.Tables)
 		for round := range rounds {
 			q := r.create(first.sibling(rest.Tables, fmt.Sprint("n", round))).dropRequest()
 			for _, got := range r.sendConcurrently(func(int) rest.Request { return q }) {
 				if !got.OK() && got.Status != http.StatusNotFound && !isTurnedAway(got) {
-					r.failf("a concurrent drop gets %v", got)
+					r.failf("a concurrent drop returned %v", got)
 				}
 			}
 		}
 	}),
-	newCase("renameTable/race-target", must, "response 409", "a rename and another request for its target do not both win", func(r *caseRun) {
+	newCase("renameTable/race-target", must, "response 409", "a rename and a concurrent request for the same name do not both succeed", func(r *caseRun) {
 		r.forEachTiming(rest.Tables, func(target *object, t timing) {
 			source := r.create(target.sibling(rest.Tables, target.name+"a"))
 			r.raceForName(t, source, target, r.create(target.sibling(rest.Tables, target.name+"b")).renameRequest(target))
@@ -48,25 +48,25 @@ var raceCases = []definition{
 			r.raceForName(t, source, target, target.createRequest(""))
 		})
 	}),
-	newCase("createView/race-table", must, "response 409", "a table and a view do not both get a name", func(r *caseRun) {
+	newCase("createView/race-table", must, "response 409", "concurrent creates of a table and a view with the same name do not both succeed", func(r *caseRun) {
 		r.forEachTiming(rest.Views, func(o *object, t timing) {
 			view, table := r.racePair(t, o.createRequest(""), o.sibling(rest.Tables, o.name).createRequest(""))
 			r.findWinner([]rest.Response{view, table})
 		})
 	}),
-	newCase("updateTable/race-staged", must, "schema AssertCreate", "one of two staged tables with one name wins", func(r *caseRun) {
+	newCase("updateTable/race-staged", must, "schema AssertCreate", "only one of two staged tables with the same name is created", func(r *caseRun) {
 		r.forEachTiming(rest.Tables, func(o *object, t timing) {
 			tables := []*object{r.stage(o), o.sibling(rest.Tables, o.name)}
-			tables[1].update(r.tryFeature("two staged tables with one name", o.stageRequest()))
+			tables[1].update(r.tryFeature("two staged tables with the same name", o.stageRequest()))
 			first, second := r.racePair(t, tables[0].stagedCommit(""), tables[1].stagedCommit(""))
 			if winner := r.findWinner([]rest.Response{first, second}); winner >= 0 {
 				r.expectStored(o, tables[winner].identity())
 			}
 		})
 	}),
-	newCase("updateTable/race-schemas", must, "schema AssertLastAssignedFieldId", "one of several new columns with the same ID wins", testSchemaRace),
-	newCase("updateTable/race-branches", should, tableSpec+"Sequence Numbers", "appends to different branches get different sequence numbers", testBranchRace),
-	newCase("commitTransaction/race-single-commits", must, "", "transactions and single commits do not undo each other", func(r *caseRun) {
+	newCase("updateTable/race-schemas", must, "schema AssertLastAssignedFieldId", "only one of several concurrent commits that add the same column ID succeeds", testSchemaRace),
+	newCase("updateTable/race-branches", should, tableSpec+"Sequence Numbers", "concurrent appends to different branches get different sequence numbers", testBranchRace),
+	newCase("commitTransaction/race-single-commits", must, "", "concurrent transactions and single-table commits do not overwrite each other", func(r *caseRun) {
 		a, b := r.newTransactionTables()
 		r.expectNoLostUpdate(func() members { return rest.AsObject(r.load(a)["properties"]) }, func(n int) rest.Request {
 			if n%2 == 0 {
@@ -77,12 +77,12 @@ var raceCases = []definition{
 		inA, inB := rest.AsObject(a.metadata["properties"]), rest.AsObject(r.load(b)["properties"])
 		for n := 1; n <= rounds*r.Options.Duplicates; n += 2 {
 			if name := fmt.Sprint("conform.", n); (inA[name] == nil) != (inB[name] == nil) {
-				r.lostf("a transaction was applied in part: only one table has %s", name)
+				r.lostf("a transaction was partially applied: only one table had %s", name)
 			}
 		}
 	}),
-	newCase("loadTable/race-commit", should, concurrencySource, "a load during a commit is whole, and leaves no stale cache", testLoadRace),
-	newCase("createTable/race-siblings", quality, "", "creations, drops and lists of different names do not disturb each other", testSiblingRace),
+	newCase("loadTable/race-commit", should, concurrencySource, "a load during a commit sees all of it or none of it, and leaves no stale cache entry", testLoadRace),
+	newCase("createTable/race-siblings", quality, "", "concurrent creates, drops and lists of different tables do not interfere", testSiblingRace),
 }
 
 // timing is the order of two concurrent requests, and the time between them.
@@ -119,7 +119,7 @@ func (r *caseRun) raceWithNamespaceDrop(add func(*object) rest.Request) {
 		if added.OK() {
 			if r.expectStored(o, hasColumns); dropped.OK() {
 				r.inspect(dropped)
-				r.failf("the table is added to the namespace, and the drop of the namespace also succeeds")
+				r.failf("a table was added to the namespace, but dropping the namespace also succeeded")
 			}
 		}
 	}
@@ -131,7 +131,7 @@ func (r *caseRun) raceRenameAndCommit(k rest.Kind) {
 		renamed, committed := r.racePair(t, o.renameRequest(target), o.commitRequest("", setProperty))
 		switch {
 		case renamed.OK():
-			r.expectAbsent(o.path(), "after its rename")
+			r.expectAbsent(o.path(), "after it was renamed")
 		case renamed.Refused():
 			target = o
 		default:
@@ -181,14 +181,14 @@ func testBranchRace(r *caseRun) {
 			if got.OK() {
 				r.expectStored(o, fmt.Sprintf(`{"refs":{"b%d":{"snapshot-id":%[1]d}},"snapshots":[{"snapshot-id":%[1]d}]}`, id(i)))
 			} else if got.Status == http.StatusBadRequest {
-				r.notef(quality, "a conflicting commit gets %v; clients try again only after 409", got)
+				r.notef(quality, "a conflicting commit returned %v; clients retry only after a 409", got)
 			}
 		}
 		used := map[int64]bool{}
 		for _, snapshot := range rest.AsList(o.metadata["snapshots"]) {
 			n := asInt(rest.AsObject(snapshot)["sequence-number"])
 			if used[n] {
-				r.failf("two snapshots have the sequence number %d", n)
+				r.failf("two snapshots had sequence number %d", n)
 			}
 			used[n] = true
 		}
@@ -213,7 +213,7 @@ func testLoadRace(r *caseRun) {
 				want = n
 			}
 			r.inspect(got)
-			r.expectContent("a load has only a part of a concurrent commit", m, isAtSnapshot(want))
+			r.expectContent("a load saw only part of a concurrent commit", m, isAtSnapshot(want))
 		}
 		if !responses[commit].OK() {
 			return

@@ -26,7 +26,7 @@ func (r *caseRun) register(k rest.Kind) registration {
 	}
 	r.skipUnsupported(g.target.registerRequest(g.source.file), g.response)
 	if k == rest.Views && g.response.Refused() { // dropView may delete the file
-		r.skipf("the server accepts neither the file of a dropped view nor the file of an existing view")
+		r.skipf("the server rejected the metadata files of both a dropped view and an existing one")
 	}
 	return g
 }
@@ -59,7 +59,7 @@ func registerCases(k rest.Kind) []definition {
 		}
 	}
 	return []definition{
-		newCase(operation+"/register", must, "", "a registered "+noun+" has the metadata of its file", func(r *caseRun) {
+		newCase(operation+"/register", must, "", "a registered "+noun+" has the metadata from its file", func(r *caseRun) {
 			g := r.register(k)
 			r.expectSuccess(g.target.registerRequest(g.source.file), g.response)
 			r.expectApplied(g.target, g.response, g.source.identity())
@@ -69,12 +69,12 @@ func registerCases(k rest.Kind) []definition {
 			o := r.prepareRegistration(k).target
 			r.expectApplied(o, r.succeed(o.commitRequest("", setProperty)), hasProperty)
 		}),
-		newCase(operation+"/exists", must, "response 409", "the name of an existing "+noun+" gets 409", refuseExisting(k)),
-		newCase(operation+"/exists-as-"+other, must, "response 409", "the name of an existing "+other+" gets 409", refuseExisting(otherKind(k))),
-		newCase(operation+"/missing-namespace", must, "response 404", "a missing namespace gets 404", func(r *caseRun) {
+		newCase(operation+"/exists", must, "response 409", "reusing the name of an existing "+noun+" returns 409", refuseExisting(k)),
+		newCase(operation+"/exists-as-"+other, must, "response 409", "reusing the name of an existing "+other+" returns 409", refuseExisting(otherKind(k))),
+		newCase(operation+"/missing-namespace", must, "response 404", "a missing namespace returns 404", func(r *caseRun) {
 			r.refuse(r.inMissingNamespace(k).registerRequest(r.newRegistrable(k).file), noNamespace)
 		}),
-		newCase(operation+"/invalid-file", should, "", "a missing metadata file is refused", func(r *caseRun) {
+		newCase(operation+"/invalid-file", should, "", "a missing metadata file is rejected", func(r *caseRun) {
 			g := r.prepareRegistration(k)
 			o := g.source.sibling(k, "two")
 			r.refuseInvalid(o.registerRequest(g.source.file+".missing.metadata.json"), o)
@@ -84,7 +84,7 @@ func registerCases(k rest.Kind) []definition {
 
 // fileCases test the operations that keep, replace or delete the metadata files of a table.
 var fileCases = []definition{
-	newCase("registerTable/overwrite", must, "schema RegisterTableRequest", "overwrite replaces the metadata, or is refused", func(r *caseRun) {
+	newCase("registerTable/overwrite", must, "schema RegisterTableRequest", "overwrite either replaces the metadata or is rejected", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		q := o.registerRequest(o.file)
 		rest.AsObject(q.Body)["overwrite"] = true
@@ -93,27 +93,27 @@ var fileCases = []definition{
 	}),
 	newCase("dropTable/keeps-files", should, "", "a drop without purge keeps the metadata file", func(r *caseRun) {
 		if g := r.prepareRegistration(rest.Tables); !g.afterDrop.OK() {
-			r.lostf("the file of an existing table can be registered, but not after a drop with purgeRequested=false: %v", g.afterDrop)
+			r.lostf("a table's metadata file could be registered while the table existed, but not after a drop with purgeRequested=false: %v", g.afterDrop)
 		}
 	}),
-	newCase("dropTable/purge", must, "", "a drop with purge removes the table, or is refused", func(r *caseRun) {
+	newCase("dropTable/purge", must, "", "a drop with purge either removes the table or is rejected", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		r.tryFeature("purges", withQuery(o.dropRequest(), rest.Purge))
-		r.expectAbsent(o.path(), "after its drop")
+		r.expectAbsent(o.path(), "after it was dropped")
 	}),
 	// OpenAPI allows only true and false.
 	newCase("dropTable/capital-false", quality, "", "purgeRequested=False is accepted, as PyIceberg sends it", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		r.succeed(withQuery(o.dropRequest(), "purgeRequested=False"))
-		r.expectAbsent(o.path(), "after its drop")
+		r.expectAbsent(o.path(), "after it was dropped")
 	}),
-	newCase("unregisterTable/unregister", must, "", "the response has the last commit, and later commits fail", func(r *caseRun) {
+	newCase("unregisterTable/unregister", must, "", "the response reflects the last commit, and later commits fail", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		r.prepare(o.commitRequest("", setProperty))
-		r.expectContent("the metadata in the response", o.update(r.succeed(rest.Post(o.path()+"/unregister", nil))), hasProperty)
+		r.expectContent("in the response's metadata", o.update(r.succeed(rest.Post(o.path()+"/unregister", nil))), hasProperty)
 		r.expectAbsent(o.path(), "after unregisterTable")
 		if r.send(o.commitRequest("", setProperty)).OK() {
-			r.failf("a commit succeeds after unregisterTable")
+			r.failf("a commit succeeded after unregisterTable")
 		}
 	}),
 	newCase("unregisterTable/keeps-files", must, "", "an unregistered table can be registered again", func(r *caseRun) {

@@ -8,23 +8,23 @@ import (
 // repeatCases send a commit twice without a key, as some engines do after a lost response. The spec allows 409, but the
 // engine then deletes the files of a commit that was applied.
 var repeatCases = []definition{
-	newCase("updateTable/repeat-first-append", quality, "response 409", "a repeated first append gets no 4xx", func(r *caseRun) {
+	newCase("updateTable/repeat-first-append", quality, "response 409", "retrying a table's first append without a key does not return a 4xx", func(r *caseRun) {
 		o := r.newTableWithSnapshots(0)
 		r.repeat(o, o.appendRequest(1), 0)
 	}),
-	newCase("updateTable/repeat-append", quality, "response 409", "a repeated second append gets no 4xx", func(r *caseRun) {
+	newCase("updateTable/repeat-append", quality, "response 409", "retrying a later append without a key does not return a 4xx", func(r *caseRun) {
 		o := r.newTableWithSnapshots(1)
 		r.repeat(o, o.appendRequest(2), 0)
 	}),
-	newCase("updateTable/repeat-overtaken", quality, "response 409", "a repeated append gets no 4xx after another client's append", func(r *caseRun) {
+	newCase("updateTable/repeat-overtaken", quality, "response 409", "retrying an append without a key, after another client's append, does not return a 4xx", func(r *caseRun) {
 		o := r.newTableWithSnapshots(0)
 		r.repeat(o, o.appendRequest(1), 2)
 	}),
-	newCase("updateTable/repeat-staged", quality, "response 409", "the repeated commit of a staged table gets no 4xx", func(r *caseRun) {
+	newCase("updateTable/repeat-staged", quality, "response 409", "retrying a staged table's commit without a key does not return a 4xx", func(r *caseRun) {
 		o := r.stage(r.newTableWithSnapshots(0).sibling(rest.Tables, "two"))
 		r.repeat(o, o.stagedCommit(appendSnapshot(1)), 0)
 	}),
-	newCase("commitTransaction/repeat-append", quality, "response 409", "a repeated transaction gets no 4xx", func(r *caseRun) {
+	newCase("commitTransaction/repeat-append", quality, "response 409", "retrying a transaction without a key does not return a 4xx", func(r *caseRun) {
 		a, b := r.newTablePair()
 		r.repeat(a, transaction(a.appendRequest(1).Body, b.appendRequest(1).Body), 0)
 	}),
@@ -41,11 +41,11 @@ func (r *caseRun) repeat(o *object, commit rest.Request, nextSnapshot int64) {
 	got := r.send(commit)
 	if change := findChange(); change != "" {
 		r.inspect(got)
-		failure := runner.LostData.Failf("the repeated commit gets %d and changes the table again: %s", got.Status, change)
+		failure := runner.LostData.Failf("the retried commit returned %d and changed the table again: %s", got.Status, change)
 		r.end(failure.WithFacts(runner.Facts{Topic: "repeat-applied"}))
 	}
 	if got.Refused() {
-		failure := runner.LostData.Failf("the commit was applied, but its repetition gets %v. Engines then delete files that the table uses", got)
+		failure := runner.LostData.Failf("the commit was applied, but its retry returned %v. Engines treat that as a failed commit and delete files that the table still uses", got)
 		r.end(failure.WithFacts(runner.Facts{Topic: "repeat-rejected"}))
 	}
 }

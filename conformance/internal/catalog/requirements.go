@@ -50,8 +50,8 @@ func metAndUnmet(c commitCase, met, unmet string) []commitCase {
 	id, subject := cmp.Or(c.id, c.covers), cmp.Or(c.title, c.covers)
 	c.updates = setProperty
 	a, b := c, c
-	a.id, a.title, a.requirements, a.want = id+"-met", subject+" is met: the commit is applied", met, hasProperty
-	b.id, b.title, b.requirements, b.refusal = id+"-unmet", subject+" is not met: 409, and no change", unmet, &commitFailed
+	a.id, a.title, a.requirements, a.want = id+"-met", subject+" is met, so the commit is applied", met, hasProperty
+	b.id, b.title, b.requirements, b.refusal = id+"-unmet", subject+" is not met, so the commit returns 409 and changes nothing", unmet, &commitFailed
 	return []commitCase{a, b}
 }
 
@@ -71,19 +71,19 @@ func refRequirements() []commitCase {
 		metAndUnmet(commitCase{covers: name, source: source, snapshots: 2}, assertMain(2), assertMain(1)),
 		[]commitCase{
 			{
-				id: "assert-ref-null-met", title: "a null snapshot ID is met by a missing branch", covers: name, source: source,
+				id: "assert-ref-null-met", title: "asserting a null snapshot ID succeeds if the branch does not exist", covers: name, source: source,
 				requirements: assertMain(0), updates: setProperty, want: hasProperty,
 			},
 			{
-				id: "assert-ref-null-unmet", title: "a null snapshot ID gets 409 if the branch exists", covers: name, source: source, snapshots: 1,
+				id: "assert-ref-null-unmet", title: "asserting a null snapshot ID returns 409 if the branch exists", covers: name, source: source, snapshots: 1,
 				requirements: assertMain(0), updates: join(addSnapshot(2, 0, 2), setMain(2)), refusal: &commitFailed,
 			},
 			{
-				id: "assert-ref-missing-unmet", title: "a snapshot ID gets 409 if the branch is missing", covers: name, source: source,
+				id: "assert-ref-missing-unmet", title: "asserting a snapshot ID returns 409 if the branch does not exist", covers: name, source: source,
 				requirements: assertMain(1), updates: setProperty, refusal: &commitFailed,
 			},
 			{
-				id: "second-requirement-unmet", title: "a commit gets 409 if only its first requirement is met", source: "response 409",
+				id: "second-requirement-unmet", title: "a commit returns 409 if only its first requirement is met", source: "response 409",
 				requirements: join(assertUUID(rest.Tables, "${table-uuid}"), unmetRequirement), updates: setProperty, refusal: &commitFailed,
 			},
 		})

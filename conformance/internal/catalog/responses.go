@@ -92,7 +92,7 @@ func (l *responseLog) check(call rest.Call) {
 	violations := declared.CheckResponse(op.ID, got.Status, got.Header, got.Body)
 	l.update(op.ID+"/"+SchemaCase, func(log *caseLog) {
 		for _, v := range violations {
-			text := rest.Truncate(fmt.Sprintf("response %d, %s: %s", got.Status, v.Place, v.Reason), maxValue)
+			text := rest.Truncate(fmt.Sprintf("in a %d response, %s: %s", got.Status, v.Place, v.Reason), maxValue)
 			e := example{must, runner.WrongDetail, v.Place, text, []rest.Call{call}, schemaFacts(got.Status, v)}
 			if v.Severity == speccheck.Minor {
 				e.level = quality
@@ -108,7 +108,7 @@ func schemaCases() (cases []definition) {
 	for _, op := range generated.Operations {
 		if Untested[op.ID] == "" {
 			name := op.ID + "/" + SchemaCase
-			cases = append(cases, newCase(name, must, "", "all responses match the spec's schemas",
+			cases = append(cases, newCase(name, must, "", "all responses match the OpenAPI schemas",
 				func(r *caseRun) { r.reportLog(op.ID, name, name) }))
 		}
 	}
@@ -135,7 +135,7 @@ func (r *caseRun) reportLog(operation, input, name string) {
 	if log, _ := r.log.read(name); len(log.examples) > 0 {
 		r.reportViolations(log.examples)
 	} else if _, exists := r.log.read(input); !exists {
-		r.skipf("the run has no response of the operation")
+		r.skipf("the run received no response from this operation")
 	}
 }
 

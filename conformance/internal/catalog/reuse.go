@@ -6,23 +6,23 @@ import "github.com/onceberg/onceberg/conformance/internal/rest"
 func reuseCases(k rest.Kind) []definition {
 	name, noun := kindName(k), string(k)
 	return []definition{
-		newCase("rename"+name+"/reuse-name", must, "", "a renamed "+noun+" survives a new "+noun+" under its old name, and its drop", func(r *caseRun) {
+		newCase("rename"+name+"/reuse-name", must, "", "a renamed "+noun+" is unaffected by creating and dropping a new "+noun+" under its old name", func(r *caseRun) {
 			o := r.newObject(k)
 			renamed, identity := o.sibling(k, "two"), o.identity()
 			r.prepare(o.renameRequest(renamed))
-			o.update(r.tryFeature("the old name of a renamed "+noun, o.createRequest("")))
+			o.update(r.tryFeature("reusing the old name of a renamed "+noun, o.createRequest("")))
 			r.expectStored(renamed, identity)
 			r.expectStored(o, o.identity())
 			r.purge(o)
 			r.expectStored(renamed, identity)
 		}),
-		newCase("rename"+name+"/onto-dropped", should, "", "the name of a dropped "+noun+" is free for a rename", func(r *caseRun) {
+		newCase("rename"+name+"/onto-dropped", should, "", "the name of a dropped "+noun+" can be the destination of a rename", func(r *caseRun) {
 			o := r.newObject(k)
 			dropped := r.create(o.sibling(k, "two"))
 			r.prepare(dropped.dropRequest())
 			r.rename("", o, dropped)
 		}),
-		newCase("drop"+name+"/similar-names", must, "", "a drop spares the "+noun+"s whose names begin with its name", func(r *caseRun) {
+		newCase("drop"+name+"/similar-names", must, "", "a drop keeps other "+noun+"s with similar names", func(r *caseRun) {
 			o := r.create(r.newName(k).sibling(k, "a_b"))
 			others := []*object{r.create(o.sibling(k, "a_b2")), r.create(o.sibling(k, "axb"))}
 			r.purge(o)
@@ -30,7 +30,7 @@ func reuseCases(k rest.Kind) []definition {
 				r.expectStored(other, other.identity())
 			}
 		}),
-		newCase("create"+name+"/letter-case", should, "", "names that differ in case are two "+noun+"s, or conflict", func(r *caseRun) {
+		newCase("create"+name+"/letter-case", should, "", "names that differ only in case are either two "+noun+"s or a conflict", func(r *caseRun) {
 			lower := r.newObject(k)
 			upper := lower.sibling(k, "One")
 			got := r.send(upper.createRequest(""))
@@ -40,15 +40,15 @@ func reuseCases(k rest.Kind) []definition {
 				r.succeed(upper.dropRequest())
 				r.expectStored(lower, lower.identity())
 			} else if !got.Refused() {
-				r.noteFailure(got, "the server may refuse the name, but should then respond with 4xx")
+				r.noteFailure(got, "the server may reject the name, but only with a 4xx")
 			}
 		}),
-		newCase("list"+name+"s/nested", must, "", "the list of a nested namespace has all its levels, and is separate from its parent", func(r *caseRun) {
+		newCase("list"+name+"s/nested", must, "", "a nested namespace's list has full identifiers, and is separate from its parent's", func(r *caseRun) {
 			outer := r.newObject(k)
 			inner := &object{kind: k, namespace: r.newChild(outer.namespace, "child"), name: "two"}
 			r.tryFeature(noun+"s in nested namespaces", inner.createRequest(""))
-			r.expectContent("the list", bodyOf(r.succeed(inner.listRequest())), `{"identifiers":[`+encode(inner.identifier())+`]}`)
-			r.expectNames("the list of the parent", r.listAll(outer.listRequest()), outer.fullName())
+			r.expectContent("in the list", bodyOf(r.succeed(inner.listRequest())), `{"identifiers":[`+encode(inner.identifier())+`]}`)
+			r.expectNames("the parent's list", r.listAll(outer.listRequest()), outer.fullName())
 		}),
 	}
 }
@@ -63,13 +63,13 @@ func (r *caseRun) purge(o *object) {
 // neighbourCases test how an object affects the namespace and the other objects around it.
 var neighbourCases = []definition{
 	// The spec does not forbid a shared folder, but a removal of orphan files then deletes the data of the other table.
-	newCase("renameTable/own-location", quality, "", "a new table does not share the folder of a renamed table", func(r *caseRun) {
+	newCase("renameTable/own-location", quality, "", "a new table does not share the directory of a renamed table", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		renamed := o.sibling(rest.Tables, "two")
 		r.prepare(o.renameRequest(renamed))
-		o.update(r.tryFeature("the old name of a renamed table", o.createRequest("")))
+		o.update(r.tryFeature("reusing the old name of a renamed table", o.createRequest("")))
 		if location := show(r.load(renamed)["location"]); encode(renamed.metadata["location"]) == encode(o.metadata["location"]) {
-			r.lostf("both tables have the location %s, so a removal of orphan files for one deletes the files of the other", location)
+			r.lostf("both tables had location %s, so removing orphan files from one would delete the other's files", location)
 		}
 	}),
 	newCase("dropNamespace/with-staged", quality, "", "a staged table does not keep its namespace from being dropped", func(r *caseRun) {
@@ -87,7 +87,7 @@ var neighbourCases = []definition{
 		r.send(rest.DeleteRequest(rest.NamespacePath(parent)))
 		r.expectStored(o, o.identity())
 	}),
-	newCase("dropNamespace/forgets-properties", should, "", "a new namespace has no properties of a dropped one", func(r *caseRun) {
+	newCase("dropNamespace/forgets-properties", should, "", "a re-created namespace does not inherit the dropped one's properties", func(r *caseRun) {
 		name := r.newNamespaceWithProperties()
 		r.prepare(rest.DeleteRequest(rest.NamespacePath(name)))
 		r.prepare(rest.CreateNamespaceRequest(name, nil))

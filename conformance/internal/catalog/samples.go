@@ -107,7 +107,7 @@ var namespaceSamples = []sample{
 		check: func(r *caseRun, o *object, q rest.Request, got rest.Response) {
 			want := ownProperties(rest.AsObject(q.Body)["properties"])
 			if want["conform.old"] != nil && rest.AsObject(bodyOf(got)["properties"])["conform.old"] == nil {
-				r.skipf("the server does not store %s", namespaceProperties)
+				r.skipf("the server did not store %s", namespaceProperties)
 			}
 			r.expectProperties(o.ownNamespace(), want)
 		},
@@ -144,7 +144,7 @@ func (r *caseRun) expectPages(list rest.Request, want ...string) {
 	if i := slices.Index(parameters, "pageToken="); i >= 0 {
 		first, parameters = "pageToken=", slices.Delete(parameters, i, i+1)
 	}
-	r.expectNames("the sum of the pages", slices.Concat(r.listPages(withQuery(list, strings.Join(parameters, "&")), first)...), want...)
+	r.expectNames("the pages together", slices.Concat(r.listPages(withQuery(list, strings.Join(parameters, "&")), first)...), want...)
 }
 
 // fullTable contains the members of a request for a table with partitions and a sort order.
@@ -164,7 +164,7 @@ func creationSamples() []sample {
 			id: "staged", kind: rest.Tables, omissionsOnly: true,
 			request: func(o *object) rest.Request { return o.createRequest(fullTable + `,"stage-create":true`) },
 			check: func(r *caseRun, o *object, q rest.Request, got rest.Response) {
-				r.expectContent("the metadata in the response", o.update(got), creationEffect(rest.AsObject(q.Body)))
+				r.expectContent("in the response's metadata", o.update(got), creationEffect(rest.AsObject(q.Body)))
 			},
 		},
 	}
@@ -184,13 +184,13 @@ func objectSamples(k rest.Kind) []sample {
 			kind: k, setUp: createTarget, request: func(o *object) rest.Request { return rest.Get(o.path()) },
 			check: func(r *caseRun, o *object, _ rest.Request, got rest.Response) {
 				want := o.identity()
-				r.expectContent("the metadata", o.update(got), want)
+				r.expectContent("in the metadata", o.update(got), want)
 			},
 		},
 		{
 			kind: k, setUp: createTarget, request: (*object).dropRequest,
 			check: func(r *caseRun, o *object, _ rest.Request, _ rest.Response) {
-				r.expectAbsent(o.path(), "after its drop")
+				r.expectAbsent(o.path(), "after it was dropped")
 			},
 		},
 		{
@@ -235,12 +235,12 @@ var readerSamples = []sample{
 		},
 	},
 	{
-		kind: rest.Tables, feature: "plans for a table without snapshots", setUp: createTarget,
+		kind: rest.Tables, feature: "scan planning for a table without snapshots", setUp: createTarget,
 		request: func(o *object) rest.Request { return rest.Post(o.path()+"/plan", parse(fullPlan)) },
 		check:   func(r *caseRun, _ *object, _ rest.Request, got rest.Response) { r.expectEmptyPlan(got) },
 	},
 	{
-		kind: rest.Tables, feature: "credentials for this storage", setUp: createTarget,
+		kind: rest.Tables, feature: "credential vending for this storage", setUp: createTarget,
 		request: func(o *object) rest.Request { return rest.Get(o.path() + "/credentials") },
 	},
 	metricsSample("scan", strings.Replace(scanReport, `"filter":true`, `"filter":`+textFilter, 1)),

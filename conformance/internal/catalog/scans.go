@@ -17,59 +17,59 @@ const (
 // scanCases test the operations of readers: scan planning, credentials, metrics and functions. The tables have no data
 // files, because the suite has no access to the storage.
 var scanCases = []definition{
-	newCase("planTableScan/empty-table", should, "", "the plan of an empty table has no files", func(r *caseRun) {
+	newCase("planTableScan/empty-table", should, "", "the scan plan for an empty table has no files", func(r *caseRun) {
 		r.expectEmptyPlan(r.planEmptyTable(r.newObject(rest.Tables)))
 	}),
-	newCase("planTableScan/two-kinds", should, "", "a scan of both one snapshot and a range gets 400", func(r *caseRun) {
+	newCase("planTableScan/two-kinds", should, "", "a scan with both snapshot-id and a snapshot range returns 400", func(r *caseRun) {
 		r.refuse(rest.Post(r.newTableWithSnapshots(2).path()+"/plan", members{"snapshot-id": 2, "start-snapshot-id": 1, "end-snapshot-id": 2}), badRequest)
 	}),
 	newCase("fetchPlanningResult/fetch", must, "", "the result of a plan can be fetched", func(r *caseRun) {
 		r.expectEmptyPlan(r.sendForNewPlan(rest.Get))
 	}),
-	newCase("fetchPlanningResult/missing-plan", must, "response 404", "an unknown plan gets 404", func(r *caseRun) {
+	newCase("fetchPlanningResult/missing-plan", must, "response 404", "an unknown plan returns 404", func(r *caseRun) {
 		r.refuseUnknownID(rest.Get(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
 	}),
-	newCase("cancelPlanning/cancel", must, "", "a plan can be cancelled", func(r *caseRun) { r.sendForNewPlan(rest.DeleteRequest) }),
+	newCase("cancelPlanning/cancel", must, "", "a plan can be canceled", func(r *caseRun) { r.sendForNewPlan(rest.DeleteRequest) }),
 	// A server without a record of its plans has nothing to release.
-	newCase("cancelPlanning/missing-plan", quality, "response 404", "an unknown plan gets 404", func(r *caseRun) {
+	newCase("cancelPlanning/missing-plan", quality, "response 404", "an unknown plan returns 404", func(r *caseRun) {
 		r.refuseUnknownID(rest.DeleteRequest(r.newObject(rest.Tables).path()+"/plan/"+otherUUID), "PlanId")
 	}),
-	newCase("fetchScanTasks/missing-task", must, "response 404", "an unknown task gets 404", func(r *caseRun) {
+	newCase("fetchScanTasks/missing-task", must, "response 404", "an unknown task returns 404", func(r *caseRun) {
 		r.refuseUnknownID(rest.Post(r.newObject(rest.Tables).path()+"/tasks", members{"plan-task": otherUUID}), "PlanTask")
 	}),
-	newCase("loadCredentials/load", must, "", "the response has a list of credentials, or is a refusal", func(r *caseRun) {
-		got := r.tryFeature("credentials for this storage", rest.Get(r.newObject(rest.Tables).path()+"/credentials"))
+	newCase("loadCredentials/load", must, "", "the request either returns a list of credentials or is rejected", func(r *caseRun) {
+		got := r.tryFeature("credential vending for this storage", rest.Get(r.newObject(rest.Tables).path()+"/credentials"))
 		if bodyOf(got)["storage-credentials"] == nil {
-			r.failAtf("/storage-credentials", "/storage-credentials is missing")
+			r.failAtf("/storage-credentials", "/storage-credentials was missing")
 		}
 	}),
-	newCase("reportMetrics/scan", must, "schema ScanReport", "a report about a scan is accepted", func(r *caseRun) {
+	newCase("reportMetrics/scan", must, "schema ScanReport", "a scan report is accepted", func(r *caseRun) {
 		r.succeed(rest.Post(r.newTableWithSnapshots(1).path()+"/metrics", parse(scanReport)))
 	}),
-	newCase("reportMetrics/commit", must, "schema CommitReport", "a report about a commit is accepted", func(r *caseRun) {
+	newCase("reportMetrics/commit", must, "schema CommitReport", "a commit report is accepted", func(r *caseRun) {
 		r.succeed(rest.Post(r.newTableWithSnapshots(1).path()+"/metrics", parse(commitReport)))
 	}),
 	// A server may process reports later, or discard them.
-	newCase("reportMetrics/missing-table", quality, "response 404", "a missing table gets 404", func(r *caseRun) {
+	newCase("reportMetrics/missing-table", quality, "response 404", "a missing table returns 404", func(r *caseRun) {
 		r.refuse(rest.Post(r.newName(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table"))
 		r.refuse(rest.Post(r.inMissingNamespace(rest.Tables).path()+"/metrics", parse(commitReport)), notFound("Table", "Namespace"))
 	}),
-	newCase("listFunctions/empty", must, "", "an empty namespace has an empty list", func(r *caseRun) {
+	newCase("listFunctions/empty", must, "", "an empty namespace returns an empty list", func(r *caseRun) {
 		r.expectNames("the list", r.listAll(rest.Get(rest.NamespacePath(r.newNamespace())+"/functions")))
 	}),
 }
 
 // planEmptyTable plans a scan. The spec does not define the scan of a table without a snapshot, so a server may refuse it.
 func (r *caseRun) planEmptyTable(o *object) rest.Response {
-	return r.tryFeature("plans for a table without snapshots", rest.Post(o.path()+"/plan", members{}))
+	return r.tryFeature("scan planning for a table without snapshots", rest.Post(o.path()+"/plan", members{}))
 }
 
 func (r *caseRun) expectEmptyPlan(got rest.Response) {
 	if status := got.Field("status"); !slices.Contains([]string{"completed", "submitted", "failed"}, status) {
-		r.failf("the new plan has the status %q", status)
+		r.failf("the new plan had status %q; expected completed, submitted or failed", status)
 	}
 	if tasks := rest.AsList(bodyOf(got)["file-scan-tasks"]); len(tasks) > 0 {
-		r.failf("the plan of an empty table has %d files", len(tasks))
+		r.failf("the scan plan for an empty table had file-scan-tasks of length %d", len(tasks))
 	}
 }
 
@@ -78,12 +78,12 @@ func (r *caseRun) sendForNewPlan(newRequest func(path string) rest.Request) rest
 	o := r.newObject(rest.Tables)
 	plan := r.planEmptyTable(o)
 	if plan.Field("plan-id") == "" {
-		r.skipf("the plan has no plan-id")
+		r.skipf("the server returned no plan-id")
 	}
 	q := newRequest(o.path() + "/plan/" + rest.EscapeName(plan.Field("plan-id")))
 	got := r.send(q)
 	if plan.Field("status") != "submitted" && got.Refused() {
-		r.skipf("the server keeps no state for a finished plan")
+		r.skipf("the server does not keep completed plans")
 	}
 	return r.expectSuccess(q, got)
 }

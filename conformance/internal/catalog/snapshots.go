@@ -7,14 +7,14 @@ const (
 	largeID        = 1<<63 - 25
 	snapshotSource = "schema AddSnapshotUpdate"
 	refSource      = "schema SetSnapshotRefUpdate"
-	otherRefs      = "tags and further branches"
+	otherRefs      = "tags and branches other than main"
 	retention      = `"type":"branch","snapshot-id":1,"max-ref-age-ms":86400000000,"max-snapshot-age-ms":3600000,"min-snapshots-to-keep":3`
 	firstTenRows   = `"first-row-id":0,"added-rows":10`
 )
 
 var snapshotUpdates = []commitCase{
 	{
-		covers: "add-snapshot", title: "the first snapshot is stored with its members", source: snapshotSource, format: 2, updates: appendSnapshot(1),
+		covers: "add-snapshot", title: "the first snapshot is stored with all of its fields", source: snapshotSource, format: 2, updates: appendSnapshot(1),
 		want: `{"current-snapshot-id":1,"last-sequence-number":1,"snapshots":[{"snapshot-id":1,"sequence-number":1,` +
 			`"manifest-list":"${location}/metadata/snap-1.avro","summary":{"operation":"append","conform":"1"}}]}`,
 	},
@@ -24,7 +24,7 @@ var snapshotUpdates = []commitCase{
 	},
 	// A server may expire snapshots, and the log is optional.
 	{
-		id: "add-snapshot-history", covers: "add-snapshot", title: "earlier snapshots stay for time travel", source: metadataSource, level: quality, snapshots: 1,
+		id: "add-snapshot-history", covers: "add-snapshot", title: "earlier snapshots are kept for time travel", source: metadataSource, level: quality, snapshots: 1,
 		updates: appendSnapshot(2),
 		want:    `{"snapshots":[{"snapshot-id":1},{"snapshot-id":2,"parent-snapshot-id":1}],"snapshot-log":[{"snapshot-id":1},{"snapshot-id":2}]}`,
 	},
@@ -37,11 +37,11 @@ var snapshotUpdates = []commitCase{
 		feature: "snapshots without a branch", snapshots: 1, updates: addSnapshot(2, 1, 2), want: `{"current-snapshot-id":1,"snapshots":[{"snapshot-id":2}]}`,
 	},
 	{
-		id: "add-snapshot-format-1", covers: "add-snapshot", title: "a snapshot in format 1 needs no sequence number", source: "schema Snapshot", format: 1,
+		id: "add-snapshot-format-1", covers: "add-snapshot", title: "a snapshot in a v1 table needs no sequence number", source: "schema Snapshot", format: 1,
 		updates: join(addSnapshot(1, 0, 0), setMain(1)), want: isAtSnapshot(1),
 	},
 	{
-		id: "add-snapshot-format-3", covers: "add-snapshot", title: "a snapshot in format 3 advances next-row-id", source: "schema TableMetadata", format: 3,
+		id: "add-snapshot-format-3", covers: "add-snapshot", title: "a snapshot in a v3 table advances next-row-id", source: "schema TableMetadata", format: 3,
 		updates: join(addSnapshot(1, 0, 1, firstTenRows), setMain(1)), want: `{"next-row-id":10,"snapshots":[{"first-row-id":0}]}`,
 	},
 	{
@@ -59,33 +59,33 @@ var snapshotUpdates = []commitCase{
 		updates: `{"action":"set-snapshot-ref","ref-name":"main",` + retention + `}`, want: `{"refs":{"main":{` + retention + `}}}`,
 	},
 	{
-		id: "set-snapshot-ref-rollback", covers: "set-snapshot-ref", title: "main returns to an earlier snapshot", source: refSource, snapshots: 2,
+		id: "set-snapshot-ref-rollback", covers: "set-snapshot-ref", title: "main can be rolled back to an earlier snapshot", source: refSource, snapshots: 2,
 		updates: setMain(1), want: isAtSnapshot(1), gone: `{"current-snapshot-id":2,"snapshots":[{"snapshot-id":1}]}`,
 	},
 	{
-		covers: "remove-snapshot-ref", title: "a tag is removed, and its snapshot stays", source: "schema RemoveSnapshotRefUpdate", feature: otherRefs,
+		covers: "remove-snapshot-ref", title: "removing a tag keeps its snapshot", source: "schema RemoveSnapshotRefUpdate", feature: otherRefs,
 		snapshots: 1, before: setRef("v1", "tag", 1), updates: `{"action":"remove-snapshot-ref","ref-name":"v1"}`,
 		want: isAtSnapshot(1), gone: `{"refs":{"v1":{"type":"tag"}}}`,
 	},
 	{
-		id: "remove-snapshot-ref-main", covers: "remove-snapshot-ref", title: "without main, no snapshot is current", source: metadataSource,
-		feature: "the removal of main", snapshots: 1, updates: `{"action":"remove-snapshot-ref","ref-name":"main"}`, gone: `{"current-snapshot-id":1}`,
+		id: "remove-snapshot-ref-main", covers: "remove-snapshot-ref", title: "removing the main branch clears the current snapshot", source: metadataSource,
+		feature: "removing the main branch", snapshots: 1, updates: `{"action":"remove-snapshot-ref","ref-name":"main"}`, gone: `{"current-snapshot-id":1}`,
 	},
 	{
-		covers: "remove-snapshots", title: "an old snapshot is removed, and the current one stays", source: "schema RemoveSnapshotsUpdate", snapshots: 2,
+		covers: "remove-snapshots", title: "removing an old snapshot keeps the current one", source: "schema RemoveSnapshotsUpdate", snapshots: 2,
 		updates: `{"action":"remove-snapshots","snapshot-ids":[1]}`, want: isAtSnapshot(2), gone: `{"snapshots":[{"snapshot-id":1}]}`,
 	},
 	{id: "invalid-ref", title: "a branch cannot point to a missing snapshot", source: metadataSource, snapshots: 1, updates: setMain(99)},
 	{
-		id: "invalid-snapshot-id", title: "a second snapshot with a used ID is refused", source: tableSpec + "Snapshots", snapshots: 1,
+		id: "invalid-snapshot-id", title: "a duplicate snapshot ID is rejected", source: tableSpec + "Snapshots", snapshots: 1,
 		updates: join(strings.Replace(addSnapshot(1, 0, 2), "snap-", "other-", 1), setMain(1)),
 	},
 	{
-		id: "invalid-sequence-number", title: "a snapshot with a used sequence number is refused", source: tableSpec + "Sequence Numbers", snapshots: 2,
+		id: "invalid-sequence-number", title: "a snapshot that reuses a sequence number is rejected", source: tableSpec + "Sequence Numbers", snapshots: 2,
 		firstFormat: 2, updates: join(addSnapshot(3, 2, 2), setMain(3)),
 	},
 	{
-		id: "invalid-row-ids", title: "a snapshot with used row IDs is refused", source: tableSpec + "Row Lineage", format: 3,
+		id: "invalid-row-ids", title: "a snapshot that reuses row IDs is rejected", source: tableSpec + "Row Lineage", format: 3,
 		before: join(addSnapshot(1, 0, 1, firstTenRows), setMain(1)), updates: join(addSnapshot(2, 1, 2, firstTenRows), setMain(2)),
 	},
 }

@@ -11,14 +11,14 @@ import (
 const assertCreate = `{"type":"assert-create"}`
 
 var stagedCases = []definition{
-	newCase("createTable/staged", must, "", "a staged table has metadata, but does not exist", func(r *caseRun) {
+	newCase("createTable/staged", must, "", "stage-create returns metadata without creating the table", func(r *caseRun) {
 		o := r.newName(rest.Tables)
-		r.expectContent("the metadata in the response", o.update(r.succeed(o.stageRequest())), hasColumns)
+		r.expectContent("in the response's metadata", o.update(r.succeed(o.stageRequest())), hasColumns)
 		r.expectFormat(o)
-		r.expectAbsent(o.path(), "although it is only staged")
+		r.expectAbsent(o.path(), "although it was only staged")
 	}),
 	// A server may also find the conflict only at the commit.
-	newCase("createTable/staged-exists", quality, "response 409", "staging the name of an existing table gets 409", func(r *caseRun) {
+	newCase("createTable/staged-exists", quality, "response 409", "staging the name of an existing table returns 409", func(r *caseRun) {
 		o := r.newObject(rest.Tables)
 		r.refuse(o.stageRequest(), alreadyExists, o)
 	}),
@@ -26,12 +26,12 @@ var stagedCases = []definition{
 		o := r.stage(r.newName(rest.Tables))
 		r.expectApplied(o, r.succeed(o.stagedCommit("")), hasColumns)
 	}).covering("assert-create"),
-	newCase("updateTable/assert-create-unmet", must, "schema AssertCreate", "a staged commit gets 409 if the table exists", func(r *caseRun) {
+	newCase("updateTable/assert-create-unmet", must, "schema AssertCreate", "a staged table's commit returns 409 if the table exists", func(r *caseRun) {
 		o := r.stage(r.newName(rest.Tables))
-		r.tryFeature("a new table with the name of a staged one", o.createRequest(""))
+		r.tryFeature("creating a table with the name of a staged one", o.createRequest(""))
 		r.refuse(o.stagedCommit(""), refusal{http.StatusConflict, slices.Concat(commitFailed.types, alreadyExists.types), should}, o)
 	}).covering("assert-create"),
-	newCase("updateTable/assign-uuid", must, "schema AssignUUIDUpdate", "a staged table gets the UUID of its commit", func(r *caseRun) {
+	newCase("updateTable/assign-uuid", must, "schema AssignUUIDUpdate", "a staged table gets the UUID that its commit assigns", func(r *caseRun) {
 		o := r.stage(r.newName(rest.Tables))
 		r.expectApplied(o, r.prepare(o.stagedCommit("")), o.identity())
 	}).covering("assign-uuid"),
@@ -43,7 +43,7 @@ var stagedCases = []definition{
 		o := r.stage(r.newTableWithSnapshots(1).sibling(rest.Tables, "two"))
 		r.expectApplied(o, r.succeed(o.stagedCommit(appendSnapshot(1))), isAtSnapshot(1))
 	}),
-	newCase("updateTable/staged-layout", must, "", "a staged table keeps its partitions and its order, and accepts later commits", func(r *caseRun) {
+	newCase("updateTable/staged-layout", must, "", "a staged table keeps its partition spec and sort order, and accepts later commits", func(r *caseRun) {
 		o := r.newName(rest.Tables)
 		staging := o.createRequest(fullTable + `,"stage-create":true`)
 		o.update(r.prepare(staging))

@@ -33,8 +33,8 @@ const (
 
 // Untested contains the reason for each operation, update or requirement that has no case.
 var Untested = map[string]string{
-	"getToken":    "it is deprecated; a run with --credential uses it, and ends if it fails",
-	"signRequest": "only a request to the object store could show that a signature is right",
+	"getToken":    "it is deprecated; --credential uses it to get a token, and the run stops if that fails",
+	"signRequest": "verifying a signature would take a request to the object store",
 }
 
 // definition is a case with its test function.
@@ -145,7 +145,7 @@ func (d definition) runIn(s *runner.Session, shared *sharedState) error {
 	r := &caseRun{Session: s, sharedState: shared}
 	d.run(r)
 	if r.minorProblem == nil && len(r.contenders) > 0 && slices.Max(r.contenders) < 2 {
-		r.end(runner.Transientf("the server throttles or forbids concurrent requests, so there was no race"))
+		r.end(runner.Transientf("the server throttled or denied the concurrent requests, so they did not race"))
 	}
 	if result := runner.NewResult(d.Level, r.Err); d.Level == quality && result.Harm == runner.RefusedRequest &&
 		slices.Contains(result.Symptoms, "500") && !slices.Contains(clientHabits, d.ID) {

@@ -14,13 +14,13 @@ var transactionCases = []definition{
 		r.expectStored(a, `{"properties":{"conform.new":"1","conform.1":null}}`)
 		r.expectStored(b, `{"properties":{"conform.new":null,"conform.1":"1"}}`)
 	}),
-	newCase("commitTransaction/two-namespaces", must, "", "a transaction appends to tables of two namespaces", func(r *caseRun) {
+	newCase("commitTransaction/two-namespaces", must, "", "a transaction appends to tables in two namespaces", func(r *caseRun) {
 		a, b := r.newTableWithSnapshots(1), r.newTableWithSnapshots(0)
 		r.succeed(transaction(a.appendRequest(2).Body, b.appendRequest(1).Body))
 		r.expectStored(a, isAtSnapshot(2))
 		r.expectStored(b, isAtSnapshot(1))
 	}),
-	newCase("commitTransaction/same-table", must, "", "two changes of one table are both applied, or refused", func(r *caseRun) {
+	newCase("commitTransaction/same-table", must, "", "two changes to the same table are either both applied or rejected", func(r *caseRun) {
 		a, b := r.newTransactionTables()
 		findChange := r.watch(a, b)
 		if got := r.send(transaction(a.commitBody("", setNumbered(1)), b.commitBody("", setProperty), a.commitBody("", setNumbered(2)))); got.OK() {
@@ -28,33 +28,33 @@ var transactionCases = []definition{
 		} else if got.Refused() {
 			r.expectNoChange(got, findChange())
 		} else {
-			r.noteFailure(got, "the server may refuse the transaction, but should then respond with 4xx")
+			r.noteFailure(got, "the server may reject the transaction, but only with a 4xx")
 		}
 	}),
-	newCase("commitTransaction/refusal-keeps-files", must, "", "a refused transaction deletes no current metadata file", func(r *caseRun) {
+	newCase("commitTransaction/refusal-keeps-files", must, "", "a rejected transaction deletes no current metadata file", func(r *caseRun) {
 		a, b := r.newTransactionTables()
-		r.tryFeature("the deletion of old metadata files", a.commitRequest("", `{"action":"set-properties","updates":`+
+		r.tryFeature("deleting old metadata files", a.commitRequest("", `{"action":"set-properties","updates":`+
 			`{"write.metadata.delete-after-commit.enabled":"true","write.metadata.previous-versions-max":"1"}}`))
 		for _, failing := range []members{b.commitBody(unmetRequirement, setProperty), b.commitBody("", invalidUpdate)} {
 			r.send(transaction(a.commitBody("", setProperty), failing))
 			r.expectStored(a, a.identity())
 		}
 	}),
-	newCase("commitTransaction/requirement-unmet", must, "response 409", "a requirement that is not met gets 409, and no table changes",
+	newCase("commitTransaction/requirement-unmet", must, "response 409", "an unmet requirement returns 409, and no table changes",
 		func(r *caseRun) { r.refuseTransaction(unmetRequirement, setProperty, commitFailed) }),
-	newCase("commitTransaction/unknown-update", must, "", "an unknown update gets 400, and no table changes",
+	newCase("commitTransaction/unknown-update", must, "", "an unknown update returns 400, and no table changes",
 		func(r *caseRun) { r.refuseTransaction("", unknownUpdate, badRequest) }),
-	newCase("commitTransaction/unknown-requirement", must, "", "an unknown requirement gets 400, and no table changes",
+	newCase("commitTransaction/unknown-requirement", must, "", "an unknown requirement returns 400, and no table changes",
 		func(r *caseRun) { r.refuseTransaction(unknownRequirement, setProperty, badRequest) }),
-	newCase("commitTransaction/invalid-update", should, "", "an invalid update of the last table changes no table", func(r *caseRun) {
+	newCase("commitTransaction/invalid-update", should, "", "an invalid update to the last table changes no table", func(r *caseRun) {
 		a, b := r.newTransactionTables()
 		r.refuseInvalid(transaction(a.commitBody("", setProperty), b.commitBody("", invalidUpdate)), a, b)
 	}),
-	newCase("commitTransaction/missing-table", must, "response 404", "a missing table gets 404, and no table changes", func(r *caseRun) {
+	newCase("commitTransaction/missing-table", must, "response 404", "a missing table returns 404, and no table changes", func(r *caseRun) {
 		a, _ := r.newTransactionTables()
 		r.refuse(transaction(a.commitBody("", setProperty), a.sibling(rest.Tables, "unknown").commitBody("", setProperty)), notFound("Table"), a)
 	}),
-	newCase("commitTransaction/no-identifier", should, "schema CommitTransactionRequest", "a change without an identifier gets 400", func(r *caseRun) {
+	newCase("commitTransaction/no-identifier", should, "schema CommitTransactionRequest", "a change without an identifier returns 400", func(r *caseRun) {
 		a, b := r.newTransactionTables()
 		nameless := b.commitBody("", setProperty)
 		delete(nameless, "identifier")

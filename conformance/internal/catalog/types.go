@@ -133,10 +133,10 @@ func columnCases() (cases []definition) {
 			cases = append(cases, d)
 		}
 	}
-	add(rest.Tables, 0, "all-types", typesSource, "each type, also at its limits", typeTrials)
-	add(rest.Views, 0, "all-types", typesSource, "each type, also at its limits", typeTrials)
-	add(rest.Tables, 0, "all-transforms", partitioningSource, "each transform of each type, in partitions and in the order", transformTrials)
-	add(rest.Tables, 3, "all-defaults", tableSpec+"Default values", "a default value of each type", defaultTrials)
+	add(rest.Tables, 0, "all-types", typesSource, "every type, including boundary precisions and lengths", typeTrials)
+	add(rest.Views, 0, "all-types", typesSource, "every type, including boundary precisions and lengths", typeTrials)
+	add(rest.Tables, 0, "all-transforms", partitioningSource, "every transform on every type, in its partition spec and sort order", transformTrials)
+	add(rest.Tables, 3, "all-defaults", tableSpec+"Default values", "a default value of every type", defaultTrials)
 	return cases
 }
 

@@ -19,7 +19,7 @@ func updateCases() []definition {
 	for _, k := range []rest.Kind{rest.Tables, rest.Views} {
 		operation := commitOperation(k)
 		cases = append(cases,
-			newCase(operation+"/no-identifier", must, "schema Commit"+kindName(k)+"Request", "the optional members can be omitted", func(r *caseRun) {
+			newCase(operation+"/no-identifier", must, "schema Commit"+kindName(k)+"Request", "the optional fields can be omitted", func(r *caseRun) {
 				o := r.newObject(k)
 				body := o.commitBody("", setProperty)
 				delete(body, "identifier")
@@ -32,7 +32,7 @@ func updateCases() []definition {
 				o := r.newObject(k)
 				before := o.file
 				if o.update(r.prepare(o.commitRequest("", setProperty))); o.file == before {
-					r.failf("the metadata has changed, but metadata-location is still %q", before)
+					r.failf("the metadata changed, but metadata-location was still %q", before)
 				}
 			}))
 	}
@@ -54,28 +54,28 @@ func commonUpdates(unknownLevel runner.Level) []commitCase {
 			want: `{"properties":{"conform.old":null,"conform.new":"1"}}`,
 		},
 		{
-			covers: "set-location", title: "set-location works or is refused", source: "schema SetLocationUpdate", level: should, feature: chosenLocations,
+			covers: "set-location", title: "set-location either works or is rejected", source: "schema SetLocationUpdate", level: should, feature: chosenLocations,
 			updates: `{"action":"set-location","location":"${location}/moved"}`, want: `{"location":"${location}/moved"}`,
 		},
 		{
-			id: "update-order", title: "updates are applied in their order", level: should,
+			id: "update-order", title: "updates are applied in order", level: should,
 			updates: join(`{"action":"set-properties","updates":{"conform.new":"0"}}`, setProperty), want: hasProperty,
 		},
 		{
-			id: "unknown-update", title: "an unknown update gets 400, and nothing changes", level: unknownLevel,
+			id: "unknown-update", title: "an unknown update returns 400, and nothing changes", level: unknownLevel,
 			updates: join(setProperty, unknownUpdate), refusal: &badRequest,
 		},
 		{
-			id: "unknown-requirement", title: "an unknown requirement gets 400, and nothing changes", level: unknownLevel,
+			id: "unknown-requirement", title: "an unknown requirement returns 400, and nothing changes", level: unknownLevel,
 			requirements: unknownRequirement, updates: setProperty, refusal: &badRequest,
 		},
 		// The spec addresses this rule to clients.
 		{
-			id: "invalid-new-uuid", covers: "assign-uuid", title: "another UUID is refused", source: "schema AssignUUIDUpdate", level: quality,
+			id: "invalid-new-uuid", covers: "assign-uuid", title: "assigning a different UUID is rejected", source: "schema AssignUUIDUpdate", level: quality,
 			updates: `{"action":"assign-uuid","uuid":"` + otherUUID + `"}`,
 		},
 		{
-			id: "invalid-format", covers: "upgrade-format-version", title: "an unknown format version is refused", source: "schema UpgradeFormatVersionUpdate",
+			id: "invalid-format", covers: "upgrade-format-version", title: "an unknown format version is rejected", source: "schema UpgradeFormatVersionUpdate",
 			updates: `{"action":"upgrade-format-version","format-version":99}`,
 		},
 	}
@@ -93,7 +93,7 @@ var schemaUpdates = []commitCase{
 		updates: strings.Replace(evolveSchema, `"last-column-id":4,`, "", 1), want: `{"last-column-id":4}`,
 	},
 	{
-		id: "add-schema-drop-column", covers: "add-schema", title: "last-column-id stays after a column is dropped", source: metadataSource,
+		id: "add-schema-drop-column", covers: "add-schema", title: "last-column-id does not decrease after a column is dropped", source: metadataSource,
 		updates: join(`{"action":"add-schema","last-column-id":3,"schema":{"type":"struct","schema-id":1,"fields":[`+
 			`{"id":1,"name":"id","type":"long","required":true}]}}`, useLastSchema),
 		want: `{"last-column-id":3}`, gone: `{"current-schema":{"fields":[{"id":3}]}}`,
@@ -104,11 +104,11 @@ var schemaUpdates = []commitCase{
 		want:    `{"current-schema":{"fields":[{"id":3,"name":"wide","type":"long"}]}}`,
 	},
 	{
-		covers: "set-current-schema", title: "-1 selects the schema that was added last", source: "schema SetCurrentSchemaUpdate",
+		covers: "set-current-schema", title: "schema ID -1 selects the last added schema", source: "schema SetCurrentSchemaUpdate",
 		updates: evolveSchema, want: hasNewColumn,
 	},
 	{
-		id: "set-current-schema-back", covers: "set-current-schema", title: "an ID selects an earlier schema", source: "schema SetCurrentSchemaUpdate",
+		id: "set-current-schema-back", covers: "set-current-schema", title: "an earlier schema can be selected by ID", source: "schema SetCurrentSchemaUpdate",
 		before: evolveSchema, updates: `{"action":"set-current-schema","schema-id":${first:current-schema-id}}`,
 		want: `{"current-schema-id":${first:current-schema-id}}`,
 	},
@@ -122,11 +122,11 @@ var schemaUpdates = []commitCase{
 		updates: join(setProperty, invalidUpdate),
 	},
 	{
-		id: "invalid-field-ids", title: "two columns with one ID are refused", source: typesSource,
+		id: "invalid-field-ids", title: "duplicate column IDs are rejected", source: typesSource,
 		updates: join(addSchema(columns, `{"id":3,"name":"added","type":"date","required":false}`), useLastSchema),
 	},
 	{
-		id: "invalid-type", title: "a column of an unknown type is refused", source: typesSource,
+		id: "invalid-type", title: "a column of an unknown type is rejected", source: typesSource,
 		updates: strings.Replace(evolveSchema, `"date"`, `"no-such-type"`, 1),
 	},
 	{
@@ -148,11 +148,11 @@ var layoutUpdates = []commitCase{
 		want: `{"default-spec":{"fields":[{"field-id":1000,"source-id":1},{"source-id":2}]}}`,
 	},
 	{
-		covers: "set-default-spec", title: "-1 selects the spec that was added last", source: "schema SetDefaultSpecUpdate",
+		covers: "set-default-spec", title: "spec ID -1 selects the last added partition spec", source: "schema SetDefaultSpecUpdate",
 		updates: evolveSpec, want: `{"default-spec":{"fields":[{"source-id":1,"transform":"bucket[16]"}]}}`,
 	},
 	{
-		id: "set-default-spec-back", covers: "set-default-spec", title: "an ID selects an earlier spec", source: "schema SetDefaultSpecUpdate",
+		id: "set-default-spec-back", covers: "set-default-spec", title: "an earlier partition spec can be selected by ID", source: "schema SetDefaultSpecUpdate",
 		before: evolveSpec, updates: `{"action":"set-default-spec","spec-id":${first:default-spec-id}}`, want: `{"default-spec-id":${first:default-spec-id}}`,
 	},
 	{
@@ -161,24 +161,24 @@ var layoutUpdates = []commitCase{
 		gone: `{"partition-specs":[{"spec-id":${first:default-spec-id}}]}`,
 	},
 	{
-		covers: "add-sort-order", title: "add-sort-order does not change the default order", source: "schema AddSortOrderUpdate", updates: addOrder(2),
+		covers: "add-sort-order", title: "add-sort-order does not change the default sort order", source: "schema AddSortOrderUpdate", updates: addOrder(2),
 		want: `{"default-sort-order-id":${default-sort-order-id},"sort-orders":[{"fields":[{"source-id":2,"direction":"desc"}]}]}`,
 	},
 	{
-		covers: "set-default-sort-order", title: "-1 selects the order that was added last", source: "schema SetDefaultSortOrderUpdate",
+		covers: "set-default-sort-order", title: "sort order ID -1 selects the last added sort order", source: "schema SetDefaultSortOrderUpdate",
 		updates: evolveOrder, want: hasSortOrder,
 	},
 	{id: "invalid-spec-id", title: "a missing spec cannot become the default", source: metadataSource, updates: `{"action":"set-default-spec","spec-id":99}`},
-	{id: "invalid-partition-source", title: "a partition field without a column is refused", source: partitioningSource, updates: join(addSpec(99), useLastSpec)},
+	{id: "invalid-partition-source", title: "a partition field with an unknown source column is rejected", source: partitioningSource, updates: join(addSpec(99), useLastSpec)},
 	{
 		id: "invalid-spec-removal", title: "the default spec cannot be removed", source: metadataSource,
 		updates: `{"action":"remove-partition-specs","spec-ids":[${default-spec-id}]}`,
 	},
 	{
-		id: "invalid-order-id", title: "a missing order cannot become the default", source: metadataSource,
+		id: "invalid-order-id", title: "a missing sort order cannot become the default", source: metadataSource,
 		updates: `{"action":"set-default-sort-order","sort-order-id":99}`,
 	},
-	{id: "invalid-sort-source", title: "a sort field without a column is refused", source: sortingSource, updates: join(addOrder(99), useLastOrder)},
+	{id: "invalid-sort-source", title: "a sort field with an unknown source column is rejected", source: sortingSource, updates: join(addOrder(99), useLastOrder)},
 }
 
 const (
@@ -189,15 +189,15 @@ const (
 
 var formatUpdates = []commitCase{
 	{
-		id: "upgrade-format-version-2", covers: "upgrade-format-version", title: "format 1 is upgraded to 2", source: "schema UpgradeFormatVersionUpdate",
+		id: "upgrade-format-version-2", covers: "upgrade-format-version", title: "a v1 table can be upgraded to v2", source: "schema UpgradeFormatVersionUpdate",
 		format: 1, updates: `{"action":"upgrade-format-version","format-version":2}`, want: `{"format-version":2}`,
 	},
 	{
-		id: "upgrade-format-version-3", covers: "upgrade-format-version", title: "format 2 is upgraded to 3", source: "schema UpgradeFormatVersionUpdate",
-		format: 2, feature: "format 3", updates: `{"action":"upgrade-format-version","format-version":3}`, want: `{"format-version":3,"next-row-id":0}`,
+		id: "upgrade-format-version-3", covers: "upgrade-format-version", title: "a v2 table can be upgraded to v3", source: "schema UpgradeFormatVersionUpdate",
+		format: 2, feature: "format version 3", updates: `{"action":"upgrade-format-version","format-version":3}`, want: `{"format-version":3,"next-row-id":0}`,
 	},
 	{
-		id: "invalid-downgrade", title: "a lower format version is refused", source: "schema UpgradeFormatVersionUpdate",
+		id: "invalid-downgrade", title: "a format version downgrade is rejected", source: "schema UpgradeFormatVersionUpdate",
 		format: 2, updates: `{"action":"upgrade-format-version","format-version":1}`,
 	},
 	{

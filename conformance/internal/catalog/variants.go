@@ -65,7 +65,7 @@ func variantCases(document []byte) (cases []definition) {
 			switch {
 			case v.Subtype != s.covers:
 			case v.Omits():
-				d := newCase(name("omit", subject, v.Member), must, "", fmt.Sprintf("the optional %s can be omitted", v.Place),
+				d := newCase(name("omit", subject, v.Member), must, "", fmt.Sprintf("optional field %s can be omitted", v.Place),
 					func(r *caseRun) { s.test(r, control, []variant.Variant{v}) }).covering(s.covers)
 				d.omits = []string{v.Place}
 				cases = append(cases, d)
@@ -74,11 +74,11 @@ func variantCases(document []byte) (cases []definition) {
 			}
 		}
 		if len(values) > 0 {
-			cases = append(cases, newCase(name("values", subject), should, "", "other valid values work for "+memberNames(values),
+			cases = append(cases, newCase(name("values", subject), should, "", "other valid values are accepted for "+memberNames(values),
 				func(r *caseRun) { s.test(r, control, values) }).covering(s.covers))
 		}
 		if len(cases) > earlier {
-			cases = append(cases, newCase(control, should, "", "the request with its optional members works", func(r *caseRun) {
+			cases = append(cases, newCase(control, should, "", "a request with its optional fields set succeeds", func(r *caseRun) {
 				// Variants that work, or whose control works, need no further proof.
 				if log, hasRun := r.log.read(control); log.controls != nil {
 					r.reportControls(log.controls)
@@ -150,7 +150,7 @@ func (s sample) send(r *caseRun, o *object, changes []variant.Variant) {
 		}
 		refs := commitEffect(nil, rest.AsObject(q.Body))["refs"]
 		if d := findMismatch("/refs", refs, o.update(r.sendValid(feature, q))["refs"]); d != nil && len(changes) == 0 {
-			r.end(runner.Repeatsf("the case needs a ref that the server accepts, but does not keep: %s", d))
+			r.end(runner.Repeatsf("needs a ref that the server accepted but did not store: %s", d))
 		}
 	}
 	q := s.request(o)

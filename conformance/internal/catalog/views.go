@@ -35,26 +35,26 @@ var createViewCases = []definition{
 		r.expectApplied(o, r.tryFeature("several dialects", o.createRequest(o.expand(`"view-version":`+viewVersion(1, 0, sparkSQL, trinoSQL)))),
 			`{"current-version":{"default-catalog":"lake","default-namespace":["sales"],"representations":[`+join(sparkSQL, trinoSQL)+`]}}`)
 	}),
-	newCase("createView/schema-id", must, "schema CreateViewRequest", "the server replaces the schema ID of the version", func(r *caseRun) {
+	newCase("createView/schema-id", must, "schema CreateViewRequest", "the server reassigns the view version's schema ID", func(r *caseRun) {
 		o := r.newName(rest.Views)
 		r.expectApplied(o, r.succeed(o.createRequest(o.expand(`"view-version":`+viewVersion(1, 7, sparkSQL)))), hasColumns)
 	}),
-	newCase("createView/no-properties", quality, "schema CreateViewRequest", "the properties can be omitted, as Java does", func(r *caseRun) {
+	newCase("createView/no-properties", quality, "schema CreateViewRequest", "properties can be omitted, as the Java client does", func(r *caseRun) {
 		r.succeed(r.newName(rest.Views).createRequest(`"properties":null`))
 	}),
 }
 
 var viewUpdates = []commitCase{
 	{
-		covers: "add-view-version", title: "a new version becomes current with -1", source: "schema AddViewVersionUpdate",
+		covers: "add-view-version", title: "version ID -1 makes the new view version current", source: "schema AddViewVersionUpdate",
 		updates: replaceVersion(-1, sparkSQL), want: hasNewVersion,
 	},
 	{
-		covers: "add-schema", title: "-1 gives a version the schema that was added last", source: "schema ViewVersion",
+		covers: "add-schema", title: "schema ID -1 gives a view version the last added schema", source: "schema ViewVersion",
 		updates: replaceVersion(-1, sparkSQL), want: columnsPattern(newColumn),
 	},
 	{
-		covers: "set-current-view-version", title: "an ID selects an earlier version", source: "schema SetCurrentViewVersionUpdate",
+		covers: "set-current-view-version", title: "an earlier view version can be selected by ID", source: "schema SetCurrentViewVersionUpdate",
 		before: replaceVersion(-1, sparkSQL), updates: `{"action":"set-current-view-version","view-version-id":${first:current-version-id}}`,
 		want: `{"current-version":{"representations":[{"sql":"select 1"}]}}`,
 		gone: `{"current-version":{"representations":[{"sql":"select 2"}]},"versions":[{"representations":[{"sql":"select 1"}]}]}`,
@@ -63,9 +63,9 @@ var viewUpdates = []commitCase{
 		id: "invalid-version-id", title: "a missing version cannot become current, and nothing changes", source: viewSpec + "View Metadata",
 		updates: join(setProperty, `{"action":"set-current-view-version","view-version-id":99}`),
 	},
-	{id: "invalid-schema-id", title: "a version with a missing schema is refused", source: viewSpec + "Versions", updates: replaceVersion(99, sparkSQL)},
+	{id: "invalid-schema-id", title: "a version with a missing schema is rejected", source: viewSpec + "Versions", updates: replaceVersion(99, sparkSQL)},
 	{
-		id: "invalid-dialects", title: "two statements in one dialect are refused", source: viewSpec + "SQL representation",
+		id: "invalid-dialects", title: "two SQL representations with the same dialect are rejected", source: viewSpec + "SQL representation",
 		updates: replaceVersion(-1, sparkSQL, `{"type":"sql","sql":"select 3","dialect":"spark"}`),
 	},
 }

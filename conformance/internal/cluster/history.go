@@ -138,7 +138,7 @@ func (h *history) check(ctx context.Context) (calls []rest.Call, err error) {
 		case porcupine.Illegal:
 			return explain(events)
 		case porcupine.Unknown:
-			err = runner.Transientf("the history of %s has too many unknown outcomes for a check within %v", path, checkTimeout)
+			err = runner.Transientf("too many requests for %s had an unknown outcome to check their history within %v", path, checkTimeout)
 		case porcupine.Ok:
 		}
 	}
@@ -180,14 +180,14 @@ func explain(events []event) (calls []rest.Call, err error) {
 	}
 	e := events[i]
 	call := e.calls[len(e.calls)-1]
-	text := fmt.Sprintf("%s %s is acknowledged, but conflicts with an earlier change", call.Request.Operation().ID, e.state.mark)
+	text := fmt.Sprintf("%s %s succeeded, although it conflicted with an earlier change", call.Request.Operation().ID, e.state.mark)
 	if e.kind == reads {
-		text = "a read finds no object"
+		text = "a read returned 404"
 		if e.state.exists {
-			text = fmt.Sprintf("a read finds the mark %q and the snapshot %d", e.state.mark, e.state.snapshot)
+			text = fmt.Sprintf("a read returned the state written by request %q, at snapshot %d", e.state.mark, e.state.snapshot)
 		}
 	}
-	return calls, runner.LostData.Failf("no order of the requests for %s explains their responses: on %s, %s. The last acknowledged change was %s. "+
+	return calls, runner.LostData.Failf("no serial order of the requests for %s explains their responses: on %s, %s. The last acknowledged change was %s. "+
 		"A change was lost, applied twice or applied despite a 4xx, or a read was stale", e.path, call.Options.Via.URL, text, last).
-		About(call.Response).Wantf("a response that fits the earlier ones").WithFacts(runner.Facts{Topic: "history"})
+		About(call.Response).Wantf("a response consistent with the earlier ones").WithFacts(runner.Facts{Topic: "history"})
 }

@@ -64,9 +64,9 @@ func (c *Suite) testHistory(s *runner.Session) error {
 		return err
 	}
 	if n := r.acknowledged.Load(); n < minSteps || n < r.unknown.Load() {
-		return runner.Transientf("only %d mutations were acknowledged, and %d have an unknown outcome", n, r.unknown.Load())
+		return runner.Transientf("too few mutations completed (acknowledged: %d, unknown outcome: %d)", n, r.unknown.Load())
 	}
-	return cmp.Or[error](unread, runner.Passf("%d mutations were acknowledged and %d have an unknown outcome, with %d restarts",
+	return cmp.Or[error](unread, runner.Passf("%d mutations were acknowledged (unknown outcomes: %d, restarts: %d)",
 		r.acknowledged.Load(), r.unknown.Load(), c.Restarts-before))
 }
 
@@ -121,7 +121,7 @@ func (r *run) readAll() error {
 		readers.Go(func() {
 			for _, path := range paths {
 				if got := r.read(r.session.Send, node, path); !got.OK() && got.Status != http.StatusNotFound && !got.IsUnsupported() {
-					problems[i] = fmt.Errorf("at the end, GET %s%s gets %v", node.URL, path, got)
+					problems[i] = fmt.Errorf("in the final check, GET %s%s returned %v", node.URL, path, got)
 					return
 				}
 			}

@@ -34,10 +34,10 @@ var definitions = []struct {
 	level             runner.Level
 	run               func(*Suite, *runner.Session) error
 }{
-	{"read-other-node", "each change is visible at once on another node", concurrencySource, runner.Should, (*Suite).testReads},
+	{"read-other-node", "every change is immediately visible on other nodes", concurrencySource, runner.Should, (*Suite).testReads},
 	{"retry-other-node", "a retry on another node is replayed", keySource, runner.Must, (*Suite).testRetries},
-	{"retry-after-restart", "a retry after a restart of all nodes is replayed", keySource, runner.Should, (*Suite).testRestart},
-	{"history", "the history of concurrent clients is linearizable, also during restarts", concurrencySource, runner.Should, (*Suite).testHistory},
+	{"retry-after-restart", "a retry is replayed after all nodes have restarted", keySource, runner.Should, (*Suite).testRestart},
+	{"history", "concurrent requests are linearizable, even while nodes restart", concurrencySource, runner.Should, (*Suite).testHistory},
 }
 
 // Cases returns the cases.
@@ -52,7 +52,7 @@ func (c *Suite) Cases() (cases []runner.Case) {
 	return cases
 }
 
-const oneNode = "the run has only one node"
+const oneNode = "needs the URLs of at least two nodes"
 
 // testReads rotates the nodes, so that each node writes and reads each kind of sequence. It reports the worst result.
 func (c *Suite) testReads(s *runner.Session) (worst error) {
@@ -79,7 +79,7 @@ func (c *Suite) testRetries(s *runner.Session) error {
 
 func (c *Suite) testRestart(s *runner.Session) error {
 	if c.Restart == nil {
-		return runner.SkipForOptions("the case needs --restart")
+		return runner.SkipForOptions("needs --restart")
 	}
 	before := c.Restarts
 	err := keys.CheckRetriesAfterRestart(s, func() error {
@@ -91,7 +91,7 @@ func (c *Suite) testRestart(s *runner.Session) error {
 		return nil
 	})
 	if unseen := len(c.nodes) - (c.Restarts - before); err == nil && unseen > 0 {
-		return runner.Skipf("%d of %d nodes responded throughout; does --restart kill them?", unseen, len(c.nodes))
+		return runner.Skipf("%d of %d nodes never stopped responding; check that the --restart command kills the node", unseen, len(c.nodes))
 	}
 	return err
 }

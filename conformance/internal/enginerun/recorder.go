@@ -15,7 +15,7 @@ import (
 const SentAgain = "sent again"
 
 // Withheld is the rest.Exchange.Error of a commit that a fault has kept from the catalog.
-const Withheld = "the catalog did not get this request"
+const Withheld = "the proxy did not forward this request to the catalog"
 
 // addsSnapshot reports whether a request is a commit that adds a snapshot to a table.
 func addsSnapshot(r *http.Request, body []byte) bool {

@@ -110,12 +110,12 @@ func (e *Engine) countSnapshots(table string, o *Observation) error {
 	got := e.Catalog.Send(rest.Get(rest.Tables.Path(e.Namespace)+"/"+table), rest.SendOptions{})
 	switch {
 	case got.Status == 0:
-		return fmt.Errorf("the catalog does not respond: %w", got.Err)
+		return fmt.Errorf("the catalog did not respond: %w", got.Err)
 	case got.Status == http.StatusNotFound:
 		o.Snapshots = -1
 		return nil
 	case !got.OK():
-		o.CheckError = fmt.Errorf("the catalog cannot load the table: %v", got)
+		o.CheckError = fmt.Errorf("the catalog could not load the table: %v", got)
 		return nil
 	}
 	o.Snapshots = len(rest.AsList(got.Value("metadata", "snapshots")))
@@ -132,7 +132,7 @@ func (e *Engine) runCommand(environment, args []string) (stdout, outputEnd strin
 	cmd.Env, cmd.WaitDelay, cmd.Stdout, cmd.Stderr = environment, killDelay, &out, &errOut
 	err = cmd.Run()
 	if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		err = fmt.Errorf("it did not end within %v", e.Timeout)
+		err = fmt.Errorf("timed out after %v", e.Timeout)
 	}
 	all := strings.TrimSpace(javaFrames.ReplaceAllString(strings.ToValidUTF8(errOut.String()+out.String(), "?"), ""))
 	all = rest.MaskSettings(e.Catalog.Client.MaskCredentials(all))

@@ -49,7 +49,7 @@ func (s *step) isNew(c collection, id string) bool { return s.before.find(c, id)
 func (f *findings) checkKept(s *step, level runner.Level, source, member string, actions ...string) {
 	if was, is := s.before.text(member), s.after.text(member); was != "" && was != is && len(s.sent(actions...)) == 0 {
 		f.addRulef(level, source, member, "has-changed-from",
-			"has changed from %.200q to %.200q, but no update changes it", was, is)
+			"changed from %.200q to %.200q without an update", was, is)
 	}
 }
 
@@ -64,7 +64,7 @@ func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 		if old == nil {
 			if isUnsorted := c == orders && id == "0"; len(s.sent(c.add)) == 0 && !isUnsorted {
 				f.addRulef(runner.Should, c.source, at(c.member, i), "is-new-but",
-					"is new, but no update adds it")
+					"was added without an update")
 			}
 			continue
 		}
@@ -74,7 +74,7 @@ func (f *findings) checkItems(s *step, level runner.Level, c collection) {
 		}
 		if difference := rest.JSONDifference("", old.without(defaults...), item.without(defaults...)); difference != "" && !s.names(id, c.remove) {
 			f.addRulef(level, c.source, at(c.member, i), "keeps-the-but",
-				"keeps the %s %s, but has changed at %s", c.id, id, difference)
+				"kept %s %s, but its content changed at %s", c.id, id, difference)
 		}
 	}
 }
@@ -84,7 +84,7 @@ func (f *findings) checkProperties(s *step, source string) {
 	for _, key := range slices.Sorted(maps.Keys(s.before.child("properties"))) {
 		if !s.after.child("properties").has(key) && !s.names(key, "remove-properties") {
 			f.addRulef(runner.Quality, source, "properties/"+jsonread.EscapePointerToken(key), "is-gone-but",
-				"is gone, but no update removes it")
+				"was removed without an update")
 		}
 	}
 }
@@ -118,7 +118,7 @@ func (s *step) hasChanged() bool {
 func (f *findings) checkNewFile(s *step, source string) {
 	if s.after.file != "" && s.after.file == s.before.file && s.hasChanged() {
 		f.addRulef(runner.Should, source, "/metadata-location", "is-the-same",
-			"is the same as before the change, but each change has a new file")
+			"did not change, but every commit must write a new metadata file")
 	}
 }
 

@@ -131,7 +131,7 @@ func at(member string, index int) string { return fmt.Sprint(member, "/", index)
 func (f *findings) require(level runner.Level, source, path string, o object, members string) {
 	for member := range strings.FieldsSeq(members) {
 		if !o.has(member) {
-			f.addf(level, source, path+member, "is required, but missing")
+			f.addf(level, source, path+member, "is required, but was missing")
 		}
 	}
 }
@@ -140,7 +140,7 @@ func (f *findings) checkUniqueIDs(level runner.Level, d *Document, c collection)
 	seen := map[string]bool{}
 	for i, item := range d.list(c.member) {
 		if id := item.text(c.id); seen[id] {
-			f.addf(level, c.source, at(c.member, i), "repeats the %s %q", c.id, id)
+			f.addf(level, c.source, at(c.member, i), "had duplicate %s %q", c.id, id)
 		}
 		seen[item.text(c.id)] = true
 	}
@@ -149,7 +149,7 @@ func (f *findings) checkUniqueIDs(level runner.Level, d *Document, c collection)
 // checkExists reports an ID that no item of a collection has.
 func (f *findings) checkExists(source, path, id string, d *Document, c collection) {
 	if id != "" && d.find(c, id) == nil {
-		f.addf(runner.Must, source, path, "is %s, but %s has no such item", id, c.member)
+		f.addf(runner.Must, source, path, "was %s, but %s had no entry with that ID", id, c.member)
 	}
 }
 
@@ -170,7 +170,7 @@ func (f *findings) checkUniqueColumns(d *Document) {
 	for i, schema := range d.list(schemas.member) {
 		ids := slices.Sorted(slices.Values(columnIDs(schema)))
 		if len(slices.Compact(slices.Clone(ids))) < len(ids) {
-			f.addf(runner.Must, nestedTypes, at(schemas.member, i), "gives one ID to several columns: %v", ids)
+			f.addf(runner.Must, nestedTypes, at(schemas.member, i), "had duplicate column IDs among %v", ids)
 		}
 	}
 }
@@ -179,7 +179,7 @@ func (f *findings) checkUniqueColumns(d *Document) {
 // 2286, need no clock. The server may have copied a time that a client has chosen for an item.
 func (f *findings) checkUnit(source, path string, time int64, items []object) {
 	if (time < 1e12 || time > 1e13) && !hasTime(items, time) {
-		f.addf(runner.Must, source, path, "is %d, which is not a recent time in milliseconds", time)
+		f.addf(runner.Must, source, path, "was %d, which is not a plausible timestamp in epoch milliseconds", time)
 	}
 }
 

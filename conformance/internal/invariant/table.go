@@ -47,7 +47,7 @@ func (f *findings) checkMembersOfFormat(d *Document) {
 		if d.number("last-sequence-number") == 0 {
 			level = runner.Quality // the REST spec allows the member in a response, and readers assume this value
 		}
-		f.addf(level, formatChanges, "last-sequence-number", "should be omitted in format 1")
+		f.addf(level, formatChanges, "last-sequence-number", "was present, but should be omitted in v1")
 	}
 }
 
@@ -56,7 +56,7 @@ func (f *findings) checkDeprecatedMembers(d *Document) {
 	if d.format() != 1 {
 		for _, member := range []string{"schema", "partition-spec"} {
 			if d.has(member) {
-				f.addf(runner.Should, formatChanges, member, "should be omitted in format %d", d.format())
+				f.addf(runner.Should, formatChanges, member, "was present, but should be omitted in v%d", d.format())
 			}
 		}
 		return
@@ -64,10 +64,10 @@ func (f *findings) checkDeprecatedMembers(d *Document) {
 	// The table spec requires them in the file. The REST spec does not list them for a response.
 	f.require(runner.Should, tableFields, "", d.object, "schema partition-spec")
 	if schema := d.find(schemas, d.text("current-schema-id")); schema != nil && d.has("schema") && !equal(schema["fields"], d.child("schema")["fields"]) {
-		f.addf(runner.Must, tableFields, "schema", "differs from the current schema")
+		f.addf(runner.Must, tableFields, "schema", "differed from the current schema")
 	}
 	if spec := d.find(specs, d.text("default-spec-id")); spec != nil && d.has("partition-spec") && !areEquivalent(spec.list("fields"), d.list("partition-spec")) {
-		f.addf(runner.Must, tableFields, "partition-spec", "differs from the fields of the default spec")
+		f.addf(runner.Must, tableFields, "partition-spec", "differed from the fields of the default partition spec")
 	}
 }
 
@@ -102,14 +102,14 @@ func (f *findings) checkCurrentIDs(d *Document) {
 func (f *findings) checkLayouts(d *Document) {
 	for i, order := range d.list(orders.member) {
 		if (order.text(orders.id) == "0") != (len(order.list("fields")) == 0) {
-			f.addf(runner.Must, sorting, at(orders.member, i), "has the ID %s and %d fields, but the ID 0 means unsorted", order.text(orders.id), len(order.list("fields")))
+			f.addf(runner.Must, sorting, at(orders.member, i), "had ID %s and a field count of %d, but ID 0 and only ID 0 means unsorted", order.text(orders.id), len(order.list("fields")))
 		}
 	}
 	schema := d.find(schemas, d.text("current-schema-id"))
 	for _, current := range currentIDs[1:] {
 		for _, field := range d.find(current.collection, d.text(current.member)).list("fields") {
 			if schema != nil && field.has("source-id") && field.text("transform") != "void" && !slices.Contains(columnIDs(schema), field.number("source-id")) {
-				f.addf(runner.Must, current.source, current.member, "uses the column %s, which the current schema lacks", field.text("source-id"))
+				f.addf(runner.Must, current.source, current.member, "used source column %s, which was not in the current schema", field.text("source-id"))
 			}
 		}
 	}
@@ -117,7 +117,7 @@ func (f *findings) checkLayouts(d *Document) {
 		seen := map[string]bool{}
 		for _, field := range spec.list("fields") {
 			if id := field.text("field-id"); id != "" && seen[id] {
-				f.addf(runner.Must, partitioning, at(specs.member, i), "gives the ID %s to several fields", id)
+				f.addf(runner.Must, partitioning, at(specs.member, i), "had duplicate partition field ID %s", id)
 			}
 			seen[field.text("field-id")] = true
 		}
@@ -143,7 +143,7 @@ func (f *findings) checkCounters(d *Document) {
 	}
 	for _, counter := range slices.Sorted(maps.Keys(used)) {
 		if values := used[counter]; d.has(counter) && len(values) > 0 && d.number(counter) < slices.Max(values) {
-			f.addf(runner.Must, tableFields, counter, "is %d, but the values in use need at least %d", d.number(counter), slices.Max(values))
+			f.addf(runner.Must, tableFields, counter, "was %d, but the values in use require at least %d", d.number(counter), slices.Max(values))
 		}
 	}
 }
@@ -155,11 +155,11 @@ func (f *findings) checkRefs(d *Document) {
 		f.require(runner.Must, references, path+"/", ref, "snapshot-id type")
 		f.checkExists(references, path+"/snapshot-id", ref.text("snapshot-id"), d, snapshots)
 		if ref.text("type") == "tag" && (ref.has("min-snapshots-to-keep") || ref.has("max-snapshot-age-ms")) {
-			f.addf(runner.Must, references, path, "is a tag, but has the retention of a branch")
+			f.addf(runner.Must, references, path, "was a tag, but had branch retention settings")
 		}
 	}
 	if main := refs.child("main"); main != nil && (main.text("type") != "branch" || main.text("snapshot-id") != d.currentSnapshot()) {
-		f.addf(runner.Must, tableFields, "refs/main", "is a %s at the snapshot %s, but must be a branch at current-snapshot-id %q",
+		f.addf(runner.Must, tableFields, "refs/main", "was a %s at snapshot %s, but must be a branch at current-snapshot-id %q",
 			main.text("type"), main.text("snapshot-id"), d.currentSnapshot())
 	}
 }

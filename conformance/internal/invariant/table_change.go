@@ -24,14 +24,14 @@ func (f *findings) checkTableChange(s *step) {
 		member, action := counter[0], counter[1]
 		if was, is := s.before.number(member), s.after.number(member); is < was {
 			f.addRulef(runner.Must, tableFields, member, "has-decreased-from",
-				"has decreased from %d to %d", was, is)
+				"decreased from %d to %d", was, is)
 		} else {
 			f.checkKept(s, runner.Should, tableFields, member, action, "upgrade-format-version")
 		}
 	}
 	if s.before.format() < 3 && s.after.number("next-row-id") != 0 && len(s.sent(snapshots.add)) == 0 {
 		f.addRulef(runner.Should, upgradedLineage, "next-row-id", "is-after-the",
-			"is %d after the upgrade; want 0", s.after.number("next-row-id"))
+			"was %d after the upgrade; expected 0", s.after.number("next-row-id"))
 	}
 	f.checkKept(s, runner.Should, tableFields, "location", "set-location")
 	f.checkKept(s, runner.Should, tableFields, "current-schema-id", "set-current-schema")
@@ -64,7 +64,7 @@ func (f *findings) checkRemovedItems(s *step, c collection) {
 	for _, item := range s.before.list(c.member) {
 		if id := item.text(c.id); s.after.find(c, id) == nil && !s.names(id, c.remove) && (c != orders || id != "0") {
 			f.addRulef(level, c.source, c.member, "no-longer-has",
-				"no longer has the %s %s, but no update removes it", c.id, id)
+				"lost the entry with %s %s without an update", c.id, id)
 		}
 	}
 }
@@ -82,7 +82,7 @@ func (f *findings) checkNewSpecs(s *step) {
 			}
 			if areEquivalent(old.list("fields"), spec.list("fields")) {
 				f.addRulef(runner.Should, partitioning, at(specs.member, i), "is-new-but",
-					"is new, but equivalent to the spec %s", old.text(specs.id))
+					"was added, although it is equivalent to spec %s", old.text(specs.id))
 			} else if s.before.format() >= 2 {
 				f.checkPartitionIDs(at(specs.member, i), spec, old)
 			}
@@ -98,7 +98,7 @@ func (f *findings) checkPartitionIDs(path string, spec, old object) {
 			isDropped := field.text("transform") == "void" || other.text("transform") == "void"
 			if !isDropped && (isSameID && !hasSameValues(field, other) || !isSameID && isEquivalentField(field, other)) {
 				f.addRulef(runner.Should, partitioning, at(path+"/fields", i), "is-but-the",
-					"is %s, but the spec %s has %s: equal fields, and only these, share an ID",
+					"was %s, but spec %s had %s; partition fields must share an ID exactly if they are equivalent",
 					rest.EncodeJSON(field), old.text(specs.id), rest.EncodeJSON(other))
 			}
 		}
@@ -114,7 +114,7 @@ func (f *findings) checkNewDuplicates(s *step) {
 			}
 			if s.isNew(c, item.text(c.id)) && slices.ContainsFunc(s.before.list(c.member), isEqual) {
 				f.addRulef(runner.Quality, c.source, at(c.member, i), "has-a-new",
-					"has a new ID, but equals an earlier item")
+					"got a new ID, although it equals an earlier entry")
 			}
 		}
 	}
@@ -148,7 +148,7 @@ func (f *findings) checkStored(path string, sent, stored object, members []strin
 	for _, member := range members {
 		isDefault := member == "sequence-number" && sent.number(member) == stored.number(member)
 		if sent.has(member) && sent.text(member) != stored.text(member) && !isDefault {
-			f.addf(runner.Should, snapshotFields, path+"/"+jsonread.EscapePointerToken(member), "is %.200q, but the commit has %.200q", stored.text(member), sent.text(member))
+			f.addf(runner.Should, snapshotFields, path+"/"+jsonread.EscapePointerToken(member), "was %.200q, but the commit sent %.200q", stored.text(member), sent.text(member))
 			(*f)[len(*f)-1].Symptom = runner.At + indexes.ReplaceAllString("/"+path, "/0") + "/" + member // each member is a rule of its own
 		}
 	}
@@ -161,14 +161,14 @@ func (f *findings) checkRefChanges(s *step) {
 	}
 	if was, is := s.before.currentSnapshot(), s.after.currentSnapshot(); was != is && !mayChange("main", was) {
 		f.addRulef(runner.Should, tableFields, "current-snapshot-id", "has-changed-from",
-			"has changed from %q to %q, but no update changes main", was, is)
+			"changed from %q to %q without an update to the main branch", was, is)
 	}
 	was, is := s.before.child("refs"), s.after.child("refs")
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(was)), maps.Keys(is))))) {
 		isImplicit := name == "main" && (!was.has(name) || !is.has(name))
 		if !equal(was[name], is[name]) && !isImplicit && !mayChange(name, was.child(name).text("snapshot-id")) {
 			f.addRulef(runner.Should, references, "refs/"+jsonread.EscapePointerToken(name), "has-changed-from",
-				"has changed from %s to %s, but no update changes it",
+				"changed from %s to %s without an update",
 				rest.EncodeJSON(was[name]), rest.EncodeJSON(is[name]))
 		}
 	}
@@ -182,10 +182,10 @@ func (f *findings) checkStatisticsChanges(s *step) {
 			case s.names(id, c.add, c.remove):
 			case s.after.find(snapshots, id) != nil && (file == nil || !equal(old.without(), file.without())):
 				f.addRulef(runner.Should, c.source, c.member, "has-lost-or",
-					"has lost or changed the file of the snapshot %s, but no update changes it", id)
+					"lost or changed the file for snapshot %s without an update", id)
 			case file != nil && s.after.find(snapshots, id) == nil && s.names(id, snapshots.remove):
 				f.addRulef(runner.Quality, c.source, c.member, "keeps-the-file",
-					"keeps the file of the removed snapshot %s", id)
+					"still listed a file for removed snapshot %s", id)
 			}
 		}
 	}

@@ -28,7 +28,7 @@ func (f *findings) checkLogs(d *Document) {
 		next := d.updated()
 		for i, entry := range slices.Backward(d.list(member)) {
 			if entry.time()-maxSkew > next {
-				f.addf(runner.Should, tableFields, at(member, i), "has the time %d, but the next change has the earlier time %d", entry.time(), next)
+				f.addf(runner.Should, tableFields, at(member, i), "had timestamp %d, but the next change had the earlier timestamp %d", entry.time(), next)
 			}
 			next = entry.time()
 		}
@@ -36,16 +36,16 @@ func (f *findings) checkLogs(d *Document) {
 	log := d.list("snapshot-log")
 	for i, entry := range log {
 		if d.find(snapshots, entry.text(snapshots.id)) == nil {
-			f.addf(runner.Should, tableFields, at("snapshot-log", i), "has the snapshot %q, which the table lacks", entry.text(snapshots.id))
+			f.addf(runner.Should, tableFields, at("snapshot-log", i), "referred to snapshot %q, which was not in the table", entry.text(snapshots.id))
 		}
 	}
 	if n := len(log) - 1; n >= 0 && d.currentSnapshot() != "" && log[n].text(snapshots.id) != d.currentSnapshot() {
-		f.addf(runner.Should, tableFields, at("snapshot-log", n), "ends the log with the snapshot %q, but %s is current", log[n].text(snapshots.id), d.currentSnapshot())
+		f.addf(runner.Should, tableFields, at("snapshot-log", n), "ended the log with snapshot %q, but the current snapshot was %s", log[n].text(snapshots.id), d.currentSnapshot())
 	}
 	seen := map[string]bool{d.file: true}
 	for i, entry := range d.list("metadata-log") {
 		if file := entry.text("metadata-file"); seen[file] {
-			f.addf(runner.Should, tableFields, at("metadata-log", i), "has the file %.200q, which is the current file or is in an earlier entry", file)
+			f.addf(runner.Should, tableFields, at("metadata-log", i), "listed %.200q, which was the current metadata file or a duplicate", file)
 		}
 		seen[entry.text("metadata-file")] = true
 	}
@@ -57,10 +57,10 @@ func (f *findings) checkUpdateTime(s *step) {
 	switch {
 	case is < was-maxSkew:
 		f.addRulef(runner.Should, tableFields, "last-updated-ms", "has-gone-back",
-			"has gone back from %d to %d", was, is)
+			"went backward from %d to %d", was, is)
 	case is != was && s.after.file != "" && s.after.file == s.before.file:
 		f.addRulef(runner.Should, tableFields, "last-updated-ms", "has-changed-from",
-			"has changed from %d to %d, but the metadata file is the same", was, is)
+			"changed from %d to %d, but metadata-location did not", was, is)
 	}
 }
 
@@ -86,20 +86,20 @@ func (f *findings) checkFileName(s *step) {
 	switch was, is := s.before.fileVersion(), s.after.fileVersion(); {
 	case is < 0:
 		f.addRulef(runner.Quality, metastoreTables, pointer, "lacks-the-form",
-			"lacks the form <V>-<random-uuid>.metadata.json: %.200q", s.after.file)
+			"did not have the form <V>-<random-uuid>.metadata.json: %.200q", s.after.file)
 	case is < was:
 		f.addRulef(runner.Should, metastoreTables, pointer, "has-gone-back",
-			"has gone back from the version %d to %d", was, is)
+			"went backward from version %d to %d", was, is)
 	case was >= 0 && is != was+1:
 		f.addRulef(runner.Quality, metastoreTables, pointer, "has-the-version",
-			"has the version %d after the version %d", is, was)
+			"had version %d after version %d", is, was)
 	}
 	isInside := func(d *Document) bool {
 		return strings.HasPrefix(d.file, strings.TrimRight(d.text("location"), "/")+"/")
 	}
 	if isInside(s.before) && !isInside(s.after) {
 		f.addRulef(runner.Quality, metastoreTables, pointer, "is-not-below",
-			"is not below the location of the table: %.200q", s.after.file)
+			"was outside the table's location: %.200q", s.after.file)
 	}
 }
 
@@ -113,12 +113,12 @@ func (f *findings) checkTableClock(s *step) {
 	// Some servers copy the time of a new snapshot. That is close enough, unless the snapshot is older than the last change.
 	if is := s.after.updated(); isOld(is) || is < s.before.updated() && hasTime(s.after.list(snapshots.member), is) {
 		f.addRulef(runner.Should, tableFields, "last-updated-ms", "is-the-earlier",
-			"is the earlier time %d, not the time of the change; before, it was %d", is, s.before.updated())
+			"was the stale timestamp %d instead of the commit time; its previous value was %d", is, s.before.updated())
 	}
 	log, current := s.after.list("snapshot-log"), s.after.currentSnapshot()
 	if n := len(log) - 1; n >= 0 && current != "" && current != s.before.currentSnapshot() && !s.isNew(snapshots, current) && isOld(log[n].time()) {
 		f.addRulef(runner.Should, tableFields, at("snapshot-log", n)+"/timestamp-ms", "is-the-earlier",
-			"is the earlier time %d, not the time at which the snapshot %s became current", log[n].time(), current)
+			"was the stale timestamp %d instead of the time when snapshot %s became current", log[n].time(), current)
 	}
 }
 
@@ -132,17 +132,17 @@ func (f *findings) checkSnapshotLogChange(s *step) {
 	kept, added := splitLog(due, log)
 	if len(log) > 1 && hasEntry(old, log[0]) && !hasEntry(due, log[0]) {
 		f.addRulef(runner.Should, tableFields, "snapshot-log/0", "stays-although-a",
-			"stays, although a later entry is for an expired snapshot, so the log has a gap")
+			"was kept, although a later entry's snapshot expired, which leaves a gap in the log")
 		return
 	}
 	if kept < len(due) {
 		f.addRulef(runner.Should, tableFields, "snapshot-log", "has-lost-or",
-			"has lost or changed entries: it begins with %d of the %d entries that must stay", kept, len(due))
+			"lost or changed entries: it began with %d of the %d that must be kept", kept, len(due))
 		return
 	}
 	if len(added) == 0 && current != "" && current != s.before.currentSnapshot() {
 		f.addRulef(runner.Should, tableFields, "snapshot-log", "has-no-new",
-			"has no new entry, although the snapshot %s has become current", current)
+			"got no new entry, although snapshot %s became current", current)
 	}
 	f.checkNewSnapshotEntries(s, kept, added)
 }
@@ -154,15 +154,15 @@ func (f *findings) checkNewSnapshotEntries(s *step, first int, added []object) {
 		switch {
 		case i >= len(moves):
 			f.addRulef(runner.Should, tableFields, path, "is-a-new",
-				"is a new entry for the snapshot %q, but no update of main explains it", id)
+				"was added for snapshot %q without an update to the main branch", id)
 		case id != s.after.currentSnapshot() && s.isNew(snapshots, id):
 			f.addRulef(runner.Should, tableFields, path, "has-the-snapshot",
-				"has the snapshot %q, which was never current in a metadata file", id)
+				"referred to snapshot %q, which was never current in a metadata file", id)
 		case s.isNew(snapshots, id) && entry.time() == s.after.find(snapshots, id).time():
 			// The spec asks for last-updated-ms, but Java writes the time of a new snapshot.
 		case entry.time() < min(s.before.updated(), s.after.updated()):
 			f.addRulef(runner.Should, tableFields, path+"/timestamp-ms", "is-which-is",
-				"is %d, which is before the previous change; want last-updated-ms, %d", entry.time(), s.after.updated())
+				"was %d, which is before the previous commit; expected last-updated-ms (%d)", entry.time(), s.after.updated())
 		}
 	}
 }
@@ -178,7 +178,7 @@ func (f *findings) checkMetadataLogChange(s *step) {
 		f.checkNewMetadataLog(s, old, log)
 	case s.before.file == s.after.file && !slices.EqualFunc(old, log, isSameEntry):
 		f.addRulef(runner.Should, tableFields, "metadata-log", "has-changed-but",
-			"has changed, but the metadata file is the same")
+			"changed, but metadata-location did not")
 	}
 }
 
@@ -193,15 +193,15 @@ func (f *findings) checkNewMetadataLog(s *step, old, log []object) {
 	switch {
 	case len(added) == 0 || added[0].text("metadata-file") != s.before.file || hasEntry(old, added[len(added)-1]):
 		f.addRulef(runner.Should, tableFields, "metadata-log", "should-consist-of",
-			"should consist of the newest earlier entries and an entry for the previous file %.200q", s.before.file)
+			"did not consist of its most recent entries plus one for the previous metadata file, %.200q", s.before.file)
 	case added[0].time() != s.before.updated():
 		f.addRulef(runner.Should, tableFields, at("metadata-log", kept)+"/timestamp-ms", "is-but-its",
-			"is %d, but its file has the last-updated-ms %d", added[0].time(), s.before.updated())
+			"was %d, but that file's last-updated-ms was %d", added[0].time(), s.before.updated())
 	case len(log) < due:
 		f.addRulef(runner.Should, tableFields, "metadata-log", "has-lost-entries",
-			"has lost entries: it has %d; want at least %d", len(log), due)
+			"lost entries: it had %d; expected at least %d", len(log), due)
 	case limit > 0 && len(log) > limit:
 		f.addRulef(runner.Quality, tableFields, "metadata-log", "has-entries-but",
-			"has %d entries, but %s is %d", len(log), metadataLogLimit, limit)
+			"had %d entries, but %s was %d", len(log), metadataLogLimit, limit)
 	}
 }

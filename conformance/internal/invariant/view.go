@@ -19,7 +19,7 @@ func (d *Document) currentVersion() string { return d.text("current-version-id")
 func (f *findings) checkView(d *Document) {
 	f.require(runner.Must, viewMetadata, "", d.object, "view-uuid format-version location schemas current-version-id versions version-log")
 	if d.has("format-version") && d.format() != 1 {
-		f.addf(runner.Must, viewMetadata, "format-version", "is %s; want 1", d.text("format-version"))
+		f.addf(runner.Must, viewMetadata, "format-version", "was %s; expected 1", d.text("format-version"))
 	}
 	f.checkUniqueIDs(runner.Must, d, viewSchemas)
 	f.checkUniqueIDs(runner.Must, d, versions)
@@ -33,14 +33,14 @@ func (f *findings) checkView(d *Document) {
 		for _, r := range version.list("representations") {
 			dialect := strings.ToLower(r.text("dialect"))
 			if r.text("type") == "sql" && seen[dialect] {
-				f.addf(runner.Must, representations, path+"representations", "has several queries in the dialect %.200q", dialect)
+				f.addf(runner.Must, representations, path+"representations", "had more than one SQL representation for dialect %.200q", dialect)
 			}
 			seen[dialect] = seen[dialect] || r.text("type") == "sql"
 		}
 	}
 	log := d.list("version-log")
 	if len(log) == 0 || log[len(log)-1].text(versions.id) != d.currentVersion() {
-		f.addf(runner.Must, viewMetadata, "version-log", "does not end with an entry for the current version %s", d.currentVersion())
+		f.addf(runner.Must, viewMetadata, "version-log", "did not end with an entry for current version %s", d.currentVersion())
 	}
 	for i, entry := range log {
 		// The entry may be for a removed version, whose time a client has chosen.
@@ -72,13 +72,13 @@ func (f *findings) checkRetainedVersions(s *step) {
 	for _, old := range s.before.list(versions.member) {
 		if id := old.text(versions.id); s.after.find(versions, id) == nil && count < cmp.Or(limit, usualVersionLimit) {
 			f.addRulef(level, viewMetadata, versions.member, "has-lost-the",
-				"has lost the version %s, although it has only %d versions", id, count)
+				"lost version %s, although its length of %d was below the retention limit", id, count)
 		}
 	}
 	added := len(s.sent(versions.add))
 	if s.isNew(versions, s.after.currentVersion()) && limit > 0 && count > max(limit, added) {
 		f.addRulef(runner.Should, viewMetadata, versions.member, "has-versions-but",
-			"has %d versions, but %s is %d", count, versionLimit, limit)
+			"had %d versions, but %s was %d", count, versionLimit, limit)
 	}
 }
 
@@ -93,10 +93,10 @@ func (f *findings) checkVersionLogChange(s *step) {
 	due := min(len(afterLastRemoved(old, s.after, versions)), cmp.Or(s.after.limit(versionLimit), usualVersionLimit)-len(added))
 	if kept < due || kept == 0 && len(added) > moves {
 		f.addRulef(runner.Must, versionLog, "version-log", "has-lost-or",
-			"has lost or changed entries: it begins with %d of its %d earlier entries, and has %d others", kept, len(old), len(added))
+			"lost or changed entries: it began with %d of its %d earlier entries, followed by %d more", kept, len(old), len(added))
 	} else if len(added) > moves {
 		f.addRulef(runner.Should, versionLog, at("version-log", len(log)-1), "is-a-new",
-			"is a new entry, but no change of current-version-id explains it")
+			"was added, although current-version-id did not change")
 	}
 }
 
@@ -110,6 +110,6 @@ func (f *findings) checkViewClock(s *step) {
 	isClientTime := s.isNew(versions, current) && last.time() == s.after.find(versions, current).time()
 	if !isClientTime && hasTime(slices.Concat(s.before.list(versions.member), s.before.list("version-log")), last.time()) {
 		f.addRulef(runner.Must, versionLog, at("version-log", len(log)-1)+"/timestamp-ms", "is-the-earlier",
-			"is the earlier time %d, not the time at which the version %s became current", last.time(), current)
+			"was the stale timestamp %d instead of the time when version %s became current", last.time(), current)
 	}
 }

@@ -53,7 +53,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	var turn sync.Mutex
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(r.Ctx))
 	defer cancel(nil)
-	timeout := time.AfterFunc(cleanUpTimeout, func() { cancel(fmt.Errorf("the server has removed no object for %v", cleanUpTimeout)) })
+	timeout := time.AfterFunc(cleanUpTimeout, func() { cancel(fmt.Errorf("cleanup made no progress for %v", cleanUpTimeout)) })
 	defer timeout.Stop()
 	// A slow server needs minutes for a case with hundreds of objects.
 	extendTimeout := func(call rest.Call) {
@@ -84,7 +84,7 @@ func (r *Session) removeCreatedObjects() (leftovers []string) {
 	case !r.tablesDropped:
 		return leftovers
 	case len(leftovers) > len(c.orphans):
-		return append(leftovers, "files of dropped tables, because the run does not try to remove them if other objects stay")
+		return append(leftovers, "files of dropped tables, because cleanup skips them while other objects remain")
 	}
 	return append(leftovers, r.removeDroppedFiles(c)...)
 }
@@ -105,7 +105,7 @@ func (r *Session) removeDroppedFiles(c *Session) (leftovers []string) {
 	}
 	// The files of purged tables are gone, and a server may refuse each of them with any status.
 	if refused > 0 && refused == len(r.metadataFiles) {
-		leftovers = []string{"files of dropped tables, because the server refuses to register them"}
+		leftovers = []string{"files of dropped tables, because the server rejected registering them for a purge"}
 	}
 	return append(leftovers, c.removeNamespaces([]string{namespace})...)
 }
@@ -174,7 +174,7 @@ func (r *Session) removeNamespace(namespace string) (leftovers []string) {
 		if got.Status == http.StatusNotFound {
 			// A server can drop the table, and then miss a file that the purge needs.
 			if query == rest.Purge && !strings.HasPrefix(got.Field("error", "type"), "NoSuch") {
-				r.noteOrphansf("files of tables whose purge gets 404 (%.60s)", got.Field("error", "type"))
+				r.noteOrphansf("files of tables whose purge returned 404 (%.60s)", got.Field("error", "type"))
 			}
 			return rest.Response{Status: http.StatusNoContent}
 		}
@@ -219,7 +219,7 @@ func (r *Session) findRemaining(known []string) (leftovers []string) {
 		var listing rest.Listing
 		got := r.SendOnce(rest.Request{Method: http.MethodGet, Path: "/namespaces", Query: strings.Trim(parent+page, "&")}, rest.SendOptions{})
 		if !got.OK() || json.Unmarshal(got.Body, &listing) != nil {
-			return append(leftovers, r.describeUnverified(fmt.Sprintf("listNamespaces gives no list: %v", got))...)
+			return append(leftovers, r.describeUnverified(fmt.Sprintf("listNamespaces returned no list: %v", got))...)
 		}
 		for _, levels := range listing.Namespaces {
 			name := strings.Join(levels, ".")
@@ -239,7 +239,7 @@ func (r *Session) describeUnverified(reason string) []string {
 	if !r.mayHaveData {
 		return nil
 	}
-	return []string{"possibly namespaces: the clean-up is not verified, because " + reason}
+	return []string{"possibly namespaces: cleanup could not be verified, because " + reason}
 }
 
 // listNames returns the names of the tables or views at a path, or nil if the request fails.

@@ -150,7 +150,7 @@ func (r *Session) skipReason(c Case) error {
 	case r.Ctx.Err() != nil:
 		return Skipf("the run was interrupted")
 	case c.Operation != ServerWide && r.RequireAdvertised(c.Operation) != nil:
-		return Skipf("the server does not advertise the operation")
+		return Skipf("the server does not advertise the operation; --all tests it anyway")
 	}
 	return nil
 }

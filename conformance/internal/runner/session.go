@@ -125,7 +125,7 @@ func (r *Session) setError(q rest.Request, got rest.Response) {
 		if err := r.RequireAdvertised(op.ID); err != nil {
 			r.Err = err
 		} else if q.LacksFeature(got) {
-			r.Err = Skipf("the case needs a use of %s that the server does not support (%d)", op.ID, got.Status)
+			r.Err = Skipf("needs a %s request that the server does not support (%d)", op.ID, got.Status)
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (r *Session) setError(q rest.Request, got rest.Response) {
 func (r *Session) RequireAdvertised(ids ...string) error {
 	for _, id := range ids {
 		if !r.Options.All && !r.Client.Advertises(generated.FindOperation(id)) {
-			return Skipf("the case needs %s, which the server does not advertise", id)
+			return Skipf("needs %s, which the server does not advertise; --all tries it anyway", id)
 		}
 	}
 	return nil

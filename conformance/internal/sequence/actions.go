@@ -80,7 +80,7 @@ func createNamespace(e *execution, s step) *change {
 		apply: func(rest.Response) { e.properties[n], e.ignored[n] = facts{}, false },
 	}
 	if e.properties[n] != nil {
-		c.conflict = "the namespace exists"
+		c.conflict = "the namespace already existed"
 	}
 	return c
 }
@@ -97,7 +97,7 @@ func dropNamespace(e *execution, s step) *change {
 	}
 	for name := range e.entries {
 		if name.namespace == n {
-			c.conflict = "the namespace is not empty"
+			c.conflict = "the namespace was not empty"
 		}
 	}
 	return c
@@ -133,9 +133,9 @@ func (e *execution) occupy(n name, k rest.Kind, q rest.Request, newEntry func(re
 	_, isStaged := e.staged[n] // a server may reserve the name
 	c := &change{request: q, optional: isStaged, names: []resource{{n, k}}, apply: func(got rest.Response) { e.entries[n] = newEntry(got) }}
 	if e.entries[n] != nil {
-		c.conflict = "the name " + e.label(n) + " is in use"
+		c.conflict = "the name " + e.label(n) + " was in use"
 	} else if e.properties[n.namespace] == nil {
-		c.conflict = "the namespace of " + e.label(n) + " does not exist"
+		c.conflict = "the namespace of " + e.label(n) + " did not exist"
 	}
 	return c
 }
@@ -291,7 +291,7 @@ func commitMissing(e *execution, s step) *change {
 	if _, isStaged := e.staged[s.object]; isStaged || e.table(s.object) != nil {
 		return nil
 	}
-	return &change{request: rest.Post(e.path(s.object, rest.Tables), e.commitBody(s.object, setProperty(nil, s))), conflict: "the table does not exist"}
+	return &change{request: rest.Post(e.path(s.object, rest.Tables), e.commitBody(s.object, setProperty(nil, s))), conflict: "the table did not exist"}
 }
 
 // newTransaction returns a transaction with a random commit to the object of the step, and the second commit to its target.
@@ -328,7 +328,7 @@ func transaction(e *execution, s step) *change {
 
 func failingTransaction(e *execution, s step) *change {
 	c := setProperty(nil, s)
-	c.requirements, c.conflict = []members{assertRef("main", strconv.Itoa(secondID))}, "its last requirement is not met"
+	c.requirements, c.conflict = []members{assertRef("main", strconv.Itoa(secondID))}, "its last requirement was not met"
 	return e.newTransaction(s, c)
 }
 

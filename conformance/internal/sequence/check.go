@@ -22,7 +22,7 @@ type resource struct {
 }
 
 func (e *execution) describe(r resource) string {
-	return fmt.Sprint("the ", r.kind, " ", e.label(r.name))
+	return fmt.Sprint(r.kind, " ", e.label(r.name))
 }
 
 // watch makes all later checks read a name.
@@ -53,12 +53,12 @@ func (e *execution) checkCatalog(last step, c *change) {
 	for _, r := range e.watched {
 		q := rest.Get(e.path(r.name, r.kind))
 		if !e.exists(r) && e.load(q).OK() {
-			e.reportf(runner.Should, runner.WrongData, "exists", "%s can be loaded, but must not exist", e.describe(r))
+			e.reportf(runner.Should, runner.WrongData, "exists", "%s could be loaded, but should not exist", e.describe(r))
 		}
 		// A server without this operation can respond with 404, so --all is not enough.
 		if q.Method = http.MethodHead; r.name == last.object && e.reader.Advertises(q.Operation()) {
 			if got := e.send(e.reader, q); got.OK() && !e.exists(r) || got.Status == http.StatusNotFound && e.exists(r) {
-				e.reportf(runner.Should, runner.WrongData, "head", "HEAD of %s gets %d, unlike GET", e.describe(r), got.Status)
+				e.reportf(runner.Should, runner.WrongData, "head", "HEAD for %s returned %d, which contradicts GET", e.describe(r), got.Status)
 			}
 		}
 	}
@@ -93,9 +93,9 @@ func (e *execution) load(q rest.Request) rest.Response {
 // expectReadable reports whether the read of an existing object has succeeded.
 func (e *execution) expectReadable(label string, got rest.Response) bool {
 	if got.Status == http.StatusForbidden {
-		e.session.Err = cmp.Or(e.session.Err, fmt.Errorf("the principal may not read %s: %v", label, got))
+		e.session.Err = cmp.Or(e.session.Err, fmt.Errorf("the test user lacks permission to read %s: %v", label, got))
 	} else if !got.OK() {
-		e.reportf(runner.Should, runner.LostData, "missing", "%s cannot be loaded: %v", label, got)
+		e.reportf(runner.Should, runner.LostData, "missing", "%s could not be loaded: %v", label, got)
 	}
 	return got.OK()
 }
@@ -123,7 +123,7 @@ func (e *execution) compare(t *entry, got loaded, label string, harm runner.Harm
 	for _, id := range t.facts.under("snapshots") {
 		if key := "snapshots/" + id; found[key] == "" && len(t.facts.refsTo(id)) == 0 {
 			// A server may expire snapshots without a branch or tag.
-			e.reportf(runner.Quality, harm, "history", "%s no longer has the old snapshot %s, which no step has removed", label, id)
+			e.reportf(runner.Quality, harm, "history", "%s lost old snapshot %s, although no step removed it", label, id)
 			t.expired = append(t.expired, key)
 		}
 	}
@@ -147,7 +147,7 @@ func (e *execution) compareFacts(want, found facts, label string, harm runner.Ha
 		harm = runner.WrongData
 	}
 	group, _, _ := strings.Cut(key, "/")
-	p := e.newProblem(runner.Should, harm, group, fmt.Sprintf("in %s, %s is %.200q; want %q", label, key, found[key], want[key]))
+	p := e.newProblem(runner.Should, harm, group, fmt.Sprintf("in %s, %s was %.200q; expected %q", label, key, found[key], want[key]))
 	p.facts.Pointer, p.wanted = "/"+key, strconv.Quote(want[key])
 	e.report(p)
 }
@@ -165,18 +165,18 @@ func (e *execution) readNamespace(q rest.Request) (body namespaceResponse, got r
 }
 
 func (e *execution) checkNamespace(n int) {
-	label, path := "the namespace "+e.namespaceLabel(n), rest.NamespacePath(e.namespace(n))
+	label, path := "namespace "+e.namespaceLabel(n), rest.NamespacePath(e.namespace(n))
 	body, got := e.readNamespace(rest.Get(path))
 	if e.properties[n] == nil {
 		if got.OK() && (n != childNamespace && n != decoyChild || e.works["create-namespace in a nested namespace"]) {
-			e.reportf(runner.Should, runner.WrongData, "exists", "%s can be loaded, but must not exist", label)
+			e.reportf(runner.Should, runner.WrongData, "exists", "%s could be loaded, but should not exist", label)
 		}
 		return
 	}
 	e.expectReadable(label, got)
 	e.compareFacts(e.properties[n], propertyFacts(body.Properties), label, runner.LostData)
 	for _, l := range e.listsOf(n) {
-		e.checkList(l.request, fmt.Sprintf("the %ss in %s", l.noun, label), l.names)
+		e.checkList(l.request, fmt.Sprintf("%ss in %s", l.noun, label), l.names)
 	}
 }
 
@@ -235,7 +235,7 @@ func (e *execution) checkList(q rest.Request, label string, want []string) {
 	slices.Sort(names)
 	slices.Sort(want)
 	if got.OK() && body.NextPage == "" && !slices.Equal(names, want) {
-		p := e.newProblem(runner.Should, runner.WrongData, "list", fmt.Sprintf("the list of %s has %.300s; want %v", label, fmt.Sprint(names), want))
+		p := e.newProblem(runner.Should, runner.WrongData, "list", fmt.Sprintf("the list of %s contained %.300s; expected %v", label, fmt.Sprint(names), want))
 		p.facts.Topic, p.wanted = q.Operation().ID, fmt.Sprint(want) // groups it with that operation's own cases
 		e.report(p)
 	}

@@ -162,7 +162,7 @@ func staleAppend(t *entry, s step) *commit {
 		return nil
 	}
 	c := appendTo(t, s, branch)
-	c.requirements, c.conflict = []members{assertRef(branch, seen)}, "its requirement is not met"
+	c.requirements, c.conflict = []members{assertRef(branch, seen)}, "its requirement was not met"
 	return c
 }
 

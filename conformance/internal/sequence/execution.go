@@ -211,7 +211,7 @@ func (e *execution) runStep(s step) {
 	got := e.sendChange(s, c)
 	subject := cmp.Or(c.subject, e.label(s.object))
 	if c.request.Operation().ID == "createTable" && e.format != 0 && e.format != formats[0] {
-		subject += fmt.Sprint(" in format ", e.format)
+		subject += fmt.Sprintf(" (v%d)", e.format)
 	}
 	s.text = fmt.Sprintf("%s: %s (%d)", subject, actionLabels[s.action], got.Status)
 	e.sent, e.hasSent[s.action] = append(e.sent, s), true
@@ -220,7 +220,7 @@ func (e *execution) runStep(s step) {
 	case got.OK() && c.conflict != "":
 		e.checkEntries(true) // an overwritten object is the worse problem
 		e.inspected = got
-		e.reportf(runner.Should, runner.WrongData, s.action, "the last step succeeds, although %s", c.conflict)
+		e.reportf(runner.Should, runner.WrongData, s.action, "the last step succeeded, although %s", c.conflict)
 	case got.OK():
 		e.works[feature] = true
 		c.apply(got)
@@ -259,9 +259,9 @@ func (e *execution) judgeRefusal(s step, c *change, got rest.Response, isDue boo
 	switch {
 	case isLawful:
 	case isDue && !c.optional, got.Status == http.StatusInternalServerError:
-		e.reportf(runner.Should, runner.RefusedRequest, s.action, "the last step is valid and has no conflict, but gets %v", got)
+		e.reportf(runner.Should, runner.RefusedRequest, s.action, "the last step was valid and had no conflict, but returned %v", got)
 	case !got.Refused():
-		e.reportf(runner.Quality, runner.RefusedRequest, s.action, "the last step is valid, but gets %v", got)
+		e.reportf(runner.Quality, runner.RefusedRequest, s.action, "the last step was valid, but returned %v", got)
 		e.ended = true // after a 5xx, the state is unknown
 	}
 }

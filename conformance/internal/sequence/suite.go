@@ -51,13 +51,13 @@ var profiles = []profile{
 			"drop; rename; create-table create-table create-table",
 	},
 	{
-		id: "namespaces", title: "changes of namespaces and moves", source: restSpec + "operation dropNamespace",
+		id: "namespaces", title: "namespace changes and cross-namespace renames", source: restSpec + "operation dropNamespace",
 		needs: "create-table", namespaces: 3, names: 2, decoyKind: rest.Tables,
 		actions: "create-table create-table create-table! create-view move move move move! drop drop purge create-namespace create-namespace " +
 			"create-namespace! drop-namespace drop-namespace! set-namespace-property remove-namespace-property set-property",
 	},
 	{
-		id: "snapshots", title: "changes of branches, tags and statistics", source: restSpec + "schema TableMetadata",
+		id: "snapshots", title: "changes to branches, tags and statistics", source: restSpec + "schema TableMetadata",
 		needs: "append", namespaces: 1, names: 1, decoyKind: rest.Tables,
 		actions: "create-table; append append append append-to-branch append-to-branch append-and-expire stale-append! stale-append! tag tag " +
 			"remove-ref remove-ref rollback expire expire set-statistics set-statistics replace-statistics remove-statistics " +
@@ -65,7 +65,7 @@ var profiles = []profile{
 			"upgrade; append tag",
 	},
 	{
-		id: "schemas", title: "changes of nested columns and partitions", source: "Iceberg table spec, Schema Evolution",
+		id: "schemas", title: "changes to nested columns and partition specs", source: "Iceberg table spec, Schema Evolution",
 		needs: "add-column", namespaces: 1, names: 1, nestedColumns: true, decoyKind: rest.Tables,
 		actions: "create-table; add-column add-column add-column add-column rename-column drop-column earlier-schema repeat-schema remove-schema " +
 			"partition partition partition earlier-spec repeat-spec remove-spec sort sort earlier-order append; upgrade; add-column partition",
@@ -77,7 +77,7 @@ var profiles = []profile{
 			"failing-transaction! failing-transaction! create-table rename drop append tag set-statistics remove-property",
 	},
 	{
-		id: "views", title: "changes of views", source: restSpec + "operation replaceView",
+		id: "views", title: "view changes", source: restSpec + "operation replaceView",
 		needs: "create-view", namespaces: 1, names: 2, decoyKind: rest.Views,
 		actions: "create-view; replace-view replace-with-used-id replace-with-high-id replace-query add-version earlier-version earlier-version " +
 			"set-property remove-property rename; limit-versions; replace-view earlier-version replace-query; create-view drop",
@@ -90,7 +90,7 @@ var profiles = []profile{
 			"upgrade; append rollback; upgrade; append expire",
 	},
 	{
-		id: "similar-names", title: "changes beside similar names", source: restSpec + "operation dropNamespace",
+		id: "similar-names", title: "changes to similarly named objects", source: restSpec + "operation dropNamespace",
 		needs: "create-table", namespaces: 1, names: 2,
 		actions: "set-property set-namespace-property; rename; rename",
 	},
@@ -104,7 +104,7 @@ func Cases(log Log, missingOperations func(*runner.Session) []string) (cases []r
 	for i, p := range profiles {
 		d := runner.Description{
 			Operation: runner.ServerWide, Server: true, ID: "sequence-" + p.id, Level: runner.Should, Source: p.source,
-			Title: "after random " + p.title + ", all reads match a model",
+			Title: "reads return the expected state after a random sequence of " + p.title,
 		}
 		cases = append(cases, runner.Case{Description: d, Run: func(s *runner.Session) error {
 			return newSearch(s, i, missingOperations(s)).run(s.Client, s.Client, max(len(formats), len(p.resemblances())), log)
@@ -215,7 +215,7 @@ func (s *search) run(writer, reader *rest.Client, sequences int, log Log) error 
 	for _, p := range violations {
 		log(p.violation, func() (string, []rest.Call) {
 			p = s.shrink(p)
-			return "server/sequence-" + s.id + " finds that " + p.describe(s.parent.Options.Seed), rest.CallsUntil(p.calls, p.wrong)
+			return "server/sequence-" + s.id + " found that " + p.describe(s.parent.Options.Seed), rest.CallsUntil(p.calls, p.wrong)
 		})
 	}
 	return outcome
@@ -245,7 +245,7 @@ func (s *search) report(problems []*problem, untested, unfinished []string) erro
 	s.parent.Calls = p.calls
 	finding := p.describe(s.parent.Options.Seed)
 	if unfinished != nil {
-		finding += " (not tested after an inconclusive step: " + strings.Join(unfinished, ", ") + ")"
+		finding += " (an inconclusive step left these untested: " + strings.Join(unfinished, ", ") + ")"
 	}
 	outcome := p.harm.Failf("%s", finding).About(p.wrong).At(p.level).Except(slices.Concat(untested, unfinished)...)
 	outcome = outcome.WithFacts(p.facts).Wantf("%s", p.wanted)
@@ -266,10 +266,10 @@ func (s *search) describeRefusals(steps []string) error {
 		return runner.PrerequisiteFailed("createTable", got)
 	}
 	if !s.works[s.needs] {
-		return runner.Skipf("the case needs the step %s, which the server lacks or refuses", actionLabels[s.needs])
+		return runner.Skipf("needs the step %q, which the server rejected or does not support", actionLabels[s.needs])
 	}
 	if len(steps) > 0 {
-		return runner.Passf("the server refuses these steps: %s", strings.Join(rest.Map(steps, featureLabel), ", ")).Except(steps...)
+		return runner.Passf("not tested because the server rejected the request: %s", strings.Join(rest.Map(steps, featureLabel), ", ")).Except(steps...)
 	}
 	return runner.Passf("").Except()
 }

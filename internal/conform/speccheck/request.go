@@ -35,7 +35,7 @@ func (s *Spec) checkRequestBody(op *operation, header http.Header, text []byte) 
 	case len(text) == 0:
 		return nil
 	case op.body == "":
-		return violation("body", "the operation has no body")
+		return violation("body", "the operation takes no request body")
 	case mediaType(header) != op.bodyType:
 		return checkMediaType(header, op.bodyType)
 	case op.bodyType == jsonType:
@@ -46,7 +46,7 @@ func (s *Spec) checkRequestBody(op *operation, header http.Header, text []byte) 
 	}
 	form, err := url.ParseQuery(string(text))
 	if err != nil {
-		return violation("body", "it is not a valid form")
+		return violation("body", "not a valid URL-encoded form")
 	}
 	body := Object{}
 	for name := range form {

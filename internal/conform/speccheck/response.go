@@ -21,7 +21,7 @@ func (s *Spec) CheckResponse(operationID string, status int, header http.Header,
 	}
 	var violations []Violation
 	if !declared {
-		violations, ref = violation("status", "the operation does not declare it"), wrappedError
+		violations, ref = violation("status", "not declared for this operation"), wrappedError
 		if status < http.StatusBadRequest {
 			return violations
 		}
@@ -51,7 +51,7 @@ func (s *Spec) checkContent(ref string, status int, header http.Header, text []b
 	}
 	violations := append(s.checkBody(ref, body), checkMediaType(header, jsonType)...)
 	if code, ok := Member(body, "error")["code"].(json.Number); ok && status/100 != 2 && code.String() != strconv.Itoa(status) {
-		violations = append(violations, violation("/error/code", "it differs from the status")...)
+		violations = append(violations, violation("/error/code", "does not match the HTTP status")...)
 	}
 	return violations
 }

@@ -40,8 +40,8 @@ const (
 )
 
 const (
-	missing = "it is required"
-	notJSON = "it is no JSON value"
+	missing = "required but missing"
+	notJSON = "not valid JSON"
 )
 
 // violation returns a list with one serious violation. The reason must not contain a secret.
@@ -90,7 +90,7 @@ func (s *Spec) validate(ref string, body any) (violations []Violation) {
 			continue
 		}
 		reason := cause.BasicOutput().Error.String()
-		rule := "it violates the keyword " + strings.Join(cause.ErrorKind.KeywordPath(), "/")
+		rule := "violates schema keyword " + strings.Join(cause.ErrorKind.KeywordPath(), "/")
 		if _, ok := cause.ErrorKind.(*kind.Type); ok {
 			rule = reason // names only types
 		}

@@ -80,7 +80,7 @@ func TestCatalogFaults(t *testing.T) {
 			for _, r := range report.Results {
 				expectMark(t, r)
 				// A case that has failed like another case for the same member is skipped afterwards.
-				if t.Logf("%s/%s: %s", r.Operation, r.Case, r.Level); r.Status != conformance.Fail && !strings.HasPrefix(r.Finding, "it fails like ") {
+				if t.Logf("%s/%s: %s", r.Operation, r.Case, r.Level); r.Status != conformance.Fail && !strings.HasPrefix(r.Finding, "failed in the same way as ") {
 					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}

@@ -216,16 +216,16 @@ func TestFindingsNameTheFault(t *testing.T) {
 	}{
 		"server/sequence-views": {
 			selectAdded("add-view-version", members{"action": "set-current-view-version", "view-version-id": -1}),
-			conformance.WrongData, "current-version-id is",
+			conformance.WrongData, "current-version-id was",
 		},
-		"server/sequence-schemas": {selectRepeatedSchema, conformance.WrongData, "current-schema-id is"},
+		"server/sequence-schemas": {selectRepeatedSchema, conformance.WrongData, "current-schema-id was"},
 		"replaceView/values-add-view-version": {
 			on("replaceView", containing(`"dialect":"[^s]`, respond(500))),
-			conformance.RefusedRequest, "dialect replaces-spark: the server may refuse this, but should then respond with 4xx",
+			conformance.RefusedRequest, `dialect = "trino": the server may reject this, but only with a 4xx`,
 		},
-		"updateTable/staged-layout": {editSnapshots("manifest-list", nil), conformance.LostData, "/snapshots/0/manifest-list is missing"},
-		"updateTable/invariants":    {editSnapshots("schema-id", nil), conformance.WrongDetail, "/schema-id is"},
-		"createTable/location":      {on("createTable", ignoreMembers("location")), conformance.WrongDetail, "/location is"},
+		"updateTable/staged-layout": {editSnapshots("manifest-list", nil), conformance.LostData, "/snapshots/0/manifest-list was missing"},
+		"updateTable/invariants":    {editSnapshots("schema-id", nil), conformance.WrongDetail, "/schema-id was"},
+		"createTable/location":      {on("createTable", ignoreMembers("location")), conformance.WrongDetail, "/location was"},
 		"updateTable/metadata-log":  {editMetadata(func(m members) { m["metadata-log"] = []any{} }), conformance.WrongDetail, "/metadata-log"},
 	} {
 		r := runCatalog(t, startCatalog(t, catalog, test.behaviour), conformance.Options{Only: []string{only}, Keep: true}).Results[0]
@@ -278,8 +278,8 @@ func TestSilentLeftovers(t *testing.T) {
 	var hasListed atomic.Bool // a run starts only if its first list works
 	for want, b := range map[string]behaviour{
 		"the server still lists it": on("dropNamespace", respond(404)),
-		"is not verified":           on("listNamespaces", when(func(*call) bool { return hasListed.Swap(true) }, respond(500))),
-		"purge gets 404":            on("dropTable", insteadOf(204, respond(404))),
+		"could not be verified":     on("listNamespaces", when(func(*call) bool { return hasListed.Swap(true) }, respond(500))),
+		"purge returned 404":        on("dropTable", insteadOf(204, respond(404))),
 	} {
 		report := runCatalog(t, startCatalog(t, newFullCatalog(t), b), conformance.Options{Only: []string{"createTable/create"}})
 		if len(report.Leftovers) != 1 || !strings.Contains(report.Leftovers[0], want) {
@@ -294,7 +294,7 @@ func TestIgnoredDropOfNamespaces(t *testing.T) {
 	server := startCatalog(t, newFullCatalog(t), on("dropNamespace", func(*call) *response { return &response{status: 204} }))
 	report := runCatalog(t, server, conformance.Options{Only: []string{"dropNamespace", "createNamespace", "dropTable"}})
 	var text strings.Builder
-	if err := report.WriteText(&text); err != nil || !strings.Contains(text.String(), "needs createNamespace, which fails: 409") ||
+	if err := report.WriteText(&text); err != nil || !strings.Contains(text.String(), "setup failed: createNamespace returned 409") ||
 		strings.Contains(text.String(), "--parent-namespace") || len(report.Leftovers) < 10 || strings.Count(text.String(), "\n  namespace conform") > 5 {
 		t.Error(err, len(report.Leftovers), &text)
 	}
