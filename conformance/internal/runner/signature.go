@@ -88,8 +88,12 @@ func (r Result) probableCause(operation, caseID string) string {
 	case facts.Pointer != "":
 		field, _, _ := strings.Cut(strings.TrimPrefix(facts.Pointer[1:], "metadata/"), "/")
 		return fmt.Sprint("/", field, r.Harm == WrongDetail)
+	case facts.WantedStatus != 0 && r.Harm == LostData:
+		return fmt.Sprint("applied instead of ", facts.WantedStatus)
 	case facts.WantedStatus != 0:
 		return fmt.Sprint(operation, facts.WantedStatus) // each operation has its own checks
+	case r.ErrorStatus != 0:
+		return fmt.Sprint(r.Harm, r.ErrorStatus) // the error names the object that was lost
 	}
 	// Otherwise, problems belong together if they read the same apart from names and numbers.
 	text := strings.ReplaceAll(cmp.Or(facts.Headline, r.Finding), operation, "")

@@ -45,6 +45,10 @@ func TestSignatures(t *testing.T) {
 			withError("updateTable/a", WrongStatus, 400, 406, "E", "No update"),
 			withError("updateTable/b", WrongStatus, 400, 406, "E", "No requirement"), true,
 		},
+		"a lost table and a lost view": {
+			withError("renameTable/rename", LostData, 0, 404, "NoSuchTableException", "Table does not exist: a b"),
+			withError("renameView/rename", LostData, 0, 404, "NoSuchViewException", "View does not exist: c"), true,
+		},
 		"one topic": {
 			withFacts("createTable/schema", Facts{Topic: "a", Pointer: "/error"}), withFacts("replaceView/schema", Facts{Topic: "a"}), true,
 		},
