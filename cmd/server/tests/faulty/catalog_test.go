@@ -84,6 +84,7 @@ func TestCatalogFaults(t *testing.T) {
 					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
+			expectOldBaselinePasses(t, report)
 			reports = append(reports, report)
 		})
 	}
