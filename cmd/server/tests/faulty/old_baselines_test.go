@@ -16,6 +16,7 @@ import (
 //
 // The files in testdata/baselines-0.9 stand for the files in users' repositories, so never
 // regenerate them. Each has a "== SUBTEST" line before the output of Report.WriteBaseline.
+// A cluster case can have one line for each order of the nodes, which depends on their random ports.
 func expectOldBaselinePasses(t *testing.T, report *conformance.Report, ignoredCases ...string) {
 	t.Helper()
 	test, subtest, _ := strings.Cut(t.Name(), "/")
