@@ -69,7 +69,7 @@ func ReadBaseline(r io.Reader) (Baseline, error) {
 			continue // another release has written the file
 		}
 		if !exists[fields[1]] {
-			return nil, fmt.Errorf("line %d: there is no case %q", n, fields[1])
+			return nil, fmt.Errorf("line %d: unknown case %q", n, fields[1])
 		}
 		b[fields[1]], b[strings.Join(fields[1:], " ")] = Status(fields[0]), Status(fields[0])
 	}
@@ -213,7 +213,7 @@ func (f knownFailure) covers(r Result) bool {
 	level, harm := runner.Level(r.Level).Rank()-f.level.Rank(), runner.Harm(r.Harm).Rank()-f.harm.Rank()
 	isNew := func(symptom string) bool {
 		return !describesExtent(symptom) && !slices.ContainsFunc(f.symptoms, func(known string) bool {
-			return known == symptom || isEarlierForm(known, symptom, r.Finding)
+			return known == symptom || isEarlierForm(known, symptom, r.MissingField)
 		})
 	}
 	if level > 0 || harm > 0 {
@@ -251,9 +251,9 @@ func (b Baseline) remove(name string) {
 
 // isEarlierForm reports whether an earlier release could have written the known symptom for this one. It named only the list
 // for a wrong element, and the first member for a missing object.
-func isEarlierForm(known, symptom, finding string) bool {
+func isEarlierForm(known, symptom string, isMissing bool) bool {
 	known = runner.At + strings.Replace(known, "snapshots-is-but-the", "/snapshots", 1) + "/"
-	return strings.HasPrefix(symptom+"/", known) || strings.HasPrefix(known, symptom+"/") && strings.Contains(finding, " is missing; want ")
+	return strings.HasPrefix(symptom+"/", known) || strings.HasPrefix(known, symptom+"/") && isMissing
 }
 
 // Apply sets Result.Known on problems listed in the baseline, so that they don't fail the run. A
@@ -281,6 +281,7 @@ func (b Baseline) Apply(r *Report) {
 		case !r.hasJudged(result), result.Known:
 		case known == "":
 			if listsAllCases && result.FailsRun() {
+				r.Results[i].NewCase = true
 				r.Results[i].Finding = strings.TrimSuffix(result.Finding, newCaseNote) + newCaseNote
 			}
 		case known != Pass && result.Status == Pass && !isRace(result.Case):
@@ -292,16 +293,16 @@ func (b Baseline) Apply(r *Report) {
 }
 
 // newCaseNote ends the finding of a failed case that the baseline's release did not have, or did not run.
-const newCaseNote = " (the baseline does not have this case)"
+const newCaseNote = " (this case is not in the baseline)"
 
 // judge returns the result with Known and LostFeature set.
 func (b Baseline) judge(result Result) Result {
 	switch known, lost := b[result.name()], b.lostParts(result); {
 	case known == "", result.LostFeature, !result.hasRun() && slices.Contains(result.Symptoms, runner.Transient):
 	case lost != nil && result.Status == known && (known == Pass || b.covers(result)):
-		result.loseFeature("the baseline has tested " + strings.Join(lost, ", ") + ", but this run could not: ")
+		result.loseFeature("the baseline run tested " + strings.Join(lost, ", ") + ", but this run could not: ")
 	case known == Fail && result.Status == Skipped && b.failures(result.name()) != nil && !slices.Contains(result.Symptoms, runner.Repeated):
-		result.loseFeature("the case runs in the baseline, but is now skipped: ")
+		result.loseFeature("the case ran in the baseline, but was skipped in this run: ")
 	case known == Pass:
 		result.markLostFeature()
 	case !result.counts():
@@ -311,7 +312,7 @@ func (b Baseline) judge(result Result) Result {
 		result.Known = b.failures(result.name()) == nil || isVagueRace
 	case result.Status == known:
 		if result.Known = b.covers(result); !result.Known {
-			result.Finding += " (the baseline has another failure of this case)"
+			result.Finding += " (the baseline lists a different failure for this case)"
 		}
 	}
 	return result
@@ -321,7 +322,7 @@ func (b Baseline) judge(result Result) Result {
 func (r *Result) markLostFeature() {
 	isStable := !runner.DependsOnTiming(r.Case) && !catalog.JudgesWholeRun(r.Case)
 	if r.Status == Skipped || r.Status == Fail && !r.counts() && isStable {
-		r.loseFeature("the case passes in the baseline, but now: ")
+		r.loseFeature("the case passed in the baseline, but not in this run: ")
 	}
 }
 

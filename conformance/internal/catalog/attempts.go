@@ -15,8 +15,10 @@ import (
 // trial is one of several valid inputs that a case tests.
 type trial[T any] struct {
 	input T
-	// name is for findings and baselines.
-	name string
+	// id identifies the input in users' baselines, so it must never change.
+	id string
+	// label describes the input in findings.
+	label string
 	// refusable is true if a server may refuse the input.
 	refusable bool
 }
@@ -52,15 +54,24 @@ func (a attempt) isRefusal() bool {
 var (
 	// entryName matches the beginning of a pointer into a map. Variants rename its entries, so only their members are compared.
 	entryName = regexp.MustCompile(`^(` + runner.At + `/(?:refs|properties))/[^/]*`)
-	// missingEntry matches a finding about a map that lacks a whole entry.
-	missingEntry = regexp.MustCompile(`: (/refs|/properties)(/[^/ ]*)? is missing`)
+	// entryPointer matches the pointer of the refs, the properties, or one of their entries.
+	entryPointer = regexp.MustCompile(`^(/refs|/properties)(/[^/]*)?$`)
 )
+
+// incompleteMap returns "/refs" or "/properties" if the attempt failed because that map or one of
+// its entries was missing, and "" otherwise.
+func (a attempt) incompleteMap() string {
+	if match := entryPointer.FindStringSubmatch(a.Facts.Pointer); match != nil && a.Facts.IsMissing {
+		return match[1]
+	}
+	return ""
+}
 
 // repeats reports whether the failure of the control explains the problem of the attempt.
 func (a attempt) repeats(control attempt) bool {
-	lacking := missingEntry.FindStringSubmatch(control.Finding)
+	lacking := control.incompleteMap()
 	switch {
-	case a.err == nil || control.err == nil, lacking == nil && missingEntry.MatchString(a.Finding):
+	case a.err == nil || control.err == nil, lacking == "" && a.incompleteMap() != "":
 		return false
 	case a.Status != runner.Fail:
 		return true
@@ -69,7 +80,7 @@ func (a attempt) repeats(control attempt) bool {
 		return !slices.ContainsFunc(control.Symptoms, func(symptom string) bool { return !slices.Contains(a.Symptoms, symptom) })
 	}
 	return a.Harm.Rank() <= control.Harm.Rank() && !slices.ContainsFunc(a.Symptoms, func(symptom string) bool {
-		if lacking != nil && strings.HasPrefix(symptom, runner.At+lacking[1]) {
+		if lacking != "" && strings.HasPrefix(symptom, runner.At+lacking) {
 			return false // a server that loses the entry of the control cannot show anything about other entries
 		}
 		place := entryName.ReplaceAllString(symptom, "$1")
@@ -91,7 +102,7 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 		}
 		return r.try(func() { test(inputs) })
 	}
-	var results trialResults
+	results := trialResults{labels: map[string]string{}}
 	control := sync.OnceValue(func() attempt {
 		c := run()
 		if c.Status == runner.Fail {
@@ -116,9 +127,10 @@ func testGroups[T any](r *caseRun, controlCase string, groups [][]trial[T], test
 				alone = run(t)
 			}
 			if alone.repeats(c) {
-				results.unjudged = append(results.unjudged, t.name)
+				results.unjudged = append(results.unjudged, t.id)
 			} else {
-				results.add(t.name, t.refusable, alone)
+				results.labels[t.id] = t.label
+				results.add(t.id, t.refusable, alone)
 			}
 		}
 	}
@@ -138,14 +150,15 @@ func (r *caseRun) reportControls(failed []attempt) {
 // trialResults collects the results of single inputs.
 type trialResults struct {
 	passed                    int
-	refused, failed, unjudged []string // the names of inputs
+	refused, failed, unjudged []string          // the IDs of inputs
+	labels                    map[string]string // by ID
 	// worst is the failure with the highest level and the worst harm. It is the first one in failed.
 	worst, inconclusive attempt
 }
 
-func (t *trialResults) add(name string, refusable bool, a attempt) {
+func (t *trialResults) add(id string, refusable bool, a attempt) {
 	if refusable && a.Harm == runner.RefusedRequest {
-		a.Finding = "the server may refuse this, but should then respond with 4xx: " + a.Finding
+		a.Finding = "the server may reject this, but only with a 4xx: " + a.Finding
 		if !slices.Contains(a.Symptoms, "500") {
 			a.Level = quality
 		}
@@ -154,38 +167,46 @@ func (t *trialResults) add(name string, refusable bool, a attempt) {
 	case a.err == nil:
 		t.passed++
 	case a.Status == runner.Skipped, refusable && a.isRefusal():
-		t.refused = append(t.refused, name)
+		t.refused = append(t.refused, id)
 	case a.Status != runner.Fail:
 		t.inconclusive = a
 	case a.Level.Rank() > t.worst.Level.Rank(), a.Level == t.worst.Level && a.Harm.Rank() > t.worst.Harm.Rank():
-		t.worst, t.failed = a, slices.Insert(t.failed, 0, name)
+		t.worst, t.failed = a, slices.Insert(t.failed, 0, id)
 	default:
-		t.failed = append(t.failed, name)
+		t.failed = append(t.failed, id)
 	}
 }
 
 func (t *trialResults) conclude(r *caseRun, controlCase string) {
-	refused, untested := rest.Truncate(strings.Join(t.refused, ", "), maxValue), slices.Concat(t.refused, t.unjudged)
+	refused, untested := t.describe(t.refused), slices.Concat(t.refused, t.unjudged)
 	switch {
 	case t.inconclusive.err != nil && t.worst.Level != should:
 		r.endWith(t.inconclusive, t.inconclusive.err)
 	case t.failed != nil:
-		finding := fmt.Sprintf("%s: %s", t.failed[0], t.worst.Finding)
+		finding := fmt.Sprintf("%s: %s", t.labels[t.failed[0]], t.worst.Finding)
 		if len(t.failed) > 1 {
-			finding += ". Also wrong: " + rest.Truncate(strings.Join(t.failed[1:], ", "), maxValue)
+			finding += ". Also failed: " + t.describe(t.failed[1:])
 		}
+		t.worst.Facts.Variant = t.failed[0]
+		t.worst.Facts.Headline = t.worst.Finding
 		outcome := t.worst.Harm.Failf("%s", finding).WithMarkOf(t.worst.Result).With(t.failed...).Except(untested...)
 		if t.worst.Level == quality {
 			outcome = outcome.At(quality)
 		}
 		r.endWith(t.worst, outcome)
 	case t.passed == 0 && t.unjudged != nil:
-		r.end(runner.Repeatsf("the request also fails without the tested difference; see %s", controlCase))
+		r.end(runner.Repeatsf("the unmodified request also failed; see %s", controlCase))
 	case t.passed == 0:
 		r.skipf("the server does not support %s", refused)
 	case t.refused != nil:
-		r.end(runner.Passf("the server does not support %s, which the spec allows", refused).Except(untested...))
+		r.end(runner.Passf("the server does not support %s (the spec allows this)", refused).Except(untested...))
 	case t.passed > 1 || untested != nil:
 		r.end(runner.Passf("").Except(untested...))
 	}
+}
+
+// describe lists the labels of the inputs with the given IDs.
+func (t *trialResults) describe(ids []string) string {
+	labels := rest.Map(ids, func(id string) string { return t.labels[id] })
+	return rest.Truncate(strings.Join(labels, ", "), maxValue)
 }

@@ -21,7 +21,7 @@ const (
 	useLastOrder    = `{"action":"set-default-sort-order","sort-order-id":-1}`
 	hasSortOrder    = `{"default-sort-order":{"fields":[{"direction":"desc","null-order":"nulls-last"}]}}`
 	otherUUID       = "0c0f0e00-0000-4000-8000-000000000001"
-	chosenLocations = "locations that the client chooses"
+	chosenLocations = "custom locations"
 )
 
 var (
@@ -176,8 +176,8 @@ func (c commitCase) prepare(r *caseRun, k rest.Kind) (o *object) {
 }
 
 func (r *caseRun) requireColumnIDs(o *object) {
-	if findMismatch("", parse(`{"fields":[`+columns+`]}`), o.metadata["current-schema"]) != "" {
-		r.skipf("the case needs the column IDs 1 to 3, but the server assigns others")
+	if findMismatch("", parse(`{"fields":[`+columns+`]}`), o.metadata["current-schema"]) != nil {
+		r.skipf("needs column IDs 1 to 3, but the server assigned different ones")
 	}
 }
 
@@ -189,19 +189,19 @@ func (c commitCase) run(r *caseRun, o *object) {
 	if r.format == 1 {
 		want = lastSequenceNumber.ReplaceAllString(want, "")
 	}
-	contains := func(pattern string) bool { return findMismatch("", parse(pattern), o.metadata) == "" }
+	contains := func(pattern string) bool { return findMismatch("", parse(pattern), o.metadata) == nil }
 	switch {
 	case c.isInvalid():
 		r.refuseInvalid(q, o)
 	case c.refusal != nil:
 		r.refuse(q, *c.refusal, o)
 	case gone != "" && !contains(gone):
-		r.end(runner.Repeatsf("the case needs metadata with %s, which the server does not keep", gone))
+		r.end(runner.Repeatsf("needs metadata with %s, which the server did not keep", gone))
 	default:
 		before, got := o.response, r.sendValid(c.feature, q)
 		r.expectApplied(o, got, want)
 		if gone != "" && contains(gone) {
-			r.failf("the commit succeeds, but the metadata still has %s", gone)
+			r.failf("the commit succeeded, but the metadata still contained %s", gone)
 		}
 		r.checkChange(before, q, got)
 	}

@@ -43,6 +43,11 @@ func (r *caseRun) inspect(got rest.Response) { r.inspected = &got }
 
 func (r *caseRun) failf(format string, args ...any) { r.end(runner.Failf(format, args...)) }
 
+// failAtf is like failf, for a problem with the field at a JSON pointer.
+func (r *caseRun) failAtf(pointer, format string, args ...any) {
+	r.end(runner.Failf(format, args...).WithFacts(runner.Facts{Pointer: pointer}))
+}
+
 // lostf fails the case because the server has lost or damaged data.
 func (r *caseRun) lostf(format string, args ...any) { r.end(runner.LostData.Failf(format, args...)) }
 
@@ -51,8 +56,13 @@ func (r *caseRun) skipf(format string, args ...any) { r.end(runner.Skipf(format,
 // notef records a failure, but continues the case, which may find a worse failure.
 // It has no effect after the end of the case, because the case then sends no requests and sees only empty responses.
 func (r *caseRun) notef(level runner.Level, format string, args ...any) {
+	r.note(level, runner.WrongDetail.Failf(format, args...))
+}
+
+// note is like notef, for an existing outcome.
+func (r *caseRun) note(level runner.Level, failure *runner.Outcome) {
 	if r.Err == nil && level.Rank() > runner.NewResult("", r.minorProblem).Level.Rank() {
-		r.minorProblem = r.mark(runner.WrongDetail.Failf(format, args...).At(level))
+		r.minorProblem = r.mark(failure.At(level))
 	}
 }
 
@@ -84,7 +94,7 @@ var coreOperations = []string{
 // skipUnsupported skips the case if the server states that it does not support a valid use of an optional operation.
 func (r *caseRun) skipUnsupported(q rest.Request, got rest.Response) {
 	if id := q.Operation().ID; isUnsupported(got) && !slices.Contains(coreOperations, id) {
-		r.skipf("the server does not support this use of %s (%d)", id, got.Status)
+		r.skipf("the server does not support this %s request (%d)", id, got.Status)
 	}
 }
 
@@ -100,11 +110,11 @@ func (r *caseRun) send(q rest.Request) rest.Response {
 	got := r.Send(r.inFormat(q), rest.SendOptions{})
 	switch {
 	case got.Status == http.StatusNotAcceptable && slices.Contains(mayBeUnsupported, op.ID):
-		r.skipf("the server does not support this use of %s (406)", op.ID)
+		r.skipf("the server does not support this %s request (406)", op.ID)
 	case got.Status >= http.StatusNotFound && slices.Contains(r.routes.missingOperations(r.Session), op.ID):
 		r.skipMissing(op.ID)
 	case got.Err != nil, got.Status == http.StatusServiceUnavailable, got.IsCallerSpecific() && got.Status != http.StatusForbidden:
-		r.end(fmt.Errorf("%s gets no final response: %v", op.ID, got))
+		r.end(fmt.Errorf("%s got no conclusive response: %v", op.ID, got))
 	}
 	return got
 }
@@ -112,7 +122,7 @@ func (r *caseRun) send(q rest.Request) rest.Response {
 // skipMissing skips a case that needs an operation without a handler, so that this fault fails only one case.
 func (r *caseRun) skipMissing(operation string) {
 	if r.Client.Advertises(generated.FindOperation(operation)) {
-		r.skipf("the server lacks %s; see getConfig/endpoints-exist", operation)
+		r.skipf("the server advertises %s but does not implement it; see getConfig/endpoints-exist", operation)
 	} else {
 		r.skipf("the server neither advertises nor implements %s", operation)
 	}
@@ -122,7 +132,7 @@ func (r *caseRun) skipMissing(operation string) {
 func (r *caseRun) prepare(q rest.Request) rest.Response {
 	got := r.send(q)
 	if r.skipUnsupported(q, got); !got.OK() {
-		r.end(fmt.Errorf("the case needs %s, which fails: %v", q.Operation().ID, got))
+		r.end(runner.PrerequisiteFailed(q.Operation().ID, got))
 	}
 	return got
 }
@@ -148,9 +158,9 @@ func (r *caseRun) succeed(q rest.Request) rest.Response { return r.expectSuccess
 
 func (r *caseRun) expectSuccess(q rest.Request, got rest.Response) rest.Response {
 	if r.skipUnsupported(q, got); got.Status == http.StatusForbidden {
-		r.end(fmt.Errorf("the principal may not call %s: %v", q.Operation().ID, got))
+		r.end(fmt.Errorf("the test user lacks permission to call %s: %v", q.Operation().ID, got))
 	} else if !got.OK() {
-		r.end(runner.RefusedRequest.Failf("%s fails: %v", q.Operation().ID, got).With(q.Operation().ID).Wantf("a success"))
+		r.end(runner.RefusedRequest.Failf("%s returned %v", q.Operation().ID, got).With(q.Operation().ID).Wantf("a success"))
 	}
 	return got
 }
@@ -164,9 +174,9 @@ func (r *caseRun) tryFeature(feature string, q rest.Request) rest.Response {
 	case got.Refused() || got.Status == http.StatusNotImplemented:
 		r.skipf("the server does not support %s (%d)", feature, got.Status)
 	case isServerError(got):
-		r.end(runner.ServerErrorf("the server need not support %s, but should then respond with 4xx: %v", feature, got).Wantf("a success or 4xx"))
+		r.end(runner.ServerErrorf("support for %s is optional, but the server should reject the request with a 4xx; it returned %v", feature, got).Wantf("a success or 4xx"))
 	default:
-		r.end(runner.FailAt(quality, "the server need not support %s, but should then respond with 4xx: %v", feature, got).Wantf("a success or 4xx"))
+		r.end(runner.FailAt(quality, "support for %s is optional, but the server should reject the request with a 4xx; it returned %v", feature, got).Wantf("a success or 4xx"))
 	}
 	return r.expectSuccess(q, got)
 }
@@ -220,15 +230,17 @@ func (r *caseRun) refuse(q rest.Request, want refusal, unchanged ...*object) {
 	case got.Status == http.StatusNotImplemented && change == "" && !slices.Contains(coreOperations, operation):
 		r.skipUnsupported(q, got)
 	case got.Status == http.StatusForbidden:
-		r.skipf("the server responds with 403, which it may do before any other check")
+		r.skipf("the server returned 403, which may precede any other check")
 	case change != "":
-		r.end(runner.LostData.Failf("%s gets %v instead of %d, and has an effect: %s", operation, got, want.status, change).Wantf("%d", want.status))
+		r.end(runner.LostData.Failf("%s returned %v instead of %d, and changed the catalog: %s", operation, got, want.status, change).WantStatus(want.status))
 	case got.OK():
-		r.failf("%s gets %v; want %d", operation, got, want.status)
+		r.end(runner.Failf("%s returned %v; expected %d", operation, got, want.status).WantStatus(want.status))
 	case got.Status != want.status:
-		r.end(runner.WrongStatus.Failf("%s gets %v; want %d", operation, got, want.status))
+		r.end(runner.WrongStatus.Failf("%s returned %v; expected %d", operation, got, want.status).WantStatus(want.status))
 	case want.types != nil && q.Method != http.MethodHead && !slices.Contains(want.types, errorType):
-		r.notef(want.typeLevel, "%s gets the error type %q; want %s", operation, errorType, strings.Join(want.types, " or "))
+		wanted := strings.Join(want.types, " or ")
+		failure := runner.WrongDetail.Failf("%s returned error type %q; expected %s", operation, errorType, wanted).Wantf("%s", wanted)
+		r.note(want.typeLevel, failure.WithFacts(runner.Facts{Topic: "error-type " + errorType}))
 	}
 }
 
@@ -239,21 +251,22 @@ func (r *caseRun) refuseInvalid(q rest.Request, unchanged ...*object) {
 	got := r.send(q)
 	switch change := findChange(); {
 	case got.OK() && change != "":
-		r.end(runner.Failf("%s accepts the invalid request: %s", q.Operation().ID, change).About(got).Wantf("4xx"))
+		r.end(runner.Failf("%s accepted an invalid request: %s", q.Operation().ID, change).About(got).Wantf("4xx"))
 	case change != "":
 		r.expectNoChange(got, change)
 	case got.Status == http.StatusForbidden || got.Status == http.StatusNotAcceptable:
-		r.skipf("the server responds with %d, which it may do before any other check", got.Status)
+		r.skipf("the server returned %d, which may precede any other check", got.Status)
 	case got.IsStateUnknown() && bytes.Contains(q.EncodedBody(), []byte("add-snapshot")):
 	// The request could be the retry of an applied commit, whose files the client would delete after a 4xx.
 	case !got.Refused():
-		r.notef(quality, "the invalid request changes nothing, but gets %v; want 4xx", got)
+		r.note(quality, runner.WrongDetail.Failf("the invalid request changed nothing, but returned %v; expected a 4xx", got).Wantf("4xx"))
 	}
 }
 
 func (r *caseRun) expectNoChange(got rest.Response, change string) {
 	if change != "" {
-		r.end(runner.LostData.Failf("the request gets %v, but has an effect: %s", got, change).Wantf("no effect on the catalog"))
+		failure := runner.LostData.Failf("the request returned %v, but changed the catalog: %s", got, change).Wantf("no effect on the catalog")
+		r.end(failure.WithFacts(runner.Facts{Topic: "effect-despite-error"}))
 	}
 }
 
@@ -270,19 +283,16 @@ func (r *caseRun) expectPattern(harm runner.Harm, label string, value, pattern a
 	if text, isText := pattern.(string); isText {
 		pattern = parse(text)
 	}
-	if d := findMismatch("", pattern, value); d != "" {
-		pointer := strings.Fields(d)[0]
-		failure := harm.Failf("%s: %s", label, d).With(runner.At + pointer)
-		if _, wanted, ok := strings.Cut(d, "; want "); ok {
-			failure = failure.Wantf("%s at %s", wanted, pointer)
-		}
-		r.end(failure)
+	if d := findMismatch("", pattern, value); d != nil {
+		failure := harm.Failf("%s: %s", label, d).With(runner.At+d.pointer).Wantf("%s at %s", d.wanted, d.pointer)
+		r.end(failure.WithFacts(runner.Facts{Pointer: d.pointer, IsMissing: d.isMissing}))
 	}
 }
 
 // expectNames fails the case unless two lists have the same names, in any order.
 func (r *caseRun) expectNames(label string, got []string, want ...string) {
 	if !slices.Equal(slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(want))) {
-		r.failf("%s has %s; want %s", label, show(append([]string{}, got...)), show(append([]string{}, want...)))
+		wanted := show(append([]string{}, want...))
+		r.end(runner.Failf("%s contained %s; expected %s", label, show(append([]string{}, got...)), wanted).Wantf("%s", wanted))
 	}
 }

@@ -19,7 +19,7 @@ func (d *Document) currentVersion() string { return d.text("current-version-id")
 func (f *findings) checkView(d *Document) {
 	f.require(runner.Must, viewMetadata, "", d.object, "view-uuid format-version location schemas current-version-id versions version-log")
 	if d.has("format-version") && d.format() != 1 {
-		f.addf(runner.Must, viewMetadata, "format-version", "is %s; want 1", d.text("format-version"))
+		f.addf(runner.Must, viewMetadata, "format-version", "was %s; expected 1", d.text("format-version"))
 	}
 	f.checkUniqueIDs(runner.Must, d, viewSchemas)
 	f.checkUniqueIDs(runner.Must, d, versions)
@@ -33,14 +33,14 @@ func (f *findings) checkView(d *Document) {
 		for _, r := range version.list("representations") {
 			dialect := strings.ToLower(r.text("dialect"))
 			if r.text("type") == "sql" && seen[dialect] {
-				f.addf(runner.Must, representations, path+"representations", "has several queries in the dialect %.200q", dialect)
+				f.addf(runner.Must, representations, path+"representations", "had more than one SQL representation for dialect %.200q", dialect)
 			}
 			seen[dialect] = seen[dialect] || r.text("type") == "sql"
 		}
 	}
 	log := d.list("version-log")
 	if len(log) == 0 || log[len(log)-1].text(versions.id) != d.currentVersion() {
-		f.addf(runner.Must, viewMetadata, "version-log", "does not end with an entry for the current version %s", d.currentVersion())
+		f.addf(runner.Must, viewMetadata, "version-log", "did not end with an entry for current version %s", d.currentVersion())
 	}
 	for i, entry := range log {
 		// The entry may be for a removed version, whose time a client has chosen.
@@ -71,12 +71,14 @@ func (f *findings) checkRetainedVersions(s *step) {
 	}
 	for _, old := range s.before.list(versions.member) {
 		if id := old.text(versions.id); s.after.find(versions, id) == nil && count < cmp.Or(limit, usualVersionLimit) {
-			f.addf(level, viewMetadata, versions.member, "has lost the version %s, although it has only %d versions", id, count)
+			f.addRulef(level, viewMetadata, versions.member, "has-lost-the",
+				"lost version %s, although its length of %d was below the retention limit", id, count)
 		}
 	}
 	added := len(s.sent(versions.add))
 	if s.isNew(versions, s.after.currentVersion()) && limit > 0 && count > max(limit, added) {
-		f.addf(runner.Should, viewMetadata, versions.member, "has %d versions, but %s is %d", count, versionLimit, limit)
+		f.addRulef(runner.Should, viewMetadata, versions.member, "has-versions-but",
+			"had %d versions, but %s was %d", count, versionLimit, limit)
 	}
 }
 
@@ -90,9 +92,11 @@ func (f *findings) checkVersionLogChange(s *step) {
 	// A server may also apply the limit of the versions to the log.
 	due := min(len(afterLastRemoved(old, s.after, versions)), cmp.Or(s.after.limit(versionLimit), usualVersionLimit)-len(added))
 	if kept < due || kept == 0 && len(added) > moves {
-		f.addf(runner.Must, versionLog, "version-log", "has lost or changed entries: it begins with %d of its %d earlier entries, and has %d others", kept, len(old), len(added))
+		f.addRulef(runner.Must, versionLog, "version-log", "has-lost-or",
+			"lost or changed entries: it began with %d of its %d earlier entries, followed by %d more", kept, len(old), len(added))
 	} else if len(added) > moves {
-		f.addf(runner.Should, versionLog, at("version-log", len(log)-1), "is a new entry, but no change of current-version-id explains it")
+		f.addRulef(runner.Should, versionLog, at("version-log", len(log)-1), "is-a-new",
+			"was added, although current-version-id did not change")
 	}
 }
 
@@ -105,6 +109,7 @@ func (f *findings) checkViewClock(s *step) {
 	last := log[len(log)-1]
 	isClientTime := s.isNew(versions, current) && last.time() == s.after.find(versions, current).time()
 	if !isClientTime && hasTime(slices.Concat(s.before.list(versions.member), s.before.list("version-log")), last.time()) {
-		f.addf(runner.Must, versionLog, at("version-log", len(log)-1)+"/timestamp-ms", "is the earlier time %d, not the time at which the version %s became current", last.time(), current)
+		f.addRulef(runner.Must, versionLog, at("version-log", len(log)-1)+"/timestamp-ms", "is-the-earlier",
+			"was the stale timestamp %d instead of the time when version %s became current", last.time(), current)
 	}
 }

@@ -51,6 +51,8 @@ type problem struct {
 	variant       variant
 	violation     invariant.Violation // only for a broken invariant
 	isStaleTime   bool
+	facts         runner.Facts
+	wanted        string // the expected value, or ""
 }
 
 func (p *problem) resembles(other *problem) bool {
@@ -106,16 +108,21 @@ func (e *execution) hasEnded() bool { return e.ended || e.session.Conclude(nil) 
 
 // reportf records a problem. A violation of the spec ends the execution.
 func (e *execution) reportf(level runner.Level, harm runner.Harm, symptom, format string, args ...any) {
-	if e.hasEnded() || e.problem != nil && level == runner.Quality {
+	e.report(e.newProblem(level, harm, symptom, fmt.Sprintf(format, args...)))
+}
+
+// report is like reportf, for an existing problem.
+func (e *execution) report(p *problem) {
+	if e.hasEnded() || e.problem != nil && p.level == runner.Quality {
 		return
 	}
-	e.problem, e.ended = e.newProblem(level, harm, symptom, fmt.Sprintf(format, args...)), level != runner.Quality
+	e.problem, e.ended = p, p.level != runner.Quality
 }
 
 func (e *execution) newProblem(level runner.Level, harm runner.Harm, symptom, text string) *problem {
 	return &problem{
 		level: level, harm: harm, symptom: symptom, text: text, variant: e.variant,
-		steps: slices.Clone(e.sent), calls: slices.Clone(e.session.Calls), wrong: e.inspected,
+		steps: slices.Clone(e.sent), calls: slices.Clone(e.session.Calls), wrong: e.inspected, facts: runner.Facts{Headline: text},
 	}
 }
 
@@ -204,16 +211,16 @@ func (e *execution) runStep(s step) {
 	got := e.sendChange(s, c)
 	subject := cmp.Or(c.subject, e.label(s.object))
 	if c.request.Operation().ID == "createTable" && e.format != 0 && e.format != formats[0] {
-		subject += fmt.Sprint(" in format ", e.format)
+		subject += fmt.Sprintf(" (v%d)", e.format)
 	}
-	s.text = fmt.Sprintf("%s %s (%d)", s.action, subject, got.Status)
+	s.text = fmt.Sprintf("%s: %s (%d)", subject, actionLabels[s.action], got.Status)
 	e.sent, e.hasSent[s.action] = append(e.sent, s), true
 	feature, isRequired := e.feature(s, c)
 	switch {
 	case got.OK() && c.conflict != "":
 		e.checkEntries(true) // an overwritten object is the worse problem
 		e.inspected = got
-		e.reportf(runner.Should, runner.WrongData, s.action, "the last step succeeds, although %s", c.conflict)
+		e.reportf(runner.Should, runner.WrongData, s.action, "the last step succeeded, although %s", c.conflict)
 	case got.OK():
 		e.works[feature] = true
 		c.apply(got)
@@ -252,9 +259,9 @@ func (e *execution) judgeRefusal(s step, c *change, got rest.Response, isDue boo
 	switch {
 	case isLawful:
 	case isDue && !c.optional, got.Status == http.StatusInternalServerError:
-		e.reportf(runner.Should, runner.RefusedRequest, s.action, "the last step is valid and has no conflict, but gets %v", got)
+		e.reportf(runner.Should, runner.RefusedRequest, s.action, "the last step was valid and had no conflict, but returned %v", got)
 	case !got.Refused():
-		e.reportf(runner.Quality, runner.RefusedRequest, s.action, "the last step is valid, but gets %v", got)
+		e.reportf(runner.Quality, runner.RefusedRequest, s.action, "the last step was valid, but returned %v", got)
 		e.ended = true // after a 5xx, the state is unknown
 	}
 }
