@@ -14,20 +14,21 @@ func TestAuthorizerOutageGrantsNoStagedFiles(t *testing.T) {
 	t.Parallel()
 	c := newTenants(t, "sqlite")
 	dir := c.config.Warehouse + "/shared"
-	c.expect(200, "write", "creator", "/owner/tables", newTable("staged", inDir(dir+"/staged"), stageCreate))
+	c.expect(200, "write", "admin", "/owner/tables", newTable("t", inDir(dir)))
+	c.expect(200, "write", "admin", "/owner/tables", newTable("staged", inDir(dir), stageCreate))
 
-	failsForTables := &authorizer{allow: func(_ string, a catalog.Access) (bool, error) {
+	failsForStaged := &authorizer{allow: func(_ string, a catalog.Access) (bool, error) {
 		if a.Name == "staged" {
 			return false, runtime.Errorf(http.StatusServiceUnavailable, "", "Later")
 		}
 		return true, nil
 	}}
 	records := newRecords(t, c.config.DB, runtime.ModeTransactional)
-	outage := c
-	outage.handler, outage.catalog = newHandler(t, c.config, runtime.ModeTransactional, records, failsForTables)
+	outage, _ := newHandler(t, c.config, runtime.ModeTransactional, records, failsForStaged)
 
-	namespace := `{"namespace":["around"],"properties":{` + inDir(dir) + `}}`
-	outage.expect(503, "", "creator", "", namespace)
-	c.expect(404, "", "admin", "/around", "")
-	c.expect(200, "", "creator", "", namespace)
+	const purge = "/owner/tables/t?purgeRequested=true"
+	if r := send(outage, "admin", "DELETE", "/v1/namespaces"+purge, ""); r.status != 503 {
+		t.Fatalf("got %d %s; want 503", r.status, r.text)
+	}
+	c.drop("admin", purge)
 }
