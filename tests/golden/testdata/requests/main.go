@@ -10,15 +10,18 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"reflect"
+	"runtime/debug"
 	"strings"
 
 	"golden.test/specs"
 
 	"github.com/onceberg/onceberg/runtime"
+	"github.com/onceberg/onceberg/runtime/codec"
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 	"github.com/onceberg/onceberg/store/memory"
 )
@@ -55,6 +58,7 @@ func main() {
 	var api specs.API
 	for field, function := range reflect.ValueOf(&api).Elem().Fields() {
 		function.Set(reflect.MakeFunc(function.Type(), func(args []reflect.Value) []reflect.Value {
+			defer exitOnPanic()
 			s.Received, s.Calls = fields(args[1]), s.Calls+1
 			s.Function = field.Name
 			if r.Visits {
@@ -87,6 +91,14 @@ func main() {
 			s.Replay = r.send(handler)
 		}
 		check(out.Encode(s))
+	}
+}
+
+// exitOnPanic ends the process, which fails the test. The handlers would turn the panic into a 500,
+// and a test could mistake that for a rejected request.
+func exitOnPanic() {
+	if value := recover(); value != nil {
+		log.Fatalf("panic: %v\n%s", value, debug.Stack())
 	}
 }
 
@@ -125,7 +137,7 @@ func (r request) results(ctx context.Context, function reflect.Type) []reflect.V
 func fields(input reflect.Value) map[string]json.RawMessage {
 	all := map[string]json.RawMessage{}
 	for field, value := range input.Fields() {
-		if !field.IsExported() {
+		if !field.IsExported() || field.Type == reflect.TypeFor[codec.Levels]() { // not from the request
 			continue
 		}
 		if kind := value.Kind(); (kind == reflect.Pointer || kind == reflect.Slice || field.Type.String() == "url.Values" && field.Tag.Get("query") != "") && value.IsNil() {
