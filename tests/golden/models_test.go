@@ -132,20 +132,3 @@ func newVariantValidators(t *testing.T, a *generator.Analysis) map[string]map[st
 	}
 	return validators
 }
-
-// TestModelMethods runs the tests in testdata/models against the code for the spec in that folder.
-func TestModelMethods(t *testing.T) {
-	t.Parallel()
-	m := newModule(t)
-	for i, files := range [][]string{{"both_test.go"}, {"both_test.go", "version2_test.go"}} {
-		c, dir := specConfig("openapi.yaml"), []string{"one", "two"}[i]
-		c.Router, c.Models, c.Out = "http", i+1, m.path(dir)
-		if _, err := generator.Generate(read(t, "testdata/models/openapi.yaml"), c); err != nil {
-			t.Fatal(err)
-		}
-		for _, file := range files {
-			m.write(t, dir+"/"+file, read(t, "testdata/models/"+file))
-		}
-	}
-	m.runGo(t, "test", "-vet=off", "./...")
-}

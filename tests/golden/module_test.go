@@ -2,6 +2,7 @@ package golden
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,7 +26,10 @@ const moduleName = "golden.test"
 // module is a temporary Go module that uses this checkout of onceberg.
 type module struct{ dir string }
 
-var moduleLine = regexp.MustCompile(`(?m)^module .*$`)
+var (
+	moduleLine = regexp.MustCompile(`(?m)^module .*$`)
+	goLine     = regexp.MustCompile(`(?m)^go \S+`)
+)
 
 func newModule(t testing.TB) *module {
 	t.Helper()
@@ -35,6 +39,9 @@ func newModule(t testing.TB) *module {
 	m := &module{dir: testproc.StableDir(t)}
 	m.write(t, "go.mod", goMod)
 	m.write(t, "go.sum", read(t, filepath.Join(root, "go.sum")))
+	// With -trimpath, a package's cache key includes its module version. The library has none in a
+	// workspace, so the module reuses the packages that were compiled for this test binary.
+	m.write(t, "go.work", fmt.Appendf(nil, "%s\n\nuse .\nuse %q\n", goLine.Find(goMod), root))
 	return m
 }
 
@@ -97,13 +104,23 @@ func (m *module) vet(t testing.TB) {
 	}
 }
 
-// runGo runs the go command in the module, without network. The test fails if the command does.
-func (m *module) runGo(t testing.TB, args ...string) {
-	t.Helper()
+// quickBuild omits debug information and optimization, which saves a third of the compile time. It
+// leaves the dependencies alone, so they still come from the build cache.
+const quickBuild = "-ldflags=-s '-gcflags=" + moduleName + "/...=-dwarf=false -N -l'"
+
+// goCommand returns a go command that runs offline in the module.
+func (m *module) goCommand(args ...string) *exec.Cmd {
 	cmd := exec.Command("go", args...)
 	cmd.Dir = m.dir
-	flags := os.Getenv("GOFLAGS") + " -mod=mod -ldflags=-s"
-	cmd.Env = append(os.Environ(), "GOFLAGS="+flags, "GOPROXY=off", "GOWORK=off")
+	flags := os.Getenv("GOFLAGS") + " " + quickBuild
+	cmd.Env = append(os.Environ(), "GOFLAGS="+flags, "GOPROXY=off", "GOWORK="+m.path("go.work"))
+	return cmd
+}
+
+// runGo runs the go command in the module, and fails the test if the command fails.
+func (m *module) runGo(t testing.TB, args ...string) {
+	t.Helper()
+	cmd := m.goCommand(args...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Run(); err != nil {

@@ -2,8 +2,6 @@ package golden
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 )
@@ -42,9 +40,7 @@ var _ = Pet{Visit: new(PetVisitor)}.VisitVariant(backend{})
 	m.generate(t, "pets", fmt.Appendf(nil, spec, ""), specConfig("pets.yaml"))
 	m.runGo(t, "build", "./pets")
 	m.generate(t, "pets", fmt.Appendf(nil, spec, `, {$ref: "#/components/schemas/Dog"}`), specConfig("pets.yaml"))
-	build := exec.Command("go", "build", "./pets")
-	build.Dir, build.Env = m.dir, append(os.Environ(), "GOWORK=off")
-	if out, err := build.CombinedOutput(); !strings.Contains(string(out), "missing method VisitDog") {
+	if out, err := m.goCommand("build", "./pets").CombinedOutput(); !strings.Contains(string(out), "missing method VisitDog") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

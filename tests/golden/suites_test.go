@@ -1,0 +1,133 @@
+package golden
+
+import (
+	"bytes"
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/onceberg/onceberg/generator"
+)
+
+// TestSuites runs the handwritten tests in testdata against generated code. All suites share one
+// test binary, because linking one for each would cost more than everything else they do.
+func TestSuites(t *testing.T) {
+	t.Parallel()
+	s := &suites{module: newModule(t), tests: map[string][]string{}}
+	for _, models := range []int{1, 2} {
+		c := specConfig("openapi.yaml")
+		c.Router = "http"
+		c.Models = models
+		s.addNames(t, c)
+		s.addModels(t, c)
+		s.addWire(t, c)
+		s.addValues(t, c)
+	}
+	s.addOwnPaths(t)
+	s.run(t)
+}
+
+// addNames adds the tests of names in bodies. Package compat also runs them against the code that
+// earlier releases generate.
+func (s *suites) addNames(t *testing.T, c generator.Config) {
+	t.Helper()
+	c.Raw = []string{"Raw"}
+	s.add(t, "names", read(t, "testdata/names/openapi.yaml"), c, "names/names_test.go")
+}
+
+// addModels adds the tests of the models' methods.
+func (s *suites) addModels(t *testing.T, c generator.Config) {
+	t.Helper()
+	files := []string{"models/both_test.go"}
+	if c.Models == 2 {
+		files = append(files, "models/version2_test.go")
+	}
+	s.add(t, "models", read(t, "testdata/models/openapi.yaml"), c, files...)
+}
+
+// addWire adds the tests that the handlers send and accept what their spec declares.
+func (s *suites) addWire(t *testing.T, c generator.Config) {
+	t.Helper()
+	c.ValidateRequests = true
+	s.add(t, "wire", read(t, "testdata/wire/openapi.yaml"), c, "wire/wire_test.go")
+}
+
+// addValues adds each file in testdata/values, which tests the code for the golden case of the same
+// name with every x-go-name applied.
+func (s *suites) addValues(t *testing.T, c generator.Config) {
+	t.Helper()
+	c.ValidateRequests = c.Models == 2
+	c.GoNames = true
+	for _, name := range []string{
+		"ranked-variants", "literal-discriminators", "json-spellings", "finite-numbers", "ignored-go-names",
+		"partial-mappings", "union-fields", "scalar-variants", "closed-variants",
+	} {
+		spec := append(read(t, "cases/"+name+"/openapi.yaml"), "x-onceberg-go-names: true\n"...)
+		s.add(t, name, spec, c, "values/post_test.go", "values/json_test.go", "values/"+name+"_test.go")
+	}
+}
+
+// addOwnPaths adds the tests that compare the same operations in an extension of Iceberg's spec and
+// in another API.
+func (s *suites) addOwnPaths(t *testing.T) {
+	t.Helper()
+	spec := read(t, "testdata/own-paths/openapi.yaml")
+	c := specConfig("openapi.yaml")
+	c.Router = "http"
+	c.Only = []string{"getConfig", "compact", "rename", "inspect", "children"}
+	s.generate(t, "catalog", spec, c)
+	s.generate(t, "other", bytes.ReplaceAll(spec, []byte("/{prefix}/namespaces"), []byte("/{prefix}/orders")), c)
+	s.copyTests(t, "own-paths", "own-paths/names_test.go")
+}
+
+// suites is a module whose packages export their test functions.
+type suites struct {
+	*module
+	tests map[string][]string // function names by directory
+}
+
+// add generates a package from spec, and copies test files from testdata into it.
+func (s *suites) add(t *testing.T, name string, spec []byte, c generator.Config, files ...string) {
+	t.Helper()
+	dir := fmt.Sprint(name, c.Models)
+	c.Out = s.path(dir)
+	if _, err := generator.Generate(spec, c); err != nil {
+		t.Fatal(err)
+	}
+	s.copyTests(t, dir, files...)
+}
+
+var testFunction = regexp.MustCompile(`(?m)^func (Test\w*)\(`)
+
+// copyTests copies test files from testdata into dir as ordinary source files, so that another
+// package can call their functions.
+func (s *suites) copyTests(t *testing.T, dir string, files ...string) {
+	t.Helper()
+	for _, file := range files {
+		source := read(t, "testdata/"+file)
+		s.write(t, dir+"/suite_"+strings.Replace(filepath.Base(file), "_test.go", ".go", 1), source)
+		for _, match := range testFunction.FindAllSubmatch(source, -1) {
+			s.tests[dir] = append(s.tests[dir], string(match[1]))
+		}
+	}
+	if len(s.tests[dir]) == 0 {
+		t.Fatalf("no test functions in %q", files)
+	}
+}
+
+// run runs every test function as a subtest of one test.
+func (s *suites) run(t *testing.T) {
+	t.Helper()
+	var imports, calls strings.Builder
+	for i, dir := range sortedKeys(s.tests) {
+		fmt.Fprintf(&imports, "import suite%d %q\n", i, moduleName+"/"+dir)
+		for _, name := range s.tests[dir] {
+			fmt.Fprintf(&calls, "\tt.Run(%q, suite%d.%s)\n", dir+"/"+name, i, name)
+		}
+	}
+	const file = "package suites\n\nimport \"testing\"\n%s\nfunc Test(t *testing.T) {\n%s}\n"
+	s.write(t, "suites_test.go", fmt.Appendf(nil, file, &imports, &calls))
+	s.runGo(t, "test", "-vet=off", ".")
+}
