@@ -31,9 +31,9 @@ components:
 	return []byte(spec.String())
 }
 
-// TestEarlierNamesHaveALimit checks that a spec with a billion copies can still be generated, with a warning. A spec for which
+// TestHeavyEarlierNamesHaveALimit checks that a spec with a billion copies can still be generated, with a warning. A spec for which
 // release 0.6 had all Go types keeps all names.
-func TestEarlierNamesHaveALimit(t *testing.T) {
+func TestHeavyEarlierNamesHaveALimit(t *testing.T) {
 	t.Parallel()
 	for length, wantsNestedNames := range map[int]bool{3: true, 11: true, 30: false} {
 		c := generator.DefaultConfig()

@@ -40,8 +40,8 @@ components:
     Nothing: {enum: [null]}
 `
 
-// TestSpellings checks that each spelling of a schema has the Go types and the checks of the first one in its group.
-func TestSpellings(t *testing.T) {
+// TestHeavySpellings checks that each spelling of a schema has the Go types and the checks of the first one in its group.
+func TestHeavySpellings(t *testing.T) {
 	t.Parallel()
 	groups := [][]string{{
 		`{type: string, enum: [a, b]}`, `{enum: [a, b]}`, `{oneOf: [{const: a, title: A}, {const: b}]}`,

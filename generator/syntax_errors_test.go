@@ -138,7 +138,7 @@ func TestSyntaxErrorLineInEachKindOfFile(t *testing.T) {
 	}
 }
 
-func TestSyntaxErrorLineInIcebergSpec(t *testing.T) {
+func TestHeavySyntaxErrorLineInIcebergSpec(t *testing.T) {
 	t.Parallel()
 	checkTypos(t, "api.yaml", string(spec.Document()), 3, func(broken string) error {
 		_, err := generator.ParseSpec("api.yaml", []byte(broken))

@@ -30,8 +30,8 @@ components:
     Person: {type: object, properties: {name: {type: string}}}
 `
 
-// TestEarlierNamesOfTheTeam checks that gen omits a name of release 0.6 if, and only if, the application declares it in the package.
-func TestEarlierNamesOfTheTeam(t *testing.T) {
+// TestHeavyEarlierNamesOfTheTeam checks that gen omits a name of release 0.6 if, and only if, the application declares it in the package.
+func TestHeavyEarlierNamesOfTheTeam(t *testing.T) {
 	t.Parallel()
 	const (
 		constant = "const GetTaskResponseStateOpen = "

@@ -19,7 +19,7 @@ func writeFile(t *testing.T, name, text string) {
 	}
 }
 
-// TestInit in tests/starter runs the new servers.
+// TestHeavyInit in tests/starter runs the new servers.
 func TestInitErrors(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {

@@ -24,7 +24,7 @@ func writeInput(t testing.TB, name, text string) string {
 	return path
 }
 
-func TestInputOverTheSizeLimit(t *testing.T) {
+func TestHeavyInputOverTheSizeLimit(t *testing.T) {
 	t.Parallel()
 	huge := writeInput(t, "huge.yaml", "")
 	if err := os.Truncate(huge, sizeLimit+1); err != nil {
@@ -50,7 +50,7 @@ func TestInputOverTheSizeLimit(t *testing.T) {
 	}
 }
 
-func TestStandardInputStopsAtTheSizeLimit(t *testing.T) {
+func TestHeavyStandardInputStopsAtTheSizeLimit(t *testing.T) {
 	t.Parallel()
 	data := make([]byte, sizeLimit+100)
 	if _, err := generator.ReadSpec("-", bytes.NewReader(data[:sizeLimit])); err != nil {
@@ -63,7 +63,7 @@ func TestStandardInputStopsAtTheSizeLimit(t *testing.T) {
 	}
 }
 
-func TestDataFileUnderTheSizeLimit(t *testing.T) {
+func TestHeavyDataFileUnderTheSizeLimit(t *testing.T) {
 	t.Parallel()
 	dense := writeInput(t, "dense.yaml", "openapi: 3.1.0\nx-data: ["+strings.Repeat("1,", 3_000_000)+"]")
 	rows := writeInput(t, "rows.yaml", strings.Repeat("- a row in a data file\n", 250_000))

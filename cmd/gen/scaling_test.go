@@ -160,9 +160,9 @@ func BenchmarkScaling(b *testing.B) {
 	}
 }
 
-// TestDiffScalesLinearly counts allocations, which don't depend on the machine's speed. The count
+// TestHeavyDiffScalesLinearly counts allocations, which don't depend on the machine's speed. The count
 // covers the whole process, so the test must not run in parallel.
-func TestDiffScalesLinearly(t *testing.T) {
+func TestHeavyDiffScalesLinearly(t *testing.T) {
 	allocations := func(size int) uint64 {
 		old := syntheticSpec(size, size)
 		commands := scalingCommands(t, old, strings.ReplaceAll(old, "/v1/", "/v2/"))

@@ -9,9 +9,9 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// TestMessagesNameFlagOrKey gives each setting once as a flag and once in a file. A message must name the setting as the
+// TestHeavyMessagesNameFlagOrKey gives each setting once as a flag and once in a file. A message must name the setting as the
 // user has written it, and never a file that the user does not have.
-func TestMessagesNameFlagOrKey(t *testing.T) {
+func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 	t.Parallel()
 	const key = "{name: Idempotency-Key, in: header, schema: {type: string}}"
 	spec := func(parameters, responses string) string {

@@ -6,7 +6,7 @@ import "testing"
 // them, a staged creation gets 500 or an endless 503, and a change without an identifier panics.
 func TestCommitStubsNameTheHandlersOwnChecks(t *testing.T) {
 	t.Parallel()
-	p := newStubsProject(t, newStubsModule(t), "--spec", icebergSpec)
+	p := newStubsProject(t, newStubsModule(t), "--spec", icebergSpec, "--only", "updateTable,commitTransaction")
 	p.stubs("server", "updateTable", "commitTransaction")
 	staged := []string{"namespace is missing", "409 if a view has the name"}
 	checkFragments(t, readText(t, p.path("server/update_table.go")), staged...)

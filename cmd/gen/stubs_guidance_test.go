@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestStubsExplainTablesAndViews(t *testing.T) {
+func TestHeavyStubsExplainTablesAndViews(t *testing.T) {
 	t.Parallel()
 	p := newStubsProject(t, newStubsModule(t), "--spec", icebergSpec, "--models", "2", "--raw", "TableMetadata")
 	all := p.stubs("server", "--all")

@@ -34,14 +34,15 @@ func TestStubsFirstAndLaterRuns(t *testing.T) {
 
 func TestStubsNameMissingLoads(t *testing.T) {
 	t.Parallel()
-	p := newStubsProject(t, newStubsModule(t), "--spec", icebergSpec)
+	p := newStubsProject(t, newStubsModule(t), "--spec", icebergSpec,
+		"--only", "listNamespaces,createNamespace,dropNamespace,loadNamespaceMetadata")
 	checkFragments(t, p.stubs("server", "listNamespaces"), "!Also implement")
 	checkFragments(t, p.stubs("server", "createNamespace", "dropNamespace"), "Also implement loadNamespaceMetadata, which")
 	checkFragments(t, p.stubs("other", "createNamespace", "loadNamespaceMetadata"), "!Also implement")
 	checkFragments(t, p.stubs("other", "dropNamespace"), "!Also implement")
 }
 
-func TestStubsInExistingPackages(t *testing.T) {
+func TestHeavyStubsInExistingPackages(t *testing.T) {
 	t.Parallel()
 	const head = "package own\nimport (\"context\"; pay $API)\n"
 	const list = "(context.Context, pay.ListPaymentsInput) error { return nil }\n"

@@ -24,7 +24,7 @@ func TestDocumentedCode(t *testing.T) {
 	source, count := strings.ReplaceAll(goSource(t)+repositoryFiles(t)["README.md"], "\t", ""), 0
 	for page, text := range currentPages(t) {
 		if page == "docs/library/existing-server.md" {
-			// TestDocumentedExistingServer in package starter compiles and runs this block.
+			// TestHeavyDocumentedExistingServer in package starter compiles and runs this block.
 			snippet := manual.CodeBlock.FindString(manual.Between(t, text, "\n## Add the guard\n", "\n## "))
 			text = strings.Replace(text, snippet, "", 1)
 		}

@@ -88,7 +88,7 @@ func readCases(t *testing.T) []goldenCase {
 func (c goldenCase) pkg() string { return strings.ReplaceAll(c.name, "-", "") }
 
 // TestCases generates code for each folder in cases, and compares the results with the expected
-// files. Then it compiles the code, and checks it with random values of each schema, in both versions of the models.
+// files. Then it compiles the code, and checks it with random values of each schema.
 func TestCases(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
@@ -111,16 +111,49 @@ func TestCases(t *testing.T) {
 			c.expectSnippets(t, m)
 			packages[c.pkg()] = subjects(t, a, m.path(c.pkg()))
 			analyses[c.pkg()] = a
-			if pkg := c.pkg() + "v2"; c.config.Models != 2 && len(packages[c.pkg()]) > 0 {
-				c.config.Models = 2
-				analyses[pkg] = m.generate(t, pkg, c.spec, c.config)
-				packages[pkg] = subjects(t, analyses[pkg], m.path(pkg))
-				if warnings := analyses[pkg].Warnings; len(warnings) > len(a.Warnings) {
-					t.Errorf("more warnings with models 2: %q", warnings)
-				}
+		})
+	}
+	checkLossless(t, m, analyses, packages)
+}
+
+// TestHeavyCases repeats the compilation and the round trips of TestCases with version 2 of the
+// models, for the cases that use version 1.
+func TestHeavyCases(t *testing.T) {
+	t.Parallel()
+	m := newModule(t)
+	packages := map[string][]subject{}
+	analyses := map[string]*generator.Analysis{}
+	for _, c := range readCases(t) {
+		if _, err := os.Stat(filepath.Join(c.dir, errorFile)); err == nil || c.config.Models == 2 {
+			continue
+		}
+		t.Run(c.name, func(t *testing.T) {
+			a, err := c.generate(m)
+			if err != nil {
+				t.Fatal(err)
+			}
+			hasModels := len(subjects(t, a, m.path(c.pkg()))) > 0
+			if err := os.RemoveAll(m.path(c.pkg())); err != nil { // TestCases compiles version 1
+				t.Fatal(err)
+			}
+			if !hasModels {
+				return
+			}
+			pkg := c.pkg() + "v2"
+			c.config.Models = 2
+			analyses[pkg] = m.generate(t, pkg, c.spec, c.config)
+			packages[pkg] = subjects(t, analyses[pkg], m.path(pkg))
+			if warnings := analyses[pkg].Warnings; len(warnings) > len(a.Warnings) {
+				t.Errorf("more warnings with models 2: %q", warnings)
 			}
 		})
 	}
+	checkLossless(t, m, analyses, packages)
+}
+
+// checkLossless compiles the generated packages, and round-trips random values of their schemas.
+func checkLossless(t *testing.T, m *module, analyses map[string]*generator.Analysis, packages map[string][]subject) {
+	t.Helper()
 	if t.Failed() || len(packages) == 0 {
 		return
 	}

@@ -21,7 +21,7 @@ import (
 
 // startServers generates code for each router from the spec of this repository, and starts a server
 // for each. It returns the addresses by router. The servers end with the test.
-func startServers(t *testing.T) map[string]string {
+func startServers(t *testing.T, routers ...string) map[string]string {
 	t.Helper()
 	m := newModule(t)
 	spec := filepath.Join(projectRoot(t), "spec", "rest-catalog-open-api.yaml")
@@ -29,13 +29,14 @@ func startServers(t *testing.T) map[string]string {
 		text := read(t, filepath.Join("testdata", "server", file))
 		return bytes.Replace(text, []byte("package generated"), []byte("package "+pkg), 1)
 	}
-	routers := []string{"echo", "echo5", "http"}
 	for _, router := range routers {
 		c := specConfig(spec)
 		c.DocComments, c.Router = generator.NoComments, router
 		m.generate(t, router, read(t, spec), c)
 		m.write(t, router+"/api.go", source("api.go", router))
 		m.write(t, router+"/server.go", source(router+".go", router))
+		const register = "package main\n\nimport %q\n\nfunc init() { handlers[%q] = %[2]s.NewServer() }\n"
+		m.write(t, "server/"+router+".go", fmt.Appendf(nil, register, moduleName+"/"+router, router))
 	}
 	m.write(t, "server/main.go", source("main.go", "main"))
 	m.vet(t)
@@ -124,7 +125,16 @@ const jsonBody = "Content-Type: application/json\r\n"
 
 func TestHTTP(t *testing.T) {
 	t.Parallel()
-	for router, address := range startServers(t) {
+	testRouters(t, "echo")
+}
+
+func TestHeavyHTTP(t *testing.T) {
+	t.Parallel()
+	testRouters(t, "echo5", "http")
+}
+
+func testRouters(t *testing.T, routers ...string) {
+	for router, address := range startServers(t, routers...) {
 		t.Run(router, func(t *testing.T) {
 			t.Run("paths", func(t *testing.T) { testPaths(t, address) })
 			t.Run("bodies", func(t *testing.T) { testBodies(t, address) })

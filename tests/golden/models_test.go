@@ -17,12 +17,12 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-var seeds = flag.Int("seeds", 20, "number of values for each schema in TestModelsLoseNothing; unions get five times as many")
+var seeds = flag.Int("seeds", 20, "number of values for each schema in TestHeavyModelsLoseNothing; unions get five times as many")
 
-// TestModelsLoseNothing sends seeded random values with unknown members through the models of version 2: through a handler,
+// TestHeavyModelsLoseNothing sends seeded random values with unknown members through the models of version 2: through a handler,
 // through encoding/json, and through Visit and FromX. They must return unchanged. An independent validator must accept the
 // value for the variant that Visit chooses.
-func TestModelsLoseNothing(t *testing.T) {
+func TestHeavyModelsLoseNothing(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
 	analyses, packages := map[string]*generator.Analysis{}, map[string][]subject{}

@@ -16,9 +16,9 @@ var (
 	mutationSeed = flag.Uint64("mutation-seed", 1, "seed of the random specs")
 )
 
-// TestMutations changes the specs of the cases at random, and compiles the generated code. The
+// TestHeavyMutations changes the specs of the cases at random, and compiles the generated code. The
 // generator may refuse a spec if the error names the position in the spec.
-func TestMutations(t *testing.T) {
+func TestHeavyMutations(t *testing.T) {
 	t.Parallel()
 	var documents []*document.Document
 	for _, c := range readCases(t) {

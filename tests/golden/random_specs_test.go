@@ -17,14 +17,14 @@ import (
 )
 
 var (
-	randomSpecs = flag.Int("specs", 200, "number of specs in TestRandomSpecs")
-	firstSpec   = flag.Int("first-spec", 0, "number of the first spec in TestRandomSpecs")
+	randomSpecs = flag.Int("specs", 200, "number of specs in TestHeavyRandomSpecs")
+	firstSpec   = flag.Int("first-spec", 0, "number of the first spec in TestHeavyRandomSpecs")
 )
 
-// TestRandomSpecs generates code from small random specs, and sends requests with random values. The
+// TestHeavyRandomSpecs generates code from small random specs, and sends requests with random values. The
 // operation's function must receive exactly these values, unless the generator has refused the spec. The
 // client must receive exactly the random result and headers, in the response and in its replay.
-func TestRandomSpecs(t *testing.T) {
+func TestHeavyRandomSpecs(t *testing.T) {
 	t.Parallel()
 	const batch = 100 // specs that are compiled together
 	generated, refused, lossy := 0, 0, 0

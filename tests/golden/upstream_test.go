@@ -16,9 +16,9 @@ func specConfig(name string) generator.Config {
 	return c
 }
 
-// TestAdditions adds the newest and the proposed parts of Iceberg's spec to the spec of this project. They need no
+// TestHeavyAdditions adds the newest and the proposed parts of Iceberg's spec to the spec of this project. They need no
 // change of the configuration.
-func TestAdditions(t *testing.T) {
+func TestHeavyAdditions(t *testing.T) {
 	t.Parallel()
 	c, err := generator.ReadConfig(filepath.Join(projectRoot(t), generator.ConfigFile))
 	if err != nil {

@@ -15,10 +15,10 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// TestValidBodiesArriveUnchanged checks that a body that an independent validator accepts reaches
+// TestHeavyValidBodiesArriveUnchanged checks that a body that an independent validator accepts reaches
 // the function unchanged, unless "Names in bodies" in docs/library/handlers.md says that it is
 // rejected. That doesn't depend on the base path or the key. The flag -first-spec sets the seed.
-func TestValidBodiesArriveUnchanged(t *testing.T) {
+func TestHeavyValidBodiesArriveUnchanged(t *testing.T) {
 	t.Parallel()
 	schemas := maps.Clone(levelSchemas)
 	schemas["IcebergErrorResponse"] = members{"type": "object"} // identifies the spec as Iceberg's

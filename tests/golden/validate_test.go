@@ -13,10 +13,10 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// TestValidate compares the handlers that the setting validate generates with kin-openapi's validator. Both get
+// TestHeavyValidate compares the handlers that the setting validate generates with kin-openapi's validator. Both get
 // valid and invalid values for random schemas with limits. The values avoid the intended differences that
 // docs/generator/specs.md lists.
-func TestValidate(t *testing.T) {
+func TestHeavyValidate(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"3.0.3", "3.1.0"} {
 		w := limitWriter{specWriter{rand.New(rand.NewPCG(uint64(*firstSpec), 1)), 0, version == "3.1.0"}, members{}}

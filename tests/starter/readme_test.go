@@ -56,7 +56,7 @@ func TestReadmeGeneratedServer(t *testing.T) {
 		t.Fatalf("namespaces.go lacks:\n%s", function)
 	}
 	writeFile(t, folder, "hooks.go", manual.Read(t, "testdata", "starter_hooks.go"))
-	binary := testproc.Build(t, folder, ".")
+	binary := buildProject(t, folder)
 
 	url := serveUntilInterrupt(t, binary, data)
 	curl = replaceOnce(t, curl, readmeURL, url)
@@ -74,13 +74,13 @@ func TestReadmeGeneratedServer(t *testing.T) {
 
 	compact := followSpecUpdate(t, folder)
 	insertAfter(t, folder, "server.go", "return catalog.API{\n", compact)
-	updated := testproc.Build(t, folder, ".")
+	updated := buildProject(t, folder)
 	checkNewOperation(t, updated)
 	followConformanceRun(t, serveUntilInterrupt(t, updated, t.TempDir()))
 }
 
-// TestDocumentedOwnApplication follows the generator's page beside existing code, where the go:generate line is in a subfolder.
-func TestDocumentedOwnApplication(t *testing.T) {
+// TestHeavyDocumentedOwnApplication follows the generator's page beside existing code, where the go:generate line is in a subfolder.
+func TestHeavyDocumentedOwnApplication(t *testing.T) {
 	t.Parallel()
 	folder := testproc.StableDir(t)
 	writeFile(t, folder, "main.go", "package main\n\nimport \"github.com/labstack/echo/v4\"\n\nfunc main() { echo.New() }\n")
@@ -89,8 +89,8 @@ func TestDocumentedOwnApplication(t *testing.T) {
 	followSpecUpdate(t, folder)
 }
 
-// TestDocumentedOwnSpec runs the commands on the generator's page in a folder that has only a spec.
-func TestDocumentedOwnSpec(t *testing.T) {
+// TestHeavyDocumentedOwnSpec runs the commands on the generator's page in a folder that has only a spec.
+func TestHeavyDocumentedOwnSpec(t *testing.T) {
 	t.Parallel()
 	command := generatorCommand(t, "gen --spec my-spec.yaml")
 	folder := testproc.StableDir(t)
@@ -106,7 +106,7 @@ func TestDocumentedOwnSpec(t *testing.T) {
 	if !strings.Contains(printed, "rest-catalog-open-api.yaml, which is a copy of ") {
 		t.Errorf("gen does not say that it has copied the spec:\n%s", printed)
 	}
-	execute(t, folder, "go", "build", "./...")
+	execute(t, folder, "go", "build", quickBuild, "./...")
 }
 
 // runInit runs commands with "gen init" for a folder, and returns their output. Package install tests "make install",
@@ -236,8 +236,8 @@ func deployGenerated(d *deployment, binary string) {
 	execSQL(d.t, d.records, "CREATE TRIGGER observe AFTER UPDATE ON tables BEGIN SELECT report_commit(); END")
 }
 
-// TestDocumentedExistingServer follows the manual with an Echo server from plain oapi-codegen.
-func TestDocumentedExistingServer(t *testing.T) {
+// TestHeavyDocumentedExistingServer follows the manual with an Echo server from plain oapi-codegen.
+func TestHeavyDocumentedExistingServer(t *testing.T) {
 	t.Parallel()
 	lines, folder := addGuard.blocks(t, 1)[0], testproc.StableDir(t)
 	_, forHTTP, _ := strings.Cut(manual.Read(t, root, addGuard.page), "\n### net/http and chi\n")
@@ -265,7 +265,7 @@ func TestDocumentedExistingServer(t *testing.T) {
 	source = replaceOnce(t, source, `c.Set("user", user)`,
 		`if os.Getenv("PRINCIPALS") != "" { c.SetRequest(r.WithContext(runtime.WithPrincipal(r.Context(), user))) }`)
 	writeFile(t, folder, "main.go", source)
-	binary := testproc.Build(t, folder, ".")
+	binary := buildProject(t, folder)
 	checkGuarantees(t, func(d *deployment) { deployExisting(d, binary) })
 
 	cmd := exec.Command(binary)

@@ -34,10 +34,10 @@ var buildGen = testproc.Program("gen")
 
 func TestMain(m *testing.M) { os.Exit(testproc.Main(m).Run()) }
 
-// TestInit creates a server with "gen init" for the routers that TestReadmeGeneratedServer does not use. Then it
+// TestHeavyInit creates a server with "gen init" for the routers that TestReadmeGeneratedServer does not use. Then it
 // sends requests, and runs the conformance suite. A short run takes one router, and leaves the suite to
 // examples/catalog, which has the same server on Echo.
-func TestInit(t *testing.T) {
+func TestHeavyInit(t *testing.T) {
 	t.Parallel()
 	for _, router := range []string{"http", "echo5"} {
 		t.Run(router, func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestInit(t *testing.T) {
 			t.Parallel()
 			folder, data := filepath.Join(testproc.StableDir(t), "team", "server"), t.TempDir()
 			execute(t, root, buildGen(t), "init", "--dir", folder, "--router", router)
-			url := serveUntilInterrupt(t, testproc.Build(t, folder, "."), data)
+			url := serveUntilInterrupt(t, buildProject(t, folder), data)
 			checkStarter(t, folder, url, data)
 			if !testing.Short() {
 				conformance.Test(t, conformance.Target{URL: url}, conformance.Options{Strict: true, Pause: time.Millisecond})
@@ -195,6 +195,18 @@ func execute(t *testing.T, folder, name string, args ...string) string {
 	cmd.Dir = folder
 	cmd.Env = append(os.Environ(), "GOWORK=off")
 	return testproc.Output(t, cmd)
+}
+
+// quickBuild compiles a project's own packages without debug information or optimization, which
+// saves a third of the time. Its dependencies still come from the build cache.
+const quickBuild = "-gcflags=./...=-dwarf=false -N -l"
+
+// buildProject is like testproc.Build for the main package in dir, but uses quickBuild.
+func buildProject(t *testing.T, dir string) (binary string) {
+	t.Helper()
+	binary = filepath.Join(t.TempDir(), "server")
+	execute(t, dir, "go", "run", "-exec", "cp", quickBuild, ".", binary)
+	return binary
 }
 
 func starterCommand(binary, data string) *exec.Cmd {

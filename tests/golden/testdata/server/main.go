@@ -7,14 +7,12 @@ import (
 	"net/http"
 	"os"
 	"strings"
-
-	"golden.test/echo"
-	"golden.test/echo5"
-	nethttp "golden.test/http"
 )
 
+// handlers is keyed by router. The test adds a file for each router that registers it here.
+var handlers = map[string]http.Handler{}
+
 func main() {
-	handlers := map[string]http.Handler{"echo": echo.NewServer(), "echo5": echo5.NewServer(), "http": nethttp.NewServer()}
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		panic(err)
