@@ -1,3 +1,3 @@
-// Package docs checks the manual against the repository: its links, its Go code, its commands and its queries.
-// Package starter performs the steps of the README.
+// Package docs checks the manual's links, Go code, commands and SQL queries against the repository.
+// The README's steps are tested in package starter.
 package docs

@@ -13,18 +13,18 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/manual"
 )
 
-// historyPages are the only pages about earlier releases.
+// historyPages are the only pages that may mention earlier releases.
 var historyPages = []string{"CHANGELOG.md", "docs/upgrade.md", "docs/upgrade-older.md"}
 
-// TestDocumentedCode checks that the Go code of the manual is part of compiled code. Package compat performs
-// the steps of the upgrade page.
+// TestDocumentedCode checks that every Go snippet in the manual is an excerpt of compiled code.
+// Package compat covers the upgrade page.
 func TestDocumentedCode(t *testing.T) {
 	t.Parallel()
-	// Package starter compiles the code of the README, so other pages may repeat it.
+	// Package starter compiles the README's code, so other pages may repeat it.
 	source, count := strings.ReplaceAll(goSource(t)+repositoryFiles(t)["README.md"], "\t", ""), 0
 	for page, text := range currentPages(t) {
 		if page == "docs/library/existing-server.md" {
-			// TestHeavyDocumentedExistingServer in package starter compiles and runs this block.
+			// TestHeavyDocumentedExistingServer in package starter runs this block.
 			snippet := manual.CodeBlock.FindString(manual.Between(t, text, "\n## Add the guard\n", "\n## "))
 			text = strings.Replace(text, snippet, "", 1)
 		}
@@ -44,12 +44,13 @@ func TestDocumentedCode(t *testing.T) {
 	}
 }
 
-// isFollowedByTest reports whether package starter or TestStarterManual performs the steps of a page.
+// isFollowedByTest reports whether package starter or TestStarterManual runs a page's steps.
 func isFollowedByTest(page string) bool {
 	return slices.Contains([]string{"README.md", "docs/tutorial.md", "docs/generator/stubs.md"}, page) || path.Dir(page) == "docs/tasks"
 }
 
-// TestDocumentedCommands checks that the make targets, tests and folders in the manual's commands exist.
+// TestDocumentedCommands checks that the make targets, tests and directories that the manual's
+// commands name exist.
 func TestDocumentedCommands(t *testing.T) {
 	t.Parallel()
 	files, source := repositoryFiles(t), goSource(t)
@@ -70,7 +71,7 @@ func TestDocumentedCommands(t *testing.T) {
 	}
 }
 
-// TestNoEarlierReleases checks that only historyPages speak of earlier releases of onceberg.
+// TestNoEarlierReleases checks that only historyPages mention earlier onceberg releases.
 func TestNoEarlierReleases(t *testing.T) {
 	t.Parallel()
 	earlier := regexp.MustCompile(`(?i)\b(?:release|onceberg) 0\.\d\b|\bearlier releases? (?:of onceberg|ha(?:s|ve)|did|wrote)`)
@@ -81,7 +82,8 @@ func TestNoEarlierReleases(t *testing.T) {
 	}
 }
 
-// TestNoCommitHashes checks that the manual describes only the current release. A URL may contain a hash.
+// TestNoCommitHashes keeps commit hashes out of the manual, which describes only the current
+// release. URLs are exempt.
 func TestNoCommitHashes(t *testing.T) {
 	t.Parallel()
 	word, hash := regexp.MustCompile(`https://\S+|[\w-]+`), regexp.MustCompile(`^[0-9a-f]{7,40}$`)
@@ -94,7 +96,7 @@ func TestNoCommitHashes(t *testing.T) {
 	}
 }
 
-// tree has the content of files by their paths. A folder has an empty content.
+// tree maps paths to file contents. A directory maps to "".
 type tree map[string]string
 
 func (files tree) has(name string) bool {
@@ -140,7 +142,7 @@ func currentPages(t *testing.T) tree {
 	return pages
 }
 
-// goSource returns the text of all Go files.
+// goSource returns the concatenated text of all Go files.
 func goSource(t *testing.T) string {
 	t.Helper()
 	var source strings.Builder

@@ -20,21 +20,21 @@ import (
 var external = flag.Bool("external", false, "also request the links to other sites")
 
 var (
-	// pageLink matches the target of a link or an image, of a definition, or of an HTML attribute.
+	// pageLink matches the target of a link, an image, a link definition or an HTML attribute.
 	pageLink = regexp.MustCompile(`(?m)(?:\]\(<?|^\[[^\]]+\]: +|\b(?:src|href)=")([^\s)">]+)`)
 	// labelLink matches "[text][label]" and "[label]".
 	labelLink  = regexp.MustCompile(`\[([^\[\]]+)\](?:[^(\[:]|$)`)
 	bareURL    = regexp.MustCompile(`https?://[^\s)">]*[\w/]`)
 	inlineCode = regexp.MustCompile("`[^`]*`")
-	// ownURL matches a URL of a file, a folder or the start page of this repository.
+	// ownURL matches the URL of a file or directory in this repository, or of its front page.
 	ownURL = regexp.MustCompile(`https://(?:github\.com/onceberg/onceberg(?:/(?:blob|tree|raw)/main/|(#))|raw\.githubusercontent\.com/onceberg/onceberg/main/)([\w./#-]*\w)`)
-	// docsPath matches the path of a page in any text, but not in a URL.
+	// docsPath matches a page's path in any text, except within a URL.
 	docsPath    = regexp.MustCompile(`(?:^|[^\w/]|\./|"/)(docs/[\w/-]+\.(?:md|png|svg)(?:#[\w-]+)?)`)
 	heading     = regexp.MustCompile(`(?m)^#+ (.*)`)
 	punctuation = regexp.MustCompile(`[^\pL\pN_ -]`)
 )
 
-// TestLinks checks the links of all pages, and the paths of pages in all other files.
+// TestLinks checks the links in every page, and the page paths mentioned in all other files.
 func TestLinks(t *testing.T) {
 	t.Parallel()
 	files, requested := repositoryFiles(t), map[string]bool{}
@@ -60,7 +60,8 @@ func TestLinks(t *testing.T) {
 func TestIndexListsAllPages(t *testing.T) {
 	t.Parallel()
 	const index = "docs/README.md"
-	// This page only points to others, so the index omits it. It must stay, because "gen init" of release 0.3 prints its URL.
+	// This page only redirects readers, so the index omits it. It must stay because "gen init" in
+	// release 0.3 prints its URL.
 	const pointer = "docs/middleware.md"
 	files := repositoryFiles(t)
 	if !files.has(pointer) {
@@ -118,7 +119,8 @@ func TestBrokenExternalLinksAreFound(t *testing.T) {
 	}
 }
 
-// checkLinks returns the broken links of a file into the repository, and the links of a page to other sites.
+// checkLinks returns a file's broken links into the repository and, for a Markdown page, its
+// external URLs.
 func (files tree) checkLinks(name string) (broken, urls []string) {
 	var targets []string
 	for line := range strings.Lines(files[name]) {
@@ -156,7 +158,8 @@ func (files tree) checkLinks(name string) (broken, urls []string) {
 	return append(broken, slices.DeleteFunc(slices.Compact(targets), files.hasTarget)...), urls
 }
 
-// hasTarget reports whether a path exists, and the heading after its "#". A folder has the headings of its README.
+// hasTarget reports whether a path exists, along with the heading that its fragment names. A
+// directory's headings are those of its README.
 func (files tree) hasTarget(target string) bool {
 	name, anchor, hasAnchor := strings.Cut(target, "#")
 	if !hasAnchor {
@@ -168,7 +171,7 @@ func (files tree) hasTarget(target string) bool {
 	})
 }
 
-// requestLink returns an error unless a URL leads to a page.
+// requestLink returns an error unless a GET of url ends in a 200.
 func requestLink(ctx context.Context, url string) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 
 const troubleshootingPage = "docs/troubleshooting.md"
 
-// TestCheckOfSharedKeys follows docs/tasks/roll-out.md with nodes of an existing server.
+// TestCheckOfSharedKeys runs the check from docs/tasks/roll-out.md against two nodes that share a
+// database and one that doesn't.
 func TestCheckOfSharedKeys(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
@@ -40,7 +41,8 @@ func TestCheckOfSharedKeys(t *testing.T) {
 	}
 }
 
-// TestTroubleshootingQueries checks that each query of the page finds the record of the page's commit.
+// TestTroubleshootingQueries checks that each query on the page finds the record for the page's
+// example commit.
 func TestTroubleshootingQueries(t *testing.T) {
 	t.Parallel()
 	page, file := repositoryFiles(t)[troubleshootingPage], filepath.Join(t.TempDir(), "records.db")

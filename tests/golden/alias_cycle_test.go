@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// go/types panics on these types if it reaches the alias before the struct.
+// go/types panics on these types if it visits the alias before the struct.
 func TestAliasCycleThroughNullable(t *testing.T) {
 	t.Parallel()
 	const spec = `openapi: 3.1.0

@@ -19,9 +19,9 @@ import (
 
 var update = flag.Bool("update", false, "write the expected files of the cases")
 
-// Names of the files of a case. Each case has a spec, and either plan.json and repairs.txt or
-// error.txt. The optional snippets.txt contains generated declarations, each after a line "=== name".
-// To add a declaration, add this line and run the test with -update.
+// The files of a case. Every case has a spec, and either plan.json and repairs.txt, or error.txt.
+// The optional snippets.txt holds generated declarations, each under a "=== name" line; to capture
+// another one, add its line and run the test with -update.
 const (
 	specYAML     = "openapi.yaml"
 	specJSON     = "openapi.json"
@@ -34,7 +34,7 @@ const (
 
 var caseFiles = []string{specYAML, specJSON, caseConfig, planFile, repairsFile, snippetsFile, errorFile}
 
-// goldenCase is a folder in cases.
+// goldenCase is one directory under cases.
 type goldenCase struct {
 	name, dir string
 	config    generator.Config
@@ -87,8 +87,8 @@ func readCases(t *testing.T) []goldenCase {
 // pkg returns the name of the generated package.
 func (c goldenCase) pkg() string { return strings.ReplaceAll(c.name, "-", "") }
 
-// TestCases generates code for each folder in cases, and compares the results with the expected
-// files. Then it compiles the code, and checks it with random values of each schema.
+// TestCases generates code for each directory under cases and compares the results with the golden
+// files there. It then compiles the code and round-trips random values of every schema.
 func TestCases(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
@@ -178,7 +178,7 @@ func (c goldenCase) generate(m *module) (*generator.Analysis, error) {
 	return generator.Generate(c.spec, c.config)
 }
 
-// compareFile compares got with an expected file. With -update it writes the file instead.
+// compareFile compares got with a golden file, or rewrites the file under -update.
 func (c goldenCase) compareFile(t *testing.T, file string, got []byte) {
 	t.Helper()
 	path := filepath.Join(c.dir, file)
@@ -198,8 +198,8 @@ func (c goldenCase) compareFile(t *testing.T, file string, got []byte) {
 	}
 }
 
-// rejectFiles fails the test if the case has any of the files, which contradict the result. With
-// -update it removes the files instead.
+// rejectFiles fails the test if the case has any of files, which would contradict the generator's
+// result. Under -update it deletes them instead.
 func (c goldenCase) rejectFiles(t *testing.T, files ...string) {
 	t.Helper()
 	for _, file := range files {
@@ -217,7 +217,7 @@ func (c goldenCase) rejectFiles(t *testing.T, files ...string) {
 	}
 }
 
-// planJSON returns the operations of a plan as JSON.
+// planJSON renders a plan's operations in the format of plan.json.
 func planJSON(p *plan.Plan) []byte {
 	type operation struct {
 		ID           string   `json:"id"`

@@ -7,7 +7,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestConstructs sends requests to the server of testdata/constructs.yaml. The function must receive each valid body unchanged.
+// TestConstructs sends valid and invalid bodies to the handlers for testdata/constructs.yaml. Every
+// valid body must reach the operation's function unchanged.
 func TestConstructs(t *testing.T) {
 	t.Parallel()
 	_, h := startServer(t, read(t, "testdata/constructs.yaml"), true, 1)

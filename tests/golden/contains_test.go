@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// missing describes the first part of want that got does not contain. It returns an empty string if
-// got contains want. Objects in got may have additional members. All other values must be equal.
-// Both arguments are results of decodeJSON.
+// missing describes the first part of want that is absent from got, or returns "" if there is none.
+// Objects in got may have extra fields, but all other values must be equal. Both arguments must
+// come from decodeJSON.
 func missing(at string, want, got any) string {
 	switch want := want.(type) {
 	case map[string]any:

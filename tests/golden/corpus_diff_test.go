@@ -17,11 +17,13 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
-// incompatibleSymbol matches the symbol in a line of apidiff, such as "- (*Term).FromReference: removed".
+// incompatibleSymbol extracts the symbol from a line of apidiff's output, such as "-
+// (*Term).FromReference: removed".
 var incompatibleSymbol = regexp.MustCompile(`(?m)^- (?:\(\*)?(\w+)\)?(\.\w+)?.*`)
 
-// TestCorpusDiffAgreesWithApidiff compares the code for each ordered pair of Iceberg's specs. gen diff must mark each symbol
-// as breaking that apidiff reports as incompatible. Without -whole, it takes the two newest specs and models of version 2.
+// TestCorpusDiffAgreesWithApidiff compares the generated code for every ordered pair of Iceberg
+// specs: gen diff must flag each symbol that apidiff reports as incompatible. Without -whole, it
+// uses only the two newest specs and version 2 of the models.
 func TestCorpusDiffAgreesWithApidiff(t *testing.T) {
 	t.Parallel()
 	apidiff := strings.TrimSpace(output(t, filepath.Join(projectRoot(t), "tools/release"), "go", "tool", "-n", "apidiff"))

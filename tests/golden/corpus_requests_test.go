@@ -18,7 +18,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
-// specServer runs the handlers of a spec.
+// specServer is a running server for one spec, with random requests for its operations.
 type specServer struct {
 	name string
 	*generator.Analysis
@@ -26,16 +26,17 @@ type specServer struct {
 	requests map[string][]members // by operationId
 }
 
-// reception describes how the handlers have treated a request.
+// reception records how the handlers treated a request.
 type reception struct {
 	Response servedResponse
-	Function string               // empty if the handlers have refused the request
-	Variants map[string][2]string // the union and its visited variant, by their place in the input
+	Function string               // empty if the handlers rejected the request
+	Variants map[string][2]string // union and chosen variant, by position in the input
 }
 
-// TestCorpusDiffNamesRefusedRequests sends the same random requests to the handlers of neighbouring specs. If the old handlers
-// accept a request, the new ones must pass it to the same functions, or gen diff must name the field or the union. The
-// neighbours are consecutive releases, and each proposal or copy with the newest release. Both directions count.
+// TestCorpusDiffNamesRefusedRequests sends the same random requests to the handlers of two related
+// specs. If the old handlers accept a request, either the new ones pass it to the same functions,
+// or gen diff names the field or union responsible. It compares consecutive releases, and each
+// proposal or copy with the newest release, in both directions.
 func TestCorpusDiffNamesRefusedRequests(t *testing.T) {
 	t.Parallel()
 	names := slices.Concat(upstream.Files, upstream.Find(t, "corpus/prs"),
@@ -62,7 +63,8 @@ func TestCorpusDiffNamesRefusedRequests(t *testing.T) {
 	}
 }
 
-// compareServers returns the number of accepted requests that the new server treats differently.
+// compareServers checks the requests that old accepts, and returns how many of them new treats
+// differently.
 func compareServers(t *testing.T, old, new specServer) (affected int) {
 	t.Helper()
 	changes := requestdiff.Compare(old.Analysis, new.Analysis)
@@ -125,7 +127,8 @@ func (s specServer) receive(t *testing.T, request members) (r reception) {
 
 var refusedPlace = regexp.MustCompile(`^(?:Field|\w+ parameter) (\S+)`)
 
-// placesOfDifference returns the names of which gen diff must list one. It returns nil if both servers treat a request alike.
+// placesOfDifference returns candidate names, at least one of which gen diff must list. It returns
+// nil if both servers treated the request alike.
 func placesOfDifference(op plan.Operation, before, after reception) []string {
 	if after.Function == before.Function {
 		for _, at := range sortedKeys(before.Variants) { // the outermost union comes first

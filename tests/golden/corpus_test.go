@@ -18,7 +18,8 @@ import (
 
 var wholeCorpus = flag.Bool("whole", false, "compile and compare all specs with both versions of the models, which takes minutes")
 
-// upstreamFacts contains the number of operations in each release of Iceberg's spec.
+// upstreamFacts lists, for each release of the Iceberg spec, how many operations it has and how
+// many of them declare the key.
 var upstreamFacts = []struct {
 	file, pkg             string
 	operations, declaring int
@@ -28,8 +29,8 @@ var upstreamFacts = []struct {
 	{"iceberg-1.6.1.yaml", "iceberg161", 25, 0},
 }
 
-// TestCorpusIceberg generates code from each release of Iceberg's spec. The code must compile, pass go vet,
-// and keep all members of a value that it decodes and encodes.
+// TestCorpusIceberg generates code from each release of the Iceberg spec. The code must compile,
+// pass go vet, and round-trip values without losing a field.
 func TestCorpusIceberg(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
@@ -55,8 +56,9 @@ func TestCorpusIceberg(t *testing.T) {
 	}
 }
 
-// TestCorpusCodeWithoutDescriptions generates code from Iceberg's spec, and from the same spec without its
-// descriptions. The code must be equal if its doc comments come from a summaries file.
+// TestCorpusCodeWithoutDescriptions checks that stripping the descriptions from the Iceberg spec
+// doesn't change the generated code, provided that doc comments are off or come from a summaries
+// file.
 func TestCorpusCodeWithoutDescriptions(t *testing.T) {
 	t.Parallel()
 	for _, f := range upstreamFacts {
@@ -97,7 +99,7 @@ func generatedFiles(t *testing.T, name string, spec []byte, comments generator.D
 	return readFolder(t, c.Out)
 }
 
-// readFolder returns the contents of the files in a folder by name.
+// readFolder returns the contents of the files in dir, keyed by name.
 func readFolder(t testing.TB, dir string) map[string][]byte {
 	t.Helper()
 	entries, err := os.ReadDir(dir)
@@ -111,11 +113,12 @@ func readFolder(t testing.TB, dir string) map[string][]byte {
 	return files
 }
 
-// earlierIceberg matches the earlier releases of Iceberg's spec, which TestCorpusIceberg compiles, and close copies of them.
+// earlierIceberg matches the earlier Iceberg specs, which TestCorpusIceberg already compiles, and
+// near copies of them.
 var earlierIceberg = regexp.MustCompile(`^iceberg-\d|/iceberg-rest-catalog|-vendored`)
 
-// TestCorpusCompiles generates code from each public spec, with all checks of requests, and compiles it. Without -whole,
-// it skips earlierIceberg, and the other specs take the two versions of the models in turn.
+// TestCorpusCompiles generates code from each public spec with request validation on, and compiles
+// it. Without -whole, it skips earlierIceberg and alternates between the model versions.
 func TestCorpusCompiles(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)

@@ -1,15 +1,16 @@
-// Package golden tests the generator with complete specs.
+// Package golden tests the generator end to end. Its tests generate code into a temporary module
+// that uses this checkout (see newModule), then compile and run it:
 //
-// The tests generate code into a temporary Go module that uses this checkout of onceberg. Then
-// they compile it and run it:
+//   - TestCases compares the generator's results for each directory under cases with the golden
+//     files there, which -update rewrites.
+//   - TestCases, TestHeavyCases and TestHeavyAdditions round-trip random values of every schema. No
+//     value that the spec describes may change.
+//   - TestSuites runs the handwritten tests in testdata against generated code.
+//   - TestHTTP and TestHeavyHTTP serve the Iceberg spec on each router.
+//   - TestHeavyRandomSpecs sends random requests to the code for small random specs, and checks the
+//     responses and their replays. The -specs flag sets the number of specs.
+//   - TestHeavyValidate compares the validate setting with kin-openapi's validator.
+//   - TestHeavyMutations compiles the code for randomly mutated specs.
 //
-//   - TestHeavyAdditions and TestCases decode and encode random values of each schema. No value that
-//     the spec describes may change.
-//   - TestCases compares the results for each folder in cases with the expected files there. The
-//     flag -update writes these files.
-//   - TestHeavyRandomSpecs sends random requests to the code of small random specs, and checks the
-//     responses and their replays. The flag -specs sets the number of specs.
-//   - TestHeavyValidate compares the setting validate with kin-openapi's validator.
-//   - TestHeavyMutations compiles the code for randomly changed specs.
-//   - TestHTTP sends requests to servers with each router.
+// "make test" skips the tests whose names start with TestHeavy; the core CI job runs them.
 package golden

@@ -53,7 +53,7 @@ func testParameters(t *testing.T, address string) {
 	}
 }
 
-// testErrors checks the responses to errors of the functions and of the router.
+// testErrors checks the responses to errors from the operations' functions and from the router.
 func testErrors(t *testing.T, address string) {
 	for _, c := range []struct {
 		method, target string
@@ -87,13 +87,13 @@ func testErrors(t *testing.T, address string) {
 	}
 }
 
-// testStatuses checks the status, the headers and the presence of a body in success responses.
+// testStatuses checks the status, headers and body of responses that have no error body.
 func testStatuses(t *testing.T, address string) {
 	for _, c := range []struct {
 		method, target, headers string
 		status                  int
 		body                    string
-		head                    []string // parts of the head; with a minus, headers that must be absent
+		head                    []string // substrings; a leading "-" marks a header that must be absent
 	}{
 		{"HEAD", "/v1/namespaces/a", "", 204, "", []string{"-Content-Type", "-Content-Length"}},
 		{"HEAD", "/v1/p/namespaces/none", "", 404, "", []string{"-Transfer-Encoding"}},

@@ -19,8 +19,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// startServers generates code for each router from the spec of this repository, and starts a server
-// for each. It returns the addresses by router. The servers end with the test.
+// startServers generates code from this repository's spec for each router, and serves it until the
+// test ends. It returns the servers' addresses, keyed by router.
 func startServers(t *testing.T, routers ...string) map[string]string {
 	t.Helper()
 	m := newModule(t)
@@ -50,7 +50,7 @@ func startServers(t *testing.T, routers ...string) map[string]string {
 	return addresses
 }
 
-// request is an HTTP request that is sent without any changes.
+// request is an HTTP request that is sent verbatim.
 type request struct {
 	method, target string
 	headers        string // lines that end in \r\n
@@ -63,7 +63,8 @@ type response struct {
 	body   string
 }
 
-// send writes the request to a new connection. An HTTP client would change some paths and headers.
+// send writes the request to a raw connection, because an HTTP client would normalize some paths
+// and headers.
 func (x request) send(t *testing.T, address string) response {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", address, time.Minute)
@@ -100,8 +101,7 @@ func (x request) send(t *testing.T, address string) response {
 	return response{parsed.StatusCode, head, string(body)}
 }
 
-// errorBody returns the message and the type of an error response. It checks that the response has
-// Iceberg's form.
+// errorBody checks that the response is an Iceberg error, and returns its message and type.
 func (a response) errorBody(t *testing.T) (message, kind string) {
 	t.Helper()
 	var body struct {
@@ -146,7 +146,7 @@ func testRouters(t *testing.T, routers ...string) {
 	}
 }
 
-// testPaths checks that path parameters are decoded once, with and without a prefix, and below a
+// testPaths checks that path parameters are decoded exactly once, with or without a prefix or a
 // base path.
 func testPaths(t *testing.T, address string) {
 	for raw, want := range map[string]string{
@@ -205,7 +205,7 @@ func testPaths(t *testing.T, address string) {
 	}
 }
 
-// urlEncoded encodes non-ASCII bytes, as net/http does if the client has not encoded them.
+// urlEncoded percent-encodes non-ASCII bytes, as net/http does when the client didn't.
 func urlEncoded(s string) string {
 	var b strings.Builder
 	for _, c := range []byte(s) {
@@ -256,7 +256,7 @@ func testBodies(t *testing.T, address string) {
 	}
 }
 
-// goNames matches words that clients must not see, because they describe Go code.
+// goNames matches Go implementation details, which must not leak into error messages.
 var goNames = regexp.MustCompile(`\bGo\b|struct|int64|float64|\[\]string|iceberg\.|json:|unmarshal`)
 
 // testRefusedBodies checks that invalid bodies get a 400 that names the field.

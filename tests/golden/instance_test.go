@@ -11,21 +11,21 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// instances generates random values that are valid for a schema, by the rules of JSON Schema and
-// OpenAPI. It uses the spec before the generator repairs it, and can therefore test the repairs.
+// instances generates random values that are valid for a schema according to JSON Schema and
+// OpenAPI. It reads the spec as it was before the generator's repairs, so it tests the repairs too.
 type instances struct {
 	doc *document.Document
-	// otherCase adds unknown members whose names differ from known names only in case.
+	// otherCase adds unknown fields whose names differ from known ones only in case.
 	otherCase bool
 }
 
-// object is a random JSON object. Receivers may ignore its unknown members.
+// object is a random JSON object. A receiver may drop its unknown fields.
 type object struct{ known, unknown map[string]any }
 
-// withUnknown returns a random value as decoded JSON, with the unknown members of its objects.
+// withUnknown converts a random value to decoded JSON, including unknown fields.
 func withUnknown(v any) any { return toJSONValue(v, true) }
 
-// withoutUnknown returns a random value as decoded JSON, without the unknown members of its objects.
+// withoutUnknown converts a random value to decoded JSON, omitting unknown fields.
 func withoutUnknown(v any) any { return toJSONValue(v, false) }
 
 func toJSONValue(v any, unknownMembers bool) any {
@@ -51,7 +51,7 @@ func toJSONValue(v any, unknownMembers bool) any {
 	return v
 }
 
-// Values deeper than optionalDepth have no optional parts. No value is deeper than maxDepth.
+// Optional parts are omitted below optionalDepth, and exceeding maxDepth fails the test.
 const optionalDepth, maxDepth = 5, 40
 
 // draw returns a random value for the schema n.
@@ -78,7 +78,7 @@ func (in instances) draw(t *rapid.T, n *document.Node, depth int) any {
 	}
 }
 
-// nullable reports whether a schema allows null, by the rules of OpenAPI 3.0 or 3.1.
+// nullable reports whether a schema allows null in either OpenAPI 3.0 or 3.1.
 func (in instances) nullable(n *document.Node, depth int) bool {
 	if depth > optionalDepth || n == nil {
 		return false
@@ -100,9 +100,9 @@ func (in instances) nullable(n *document.Node, depth int) bool {
 	return len(all) == 1 && in.nullable(all[0], depth+1)
 }
 
-// schemaParts returns all schemas that apply to a value of the schema n. It follows $ref and allOf, and
-// selects a random member of a union. If asBase is true, the caller has already selected a subtype of
-// n, and the discriminator of n is ignored.
+// schemaParts returns all schemas that apply to one value of n, following $ref and allOf and
+// picking a random variant of each union. If asBase is true, the caller has already picked a
+// subtype of n, so n's discriminator is ignored.
 func (in instances) schemaParts(t *rapid.T, n *document.Node, asBase bool, depth int) []*document.Node {
 	if depth > maxDepth {
 		t.Fatalf("the schema contains only itself")
@@ -137,8 +137,8 @@ func onlyNull(n *document.Node) bool {
 	return len(types) == 1 && types[0] == "null"
 }
 
-// selectMember selects a random member of a union. It returns the schemas that apply to its value,
-// including the value of the discriminator.
+// selectMember picks a random variant of a union, and returns the schemas that apply to its value,
+// including one that fixes the discriminator.
 func (in instances) selectMember(t *rapid.T, union *document.Node, members []*document.Node, depth int) []*document.Node {
 	if depth > optionalDepth { // the simplest member ends a recursion
 		members = []*document.Node{slices.MinFunc(members, func(a, b *document.Node) int { return in.minDepth(a, 0) - in.minDepth(b, 0) })}
@@ -165,7 +165,7 @@ func (in instances) selectMember(t *rapid.T, union *document.Node, members []*do
 	return in.withDiscriminator(union, value, parts)
 }
 
-// minDepth estimates the number of levels in the simplest value of a schema.
+// minDepth estimates the nesting depth of a schema's simplest value.
 func (in instances) minDepth(n *document.Node, depth int) int {
 	if depth > 8 || n == nil {
 		return 100
@@ -205,9 +205,9 @@ func (in instances) selectSubtype(t *rapid.T, base *document.Node) (value string
 	return value, choices[value]
 }
 
-// subtypes returns all direct and indirect subtypes by the value of the discriminator. The direct
-// subtypes are the schemas in the mapping. Without a mapping, they are the schemas that include
-// the base by allOf.
+// subtypes returns the direct and indirect subtypes of base, keyed by discriminator value. The
+// direct subtypes are the schemas in its mapping or, without a mapping, those that include base
+// through allOf.
 func (in instances) subtypes(base *document.Node, seen map[*document.Node]bool) map[string]*document.Node {
 	found := map[string]*document.Node{}
 	if seen[base] {
@@ -238,7 +238,7 @@ func (in instances) subtypes(base *document.Node, seen map[*document.Node]bool) 
 	return found
 }
 
-// baseOf returns the base schema of a subtype, and the value of the discriminator for the subtype.
+// baseOf returns a subtype's base schema and the discriminator value that selects the subtype.
 func (in instances) baseOf(member *document.Node) (base *document.Node, value string) {
 	n := in.doc.Resolve(member)
 	for _, base := range in.doc.Root.At("components", "schemas").Members() {
@@ -267,8 +267,8 @@ func (in instances) extends(schema, base *document.Node) bool {
 	return false
 }
 
-// discriminatorValue returns the only value that a schema allows for the discriminator property.
-// Without such a value, it returns the name of the schema.
+// discriminatorValue returns the single value that schema allows for the discriminator property,
+// falling back to the schema's name.
 func (in instances) discriminatorValue(schema *document.Node, property, name string) string {
 	for _, part := range append([]*document.Node{schema}, schema.Get("allOf").Elements()...) {
 		p := part.At("properties", property)
@@ -282,8 +282,9 @@ func (in instances) discriminatorValue(schema *document.Node, property, name str
 	return name
 }
 
-// withDiscriminator adds a schema to the parts of an object, so that its discriminator has the given value. The schema n
-// declares the discriminator. If that is a number or a boolean, and value is only the name of a variant, the parts choose the value.
+// withDiscriminator prepends a schema to parts that fixes the discriminator, which n declares, to
+// value. If the discriminator is a number or a boolean and value is only a variant's name, the
+// actual value is derived from parts.
 func (in instances) withDiscriminator(n *document.Node, value string, parts []*document.Node) []*document.Node {
 	property := n.At("discriminator", "propertyName").Str()
 	constant := document.NewString(value)
@@ -306,7 +307,7 @@ func (in instances) withDiscriminator(n *document.Node, value string, parts []*d
 	return append([]*document.Node{tagged}, parts...)
 }
 
-// firstKeyword returns the value of a keyword in the first part that has the keyword.
+// firstKeyword returns the keyword's value from the first part that has it.
 func firstKeyword(parts []*document.Node, keyword string) *document.Node {
 	for _, p := range parts {
 		if p.Has(keyword) {
@@ -316,8 +317,8 @@ func firstKeyword(parts []*document.Node, keyword string) *document.Node {
 	return nil
 }
 
-// fixedValue returns the const in the parts, or a random value of their shortest enum. ok is false if
-// they have neither.
+// fixedValue returns the const in parts, or a random value from their shortest enum. It returns
+// false if they have neither.
 func fixedValue(t *rapid.T, parts []*document.Node) (value any, ok bool) {
 	if value := firstKeyword(parts, "const"); value != nil {
 		return decodeNode(value), true
@@ -346,7 +347,8 @@ func decodeNode(n *document.Node) any {
 	return v
 }
 
-// selectType selects a random type that all parts allow. It returns "" if they allow all types.
+// selectType picks a random type from the shortest type list in parts, or infers one from their
+// other keywords. It returns "" if any type is allowed.
 func (in instances) selectType(t *rapid.T, parts []*document.Node) string {
 	var allowed []string
 	for _, p := range parts {

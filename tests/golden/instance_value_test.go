@@ -15,8 +15,8 @@ import (
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
-// randomObject returns a random object. It has the required members, some optional members, and some
-// that the schema does not declare.
+// randomObject returns an object with all required properties, some optional ones, and some that
+// the schema doesn't declare.
 func (in instances) randomObject(t *rapid.T, parts []*document.Node, depth int) any {
 	o := object{known: map[string]any{}, unknown: map[string]any{}}
 	properties, required := map[string][]*document.Node{}, map[string]bool{}
@@ -42,7 +42,7 @@ func (in instances) randomObject(t *rapid.T, parts []*document.Node, depth int) 
 	return o
 }
 
-// mergeSchemas returns a schema that requires all of the schemas.
+// mergeSchemas combines schemas with allOf.
 func mergeSchemas(schemas []*document.Node) *document.Node {
 	if len(schemas) == 1 {
 		return schemas[0]
@@ -52,8 +52,8 @@ func mergeSchemas(schemas []*document.Node) *document.Node {
 	return document.NewObject("allOf", all)
 }
 
-// addUndeclared adds random members that the schema does not declare. Receivers must keep them if
-// the schema has additionalProperties, or if it declares no members.
+// addUndeclared adds random properties that the schema doesn't declare. A receiver must keep them
+// if the schema has additionalProperties or declares no properties at all.
 func (in instances) addUndeclared(t *rapid.T, o object, parts []*document.Node, properties map[string][]*document.Node, depth int) {
 	var values *document.Node
 	closed, open := false, len(properties) == 0
@@ -88,7 +88,7 @@ func (in instances) addUndeclared(t *rapid.T, o object, parts []*document.Node, 
 	}
 }
 
-// memberName generates names of undeclared members. With otherCase, some differ from a declared
+// memberName generates names for undeclared properties. With otherCase, some differ from a declared
 // name only in case.
 func memberName(properties map[string][]*document.Node, otherCase bool) *rapid.Generator[string] {
 	return rapid.Custom(func(t *rapid.T) string {
@@ -128,7 +128,7 @@ func (in instances) randomArray(t *rapid.T, parts []*document.Node, depth int) a
 	return out
 }
 
-// integerValue returns the integer of a keyword such as minItems, or 0 for nil.
+// integerValue returns the value of an integer keyword such as minItems, or 0 if n is nil.
 func integerValue(n *document.Node) int {
 	if n == nil {
 		return 0
@@ -137,10 +137,10 @@ func integerValue(n *document.Node) int {
 	return i
 }
 
-// texts contains strings that incorrect decoders or encoders often change.
+// texts are strings that buggy decoders and encoders tend to mangle.
 var texts = []string{"", "main", "ü", "表", "🧊", "a\u0000b", "\u2028\u2029", `"\/`, "<&>", " space ", "0", "null", "9007199254740993", strings.Repeat("long ", 60)}
 
-// integers include values that do not fit into a float64 or an int32.
+// integers includes values that don't fit in a float64 or an int32.
 var integers = []int64{0, 1, -1, 42, 9007199254740993, -9007199254740993, 9223372036854775807, -9223372036854775808}
 
 func randomScalar(t *rapid.T, kind, format string) any {
@@ -162,8 +162,8 @@ func randomScalar(t *rapid.T, kind, format string) any {
 	return rapid.OneOf(rapid.SampledFrom(texts), rapid.String()).Draw(t, "string")
 }
 
-// randomNumber returns a random number. If the schema has no format, the number may need more digits
-// than a float64 has.
+// randomNumber returns a random number, which may exceed the range or precision of a float64 if the
+// schema has no format.
 func randomNumber(t *rapid.T, format string) json.Number {
 	if format == "" && rapid.Bool().Draw(t, "exact") {
 		return rapid.SampledFrom([]json.Number{"9007199254740993", "0.12345678901234567890123", "-1e400", "100", "1.50"}).Draw(t, "number")

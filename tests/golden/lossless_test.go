@@ -15,8 +15,8 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// checkSubjects decodes and encodes random values of all schemas with the generated package. The
-// result must have all parts that the schema describes, and no new ones.
+// checkSubjects round-trips random values of each schema through the generated package. The result
+// must keep everything that the schema describes, and add nothing.
 func checkSubjects(t *testing.T, program, pkg string, a *generator.Analysis, list []subject) {
 	t.Helper()
 	h := startHarness(t, program, pkg)
@@ -36,14 +36,13 @@ func checkSubjects(t *testing.T, program, pkg string, a *generator.Analysis, lis
 	}
 }
 
-// harness is a running program that decodes and encodes values with a generated package.
+// harness is a child process that runs generated code and exchanges lines of JSON with the test.
 type harness struct {
 	in  io.Writer
 	out *bufio.Reader
 }
 
-// buildHarness builds a program that contains generated packages of the module. It returns the
-// path of the program.
+// buildHarness links the generated packages into one binary, and returns its path.
 func buildHarness(t *testing.T, m *module, packages map[string][]subject) string {
 	t.Helper()
 	if err := os.CopyFS(m.path("lossless"), os.DirFS("testdata/lossless")); err != nil {
@@ -75,7 +74,7 @@ func main() {
 	return m.build(t, "./harness")
 }
 
-// startHarness starts the program for a package. It runs until the test ends.
+// startHarness runs the binary for the package pkg until the test ends.
 func startHarness(t *testing.T, program, pkg string) *harness {
 	t.Helper()
 	cmd := exec.Command(program, pkg)
@@ -100,7 +99,7 @@ func startHarness(t *testing.T, program, pkg string) *harness {
 	return &harness{in: in, out: bufio.NewReaderSize(out, 1<<20)}
 }
 
-// exchange writes a line of JSON to the program, and decodes the line that the program returns.
+// exchange sends call as a line of JSON, and decodes the reply into result.
 func (h *harness) exchange(call, result any) error {
 	if _, err := fmt.Fprintf(h.in, "%s\n", encodeJSON(call)); err != nil {
 		return err
@@ -112,8 +111,8 @@ func (h *harness) exchange(call, result any) error {
 	return json.Unmarshal(line, result)
 }
 
-// roundTrip decodes and encodes a random value with a Go type. It describes the difference
-// between the value and the result, or returns an empty string.
+// roundTrip decodes and re-encodes a random value with a generated type. It describes how the
+// result differs, or returns "" if it doesn't.
 func (h *harness) roundTrip(typeName string, drawn any) string {
 	call := struct {
 		Type string `json:"type"`
@@ -132,8 +131,8 @@ func (h *harness) roundTrip(typeName string, drawn any) string {
 	return difference(drawn, response.JSON)
 }
 
-// difference describes the first part of a random value that is missing in a JSON text, or the first
-// additional part of the text. It returns an empty string if both are equal.
+// difference describes the first part of a random value that text lacks, or else the first part
+// that text adds. It returns "" if they match. Unknown fields may be present or not.
 func difference(drawn any, text []byte) string {
 	back, err := decodeJSON(text)
 	if err != nil {
@@ -148,7 +147,7 @@ func difference(drawn any, text []byte) string {
 	return ""
 }
 
-// normalize encodes a value as JSON and decodes it again. This replaces invalid UTF-8.
+// normalize round-trips a value through JSON, which replaces invalid UTF-8.
 func normalize(v any) any {
 	back, err := decodeJSON(encodeJSON(v))
 	if err != nil {

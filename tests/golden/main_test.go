@@ -7,8 +7,8 @@ import (
 	"go.uber.org/goleak"
 )
 
-// TestMain reduces the number of random values for each schema, because there are hundreds of
-// schemas. The flag -rapid.checks sets the number.
+// TestMain lowers the default number of random values per schema, because there are hundreds of
+// schemas. Use -rapid.checks to override it.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	isSet := false
@@ -21,8 +21,8 @@ func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m)
 }
 
-// inputs returns how many of n random inputs a test tries. With -short it is a fifth, because the tests compile the
-// code for each input. ".ci/run library" tries all of them.
+// inputs returns how many of n random inputs to try. Each input has to be compiled, so -short runs
+// try a fifth; the library CI job tries them all.
 func inputs(n int) int {
 	if testing.Short() {
 		return (n + 4) / 5

@@ -19,9 +19,9 @@ import (
 
 var seeds = flag.Int("seeds", 20, "number of values for each schema in TestHeavyModelsLoseNothing; unions get five times as many")
 
-// TestHeavyModelsLoseNothing sends seeded random values with unknown members through the models of version 2: through a handler,
-// through encoding/json, and through Visit and FromX. They must return unchanged. An independent validator must accept the
-// value for the variant that Visit chooses.
+// TestHeavyModelsLoseNothing checks that version 2 of the models preserves seeded random values,
+// including unknown fields, through a handler, through encoding/json, and through Visit and FromX.
+// An independent validator must accept each value for the variant that Visit chooses.
 func TestHeavyModelsLoseNothing(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
@@ -60,7 +60,8 @@ func TestHeavyModelsLoseNothing(t *testing.T) {
 	}
 }
 
-// checkUnchanged sends a text through a Go type in all ways. For a union, it returns the variant that Visit has chosen.
+// checkUnchanged round-trips text through a generated type in every supported way. For a union, it
+// returns the variant that Visit chose.
 func checkUnchanged(t *testing.T, h *harness, name string, text json.RawMessage) string {
 	t.Helper()
 	var served struct {
@@ -92,8 +93,9 @@ func checkUnchanged(t *testing.T, h *harness, name string, text json.RawMessage)
 	return inspected.JSON.Variant
 }
 
-// checkVariant fails the test if a text is invalid for the chosen variant, but valid for another. It returns 1 if it is valid
-// for any variant. Random values ignore limits such as patterns, so that some are not.
+// checkVariant fails the test if text is invalid for the chosen variant but valid for another. It
+// returns 1 if text is valid for any variant and 0 otherwise, which happens because random values
+// ignore constraints such as patterns.
 func checkVariant(t *testing.T, variants map[string]*jsonschema.Schema, chosen string, text json.RawMessage) int {
 	t.Helper()
 	value := normalize(text)
@@ -104,8 +106,9 @@ func checkVariant(t *testing.T, variants map[string]*jsonschema.Schema, chosen s
 	return min(1, len(valid))
 }
 
-// newVariantValidators returns a validator for the original schema of each variant, by the names of union and variant. They
-// read oneOf as anyOf, because in Iceberg's spec each string fits several variants of PrimitiveTypeValue.
+// newVariantValidators returns a validator for each variant's original schema, keyed by union and
+// variant name. They treat oneOf as anyOf, because in the Iceberg spec every string matches several
+// variants of PrimitiveTypeValue.
 func newVariantValidators(t *testing.T, a *generator.Analysis) map[string]map[string]*jsonschema.Schema {
 	t.Helper()
 	spec, pointers := a.Read.Clone(), map[*document.Node]document.Pointer{}

@@ -9,14 +9,14 @@ import (
 	"regexp"
 	"testing"
 
-	// Code from earlier generators imports this module. An application's go.mod may get it only through ours.
+	// Code from earlier generators imports this module, and an application may depend on it only
+	// through our go.mod.
 	_ "github.com/oapi-codegen/runtime"
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 
-	// Generated code uses the runtime. Because of this import, the go command runs the tests
-	// again after a change of the runtime.
+	// Generated code uses the runtime, so a change there must invalidate the cached test results.
 	_ "github.com/onceberg/onceberg/runtime"
 )
 
@@ -75,7 +75,7 @@ func (m *module) write(t testing.TB, name string, content []byte) {
 	}
 }
 
-// generate generates package pkg of the module from a spec.
+// generate generates the package pkg in the module.
 func (m *module) generate(t testing.TB, pkg string, spec []byte, c generator.Config) *generator.Analysis {
 	t.Helper()
 	c.Out, c.Package = m.path(pkg), pkg
@@ -86,8 +86,8 @@ func (m *module) generate(t testing.TB, pkg string, spec []byte, c generator.Con
 	return a
 }
 
-// build builds a main package of the module, and returns the path of the program. Unlike "go build", "go run" keeps the
-// linked program in the build cache. With -exec, cp copies the program and nothing runs it.
+// build builds a main package and returns the binary's path. It uses "go run" because, unlike "go
+// build", that caches the linked binary; "-exec cp" copies the binary instead of running it.
 func (m *module) build(t testing.TB, pkg string) string {
 	t.Helper()
 	program := m.path("program.bin")
@@ -95,8 +95,8 @@ func (m *module) build(t testing.TB, pkg string) string {
 	return program
 }
 
-// vet runs go vet on the module. A short run omits it, because go vet first analyses all dependencies, including
-// the standard library.
+// vet runs go vet on the module. Short runs skip it, because go vet first analyzes every
+// dependency, including the standard library.
 func (m *module) vet(t testing.TB) {
 	t.Helper()
 	if !testing.Short() {
@@ -128,7 +128,7 @@ func (m *module) runGo(t testing.TB, args ...string) {
 	}
 }
 
-// head returns the start of a long output.
+// head truncates long output.
 func head(text []byte) []byte {
 	const limit = 4000
 	if len(text) > limit {

@@ -16,8 +16,8 @@ var (
 	mutationSeed = flag.Uint64("mutation-seed", 1, "seed of the random specs")
 )
 
-// TestHeavyMutations changes the specs of the cases at random, and compiles the generated code. The
-// generator may refuse a spec if the error names the position in the spec.
+// TestHeavyMutations randomly mutates the specs of the golden cases and compiles the generated
+// code. The generator may reject a spec, as long as its error gives a position.
 func TestHeavyMutations(t *testing.T) {
 	t.Parallel()
 	var documents []*document.Document
@@ -62,8 +62,8 @@ func TestHeavyMutations(t *testing.T) {
 
 type mutator struct{ *rand.Rand }
 
-// mutate changes up to six schemas. For example, it replaces a schema by a $ref, or copies a
-// keyword from a different schema.
+// mutate changes up to six schemas, for example by replacing one with a $ref or by copying a
+// keyword from another.
 func (m mutator) mutate(d *document.Document) {
 	var refs []string
 	for name := range d.Root.At("components", "schemas").Members() {

@@ -56,7 +56,8 @@ func (w *requestWriter) writeParameter(p *document.Node) bool {
 	return true
 }
 
-// mayBeNested reports whether a schema allows an object or a list of lists. The function then gets text or url.Values.
+// mayBeNested reports whether a schema allows an object or a list of lists, in which case the
+// operation's function receives text or url.Values.
 func (w *requestWriter) mayBeNested(schema *document.Node, inList bool) bool {
 	schema = w.values.doc.Resolve(schema)
 	parts := slices.Concat(schema.Get("allOf").Elements(), schema.Get("anyOf").Elements(), schema.Get("oneOf").Elements())
@@ -64,7 +65,7 @@ func (w *requestWriter) mayBeNested(schema *document.Node, inList bool) bool {
 		slices.ContainsFunc(parts, func(part *document.Node) bool { return w.mayBeNested(part, inList) })
 }
 
-// writeEntries writes a cookie or an entry of the query for each element or member of a value.
+// writeEntries writes one cookie or query entry for each element or field of value.
 func (w *requestWriter) writeEntries(p *document.Node, value any) bool {
 	name, in, entries := p.Get("name").Str(), p.Get("in").Str(), url.Values{}
 	prefix := name
@@ -88,7 +89,8 @@ func (w *requestWriter) writeEntries(p *document.Node, value any) bool {
 	return true
 }
 
-// addEntries adds the texts in a value, with keys such as a[b][0]. It returns false if a part has no text.
+// addEntries flattens value into entries with keys such as a[b][0]. It returns false if part of
+// value has no text form.
 func addEntries(entries url.Values, key string, value any) bool {
 	if texts, ok := elementTexts(value); ok {
 		entries[key] = texts
@@ -112,7 +114,7 @@ func addEntries(entries url.Values, key string, value any) bool {
 	return isObject || len(children) > 0
 }
 
-// addParameter encodes and joins the texts, and adds them to the request. It returns the text that is sent.
+// addParameter encodes and joins texts, adds the result to the request, and returns it.
 func (w *requestWriter) addParameter(p *document.Node, name, separator string, texts ...string) string {
 	var encoded []string
 	for _, text := range texts {
@@ -143,7 +145,7 @@ func (w *requestWriter) addParameter(p *document.Node, name, separator string, t
 
 func percentEncode(text string) string { return strings.ReplaceAll(url.QueryEscape(text), "+", "%20") }
 
-// headerValue replaces the characters that a header, or a list in a header, cannot contain.
+// headerValue replaces the characters that can't appear in a header or in a header's list element.
 func headerValue(value any) any {
 	switch value := value.(type) {
 	case []any:
@@ -161,7 +163,7 @@ func headerValue(value any) any {
 	return value
 }
 
-// asciiJSON returns JSON that a header can contain.
+// asciiJSON encodes value as JSON with non-ASCII characters escaped, so that it fits in a header.
 func asciiJSON(value any) string {
 	var text strings.Builder
 	for _, r := range string(encodeJSON(value)) {
@@ -176,8 +178,8 @@ func asciiJSON(value any) string {
 	return text.String()
 }
 
-// elementTexts returns the text of each element of a list. Any other value counts as a list with one
-// element. It returns false for an empty list, null, and nested values.
+// elementTexts returns the text of each element of a list, treating any other value as a list of
+// one. It returns false for an empty list, null, or nested values.
 func elementTexts(value any) ([]string, bool) {
 	list, isList := value.([]any)
 	if !isList {
@@ -204,8 +206,8 @@ func scalarText(value any) (string, bool) {
 	return "", false
 }
 
-// newTextCheck returns a check for a value that was sent as text. The operation's function may receive the
-// text instead of a number or a boolean. forms are the forms in which it may receive the value.
+// newTextCheck returns a check that a value sent as text arrived in one of the given forms. A
+// number or a boolean may also arrive as its text.
 func newTextCheck(forms ...any) func(json.RawMessage) string {
 	return func(received json.RawMessage) string {
 		got, err := decodeJSON(received)

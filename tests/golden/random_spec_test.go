@@ -14,19 +14,18 @@ type specWriter struct {
 
 type members = map[string]any
 
-// styles contains the styles that OpenAPI allows for parameters in a path, header, cookie or query.
+// styles lists the styles that OpenAPI allows in each parameter location. Repeats add weight.
 var styles = map[string][]string{
 	"path": {"simple", "simple", "label", "matrix"}, "header": {"simple"}, "cookie": {"form"},
 	"query": {"form", "form", "form", "spaceDelimited", "pipeDelimited", "deepObject"},
 }
 
-// oneIn returns true with the probability 1/n.
+// oneIn returns true with probability 1/n.
 func (w specWriter) oneIn(n int) bool { return w.IntN(n) == 0 }
 
-// pick returns a random element of values.
 func pick[T any](w specWriter, values ...T) T { return values[w.IntN(len(values))] }
 
-// operationID returns the operationId in the random spec with the number id.
+// operationID returns the operationId of random spec number id.
 func operationID(id int) string { return fmt.Sprintf("op%d", id) }
 
 // spec generates the path, the path item and the component schemas of a random spec.
@@ -126,7 +125,7 @@ func (w specWriter) body(schemas members) (mediaType string, media members) {
 	return mediaType, members{"schema": members{"type": "string", "format": "binary"}}
 }
 
-// schema returns a schema of at most the given depth. It may refer to the component schemas.
+// schema returns a schema of at most the given depth, which may refer to the component schemas.
 func (w specWriter) schema(depth int, schemas members) members {
 	if len(schemas) > 0 && w.oneIn(5) {
 		return members{"$ref": "#/components/schemas/" + pick(w, sortedKeys(schemas)...)}
@@ -149,7 +148,8 @@ func (w specWriter) schema(depth int, schemas members) members {
 	return w.maybeNullable(w.scalarSchema())
 }
 
-// objectSchema returns the schema of an object that has some of the named properties. The names are optional.
+// objectSchema returns an object schema with some of the named properties, or of a default set if
+// names is empty.
 func (w specWriter) objectSchema(depth int, schemas members, names ...string) members {
 	properties, required := members{}, []any{}
 	if len(names) == 0 {
@@ -179,7 +179,7 @@ func (w specWriter) scalarSchema() members {
 		members{"type": "number"}, members{"type": "number", "format": "double"}, members{"type": "boolean"})
 }
 
-// maybeNullable adds null to the schema in some cases.
+// maybeNullable occasionally makes schema nullable.
 func (w specWriter) maybeNullable(schema members) members {
 	name, isTyped := schema["type"].(string)
 	if !isTyped || schema["enum"] != nil || !w.oneIn(6) {

@@ -21,9 +21,10 @@ var (
 	firstSpec   = flag.Int("first-spec", 0, "number of the first spec in TestHeavyRandomSpecs")
 )
 
-// TestHeavyRandomSpecs generates code from small random specs, and sends requests with random values. The
-// operation's function must receive exactly these values, unless the generator has refused the spec. The
-// client must receive exactly the random result and headers, in the response and in its replay.
+// TestHeavyRandomSpecs generates code from small random specs and sends it random requests. Unless
+// the generator rejects the spec, the operation's function must receive exactly the values sent,
+// and the client exactly the function's random result and headers, in both the response and its
+// replay.
 func TestHeavyRandomSpecs(t *testing.T) {
 	t.Parallel()
 	const batch = 100 // specs that are compiled together
@@ -57,7 +58,8 @@ func specText(version string, paths, schemas members) []byte {
 	return encodeJSON(members{"openapi": version, "info": members{"title": "random", "version": "1"}, "paths": paths, "components": members{"schemas": schemas}})
 }
 
-// isRefused reports whether the generator refuses a spec. The error must name the position.
+// isRefused reports whether the generator rejects spec. It fails the test if the error has no
+// position.
 func isRefused(t *testing.T, spec []byte) bool {
 	t.Helper()
 	_, _, err := generator.Render(spec, specConfig("api.json"))
@@ -67,7 +69,7 @@ func isRefused(t *testing.T, spec []byte) bool {
 	return err != nil
 }
 
-// startServer generates the handlers for a spec, and starts a program that serves them.
+// startServer generates the handlers for spec, and serves them with testdata/requests.
 func startServer(t *testing.T, spec []byte, validate bool, models int) (*generator.Analysis, *harness) {
 	t.Helper()
 	m := newModule(t)
@@ -85,7 +87,8 @@ func startServer(t *testing.T, spec []byte, validate bool, models int) (*generat
 	return a, startHarness(t, m.build(t, "."), "")
 }
 
-// checkRequests sends requests to all operations of a spec. It returns the number of operations that lose data.
+// checkRequests sends requests to every operation in spec, and returns how many operations lose
+// data.
 func checkRequests(t *testing.T, spec []byte, models int) int {
 	t.Helper()
 	a, h := startServer(t, spec, false, models)
@@ -110,9 +113,9 @@ func checkRequests(t *testing.T, spec []byte, models int) int {
 	return lossy
 }
 
-// send sends a request to the program, and compares the values that the operation's function received with
-// the values in the request. It describes the first difference, or returns an empty string.
-// It also compares the response and its replay with want.
+// send sends w's request. It compares the response and its replay with want, and the values that
+// the operation's function received with those sent. It describes the first difference, or returns
+// "" if there is none.
 func (h *harness) send(w *requestWriter, want drawnResponse) string {
 	var result served
 	w.Header.Set(keyHeader, uuid.Must(uuid.NewV7()).String())

@@ -13,8 +13,8 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// requestWriter writes a request with random values, by the rules of OpenAPI. It does not use
-// package codec.
+// requestWriter encodes a request with random values as OpenAPI specifies, independently of package
+// codec.
 type requestWriter struct {
 	t      *rapid.T
 	values instances
@@ -22,13 +22,13 @@ type requestWriter struct {
 	Target string
 	Header http.Header
 	Body   []byte
-	// checks contains a function for each parameter and the body. It compares the value that the
-	// operation's function received with the sent value, and returns the difference or an empty string.
+	// checks holds a function for each parameter and for the body, which describes how the received
+	// value differs from the one sent, or returns "" if it doesn't.
 	checks map[string]func(received json.RawMessage) string
 }
 
-// write writes a request for an operation of a path item. It returns false if a random value has
-// no encoding, such as null in a query.
+// write builds a request for an operation of a path item. It returns false if a random value can't
+// be encoded, such as null in a query.
 func (w *requestWriter) write(method, path string, item *document.Node) bool {
 	operation := item.Get(strings.ToLower(method))
 	w.Target, w.Header, w.checks = path, http.Header{}, map[string]func(json.RawMessage) string{}

@@ -16,7 +16,7 @@ import (
 
 const keyHeader = "Idempotency-Key"
 
-// served is a line of output of the program in testdata/requests.
+// served is one line of output from testdata/requests.
 type served struct {
 	Response, Replay servedResponse
 	Calls            int
@@ -29,7 +29,8 @@ type servedResponse struct {
 	Body   []byte
 }
 
-// drawnResponse is a random response of an operation. The operation's function gets the exported fields.
+// drawnResponse is a random response for an operation. The exported fields are sent to the harness,
+// and tell the operation's function what to return.
 type drawnResponse struct {
 	JSON    any // the function's result
 	Headers map[string]string
@@ -59,7 +60,8 @@ func drawResponse(t *rapid.T, values instances, operation *document.Node) drawnR
 	return r
 }
 
-// compare describes the first difference to the response that a client got, or returns an empty string.
+// compare describes the first difference from the response that the client got, or returns "" if
+// there is none.
 func (r drawnResponse) compare(got servedResponse) string {
 	if strconv.Itoa(got.Status) != r.status || got.Header.Get("Content-Type") != r.mediaType {
 		return fmt.Sprintf("want %s %s, got %d %v %s", r.status, r.mediaType, got.Status, got.Header, got.Body)

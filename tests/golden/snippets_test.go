@@ -16,8 +16,7 @@ import (
 
 const snippetMark = "=== "
 
-// expectSnippets compares generated declarations with snippets.txt. It does nothing if the case
-// does not have this file.
+// expectSnippets compares the generated declarations with the case's snippets.txt, if it has one.
 func (c goldenCase) expectSnippets(t *testing.T, m *module) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(c.dir, snippetsFile))
@@ -43,8 +42,8 @@ func (c goldenCase) expectSnippets(t *testing.T, m *module) {
 	c.compareFile(t, snippetsFile, out.Bytes())
 }
 
-// declarations returns the declarations in a folder of Go files by name, without comments. The
-// name of a method is Type.Method.
+// declarations returns the source of each declaration in dir without its doc comment, keyed by
+// name, or by Type.Method for a method.
 func declarations(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))

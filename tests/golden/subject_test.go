@@ -17,17 +17,17 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// subject is a schema of the spec with its Go type.
+// subject is a schema under test, together with its Go type.
 type subject struct {
 	name   string
 	schema *document.Node // before the repairs
-	make   string         // the Go expression that makes a pointer to a new value
-	shape  string         // the name of the shape, if request bodies contain the schema
-	funcs  string         // the Go expression for the struct of functions of a union, or "nil"
+	make   string         // Go expression for a pointer to a new value
+	shape  string         // shape name, if the schema appears in request bodies
+	funcs  string         // Go expression for a union's Funcs struct, or "nil"
 }
 
-// subjects returns the schemas that have a Go type, and that request bodies or success responses can
-// contain.
+// subjects returns the schemas that have a Go type and can appear in a request body or a success
+// response.
 func subjects(t testing.TB, a *generator.Analysis, dir string) []subject {
 	t.Helper()
 	received, sent := schemaSet{doc: a.Read}, schemaSet{doc: a.Read}
@@ -72,8 +72,7 @@ func subjects(t testing.TB, a *generator.Analysis, dir string) []subject {
 	return found
 }
 
-// originalSchema returns the schema of the spec that became the repaired schema. Both have the same
-// position.
+// originalSchema finds the schema that repaired came from, by its position in the spec.
 func originalSchema(schemas iter.Seq[*document.Node], repaired *document.Node) *document.Node {
 	for schema := range schemas {
 		if schema.Line == repaired.Line && schema.Column == repaired.Column && !schema.Has("$ref") {
@@ -88,13 +87,13 @@ func jsonSchema(doc *document.Document, holder *document.Node) *document.Node {
 	return doc.Resolve(holder).At("content", "application/json", "schema")
 }
 
-// schemaSet is a set of schemas and of the schemas that they contain.
+// schemaSet collects the schemas that are reachable from those it visits.
 type schemaSet struct {
 	doc  *document.Document
 	seen map[*document.Node]bool
 }
 
-// visit adds a schema and all schemas that it contains to the set.
+// visit adds n and every schema that is reachable from it.
 func (r *schemaSet) visit(n *document.Node) {
 	if r.seen == nil {
 		r.seen = map[*document.Node]bool{}
@@ -114,8 +113,8 @@ func (r *schemaSet) visit(n *document.Node) {
 	r.visitParts(n, 0)
 }
 
-// visitParts adds the schemas that n contains to the set. The schemas in an allOf are merged into one
-// Go type, so it adds only their parts.
+// visitParts adds the schemas nested in n. The schemas of an allOf are merged into one Go type, so
+// it adds what they contain but not the schemas themselves.
 func (r *schemaSet) visitParts(n *document.Node, depth int) {
 	if depth > maxDepth {
 		return
@@ -142,7 +141,7 @@ func (r *schemaSet) visitParts(n *document.Node, depth int) {
 	}
 }
 
-// declaredTypes returns the names of the types in a folder of Go files.
+// declaredTypes returns the names of the types that the Go files in dir declare.
 func declaredTypes(t testing.TB, dir string) map[string]bool {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
@@ -168,7 +167,7 @@ func declaredTypes(t testing.TB, dir string) map[string]bool {
 	return types
 }
 
-// subjectsFile returns a Go file that declares the subjects for the harness.
+// subjectsFile returns a Go file that registers the subjects with the harness.
 func subjectsFile(pkg string, list []subject) []byte {
 	var out bytes.Buffer
 	fmt.Fprintf(&out, "package %s\n\nimport %q\n\n", pkg, moduleName+"/lossless")

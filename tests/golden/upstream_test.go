@@ -16,8 +16,8 @@ func specConfig(name string) generator.Config {
 	return c
 }
 
-// TestHeavyAdditions adds the newest and the proposed parts of Iceberg's spec to the spec of this project. They need no
-// change of the configuration.
+// TestHeavyAdditions merges the newest and the proposed parts of the Iceberg spec into our copy,
+// and checks that they need no configuration change.
 func TestHeavyAdditions(t *testing.T) {
 	t.Parallel()
 	c, err := generator.ReadConfig(filepath.Join(projectRoot(t), generator.ConfigFile))
@@ -49,8 +49,8 @@ func TestHeavyAdditions(t *testing.T) {
 	checkSubjects(t, buildHarness(t, m, packages), "additions", a, packages["additions"])
 }
 
-// merge adds the fields of the object from to the object into. If both objects have a field, it merges
-// objects and replaces other values.
+// merge copies the fields of from into into. Where both have a field, it merges objects recursively
+// and overwrites anything else.
 func merge(into, from *document.Node) {
 	for name, value := range from.Members() {
 		if existing := into.Get(name); existing != nil && existing.Kind == document.Object {
@@ -61,7 +61,7 @@ func merge(into, from *document.Node) {
 	}
 }
 
-// firstDifference shows the first line in which two texts differ.
+// firstDifference returns the first line at which two texts differ, side by side.
 func firstDifference(a, b []byte) string {
 	left, right := bytes.Split(a, []byte("\n")), bytes.Split(b, []byte("\n"))
 	for i := range min(len(left), len(right)) {

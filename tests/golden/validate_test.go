@@ -13,9 +13,9 @@ import (
 	"github.com/getkin/kin-openapi/openapi3"
 )
 
-// TestHeavyValidate compares the handlers that the setting validate generates with kin-openapi's validator. Both get
-// valid and invalid values for random schemas with limits. The values avoid the intended differences that
-// docs/generator/specs.md lists.
+// TestHeavyValidate compares the handlers generated with the validate setting against kin-openapi's
+// validator, on valid and invalid values for random constrained schemas. The values avoid the
+// intentional differences listed in docs/generator/specs.md.
 func TestHeavyValidate(t *testing.T) {
 	t.Parallel()
 	for _, version := range []string{"3.0.3", "3.1.0"} {
@@ -60,7 +60,8 @@ func TestHeavyValidate(t *testing.T) {
 
 var namesThePlace = regexp.MustCompile(`"message":"(Field /|Request body must|Query parameter p )`)
 
-// compareValidation sends a request with a value, and reports whether the value is valid.
+// compareValidation sends a request that carries value, and fails the test if the handler and
+// kin-openapi disagree. It reports whether value is valid.
 func compareValidation(t *testing.T, h *harness, request members, schema *openapi3.Schema, value any) bool {
 	t.Helper()
 	var got served
@@ -80,7 +81,7 @@ func compareValidation(t *testing.T, h *harness, request members, schema *openap
 	return invalid == nil
 }
 
-// referenceFormats are the formats that kin-openapi checks only on request.
+// referenceFormats are the formats that kin-openapi doesn't check by default.
 var referenceFormats = map[string]openapi3.StringFormatValidator{
 	"uuid":  openapi3.NewRegexpFormatValidator(openapi3.FormatOfStringForUUIDOfRFC4122),
 	"email": openapi3.NewRegexpFormatValidator(openapi3.FormatOfStringForEmail),
@@ -88,7 +89,7 @@ var referenceFormats = map[string]openapi3.StringFormatValidator{
 	"ipv6":  openapi3.NewIPValidator(false),
 }
 
-// limitedSchema is a schema, with a function that draws values on both sides of its limits.
+// limitedSchema pairs a schema with a function that draws values on both sides of its limits.
 type limitedSchema struct {
 	schema members
 	draw   func() any
@@ -112,7 +113,7 @@ func (w limitWriter) withSome(schema members, limits ...members) members {
 	return schema
 }
 
-// scalar returns a schema of strings (kind 0), of numbers (1), or of strings with a format (2).
+// scalar returns a schema for strings (kind 0), numbers (1), or formatted strings (2).
 func (w limitWriter) scalar(kind int) limitedSchema {
 	switch kind {
 	case 0:
@@ -147,7 +148,7 @@ func (w limitWriter) constant(value any) members {
 	return members{"enum": []any{value}}
 }
 
-// component moves a schema to the components, and returns a $ref.
+// component registers schema as a component, and returns a $ref to it.
 func (w limitWriter) component(schema members) members {
 	name := fmt.Sprintf("S%dx", len(w.components))
 	w.components[name] = schema
@@ -184,7 +185,7 @@ func (w limitWriter) value(depth int) limitedSchema {
 	return either(members{"oneOf": []any{a.schema, b.schema}}, a, b)
 }
 
-// withKind adds the required member kind, with a constant value, to an object.
+// withKind adds a required, constant "kind" property to an object schema.
 func (w limitWriter) withKind(o limitedSchema, kind string) limitedSchema {
 	o.schema["properties"].(members)["kind"] = w.constant(kind)
 	o.schema["required"] = append(o.schema["required"].([]any), "kind")

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestNewVariant checks that the compiler reports a variant that a new spec adds to a union. The spec also
-// uses the usual names of the visitor, which must give way.
+// TestNewVariant checks that a visitor stops compiling when the spec adds a variant to its union.
+// The spec also takes the visitor's usual names, so the generator must choose others.
 func TestNewVariant(t *testing.T) {
 	t.Parallel()
 	const spec = `

@@ -10,7 +10,8 @@ import (
 
 const oneColumn = `"schema": {"type": "struct", "fields": [{"id": 1, "name": "a", "type": "int", "required": false}]}`
 
-// appendSnapshot returns the body of a commit. parent is a snapshot ID, or "null".
+// appendSnapshot returns the body of a commit that appends a snapshot. parent is a snapshot ID or
+// "null".
 func appendSnapshot(id, sequence int, parent string) string {
 	return fmt.Sprintf(`{"requirements": [{"type": "assert-ref-snapshot-id", "ref": "main", "snapshot-id": %[3]s}], "updates": [
 		{"action": "add-snapshot", "snapshot": {"snapshot-id": %[1]d, "parent-snapshot-id": %[3]s, "sequence-number": %[2]d,
@@ -18,8 +19,8 @@ func appendSnapshot(id, sequence int, parent string) string {
 		{"action": "set-snapshot-ref", "ref-name": "main", "type": "branch", "snapshot-id": %[1]d}]}`, id, sequence, parent)
 }
 
-// checkRepeatedCommit repeats a commit without a key, while the table's history grows and expires. The commit must never
-// get a 4xx, because DuckDB would delete its files.
+// checkRepeatedCommit repeats a keyless commit while the table's snapshots accumulate and expire.
+// The repeat must never get a 4xx, because DuckDB would delete its files.
 func checkRepeatedCommit(t *testing.T, url string) {
 	t.Helper()
 	url += "/v1/namespaces/team/tables"
@@ -46,7 +47,8 @@ func checkRepeatedCommit(t *testing.T, url string) {
 	}
 }
 
-// checkLocations checks that a client cannot make the server read or write outside of its folder.
+// checkLocations checks that a client can't make the server read or write outside its data
+// directory.
 func checkLocations(t *testing.T, url string) {
 	t.Helper()
 	url += "/v1/namespaces/team"
@@ -72,7 +74,8 @@ func checkLocations(t *testing.T, url string) {
 	}
 }
 
-// checkNamespaceLocation stages a table below the location of its namespace, as Trino does. data is the server's folder.
+// checkNamespaceLocation stages a table under its namespace's location, as Trino does. data is the
+// server's data directory.
 func checkNamespaceLocation(t *testing.T, url, data string) {
 	t.Helper()
 	url += "/v1/namespaces"

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// checkUnknownMembers sends members of a newer spec through the generated types.
+// checkUnknownMembers checks that fields from a newer spec survive the generated types.
 func checkUnknownMembers(t *testing.T, url string) {
 	t.Helper()
 	url += "/v1/namespaces/team/tables"
@@ -36,7 +36,8 @@ func checkUnknownMembers(t *testing.T, url string) {
 	}
 }
 
-// checkLargeTable commits to a table with many snapshots. The records must stay small. folder has the server's data.
+// checkLargeTable commits to a table with many snapshots, and checks that the idempotency records
+// stay small. folder is the server's data directory.
 func checkLargeTable(t *testing.T, url, folder string) {
 	t.Helper()
 	url += "/v1/namespaces/team"

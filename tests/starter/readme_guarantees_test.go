@@ -19,7 +19,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// guarantees has the checks for each row of the table in docs/library/guarantees.md, by its first cell.
+// guarantees maps the first cell of each row of the table in docs/library/guarantees.md to the
+// checks for that row.
 var guarantees = map[string][]func(*deployment){
 	"after a lost response":                    {retryAfterLostResponse},
 	"during the first attempt":                 {retryDuringAttempt},
@@ -33,7 +34,8 @@ var guarantees = map[string][]func(*deployment){
 	"without a key, and with an expired token": {repeatWithExpiredToken},
 }
 
-// checkGuarantees runs each check on a new deployment. At the end, the table must have the first append once.
+// checkGuarantees runs each check on a fresh deployment, after which the table must contain the
+// first append exactly once.
 func checkGuarantees(t *testing.T, deploy func(*deployment)) {
 	t.Helper()
 	var rows []string
@@ -93,7 +95,8 @@ func reuseKey(d *deployment) {
 	d.wantOneRun()
 }
 
-// The generated server rolls back, and releases the key. For the existing server, the outcome is unknown.
+// The generated server rolls back and releases the key, whereas the existing server can't know the
+// outcome.
 func reuseKeyAfterFailure(d *deployment) {
 	d.failWithoutEffect(rivalAppend)
 	key := d.key
@@ -104,7 +107,7 @@ func reuseKeyAfterFailure(d *deployment) {
 	d.commit(1, key, firstAppend, http.StatusOK)
 }
 
-// Only the generated server has principals. All users of the existing server may read the table.
+// Only the generated server sets principals. On the existing server, every user may read the table.
 func retryAsOtherUser(d *deployment) {
 	first := d.commit(0, d.key, firstAppend, http.StatusOK)
 	if d.isGenerated {
@@ -135,11 +138,11 @@ func retryAfterCrash(d *deployment) {
 		d.t.Fatal(err)
 	}
 	finish()
-	// The key of a dead node stays reserved for a while, which may already be over.
+	// A dead node's reservation lasts for a while, but may already have expired.
 	if got := send(d.t, http.MethodPost, d.tables[1], d.key, firstAppend); got.status != http.StatusServiceUnavailable && got.status != http.StatusOK {
 		d.t.Errorf("the early retry got %+v", got)
 	}
-	// This replaces a wait of 30 seconds.
+	// Age the record instead of waiting 30 seconds.
 	execSQL(d.t, d.records, "UPDATE iceberg_idempotency_key_meta SET created_at = created_at - 30000, lease_expires_at = lease_expires_at - 30000")
 	d.commit(1, d.key, firstAppend, http.StatusOK)
 }
@@ -152,7 +155,7 @@ func retryAfterRival(d *deployment) {
 	d.commit(1, d.key, appendSnapshot(3, 2, "1"), http.StatusConflict)
 }
 
-// The generated server rolls a failed append back, so there an attempt without a key applies it.
+// The generated server rolls back a failed append, so there a keyless attempt has to apply it.
 func retryAppliedAfterRival(d *deployment) {
 	d.faults <- func() bool { return false }
 	send(d.t, http.MethodPost, d.tables[0], d.key, firstAppend)
@@ -198,7 +201,7 @@ func repeatWithExpiredToken(d *deployment) {
 	}
 }
 
-// deployment is two processes of a server, with one database and one empty table.
+// deployment is two processes of one server that share a database and an initially empty table.
 type deployment struct {
 	t       *testing.T
 	key     string
@@ -206,7 +209,7 @@ type deployment struct {
 	nodes   [2]*testproc.Process
 	tables  [2]string // the URL of the table on each node
 	runs    atomic.Int32
-	faults  chan func() (succeeds bool) // for the next commit, after its change
+	faults  chan func() (succeeds bool) // runs in the next commit, after its change
 
 	isGenerated  bool        // the server has principals and transactional mode
 	failsEarly   atomic.Bool // the next commit fails without effect
@@ -226,7 +229,8 @@ func (d *deployment) startNodes(basePath string, command func() *exec.Cmd) {
 	}
 }
 
-// observeRun counts a run of the server's function for commits, and reports whether that run may succeed.
+// observeRun counts a call of the server's commit handler, applies any pending fault, and reports
+// whether the call may succeed.
 func (d *deployment) observeRun() bool {
 	d.runs.Add(1)
 	select {
@@ -237,7 +241,7 @@ func (d *deployment) observeRun() bool {
 	}
 }
 
-// failWithoutEffect sends an append with the key to node 0, where it fails and changes nothing.
+// failWithoutEffect sends a keyed append to node 0, and makes it fail without changing anything.
 func (d *deployment) failWithoutEffect(body string) {
 	d.t.Helper()
 	d.failsEarly.Store(true)
@@ -250,7 +254,8 @@ func (d *deployment) failWithoutEffect(body string) {
 	}
 }
 
-// pauseAppend sends the first append to node 0, and stops it after its change. finish lets it continue.
+// pauseAppend sends the first append to node 0, and pauses it after it has made its change. finish
+// resumes it and returns its response.
 func (d *deployment) pauseAppend() (finish func() response) {
 	paused, result := make(chan struct{}), make(chan response, 1)
 	pause, resume := context.WithCancel(d.t.Context())

@@ -37,7 +37,7 @@ var (
 
 var buildConform = testproc.Program("conform")
 
-// TestReadmeGeneratedServer follows the README in an empty folder.
+// TestReadmeGeneratedServer follows the README in an empty directory.
 func TestReadmeGeneratedServer(t *testing.T) {
 	t.Parallel()
 	blocks := generateServer.blocks(t, 7)
@@ -79,7 +79,8 @@ func TestReadmeGeneratedServer(t *testing.T) {
 	followConformanceRun(t, serveUntilInterrupt(t, updated, t.TempDir()))
 }
 
-// TestHeavyDocumentedOwnApplication follows the generator's page beside existing code, where the go:generate line is in a subfolder.
+// TestHeavyDocumentedOwnApplication follows the generator's page in a module with existing code,
+// where the go:generate line ends up in a subdirectory.
 func TestHeavyDocumentedOwnApplication(t *testing.T) {
 	t.Parallel()
 	folder := testproc.StableDir(t)
@@ -89,7 +90,8 @@ func TestHeavyDocumentedOwnApplication(t *testing.T) {
 	followSpecUpdate(t, folder)
 }
 
-// TestHeavyDocumentedOwnSpec runs the commands on the generator's page in a folder that has only a spec.
+// TestHeavyDocumentedOwnSpec runs the commands from the generator's page in a directory that
+// contains only a spec.
 func TestHeavyDocumentedOwnSpec(t *testing.T) {
 	t.Parallel()
 	command := generatorCommand(t, "gen --spec my-spec.yaml")
@@ -109,15 +111,15 @@ func TestHeavyDocumentedOwnSpec(t *testing.T) {
 	execute(t, folder, "go", "build", quickBuild, "./...")
 }
 
-// runInit runs commands with "gen init" for a folder, and returns their output. Package install tests "make install",
-// so here gen runs in the checkout.
+// runInit runs shell commands that call "gen init" for folder, and returns their output. gen runs
+// from the checkout here, because package install covers "make install".
 func runInit(t *testing.T, folder, commands string) string {
 	t.Helper()
 	const start = `checkout=$PWD program=$0 folder=$1; cd "$folder"; gen() { (cd "$checkout" && "$program" "$@" --dir "$folder"); }; `
 	return execute(t, root, "sh", "-ec", start+commands, buildGen(t), folder)
 }
 
-// checkGeneratedCode checks that the generated package has each part of an excerpt, letter for letter.
+// checkGeneratedCode checks that each part of excerpt appears verbatim in the generated package.
 func checkGeneratedCode(t *testing.T, excerpt, folder string) {
 	t.Helper()
 	code := manual.Read(t, folder, "catalog/operations.gen.go") + manual.Read(t, folder, "catalog/handlers.gen.go")
@@ -128,18 +130,21 @@ func checkGeneratedCode(t *testing.T, excerpt, folder string) {
 	}
 }
 
-// checkSettings checks that onceberg.yaml begins with the documented settings, apart from comments and empty lines.
+// checkSettings checks that onceberg.yaml begins with the documented settings, ignoring comments
+// and blank lines.
 func checkSettings(t *testing.T, settings, folder string) {
 	t.Helper()
 	written := regexp.MustCompile(`(?m)^(#.*)?\n`).ReplaceAllString(manual.Read(t, folder, "onceberg.yaml"), "")
 	if !strings.HasPrefix(written, settings) {
 		t.Errorf("the manual shows\n%s\nbut onceberg.yaml has\n%s", settings, written)
 	}
-	// A reader who copies the settings without these two gets the old types, in a package with another name.
+	// Without these two lines, a reader who copies the settings would get version 1 of the models
+	// and a different package name.
 	checkExcerpt(t, "package: catalog\nmodels: 2\n", settings)
 }
 
-// followSpecUpdate adds the exercise's operation to the spec in a folder, and returns the line with its function.
+// followSpecUpdate adds the exercise's operation to the project's spec, and returns the documented
+// code that implements it.
 func followSpecUpdate(t *testing.T, folder string) (function string) {
 	t.Helper()
 	blocks := newOperation.blocks(t, 6)
@@ -168,7 +173,8 @@ func followSpecUpdate(t *testing.T, folder string) (function string) {
 	return blocks[4]
 }
 
-// checkNewOperation checks that a server replays the operation that the exercise adds, and logs no error.
+// checkNewOperation checks that the server replays the exercise's operation without logging an
+// error.
 func checkNewOperation(t *testing.T, binary string) {
 	t.Helper()
 	url, server := testproc.Serve(t, starterCommand(binary, t.TempDir()))
@@ -188,7 +194,8 @@ func checkNewOperation(t *testing.T, binary string) {
 	}
 }
 
-// followConformanceRun checks the README's verdict on a server, and its finding behind a gateway that removes keys.
+// followConformanceRun checks the conform output that the README shows: the verdict on the server,
+// and the finding when a gateway strips the keys.
 func followConformanceRun(t *testing.T, url string) {
 	t.Helper()
 	blocks := testCatalog.blocks(t, 3)
@@ -218,7 +225,8 @@ func followConformanceRun(t *testing.T, url string) {
 	checkExcerpt(t, "exit status 1\n", report)
 }
 
-// deployGenerated prepares a database whose trigger reports the commits of a generated server.
+// deployGenerated starts two nodes of a generated server, with a database trigger that reports each
+// commit to the test.
 func deployGenerated(d *deployment, binary string) {
 	observer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !d.observeRun() {
@@ -236,7 +244,8 @@ func deployGenerated(d *deployment, binary string) {
 	execSQL(d.t, d.records, "CREATE TRIGGER observe AFTER UPDATE ON tables BEGIN SELECT report_commit(); END")
 }
 
-// TestHeavyDocumentedExistingServer follows the manual with an Echo server from plain oapi-codegen.
+// TestHeavyDocumentedExistingServer follows the manual to add the guard to an Echo server that was
+// generated by plain oapi-codegen.
 func TestHeavyDocumentedExistingServer(t *testing.T) {
 	t.Parallel()
 	lines, folder := addGuard.blocks(t, 1)[0], testproc.StableDir(t)
@@ -274,10 +283,12 @@ func TestHeavyDocumentedExistingServer(t *testing.T) {
 	conformance.Test(t, conformance.Target{URL: url + "/iceberg", Token: validToken, SecondToken: "token-of-second"}, conformance.Options{Strict: true, Pause: time.Millisecond})
 }
 
-// backendFailure is the type of the errors that the backend of the existing server returns for a fault.
+// backendFailure is the error type that the existing server's backend returns for an injected
+// fault.
 const backendFailure = "ServiceFailureException"
 
-// deployExisting prepares a backend without keys for the server in testdata/existing.
+// deployExisting starts two nodes of the server in testdata/existing, in front of a backend that
+// knows nothing about keys.
 func deployExisting(d *deployment, binary string) {
 	tables := &plaincatalog.Catalog{
 		NewLocation: func() string { return "s3://lake/orders" },
@@ -358,13 +369,13 @@ func generatorCommand(t *testing.T, prefix string) string {
 	return match[1]
 }
 
-// insertAfter adds text to a file, after the only occurrence of an anchor.
+// insertAfter inserts text into a file after anchor, which must occur exactly once.
 func insertAfter(t *testing.T, folder, name, anchor, text string) {
 	t.Helper()
 	writeFile(t, folder, name, replaceOnce(t, manual.Read(t, folder, name), anchor, anchor+text))
 }
 
-// checkExcerpt checks that a text has the lines of an excerpt, in the same order.
+// checkExcerpt checks that text contains the lines of excerpt in order.
 func checkExcerpt(t *testing.T, excerpt, text string) {
 	t.Helper()
 	for line := range strings.Lines(strings.ReplaceAll(excerpt, manual.Omission, "")) {
@@ -390,7 +401,7 @@ func writeFile(t *testing.T, folder, name, text string) {
 	}
 }
 
-// execSQL runs a statement in a file of SQLite.
+// execSQL executes a statement against a SQLite file.
 func execSQL(t *testing.T, file, statement string) {
 	t.Helper()
 	db, err := sqlstore.OpenDB(t.Context(), "sqlite:"+file, sqlstore.Options{})

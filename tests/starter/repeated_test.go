@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// checkPartialRepeats checks that a commit with a known snapshot gets 200 only if all its updates are in effect, and never a 4xx.
+// checkPartialRepeats checks that a commit whose snapshot already exists gets 200 only if all its
+// updates are in effect, and never gets a 4xx.
 func checkPartialRepeats(t *testing.T, url, folder string) {
 	t.Helper()
 	post := func(want int, path, body string) {

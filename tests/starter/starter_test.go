@@ -27,16 +27,16 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// root is the folder of the repository.
+// root is the repository's root directory.
 const root = "../.."
 
 var buildGen = testproc.Program("gen")
 
 func TestMain(m *testing.M) { os.Exit(testproc.Main(m).Run()) }
 
-// TestHeavyInit creates a server with "gen init" for the routers that TestReadmeGeneratedServer does not use. Then it
-// sends requests, and runs the conformance suite. A short run takes one router, and leaves the suite to
-// examples/catalog, which has the same server on Echo.
+// TestHeavyInit creates a starter server for each router that TestReadmeGeneratedServer doesn't
+// use, sends it requests, and runs the conformance suite. Short runs try one router, and leave the
+// suite to examples/catalog, which is the same server on Echo.
 func TestHeavyInit(t *testing.T) {
 	t.Parallel()
 	for _, router := range []string{"http", "echo5"} {
@@ -56,7 +56,8 @@ func TestHeavyInit(t *testing.T) {
 	}
 }
 
-// checkStarter checks a server of "gen init". folder has its code, and data its tables.
+// checkStarter checks a running starter server whose source is in folder and whose tables are in
+// data.
 func checkStarter(t *testing.T, folder, url, data string) {
 	t.Helper()
 	forbidden := slices.Concat(imports.Iceberg, imports.Clouds, imports.Generators)
@@ -92,7 +93,7 @@ func checkStartWhileLocked(t *testing.T, binary, data string) {
 	checkConfig(t, serveUntilInterrupt(t, binary, data))
 }
 
-// checkRetries sends a request with a key twice, and again with another key.
+// checkRetries sends a request twice with one key, and then with a different key.
 func checkRetries(t *testing.T, url string) {
 	t.Helper()
 	key := uuid.Must(uuid.NewV7()).String()
@@ -119,7 +120,7 @@ func checkRetries(t *testing.T, url string) {
 	}
 }
 
-// checkInvalidRequests checks that the server responds with 400 to invalid names and schemas.
+// checkInvalidRequests checks that invalid names and schemas get a 400.
 func checkInvalidRequests(t *testing.T, url string) {
 	t.Helper()
 	for body, path := range map[string]string{
@@ -136,7 +137,7 @@ func checkInvalidRequests(t *testing.T, url string) {
 	}
 }
 
-// checkClient drops the first response to package client, which must retry the request with its key.
+// checkClient drops the first response to package client, which must retry with the same key.
 func checkClient(t *testing.T, url string) {
 	t.Helper()
 	var mutations atomic.Int32
@@ -150,7 +151,7 @@ func checkClient(t *testing.T, url string) {
 		t.Fatal(err)
 	}
 	defer proxy.Close()
-	// net/http itself may retry on a connection that it used before.
+	// net/http might retry by itself on a reused connection.
 	transport, err := client.NewTransport(client.Options{
 		Operations: generated.Operations, Base: &http.Transport{DisableKeepAlives: true},
 	})
@@ -188,7 +189,7 @@ func checkConfig(t *testing.T, url string) {
 	}
 }
 
-// execute runs a command in a folder, without go.work, and returns its output.
+// execute runs a command in folder with GOWORK=off, and returns its standard output.
 func execute(t *testing.T, folder, name string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), name, args...)
@@ -213,7 +214,8 @@ func starterCommand(binary, data string) *exec.Cmd {
 	return exec.Command(binary, "-listen", "127.0.0.1:0", "-folder", data)
 }
 
-// serveUntilInterrupt returns the URL of a server of "gen init". At the end of the test, the server must stop without an error.
+// serveUntilInterrupt starts a starter server and returns its URL. When the test ends, the server
+// must shut down cleanly on SIGINT.
 func serveUntilInterrupt(t *testing.T, binary, data string) string {
 	t.Helper()
 	url, process := testproc.Serve(t, starterCommand(binary, data))
@@ -230,13 +232,13 @@ type response struct {
 	replayed, body string
 }
 
-// has reports whether the response has a status. The only 500 that counts is "commit state unknown", so that a panic
-// or another failure of the server does not pass.
+// has reports whether the response has the given status. A 500 counts only if it means "commit
+// state unknown", so that a panic or another server failure can't pass.
 func (r response) has(status int) bool {
 	return r.status == status && (status != http.StatusInternalServerError || r.errorType() == "CommitStateUnknownException")
 }
 
-// errorType returns the type of the error in the response, or an empty string.
+// errorType returns the response's Iceberg error type, or "" if it has none.
 func (r response) errorType() string {
 	var body struct{ Error struct{ Type string } }
 	_ = json.Unmarshal([]byte(r.body), &body) // not every response is an error

@@ -12,7 +12,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// The catalog suite also sends mutations that need no write, such as staged creations and commits without updates.
+// The catalog suite includes mutations that write nothing, such as staged creations and commits
+// without updates.
 func TestExamplesUseTheirTransactions(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it runs the catalog suite on two servers")
