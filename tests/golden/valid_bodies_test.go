@@ -15,9 +15,9 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
-// TestHeavyValidBodiesArriveUnchanged checks that a body that an independent validator accepts reaches
-// the function unchanged, unless "Names in bodies" in docs/library/handlers.md says that it is
-// rejected. That doesn't depend on the base path or the key. The flag -first-spec sets the seed.
+// TestHeavyValidBodiesArriveUnchanged checks that a body that an independent validator accepts
+// reaches the function unchanged, unless "Names in bodies" in docs/library/handlers.md says that it
+// is rejected. That doesn't depend on the base path or the key. The -first-spec flag sets the seed.
 func TestHeavyValidBodiesArriveUnchanged(t *testing.T) {
 	t.Parallel()
 	schemas := maps.Clone(levelSchemas)
@@ -177,8 +177,8 @@ func repeatsName(value any, names nameTree) bool {
 	return false
 }
 
-// hasJoinedLevel reports whether a value contains a namespace level with 0x1F. isLevel says that the
-// value is an element of an array of levels.
+// hasJoinedLevel reports whether a value contains a namespace level with 0x1F. isLevel says that
+// the value is an element of an array of levels.
 func hasJoinedLevel(value any, schema members, isLevel bool) bool {
 	switch value := value.(type) {
 	case string:
