@@ -19,9 +19,9 @@ func analysisOf(t *testing.T, spec string, c generator.Config) *generator.Analys
 	return a
 }
 
-// TestCollisions generates each spec twice: the word CURE is first removed, and then replaced by an x-go-name.
+// TestHeavyCollisions generates each spec twice: the word CURE is first removed, and then replaced by an x-go-name.
 // The second run also has the setting that the warning names.
-func TestCollisions(t *testing.T) {
+func TestHeavyCollisions(t *testing.T) {
 	t.Parallel()
 	withPing := func(item string) string {
 		return strings.Replace(specWith("A: {type: string}"), "{get: {operationId: ping}}", item, 1)

@@ -5,7 +5,7 @@
 //     files there, which -update rewrites.
 //   - TestCases, TestHeavyCases and TestHeavyAdditions round-trip random values of every schema. No
 //     value that the spec describes may change.
-//   - TestSuites runs the handwritten tests in testdata against generated code.
+//   - TestSuites and TestHeavySuites run the handwritten tests in testdata against generated code.
 //   - TestHTTP and TestHeavyHTTP serve the Iceberg spec on each router.
 //   - TestHeavyRandomSpecs sends random requests to the code for small random specs, and checks the
 //     responses and their replays. The -specs flag sets the number of specs.

@@ -11,22 +11,39 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// TestSuites runs the handwritten tests in testdata against generated code. All suites share one
-// test binary, because linking one for each would cost more than everything else they do.
+// TestSuites runs the handwritten tests in testdata against code with version 2 of the models.
 func TestSuites(t *testing.T) {
 	t.Parallel()
-	s := &suites{module: newModule(t), tests: map[string][]string{}}
-	for _, models := range []int{1, 2} {
-		c := specConfig("openapi.yaml")
-		c.Router = "http"
-		c.Models = models
-		s.addNames(t, c)
-		s.addModels(t, c)
-		s.addWire(t, c)
-		s.addValues(t, c)
-	}
+	newSuites(t, 2).run(t)
+}
+
+// TestHeavySuites does the same for version 1.
+func TestHeavySuites(t *testing.T) {
+	t.Parallel()
+	s := newSuites(t, 1)
 	s.addOwnPaths(t)
 	s.run(t)
+}
+
+// suites is a module whose packages export their test functions. That lets them share one test
+// binary, where linking one for each would cost more than everything else they do.
+type suites struct {
+	*module
+	tests map[string][]string // function names by directory
+}
+
+// newSuites generates the suites that apply to both versions of the models.
+func newSuites(t *testing.T, models int) *suites {
+	t.Helper()
+	s := &suites{module: newModule(t), tests: map[string][]string{}}
+	c := specConfig("openapi.yaml")
+	c.Router = "http"
+	c.Models = models
+	s.addNames(t, c)
+	s.addModels(t, c)
+	s.addWire(t, c)
+	s.addValues(t, c)
+	return s
 }
 
 // addNames adds the tests of names in bodies. Package compat also runs them against the code that
@@ -80,12 +97,6 @@ func (s *suites) addOwnPaths(t *testing.T) {
 	s.generate(t, "catalog", spec, c)
 	s.generate(t, "other", bytes.ReplaceAll(spec, []byte("/{prefix}/namespaces"), []byte("/{prefix}/orders")), c)
 	s.copyTests(t, "own-paths", "own-paths/names_test.go")
-}
-
-// suites is a module whose packages export their test functions.
-type suites struct {
-	*module
-	tests map[string][]string // function names by directory
 }
 
 // add generates a package from spec, and copies test files from testdata into it.
