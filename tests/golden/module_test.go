@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 
 	// Code from earlier generators imports this module, and an application may depend on it only
@@ -106,14 +107,14 @@ func (m *module) vet(t testing.TB) {
 
 // quickBuild omits debug information and optimization, which saves a third of the compile time. It
 // leaves the dependencies alone, so they still come from the build cache.
-const quickBuild = "-ldflags=-s '-gcflags=" + moduleName + "/...=-dwarf=false -N -l'"
+var quickBuild = []string{"-ldflags=-s", "-gcflags=" + moduleName + "/...=-dwarf=false -N -l"}
 
-// goCommand returns a go command that runs offline in the module.
+// goCommand returns a go command that runs offline in the module. It doesn't set GOFLAGS, which
+// would override "go env -w" and so compile every dependency again.
 func (m *module) goCommand(args ...string) *exec.Cmd {
-	cmd := exec.Command("go", args...)
+	cmd := exec.Command("go", slices.Concat(args[:1], quickBuild, args[1:])...)
 	cmd.Dir = m.dir
-	flags := os.Getenv("GOFLAGS") + " " + quickBuild
-	cmd.Env = append(os.Environ(), "GOFLAGS="+flags, "GOPROXY=off", "GOWORK="+m.path("go.work"))
+	cmd.Env = append(os.Environ(), "GOPROXY=off", "GOWORK="+m.path("go.work"))
 	return cmd
 }
 
