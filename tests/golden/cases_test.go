@@ -19,9 +19,9 @@ import (
 
 var update = flag.Bool("update", false, "write the expected files of the cases")
 
-// Names of the files of a case. Each case has a spec, and either plan.json and repairs.txt or
-// error.txt. The optional snippets.txt contains generated declarations, each after a line "=== name".
-// To add a declaration, add this line and run the test with -update.
+// The files of a case. Every case has a spec, and either plan.json and repairs.txt, or error.txt.
+// The optional snippets.txt holds generated declarations, each under a "=== name" line; to capture
+// another one, add its line and run the test with -update.
 const (
 	specYAML     = "openapi.yaml"
 	specJSON     = "openapi.json"
@@ -34,7 +34,7 @@ const (
 
 var caseFiles = []string{specYAML, specJSON, caseConfig, planFile, repairsFile, snippetsFile, errorFile}
 
-// goldenCase is a folder in cases.
+// goldenCase is one directory under cases.
 type goldenCase struct {
 	name, dir string
 	config    generator.Config
@@ -87,8 +87,8 @@ func readCases(t *testing.T) []goldenCase {
 // pkg returns the name of the generated package.
 func (c goldenCase) pkg() string { return strings.ReplaceAll(c.name, "-", "") }
 
-// TestCases generates code for each folder in cases, and compares the results with the expected
-// files. Then it compiles the code, and checks it with random values of each schema, in both versions of the models.
+// TestCases generates code for each directory under cases and compares the results with the golden
+// files there. It then compiles the code and round-trips random values of every schema.
 func TestCases(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
@@ -111,16 +111,49 @@ func TestCases(t *testing.T) {
 			c.expectSnippets(t, m)
 			packages[c.pkg()] = subjects(t, a, m.path(c.pkg()))
 			analyses[c.pkg()] = a
-			if pkg := c.pkg() + "v2"; c.config.Models != 2 && len(packages[c.pkg()]) > 0 {
-				c.config.Models = 2
-				analyses[pkg] = m.generate(t, pkg, c.spec, c.config)
-				packages[pkg] = subjects(t, analyses[pkg], m.path(pkg))
-				if warnings := analyses[pkg].Warnings; len(warnings) > len(a.Warnings) {
-					t.Errorf("more warnings with models 2: %q", warnings)
-				}
+		})
+	}
+	checkLossless(t, m, analyses, packages)
+}
+
+// TestHeavyCases repeats the compilation and the round trips of TestCases with version 2 of the
+// models, for the cases that use version 1.
+func TestHeavyCases(t *testing.T) {
+	t.Parallel()
+	m := newModule(t)
+	packages := map[string][]subject{}
+	analyses := map[string]*generator.Analysis{}
+	for _, c := range readCases(t) {
+		if _, err := os.Stat(filepath.Join(c.dir, errorFile)); err == nil || c.config.Models == 2 {
+			continue
+		}
+		t.Run(c.name, func(t *testing.T) {
+			a, err := c.generate(m)
+			if err != nil {
+				t.Fatal(err)
+			}
+			hasModels := len(subjects(t, a, m.path(c.pkg()))) > 0
+			if err := os.RemoveAll(m.path(c.pkg())); err != nil { // TestCases compiles version 1
+				t.Fatal(err)
+			}
+			if !hasModels {
+				return
+			}
+			pkg := c.pkg() + "v2"
+			c.config.Models = 2
+			analyses[pkg] = m.generate(t, pkg, c.spec, c.config)
+			packages[pkg] = subjects(t, analyses[pkg], m.path(pkg))
+			if warnings := analyses[pkg].Warnings; len(warnings) > len(a.Warnings) {
+				t.Errorf("more warnings with models 2: %q", warnings)
 			}
 		})
 	}
+	checkLossless(t, m, analyses, packages)
+}
+
+// checkLossless compiles the generated packages, and round-trips random values of their schemas.
+func checkLossless(t *testing.T, m *module, analyses map[string]*generator.Analysis, packages map[string][]subject) {
+	t.Helper()
 	if t.Failed() || len(packages) == 0 {
 		return
 	}
@@ -145,7 +178,7 @@ func (c goldenCase) generate(m *module) (*generator.Analysis, error) {
 	return generator.Generate(c.spec, c.config)
 }
 
-// compareFile compares got with an expected file. With -update it writes the file instead.
+// compareFile compares got with a golden file, or rewrites the file under -update.
 func (c goldenCase) compareFile(t *testing.T, file string, got []byte) {
 	t.Helper()
 	path := filepath.Join(c.dir, file)
@@ -165,8 +198,8 @@ func (c goldenCase) compareFile(t *testing.T, file string, got []byte) {
 	}
 }
 
-// rejectFiles fails the test if the case has any of the files, which contradict the result. With
-// -update it removes the files instead.
+// rejectFiles fails the test if the case has any of files, which would contradict the generator's
+// result. Under -update it deletes them instead.
 func (c goldenCase) rejectFiles(t *testing.T, files ...string) {
 	t.Helper()
 	for _, file := range files {
@@ -184,7 +217,7 @@ func (c goldenCase) rejectFiles(t *testing.T, files ...string) {
 	}
 }
 
-// planJSON returns the operations of a plan as JSON.
+// planJSON renders a plan's operations in the format of plan.json.
 func planJSON(p *plan.Plan) []byte {
 	type operation struct {
 		ID           string   `json:"id"`

@@ -19,9 +19,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// startServers generates code for each router from the spec of this repository, and starts a server
-// for each. It returns the addresses by router. The servers end with the test.
-func startServers(t *testing.T) map[string]string {
+// startServers generates code from this repository's spec for each router, and serves it until the
+// test ends. It returns the servers' addresses, keyed by router.
+func startServers(t *testing.T, routers ...string) map[string]string {
 	t.Helper()
 	m := newModule(t)
 	spec := filepath.Join(projectRoot(t), "spec", "rest-catalog-open-api.yaml")
@@ -29,13 +29,14 @@ func startServers(t *testing.T) map[string]string {
 		text := read(t, filepath.Join("testdata", "server", file))
 		return bytes.Replace(text, []byte("package generated"), []byte("package "+pkg), 1)
 	}
-	routers := []string{"echo", "echo5", "http"}
 	for _, router := range routers {
 		c := specConfig(spec)
 		c.DocComments, c.Router = generator.NoComments, router
 		m.generate(t, router, read(t, spec), c)
 		m.write(t, router+"/api.go", source("api.go", router))
 		m.write(t, router+"/server.go", source(router+".go", router))
+		const register = "package main\n\nimport %q\n\nfunc init() { handlers[%q] = %[2]s.NewServer() }\n"
+		m.write(t, "server/"+router+".go", fmt.Appendf(nil, register, moduleName+"/"+router, router))
 	}
 	m.write(t, "server/main.go", source("main.go", "main"))
 	m.vet(t)
@@ -49,7 +50,7 @@ func startServers(t *testing.T) map[string]string {
 	return addresses
 }
 
-// request is an HTTP request that is sent without any changes.
+// request is an HTTP request that is sent verbatim.
 type request struct {
 	method, target string
 	headers        string // lines that end in \r\n
@@ -62,7 +63,8 @@ type response struct {
 	body   string
 }
 
-// send writes the request to a new connection. An HTTP client would change some paths and headers.
+// send writes the request to a raw connection, because an HTTP client would normalize some paths
+// and headers.
 func (x request) send(t *testing.T, address string) response {
 	t.Helper()
 	conn, err := net.DialTimeout("tcp", address, time.Minute)
@@ -99,8 +101,7 @@ func (x request) send(t *testing.T, address string) response {
 	return response{parsed.StatusCode, head, string(body)}
 }
 
-// errorBody returns the message and the type of an error response. It checks that the response has
-// Iceberg's form.
+// errorBody checks that the response is an Iceberg error, and returns its message and type.
 func (a response) errorBody(t *testing.T) (message, kind string) {
 	t.Helper()
 	var body struct {
@@ -124,7 +125,16 @@ const jsonBody = "Content-Type: application/json\r\n"
 
 func TestHTTP(t *testing.T) {
 	t.Parallel()
-	for router, address := range startServers(t) {
+	testRouters(t, "echo")
+}
+
+func TestHeavyHTTP(t *testing.T) {
+	t.Parallel()
+	testRouters(t, "echo5", "http")
+}
+
+func testRouters(t *testing.T, routers ...string) {
+	for router, address := range startServers(t, routers...) {
 		t.Run(router, func(t *testing.T) {
 			t.Run("paths", func(t *testing.T) { testPaths(t, address) })
 			t.Run("bodies", func(t *testing.T) { testBodies(t, address) })
@@ -136,7 +146,7 @@ func TestHTTP(t *testing.T) {
 	}
 }
 
-// testPaths checks that path parameters are decoded once, with and without a prefix, and below a
+// testPaths checks that path parameters are decoded exactly once, with or without a prefix or a
 // base path.
 func testPaths(t *testing.T, address string) {
 	for raw, want := range map[string]string{
@@ -195,7 +205,7 @@ func testPaths(t *testing.T, address string) {
 	}
 }
 
-// urlEncoded encodes non-ASCII bytes, as net/http does if the client has not encoded them.
+// urlEncoded percent-encodes non-ASCII bytes, as net/http does when the client didn't.
 func urlEncoded(s string) string {
 	var b strings.Builder
 	for _, c := range []byte(s) {
@@ -246,7 +256,7 @@ func testBodies(t *testing.T, address string) {
 	}
 }
 
-// goNames matches words that clients must not see, because they describe Go code.
+// goNames matches Go implementation details, which must not leak into error messages.
 var goNames = regexp.MustCompile(`\bGo\b|struct|int64|float64|\[\]string|iceberg\.|json:|unmarshal`)
 
 // testRefusedBodies checks that invalid bodies get a 400 that names the field.

@@ -17,12 +17,12 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-var seeds = flag.Int("seeds", 20, "number of values for each schema in TestModelsLoseNothing; unions get five times as many")
+var seeds = flag.Int("seeds", 20, "number of values for each schema in TestHeavyModelsLoseNothing; unions get five times as many")
 
-// TestModelsLoseNothing sends seeded random values with unknown members through the models of version 2: through a handler,
-// through encoding/json, and through Visit and FromX. They must return unchanged. An independent validator must accept the
-// value for the variant that Visit chooses.
-func TestModelsLoseNothing(t *testing.T) {
+// TestHeavyModelsLoseNothing checks that version 2 of the models preserves seeded random values,
+// including unknown fields, through a handler, through encoding/json, and through Visit and FromX.
+// An independent validator must accept each value for the variant that Visit chooses.
+func TestHeavyModelsLoseNothing(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
 	analyses, packages := map[string]*generator.Analysis{}, map[string][]subject{}
@@ -60,7 +60,8 @@ func TestModelsLoseNothing(t *testing.T) {
 	}
 }
 
-// checkUnchanged sends a text through a Go type in all ways. For a union, it returns the variant that Visit has chosen.
+// checkUnchanged round-trips text through a generated type in every supported way. For a union, it
+// returns the variant that Visit chose.
 func checkUnchanged(t *testing.T, h *harness, name string, text json.RawMessage) string {
 	t.Helper()
 	var served struct {
@@ -92,8 +93,9 @@ func checkUnchanged(t *testing.T, h *harness, name string, text json.RawMessage)
 	return inspected.JSON.Variant
 }
 
-// checkVariant fails the test if a text is invalid for the chosen variant, but valid for another. It returns 1 if it is valid
-// for any variant. Random values ignore limits such as patterns, so that some are not.
+// checkVariant fails the test if text is invalid for the chosen variant but valid for another. It
+// returns 1 if text is valid for any variant and 0 otherwise, which happens because random values
+// ignore constraints such as patterns.
 func checkVariant(t *testing.T, variants map[string]*jsonschema.Schema, chosen string, text json.RawMessage) int {
 	t.Helper()
 	value := normalize(text)
@@ -104,8 +106,9 @@ func checkVariant(t *testing.T, variants map[string]*jsonschema.Schema, chosen s
 	return min(1, len(valid))
 }
 
-// newVariantValidators returns a validator for the original schema of each variant, by the names of union and variant. They
-// read oneOf as anyOf, because in Iceberg's spec each string fits several variants of PrimitiveTypeValue.
+// newVariantValidators returns a validator for each variant's original schema, keyed by union and
+// variant name. They treat oneOf as anyOf, because in the Iceberg spec every string matches several
+// variants of PrimitiveTypeValue.
 func newVariantValidators(t *testing.T, a *generator.Analysis) map[string]map[string]*jsonschema.Schema {
 	t.Helper()
 	spec, pointers := a.Read.Clone(), map[*document.Node]document.Pointer{}
@@ -131,21 +134,4 @@ func newVariantValidators(t *testing.T, a *generator.Analysis) map[string]map[st
 		}
 	}
 	return validators
-}
-
-// TestModelMethods runs the tests in testdata/models against the code for the spec in that folder.
-func TestModelMethods(t *testing.T) {
-	t.Parallel()
-	m := newModule(t)
-	for i, files := range [][]string{{"both_test.go"}, {"both_test.go", "version2_test.go"}} {
-		c, dir := specConfig("openapi.yaml"), []string{"one", "two"}[i]
-		c.Router, c.Models, c.Out = "http", i+1, m.path(dir)
-		if _, err := generator.Generate(read(t, "testdata/models/openapi.yaml"), c); err != nil {
-			t.Fatal(err)
-		}
-		for _, file := range files {
-			m.write(t, dir+"/"+file, read(t, "testdata/models/"+file))
-		}
-	}
-	m.runGo(t, "test", "-vet=off", "./...")
 }

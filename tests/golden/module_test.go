@@ -2,20 +2,22 @@ package golden
 
 import (
 	"bytes"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"testing"
 
-	// Code from earlier generators imports this module. An application's go.mod may get it only through ours.
+	// Code from earlier generators imports this module, and an application may depend on it only
+	// through our go.mod.
 	_ "github.com/oapi-codegen/runtime"
 
 	"github.com/onceberg/onceberg/generator"
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 
-	// Generated code uses the runtime. Because of this import, the go command runs the tests
-	// again after a change of the runtime.
+	// Generated code uses the runtime, so a change there must invalidate the cached test results.
 	_ "github.com/onceberg/onceberg/runtime"
 )
 
@@ -25,7 +27,10 @@ const moduleName = "golden.test"
 // module is a temporary Go module that uses this checkout of onceberg.
 type module struct{ dir string }
 
-var moduleLine = regexp.MustCompile(`(?m)^module .*$`)
+var (
+	moduleLine = regexp.MustCompile(`(?m)^module .*$`)
+	goLine     = regexp.MustCompile(`(?m)^go \S+`)
+)
 
 func newModule(t testing.TB) *module {
 	t.Helper()
@@ -35,6 +40,9 @@ func newModule(t testing.TB) *module {
 	m := &module{dir: testproc.StableDir(t)}
 	m.write(t, "go.mod", goMod)
 	m.write(t, "go.sum", read(t, filepath.Join(root, "go.sum")))
+	// With -trimpath, a package's cache key includes its module version. The library has none in a
+	// workspace, so the module reuses the packages that were compiled for this test binary.
+	m.write(t, "go.work", fmt.Appendf(nil, "%s\n\nuse .\nuse %q\n", goLine.Find(goMod), root))
 	return m
 }
 
@@ -68,7 +76,7 @@ func (m *module) write(t testing.TB, name string, content []byte) {
 	}
 }
 
-// generate generates package pkg of the module from a spec.
+// generate generates the package pkg in the module.
 func (m *module) generate(t testing.TB, pkg string, spec []byte, c generator.Config) *generator.Analysis {
 	t.Helper()
 	c.Out, c.Package = m.path(pkg), pkg
@@ -79,8 +87,8 @@ func (m *module) generate(t testing.TB, pkg string, spec []byte, c generator.Con
 	return a
 }
 
-// build builds a main package of the module, and returns the path of the program. Unlike "go build", "go run" keeps the
-// linked program in the build cache. With -exec, cp copies the program and nothing runs it.
+// build builds a main package and returns the binary's path. It uses "go run" because, unlike "go
+// build", that caches the linked binary; "-exec cp" copies the binary instead of running it.
 func (m *module) build(t testing.TB, pkg string) string {
 	t.Helper()
 	program := m.path("program.bin")
@@ -88,8 +96,8 @@ func (m *module) build(t testing.TB, pkg string) string {
 	return program
 }
 
-// vet runs go vet on the module. A short run omits it, because go vet first analyses all dependencies, including
-// the standard library.
+// vet runs go vet on the module. Short runs skip it, because go vet first analyzes every
+// dependency, including the standard library.
 func (m *module) vet(t testing.TB) {
 	t.Helper()
 	if !testing.Short() {
@@ -97,13 +105,23 @@ func (m *module) vet(t testing.TB) {
 	}
 }
 
-// runGo runs the go command in the module, without network. The test fails if the command does.
+// quickBuild omits debug information and optimization, which saves a third of the compile time. It
+// leaves the dependencies alone, so they still come from the build cache.
+var quickBuild = []string{"-ldflags=-s", "-gcflags=" + moduleName + "/...=-dwarf=false -N -l"}
+
+// goCommand returns a go command that runs offline in the module. It doesn't set GOFLAGS, which
+// would override "go env -w" and so compile every dependency again.
+func (m *module) goCommand(args ...string) *exec.Cmd {
+	cmd := exec.Command("go", slices.Concat(args[:1], quickBuild, args[1:])...)
+	cmd.Dir = m.dir
+	cmd.Env = append(os.Environ(), "GOPROXY=off", "GOWORK="+m.path("go.work"))
+	return cmd
+}
+
+// runGo runs the go command in the module, and fails the test if the command fails.
 func (m *module) runGo(t testing.TB, args ...string) {
 	t.Helper()
-	cmd := exec.Command("go", args...)
-	cmd.Dir = m.dir
-	flags := os.Getenv("GOFLAGS") + " -mod=mod -ldflags=-s"
-	cmd.Env = append(os.Environ(), "GOFLAGS="+flags, "GOPROXY=off", "GOWORK=off")
+	cmd := m.goCommand(args...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	if err := cmd.Run(); err != nil {
@@ -111,7 +129,7 @@ func (m *module) runGo(t testing.TB, args ...string) {
 	}
 }
 
-// head returns the start of a long output.
+// head truncates long output.
 func head(text []byte) []byte {
 	const limit = 4000
 	if len(text) > limit {

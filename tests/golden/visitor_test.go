@@ -2,14 +2,12 @@ package golden
 
 import (
 	"fmt"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 )
 
-// TestNewVariant checks that the compiler reports a variant that a new spec adds to a union. The spec also
-// uses the usual names of the visitor, which must give way.
+// TestNewVariant checks that a visitor stops compiling when the spec adds a variant to its union.
+// The spec also takes the visitor's usual names, so the generator must choose others.
 func TestNewVariant(t *testing.T) {
 	t.Parallel()
 	const spec = `
@@ -42,9 +40,7 @@ var _ = Pet{Visit: new(PetVisitor)}.VisitVariant(backend{})
 	m.generate(t, "pets", fmt.Appendf(nil, spec, ""), specConfig("pets.yaml"))
 	m.runGo(t, "build", "./pets")
 	m.generate(t, "pets", fmt.Appendf(nil, spec, `, {$ref: "#/components/schemas/Dog"}`), specConfig("pets.yaml"))
-	build := exec.Command("go", "build", "./pets")
-	build.Dir, build.Env = m.dir, append(os.Environ(), "GOWORK=off")
-	if out, err := build.CombinedOutput(); !strings.Contains(string(out), "missing method VisitDog") {
+	if out, err := m.goCommand("build", "./pets").CombinedOutput(); !strings.Contains(string(out), "missing method VisitDog") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
