@@ -45,11 +45,11 @@ func (x *exchange) isSuccessStatus(status int) bool {
 func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 	// The deadline may have caused a refusal after a change. In a transaction, the rollback makes it true.
 	isLate := isOverdue(ctx) && !isInTransaction(ctx)
-	isLateRefusal := isLate && httpmsg.IsClientError(status)
+	isLateRejection := isLate && httpmsg.IsClientError(status)
 	switch {
 	case status == 0 && ctx.Err() != nil:
 		return timeoutError()
-	case x.state.op.StateUnknown && (httpmsg.IsTimeout(status) || isLateRefusal): // the client would delete the commit's files
+	case x.state.op.StateUnknown && (httpmsg.IsTimeout(status) || isLateRejection): // the client would delete the commit's files
 		return timeoutError()
 	case status == 0 && x.state.position.IsProtected && x.traits.NeedsBody:
 		return stateUnknownError("no-response", verdict.MessageNoResponse, nil)
@@ -66,9 +66,9 @@ func isOverdue(ctx context.Context) bool {
 	return errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(context.Cause(ctx), context.DeadlineExceeded)
 }
 
-// mayBeSilence reports whether a status without a body counts as no response. Gin and Fiber send 200 for a
+// mayBeImplicit200 reports whether a status without a body counts as no response. Gin and Fiber send 200 for a
 // handler that has not responded.
-func (x *exchange) mayBeSilence(status int) bool {
+func (x *exchange) mayBeImplicit200(status int) bool {
 	return status == http.StatusOK && x.state.position.WrapsServer() && x.traits.HasPlainSuccess
 }
 

@@ -278,7 +278,7 @@ func (cfg *Config) validate(s store.Store) error {
 		{cfg.MaxStoredBody >= 0 && cfg.MaxStoredBody <= httpmsg.MaxBody, "MaxStoredBody", cfg.MaxStoredBody, "must be between 0 and 1 GiB"},
 		{cfg.MaxRequestBody >= 0, "MaxRequestBody", cfg.MaxRequestBody, "must not be negative"},
 		{isOneOf(cfg.Mode, ModeTwoPhase, ModeTransactional), "Mode", cfg.Mode, "must be two-phase or transactional"},
-		{!slices.ContainsFunc(cfg.TenantHeaders, isNoHeaderName), "TenantHeaders", cfg.TenantHeaders, "must have only names of headers"},
+		{!slices.ContainsFunc(cfg.TenantHeaders, isInvalidHeaderName), "TenantHeaders", cfg.TenantHeaders, "must have only names of headers"},
 		{cfg.Mode != ModeTransactional || transactional, "Mode", cfg.Mode, "needs a store.Transactional as the store"},
 	} {
 		if !rule.valid {
@@ -302,6 +302,6 @@ func (cfg *Config) validate(s store.Store) error {
 	return nil
 }
 
-func isNoHeaderName(name string) bool { return name == "" || strings.ContainsAny(name, " \t,:;") }
+func isInvalidHeaderName(name string) bool { return name == "" || strings.ContainsAny(name, " \t,:;") }
 
 func isOneOf[T comparable](value T, allowed ...T) bool { return slices.Contains(allowed, value) }

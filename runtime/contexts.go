@@ -28,11 +28,11 @@ func (x *exchange) executionContext() (context.Context, context.CancelFunc) {
 	wrapsServer := x.state.position.WrapsServer()
 	keepsContext := wrapsServer && x.keyed == nil && x.g.transactional == nil
 	switch {
-	case keepsContext && x.g.hasOwnTimeout:
+	case keepsContext && x.g.hasExplicitTimeout:
 		return context.WithTimeout(x.r.Context(), timeout)
 	case keepsContext:
 		return x.r.Context(), func() {}
-	case x.g.hasOwnTimeout || !wrapsServer:
+	case x.g.hasExplicitTimeout || !wrapsServer:
 		return x.detachedContext(timeout)
 	}
 

@@ -10,20 +10,20 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// errorForm is in the context of a request whose errors do not have Iceberg's form.
-type errorForm struct {
+// errorFormat is in the context of a request whose errors do not have Iceberg's form.
+type errorFormat struct {
 	mediaType string
 	guard     *Guard
 }
 
-type errorFormKey struct{}
+type errorFormatKey struct{}
 
-// withErrorForm returns a request for which writeError uses Config.ErrorBody and op.ErrorMediaType.
-func (g *Guard) withErrorForm(r *http.Request, op *Operation) *http.Request {
+// withErrorFormat returns a request for which writeError uses Config.ErrorBody and op.ErrorMediaType.
+func (g *Guard) withErrorFormat(r *http.Request, op *Operation) *http.Request {
 	if g.cfg.ErrorBody == nil && op.ErrorMediaType == "" {
 		return r
 	}
-	return r.WithContext(context.WithValue(r.Context(), errorFormKey{}, errorForm{op.ErrorMediaType, g}))
+	return r.WithContext(context.WithValue(r.Context(), errorFormatKey{}, errorFormat{op.ErrorMediaType, g}))
 }
 
 // problem is an error in the form of RFC 9457.
@@ -36,26 +36,26 @@ type problem struct {
 
 // encodeError returns the media type and the body of an error response. op may be nil.
 func encodeError(r *http.Request, op *Operation, e *Error) (mediaType string, text []byte) {
-	form, _ := r.Context().Value(errorFormKey{}).(errorForm)
+	format, _ := r.Context().Value(errorFormatKey{}).(errorFormat)
 	body := e.Body
 	log := loggerOf(r.Context())
-	if form.guard != nil {
-		log = form.guard.cfg.Logger
-		hook := form.guard.cfg.ErrorBody
-		hasOAuthForm := op != nil && op.OAuthErrors
-		if body == nil && hook != nil && !hasOAuthForm {
+	if format.guard != nil {
+		log = format.guard.cfg.Logger
+		hook := format.guard.cfg.ErrorBody
+		usesOAuthFormat := op != nil && op.OAuthErrors
+		if body == nil && hook != nil && !usesOAuthFormat {
 			complete := *e
 			complete.Type = e.typeName(op)
 			body = hook(op, &complete)
 		}
 	}
-	if body == nil && strings.HasPrefix(form.mediaType, "application/problem+json") {
+	if body == nil && strings.HasPrefix(format.mediaType, "application/problem+json") {
 		body = problem{"about:blank", http.StatusText(e.Status), e.Status, e.Message}
 	}
 	if body != nil {
 		text, err := jsoncodec.Marshal(body)
 		if err == nil {
-			return cmp.Or(e.MediaType, form.mediaType, "application/json"), op.filter(e.Status, text)
+			return cmp.Or(e.MediaType, format.mediaType, "application/json"), op.filter(e.Status, text)
 		}
 		log.ErrorContext(r.Context(), "cannot encode the body of an error", slog.Any("cause", err))
 	}

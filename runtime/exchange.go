@@ -40,7 +40,7 @@ type exchange struct {
 	progress       progress
 	pending        *pendingAttempt   // nil until an attempt waits for the middlewares
 	keyForNextPass *reservation.Kept // see nextPass
-	lastEvent      lastEvent
+	terminalEvent  terminalEvent
 }
 
 func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *requestState) *exchange {
@@ -67,7 +67,7 @@ func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *re
 	x := g.newExchange(w, r, state)
 	x.handler = h
 	x.replaceRolledBack()
-	defer x.leaveToOuterLayer()
+	defer x.handOffToOuterLayer()
 
 	if err := x.serve(); err != nil {
 		x.sendError(err)
@@ -105,7 +105,7 @@ func (x *exchange) serve() (err error) {
 		if value := recover(); value != nil {
 			err = newPanicError(value)
 			x.handlerErr = err
-			if hasKey && !x.lastEvent.isReported && !isAbort(err) { // the panic is not the handler's
+			if hasKey && !x.terminalEvent.isReported && !isAbort(err) { // the panic is not the handler's
 				err = withReason("panic", err)
 			}
 		}
@@ -116,7 +116,7 @@ func (x *exchange) serve() (err error) {
 	}
 	state.setPosition(g.locate(x.r, x.entryPoint, state, state.rule() != nil))
 	x.traits = recovery.TraitsOf(x.r.Method, state.rule(), op.Status, state.position)
-	g.warnOfPosition(x.r, state)
+	g.warnAboutPosition(x.r, state)
 
 	ctx, leave := g.arrive(&stateContext{x.r.Context(), state, x.r.Header}, x.r.Header, op)
 	defer leave()
@@ -143,8 +143,8 @@ func (x *exchange) settleLater(p *pendingAttempt) {
 	x.progress.advanceTo(subrequest.AwaitingMiddlewares)
 }
 
-// leaveMiddlewares replaces the writer and the context of the middlewares, which have ended with their return.
-func (x *exchange) leaveMiddlewares(lifetime context.Context, w http.ResponseWriter) {
+// leaveMiddleware replaces the writer and the context of the middlewares, which have ended with their return.
+func (x *exchange) leaveMiddleware(lifetime context.Context, w http.ResponseWriter) {
 	x.w = &responseWriter{ResponseWriter: w}
 	x.setRequest(x.r.WithContext(withLifetime{lifetime, x.r.Context()}))
 	x.handlerErr = nil

@@ -8,8 +8,8 @@ import (
 
 // This file has the second half of a request, which runs when the middlewares have returned to the outer layer.
 
-// leaveToOuterLayer leaves the exchange with the outer layer if work is left. pendingResponse.end then calls finish.
-func (x *exchange) leaveToOuterLayer() {
+// handOffToOuterLayer leaves the exchange with the outer layer if work is left. pendingResponse.end then calls finish.
+func (x *exchange) handOffToOuterLayer() {
 	if !x.progress.endsInFinish() {
 		return
 	}
@@ -45,7 +45,7 @@ func (x *exchange) finish(result *middlewareResult) nextStep {
 		lifetime = x.g.work.Context()
 	}
 	replacement := &attempt{header: x.progress.response.header.Clone()}
-	x.leaveMiddlewares(lifetime, replacement)
+	x.leaveMiddleware(lifetime, replacement)
 
 	pass, err := x.runRemainingWork(result)
 	switch {

@@ -21,14 +21,14 @@ import (
 // Guard ensures that each request with an idempotency key is applied once. It is safe for
 // concurrent use. A nil Guard ignores keys.
 type Guard struct {
-	cfg           Config
-	store         store.Store          // nil if keys are ignored
-	transactional store.Transactional  // the same store in ModeTransactional, else nil
-	exclusive     store.Exclusive      // the same store if it implements this interface too, else nil
-	durable       store.Durable        // likewise, in both modes
-	outages       store.OutageDetector // likewise
-	createdAt     time.Time
-	hasOwnTimeout bool // the application has set Config.ExecutionTimeout
+	cfg                Config
+	store              store.Store          // nil if keys are ignored
+	transactional      store.Transactional  // the same store in ModeTransactional, else nil
+	exclusive          store.Exclusive      // the same store if it implements this interface too, else nil
+	durable            store.Durable        // likewise, in both modes
+	outages            store.OutageDetector // likewise
+	createdAt          time.Time
+	hasExplicitTimeout bool // the application has set Config.ExecutionTimeout
 
 	served            servedOperations
 	hasWarned         atomic.Bool // see warnOfPosition
@@ -52,7 +52,7 @@ type Guard struct {
 // cfg. If s is nil, the guard ignores keys and only authorizes requests and limits their body size.
 // The caller must close the store after closing the guard.
 func NewGuard(s store.Store, cfg Config) (*Guard, error) {
-	hasOwnTimeout := cfg.ExecutionTimeout != 0
+	hasExplicitTimeout := cfg.ExecutionTimeout != 0
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(s); err != nil {
 		return nil, err
@@ -65,8 +65,8 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 		work:      newWorkGroup(),
 		callers:   admission.NewCallers(),
 	}
-	g.hasOwnTimeout = hasOwnTimeout
-	g.separators.OnOtherSeparator = g.warnOfSeparator
+	g.hasExplicitTimeout = hasExplicitTimeout
+	g.separators.OnOtherSeparator = g.warnAboutSeparator
 	g.durable = cfg.Durable
 	if g.durable == nil {
 		g.durable, _ = s.(store.Durable)

@@ -28,12 +28,12 @@ type guardedHandler struct {
 func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g := h.g
 	op := h.op
-	r = g.withErrorForm(r, op)
+	r = g.withErrorFormat(r, op)
 	pathValues, ok := pathmatch.Match(h.template, escapedPath(r))
 	switch {
 	case !ok:
 		g.sendError(w, r, op, RouteNotFound(r))
-	case g.endsHere(w, r):
+	case g.answerAuthProbe(w, r):
 	case g.isWrapping(r, op): // Middleware already guards the request
 		if err := callHandler(h.handler, w, r); err != nil {
 			RecordError(r.Context(), err)
@@ -60,7 +60,7 @@ func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
 		pass.Log = h.g.cfg.Logger
 	}
 	routes := newRoutes(slices.DeleteFunc(h.g.served.list(), func(op *Operation) bool { return !op.isMutation() }))
-	outer := h.g.warnOfIgnoredKeys(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	outer := h.g.warnAboutIgnoredKeys(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if route, _ := routes.find(r.Method, escapedPath(r)); route == nil || h.g.isWrapping(r, route.op) {
 			server.ServeHTTP(w, r)
 		} else {
@@ -70,15 +70,15 @@ func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
 		}
 	}))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		withForm := h.WithErrorForm(r)
-		defer entry.Track(r, withForm).CopyBack()
-		outer.ServeHTTP(w, withForm)
+		withFormat := h.WithErrorForm(r)
+		defer entry.Track(r, withFormat).CopyBack()
+		outer.ServeHTTP(w, withFormat)
 	})
 }
 
 // WithErrorForm implements entry.Guarded.
 func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
-	return h.g.withErrorForm(r, h.op)
+	return h.g.withErrorFormat(r, h.op)
 }
 
 // LacksFunction implements entry.Guarded.

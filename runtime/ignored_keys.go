@@ -12,9 +12,9 @@ import (
 // reachedGuardKey is the context key for an *atomic.Bool, which is true once a guard has served the request.
 type reachedGuardKey struct{}
 
-// warnOfIgnoredKeys wraps a protected server, and logs a warning for the first mutation whose key no guard
+// warnAboutIgnoredKeys wraps a protected server, and logs a warning for the first mutation whose key no guard
 // handles. It decides after the request, because the server may rewrite the path or have another guard.
-func (g *Guard) warnOfIgnoredKeys(server http.Handler) http.Handler {
+func (g *Guard) warnAboutIgnoredKeys(server http.Handler) http.Handler {
 	if g.store == nil {
 		return server
 	}
@@ -52,6 +52,6 @@ func (g *Guard) watchesKey(r *http.Request) bool {
 	if g.hasIgnoredKey.Load() { // the warning is logged only once
 		return false
 	}
-	isWatchedAlready := r.Context().Value(reachedGuardKey{}) != nil
-	return !isWatchedAlready
+	alreadyWatched := r.Context().Value(reachedGuardKey{}) != nil
+	return !alreadyWatched
 }

@@ -33,9 +33,9 @@ type keyedRequest struct {
 	history recovery.History
 
 	waited bool
-	// hasMetOtherAttempt is true if the store has returned the reservation of another attempt. otherLeaseEnd is the end of its lease.
-	hasMetOtherAttempt bool
-	otherLeaseEnd      time.Time
+	// sawOtherAttempt is true if the store has returned the reservation of another attempt. otherLeaseEnd is the end of its lease.
+	sawOtherAttempt bool
+	otherLeaseEnd   time.Time
 
 	// These fields belong to two-phase mode.
 	preImageTime time.Duration // how long Recovery.TakePreImage has taken
@@ -57,7 +57,7 @@ func (k *keyedRequest) serveKeyed() error {
 	defer k.progress.finally(g.work.End)
 	authorized, err := g.authorize(r, state)
 	if err != nil {
-		return g.refuse(r, state.op, withReason("not-authorized", err))
+		return g.overrideRejection(r, state.op, withReason("not-authorized", err))
 	}
 	k.setRequest(authorized)
 
@@ -71,7 +71,7 @@ func (k *keyedRequest) serveKeyed() error {
 		return err
 	}
 	if k.binding, err = k.newBinding(); err != nil {
-		return g.refuse(r, state.op, withReason("unreadable-request", err))
+		return g.overrideRejection(r, state.op, withReason("unreadable-request", err))
 	}
 	claim := store.Claim{Key: key, Binding: k.binding, Lease: g.cfg.Lease, Retain: g.cfg.Lifetime + g.cfg.Grace, NoTakeover: true}
 	k.key = g.keys.New(claim, requestLog{g.cfg.Logger, state})
@@ -133,7 +133,7 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 		}
 
 		k.key.Claim.Retry = true
-		k.hasMetOtherAttempt = true
+		k.sawOtherAttempt = true
 		if holder.LeaseExpired && !k.history.WasLost {
 			k.key.AllowTakeover(holder)
 			k.history.WasLost = true
@@ -179,7 +179,7 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 		return true, k.notReplayableError("a newer release has written it", err)
 	}
 	if !same && k.mayDifferOnlyByPosition(record) {
-		return true, k.g.refuse(k.r, k.state.op, k.keyReusedError())
+		return true, k.g.overrideRejection(k.r, k.state.op, k.keyReusedError())
 	}
 	if !same || !binding.HasSameTenant(record.Binding.Operation, k.entryRequest()) {
 		return true, k.keyReusedError()
@@ -259,7 +259,7 @@ func (k *keyedRequest) handleStoreError(err error) error {
 		return unavailableError("store-full", "The store of idempotency records is full; this attempt was not executed", err)
 	}
 	k.observe(EventStoreError)
-	if k.g.cfg.OnStoreError != StoreErrorBypass || k.hasMetOtherAttempt {
+	if k.g.cfg.OnStoreError != StoreErrorBypass || k.sawOtherAttempt {
 		return unavailableError("store-unavailable",
 			"The store of idempotency records does not respond; this attempt was not executed", err)
 	}

@@ -16,7 +16,7 @@ func (x *exchange) serveWithoutKey() error {
 	op := x.state.op
 	authorized, err := g.authorize(x.r, x.state)
 	if err != nil {
-		return x.refuseWithoutKey(err)
+		return x.rejectWithoutKey(err)
 	}
 	x.setRequest(authorized)
 
@@ -62,7 +62,7 @@ func (x *exchange) runWithoutKey() error {
 	if x.traits.IsCheckedCommit {
 		return x.runKeylessCommit(ctx)
 	}
-	return x.settleAndSend(ctx, x.runBuffered(ctx), asItIs)
+	return x.settleAndSend(ctx, x.runBuffered(ctx), asIs)
 }
 
 // hasStreamableBody reports whether the body is unread, and goes to a generated handler that accepts no keys.
@@ -115,7 +115,7 @@ func (x *exchange) runUnbuffered(ctx context.Context) error {
 	return x.misleadingResponse(ctx, 0)
 }
 
-// lateWriter sends a 200 after the end of ctx only if a body follows; see mayBeSilence.
+// lateWriter sends a 200 after the end of ctx only if a body follows; see mayBeImplicit200.
 type lateWriter struct {
 	responseWriter
 	ctx            context.Context
@@ -130,7 +130,7 @@ func (w *lateWriter) PassError() bool {
 }
 
 func (w *lateWriter) WriteHeader(status int) {
-	if w.ctx.Err() == nil || !w.x.mayBeSilence(status) {
+	if w.ctx.Err() == nil || !w.x.mayBeImplicit200(status) {
 		w.responseWriter.WriteHeader(status)
 	}
 }

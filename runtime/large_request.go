@@ -56,7 +56,7 @@ func (x *exchange) probeFirst() subrequest.Response {
 func (x *exchange) denyLargeRequest(probe subrequest.Response) error {
 	x.caller.NoteRefused()
 	x.copyChallenge(probe)
-	return x.g.refuse(x.r, x.state.op, withReason("large-request-denied", statusError(http.StatusUnauthorized)))
+	return x.g.overrideRejection(x.r, x.state.op, withReason("large-request-denied", statusError(http.StatusUnauthorized)))
 }
 
 // tryWithoutBody gives the server the request with a body that fails, for a caller whom no subrequest has shown as accepted.
@@ -64,7 +64,7 @@ func (x *exchange) denyLargeRequest(probe subrequest.Response) error {
 // Otherwise its response does not depend on the body, and the caller gets it.
 func (x *exchange) tryWithoutBody(probe subrequest.Response) (done bool, err error) {
 	a := x.runWithoutBody(entry.WithSubrequest(x.r.Context(), &entry.Subrequest{})) // a request of the guard, although it is no GET
-	if a.isRefusalBeforeBody(probe) {
+	if a.isRejectedBeforeBody(probe) {
 		// The application's log and rate limit may ignore the guard's requests, and must count each refusal that a caller gets.
 		a = x.runWithoutBody(x.r.Context())
 	}
@@ -87,14 +87,14 @@ func (x *exchange) tryWithoutBody(probe subrequest.Response) (done bool, err err
 		return false, nil
 	}
 	x.caller.NoteRefused()
-	if isSuccess, err := x.correctRefusal(a.status); isSuccess || err != nil {
+	if isSuccess, err := x.correctRejection(a.status); isSuccess || err != nil {
 		return true, err
 	}
 	return true, x.sendResponse(a)
 }
 
-// isRefusalBeforeBody reports whether the server has refused a request without reading its body.
-func (a *attempt) isRefusalBeforeBody(probe subrequest.Response) bool {
+// isRejectedBeforeBody reports whether the server has refused a request without reading its body.
+func (a *attempt) isRejectedBeforeBody(probe subrequest.Response) bool {
 	if a.request.WasRead() {
 		return false
 	}

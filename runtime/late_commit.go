@@ -26,9 +26,9 @@ func (g *Guard) arrive(ctx context.Context, header http.Header, op *Operation) (
 	return g.arrivals.Arrive(ctx, header.Get(op.KeyHeader))
 }
 
-// unlessAbandoned returns the handler for a request that has just reserved its key. If the client may have
+// handlerUnlessAbandoned returns the handler for a request that has just reserved its key. If the client may have
 // given the request up, that handler only responds with 503.
-func (k *keyedRequest) unlessAbandoned() Handler {
+func (k *keyedRequest) handlerUnlessAbandoned() Handler {
 	if err := k.checkLateCommit(); err != nil {
 		return func(http.ResponseWriter, *http.Request) error { return err }
 	}
@@ -52,10 +52,10 @@ func (k *keyedRequest) checkLateCommit() error {
 	if k.key.IsKept() || k.state.position.IsBeforeAuthentication() { // the authentication runs while the key is reserved
 		return nil
 	}
-	if cause := k.recheckRight(); cause != nil {
-		refusal := waitedTooLongError()
-		refusal.response.Cause = cause
-		return refusal
+	if cause := k.recheckPermission(); cause != nil {
+		rejection := waitedTooLongError()
+		rejection.response.Cause = cause
+		return rejection
 	}
 	return nil
 }
@@ -64,8 +64,8 @@ func waitedTooLongError() *reasonedError {
 	return notExecutedError("waited-too-long", "The request has waited too long, and was not executed")
 }
 
-// recheckRight returns an error if the caller has lost its right, or if the check has no result.
-func (k *keyedRequest) recheckRight() error {
+// recheckPermission returns an error if the caller has lost its right, or if the check has no result.
+func (k *keyedRequest) recheckPermission() error {
 	ctx, cancel := k.detachedContext(subrequest.Timeout)
 	defer cancel()
 	if _, err := k.g.authorize(k.r.WithContext(ctx), k.state); err != nil {

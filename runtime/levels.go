@@ -125,12 +125,12 @@ func (h *guardedHandler) SetSeparatorSource(source *separators.Source) {
 	h.separatorSource = source
 	h.g.served.addGenerated(h)
 	if source != nil {
-		source.Table.OnOtherSeparator = h.g.warnOfSeparator
+		source.Table.OnOtherSeparator = h.g.warnAboutSeparator
 	}
 }
 
-// warnOfSeparator logs once that a rule may see only one spelling of a namespace. The guard cannot know how the rule reads it.
-func (g *Guard) warnOfSeparator() {
+// warnAboutSeparator logs once that a rule may see only one spelling of a namespace. The guard cannot know how the rule reads it.
+func (g *Guard) warnAboutSeparator() {
 	if g.cfg.Authorize != nil && !g.hasOtherSeparator.Swap(true) {
 		g.cfg.Logger.Warn(iceberg.SeparatorWarning)
 	}

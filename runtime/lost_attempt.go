@@ -81,7 +81,7 @@ func (k *keyedRequest) checkRerun(ctx context.Context, a *attempt) (_ *attempt, 
 		forClient, forRetry := k.verify(ctx, a)
 		a = forClient
 		if forRetry != forClient { // the handler has failed after its change, and this retry gets the success at once
-			a = k.replaceBySuccess("failed-attempt-applied", forClient, forRetry)
+			a = k.replaceWithSuccess("failed-attempt-applied", forClient, forRetry)
 		}
 		if !k.state.takenOver {
 			found.Trace = verdict.RuledOut

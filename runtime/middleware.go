@@ -110,20 +110,20 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		g.sendError(w, r, route.op, withReason("wrong-set-up", Errorf(http.StatusInternalServerError, "",
 			"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; "+
 				"serve runtime.Protect(adaptor.FiberApp(app), guard)")))
-	case h.isLeftToInner(route):
+	case h.defersToInnerLayer(route):
 		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() { // the later layer sends its subrequests to this position
 			point.Inner.Store(&entry.Point{Server: h.subrequestRouter, Request: r.Clone(r.Context())})
 		}
 		h.next.ServeHTTP(w, r)
-	case h.layer != entry.InProtect && g.endsHere(w, r): // the subrequest has only checked the authentication
+	case h.layer != entry.InProtect && g.answerAuthProbe(w, r): // the subrequest has only checked the authentication
 	default:
 		h.serveGuarded(w, r, route, pathValues)
 	}
 }
 
-// isLeftToInner reports whether the layer in an adapter's router leaves an operation to a later layer, such as
+// defersToInnerLayer reports whether the layer in an adapter's router leaves an operation to a later layer, such as
 // Middleware on a group. It never does with Config.Authorize: a route without that layer would be open.
-func (m *middleware) isLeftToInner(route *endpoint) bool {
+func (m *middleware) defersToInnerLayer(route *endpoint) bool {
 	if m.layer != entry.InRouter || m.g.cfg.Authorize != nil {
 		return false
 	}
@@ -135,7 +135,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 	g := h.g
 	e := g.served.prefer(*route)
 	subrequestRouter := h.subrequestRouter
-	r = g.withErrorForm(r, route.op)
+	r = g.withErrorFormat(r, route.op)
 	if h.layer == entry.InProtect {
 		r = entry.Mark(r, routerOf(h.next, r))
 	} else if h.nextIsRouter {

@@ -54,9 +54,9 @@ func (p *nextPass) request(ctx context.Context, first *entry.Point) *http.Reques
 	return r
 }
 
-// refusalOfKeptKey returns the response if a middleware has refused the next pass with a status. The first pass may
+// keptKeyRejectionError returns the response if a middleware has refused the next pass with a status. The first pass may
 // have used up the caller's token or quota, so the client's retry waits for its subrequest, and does not postpone it.
-func (p *nextPass) refusalOfKeptKey(status int) error {
+func (p *nextPass) keptKeyRejectionError(status int) error {
 	if status == http.StatusTooManyRequests {
 		p.caller.NoteThrottled()
 	} else if httpmsg.IsUnauthenticated(status) {

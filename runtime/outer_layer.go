@@ -37,12 +37,12 @@ func (g *Guard) serveOuterLayer(
 			header:     w.Header().Clone(),
 			previous:   pass,
 		},
-		uncount: g.countKeylessCommit(r, op),
+		untrack: g.trackKeylessCommit(r, op),
 	}
-	if outer.uncount != nil {
-		defer outer.uncount()
+	if outer.untrack != nil {
+		defer outer.untrack()
 	}
-	if hasReturned := outer.runMiddlewares(server); !hasReturned {
+	if hasReturned := outer.runMiddleware(server); !hasReturned {
 		return false
 	}
 

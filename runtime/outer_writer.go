@@ -18,7 +18,7 @@ type outerWriter struct {
 	op                  *Operation
 	r                   *http.Request
 	ctx                 context.Context // that of r, with the pending response
-	uncount             func()          // optional; see countKeylessCommit
+	untrack             func()          // optional; see countKeylessCommit
 
 	pending  pendingResponse
 	target   writeTarget
@@ -31,12 +31,12 @@ type writeTarget int
 const (
 	toClient  writeTarget = iota
 	toMemory              // until the exchange is finished
-	toNowhere             // the client gets another response
+	toDiscard             // the client gets another response
 )
 
-// runMiddlewares lets the server handle the request. If the middlewares let a panic of the handler through, it sends
+// runMiddleware lets the server handle the request. If the middlewares let a panic of the handler through, it sends
 // the response and returns false. Any other panic continues, after the exchange is finished.
-func (w *outerWriter) runMiddlewares(server http.Handler) (hasReturned bool) {
+func (w *outerWriter) runMiddleware(server http.Handler) (hasReturned bool) {
 	w.ctx = context.WithValue(w.pending.lifetime, pendingResponseKey{}, &w.pending)
 	defer func() {
 		if hasReturned {
@@ -91,7 +91,7 @@ func (w *outerWriter) sendHeldResponse() {
 // headers stay, such as those for CORS.
 func (w *outerWriter) discardResponse() {
 	if w.target == toClient {
-		w.target = toNowhere
+		w.target = toDiscard
 	}
 	maps.DeleteFunc(w.Header(), describesResponse)
 	if coding := w.pending.header["Content-Encoding"]; coding != nil {
@@ -143,7 +143,7 @@ func (w *outerWriter) Write(p []byte) (int, error) {
 	switch w.target {
 	case toMemory:
 		return w.response.Write(p)
-	case toNowhere:
+	case toDiscard:
 		return len(p), nil
 	}
 	if !w.pending.entryPoint.IsClaimed() { // showsSuccess needs the start of the body
@@ -163,14 +163,14 @@ func (w *outerWriter) WriteHeader(status int) {
 	}
 
 	isCommit := w.op.StateUnknown
-	isRefusal := httpmsg.IsClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
+	isRejection := httpmsg.IsClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
 	switch {
 	case isCommit && httpmsg.IsTimeout(status):
 		x := w.newExchange()
 		w.discardResponse()
 		x.sendError(timeoutError())
-	case isCommit && isRefusal && !w.pending.entryPoint.IsClaimed():
-		w.sendRefusal(status)
+	case isCommit && isRejection && !w.pending.entryPoint.IsClaimed():
+		w.sendRejection(status)
 	default:
 		w.ResponseWriter.WriteHeader(status)
 	}

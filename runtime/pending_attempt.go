@@ -21,7 +21,7 @@ import (
 type settlement int
 
 const (
-	asItIs settlement = iota
+	asIs settlement = iota
 	asFirstAttempt
 	asRerun
 	asTransaction
@@ -31,13 +31,13 @@ const (
 // settleAndSend settles an attempt, and sends the response. If the middlewares can still change the result, it only gives
 // them the response of a. When they have returned, exchange.finish calls pendingAttempt.settle.
 func (x *exchange) settleAndSend(ctx context.Context, a *attempt, as settlement) error {
-	if !x.dependsOnMiddlewares(a) {
+	if !x.dependsOnMiddleware(a) {
 		return x.sendResponse(x.settle(ctx, as, a, a))
 	}
 	x.progress.response.Hold()
 	p := &pendingAttempt{x: x, attempt: a, settlement: as, handlerErr: x.handlerErr}
 	x.settleLater(p)
-	p.respondToMiddlewares()
+	p.respondToMiddleware()
 	return nil
 }
 
@@ -56,13 +56,13 @@ func (x *exchange) settle(ctx context.Context, as settlement, original, result *
 	return result
 }
 
-// dependsOnMiddlewares reports whether the middlewares before the inner layer can still change the result of an attempt.
-func (x *exchange) dependsOnMiddlewares(a *attempt) bool {
+// dependsOnMiddleware reports whether the middlewares before the inner layer can still change the result of an attempt.
+func (x *exchange) dependsOnMiddleware(a *attempt) bool {
 	switch {
 	case !x.progress.stage.IsInMiddlewares(), a.origin == admission.FromAuthentication, x.sender.IsPostponed():
 		return false
 	case x.g.transactional != nil: // the guard has ended the transaction itself, but a middleware may turn an error into a 4xx
-		return a.status >= http.StatusInternalServerError && x.canPassErrorOn(a) && !x.state.takenOver
+		return a.status >= http.StatusInternalServerError && x.canPropagateError(a) && !x.state.takenOver
 	}
 	return x.g.store != nil || !a.reportsSuccess() // without a store, the client gets a success as it would without the guard
 }
@@ -82,12 +82,12 @@ type pendingAttempt struct {
 	panicked *panicError
 }
 
-// respondToMiddlewares gives the middlewares the same result that they would get without the guard.
-func (p *pendingAttempt) respondToMiddlewares() {
+// respondToMiddleware gives the middlewares the same result that they would get without the guard.
+func (p *pendingAttempt) respondToMiddleware() {
 	x := p.x
-	p.hasPassedError = x.canPassErrorOn(p.attempt)
+	p.hasPassedError = x.canPropagateError(p.attempt)
 	if p.hasPassedError {
-		x.state.passErrorOn()
+		x.state.propagateError()
 	}
 	if p.hasPassedError || p.attempt.status == http.StatusConflict {
 		x.recovery().ConfirmConflict()
@@ -97,17 +97,17 @@ func (p *pendingAttempt) respondToMiddlewares() {
 	if p.hasPassedError {
 		p.isIntact = true
 	} else {
-		p.isIntact = p.passResponseOn()
+		p.isIntact = p.forwardResponse()
 	}
 	if isCompressedLater { // the body that the guard stores or sends again is not compressed
 		delete(p.attempt.header, "Content-Encoding")
 	}
 }
 
-// passResponseOn gives the middlewares the attempt's response, and reports whether the client can get that copy.
+// forwardResponse gives the middlewares the attempt's response, and reports whether the client can get that copy.
 // They also get the handler's error or panic, because they might otherwise commit the half of a change. The
 // router then writes a response of its own, so the guard must send the attempt's response again.
-func (p *pendingAttempt) passResponseOn() (isIntact bool) {
+func (p *pendingAttempt) forwardResponse() (isIntact bool) {
 	x := p.x
 	if p.handlerErr == nil || p.attempt.succeeded || !x.state.position.WrapsServer() {
 		err := x.writeResponse(p.attempt)
@@ -127,7 +127,7 @@ func (p *pendingAttempt) passResponseOn() (isIntact bool) {
 // than that of the middlewares, settle writes it as the replacement. result is nil if a timeout middleware has responded first.
 func (p *pendingAttempt) settle(result *middlewareResult) error {
 	x := p.x
-	if p.haveAllReturned(result) {
+	if p.allMiddlewareReturned(result) {
 		x.progress.advanceTo(subrequest.FinishingAlone)
 	}
 	ctx := x.r.Context()
@@ -146,9 +146,9 @@ func (p *pendingAttempt) settle(result *middlewareResult) error {
 	return nil
 }
 
-// haveAllReturned reports whether all middlewares have returned for certain. The response of a timeout
+// allMiddlewareReturned reports whether all middlewares have returned for certain. The response of a timeout
 // middleware does not show that, unless it stems from the handler's result.
-func (p *pendingAttempt) haveAllReturned(result *middlewareResult) bool {
+func (p *pendingAttempt) allMiddlewareReturned(result *middlewareResult) bool {
 	if result == nil {
 		return false
 	}
@@ -178,14 +178,14 @@ func (p *pendingAttempt) attemptAfter(result *middlewareResult) *attempt {
 		return p.attemptAfterTimeout()
 	case errors.Is(result.err, errMiddlewareRepeats): // the attempt is rolled back, so it needs no subrequest and no event
 		p.x.state.setPosition(entry.Position{Layer: p.x.state.position.Layer})
-		p.x.lastEvent.skip()
+		p.x.terminalEvent.skip()
 		result.response.markRolledBack()
 		return result.response
 	case p.isSuccessOverruled(result):
 		return p.failureAfterSuccess(result)
 	case p.isSuccessDropped(result.response):
 		return p.x.unconfirmedSuccess(errMiddlewareSilent)
-	case p.isErrorNowRefusal(result.response):
+	case p.errorBecameRejection(result.response):
 		result.response.inheritTimeout(p.attempt)
 		return result.response
 	}
@@ -214,8 +214,8 @@ func (p *pendingAttempt) isSuccessDropped(response *attempt) bool {
 	return response.isEmpty200() && !p.attempt.isEmpty200()
 }
 
-// isErrorNowRefusal reports whether a middleware has turned the handler's error into a 4xx.
-func (p *pendingAttempt) isErrorNowRefusal(response *attempt) bool {
+// errorBecameRejection reports whether a middleware has turned the handler's error into a 4xx.
+func (p *pendingAttempt) errorBecameRejection(response *attempt) bool {
 	if !p.hasPassedError || p.attempt.status < http.StatusInternalServerError {
 		return false
 	}
@@ -227,8 +227,8 @@ func (p *pendingAttempt) failureAfterSuccess(result *middlewareResult) *attempt 
 	x := p.x
 	failed := result.response
 	// After any other refusal than a conflict, the client would delete the files of a commit that may be applied.
-	isHarmfulRefusal := x.state.op.StateUnknown && failed.looksLikeFailure() && failed.status != http.StatusConflict
-	if isHarmfulRefusal || httpmsg.IsSuccess(failed.status) {
+	isHarmfulRejection := x.state.op.StateUnknown && failed.looksLikeFailure() && failed.status != http.StatusConflict
+	if isHarmfulRejection || httpmsg.IsSuccess(failed.status) {
 		return x.unconfirmedSuccess(result.err)
 	}
 	failed.estimateOverrun(time.Since(x.startedAt), x.g.cfg.ExecutionTimeout)

@@ -104,8 +104,8 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 	}
 }
 
-// warnOfPosition logs once that a commit has passed an authentication whose refusals the guard cannot see.
-func (g *Guard) warnOfPosition(r *http.Request, state *requestState) {
+// warnAboutPosition logs once that a commit has passed an authentication whose refusals the guard cannot see.
+func (g *Guard) warnAboutPosition(r *http.Request, state *requestState) {
 	if g.store == nil || state.position.IsProtected || state.position.Entry == nil {
 		return
 	}

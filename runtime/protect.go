@@ -71,9 +71,9 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	}
 	p.routes = newRoutes(slices.Concat(operations, served, []*Operation{configOperation}))
 	if p.hasRouterLayer || routers.IsRouter(server) {
-		return g.warnOfIgnoredKeys(p)
+		return g.warnAboutIgnoredKeys(p)
 	}
-	return &protectedServer{g.warnOfIgnoredKeys(p)}
+	return &protectedServer{g.warnAboutIgnoredKeys(p)}
 }
 
 // needsPrincipal reports whether the guard must run after the authentication. That is so for other specs than
@@ -128,7 +128,7 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.server.ServeHTTP(w, r)
 	default:
 		original := r
-		r = entry.Mark(p.g.withErrorForm(r, route.op), routerOf(p.server, r))
+		r = entry.Mark(p.g.withErrorFormat(r, route.op), routerOf(p.server, r))
 		defer entry.Track(original, r).CopyBack()
 		entry.Of(r.Context()).IsProtected = true
 		if isUnguarded := p.g.serveOuterLayer(w, r, route.op, p.server, nextPass{}); isUnguarded {

@@ -110,7 +110,7 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 	case verdict.Keep:
 		return a
 	case verdict.Succeed, verdict.SucceedWithoutData:
-		return x.replaceBySuccess(decision.Reason, a, x.durableSuccess(x.r.Context(), decision.Success))
+		return x.replaceWithSuccess(decision.Reason, a, x.durableSuccess(x.r.Context(), decision.Success))
 	}
 	return x.failedAttempt(x.r.Context(), verdictError(decision.Verdict, a.failure()))
 }

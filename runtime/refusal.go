@@ -29,9 +29,9 @@ import (
 // 1 MiB of the request body, so call it before anything else reads the body. Afterward, r.Body
 // still yields the whole body.
 func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
-	err := g.refuse(r, op, refusal)
+	err := g.overrideRejection(r, op, refusal)
 	if g.repeatsKeylessCommit(r, op, refusal) {
-		err = refusedRetryError(refusal)
+		err = rejectedRetryError(refusal)
 	}
 	if reasonOf(err) == "" {
 		return refusal
@@ -39,7 +39,7 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	e := toError(err)
 	x := g.newExchange(nil, r, newState(op))
 	if requestStateOf(r.Context()) != nil { // the guard serves this request, and counts it at its end
-		x.lastEvent.skip()
+		x.terminalEvent.skip()
 	}
 	x.report(reasonOf(err), e.Status, e, errorLevel(r.Context(), e))
 	if e.Cause != nil {
@@ -50,7 +50,7 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 
 // repeatsKeylessCommit reports whether Refuse must replace the rejection of a keyless commit that
 // this node may have applied.
-func (g *Guard) repeatsKeylessCommit(r *http.Request, op *Operation, refusal error) bool {
+func (g *Guard) repeatsKeylessCommit(r *http.Request, op *Operation, rejection error) bool {
 	if g == nil || op == nil || !op.StateUnknown {
 		return false
 	}
@@ -69,7 +69,7 @@ func (g *Guard) repeatsKeylessCommit(r *http.Request, op *Operation, refusal err
 	recorded := r.WithContext(r.Context())
 	recorded.Body = io.NopCloser(io.TeeReader(r.Body, &start))
 	x.setRequest(recorded)
-	earlier := x.recallCommit(refusal)
+	earlier := x.recallCommit(rejection)
 	if start.Len() > 0 {
 		r.Body = rewoundBody{io.MultiReader(&start, r.Body), r.Body}
 	}
@@ -87,38 +87,38 @@ type loggedCause struct{ error }
 
 func (c loggedCause) Unwrap() error { return c.error }
 
-// refuse is the part of Refuse that checks the key's record. The caller reports the result.
-func (g *Guard) refuse(r *http.Request, op *Operation, refusal error) error {
+// overrideRejection is the part of Refuse that checks the key's record. The caller reports the result.
+func (g *Guard) overrideRejection(r *http.Request, op *Operation, rejection error) error {
 	if g == nil || g.store == nil {
-		return refusal
+		return rejection
 	}
 	isCommit := op.Idempotent && op.StateUnknown
-	if !isCommit || !httpmsg.IsClientError(toError(refusal).Status) {
-		return refusal
+	if !isCommit || !httpmsg.IsClientError(toError(rejection).Status) {
+		return rejection
 	}
 	if r.Context().Value(attemptKey{}) != nil { // the guard runs this attempt, and settles it
-		return refusal
+		return rejection
 	}
 	key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)
 	if err != nil {
-		return refusal
+		return rejection
 	}
-	cause := refusal
+	cause := rejection
 	if mayBeApplied, err := g.mayBeApplied(r, op, key); err != nil {
 		// Without the record, an earlier attempt cannot be ruled out. The operator must see both faults in the log.
-		cause = fmt.Errorf("%w; and the record of the key cannot be read: %w", refusal, err)
+		cause = fmt.Errorf("%w; and the record of the key cannot be read: %w", rejection, err)
 	} else if !mayBeApplied {
-		return refusal
+		return rejection
 	}
-	if toError(refusal).Status == http.StatusTooManyRequests {
+	if toError(rejection).Status == http.StatusTooManyRequests {
 		return unavailableError("throttled-retry", verdict.MessageThrottled, cause) // the client tries again after both
 	}
-	return refusedRetryError(cause)
+	return rejectedRetryError(cause)
 }
 
-// refusedRetryError replaces the refusal of a commit that an earlier attempt may have applied.
-func refusedRetryError(refusal error) error {
-	return stateUnknownError("refused-retry", verdict.MessageRefusedRetry+toError(refusal).Message, refusal)
+// rejectedRetryError replaces the refusal of a commit that an earlier attempt may have applied.
+func rejectedRetryError(rejection error) error {
+	return stateUnknownError("refused-retry", verdict.MessageRefusedRetry+toError(rejection).Message, rejection)
 }
 
 // mayBeApplied reports whether an attempt with the key may have applied the request, or may still
@@ -134,8 +134,8 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, 
 	if name := Principal(ctx); name != "" && !isOneOf(record.Binding.Principal, sha256.Sum256([]byte(name)), sha256.Sum256(nil)) {
 		return false, nil
 	}
-	wasRefused := record.Final() && httpmsg.IsClientError(record.Outcome.Status)
-	return binding.HasSamePath(record.Binding, r, op.ID) && !wasRefused, nil
+	wasRejected := record.Final() && httpmsg.IsClientError(record.Outcome.Status)
+	return binding.HasSamePath(record.Binding, r, op.ID) && !wasRejected, nil
 }
 
 // copyChallenge tells a caller whose subrequest was denied how to authenticate.

@@ -22,10 +22,10 @@ func (x *exchange) runKeylessCommit(ctx context.Context) error {
 
 // settleKeylessCommit remembers the result of a commit without a key, and returns the response to send.
 func (x *exchange) settleKeylessCommit(a *attempt) *attempt {
-	hasLostRace := a.followsSuccess && a.status == http.StatusConflict // a middleware could not commit its transaction
+	lostRace := a.followsSuccess && a.status == http.StatusConflict // a middleware could not commit its transaction
 	mayBeApplied := a.succeeded
 	if !a.succeeded {
-		mayBeApplied = a.classify(true) == resultUnknown && !hasLostRace
+		mayBeApplied = a.classify(true) == resultUnknown && !lostRace
 	}
 	x.g.commits.Finish(x.commit, recovery.CommitHistory{MayBeApplied: mayBeApplied, Succeeded: a.reportsSuccess()})
 	return x.correctCommit(a, false)
@@ -49,9 +49,9 @@ func (x *exchange) commitTarget() string {
 	return r.Host + binding.FullPath(r) + "?" + r.URL.RawQuery + binding.Tenant(r, x.g.cfg.TenantHeaders)
 }
 
-// countKeylessCommit counts a commit without a key under its recovery.RouteID, if its engine deletes files after any error.
+// trackKeylessCommit counts a commit without a key under its recovery.RouteID, if its engine deletes files after any error.
 // The refusal of a repetition then waits for it. The result ends the count, and is nil for any other request.
-func (g *Guard) countKeylessCommit(r *http.Request, op *Operation) (uncount func()) {
+func (g *Guard) trackKeylessCommit(r *http.Request, op *Operation) (untrack func()) {
 	isKeylessCommit := op.StateUnknown && r.Header.Get(op.KeyHeader) == ""
 	if !isKeylessCommit || !recovery.ClientOf(r.Header).DeletesAfterAnyError {
 		return nil

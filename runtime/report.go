@@ -115,7 +115,7 @@ func (x *exchange) observe(event Event) {
 		return
 	}
 	if !isOneOf(event, EventWaited, EventTakenOver, EventStoreError, EventLeaseLost, EventOmitted) {
-		if isFirst := x.lastEvent.take(x.entryPoint); !isFirst {
+		if isFirst := x.terminalEvent.take(x.entryPoint); !isFirst {
 			return
 		}
 	}
@@ -124,11 +124,11 @@ func (x *exchange) observe(event Event) {
 	}
 }
 
-// lastEvent makes sure that only one event ends a request.
-type lastEvent struct{ isReported bool }
+// terminalEvent makes sure that only one event ends a request.
+type terminalEvent struct{ isReported bool }
 
 // take reports whether the caller may report that event. All layers of a request share entryPoint, which may be nil.
-func (e *lastEvent) take(entryPoint *entry.Point) bool {
+func (e *terminalEvent) take(entryPoint *entry.Point) bool {
 	if e.isReported {
 		return false
 	}
@@ -137,7 +137,7 @@ func (e *lastEvent) take(entryPoint *entry.Point) bool {
 }
 
 // skip leaves that event to another exchange.
-func (e *lastEvent) skip() { e.isReported = true }
+func (e *terminalEvent) skip() { e.isReported = true }
 
 // log returns a logger whose lines name the operation and the key of the request.
 func (x *exchange) log() *slog.Logger { return requestLog{x.g.cfg.Logger, x.state}.Logger() }

@@ -34,8 +34,8 @@ func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error)
 // unreadableBodyError returns the response to an error of a request's body. If a middleware has replaced the body,
 // its error keeps its status.
 func unreadableBodyError(r *http.Request, err error) error {
-	if refusal, ok := errors.AsType[*Error](err); ok {
-		return refusal
+	if rejection, ok := errors.AsType[*Error](err); ok {
+		return rejection
 	}
 	if maxBytes, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return bodyTooLargeError(maxBytes.Limit)

@@ -84,9 +84,9 @@ func (s *requestState) readBody(r *http.Request) ([]byte, error) {
 	return s.body, s.bodyErr
 }
 
-// passErrorOn gives the router the handler's error in place of a response. A middleware
+// propagateError gives the router the handler's error in place of a response. A middleware
 // before the guard may log that error, roll back because of it, or turn it into a response.
-func (s *requestState) passErrorOn() { s.failure.IsPassedOn = true }
+func (s *requestState) propagateError() { s.failure.IsPassedOn = true }
 
 // returnToRouter gives the router an error in addition to the guard's response, so that a middleware can roll back.
 func (s *requestState) returnToRouter(err error) { s.failure.Err = err }

@@ -127,7 +127,7 @@ func quotesError(message string, err error) bool {
 // application's own routes, where a wrong refusal neither deletes files nor lets a request run twice.
 func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, chosen *Error) bool {
 	isUsedByGuard := op.isMutation() || IsGuardRequest(r.Context())
-	if !isUsedByGuard || !chosen.deniesChange() {
+	if !isUsedByGuard || !chosen.impliesNotApplied() {
 		return true
 	}
 	ownStatus, _ := entry.RouterStatus(chosen.Cause)
@@ -142,7 +142,7 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 	if !op.isMutation() {
 		return chosen.Status != handler.DefaultStatus(r)
 	}
-	if isEverydayRefusal(op, chosen) {
+	if isRoutineRejection(op, chosen) {
 		return true
 	}
 	// The guard confirms the conflict of a commit with a subrequest.
@@ -162,14 +162,14 @@ func isSafeAfterRollback(r *http.Request, op *Operation, handler entry.ErrorHand
 		return true
 	}
 	isOutage := isFailure(chosen.Cause) || rollback.ReportsOutage(r.Context(), chosen.Cause)
-	if isEverydayRefusal(op, chosen) && !isOutage {
+	if isRoutineRejection(op, chosen) && !isOutage {
 		return true
 	}
 	return chosen.Status != handler.DefaultStatus(r)
 }
 
-// isEverydayRefusal reports whether a mutation gets a 404 or a 409 after which no client deletes files.
-func isEverydayRefusal(op *Operation, chosen *Error) bool {
+// isRoutineRejection reports whether a mutation gets a 404 or a 409 after which no client deletes files.
+func isRoutineRejection(op *Operation, chosen *Error) bool {
 	return op.isMutation() && !op.StateUnknown && isOneOf(chosen.Status, http.StatusNotFound, http.StatusConflict)
 }
 
@@ -189,8 +189,8 @@ func hasStatusCode(err error, status int) bool {
 	return errors.As(err, &coded) && coded.StatusCode() == status
 }
 
-// deniesChange reports whether clients and the guard conclude from the response that the request was not applied.
-func (e *Error) deniesChange() bool {
+// impliesNotApplied reports whether clients and the guard conclude from the response that the request was not applied.
+func (e *Error) impliesNotApplied() bool {
 	if e.Status == http.StatusServiceUnavailable {
 		return e.RetryAfter > 0
 	}

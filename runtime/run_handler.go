@@ -35,7 +35,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if wrapsServer && !a.asksForRetry() {
 		a.estimateOverrun(time.Since(start), x.g.cfg.ExecutionTimeout)
 	}
-	if x.mayBeSilence(a.status) {
+	if x.mayBeImplicit200(a.status) {
 		a.ignoreStatusWithoutBody()
 	}
 	if err := x.misleadingResponse(ctx, a.status); err != nil {
@@ -74,8 +74,8 @@ func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
 	writeError(a, x.r, x.state.op, a.err)
 }
 
-// replaceBySuccess returns success as the response instead of that of a. reason is for the log.
-func (x *exchange) replaceBySuccess(reason string, a, success *attempt) *attempt {
+// replaceWithSuccess returns success as the response instead of that of a. reason is for the log.
+func (x *exchange) replaceWithSuccess(reason string, a, success *attempt) *attempt {
 	x.logUnsentError(a)
 	success.inheritPrincipal(a)
 	return success.withReason(reason)

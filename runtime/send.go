@@ -17,15 +17,15 @@ func (x *exchange) sendResponse(a *attempt) error {
 	if a.aborted {
 		panic(http.ErrAbortHandler)
 	}
-	if a.status < http.StatusInternalServerError && x.canPassErrorOn(a) { // a middleware might turn a 5xx into a false 4xx
-		x.state.passErrorOn()
+	if a.status < http.StatusInternalServerError && x.canPropagateError(a) { // a middleware might turn a 5xx into a false 4xx
+		x.state.propagateError()
 		return nil
 	}
 	return x.writeResponse(a)
 }
 
-// canPassErrorOn reports whether a is the response of a router's error handler to the error of the handler; see entry.Failure.
-func (x *exchange) canPassErrorOn(a *attempt) bool {
+// canPropagateError reports whether a is the response of a router's error handler to the error of the handler; see entry.Failure.
+func (x *exchange) canPropagateError(a *attempt) bool {
 	failure := x.state.failure
 	if failure == nil || failure.Writer != http.ResponseWriter(a) {
 		return false
@@ -64,7 +64,7 @@ func (x *exchange) sendError(err error) {
 	}
 	ctx := x.r.Context()
 	if x.handlerErr != nil && !x.progress.endsInFinish() && !x.w.started { // the middlewares must get a panic as an error
-		_ = x.settleAndSend(ctx, x.failedAttempt(ctx, err), asItIs) // it returns an error only for a success
+		_ = x.settleAndSend(ctx, x.failedAttempt(ctx, err), asIs) // it returns an error only for a success
 		return
 	}
 	e := toError(err)

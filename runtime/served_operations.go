@@ -115,8 +115,8 @@ func (s *servedOperations) onlyHandlerOf(e endpoint) *guardedHandler {
 	if len(handlers) == 0 || !handlers[0].hasConfig || !s.implemented[handlers[0].op.Endpoint()] {
 		return nil
 	}
-	isOfOtherAPI := func(h *guardedHandler) bool { return h.separatorSource != handlers[0].separatorSource }
-	if slices.ContainsFunc(handlers, isOfOtherAPI) {
+	belongsToOtherAPI := func(h *guardedHandler) bool { return h.separatorSource != handlers[0].separatorSource }
+	if slices.ContainsFunc(handlers, belongsToOtherAPI) {
 		return nil
 	}
 	return handlers[0]

@@ -54,8 +54,8 @@ func noteMissingRoute(ctx context.Context) {
 	}
 }
 
-// endsHere reports whether r is a subrequest that checks only the authentication. It then responds, so that an access log has a status.
-func (g *Guard) endsHere(w http.ResponseWriter, r *http.Request) bool {
+// answerAuthProbe reports whether r is a subrequest that checks only the authentication. It then responds, so that an access log has a status.
+func (g *Guard) answerAuthProbe(w http.ResponseWriter, r *http.Request) bool {
 	hasEnded := g.subrequests.EndsHere(r)
 	if hasEnded {
 		w.WriteHeader(http.StatusOK)

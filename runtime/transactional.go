@@ -67,7 +67,7 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 		if !k.g.cfg.isReadOnly(k.state.op) {
 			handler := k.handler
 			if a == nil {
-				handler = k.unlessAbandoned()
+				handler = k.handlerUnlessAbandoned()
 			}
 			k.logUnsentError(a)
 			a = k.failIfAbandoned(ctx, k.runTransactionalHandler(txCtx, handler))
@@ -129,8 +129,8 @@ func (x *exchange) isAbandoned() bool {
 func (k *keyedRequest) respondAfterTransaction(
 	ctx context.Context, a *attempt, outcome *store.Outcome, holder *store.Record, err error,
 ) error {
-	hasEndedAsAsked := err == nil && holder == nil
-	if hasEndedAsAsked && a.looksLikeFailure() && !a.isFinal() {
+	endedNormally := err == nil && holder == nil
+	if endedNormally && a.looksLikeFailure() && !a.isFinal() {
 		// The client may clean up after this response. Check that no other attempt was applied.
 		holder, err = k.g.keys.Load(k.r.Context(), k.key.Claim.Key)
 	}
@@ -163,7 +163,7 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 	if a.origin == admission.FromAuthentication && a.status == http.StatusNotFound && !k.admission(ctx).IsRefusalOfCaller(a.forAdmission(), false) {
 		event = EventExecuted
 		a.markForeign(admission.PerhapsFromMiddleware)
-		k.storeRefusal(a)
+		k.storeRejection(a)
 	}
 	k.key.Share(outcome)
 	k.transactionEvent = event
@@ -180,14 +180,14 @@ func (k *keyedRequest) settleTransaction(result *attempt, isFromHandler bool) *a
 		return sent
 	}
 	if !isCorrected && !isFromHandler && result.isFinal() {
-		k.storeRefusal(result)
+		k.storeRejection(result)
 	}
 	k.observe(k.transactionEvent)
 	return sent
 }
 
-// storeRefusal stores a 4xx that has turned out to be final after the rollback. If that fails, a retry runs the handler again.
-func (k *keyedRequest) storeRefusal(a *attempt) {
+// storeRejection stores a 4xx that has turned out to be final after the rollback. If that fails, a retry runs the handler again.
+func (k *keyedRequest) storeRejection(a *attempt) {
 	err := k.key.ReserveAndFinalize(k.r.Context(), func() *store.Outcome { return k.outcomeOf(a) })
 	if err != nil {
 		k.log().Warn("cannot store a refusal after the rollback, so its retry runs again", slog.Any("cause", err))

@@ -67,7 +67,7 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 }
 
 func (k *keyedRequest) runFirstAttempt(ctx context.Context) error {
-	handler := k.unlessAbandoned()
+	handler := k.handlerUnlessAbandoned()
 	if k.sender.IsRecheckPostponed() {
 		k.keyForNextPass = k.key.Keep(k.r.Context())
 		return waitedTooLongError() // only the middlewares get this response

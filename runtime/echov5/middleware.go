@@ -31,7 +31,7 @@ func serve(c *echo.Context, wrap func(http.Handler) http.Handler, next echo.Hand
 	if passed, ok := c.Get(entry.ContextName).(context.Context); ok {
 		c.SetRequest(entry.Restore(passed, c.Request()))
 	}
-	p := &passage{c: c, next: next, request: entry.Mark(c.Request(), c.Echo()), response: c.Response()}
+	p := &middlewareCall{c: c, next: next, request: entry.Mark(c.Request(), c.Echo()), response: c.Response()}
 	p.chain = entry.Chain{Handler: p, Subrequests: subrequests, Router: c.Echo()}
 	wrap(&p.chain).ServeHTTP(p.response, p.request)
 	if p.chain.Failure.IsPassedOn {
@@ -44,8 +44,8 @@ func serve(c *echo.Context, wrap func(http.Handler) http.Handler, next echo.Hand
 	return p.err
 }
 
-// passage is the state of serve for one request. It is one struct, so that a request needs one allocation.
-type passage struct {
+// middlewareCall is the state of serve for one request. It is one struct, so that a request needs one allocation.
+type middlewareCall struct {
 	c        *echo.Context
 	next     echo.HandlerFunc
 	request  *http.Request
@@ -58,7 +58,7 @@ type passage struct {
 }
 
 // ServeHTTP calls next with the writer and the request that the guard has chosen.
-func (p *passage) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (p *middlewareCall) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := p.c
 	if r == p.request { // the guard passes the request on
 		if p.err = p.next(c); p.err != nil {
