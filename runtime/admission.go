@@ -7,19 +7,24 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/admission"
 )
 
-// This file gives package admission the values of a request, and acts on its results.
+// This file connects an exchange to package admission, which limits what a request may cost until
+// the server has accepted its caller. In particular, the guard reads or decompresses a large body
+// only for an accepted caller.
 
-// mayPrecedeAuthentication reports whether the server may still refuse the caller without reading the body.
+// mayPrecedeAuthentication reports whether the server may still reject the caller without reading
+// the body.
 func (x *exchange) mayPrecedeAuthentication() bool {
 	return x.state.position.WrapsServer() && Principal(x.r.Context()) == "" && !x.state.op.needsPrincipal()
 }
 
-// awaitPermit waits until the request may use the store. It returns false if the client has left.
+// awaitPermit blocks until the request may use the store. It returns false if the client
+// disconnects first.
 func (x *exchange) awaitPermit() bool {
 	return isInTransaction(x.r.Context()) || x.caller.AwaitPermit()
 }
 
-// callWatched calls a handler with a body that shows checkOrigin whether the server has read it.
+// callWatched calls h. If the request has no principal, it wraps the body so that checkOrigin can
+// tell whether the server read it.
 func (x *exchange) callWatched(h Handler, a *attempt, r *http.Request) error {
 	if Principal(r.Context()) != "" {
 		return callHandler(h, a, r)
@@ -30,7 +35,8 @@ func (x *exchange) callWatched(h Handler, a *attempt, r *http.Request) error {
 	return callHandler(h, a, r)
 }
 
-// checkOrigin marks a response that a middleware may have sent, and replaces it if it would mislead the client.
+// checkOrigin marks a response that may have come from middleware rather than the handler, and
+// replaces it if it would mislead the client.
 func (x *exchange) checkOrigin(ctx context.Context, a *attempt) {
 	var found admission.Result
 	if a.request != nil && a.reason == "" && x.g.store != nil {

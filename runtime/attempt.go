@@ -16,40 +16,41 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/identity"
 )
 
-// attempt is a single run of a mutation's handler. It is the http.ResponseWriter of the handler
-// and keeps the response in memory, because the record must be stored before the response is sent.
+// attempt is one run of a mutation's handler. It serves as the handler's http.ResponseWriter and
+// buffers the response, because the record must be stored before the response is sent.
 type attempt struct {
 	header http.Header
 	status int
 	body   bytes.Buffer
 	encode func() ([][]byte, error) // see DeferBodyParts
 
-	reason   string // set if the response is not the handler's; see exchange.report
+	reason   string // set if the guard chose the response; see exchange.report
 	err      *Error // the error in the response, or nil
 	errLevel slog.Level
-	aborted  bool // the handler wants the connection to be closed
+	aborted  bool // the handler panicked with http.ErrAbortHandler
 	state    responseState
 
 	succeeded bool
-	isSilent  bool // the handler has returned without a response
+	isSilent  bool // the handler returned without writing a response
 	timedOut  bool
-	// followsSuccess is true for the failure of a middleware after the handler has succeeded.
+	// followsSuccess is true if this is a middleware failure that came after the handler succeeded.
 	followsSuccess  bool
 	hasLaterFailure bool // an error status was written after the first status
 	origin          admission.Origin
-	request         *admission.Body // the body that the server has got; nil if the caller has a principal
-	// mayRunFor is how much longer the handler may run, after a timeout middleware has responded for it.
+	request         *admission.Body // the body given to the server; nil if the caller has a principal
+	// mayRunFor estimates how much longer the handler may run after timeout middleware has
+	// responded in its place.
 	mayRunFor time.Duration
 
-	// A handler behind a timeout middleware can set these values after the attempt has ended.
+	// A handler behind timeout middleware may set these after the attempt has ended.
 	recorded  atomic.Pointer[error] // see RecordError
 	principal *identity.Watch
 }
 
-// isForeign reports whether the response may not be the handler's.
+// isForeign reports whether the response may have come from something other than the handler.
 func (a *attempt) isForeign() bool { return a.origin != admission.FromHandler }
 
-// markForeign records that the response may not be the handler's. Such a response is never a success.
+// markForeign records that the response may not be the handler's, which rules out success.
 func (a *attempt) markForeign(from admission.Origin) {
 	a.origin = from
 	a.succeeded = false
@@ -57,14 +58,16 @@ func (a *attempt) markForeign(from admission.Origin) {
 
 type attemptKey struct{}
 
-// attachTo returns a context through which an existing server reports its error and its principal to the attempt.
+// attachTo returns a context through which a wrapped server reports its error and principal to the
+// attempt.
 func (a *attempt) attachTo(ctx context.Context) context.Context {
 	ctx = context.WithValue(ctx, attemptKey{}, a)
 	ctx, a.principal = identity.WatchPrincipal(ctx)
 	return ctx
 }
 
-// endRun records what the handler has reported through ctx, and whether ctx has ended before the handler.
+// endRun records what the handler reported through ctx, and whether ctx was done by the time the
+// handler returned.
 func (a *attempt) endRun(ctx context.Context, state responseState) {
 	a.timedOut = ctx.Err() != nil
 	a.state = state
@@ -73,14 +76,15 @@ func (a *attempt) endRun(ctx context.Context, state responseState) {
 	}
 }
 
-// estimateOverrun sets mayRunFor if a timeout middleware has responded for the handler after the time elapsed.
+// estimateOverrun sets mayRunFor if the response, which took elapsed to arrive, appears to come
+// from timeout middleware.
 func (a *attempt) estimateOverrun(elapsed, limit time.Duration) {
 	if a.isFromTimeoutMiddleware(elapsed) {
 		a.mayRunFor = max(min(5*elapsed, limit), time.Millisecond)
 	}
 }
 
-// ignoreStatusWithoutBody lets a response that has only a status count as no response.
+// ignoreStatusWithoutBody treats a response with an empty body as if nothing had been written.
 func (a *attempt) ignoreStatusWithoutBody() {
 	if a.body.Len() == 0 && a.encode == nil {
 		a.status = 0
@@ -89,7 +93,7 @@ func (a *attempt) ignoreStatusWithoutBody() {
 
 func (a *attempt) setHeader(header http.Header) { a.header = header }
 
-// endResponse completes the response. Like net/http, it takes a missing status as 200.
+// endResponse completes the response. As in net/http, the status defaults to 200.
 func (a *attempt) endResponse() {
 	a.isSilent = a.status == 0
 	a.WriteHeader(http.StatusOK)
@@ -101,15 +105,15 @@ func (a *attempt) markFailedAfterSuccess() { a.followsSuccess = true }
 
 func (a *attempt) markRolledBack() { a.state.cause = &Error{NotApplied: true} }
 
-// inheritPrincipal is for a success that replaces the response of the attempt original.
+// inheritPrincipal copies the principal to a success that replaces original's response.
 func (a *attempt) inheritPrincipal(original *attempt) { a.principal = original.principal }
 
-// inheritTimeout is for a refusal into which a middleware has turned the error of the attempt original.
+// inheritTimeout copies the timeout flag to a 4xx that middleware produced from original's error.
 func (a *attempt) inheritTimeout(original *attempt) { a.timedOut = original.timedOut }
 
 func (a *attempt) deferBody(encode func() ([][]byte, error)) { a.encode = encode }
 
-// restartWithError records an error and discards the response, so that the error can be written in its place.
+// restartWithError records err and resets the response, so that the error can be written instead.
 func (a *attempt) restartWithError(ctx context.Context, err error, header http.Header) {
 	a.state.cause = err
 	a.aborted = isAbort(err)
@@ -123,7 +127,8 @@ func (a *attempt) restartWithError(ctx context.Context, err error, header http.H
 	a.body.Reset()
 }
 
-// failure returns the reason why the attempt has failed, for the log of a response that replaces its own.
+// failure returns why the attempt failed, to be logged as the cause when the guard overrides its
+// response.
 func (a *attempt) failure() error {
 	if a.state.cause != nil || a.succeeded {
 		return a.state.cause
@@ -131,8 +136,8 @@ func (a *attempt) failure() error {
 	return fmt.Errorf("the handler has responded with %d", a.status)
 }
 
-// withReason records why the guard has chosen a success. If that success has become an error, the reason of the
-// error stays.
+// withReason records why the guard chose a success response. If that success has since been turned
+// into an error, the error's reason is kept.
 func (a *attempt) withReason(reason string) *attempt {
 	a.reason = cmp.Or(a.reason, reason)
 	return a
@@ -141,7 +146,7 @@ func (a *attempt) withReason(reason string) *attempt {
 func (a *attempt) normalizeHeader() {
 	if etag, ok := a.header["Etag"]; ok {
 		delete(a.header, "Etag")
-		a.header["ETag"] = etag // the only spelling that Iceberg's Java client finds
+		a.header["ETag"] = etag // the only spelling that Iceberg's Java client recognizes
 	}
 	if !httpmsg.AllowsBody(a.status) {
 		delete(a.header, "Content-Type")
@@ -169,7 +174,7 @@ func (a *attempt) Write(p []byte) (int, error) {
 	return a.body.Write(p)
 }
 
-// Flush implements http.Flusher. It sends no data, because the outcome must be stored first.
+// Flush implements http.Flusher. It sends nothing, because the outcome must be stored first.
 func (a *attempt) Flush() { a.WriteHeader(http.StatusOK) }
 
 // DeferBody is like DeferBodyParts for a single-part body.
@@ -199,13 +204,13 @@ func DeferBodyParts(w http.ResponseWriter, r *http.Request, encode func() ([][]b
 	return true
 }
 
-// copyTo writes the response of an attempt.
+// copyTo writes the buffered response to w.
 func (a *attempt) copyTo(w http.ResponseWriter) {
 	maps.Copy(w.Header(), a.header)
 	if a.status != 0 { // otherwise a router may still write an error
 		w.WriteHeader(a.status)
 	}
 	if a.body.Len() > 0 {
-		_, _ = w.Write(a.body.Bytes()) // fails only if the client has disconnected or the status has no body
+		_, _ = w.Write(a.body.Bytes()) // fails only after a disconnect, or if the status forbids a body
 	}
 }

@@ -27,8 +27,9 @@ func IsFinal(status int) bool {
 	return httpmsg.IsSuccess(status) || httpmsg.IsClientError(status)
 }
 
-// isSuccessStatus reports whether a status means that the handler has applied the request. A wrapped
-// server also redirects requests before their handler, for example to remove a slash.
+// isSuccessStatus reports whether status means that the handler applied the request. A redirect
+// doesn't always count, because a wrapped server may redirect before reaching the handler, for
+// example to strip a trailing slash.
 func (x *exchange) isSuccessStatus(status int) bool {
 	if !httpmsg.IsRedirect(status) || x.traits.HasPlainSuccess {
 		return httpmsg.IsSuccess(status)
@@ -40,16 +41,19 @@ func (x *exchange) isSuccessStatus(status int) bool {
 	return isOneOf(status, s.op.Status, s.response.status, http.StatusFound, http.StatusSeeOther)
 }
 
-// misleadingResponse returns an error to send instead of a response that would mislead the client, or nil.
-// Many handlers return without a response when their context ends, and net/http then sends 200.
+// misleadingResponse returns the error to send in place of a response that would mislead the
+// client, or nil. For example, many handlers return without writing anything once their context is
+// done, and net/http then sends 200.
 func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
-	// The deadline may have caused a refusal after a change. In a transaction, the rollback makes it true.
+	// The deadline may have caused a 4xx after a change was applied. In a transaction, the rollback
+	// undoes the change, so the 4xx is accurate.
 	isLate := isOverdue(ctx) && !isInTransaction(ctx)
 	isLateRejection := isLate && httpmsg.IsClientError(status)
 	switch {
 	case status == 0 && ctx.Err() != nil:
 		return timeoutError()
-	case x.state.op.StateUnknown && (httpmsg.IsTimeout(status) || isLateRejection): // the client would delete the commit's files
+	// The client would delete the commit's files.
+	case x.state.op.StateUnknown && (httpmsg.IsTimeout(status) || isLateRejection):
 		return timeoutError()
 	case status == 0 && x.state.position.IsProtected && x.traits.NeedsBody:
 		return stateUnknownError("no-response", verdict.MessageNoResponse, nil)
@@ -57,8 +61,8 @@ func (x *exchange) misleadingResponse(ctx context.Context, status int) error {
 	return nil
 }
 
-// isOverdue reports whether ctx has reached its deadline, or the end of the time after a disconnection;
-// see executionContext.
+// isOverdue reports whether ctx has passed its deadline, or the timeout that starts when the client
+// disconnects; see executionContext.
 func isOverdue(ctx context.Context) bool {
 	if ctx.Err() == nil {
 		return false
@@ -66,8 +70,8 @@ func isOverdue(ctx context.Context) bool {
 	return errors.Is(ctx.Err(), context.DeadlineExceeded) || errors.Is(context.Cause(ctx), context.DeadlineExceeded)
 }
 
-// mayBeImplicit200 reports whether a status without a body counts as no response. Gin and Fiber send 200 for a
-// handler that has not responded.
+// mayBeImplicit200 reports whether status, if it has no body, should count as no response at all.
+// Gin and Fiber send 200 when a handler writes nothing.
 func (x *exchange) mayBeImplicit200(status int) bool {
 	return status == http.StatusOK && x.state.position.WrapsServer() && x.traits.HasPlainSuccess
 }
@@ -76,11 +80,12 @@ func timeoutError() error {
 	return stateUnknownError("timeout", "The request has timed out; it is unknown whether it was applied", nil)
 }
 
-// reportsSuccess reports whether the handler itself has sent a success.
+// reportsSuccess reports whether the handler explicitly wrote a success response.
 func (a *attempt) reportsSuccess() bool { return a.succeeded && !a.isSilent }
 
-// failsAfterSuccess reports whether an error has followed a success response. That is how a middleware behind
-// the guard reports that it could not commit. Echo also returns an error if a 204 gets a body, which is harmless.
+// failsAfterSuccess reports whether an error followed a success response, which is how middleware
+// behind the guard signals that it couldn't commit. It ignores the harmless error that Echo returns
+// when a body is written to a 204.
 func (a *attempt) failsAfterSuccess() bool {
 	if !httpmsg.IsSuccess(a.status) {
 		return false
@@ -89,12 +94,14 @@ func (a *attempt) failsAfterSuccess() bool {
 	return a.hasLaterFailure || hasReturnedError
 }
 
-// isFinal reports whether the response of the only attempt is stored.
+// isFinal reports whether the response should be stored, assuming that there was no earlier
+// attempt.
 func (a *attempt) isFinal() bool {
 	if a.succeeded {
 		return true
 	}
-	if a.timedOut || a.isForeign() || errors.Is(a.state.cause, entry.ErrMediaType) { // the retry may get another response
+	// In these cases, a retry may get a different response.
+	if a.timedOut || a.isForeign() || errors.Is(a.state.cause, entry.ErrMediaType) {
 		return false
 	}
 	return IsFinal(a.status)
@@ -109,18 +116,18 @@ func (a *attempt) isMarkedNotApplied() bool {
 	return e.NotApplied || e.Status == http.StatusNotImplemented
 }
 
-// attemptResult tells whether an attempt changed data.
+// attemptResult says whether an attempt changed data.
 type attemptResult int
 
 const (
-	resultFinal      attemptResult = iota // the response is recorded
-	resultNotApplied                      // no change was made, so a retry runs like the first request
-	resultUnknown                         // the changes may have been applied, so a retry runs as after a lost attempt
+	resultFinal      attemptResult = iota // the response is stored
+	resultNotApplied                      // nothing changed, so a retry runs as a first request
+	resultUnknown                         // data may have changed, so a retry treats the attempt as lost
 )
 
-// classify derives from the response whether the attempt changed data. If onlyAttempt is false, an
-// earlier attempt may have been applied. Then only a success is final, because the earlier attempt
-// may have caused an error: the second attempt to drop a table does not find it.
+// classify infers from the response whether the attempt changed data. If onlyAttempt is false, an
+// earlier attempt may have been applied, and only a success is final, because the earlier attempt
+// may have caused the error: a second dropTable finds no table.
 func (a *attempt) classify(onlyAttempt bool) attemptResult {
 	switch {
 	case a.succeeded:
@@ -140,14 +147,15 @@ func (a *attempt) classify(onlyAttempt bool) attemptResult {
 	return resultUnknown
 }
 
-// asksForRetry reports whether the response is a 503 with Retry-After. By Iceberg's spec, a 503
-// without the header can follow a change.
+// asksForRetry reports whether the response is a 503 with Retry-After. According to Iceberg's spec,
+// a 503 without that header may follow a change.
 func (a *attempt) asksForRetry() bool {
 	return a.status == http.StatusServiceUnavailable && a.header.Get("Retry-After") != ""
 }
 
-// isFromTimeoutMiddleware reports whether the response looks like that of http.TimeoutHandler or a similar
-// middleware, whose handler continues in another goroutine. elapsed is the duration of the attempt.
+// isFromTimeoutMiddleware reports whether the response appears to come from http.TimeoutHandler or
+// similar middleware, which leaves the handler running in another goroutine. elapsed is how long
+// the attempt took.
 func (a *attempt) isFromTimeoutMiddleware(elapsed time.Duration) bool {
 	if a.state.cause != nil || !a.hasTimeoutStatus() {
 		return false
@@ -155,7 +163,7 @@ func (a *attempt) isFromTimeoutMiddleware(elapsed time.Duration) bool {
 	if elapsed >= time.Second {
 		return true
 	}
-	// A catalog's own error is a JSON object, while these middlewares send text.
+	// A catalog's own errors are JSON objects, whereas timeout middleware sends text.
 	body, _ := httpmsg.Decode(a.header, nil, a.body.Bytes(), httpmsg.MaxBody)
 	return len(body) > 0 && httpmsg.SplitObject(body) == nil
 }
@@ -164,16 +172,16 @@ func (a *attempt) hasTimeoutStatus() bool {
 	return isOneOf(a.status, http.StatusRequestTimeout, http.StatusServiceUnavailable, http.StatusGatewayTimeout)
 }
 
-// looksLikeFailure reports whether clients conclude from the response that the request was not
-// applied. They may then delete files.
+// looksLikeFailure reports whether clients would conclude from the response that the request was
+// not applied, in which case they may delete files.
 func (a *attempt) looksLikeFailure() bool {
 	return !a.succeeded && (a.status < http.StatusInternalServerError || a.status == http.StatusNotImplemented)
 }
 
-// maxEmptyBody is more than the size of an empty body after any compression.
+// maxEmptyBody exceeds the size of an empty body under any compression.
 const maxEmptyBody = 64
 
-// isEmpty200 reports whether a response looks like the one that servers send if nothing was written.
+// isEmpty200 reports whether the response looks like a server's default when nothing was written.
 func (a *attempt) isEmpty200() bool {
 	if a.status != http.StatusOK || a.encode != nil || a.body.Len() > maxEmptyBody {
 		return false

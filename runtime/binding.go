@@ -6,9 +6,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file gives package binding the values of a request.
-
-// newBinding reads the body, and returns the hashes that identify the request, its principal and its tenant.
+// newBinding reads the body and returns the hashes that identify the request, its principal and its
+// tenant.
 func (k *keyedRequest) newBinding() (store.Binding, error) {
 	if _, err := k.state.readBody(k.r); err != nil {
 		return store.Binding{}, err
@@ -36,8 +35,8 @@ func (k *keyedRequest) boundRequest() binding.Request {
 	}
 }
 
-// isSameRequest reports whether the binding of a record belongs to this request. It returns an
-// error if the record has an unknown version of the hash.
+// isSameRequest reports whether record is bound to this request. It returns an error if the record
+// uses an unknown hash version.
 func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
 	own := k.binding
 	stored := record.Binding
@@ -49,7 +48,9 @@ func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
 	return request.Matches(own, stored)
 }
 
-// isPrincipalInNote reports whether a guard before the authentication has written the record for this principal.
+// isPrincipalInNote reports whether record was written for this principal by a guard that ran ahead
+// of authentication. Such a guard stores the principal in the outcome's note rather than in the
+// binding.
 func (k *keyedRequest) isPrincipalInNote(record *store.Record) bool {
 	name := Principal(k.r.Context())
 	return name != "" && record.Final() && outcome.NoteOf(record.Outcome).Principal == k.digest(name)

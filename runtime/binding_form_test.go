@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// The parts of a form. BOUNDARY stands for the boundary.
+// Parts of a multipart form, with BOUNDARY as a placeholder for the boundary.
 const (
 	namePart = "--BOUNDARY\r\nContent-Disposition: form-data; name=\"title\"\r\n\r\nsales\r\n"
 	filePart = "--BOUNDARY\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.csv\"\r\nContent-Type: text/csv\r\n\r\n1,2\r\n"

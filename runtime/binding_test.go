@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// releasedHashes has the request hashes that the releases 99eff37 (v1) and a6b550e (v2) store.
+// releasedHashes lists the request hashes stored by releases 99eff37 (v1) and a6b550e (v2).
 var releasedHashes = []struct {
 	request request
 	v1, v2  string
@@ -55,7 +55,8 @@ var releasedHashes = []struct {
 	},
 }
 
-// insertRecord stores a record and returns its key. Unless it is final, its attempt is lost.
+// insertRecord stores a record and returns its key. If final is false, the record is a lost
+// attempt's.
 func insertRecord(t *testing.T, s store.Store, binding store.Binding, final bool) string {
 	t.Helper()
 	claim := store.Claim{Key: newKey(), Token: store.NewToken(), Binding: binding, Lease: time.Hour, Retain: time.Hour}

@@ -13,7 +13,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// parseSources parses the files that match some patterns, without the tests.
+// parseSources parses the non-test files that match patterns.
 func parseSources(t *testing.T, patterns ...string) (*token.FileSet, []*ast.File) {
 	t.Helper()
 	var names []string

@@ -253,7 +253,7 @@ func (cfg *Config) maxRequestBody(op *Operation) int64 {
 	return cfg.MaxRequestBody
 }
 
-// validate returns an error that names the first invalid field.
+// validate returns an error naming the first invalid field.
 func (cfg *Config) validate(s store.Store) error {
 	_, transactional := s.(store.Transactional)
 	for _, rule := range []struct {

@@ -21,7 +21,8 @@ func isConfig(op *Operation) bool {
 	return op.ID == configOperation.ID || op.Path == configOperation.Path
 }
 
-// serveConfig sends the wrapped server's response to GET /v1/config, with the lifetime of keys unless it is hidden.
+// serveConfig serves GET /v1/config with next, and adds the key lifetime to the response unless it
+// is hidden.
 func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Handler) {
 	a := &attempt{header: w.Header().Clone()}
 	next.ServeHTTP(a, r)
@@ -34,9 +35,9 @@ func (g *Guard) serveConfig(w http.ResponseWriter, r *http.Request, next http.Ha
 	a.copyTo(w)
 }
 
-// setLifetime changes the response in a. It replaces or removes a lifetime that the server has set, because
-// only the guard knows how long it keeps records. outer has the headers of outer middlewares.
-// It also records the advertised namespace-separator.
+// setLifetime rewrites the config response in a. It replaces or removes any lifetime that the
+// server set, because only the guard knows how long records are kept. It also records the
+// advertised namespace-separator. outer holds the headers set by outer middleware.
 func (g *Guard) setLifetime(a *attempt, outer http.Header) error {
 	body, err := httpmsg.Decode(a.header, outer, a.body.Bytes(), httpmsg.MaxBody)
 	if err != nil {
@@ -51,7 +52,8 @@ func (g *Guard) setLifetime(a *attempt, outer http.Header) error {
 	if g.cfg.HideLifetime {
 		delete(config, "idempotency-key-lifetime")
 	}
-	for _, name := range []string{"Content-Encoding", "Content-Length", "Content-Digest", "ETag", "Etag"} { // they describe the old body
+	// These headers describe the old body.
+	for _, name := range []string{"Content-Encoding", "Content-Length", "Content-Digest", "ETag", "Etag"} {
 		if outer[name] == nil {
 			delete(a.header, name)
 		}

@@ -7,22 +7,22 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// This file has the contexts of a request, which decide what continues after the client has disconnected.
-
-// detachedContext returns a context with the values of the request. It continues when the client
-// disconnects, because the client will retry and expect the outcome.
+// detachedContext returns a context with the request's values that isn't canceled when the client
+// disconnects, because the client will retry and expect to find the outcome.
 func (x *exchange) detachedContext(timeout time.Duration) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(x.r.Context()), timeout)
 }
 
-// executionContext returns the context in which the handler of a mutation runs.
-// Like that of detachedContext, it continues when the client disconnects.
+// executionContext returns the context for a mutation's handler. Like detachedContext, it normally
+// survives a disconnect.
 //
-// The handlers of an existing server were written without a deadline, and a purge may need minutes. So unless the
-// application has set Config.ExecutionTimeout, their time begins to count only when the client has disconnected.
+// An existing server's handlers were written without a deadline, and a purge can take minutes.
+// Unless the application has set Config.ExecutionTimeout, their timeout therefore starts only when
+// the client disconnects.
 //
-// Without a key, such a handler keeps its own context in two-phase mode. No retry can ask for its result, and the
-// server may rely on the disconnect to roll back a change whose client has given up and deleted its files.
+// In two-phase mode, such a handler keeps its original context for keyless requests. No retry can
+// ask for the result, and the server may rely on cancellation to roll back a change whose client
+// has given up and deleted its files.
 func (x *exchange) executionContext() (context.Context, context.CancelFunc) {
 	timeout := x.g.cfg.ExecutionTimeout
 	wrapsServer := x.state.position.WrapsServer()
@@ -48,19 +48,21 @@ func (x *exchange) executionContext() (context.Context, context.CancelFunc) {
 	}
 }
 
-// withRequestDeadline gives the context of a handler the deadline of the request, which executionContext has
-// removed. Otherwise a stuck handler would keep its locks after a timeout middleware has responded. The
-// store's context does not get this deadline, because the key must stay reserved while the handler runs.
+// withRequestDeadline restores the request's deadline, which executionContext drops. Without it, a
+// stuck handler would keep its locks after timeout middleware has responded. The store's context
+// doesn't get this deadline, because the key must stay reserved while the handler runs.
 func (x *exchange) withRequestDeadline(ctx context.Context) context.Context {
 	if deadline, ok := x.r.Context().Deadline(); ok {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithDeadline(ctx, deadline)
-		_ = cancel // the context ends with its parent; a function for a rollback may use it after the handler
+		// The context ends with its parent. A rollback callback may still use it after the handler
+		// returns.
+		_ = cancel
 	}
 	return ctx
 }
 
-// withLifetime is a context with the values of another one.
+// withLifetime takes its deadline and cancellation from one context and its values from another.
 type withLifetime struct {
 	context.Context
 	values context.Context

@@ -97,7 +97,8 @@
 //
 // # Reading the source
 //
-// Start with keyed_request.go, then two_phase.go or transactional.go. Package
+// Files are grouped by prefix, and the api_*.go files hold the public API. Start with
+// keyed_request.go, then keyed_two_phase.go or keyed_transactional.go. Package
 // runtime/internal/reservation implements the key lifecycle, and runtime/internal/recovery
 // determines what a lost attempt did. The SQL is in store/bunstore/sql, and docs/architecture.md
 // traces a request through the code.

@@ -91,8 +91,8 @@ func (e *Error) Unwrap() error {
 	return e.Cause
 }
 
-// typeName returns the error type for the client, such as "NotFoundException". If e.Type is empty, it depends on the
-// status, and for some statuses on the operation. op may be nil.
+// typeName returns the error type to send, such as "NotFoundException". If e.Type is empty, the
+// type is derived from the status and, for some statuses, from op, which may be nil.
 func (e *Error) typeName(op *Operation) string {
 	if e.Type != "" {
 		return e.Type
@@ -138,7 +138,7 @@ func WriteError(w http.ResponseWriter, r *http.Request, err error) {
 	writeError(w, r, state.op, e)
 }
 
-// toError returns err as an Error with an error status.
+// toError converts err to an Error with a 4xx or 5xx status.
 func toError(err error) *Error {
 	if e, ok := err.(*reasonedError); ok { //nolint:errorlint // any other wrapper becomes the cause
 		err = e.response
@@ -200,7 +200,7 @@ func errorBody(op *Operation, e *Error) []byte {
 	return text
 }
 
-// oauthCode returns an error code of RFC 6749, sections 5.2 and 4.1.2.1.
+// oauthCode returns the error code defined by RFC 6749, sections 5.2 and 4.1.2.1.
 func oauthCode(e *Error) string {
 	switch {
 	case isOneOf(e.Type, "invalid_request", "invalid_client", "invalid_grant",
@@ -229,20 +229,20 @@ func toOAuthCharacter(r rune) rune {
 	return r
 }
 
-// errorLevel returns the error level for failures of the server, and the debug level for
-// refused requests and for failures because the client has disconnected.
+// errorLevel returns the log level for e: error for server failures, and debug for rejected
+// requests and for failures caused by a client disconnect.
 func errorLevel(ctx context.Context, e *Error) slog.Level {
 	disconnected := errors.Is(ctx.Err(), context.Canceled) && errors.Is(e.Cause, context.Canceled)
 	switch {
 	case disconnected, e.Status < http.StatusInternalServerError, e.Status == http.StatusNotImplemented:
 		return slog.LevelDebug
-	case e.Status > http.StatusInternalServerError && e.Cause == nil: // the server has chosen this response
+	case e.Status > http.StatusInternalServerError && e.Cause == nil: // a deliberate response
 		return slog.LevelDebug
 	}
 	return slog.LevelError
 }
 
-// panicError is a recovered panic of a handler or a hook.
+// panicError is a panic recovered from a handler or hook.
 type panicError struct {
 	value any
 	stack []byte
@@ -252,8 +252,7 @@ func newPanicError(value any) *panicError { return &panicError{value, debug.Stac
 
 func (p *panicError) Error() string { return fmt.Sprintf("panic: %v", p.value) }
 
-// isAbort reports whether a handler has panicked with http.ErrAbortHandler, which closes the
-// connection.
+// isAbort reports whether err is a panic with http.ErrAbortHandler, which closes the connection.
 func isAbort(err error) bool {
 	var p *panicError
 	return errors.As(err, &p) && p.value == http.ErrAbortHandler //nolint:errorlint // as net/http does

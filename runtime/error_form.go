@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// errorFormat is in the context of a request whose errors do not have Iceberg's form.
+// errorFormat is stored in the context of a request whose errors don't use Iceberg's format.
 type errorFormat struct {
 	mediaType string
 	guard     *Guard
@@ -18,7 +18,8 @@ type errorFormat struct {
 
 type errorFormatKey struct{}
 
-// withErrorFormat returns a request for which writeError uses Config.ErrorBody and op.ErrorMediaType.
+// withErrorFormat returns a request for which writeError applies Config.ErrorBody and
+// op.ErrorMediaType.
 func (g *Guard) withErrorFormat(r *http.Request, op *Operation) *http.Request {
 	if g.cfg.ErrorBody == nil && op.ErrorMediaType == "" {
 		return r
@@ -26,7 +27,7 @@ func (g *Guard) withErrorFormat(r *http.Request, op *Operation) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), errorFormatKey{}, errorFormat{op.ErrorMediaType, g}))
 }
 
-// problem is an error in the form of RFC 9457.
+// problem is an RFC 9457 error body.
 type problem struct {
 	Type   string `json:"type"`
 	Title  string `json:"title"`
@@ -34,7 +35,7 @@ type problem struct {
 	Detail string `json:"detail"`
 }
 
-// encodeError returns the media type and the body of an error response. op may be nil.
+// encodeError returns the media type and body of an error response. op may be nil.
 func encodeError(r *http.Request, op *Operation, e *Error) (mediaType string, text []byte) {
 	format, _ := r.Context().Value(errorFormatKey{}).(errorFormat)
 	body := e.Body

@@ -15,7 +15,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
-// exchange is one pass of a request through the inner layer. The internal packages get values from it, and never the exchange itself.
+// exchange is one pass of a request through the inner layer. Internal packages receive values from
+// it, never the exchange itself.
 type exchange struct {
 	g          *Guard
 	w          *responseWriter
@@ -26,19 +27,20 @@ type exchange struct {
 	traits     recovery.Traits
 
 	handler    Handler
-	handlerErr error // the error or panic of the handler; see pendingAttempt.passResponseOn
+	handlerErr error // the handler's error or panic; see pendingAttempt.forwardResponse
 
 	keyed  *keyedRequest     // nil without a key
 	commit recovery.CommitID // set for a commit without a key
 
 	caller admission.Caller
-	// withheldLimit is the original value of requestState.maxBody if admitUnchecked has ever lowered it, and otherwise zero.
+	// withheldLimit is the original requestState.maxBody if admitUnchecked has lowered it, and zero
+	// otherwise.
 	withheldLimit int64
-	sender        subrequest.Sender  // see the method subrequests
-	recoveryState *recovery.Recovery // see the method recovery
+	sender        subrequest.Sender  // use through x.subrequests()
+	recoveryState *recovery.Recovery // use through x.recovery()
 
 	progress       progress
-	pending        *pendingAttempt   // nil until an attempt waits for the middlewares
+	pending        *pendingAttempt   // nil until an attempt waits for middleware
 	keyForNextPass *reservation.Kept // see nextPass
 	terminalEvent  terminalEvent
 }
@@ -62,7 +64,7 @@ func (g *Guard) newExchange(w http.ResponseWriter, r *http.Request, state *reque
 	return x
 }
 
-// serveOperation is the inner layer. It serves a request whose path matches the operation in state.
+// serveOperation is the inner layer. It serves a request whose path matched the operation in state.
 func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *requestState, h Handler) {
 	x := g.newExchange(w, r, state)
 	x.handler = h
@@ -80,10 +82,11 @@ func (g *Guard) serveOperation(w http.ResponseWriter, r *http.Request, state *re
 	}
 }
 
-// replaceRolledBack handles a middleware that runs its transaction again, for example after a serialization failure.
-// It finishes the earlier exchange, which still holds the key, and lets this one take its place at the outer layer.
+// replaceRolledBack handles middleware that reruns its transaction, for example after a
+// serialization failure. It finishes the earlier exchange, which still holds the key, and attaches
+// this one to the outer layer in its place.
 func (x *exchange) replaceRolledBack() {
-	if x.progress.stage != subrequest.NoOuterLayer { // this is the first exchange of the pass
+	if x.progress.stage != subrequest.NoOuterLayer { // this is the pass's first exchange
 		return
 	}
 	response := pendingResponseOf(x.r.Context())
@@ -105,7 +108,7 @@ func (x *exchange) serve() (err error) {
 		if value := recover(); value != nil {
 			err = newPanicError(value)
 			x.handlerErr = err
-			if hasKey && !x.terminalEvent.isReported && !isAbort(err) { // the panic is not the handler's
+			if hasKey && !x.terminalEvent.isReported && !isAbort(err) { // not a handler panic
 				err = withReason("panic", err)
 			}
 		}
@@ -130,20 +133,21 @@ func (x *exchange) serve() (err error) {
 
 func (x *exchange) entryRequest() *http.Request { return x.state.position.Entered(x.r) }
 
-// requestWithContext returns a copy of the request with the context ctx and an unread body.
+// requestWithContext returns a copy of the request with ctx and an unread body.
 func (x *exchange) requestWithContext(ctx context.Context) *http.Request {
 	r := x.r.WithContext(ctx)
 	r.Body = io.NopCloser(bytes.NewReader(x.state.body))
 	return r
 }
 
-// settleLater leaves a pending attempt for finish.
+// settleLater saves a pending attempt for finish to settle.
 func (x *exchange) settleLater(p *pendingAttempt) {
 	x.pending = p
 	x.progress.advanceTo(subrequest.AwaitingMiddlewares)
 }
 
-// leaveMiddleware replaces the writer and the context of the middlewares, which have ended with their return.
+// leaveMiddleware replaces the middleware's writer and context, which are no longer valid once it
+// has returned.
 func (x *exchange) leaveMiddleware(lifetime context.Context, w http.ResponseWriter) {
 	x.w = &responseWriter{ResponseWriter: w}
 	x.setRequest(x.r.WithContext(withLifetime{lifetime, x.r.Context()}))
@@ -153,7 +157,7 @@ func (x *exchange) leaveMiddleware(lifetime context.Context, w http.ResponseWrit
 
 func (x *exchange) setEntryPoint(p *entry.Point) { x.entryPoint = p }
 
-// setRequest continues with a copy of the request that has further context values, or an unread body.
+// setRequest switches to a copy of the request that has more context values or an unread body.
 func (x *exchange) setRequest(r *http.Request) {
 	x.r = r
 	x.caller.Request = r

@@ -6,9 +6,8 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// This file has the second half of a request, which runs when the middlewares have returned to the outer layer.
-
-// handOffToOuterLayer leaves the exchange with the outer layer if work is left. pendingResponse.end then calls finish.
+// handOffToOuterLayer passes the exchange to the outer layer if it has work left.
+// pendingResponse.end calls finish later.
 func (x *exchange) handOffToOuterLayer() {
 	if !x.progress.endsInFinish() {
 		return
@@ -19,22 +18,25 @@ func (x *exchange) handOffToOuterLayer() {
 	}
 }
 
-// finishInBackground is for a request to which a timeout middleware has already responded. The work cannot run
-// at once, because the other middlewares end their transaction only after the inner layer has returned.
+// finishInBackground finishes an exchange after timeout middleware has already responded. It can't
+// do so synchronously, because other middleware ends its transaction only after the inner layer
+// returns.
 func (x *exchange) finishInBackground() {
 	isCounted := x.g.work.Start()
 	go func() {
 		if isCounted {
 			defer x.g.work.End()
 		}
-		_ = wait.For(x.g.work.Context(), commitDelay) // the key must be freed also if the guard is closed
+		// Ignore the error: the key must be freed even if the guard is closed.
+		_ = wait.For(x.g.work.Context(), commitDelay)
 		x.finish(nil)
 	}()
 }
 
-// finish does the work that has waited for the middlewares: usually it settles the attempt and finalizes the key. From now on, the
-// exchange writes to a replacement of the server's response, and its subrequests enter the server like new requests.
-// result is nil if a timeout middleware has responded first.
+// finish is the second half of a request, which runs once all middleware has returned. It usually
+// settles the attempt and finalizes the key. From here on, the exchange writes to a replacement for
+// the server's response, and its subrequests enter the server like new requests. result is nil if
+// timeout middleware responded first.
 func (x *exchange) finish(result *middlewareResult) nextStep {
 	for _, cleanup := range slices.Backward(x.progress.cleanups) {
 		defer cleanup()
@@ -50,7 +52,8 @@ func (x *exchange) finish(result *middlewareResult) nextStep {
 	pass, err := x.runRemainingWork(result)
 	switch {
 	case err == nil:
-	case isInBackground && isAbort(err): // no connection is left to close, and the panic would end the process
+	// There is no connection left to close, and the panic would crash the process.
+	case isInBackground && isAbort(err):
 	default:
 		x.sendError(err)
 	}
@@ -61,7 +64,8 @@ func (x *exchange) finish(result *middlewareResult) nextStep {
 	return nextStep{pass: pass, replacement: replacement}
 }
 
-// runRemainingWork settles the pending attempt, or prepares the next pass. A panic becomes an error.
+// runRemainingWork settles the pending attempt or prepares the next pass. It converts a panic to an
+// error.
 func (x *exchange) runRemainingWork(result *middlewareResult) (pass *nextPass, err error) {
 	defer func() {
 		if value := recover(); value != nil {

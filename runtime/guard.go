@@ -23,19 +23,19 @@ import (
 type Guard struct {
 	cfg                Config
 	store              store.Store          // nil if keys are ignored
-	transactional      store.Transactional  // the same store in ModeTransactional, else nil
-	exclusive          store.Exclusive      // the same store if it implements this interface too, else nil
-	durable            store.Durable        // likewise, in both modes
-	outages            store.OutageDetector // likewise
+	transactional      store.Transactional  // the store in ModeTransactional, otherwise nil
+	exclusive          store.Exclusive      // likewise, if the store implements it
+	durable            store.Durable        // Config.Durable, or the store if it implements it
+	outages            store.OutageDetector // the store, if it implements it
 	createdAt          time.Time
-	hasExplicitTimeout bool // the application has set Config.ExecutionTimeout
+	hasExplicitTimeout bool // the application set Config.ExecutionTimeout
 
 	served            servedOperations
-	hasWarned         atomic.Bool // see warnOfPosition
-	hasIgnoredKey     atomic.Bool // see warnOfIgnoredKeys
-	hasOtherSeparator atomic.Bool // see warnOfSeparator
-	reportedUnused    sync.Map    // the IDs of operations; see reportUnusedTransaction
-	usingTransaction  sync.Map    // the operations that have used their transaction; see mayBypassTransaction
+	hasWarned         atomic.Bool // see warnAboutPosition
+	hasIgnoredKey     atomic.Bool // see warnAboutIgnoredKeys
+	hasOtherSeparator atomic.Bool // see warnAboutSeparator
+	reportedUnused    sync.Map    // by operation ID; see reportUnusedTransaction
+	usingTransaction  sync.Map    // by *Operation; see mayBypassTransaction
 	separators        separators.Table
 	callers           *admission.Callers
 	arrivals          recovery.Arrivals
@@ -60,7 +60,7 @@ func NewGuard(s store.Store, cfg Config) (*Guard, error) {
 	g := &Guard{
 		cfg:       cfg,
 		store:     withObserver(s, cfg.Observer),
-		createdAt: cfg.Now().Truncate(time.Millisecond), // the precision of the time in keys
+		createdAt: cfg.Now().Truncate(time.Millisecond), // the precision of key timestamps
 		served:    newServedOperations(),
 		work:      newWorkGroup(),
 		callers:   admission.NewCallers(),
@@ -156,8 +156,8 @@ func (g *Guard) Handler(op *Operation, path string, h Handler) http.Handler {
 	return &guardedHandler{endpoint: e, g: g, template: strings.Split(path, "/"), handler: h}
 }
 
-// authorize calls Config.Authorize. It returns the request with the values of Request.SetValue, or
-// an error if the request is refused.
+// authorize calls Config.Authorize. It returns the request with any values added by
+// Request.SetValue, or an error if the request is rejected.
 func (g *Guard) authorize(r *http.Request, state *requestState) (*http.Request, error) {
 	if g.cfg.Authorize == nil {
 		return r, nil

@@ -12,13 +12,15 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
-// guardedHandler is the result of Guard.Handler. Router adapters find the guard through it.
+// guardedHandler is the handler that Guard.Handler returns. Router adapters reach the guard through
+// it.
 type guardedHandler struct {
 	endpoint
 	g        *Guard
 	template []string
 	handler  Handler
-	// subrequestRouter has the GET handlers of the same API, for the guard's own subrequests. It is nil if they are unknown.
+	// subrequestRouter routes the guard's subrequests to the same API's GET handlers. It is nil if
+	// they are unknown.
 	subrequestRouter http.Handler
 	separatorSource  *separators.Source // see requestState
 	// hasConfig is true if the same API has an operation for GET /v1/config.
@@ -54,7 +56,8 @@ func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// WrapServer implements entry.Guarded. The outer layer corrects the refusals of requests that do not reach the guard; see Guard.Refuse.
+// WrapServer implements entry.Guarded. The outer layer overrides unsafe rejections of requests that
+// never reach the guard; see Guard.Refuse.
 func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
 	if pass, ok := server.(*entry.SecondPass); ok {
 		pass.Log = h.g.cfg.Logger
@@ -87,8 +90,9 @@ func (h *guardedHandler) LacksFunction() bool { return h.g.served.lacksFunction(
 // Logger implements entry.Guarded.
 func (h *guardedHandler) Logger() *slog.Logger { return h.g.cfg.Logger }
 
-// SetSiblings implements entry.Guarded. A subrequest goes to the GET handler with the longest template that matches its
-// path. It has a prefix only if the request of h has one.
+// SetSiblings implements entry.Guarded. A subrequest goes to the GET handler with the longest
+// matching template. Except for the config endpoint, that template must contain {prefix} exactly
+// when h's does.
 func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
 	h.subrequestRouter = nil
 	if siblings == nil {
@@ -123,7 +127,7 @@ func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
 	})
 }
 
-// precedes reports whether h gets a subrequest that also matches other.
+// precedes reports whether h takes priority over other for a subrequest that matches both.
 func (h *guardedHandler) precedes(other *guardedHandler) bool {
 	return cmp.Or(len(other.template)-len(h.template), pathtemplate.Compare(h.template, other.template)) < 0
 }

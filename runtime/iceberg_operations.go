@@ -12,12 +12,13 @@ import (
 // generated package. The caller must not modify them.
 func IcebergOperations() []*Operation { return slices.Clone(icebergTable) }
 
-// endpoint is an operation of a server.
+// endpoint is an operation that a server serves, with the data that the guard derives from it.
 type endpoint struct {
 	op *Operation
-	// standard has the rule of op. If there is none, it has only the path after the prefix. It is nil without a guard.
+	// standard holds op's rule or, if it has none, only the path after the prefix. It is nil
+	// without a guard.
 	standard *iceberg.Operation
-	// route is equal for an element of IcebergOperations and its generated counterpart.
+	// route is the same for an element of IcebergOperations and its generated counterpart.
 	route string
 	// responses is nil without a guard.
 	responses *outcome.Policy
@@ -30,13 +31,14 @@ func newEndpoint(op *Operation) endpoint {
 		standard.Path = declared.Path
 		standard.Rule = declared.Rule
 	}
-	if standard.Effect == iceberg.NoChange { // no subrequest can check such a request
+	if standard.Effect == iceberg.NoChange { // no subrequest can verify such a request
 		standard.Rule = iceberg.Rule{}
 	}
 	return endpoint{op, &standard, op.routeWithoutNames(), policyOf(op)}
 }
 
-// rule returns nil unless the guard knows the load of the operation's object. It may not know the effect.
+// rule returns the operation's rule, or nil if the guard doesn't know how to load its object. The
+// rule's effect may still be unknown.
 func (e endpoint) rule() *iceberg.Rule {
 	if !e.standard.HasLoad() {
 		return nil
@@ -44,10 +46,12 @@ func (e endpoint) rule() *iceberg.Rule {
 	return &e.standard.Rule
 }
 
-// escapedPath returns the encoded path of a request, in which "+" means a space; see iceberg.EscapedPath.
+// escapedPath returns the request's encoded path, in which "+" means a space; see
+// iceberg.EscapedPath.
 func escapedPath(r *http.Request) string { return iceberg.EscapedPath(r) }
 
-// expectedErrorType returns the type that Iceberg's clients expect for an error of an operation, or an empty string. op may be nil.
+// expectedErrorType returns the error type that Iceberg clients expect from op for status, or an
+// empty string. op may be nil.
 func expectedErrorType(op *Operation, status int) string {
 	if op == nil {
 		return ""

@@ -9,11 +9,13 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// reachedGuardKey is the context key for an *atomic.Bool, which is true once a guard has served the request.
+// reachedGuardKey is the context key for an *atomic.Bool that is set once a guard serves the
+// request.
 type reachedGuardKey struct{}
 
-// warnAboutIgnoredKeys wraps a protected server, and logs a warning for the first mutation whose key no guard
-// handles. It decides after the request, because the server may rewrite the path or have another guard.
+// warnAboutIgnoredKeys wraps a protected server and logs a warning for the first mutation whose key
+// no guard handles. It checks after the request, because the server may rewrite the path or contain
+// another guard.
 func (g *Guard) warnAboutIgnoredKeys(server http.Handler) http.Handler {
 	if g.store == nil {
 		return server
@@ -32,9 +34,9 @@ func (g *Guard) warnAboutIgnoredKeys(server http.Handler) http.Handler {
 			return
 		}
 
-		// The authentication may have refused the request before it reached a generated handler.
+		// Authentication may have rejected the request before it reached a generated handler.
 		if route, _ := g.served.routes().find(method, path); route == nil && !g.hasIgnoredKey.Swap(true) {
-			// The log omits the path, because the path of an unknown route may contain a secret.
+			// Don't log the path: on an unknown route, it may contain a secret.
 			g.cfg.Logger.Warn("Idempotency-Key ignored on a route that the guard does not know, so a retry runs again; "+
 				"declare the route with its key in your spec or an overlay, generate a package, "+
 				"and register it or pass its Operations to Protect (logged once)",
@@ -43,7 +45,7 @@ func (g *Guard) warnAboutIgnoredKeys(server http.Handler) http.Handler {
 	})
 }
 
-// watchesKey reports whether warnOfIgnoredKeys must find out if a guard handles the key of a request.
+// watchesKey reports whether warnAboutIgnoredKeys needs to check that a guard handles r's key.
 func (g *Guard) watchesKey(r *http.Request) bool {
 	isRead := isOneOf(r.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
 	if isRead || r.Header.Get("Idempotency-Key") == "" {

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/binding"
 )
 
-// recordKey returns the key of a request's record. The error is a 400.
+// recordKey returns the key under which the request's record is stored. Any error is a 400.
 func recordKey(r *http.Request, op *Operation, values []string, anyVersion bool) (string, error) {
 	if op.CheckKey == nil || len(values) != 1 {
 		return parseKey(op.KeyHeader, values, anyVersion)
@@ -22,7 +22,8 @@ func recordKey(r *http.Request, op *Operation, values []string, anyVersion bool)
 	if key == "" {
 		return "", Errorf(http.StatusBadRequest, "", "%s must not be empty", op.KeyHeader)
 	}
-	if err := op.CheckKey(key); err != nil && op.CheckKey(values[0]) != nil { // a pattern may include the quotes
+	// The spec's pattern may include the quotes, so accept either form.
+	if err := op.CheckKey(key); err != nil && op.CheckKey(values[0]) != nil {
 		return "", Errorf(http.StatusBadRequest, "", "%s is invalid: %v", op.KeyHeader, err)
 	}
 	if id, err := parseKey(op.KeyHeader, []string{key}, true); err == nil {
@@ -31,14 +32,14 @@ func recordKey(r *http.Request, op *Operation, values []string, anyVersion bool)
 	return binding.DeriveKey(Principal(r.Context()), key), nil
 }
 
-// quotedKey matches a string of RFC 8941, which is the form of a key in the IETF draft.
+// quotedKey matches an RFC 8941 string, the key format of the IETF draft.
 var (
 	quotedKey  = regexp.MustCompile(`^"([^"\\]|\\["\\])*"$`)
 	keyEscapes = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
 )
 
-// parseKey returns the idempotency key in lower case. The header must have a single value, which is
-// a UUID in the form 8-4-4-4-12. Its version must be 7 unless anyVersion is true.
+// parseKey returns the idempotency key in lowercase. The header must have exactly one value, a UUID
+// in 8-4-4-4-12 form, which must be a UUIDv7 unless anyVersion is true.
 func parseKey(header string, values []string, anyVersion bool) (string, error) {
 	if len(values) != 1 {
 		return "", Errorf(http.StatusBadRequest, "", "%s must be sent once", header)

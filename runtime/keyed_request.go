@@ -15,38 +15,40 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file has the steps of a request with an idempotency key that both modes share:
+// This file implements the steps of a keyed request that both modes share:
 //
-//	serveKeyed            authorize the request, read the key, hash the request
+//	serveKeyed            authorize the request, parse the key, hash the request
 //	runOrAwaitDuplicate   wait if a concurrent duplicate is running in this process
 //	runOrAwaitOtherNode   replay a stored outcome, or wait while another node holds the key
 //
-// The last step reserves the key and runs the handler through two_phase.go or transactional.go. Package reservation
-// describes the states of a key.
+// The last step reserves the key and runs the handler, in keyed_two_phase.go or
+// keyed_transactional.go. Package reservation describes the states of a key.
 
 // keyedRequest is a request with an idempotency key.
 type keyedRequest struct {
 	*exchange
 	key reservation.Key
-	// binding identifies this request. To take the key over, its claim gets the binding of the lost attempt instead.
+	// binding identifies this request. During a takeover, the claim in key uses the lost attempt's
+	// binding instead.
 	binding store.Binding
 	history recovery.History
 
 	waited bool
-	// sawOtherAttempt is true if the store has returned the reservation of another attempt. otherLeaseEnd is the end of its lease.
+	// sawOtherAttempt is true if the store returned another attempt's reservation, whose lease ends
+	// at otherLeaseEnd.
 	sawOtherAttempt bool
 	otherLeaseEnd   time.Time
 
-	// These fields belong to two-phase mode.
-	preImageTime time.Duration // how long Recovery.TakePreImage has taken
+	// These fields are used only in two-phase mode.
+	preImageTime time.Duration // how long Recovery.TakePreImage took
 	handlerStart time.Time
 	mayRunFor    time.Duration // see attempt.mayRunFor
 
-	// transactionEvent is the event of an ended transaction, until settleTransaction reports it.
+	// transactionEvent holds the finished transaction's event until settleTransaction reports it.
 	transactionEvent Event
 }
 
-// serveKeyed authorizes a request with an idempotency key and applies it once.
+// serveKeyed authorizes a keyed request and applies it once.
 func (k *keyedRequest) serveKeyed() error {
 	g := k.g
 	r := k.r
@@ -78,19 +80,19 @@ func (k *keyedRequest) serveKeyed() error {
 	k.key.Claim.Retry = k.keyAge() > retryAge
 	k.history.Key = key
 
-	// The key of DuckDB's commit is the proxy's, which can send a repetition without it.
+	// DuckDB's commits get their key from the proxy, and may be resent without it.
 	if k.traits.IsCheckedCommit && recovery.ClientOf(k.r.Header).DeletesAfterAnyError {
 		defer k.progress.finally(k.startKeyedCommit())
 	}
 	return k.runOrAwaitDuplicate()
 }
 
-// If a key is older than retryAge, the request is probably a retry, and the store looks for a record
-// first. This affects only the speed. The age comes from the time in the key.
+// retryAge is the key age, by its timestamp, beyond which a request is probably a retry, so that
+// the store looks for a record first. It affects only performance.
 const retryAge = 1500 * time.Millisecond
 
-// runOrAwaitDuplicate runs the request, unless an equal request with the same key is running in this
-// process. In that case it waits, and replays the outcome of the other request.
+// runOrAwaitDuplicate runs the request unless an identical one with the same key is running in this
+// process, in which case it waits and replays that request's outcome.
 func (k *keyedRequest) runOrAwaitDuplicate() error {
 	for {
 		running, isFirst := k.key.Join()
@@ -98,7 +100,7 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 			defer k.progress.finally(func() { k.key.Share(nil) })
 			break
 		}
-		if k.progress.keptKey().IsWaiting() { // the duplicate itself waits for the key of this request
+		if k.progress.keptKey().IsWaiting() { // the duplicate is itself waiting for this request's key
 			break
 		}
 		if !k.waitFor(k.waitTimeLeft(), running.Done()) {
@@ -120,8 +122,8 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 	return k.runOrAwaitOtherNode()
 }
 
-// runOrAwaitOtherNode reserves the key and runs the handler. While another node holds the key, it
-// waits and tries again.
+// runOrAwaitOtherNode reserves the key and runs the handler, polling while another node holds the
+// key.
 func (k *keyedRequest) runOrAwaitOtherNode() error {
 	for delay := minPollDelay; ; delay = min(2*delay, maxPollDelay) {
 		holder, err := k.try()
@@ -153,7 +155,8 @@ func (k *keyedRequest) runOrAwaitOtherNode() error {
 	}
 }
 
-// try reserves the key and runs the handler. If a record holds the key, it only returns that record.
+// try reserves the key and runs the handler. If the key already has a record, it returns the record
+// instead.
 func (k *keyedRequest) try() (holder *store.Record, err error) {
 	if !k.awaitPermit() {
 		return nil, unavailableError("client-disconnected", "The request was not executed", nil)
@@ -170,9 +173,9 @@ const (
 	maxPollDelay = 250 * time.Millisecond
 )
 
-// respondFromRecord sends the response that a record determines: the stored response, or the error
-// for a reused key. It returns false if the record has no outcome, because an attempt is running or
-// was lost.
+// respondFromRecord responds based on an existing record, with either the stored response or the
+// error for a reused key. It returns false if the record has no outcome because its attempt is
+// still running or was lost.
 func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err error) {
 	same, err := k.isSameRequest(record)
 	if err != nil {
@@ -192,8 +195,9 @@ func (k *keyedRequest) respondFromRecord(record *store.Record) (done bool, err e
 	return true, k.replay(record.Outcome)
 }
 
-// mayDifferOnlyByPosition reports whether a record with another principal may still be that of this caller.
-// While a server moves from Middleware to Protect, only some of its nodes know the principal.
+// mayDifferOnlyByPosition reports whether a principal mismatch could be spurious. During a rolling
+// migration from Middleware to Protect, only some nodes know the principal, so the same caller can
+// appear with and without one.
 func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
 	if record.Binding.Request != k.key.Claim.Binding.Request {
 		return false
@@ -202,7 +206,7 @@ func (k *keyedRequest) mayDifferOnlyByPosition(record *store.Record) bool {
 		return true // this node does not know the principal
 	}
 	if !record.Final() {
-		return true // a reservation does not show where the other guard runs
+		return true // a reservation doesn't reveal where the other guard runs
 	}
 	return outcome.NoteOf(record.Outcome).Principal != ""
 }
@@ -213,21 +217,20 @@ func (k *keyedRequest) keyReusedError() error {
 		"%s was used before with another request, or by another principal", k.state.op.KeyHeader))
 }
 
-// inProgressError returns the error for a request while an earlier attempt is running. For commits
-// it is a 503, after which Iceberg's clients send the request again. After a 409 they would delete
-// the files of the commit.
+// inProgressError returns the error to send while an earlier attempt is still running. By default,
+// commits get 503, which Iceberg clients retry. After a 409 they would delete the commit's files.
 func (k *keyedRequest) inProgressError() error {
 	k.observe(EventInProgress)
 	client := recovery.ClientOf(k.r.Header)
 	status := k.inProgressStatus(client)
 	e := Errorf(status, TypeInProgress, "The first request with this %s is still in progress", k.state.op.KeyHeader)
 
-	// The client should return before the end of the key's lifetime. The age of the key
-	// depends on the client's clock, so it may be wrong.
+	// The retry should arrive before the key's lifetime ends. The key's age depends on the client's
+	// clock, so it may be wrong.
 	remaining := k.g.cfg.Lifetime - max(k.keyAge(), 0) - time.Second
 	pause := k.g.cfg.WaitTimeout
 	if client.HasFewRetries {
-		// The retries must outlast a slow handler, or the lease of a node that has crashed.
+		// The retries must outlast a slow handler or a crashed node's lease.
 		pause = max(pause, min(k.keyAge(), k.key.Claim.Lease/2))
 	}
 	e.RetryAfter = max(min(pause, remaining).Truncate(time.Second), time.Second)
@@ -246,8 +249,8 @@ func (k *keyedRequest) inProgressStatus(client recovery.Client) int {
 	return http.StatusConflict
 }
 
-// handleStoreError handles an error of the store before the handler has run. By default it returns
-// an error response. With StoreErrorBypass it runs the handler without a record.
+// handleStoreError handles a store error that occurs before the handler runs. By default it returns
+// an error response. With StoreErrorBypass, it runs the handler without a record.
 func (k *keyedRequest) handleStoreError(err error) error {
 	switch {
 	case errors.Is(err, store.ErrCorrupt):
@@ -270,9 +273,9 @@ func (k *keyedRequest) handleStoreError(err error) error {
 	return k.runWithoutKey()
 }
 
-// checkStaleKey refuses the request if the key is too old to have a record and Config.StaleKey is
-// StaleKeyReject. done means that the request has ended, also if the handler ran without a record
-// because the store failed.
+// checkStaleKey rejects the request if its key is too old to have a record and Config.StaleKey is
+// StaleKeyReject. done is true if the request has ended, which includes running the handler without
+// a record because the store failed.
 func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 	if k.g.cfg.StaleKey != StaleKeyReject || k.isKeyFresh() {
 		return false, nil
@@ -289,7 +292,7 @@ func (k *keyedRequest) checkStaleKey() (done bool, err error) {
 		k.state.op.KeyHeader, FormatDuration(k.key.Claim.Retain)))
 }
 
-// keyAge returns the time since the key was created. If the key contains no time, it returns zero.
+// keyAge returns the time since the key was created, or zero if the key has no timestamp.
 func (k *keyedRequest) keyAge() time.Duration {
 	if createdAt, ok := keytime.Of(k.key.Claim.Key); ok {
 		return k.g.cfg.Now().Sub(createdAt)
@@ -310,14 +313,14 @@ func (k *keyedRequest) keyPredatesGuard() bool {
 	return hasTime && k.isKeyFresh() && createdAt.Before(k.g.createdAt)
 }
 
-// waitTimeLeft returns how long the request may still wait for a concurrent duplicate.
+// waitTimeLeft returns how much longer the request may wait for a concurrent duplicate.
 func (k *keyedRequest) waitTimeLeft() time.Duration {
 	return k.g.cfg.WaitTimeout - time.Since(k.startedAt)
 }
 
-// waitFor waits until done is closed, or for the duration d if done is nil. It returns false if the
-// request cannot wait so long: done is still open after d, the client disconnects, the guard
-// is closed, or too many requests wait.
+// waitFor waits until done is closed or, if done is nil, until d has elapsed. It returns false if
+// it gives up: done is still open after d, the client disconnects, the guard is closing, or too
+// many requests are waiting.
 func (k *keyedRequest) waitFor(d time.Duration, done <-chan struct{}) bool {
 	if !k.waited {
 		k.waited = true

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
-// serveWithoutKey authorizes a request that has no idempotency key, and runs it.
+// serveWithoutKey authorizes and runs a request that has no idempotency key.
 func (x *exchange) serveWithoutKey() error {
 	g := x.g
 	op := x.state.op
@@ -30,8 +30,8 @@ func (x *exchange) serveWithoutKey() error {
 	return x.runWithoutKey()
 }
 
-// runWithoutKey runs the handler of a request without a record. A mutation gets the same body,
-// context and transaction as with a key.
+// runWithoutKey runs the handler without a record. A mutation gets the same body, context and
+// transaction as it would with a key.
 func (x *exchange) runWithoutKey() error {
 	if x.sender.IsPostponed() {
 		return waitedTooLongError()
@@ -39,13 +39,14 @@ func (x *exchange) runWithoutKey() error {
 	ctx := x.r.Context()
 	isCorrected := x.traits.IsCorrectedWithoutKey
 	if !isCorrected && !x.isGuardedMutation() {
-		if x.state.body != nil { // Config.Authorize has read it
+		if x.state.body != nil { // Config.Authorize consumed it
 			x.setRequest(x.requestWithContext(ctx))
 		}
 		return x.handler(x.w, x.r)
 	}
 
-	if x.hasStreamableBody() && !isCorrected { // the guard needs no copy, so the handler can stream the body
+	// If the guard needs no copy of the body, the handler can stream it.
+	if x.hasStreamableBody() && !isCorrected {
 		x.setHandler(withRepeatableBody(x.handler, x.r.Body, x.state.maxBody))
 	} else if _, err := x.state.readBody(x.r); err != nil {
 		return withReason("unreadable-request", err)
@@ -65,15 +66,16 @@ func (x *exchange) runWithoutKey() error {
 	return x.settleAndSend(ctx, x.runBuffered(ctx), asIs)
 }
 
-// hasStreamableBody reports whether the body is unread, and goes to a generated handler that accepts no keys.
+// hasStreamableBody reports whether the body is unread and bound for a generated handler that
+// doesn't accept keys.
 func (x *exchange) hasStreamableBody() bool {
 	isOwnRouteWithoutKeys := !x.state.op.Idempotent && !x.state.position.WrapsServer()
 	hasUnreadBody := !x.state.bodyRead && x.r.Body != nil
 	return isOwnRouteWithoutKeys && hasUnreadBody
 }
 
-// isGuardedMutation reports whether the request changes data, and would get a transaction or a deadline
-// from the guard if it had a key.
+// isGuardedMutation reports whether the request changes data and would get a transaction or
+// deadline from the guard if it had a key.
 func (x *exchange) isGuardedMutation() bool {
 	if x.g.store == nil {
 		return false
@@ -86,12 +88,12 @@ func (x *exchange) isGuardedMutation() bool {
 	return !x.g.cfg.isReadOnly(x.state.op)
 }
 
-// needsTransaction reports whether the guard must begin a transaction for a mutation without a key.
+// needsTransaction reports whether the guard must begin a transaction for a keyless mutation.
 func (x *exchange) needsTransaction(ctx context.Context) bool {
 	return x.g.exclusive != nil && !isInTransaction(ctx)
 }
 
-// runBuffered runs the handler of a request without a key, and keeps its response in memory.
+// runBuffered runs the handler of a keyless request and buffers its response.
 func (x *exchange) runBuffered(ctx context.Context) *attempt {
 	if x.needsTransaction(ctx) {
 		if !x.awaitPermit() {
@@ -103,7 +105,7 @@ func (x *exchange) runBuffered(ctx context.Context) *attempt {
 	return x.runHandler(ctx, x.handler)
 }
 
-// runUnbuffered lets the handler write to the client, so that it can stream.
+// runUnbuffered lets the handler write directly to the client, so that it can stream.
 func (x *exchange) runUnbuffered(ctx context.Context) error {
 	w := &lateWriter{responseWriter: responseWriter{ResponseWriter: x.w}, ctx: ctx, x: x}
 	if err := x.handler(w, x.requestWithContext(ctx)); err != nil {
@@ -115,7 +117,7 @@ func (x *exchange) runUnbuffered(ctx context.Context) error {
 	return x.misleadingResponse(ctx, 0)
 }
 
-// lateWriter sends a 200 after the end of ctx only if a body follows; see mayBeImplicit200.
+// lateWriter drops a 200 written after ctx is done, unless a body follows; see mayBeImplicit200.
 type lateWriter struct {
 	responseWriter
 	ctx            context.Context
@@ -123,7 +125,8 @@ type lateWriter struct {
 	hasPassedError bool // the router will write the response
 }
 
-// PassError is for entry.PassError. Without Protect, earlier middlewares never get the error of a mutation.
+// PassError implements the hook behind entry.PassError. Without Protect, outer middleware never
+// receives a mutation's error.
 func (w *lateWriter) PassError() bool {
 	w.hasPassedError = w.x.state.position.IsProtected && w.ctx.Err() == nil
 	return w.hasPassedError
@@ -135,7 +138,7 @@ func (w *lateWriter) WriteHeader(status int) {
 	}
 }
 
-// runInTransaction runs the handler in a transaction, and returns the response to send.
+// runInTransaction runs the handler in a transaction and returns the response to send.
 func (x *exchange) runInTransaction(ctx context.Context) *attempt {
 	var a *attempt
 	start := time.Now()
@@ -157,8 +160,8 @@ func (x *exchange) runInTransaction(ctx context.Context) *attempt {
 	return a
 }
 
-// withRepeatableBody lets a handler read a body of any size as a stream. It can still run again
-// after a rollback, unless it has read more than limit bytes.
+// withRepeatableBody lets h stream a body of any size. h can still be rerun after a rollback,
+// unless it has read more than limit bytes.
 func withRepeatableBody(h Handler, body io.Reader, limit int64) Handler {
 	read := &httpmsg.LimitedCopy{Free: limit}
 	return func(w http.ResponseWriter, r *http.Request) error {

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// tableOf returns the response to a load, with more members of the metadata.
+// tableOf returns a loadTable response with extra metadata fields.
 func tableOf(uuid string, updated int64, members string) string {
 	return fmt.Sprintf(`{"metadata-location":"m.json","metadata":{"format-version":2,"table-uuid":%q,"last-updated-ms":%d%s}}`, uuid, updated, members)
 }

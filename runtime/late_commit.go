@@ -10,15 +10,16 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// Until a commit has reserved its key, other nodes do not know of it. One of them may refuse its retry in that
-// time, and the client then deletes the commit's files. So a commit that reserves its key late runs only if a
-// check after the reservation shows that the server still accepts its caller.
+// Other nodes don't know about a commit until it has reserved its key. If one of them rejects a
+// retry in the meantime, the client deletes the commit's files. A commit that reserves its key late
+// therefore runs only if a second check, made after the reservation, shows that the server still
+// accepts the caller.
 
-// lateAfter is longer than an ordinary authentication and a reservation together. It is shorter than the second
-// for which Iceberg's Java client pauses before it retries after an error response.
+// lateAfter is longer than a typical authentication plus reservation, but shorter than the one
+// second that Iceberg's Java client waits before retrying after an error response.
 const lateAfter = 750 * time.Millisecond
 
-// arrive records the arrival of a commit with a key, until leave is called.
+// arrive tracks a keyed commit from its arrival until leave is called.
 func (g *Guard) arrive(ctx context.Context, header http.Header, op *Operation) (_ context.Context, leave func()) {
 	if !op.StateUnknown {
 		return ctx, func() {}
@@ -26,8 +27,8 @@ func (g *Guard) arrive(ctx context.Context, header http.Header, op *Operation) (
 	return g.arrivals.Arrive(ctx, header.Get(op.KeyHeader))
 }
 
-// handlerUnlessAbandoned returns the handler for a request that has just reserved its key. If the client may have
-// given the request up, that handler only responds with 503.
+// handlerUnlessAbandoned returns the handler to run for a request that has just reserved its key.
+// If the client may have given up on the request, the returned handler only responds with 503.
 func (k *keyedRequest) handlerUnlessAbandoned() Handler {
 	if err := k.checkLateCommit(); err != nil {
 		return func(http.ResponseWriter, *http.Request) error { return err }
@@ -41,15 +42,17 @@ func (k *keyedRequest) checkLateCommit() error {
 	if !isCounted {
 		return nil
 	}
-	if k.r.Context().Err() != nil { // after a broken connection, clients retry without a pause
+	if k.r.Context().Err() != nil { // clients retry immediately after a broken connection
 		return notExecutedError("client-disconnected", "The request was not executed")
 	}
-	// The guard loads a view before it is replaced, and that time would make each such request late. It need not count,
-	// because a view has no files that its client could delete. A commit to tables has no such load.
+	// The guard loads a view before it is replaced, which would make every such request late. That
+	// time can be excluded, because a view has no files for the client to delete. Table commits
+	// have no such load.
 	if time.Since(arrivedAt)-k.preImageTime < lateAfter {
 		return nil
 	}
-	if k.key.IsKept() || k.state.position.IsBeforeAuthentication() { // the authentication runs while the key is reserved
+	// In these cases, authentication runs while the key is reserved.
+	if k.key.IsKept() || k.state.position.IsBeforeAuthentication() {
 		return nil
 	}
 	if cause := k.recheckPermission(); cause != nil {
@@ -64,12 +67,13 @@ func waitedTooLongError() *reasonedError {
 	return notExecutedError("waited-too-long", "The request has waited too long, and was not executed")
 }
 
-// recheckPermission returns an error if the caller has lost its right, or if the check has no result.
+// recheckPermission returns an error if the caller has lost its permission, or if the check is
+// inconclusive.
 func (k *keyedRequest) recheckPermission() error {
 	ctx, cancel := k.detachedContext(subrequest.Timeout)
 	defer cancel()
 	if _, err := k.g.authorize(k.r.WithContext(ctx), k.state); err != nil {
-		// The text of the hook's error may quote a token.
+		// The hook's error text may quote a token.
 		return fmt.Errorf("a second call of Config.Authorize has ended with the status %d", toError(err).Status)
 	}
 	if len(k.caller.Credentials()) == 0 {
@@ -77,7 +81,8 @@ func (k *keyedRequest) recheckPermission() error {
 	}
 
 	found := k.recovery().Recheck()
-	if found.Status == http.StatusForbidden && k.g.cfg.Authorize != nil { // the caller lacks only the right to read
+	// With Config.Authorize, a 403 only means that the caller lacks read permission.
+	if found.Status == http.StatusForbidden && k.g.cfg.Authorize != nil {
 		return nil
 	}
 	if found.Result == verdict.ReadDenied || found.LeavesRightUnknown() {

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
-// This file splits a namespace into its levels. Config.Authorize and the generated handlers both get them from here.
+// This file splits namespaces into levels, for both Config.Authorize and generated handlers.
 
 // NamespaceLevels returns the levels of the "namespace" path parameter, outermost first, or nil if
 // the path has none. These are the same levels that a generated handler passes to its function.
@@ -55,8 +55,8 @@ func (r *Request) ParentLevels() ([]string, error) {
 	return r.levelsOf(separators.Namespace{Text: query.Get("parent")})
 }
 
-// checkedNamespace is a namespace whose levels a hook has got. The function must get these levels too, even if
-// the node learns another separator in between.
+// checkedNamespace is a namespace whose levels were returned to a hook. The operation's function
+// must get the same levels, even if the node learns a different separator in between.
 type checkedNamespace struct {
 	prefix string
 	sent   separators.Namespace
@@ -83,7 +83,7 @@ func (s *requestState) SplitNamespace(r *http.Request, n separators.Namespace, s
 		return checked.split, nil
 	}
 
-	if source == nil { // the application may serve the configuration on a route of its own, behind the guard
+	if source == nil { // the application may serve the config on its own route, behind the guard
 		source = &separators.Source{Table: s.separators}
 	}
 	split, err := source.Split(r, prefix, n)
@@ -99,8 +99,9 @@ func (s *requestState) SplitNamespace(r *http.Request, n separators.Namespace, s
 	return split, nil
 }
 
-// separatorSource returns the source of the generated API that serves the request, which may be nil. If the guard
-// knows no such API, the source loads the configuration from the server.
+// separatorSource returns the source of the generated API that serves the request, which may be
+// nil. If the guard knows of no such API, it returns a source that loads the config from the
+// server.
 func (r *Request) separatorSource() *separators.Source {
 	if r.state.wrapper == nil {
 		return r.state.separatorSource
@@ -129,7 +130,8 @@ func (h *guardedHandler) SetSeparatorSource(source *separators.Source) {
 	}
 }
 
-// warnAboutSeparator logs once that a rule may see only one spelling of a namespace. The guard cannot know how the rule reads it.
+// warnAboutSeparator logs once that an authorization rule may see only one spelling of a namespace.
+// The guard can't tell how the rule reads the namespace.
 func (g *Guard) warnAboutSeparator() {
 	if g.cfg.Authorize != nil && !g.hasOtherSeparator.Swap(true) {
 		g.cfg.Logger.Warn(iceberg.SeparatorWarning)

@@ -28,7 +28,8 @@ const (
 	ReconcileApplied
 )
 
-// resolveLostAttempt returns the response to a request whose earlier attempt was lost, or nil if the handler runs again.
+// resolveLostAttempt returns the response to a request whose earlier attempt was lost, or nil if
+// the handler should run again.
 func (k *keyedRequest) resolveLostAttempt(ctx context.Context) *attempt {
 	found := k.findLostAttempt(ctx)
 	switch v := k.decideRerun(ctx, found.Evidence); v.Action {
@@ -42,13 +43,14 @@ func (k *keyedRequest) resolveLostAttempt(ctx context.Context) *attempt {
 	}
 }
 
-// finding is a recovery.Finding with a response that can be sent.
+// finding is a recovery.Finding whose success has been converted to a response.
 type finding struct {
 	verdict.Evidence
 	success *attempt // for verdict.ResultShown
 }
 
-// findLostAttempt finds out whether an earlier attempt with the key was applied. It asks Config.Reconcile first, and then the recovery.
+// findLostAttempt determines whether an earlier attempt with the key was applied. It asks
+// Config.Reconcile first and falls back to package recovery.
 func (k *keyedRequest) findLostAttempt(ctx context.Context) finding {
 	if k.g.cfg.Reconcile != nil && k.g.cfg.Authorize == nil {
 		if result, isAllowed := k.recovery().MayGetResult(); !isAllowed {
@@ -72,15 +74,18 @@ func (k *keyedRequest) decideRerun(ctx context.Context, evidence verdict.Evidenc
 	return verdict.AfterLoss(facts)
 }
 
-// checkRerun returns the response to a second run. onlyAttempt is true if the earlier attempt was not applied and never will be.
+// checkRerun returns the response to send after a rerun. onlyAttempt is true if the earlier attempt
+// was not applied and never will be.
 func (k *keyedRequest) checkRerun(ctx context.Context, a *attempt) (_ *attempt, onlyAttempt bool) {
 	var found finding
-	if httpmsg.IsClientError(a.status) && a.isFinal() { // the lost attempt may have been applied in the meantime
+	// The lost attempt may have been applied in the meantime, and caused the 4xx.
+	if httpmsg.IsClientError(a.status) && a.isFinal() {
 		found = k.findLostAttempt(ctx)
 	} else {
 		forClient, forRetry := k.verify(ctx, a)
 		a = forClient
-		if forRetry != forClient { // the handler has failed after its change, and this retry gets the success at once
+		// If the handler failed after applying its change, this retry gets the success right away.
+		if forRetry != forClient {
 			a = k.replaceWithSuccess("failed-attempt-applied", forClient, forRetry)
 		}
 		if !k.state.takenOver {
@@ -101,7 +106,7 @@ func (k *keyedRequest) checkRerun(ctx context.Context, a *attempt) (_ *attempt, 
 	}
 }
 
-// reconcile calls Config.Reconcile. If that hook is not set or fails, the finding has no proof.
+// reconcile calls Config.Reconcile. If the hook is unset or fails, the finding proves nothing.
 func (x *exchange) reconcile(ctx context.Context) (found finding) {
 	if x.g.cfg.Reconcile == nil {
 		return found
@@ -125,7 +130,8 @@ func (x *exchange) reconcile(ctx context.Context) (found finding) {
 	return found
 }
 
-// reconciledResponse returns the response with the body, the headers and the summary of Config.Reconcile.
+// reconciledResponse builds a response from the body, headers and summary that Config.Reconcile
+// provided.
 func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
 	response := x.state.response
 	return x.runHandler(ctx, func(w http.ResponseWriter, r *http.Request) error {
@@ -137,8 +143,8 @@ func (x *exchange) reconciledResponse(ctx context.Context, body any) *attempt {
 	})
 }
 
-// withUnknownOutcome returns the response to a request whose outcome is unknown. That is the response of the
-// attempt, or "commit state unknown" if that response looks like a failure.
+// withUnknownOutcome returns the response for a request whose outcome is unknown: the attempt's
+// own, or "commit state unknown" if that looks like a failure.
 func (k *keyedRequest) withUnknownOutcome(ctx context.Context, a *attempt) *attempt {
 	k.observe(EventUnknown)
 	k.key.Share(nil)

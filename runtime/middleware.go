@@ -26,7 +26,8 @@ import (
 // Config.Authorize. With a nil guard, every request passes through.
 //
 // The longest matching template wins, so under the base path /base, a request for /x is mistaken
-// for /{a}/{b} or /base/x. If you have such paths, remove the base path first with http.StripPrefix.
+// for /{a}/{b} or /base/x. If you have such paths, remove the base path first with
+// http.StripPrefix.
 //
 // The guard issues its own reads, such as loadTable, using the caller's headers and context. It
 // uses them to check whether a failed request was applied and whether the caller may see a replay,
@@ -43,12 +44,12 @@ func Middleware(g *Guard, operations []*Operation) func(next http.Handler) http.
 	return g.newMiddleware(operations, entry.InMiddleware).wrap
 }
 
-// middleware is the guard in a layer of an existing server.
+// middleware is the guard installed at one layer of an existing server.
 type middleware struct {
 	g      *Guard
 	layer  entry.Layer
 	routes routeTable
-	// acceptsKeys is false for a spec without keys, whose configuration must not invite retries.
+	// acceptsKeys is false for a spec without keys, whose config must not invite retries.
 	acceptsKeys bool
 }
 
@@ -56,7 +57,7 @@ func (g *Guard) newMiddleware(operations []*Operation, l entry.Layer) *middlewar
 	if err := g.CheckOperations(operations); err != nil {
 		panic(err)
 	}
-	if !slices.ContainsFunc(operations, isConfig) { // clients send no keys without the lifetime
+	if !slices.ContainsFunc(operations, isConfig) { // clients send keys only if they see a lifetime
 		operations = append(slices.Clone(operations), configOperation)
 	}
 	m := &middleware{g: g, layer: l, routes: newRoutes(operations), acceptsKeys: acceptsKeys(operations)}
@@ -81,13 +82,13 @@ func (m *middleware) wrap(next http.Handler) http.Handler {
 	}
 	h.isFiber = routers.IsFiberMiddleware()
 	if m.layer != entry.InProtect && routers.IsRouter(next) {
-		h.subrequestRouter = h // and not next, because the subrequests need Config.Authorize
+		h.subrequestRouter = h // not next, because subrequests must pass Config.Authorize
 		h.nextIsRouter = true
 	}
 	return h
 }
 
-// wrappedHandler is a handler behind a middleware.
+// wrappedHandler is an application's handler wrapped in the guard's middleware.
 type wrappedHandler struct {
 	*middleware
 	next                  http.Handler
@@ -100,7 +101,9 @@ type wrappedHandler struct {
 func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g := h.g
 	if mark := entry.SubrequestOf(r.Context()); mark != nil && mark.Layer == h.layer {
-		mark.HasReachedGuard.Store(true) // also if this layer does not serve the subrequest, because a later refusal counts
+		// Set this even if the layer doesn't serve the subrequest, because a later rejection
+		// counts.
+		mark.HasReachedGuard.Store(true)
 	}
 	route, pathValues := h.routes.find(r.Method, escapedPath(r))
 	switch {
@@ -111,18 +114,20 @@ func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; "+
 				"serve runtime.Protect(adaptor.FiberApp(app), guard)")))
 	case h.defersToInnerLayer(route):
-		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() { // the later layer sends its subrequests to this position
+		// The inner layer sends its subrequests to this position.
+		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() {
 			point.Inner.Store(&entry.Point{Server: h.subrequestRouter, Request: r.Clone(r.Context())})
 		}
 		h.next.ServeHTTP(w, r)
-	case h.layer != entry.InProtect && g.answerAuthProbe(w, r): // the subrequest has only checked the authentication
+	case h.layer != entry.InProtect && g.answerAuthProbe(w, r): // it only tests authentication
 	default:
 		h.serveGuarded(w, r, route, pathValues)
 	}
 }
 
-// defersToInnerLayer reports whether the layer in an adapter's router leaves an operation to a later layer, such as
-// Middleware on a group. It never does with Config.Authorize: a route without that layer would be open.
+// defersToInnerLayer reports whether the layer in an adapter's router leaves an operation to an
+// inner layer, such as Middleware on a group. It never does with Config.Authorize, because a route
+// without that inner layer would skip authorization.
 func (m *middleware) defersToInnerLayer(route *endpoint) bool {
 	if m.layer != entry.InRouter || m.g.cfg.Authorize != nil {
 		return false
@@ -130,7 +135,8 @@ func (m *middleware) defersToInnerLayer(route *endpoint) bool {
 	return !isConfig(route.op) && m.g.served.hasInner(*route)
 }
 
-// serveGuarded does the work for a request in this layer. If the layer can be an entry point, the request gets one.
+// serveGuarded serves a request in this layer, and marks its entry point if the layer can act as
+// one.
 func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathmatch.Value) {
 	g := h.g
 	e := g.served.prefer(*route)
@@ -164,7 +170,7 @@ func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, ro
 		g.serveOperation(outer, r, state, handler)
 		return
 	}
-	// A request that only reads keeps its writer, so that it can stream, and the server handles its panics.
+	// A read keeps its writer so that it can stream, and its panics are left to the server.
 	authorized, err := g.authorize(r.WithContext(&stateContext{r.Context(), state, r.Header}), state)
 	switch {
 	case err != nil:
@@ -196,15 +202,15 @@ func RecordError(ctx context.Context, err error) bool {
 	return true
 }
 
-// recordInAttempt gives an error to the attempt of Middleware or Protect, if the request has one.
+// recordInAttempt passes err to the attempt that Middleware or Protect is running, if any.
 func recordInAttempt(ctx context.Context, err error) {
 	if a, ok := ctx.Value(attemptKey{}).(*attempt); ok {
 		a.recorded.CompareAndSwap(nil, &err)
 	}
 }
 
-// reportingMediaType wraps a generated handler that has no guard of its own. A guard around the server would otherwise
-// see only the status of entry.ErrMediaType, and store the response.
+// reportingMediaType wraps a generated handler that has no guard of its own. Otherwise a guard
+// around the server would see only the status of entry.ErrMediaType, and store the response.
 func reportingMediaType(h Handler) Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		err := h(w, r)
@@ -215,8 +221,8 @@ func reportingMediaType(h Handler) Handler {
 	}
 }
 
-// isWrapping reports whether the guard already serves the request in Middleware. If the guard served
-// it again, it would wait for the request's own key.
+// isWrapping reports whether g is already serving the request in Middleware. Serving it a second
+// time would wait on the request's own key.
 func (g *Guard) isWrapping(r *http.Request, op *Operation) bool {
 	outer, _ := r.Context().Value(wrappingKey{}).(*requestState)
 	if outer == nil || outer.wrapper != g {

@@ -16,7 +16,7 @@ type route struct {
 	pathtemplate.Suffix
 }
 
-// routeTable finds operations by the end of a path.
+// routeTable looks up operations by path suffix.
 type routeTable []route
 
 func newRoutes(operations []*Operation) (routes routeTable) {
@@ -27,8 +27,8 @@ func newRoutes(operations []*Operation) (routes routeTable) {
 	return routes
 }
 
-// find returns the operation of a request and its path parameters, or nil. It also accepts the
-// variants of a request that routers commonly accept, because their keys must not be ignored.
+// find returns a request's operation and path parameters, or nil. It also matches the variations
+// that routers commonly accept, because keys on those requests must not be ignored.
 func (routes routeTable) find(method, escaped string) (*endpoint, []pathmatch.Value) {
 	segments := slices.AppendSeq(make([]string, 0, 16), strings.SplitSeq(escaped, "/"))[1:]
 	for i := range routes {
@@ -48,13 +48,14 @@ func (routes routeTable) find(method, escaped string) (*endpoint, []pathmatch.Va
 			return op, values
 		}
 	}
-	if decoded := pathmatch.SlashDecoder.Replace(escaped); decoded != escaped { // Gin and gorilla/mux route by the decoded path
+	// Gin and gorilla/mux route by the decoded path.
+	if decoded := pathmatch.SlashDecoder.Replace(escaped); decoded != escaped {
 		return routes.find(method, decoded)
 	}
 	return nil, nil
 }
 
-// match returns the path parameters. It prefers the shortest prefix.
+// match returns the path parameters, preferring the shortest prefix.
 func (r *route) match(segments []string) ([]pathmatch.Value, bool) {
 	values, ok := pathmatch.MatchEnd(r.Tail, segments)
 	if !ok || !r.HasPrefix {
@@ -63,7 +64,8 @@ func (r *route) match(segments []string) ([]pathmatch.Value, bool) {
 	segments = segments[:len(segments)-len(r.Tail)]
 	for start := len(segments); start >= 0; start-- {
 		before, ok := pathmatch.MatchEnd(r.Head, segments[:start])
-		isPrefixTooShort := len(r.Head) == 0 && start > 0 // without a head, the prefix begins at the first segment
+		// Without a head, the prefix starts at the first segment.
+		isPrefixTooShort := len(r.Head) == 0 && start > 0
 		if !ok || isPrefixTooShort {
 			continue
 		}

@@ -12,23 +12,24 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
-// If a subrequest is postponed, its request returns through the middlewares, and enters the server again for its next pass.
+// nextPass is the state that a request carries into another pass through the middleware. When a
+// subrequest is postponed, its parent request returns through the middleware and then re-enters the
+// server.
 //
-// The second check of a late commit counts only while the key is reserved. So if that check is postponed, the request keeps its
-// key, and its next pass through the authentication is the check. A 503 in its place would stop all commits while the
-// application's pool is full.
+// A late commit's second check is valid only while the key is reserved. If that check is postponed,
+// the request keeps its key, and its next pass through authentication serves as the check.
+// Returning 503 instead would block all commits while the application's pool is full.
 
-// nextPass has the values that a request takes into its next pass through the middlewares.
 type nextPass struct {
 	postponed []subrequest.Postponed
 	body      []byte
-	// key and caller are set if the request has kept its key.
+	// key and caller are set if the request kept its key.
 	key    *reservation.Kept
 	caller subrequest.Caller
 }
 
-// prepareNextPass runs when the middlewares have returned, and sends the postponed subrequest. It returns nil if
-// there is no next pass, so that the client gets the 503. result may be nil.
+// prepareNextPass sends the postponed subrequest once the middleware has returned. It returns nil
+// if there will be no next pass, in which case the client gets the 503. result may be nil.
 func (x *exchange) prepareNextPass(result *middlewareResult) *nextPass {
 	response := x.progress.response
 	if !response.allowsNextPass(result) {
@@ -45,7 +46,8 @@ func (x *exchange) prepareNextPass(result *middlewareResult) *nextPass {
 	return &nextPass{postponed: postponed, body: x.state.body}
 }
 
-// request returns the request as it has entered the server at first, with an unread body and a new entry point.
+// request returns the request as it first entered the server, with an unread body and a new entry
+// point.
 func (p *nextPass) request(ctx context.Context, first *entry.Point) *http.Request {
 	r := first.Request.WithContext(ctx)
 	r.Body = io.NopCloser(bytes.NewReader(p.body))
@@ -54,8 +56,9 @@ func (p *nextPass) request(ctx context.Context, first *entry.Point) *http.Reques
 	return r
 }
 
-// keptKeyRejectionError returns the response if a middleware has refused the next pass with a status. The first pass may
-// have used up the caller's token or quota, so the client's retry waits for its subrequest, and does not postpone it.
+// keptKeyRejectionError returns the response to send when middleware rejects the next pass with
+// status. The first pass may have used up the caller's token or quota, so this is recorded to make
+// the client's retry wait for its subrequest instead of postponing it.
 func (p *nextPass) keptKeyRejectionError(status int) error {
 	if status == http.StatusTooManyRequests {
 		p.caller.NoteThrottled()

@@ -80,8 +80,8 @@ const (
 	CallTransact StoreCall = "transact"
 )
 
-// withObserver returns a store that passes each call to s and reports it to the observer. If s is a
-// store.Transactional, so is the result. Without a store or an observer, withObserver returns s.
+// withObserver wraps s to report each call to observer. If s is a store.Transactional, so is the
+// result. If either argument is nil, it returns s.
 func withObserver(s store.Store, observer Observer) store.Store {
 	if s == nil || observer == nil {
 		return s

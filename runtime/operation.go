@@ -14,8 +14,8 @@ type Operation struct {
 	// Path is the path template, with parameters in braces.
 	Path string
 	// Verbatim is set by the generator if Path has an unusual form, such as the literal /:batch, or
-	// if no operation in the spec accepts a key. Without it, Guard.CheckOperations reports either as
-	// a mistake.
+	// if no operation in the spec accepts a key. Without it, Guard.CheckOperations reports either
+	// as a mistake.
 	Verbatim bool
 	// Status is the HTTP status of a successful response. Zero means 200.
 	Status int
@@ -112,7 +112,7 @@ func fieldsOf(declared []RequestField) (fields []httpmsg.Field) {
 	return fields
 }
 
-// filter applies FilterResponse if the operation has it. op may be nil.
+// filter applies FilterResponse if it is set. op may be nil.
 func (op *Operation) filter(status int, body []byte) []byte {
 	if op == nil || op.FilterResponse == nil {
 		return body

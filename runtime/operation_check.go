@@ -10,8 +10,8 @@ import (
 )
 
 // CheckOperations returns an error if using these operations would cause the guard to ignore keys
-// or settings. Middleware panics with the same error. The complete Operations of a generated package
-// are valid even if none of them accepts a key.
+// or settings. Middleware panics with the same error. The complete Operations of a generated
+// package are valid even if none of them accepts a key.
 func (g *Guard) CheckOperations(operations []*Operation) error {
 	ids := map[string]bool{}
 	routes := map[string]string{}
@@ -58,7 +58,7 @@ func acceptsKeys(operations []*Operation) bool {
 	return slices.ContainsFunc(operations, func(op *Operation) bool { return op.Idempotent })
 }
 
-// checkKey returns an error if the fields about the idempotency key contradict each other.
+// checkKey returns an error if the operation's key fields contradict each other.
 func (op *Operation) checkKey() error {
 	lacksHeaderName := op.KeyHeader == "" || strings.ContainsAny(op.KeyHeader, ": \t")
 	describesKey := op.KeyHeader != "" || op.KeyRequired
@@ -71,7 +71,7 @@ func (op *Operation) checkKey() error {
 	return nil
 }
 
-// checkRoute returns an error if no request can match the method and the path.
+// checkRoute returns an error if no request can match the method and path.
 func (op *Operation) checkRoute() error {
 	if op.Method == "" || op.Method != strings.ToUpper(strings.TrimSpace(op.Method)) {
 		return fmt.Errorf("runtime: operation %q: Method must be an HTTP method in upper case, not %q", op.ID, op.Method)
@@ -82,7 +82,7 @@ func (op *Operation) checkRoute() error {
 	return nil
 }
 
-// routeWithoutNames returns the method and the path, without the names of the parameters.
+// routeWithoutNames returns the method and path with the parameter names removed.
 func (op *Operation) routeWithoutNames() string {
 	return op.Method + " " + pathtemplate.WithoutNames(op.Path)
 }

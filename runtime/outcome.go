@@ -9,9 +9,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file gives package outcome the response of an attempt.
-
-// policyOf returns the parts of an operation that decide what its records contain.
+// policyOf returns the operation's settings that determine what its records contain.
 func policyOf(op *Operation) *outcome.Policy {
 	policy := &outcome.Policy{
 		Headers:      op.Headers,
@@ -24,9 +22,9 @@ func policyOf(op *Operation) *outcome.Policy {
 	return policy
 }
 
-// outcomeOf returns the outcome to store for an attempt. It contains the handler's summary, or else
-// the response body without secrets. If the body is too large, or has large metadata that a replay
-// can load, the outcome has the kind store.KindOmitted and no body.
+// outcomeOf returns the outcome to store for an attempt: the handler's summary, or else the
+// response body with secrets removed. If the body is too large, or contains large metadata that a
+// replay can load, the outcome is store.KindOmitted and has no body.
 func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	o := k.state.responses.New(a.status, a.header)
 	note := k.newNote(a)
@@ -40,11 +38,12 @@ func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
 	return o
 }
 
-// bodyToStore returns the body of a response without its secrets, or false if the record must have no body.
+// bodyToStore returns the response body with secrets removed, or false if the record must omit it.
 func (k *keyedRequest) bodyToStore(a *attempt, note *outcome.Note) (body []byte, ok bool) {
 	body, err := httpmsg.Decode(a.header, k.w.Header(), a.body.Bytes(), httpmsg.MaxBody)
 	ok = err == nil
-	if ok && k.state.position.WrapsServer() && httpmsg.IsJSON(a.header) { // generated handlers have filtered their response
+	// Generated handlers have already filtered their response.
+	if ok && k.state.position.WrapsServer() && httpmsg.IsJSON(a.header) {
 		body = k.state.op.filter(a.status, body)
 	}
 	if ok && a.succeeded {
@@ -55,7 +54,7 @@ func (k *keyedRequest) bodyToStore(a *attempt, note *outcome.Note) (body []byte,
 		if len(body) > 0 && len(secrets) > 0 {
 			body, ok = outcome.RemoveSecrets(body, secrets)
 		}
-	} else if ok { // the message of an error may quote a URL
+	} else if ok { // an error message may quote a signed URL
 		body = secretname.WithoutSignatures(body)
 	}
 	if !ok || int64(len(body)) > k.g.cfg.MaxStoredBody {
@@ -66,7 +65,8 @@ func (k *keyedRequest) bodyToStore(a *attempt, note *outcome.Note) (body []byte,
 	return body, true
 }
 
-// newNote returns a note that identifies the sender of an attempt.
+// newNote returns a note identifying the attempt's caller. It is empty if the request has a
+// principal, which the binding already covers.
 func (k *keyedRequest) newNote(a *attempt) (note outcome.Note) {
 	if Principal(k.r.Context()) != "" {
 		return note

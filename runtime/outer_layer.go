@@ -7,13 +7,16 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// The inner layer of the guard runs around the handler; "before the guard" and "behind the guard" refer to that layer.
-// The outer layer runs before the middlewares, so it sees the response that leaves the server. It has two jobs. It finishes
-// the exchange when the middlewares have returned; see pendingResponse. And it corrects the refusals of commits that do not
-// reach the inner layer, such as the 401 of an authentication.
+// The guard's inner layer wraps the handler, and "before the guard" and "behind the guard" are
+// relative to it. The outer layer wraps the application's middleware, so it sees the response that
+// leaves the server. It has two jobs:
+//
+//   - Finish the exchange once all middleware has returned; see pendingResponse.
+//   - Override unsafe rejections of commits that never reach the inner layer, such as a 401 from
+//     authentication.
 
-// serveOuterLayer gives a mutation with an entry point to the server. It reports whether the server has sent a success
-// that has not passed the inner layer. pass is the zero value at the first pass; see next_pass.go.
+// serveOuterLayer passes a mutation, already marked with its entry point, to server. It reports
+// whether the server sent a success that bypassed the inner layer. pass is zero on the first pass.
 func (g *Guard) serveOuterLayer(
 	w http.ResponseWriter, r *http.Request, op *Operation, server http.Handler, pass nextPass,
 ) (isUnguarded bool) {

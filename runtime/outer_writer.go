@@ -11,31 +11,33 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
 )
 
-// outerWriter is the writer that the outer layer gives the middlewares. It holds a response back if the inner layer asks
-// for that, and replaces a 4xx that a middleware writes for a commit that may have been applied.
+// outerWriter is the writer that the outer layer passes to middleware. It buffers the response if
+// the inner layer asks it to, and overrides a middleware's 4xx for a commit that may have been
+// applied.
 type outerWriter struct {
 	http.ResponseWriter // the client's
 	op                  *Operation
 	r                   *http.Request
-	ctx                 context.Context // that of r, with the pending response
-	untrack             func()          // optional; see countKeylessCommit
+	ctx                 context.Context // r's context plus the pending response
+	untrack             func()          // optional; see trackKeylessCommit
 
 	pending  pendingResponse
 	target   writeTarget
-	response attempt // it has the whole body only if target is toMemory
+	response attempt // holds the whole body only if target is toMemory
 }
 
-// writeTarget says where an outerWriter puts the response of the middlewares.
+// writeTarget is where an outerWriter sends the middleware's response.
 type writeTarget int
 
 const (
 	toClient  writeTarget = iota
 	toMemory              // until the exchange is finished
-	toDiscard             // the client gets another response
+	toDiscard             // the client gets a different response
 )
 
-// runMiddleware lets the server handle the request. If the middlewares let a panic of the handler through, it sends
-// the response and returns false. Any other panic continues, after the exchange is finished.
+// runMiddleware passes the request to server. If a handler's panic propagates through the
+// middleware, it recovers, sends the response and returns false. Any other panic continues once the
+// exchange has been finished.
 func (w *outerWriter) runMiddleware(server http.Handler) (hasReturned bool) {
 	w.ctx = context.WithValue(w.pending.lifetime, pendingResponseKey{}, &w.pending)
 	defer func() {
@@ -65,8 +67,8 @@ func (w *outerWriter) hideMethodPattern(earlier string) {
 	}
 }
 
-// finish runs when the middlewares have returned. It lets the waiting exchange store its outcome, and then
-// sends the response. If it returns a next pass, the client has got no response yet.
+// finish runs once the middleware has returned. It lets the waiting exchange store its outcome, and
+// then sends the response. If it returns a next pass, nothing has been sent yet.
 func (w *outerWriter) finish() *nextPass {
 	w.response.setHeader(w.Header())
 	w.response.endResponse()
@@ -81,14 +83,14 @@ func (w *outerWriter) finish() *nextPass {
 	return step.pass
 }
 
-// sendHeldResponse sends the client the response that the middlewares have written.
+// sendHeldResponse sends the buffered response to the client.
 func (w *outerWriter) sendHeldResponse() {
 	w.target = toClient
 	w.response.copyTo(w)
 }
 
-// discardResponse ignores the body of the server's response, and removes the headers that describe it. Other
-// headers stay, such as those for CORS.
+// discardResponse drops the body of the server's response and the headers that describe it. Other
+// headers, such as CORS headers, are kept.
 func (w *outerWriter) discardResponse() {
 	if w.target == toClient {
 		w.target = toDiscard
@@ -99,7 +101,7 @@ func (w *outerWriter) discardResponse() {
 	}
 }
 
-// describesResponse reports whether a header must go when its response is replaced.
+// describesResponse reports whether a header must be removed when its response is replaced.
 func describesResponse(name string, _ []string) bool {
 	if strings.HasPrefix(name, "Content-") {
 		return name != "Content-Security-Policy"
@@ -107,8 +109,9 @@ func describesResponse(name string, _ []string) bool {
 	return isOneOf(name, "Www-Authenticate", "Location", "Retry-After", "ETag", "Etag", "Idempotency-Replayed")
 }
 
-// showsSuccess reports whether the finished response is the success of a handler. A middleware may write nothing
-// after its client has left or its own check has timed out, and servers then send an empty 200.
+// showsSuccess reports whether the finished response is a handler's success. An empty 200 doesn't
+// count: servers send one when middleware writes nothing, for example after a disconnect or after
+// its own check times out.
 func (w *outerWriter) showsSuccess() bool {
 	status := w.response.status
 	if w.ctx.Err() != nil || httpmsg.IsPage(status, w.Header()) {
@@ -119,7 +122,7 @@ func (w *outerWriter) showsSuccess() bool {
 
 func (w *outerWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-// start begins the response, unless it has begun.
+// start begins the response if it hasn't begun already.
 func (w *outerWriter) start(status int) {
 	if w.response.status != 0 || status < http.StatusOK {
 		return
@@ -176,7 +179,8 @@ func (w *outerWriter) WriteHeader(status int) {
 	}
 }
 
-// newExchange returns an exchange without a handler, with which the outer layer responds to the client itself.
+// newExchange returns an exchange without a handler, which the outer layer uses to respond to the
+// client itself.
 func (w *outerWriter) newExchange() *exchange {
 	entryPoint := w.pending.entryPoint
 	x := w.pending.guard.newExchange(w.ResponseWriter, entryPoint.Request.WithContext(w.ctx), newState(w.op))

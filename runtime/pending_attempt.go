@@ -13,11 +13,12 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
-// The guard believes only what leaves the server. While a middleware's transaction is open, a subrequest would see changes
-// that may still be rolled back, and a corrected response would make the middleware commit them. So the handler's
-// response passes the middlewares unchanged, and the guard settles the attempt when they have returned.
+// The guard settles an attempt only after all middleware has returned, because middleware can still
+// roll back. While its transaction is open, a subrequest would see uncommitted changes, and an
+// overridden response could make the middleware commit them. The handler's response therefore
+// passes through the middleware unchanged.
 
-// settlement selects the method that checks the result of an attempt, and chooses the response to send.
+// settlement selects the method that checks an attempt's result and chooses the response.
 type settlement int
 
 const (
@@ -28,8 +29,9 @@ const (
 	asKeylessCommit
 )
 
-// settleAndSend settles an attempt, and sends the response. If the middlewares can still change the result, it only gives
-// them the response of a. When they have returned, exchange.finish calls pendingAttempt.settle.
+// settleAndSend settles an attempt and sends the response. If middleware can still change the
+// result, it only passes a's response to the middleware, and exchange.finish calls
+// pendingAttempt.settle later.
 func (x *exchange) settleAndSend(ctx context.Context, a *attempt, as settlement) error {
 	if !x.dependsOnMiddleware(a) {
 		return x.sendResponse(x.settle(ctx, as, a, a))
@@ -41,7 +43,8 @@ func (x *exchange) settleAndSend(ctx context.Context, a *attempt, as settlement)
 	return nil
 }
 
-// settle returns the response to send. result is what the middlewares have made of the attempt original.
+// settle returns the response to send. original is the handler's attempt, and result is what the
+// middleware turned it into.
 func (x *exchange) settle(ctx context.Context, as settlement, original, result *attempt) *attempt {
 	switch as {
 	case asFirstAttempt:
@@ -56,33 +59,37 @@ func (x *exchange) settle(ctx context.Context, as settlement, original, result *
 	return result
 }
 
-// dependsOnMiddleware reports whether the middlewares before the inner layer can still change the result of an attempt.
+// dependsOnMiddleware reports whether middleware before the inner layer can still change the
+// attempt's result.
 func (x *exchange) dependsOnMiddleware(a *attempt) bool {
 	switch {
 	case !x.progress.stage.IsInMiddlewares(), a.origin == admission.FromAuthentication, x.sender.IsPostponed():
 		return false
-	case x.g.transactional != nil: // the guard has ended the transaction itself, but a middleware may turn an error into a 4xx
+	// The guard has already ended the transaction, but middleware may turn an error into a 4xx.
+	case x.g.transactional != nil:
 		return a.status >= http.StatusInternalServerError && x.canPropagateError(a) && !x.state.takenOver
 	}
-	return x.g.store != nil || !a.reportsSuccess() // without a store, the client gets a success as it would without the guard
+	// Without a store, a success reaches the client just as it would without the guard.
+	return x.g.store != nil || !a.reportsSuccess()
 }
 
-// pendingAttempt is an attempt that waits for the middlewares.
+// pendingAttempt is an attempt that is waiting for the middleware to return.
 type pendingAttempt struct {
 	x          *exchange
 	attempt    *attempt
 	settlement settlement
 	handlerErr error
 
-	// hasPassedError is true if the middlewares have got the handler's error in place of its response.
+	// hasPassedError is true if the middleware received the handler's error instead of its
+	// response.
 	hasPassedError bool
-	// isIntact is true if the client can get the response that comes back from the middlewares.
+	// isIntact is true if the response that comes back from the middleware can be sent as is.
 	isIntact bool
-	// panicked is the panic of the handler, if the middlewares must get it.
+	// panicked is the handler's panic, if it must propagate to the middleware.
 	panicked *panicError
 }
 
-// respondToMiddleware gives the middlewares the same result that they would get without the guard.
+// respondToMiddleware gives the middleware the same result it would get without the guard.
 func (p *pendingAttempt) respondToMiddleware() {
 	x := p.x
 	p.hasPassedError = x.canPropagateError(p.attempt)
@@ -99,14 +106,15 @@ func (p *pendingAttempt) respondToMiddleware() {
 	} else {
 		p.isIntact = p.forwardResponse()
 	}
-	if isCompressedLater { // the body that the guard stores or sends again is not compressed
+	if isCompressedLater { // the guard stores or resends the uncompressed body
 		delete(p.attempt.header, "Content-Encoding")
 	}
 }
 
-// forwardResponse gives the middlewares the attempt's response, and reports whether the client can get that copy.
-// They also get the handler's error or panic, because they might otherwise commit the half of a change. The
-// router then writes a response of its own, so the guard must send the attempt's response again.
+// forwardResponse writes the attempt's response to the middleware, and reports whether that copy
+// can go to the client. The middleware also receives the handler's error or panic, because it might
+// otherwise commit half of a change. The router then writes its own response, so the guard has to
+// resend the attempt's.
 func (p *pendingAttempt) forwardResponse() (isIntact bool) {
 	x := p.x
 	if p.handlerErr == nil || p.attempt.succeeded || !x.state.position.WrapsServer() {
@@ -119,19 +127,20 @@ func (p *pendingAttempt) forwardResponse() (isIntact bool) {
 		x.progress.response.hasHandlerPanic.Store(true)
 		return false
 	}
-	_ = x.writeResponse(p.attempt) // it returns an error only for a success
+	_ = x.writeResponse(p.attempt) // only a success can fail to encode
 	return false
 }
 
-// settle calls exchange.settle, which finalizes a key in two-phase mode. If that method chooses another response
-// than that of the middlewares, settle writes it as the replacement. result is nil if a timeout middleware has responded first.
+// settle calls exchange.settle, which finalizes the key in two-phase mode. If the chosen response
+// differs from the middleware's, settle writes it as the replacement. result is nil if timeout
+// middleware responded first.
 func (p *pendingAttempt) settle(result *middlewareResult) error {
 	x := p.x
 	if p.allMiddlewareReturned(result) {
 		x.progress.advanceTo(subrequest.FinishingAlone)
 	}
 	ctx := x.r.Context()
-	if !p.attempt.reportsSuccess() { // the search for the true outcome must continue if the client has left
+	if !p.attempt.reportsSuccess() { // keep looking for the outcome even after a disconnect
 		var cancel context.CancelFunc
 		ctx, cancel = x.detachedContext(x.g.cfg.ExecutionTimeout)
 		defer cancel()
@@ -146,8 +155,8 @@ func (p *pendingAttempt) settle(result *middlewareResult) error {
 	return nil
 }
 
-// allMiddlewareReturned reports whether all middlewares have returned for certain. The response of a timeout
-// middleware does not show that, unless it stems from the handler's result.
+// allMiddlewareReturned reports whether all middleware has definitely returned. A timeout response
+// doesn't prove that, unless it was derived from the handler's result.
 func (p *pendingAttempt) allMiddlewareReturned(result *middlewareResult) bool {
 	if result == nil {
 		return false
@@ -158,7 +167,7 @@ func (p *pendingAttempt) allMiddlewareReturned(result *middlewareResult) bool {
 	return p.handlerErr != nil && errors.Is(result.err, p.handlerErr)
 }
 
-// needsReplacement reports whether the response that the outer layer holds differs from sent.
+// needsReplacement reports whether the response buffered in the outer layer differs from sent.
 func (p *pendingAttempt) needsReplacement(sent *attempt, result *middlewareResult) bool {
 	switch {
 	case result == nil: // the client already has a response
@@ -171,12 +180,13 @@ func (p *pendingAttempt) needsReplacement(sent *attempt, result *middlewareResul
 	return true
 }
 
-// attemptAfter returns what the middlewares have made of the attempt. result may be nil.
+// attemptAfter returns the attempt as the middleware left it. result may be nil.
 func (p *pendingAttempt) attemptAfter(result *middlewareResult) *attempt {
 	switch {
 	case result == nil:
 		return p.attemptAfterTimeout()
-	case errors.Is(result.err, errMiddlewareRepeats): // the attempt is rolled back, so it needs no subrequest and no event
+	// The attempt was rolled back, so it needs no subrequest or event.
+	case errors.Is(result.err, errMiddlewareRepeats):
 		p.x.state.setPosition(entry.Position{Layer: p.x.state.position.Layer})
 		p.x.terminalEvent.skip()
 		result.response.markRolledBack()
@@ -192,7 +202,7 @@ func (p *pendingAttempt) attemptAfter(result *middlewareResult) *attempt {
 	return p.attempt
 }
 
-// isSuccessOverruled reports whether a middleware has failed after the handler's success.
+// isSuccessOverruled reports whether middleware failed after the handler succeeded.
 func (p *pendingAttempt) isSuccessOverruled(result *middlewareResult) bool {
 	if !p.attempt.succeeded {
 		return false
@@ -202,8 +212,9 @@ func (p *pendingAttempt) isSuccessOverruled(result *middlewareResult) bool {
 	return hasFailureStatus || result.err != nil
 }
 
-// isSuccessDropped reports whether a middleware has dropped the successful response. It may do so when it rolls back
-// after the client has left. Some middlewares further out turn that silence into an empty 200.
+// isSuccessDropped reports whether middleware discarded the success response, as it may when
+// rolling back after a disconnect. Middleware further out may then turn the missing response into
+// an empty 200.
 func (p *pendingAttempt) isSuccessDropped(response *attempt) bool {
 	if !p.attempt.reportsSuccess() {
 		return false
@@ -214,7 +225,7 @@ func (p *pendingAttempt) isSuccessDropped(response *attempt) bool {
 	return response.isEmpty200() && !p.attempt.isEmpty200()
 }
 
-// errorBecameRejection reports whether a middleware has turned the handler's error into a 4xx.
+// errorBecameRejection reports whether middleware turned the handler's error into a 4xx.
 func (p *pendingAttempt) errorBecameRejection(response *attempt) bool {
 	if !p.hasPassedError || p.attempt.status < http.StatusInternalServerError {
 		return false
@@ -222,11 +233,13 @@ func (p *pendingAttempt) errorBecameRejection(response *attempt) bool {
 	return httpmsg.IsClientError(response.status) && !httpmsg.IsTimeout(response.status)
 }
 
-// failureAfterSuccess returns the result of a request in which a middleware has failed after the handler's success.
+// failureAfterSuccess returns the result of a request whose middleware failed after the handler
+// succeeded.
 func (p *pendingAttempt) failureAfterSuccess(result *middlewareResult) *attempt {
 	x := p.x
 	failed := result.response
-	// After any other refusal than a conflict, the client would delete the files of a commit that may be applied.
+	// Any rejection other than a conflict would make the client delete the files of a commit that
+	// may have been applied.
 	isHarmfulRejection := x.state.op.StateUnknown && failed.looksLikeFailure() && failed.status != http.StatusConflict
 	if isHarmfulRejection || httpmsg.IsSuccess(failed.status) {
 		return x.unconfirmedSuccess(result.err)
@@ -236,14 +249,16 @@ func (p *pendingAttempt) failureAfterSuccess(result *middlewareResult) *attempt 
 	return failed
 }
 
-// A middleware behind a timeout usually ends its transaction within commitDelay. A slow commit gets more time.
+// Middleware behind a timeout usually ends its transaction within commitDelay. A slow commit gets
+// slowCommitDelay in addition.
 const (
 	commitDelay     = 100 * time.Millisecond
 	slowCommitDelay = 3 * time.Second
 )
 
-// attemptAfterTimeout returns the result of an attempt for which a timeout middleware has responded.
-// Only a subrequest can show that the middlewares behind that timeout have kept a success.
+// attemptAfterTimeout returns the result of an attempt after timeout middleware has responded in
+// its place. Only a subrequest can show whether the middleware behind that timeout committed a
+// success.
 func (p *pendingAttempt) attemptAfterTimeout() *attempt {
 	x := p.x
 	if !p.attempt.succeeded || x.g.cfg.isReadOnly(x.state.op) {

@@ -10,30 +10,33 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// pendingResponse connects the outer layer with the inner layer, for one pass of a request. A middleware between them may hold a
-// transaction, which it commits or rolls back after the handler. So the inner layer leaves its unfinished exchange here,
-// and the outer layer finishes it when the middlewares have returned.
+// pendingResponse links the outer and inner layers for one pass of a request. Middleware between
+// them may hold a transaction that it commits or rolls back after the handler returns, so the inner
+// layer leaves its unfinished exchange here, and the outer layer finishes it once the middleware
+// has returned.
 //
-// Behind a timeout middleware, the inner layer runs in another goroutine, and the outer layer can end first.
+// Behind timeout middleware, the inner layer runs in another goroutine, and the outer layer may end
+// first.
 type pendingResponse struct {
 	guard      *Guard
 	entryPoint *entry.Point
-	// lifetime is the context of the request at the outer layer. Middlewares cancel their own contexts when they return.
+	// lifetime is the request's context at the outer layer. Middleware cancels its own contexts
+	// when it returns.
 	lifetime context.Context
-	// header has the response headers that were set before the outer layer.
+	// header holds the response headers that were set before the outer layer ran.
 	header http.Header
-	// previous comes from the previous pass, if there was one.
+	// previous is the state from the previous pass, if any.
 	previous nextPass
-	// hasHandlerPanic is true if the inner layer has given the middlewares a panic of the handler.
+	// hasHandlerPanic is true if the inner layer propagated a handler's panic to the middleware.
 	hasHandlerPanic atomic.Bool
 
 	mu      sync.Mutex
 	state   holdState
 	waiting *exchange
-	err     error // of a middleware, since the exchange waits
+	err     error // a middleware error reported while the exchange was waiting
 }
 
-// holdState says whether the outer layer holds the response back.
+// holdState tracks whether the outer layer buffers the response.
 //
 //	undecided -- Hold -->                 holding -- end --> holdEnded
 //	undecided -- startResponse or end --> tooLateToHold
@@ -46,19 +49,20 @@ const (
 	tooLateToHold
 )
 
-// middlewareResult is what the middlewares have returned to the outer layer.
+// middlewareResult is what the middleware returned to the outer layer.
 type middlewareResult struct {
-	// response has a body only if the outer layer has held it back.
+	// response has a body only if the outer layer buffered it.
 	response *attempt
-	// err is set if a middleware has failed in a way that the response may not show.
+	// err is set if middleware failed in a way that the response may not show.
 	err error
 }
 
-// nextStep tells the outer layer what to do after exchange.finish. With the zero value, it sends the response of the middlewares.
+// nextStep tells the outer layer what to do after exchange.finish. The zero value means to send the
+// middleware's response.
 type nextStep struct {
-	// replacement is sent instead of that response.
+	// replacement, if set, is sent instead.
 	replacement *attempt
-	// If pass is set, the client gets no response yet, and the request enters the server again.
+	// pass, if set, sends the request through the server again before the client gets a response.
 	pass *nextPass
 }
 
@@ -70,14 +74,14 @@ var (
 
 type pendingResponseKey struct{}
 
-// pendingResponseOf returns nil if the request has passed no outer layer.
+// pendingResponseOf returns nil if the request didn't pass through an outer layer.
 func pendingResponseOf(ctx context.Context) *pendingResponse {
 	p, _ := ctx.Value(pendingResponseKey{}).(*pendingResponse)
 	return p
 }
 
-// Hold makes the outer layer keep the response in memory until the middlewares have returned.
-// It returns false if it is too late for that.
+// Hold makes the outer layer buffer the response until the middleware has returned. It returns
+// false if it is too late to do so.
 func (p *pendingResponse) Hold() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -87,7 +91,7 @@ func (p *pendingResponse) Hold() bool {
 	return p.state != tooLateToHold
 }
 
-// startResponse records that the response begins, and reports whether the outer layer must hold it back.
+// startResponse records that the response has started, and reports whether it must be buffered.
 func (p *pendingResponse) startResponse() (isHeld bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -97,7 +101,7 @@ func (p *pendingResponse) startResponse() (isHeld bool) {
 	return p.state != tooLateToHold
 }
 
-// fail records the error of a middleware, if an exchange waits.
+// fail records a middleware error if an exchange is waiting.
 func (p *pendingResponse) fail(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -106,7 +110,8 @@ func (p *pendingResponse) fail(err error) {
 	}
 }
 
-// accept keeps an exchange until the outer layer calls end. It returns false if a middleware has already responded.
+// accept keeps x until the outer layer calls end. It returns false if middleware has already
+// responded.
 func (p *pendingResponse) accept(x *exchange) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -117,7 +122,8 @@ func (p *pendingResponse) accept(x *exchange) bool {
 	return true
 }
 
-// end finishes the waiting exchange, if there is one. The outer layer calls it with the response of the middlewares.
+// end finishes the waiting exchange, if any. The outer layer calls it with the middleware's
+// response.
 func (p *pendingResponse) end(response *attempt) nextStep {
 	p.mu.Lock()
 	switch p.state {
@@ -137,8 +143,8 @@ func (p *pendingResponse) end(response *attempt) nextStep {
 	return waiting.finish(&middlewareResult{response: response, err: err})
 }
 
-// endRolledBack finishes the waiting exchange as rolled back, because a middleware repeats its request.
-// It returns false if no exchange waits.
+// endRolledBack finishes the waiting exchange as rolled back, because middleware is rerunning the
+// request. It returns false if no exchange is waiting.
 func (p *pendingResponse) endRolledBack() bool {
 	p.mu.Lock()
 	waiting := p.waiting
@@ -154,7 +160,8 @@ func (p *pendingResponse) endRolledBack() bool {
 	return true
 }
 
-// isFor reports whether r is the request of this pending response, and not another one that a handler or a middleware has sent.
+// isFor reports whether r is the request that p belongs to, rather than a nested one sent by a
+// handler or middleware.
 func (p *pendingResponse) isFor(r *http.Request) bool {
 	if requestStateOf(r.Context()) != nil {
 		return false
@@ -163,7 +170,8 @@ func (p *pendingResponse) isFor(r *http.Request) bool {
 	return r.Method == entered.Method && r.RequestURI == entered.RequestURI
 }
 
-// allowsNextPass reports whether the middlewares have returned normally, and the client still waits. result may be nil.
+// allowsNextPass reports whether the middleware returned normally and the client is still waiting.
+// result may be nil.
 func (p *pendingResponse) allowsNextPass(result *middlewareResult) bool {
 	if result == nil || p.lifetime.Err() != nil {
 		return false

@@ -9,10 +9,10 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/routers"
 )
 
-// This file describes where the guard runs in a server, and handles the positions in a router from which
-// it does not wrap the whole server.
+// This file determines where in a server the guard runs, and detects setups in which it can't see
+// every key or response.
 
-// locate completes the position of the guard for a request that has reached it. point may be nil.
+// locate returns the guard's full position for a request that has reached it. point may be nil.
 func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState, hasRule bool) entry.Position {
 	p := state.position
 	p.IsProtected = isOneOf(p.Layer, entry.InProtect, entry.InRouter)
@@ -48,9 +48,10 @@ func (g *Guard) locate(r *http.Request, point *entry.Point, state *requestState,
 	return p
 }
 
-// countsAsCatalog reports whether the guard may send the subrequests of a catalog for an operation that has no rule.
+// countsAsCatalog reports whether the guard may send catalog subrequests for an operation that has
+// no rule.
 func countsAsCatalog(p entry.Position, op *Operation) bool {
-	if op.needsPrincipal() { // it does not belong to Iceberg's API
+	if op.needsPrincipal() { // not part of Iceberg's API
 		return false
 	}
 	return p.IsProtected || op.Rule != nil
@@ -61,8 +62,8 @@ func (g *Guard) hasAllHooks() bool {
 	return g.cfg.Authorize != nil && g.cfg.Reconcile != nil && g.cfg.Replay != nil
 }
 
-// routerOf returns a server for the guard's subrequests. It returns nil if the server is mounted for a single
-// method: it may then take a subrequest for the mutation.
+// routerOf returns server as the target for subrequests, or nil if it is mounted for a single
+// method, in which case it might mistake a subrequest for the mutation.
 func routerOf(server http.Handler, r *http.Request) http.Handler {
 	if hasMethodPattern(r) {
 		return nil
@@ -70,12 +71,13 @@ func routerOf(server http.Handler, r *http.Request) http.Handler {
 	return server
 }
 
-// hasMethodPattern reports whether r has matched a pattern such as "POST /v1/namespaces".
+// hasMethodPattern reports whether r matched a pattern such as "POST /v1/namespaces".
 func hasMethodPattern(r *http.Request) bool { return strings.Contains(r.Pattern, " ") }
 
-// protectedServer is the result of Protect for a handler that may not be a router. The method Use of a
-// router passes the handler of a single route, and a subrequest that reached dropTable would drop the table. So the
-// guard's subrequests go to the http.Server, unless the protectedServer is itself the handler of that server.
+// protectedServer is what Protect returns for a handler that may not be a router. A router's Use
+// method passes in a single route's handler, and a subrequest that reached dropTable would drop the
+// table. Subrequests therefore go to the http.Server's handler, unless the protectedServer is that
+// handler.
 type protectedServer struct{ guarded http.Handler }
 
 func (p *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -87,8 +89,8 @@ func (p *protectedServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	p.guarded.ServeHTTP(w, r)
 }
 
-// detectBypass changes a handler so that it fails if it responds through w, and not through the guard. The
-// outcome is then unknown. Otherwise the guard would store an empty 200.
+// detectBypass wraps h to fail with an unknown outcome if it writes directly to w instead of the
+// guard's writer. The guard would otherwise store an empty 200.
 func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handler) {
 	outer := routers.NewBypassWriter(w)
 	if outer == nil {
@@ -104,7 +106,8 @@ func detectBypass(w http.ResponseWriter, h Handler) (http.ResponseWriter, Handle
 	}
 }
 
-// warnAboutPosition logs once that a commit has passed an authentication whose refusals the guard cannot see.
+// warnAboutPosition logs once that a commit passed through authentication whose rejections the
+// guard can't see.
 func (g *Guard) warnAboutPosition(r *http.Request, state *requestState) {
 	if g.store == nil || state.position.IsProtected || state.position.Entry == nil {
 		return

@@ -76,11 +76,12 @@ func Protect(server http.Handler, g *Guard, operations ...*Operation) http.Handl
 	return &protectedServer{g.warnAboutIgnoredKeys(p)}
 }
 
-// needsPrincipal reports whether the guard must run after the authentication. That is so for other specs than
-// Iceberg's: a key such as order-1234 is separate for each principal, and no subrequest shows that a token is revoked.
+// needsPrincipal reports whether the guard must run after authentication. That is the case for
+// non-Iceberg specs: a key such as order-1234 is scoped to its principal, and no subrequest can
+// reveal a revoked token.
 func (op *Operation) needsPrincipal() bool { return op != nil && op.Idempotent && op.CheckKey != nil }
 
-// checkOutermost panics if Protect would have to do work that is safe only after the authentication.
+// checkOutermost panics if Protect would have to do work that is safe only after authentication.
 func (g *Guard) checkOutermost(operations, served []*Operation) {
 	if g.cfg.Authorize != nil {
 		if len(served) == 0 {
@@ -97,17 +98,19 @@ func (g *Guard) checkOutermost(operations, served []*Operation) {
 	}
 }
 
-// protection is a server with Protect. For each request, the innermost of up to three layers does the work:
-// the application's Middleware or a generated handler, the layer that an adapter has added to its router, or Protect itself.
+// protection is a server wrapped in Protect. Each request is guarded by the innermost of up to
+// three layers: the application's Middleware or a generated handler, the layer that an adapter
+// added to its router, or Protect itself.
 type protection struct {
 	g      *Guard
 	server http.Handler
 	routes routeTable
-	// outermost runs the guard before the server. It is nil if Config.Authorize forbids that.
+	// outermost runs the guard ahead of the server. It is nil if Config.Authorize is set.
 	outermost      http.Handler
 	hasRouterLayer bool
-	// unguarded has the operations, by endpoint.route, of which a request has missed the inner layer. A guard knows
-	// that the application has made a Middleware, but not which routes have it.
+	// unguarded holds the operations, by endpoint.route, for which a request has missed the inner
+	// layer. The guard knows that the application created a Middleware, but not which routes use
+	// it.
 	unguarded sync.Map
 }
 
@@ -124,7 +127,8 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.server.ServeHTTP(w, r)
 	case p.runsOutermost(r, route):
 		p.outermost.ServeHTTP(w, r)
-	case isOneOf(r.Method, http.MethodGet, http.MethodHead): // the guard sends no subrequests for these
+	// The guard sends no subrequests for reads.
+	case isOneOf(r.Method, http.MethodGet, http.MethodHead):
 		p.server.ServeHTTP(w, r)
 	default:
 		original := r
@@ -137,7 +141,8 @@ func (p *protection) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// runsOutermost reports whether no layer within the server does the work for an operation.
+// runsOutermost reports whether Protect must guard an operation itself, because no layer inside the
+// server does.
 func (p *protection) runsOutermost(r *http.Request, route *endpoint) bool {
 	if p.outermost == nil || route.op.needsPrincipal() {
 		return false
@@ -145,14 +150,15 @@ func (p *protection) runsOutermost(r *http.Request, route *endpoint) bool {
 	if _, isUnguarded := p.unguarded.Load(route.route); isUnguarded || p.hasRouterLayer {
 		return isUnguarded
 	}
-	// The application may serve the configuration without the generated handler. Around a single route, Protect
-	// is itself the inner layer.
+	// The application may serve the config without the generated handler. When Protect wraps a
+	// single route, it is itself the inner layer.
 	return isConfig(route.op) || routerOf(p.server, r) == nil || !p.g.served.hasInner(*route)
 }
 
-// checkUnguardedSuccess handles a mutation that has succeeded without a sign of an inner layer. If its key has
-// no record, the route lacks that layer, and Protect serves the operation from now on. If the key has a record,
-// a middleware has only replaced the context, and two layers would wait for the same key.
+// checkUnguardedSuccess handles a mutation that succeeded without any sign of an inner layer. If
+// its key has no record, the route lacks that layer, and Protect guards the operation from now on.
+// If there is a record, middleware merely replaced the context, and adding a second layer would
+// make it wait on the same key.
 func (p *protection) checkUnguardedSuccess(r *http.Request, route *endpoint) {
 	g := p.g
 	op := route.op

@@ -11,11 +11,12 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file gives package recovery the values of a request, and turns its results into responses.
+// This file connects an exchange to packages recovery and subrequest, and turns their results into
+// responses.
 
-// recovery returns the recovery with the present state of the request.
+// recovery returns the exchange's Recovery, updated with the request's current state.
 func (x *exchange) recovery() *recovery.Recovery {
-	if x.recoveryState == nil { // a request that only reads needs none
+	if x.recoveryState == nil { // allocated lazily, because reads don't need it
 		x.recoveryState = new(recovery.Recovery)
 	}
 	state := x.state
@@ -70,8 +71,8 @@ func (a *attempt) forRecovery() recovery.Attempt {
 	}
 }
 
-// verify checks an attempt in two-phase mode right after its end. It returns the response to send, and the attempt to store
-// for the retry.
+// verify checks a two-phase attempt right after it ends. It returns the response to send now and
+// the one to store for a retry.
 func (k *keyedRequest) verify(ctx context.Context, a *attempt) (forClient, forRetry *attempt) {
 	k.mayRunFor = a.mayRunFor
 	if a.reportsSuccess() {
@@ -102,8 +103,8 @@ func (k *keyedRequest) verify(ctx context.Context, a *attempt) (forClient, forRe
 	return a, a
 }
 
-// correctCommit returns the response to send instead of one that would make the client delete live files, or else a.
-// For isFirst, see verdict.CommitFacts.
+// correctCommit returns a, or a replacement if a would make the client delete live files. For
+// isFirst, see verdict.CommitFacts.
 func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 	decision := x.recovery().CheckCommit(a.forRecovery(), isFirst)
 	switch decision.Action {
@@ -115,7 +116,7 @@ func (x *exchange) correctCommit(a *attempt, isFirst bool) *attempt {
 	return x.failedAttempt(x.r.Context(), verdictError(decision.Verdict, a.failure()))
 }
 
-// showsSuccess reports whether a subrequest shows the change that the handler has reported in a.
+// showsSuccess reports whether a subrequest confirms the change that the handler reported in a.
 func (x *exchange) showsSuccess(a *attempt) bool {
 	var history *recovery.History
 	if x.keyed != nil {
@@ -124,7 +125,7 @@ func (x *exchange) showsSuccess(a *attempt) bool {
 	return x.recovery().ShowsSuccess(history, a.forRecovery(), time.Since(x.startedAt))
 }
 
-// newSuccess returns a success of the recovery as a response.
+// newSuccess converts a success found by recovery into a response.
 func (x *exchange) newSuccess(success *recovery.Success) *attempt {
 	a := &attempt{status: success.Status, succeeded: true, header: x.w.Header().Clone()}
 	if success.Body != nil {
@@ -134,7 +135,8 @@ func (x *exchange) newSuccess(success *recovery.Success) *attempt {
 	return a
 }
 
-// durableSuccess is newSuccess for a change that only a subrequest has shown. It returns nil for nil.
+// durableSuccess is newSuccess for a change that was seen only through a subrequest. It returns nil
+// if success is nil.
 func (x *exchange) durableSuccess(ctx context.Context, success *recovery.Success) *attempt {
 	if success == nil {
 		return nil
@@ -142,7 +144,8 @@ func (x *exchange) durableSuccess(ctx context.Context, success *recovery.Success
 	return x.whenDurable(ctx, x.newSuccess(success))
 }
 
-// whenDurable returns a success that a subrequest has shown. A change is visible before it is replicated.
+// whenDurable returns success once the change is durable, or "commit state unknown" if the wait
+// fails. A subrequest can see a change before it is replicated.
 func (x *exchange) whenDurable(ctx context.Context, success *attempt) *attempt {
 	if x.g.durable != nil {
 		limited, cancel := x.detachedContext(reservation.StoreTimeout)

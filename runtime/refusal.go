@@ -76,18 +76,19 @@ func (g *Guard) repeatsKeylessCommit(r *http.Request, op *Operation, rejection e
 	return earlier.MayBeApplied
 }
 
-// rewoundBody is a request body whose start is read again from memory.
+// rewoundBody is a request body whose already consumed start is replayed from memory.
 type rewoundBody struct {
 	io.Reader
 	io.Closer
 }
 
-// loggedCause is the cause of an error that Refuse has logged, so that WriteError does not log it again.
+// loggedCause marks a cause that Refuse has logged, so that WriteError doesn't log it again.
 type loggedCause struct{ error }
 
 func (c loggedCause) Unwrap() error { return c.error }
 
-// overrideRejection is the part of Refuse that checks the key's record. The caller reports the result.
+// overrideRejection is the part of Refuse that checks the key's record. The caller is responsible
+// for logging and counting the result.
 func (g *Guard) overrideRejection(r *http.Request, op *Operation, rejection error) error {
 	if g == nil || g.store == nil {
 		return rejection
@@ -96,7 +97,7 @@ func (g *Guard) overrideRejection(r *http.Request, op *Operation, rejection erro
 	if !isCommit || !httpmsg.IsClientError(toError(rejection).Status) {
 		return rejection
 	}
-	if r.Context().Value(attemptKey{}) != nil { // the guard runs this attempt, and settles it
+	if r.Context().Value(attemptKey{}) != nil { // the guard is running this attempt, and will settle it
 		return rejection
 	}
 	key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)
@@ -105,28 +106,30 @@ func (g *Guard) overrideRejection(r *http.Request, op *Operation, rejection erro
 	}
 	cause := rejection
 	if mayBeApplied, err := g.mayBeApplied(r, op, key); err != nil {
-		// Without the record, an earlier attempt cannot be ruled out. The operator must see both faults in the log.
+		// Without the record, an earlier attempt can't be ruled out. Log both errors.
 		cause = fmt.Errorf("%w; and the record of the key cannot be read: %w", rejection, err)
 	} else if !mayBeApplied {
 		return rejection
 	}
 	if toError(rejection).Status == http.StatusTooManyRequests {
-		return unavailableError("throttled-retry", verdict.MessageThrottled, cause) // the client tries again after both
+		// Clients retry after a 503, as they do after a 429.
+		return unavailableError("throttled-retry", verdict.MessageThrottled, cause)
 	}
 	return rejectedRetryError(cause)
 }
 
-// rejectedRetryError replaces the refusal of a commit that an earlier attempt may have applied.
+// rejectedRetryError replaces the rejection of a commit that an earlier attempt may have applied.
 func rejectedRetryError(rejection error) error {
 	return stateUnknownError("refused-retry", verdict.MessageRefusedRetry+toError(rejection).Message, rejection)
 }
 
-// mayBeApplied reports whether an attempt with the key may have applied the request, or may still
-// apply it. It does not read the body, because the sender has no rights.
+// mayBeApplied reports whether an attempt with the key may have applied the request, or still
+// might. It doesn't read the body, because the caller isn't authorized.
 func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), reservation.StoreTimeout)
 	defer cancel()
-	hasDuplicate := g.arrivals.HasDuplicate(ctx, r.Header.Get(op.KeyHeader)) // first, because a duplicate writes its record before it leaves
+	// Check for a duplicate first, because a duplicate writes its record before it leaves.
+	hasDuplicate := g.arrivals.HasDuplicate(ctx, r.Header.Get(op.KeyHeader))
 	record, err := g.keys.Load(ctx, key)
 	if record == nil || err != nil {
 		return hasDuplicate, err
@@ -138,7 +141,7 @@ func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, 
 	return binding.HasSamePath(record.Binding, r, op.ID) && !wasRejected, nil
 }
 
-// copyChallenge tells a caller whose subrequest was denied how to authenticate.
+// copyChallenge forwards a denied subrequest's WWW-Authenticate header to the caller.
 func (x *exchange) copyChallenge(found subrequest.Response) {
 	if challenge := found.Header["Www-Authenticate"]; challenge != nil && found.Result == verdict.ReadDenied {
 		x.w.Header()["Www-Authenticate"] = challenge

@@ -8,11 +8,12 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
 )
 
-// This file decides the response to a commit that the server has refused before its handler, for example with 401.
-// An earlier attempt may have applied that commit, and its client would then delete live files.
+// This file chooses the response to a commit that was rejected before reaching its handler, for
+// example with 401. An earlier attempt may have applied the commit, in which case the rejection
+// would make the client delete live files.
 
-// rejectWithoutKey returns the error to send for a request without a key that Config.Authorize has
-// refused. It returns nil if it has sent a success instead.
+// rejectWithoutKey returns the error to send for a keyless request that Config.Authorize rejected,
+// or nil if it has sent a success instead.
 func (x *exchange) rejectWithoutKey(rejection error) error {
 	if !x.traits.IsCheckedCommit {
 		return rejection
@@ -27,9 +28,10 @@ func (x *exchange) rejectWithoutKey(rejection error) error {
 	return err
 }
 
-// checkRejectionStatus is checkRefusal for the response of a middleware. err is nil if that response can stay.
+// checkRejectionStatus is checkRejection for a middleware's response status. err is nil if that
+// response doesn't need to be replaced with an error.
 func (x *exchange) checkRejectionStatus(status int) (isSuccess bool, err error) {
-	if httpmsg.IsRedirect(status) { // to a login
+	if httpmsg.IsRedirect(status) { // to a login page
 		status = http.StatusUnauthorized
 	}
 	isSuccess, err = x.checkRejection(statusError(status))
@@ -39,7 +41,8 @@ func (x *exchange) checkRejectionStatus(status int) (isSuccess bool, err error) 
 	return false, err
 }
 
-// correctRejection is checkRefusalStatus within the guard, for a request whose handler has not run. It sends a success itself.
+// correctRejection is checkRejectionStatus for the inner layer, when the handler hasn't run. It
+// sends a remembered success itself.
 func (x *exchange) correctRejection(status int) (isSuccess bool, err error) {
 	if !x.state.op.StateUnknown || status >= http.StatusInternalServerError {
 		return false, nil
@@ -51,8 +54,8 @@ func (x *exchange) correctRejection(status int) (isSuccess bool, err error) {
 	return isSuccess, err
 }
 
-// checkRejection decides the response to a commit that a middleware or Config.Authorize has refused. That is
-// either a remembered success, or err. It may read the body of the request.
+// checkRejection chooses the response to a commit that middleware or Config.Authorize rejected:
+// either a remembered success or err. It may read the request body.
 func (x *exchange) checkRejection(rejection error) (isSuccess bool, err error) {
 	earlier := x.recallCommit(rejection)
 	if earlier.Succeeded {
@@ -63,7 +66,8 @@ func (x *exchange) checkRejection(rejection error) (isSuccess bool, err error) {
 	}
 
 	if x.usesKey() && !isInTransaction(x.r.Context()) {
-		release := x.g.callers.AwaitRefusedPermit(x.r.Context()) // if the client has left, the store is not read
+		// If the client disconnects while waiting, the store isn't read.
+		release := x.g.callers.AwaitRefusedPermit(x.r.Context())
 		defer release()
 	}
 	return false, x.g.overrideRejection(x.r, x.state.op, rejection)
@@ -75,18 +79,19 @@ func (x *exchange) recallCommit(rejection error) recovery.CommitHistory {
 	return x.g.commits.AfterRefusal(x.entryRequest().Context(), rejected)
 }
 
-// usesKey reports whether the request has a key that the guard does not ignore.
+// usesKey reports whether the request has a key that the guard honors.
 func (x *exchange) usesKey() bool {
 	return x.g.store != nil && x.r.Header.Get(x.state.op.KeyHeader) != ""
 }
 
-// sendRememberedSuccess sends no data, because the caller has no rights.
+// sendRememberedSuccess sends a 204 with no data, because the caller isn't authorized.
 func (x *exchange) sendRememberedSuccess() {
 	x.report("success-remembered", http.StatusNoContent, nil, slog.LevelInfo)
 	x.w.WriteHeader(http.StatusNoContent)
 }
 
-// sendRejection sends the status with which a middleware has refused a commit, or another response if the commit may be applied.
+// sendRejection sends the status with which middleware rejected a commit, or a replacement if the
+// commit may have been applied.
 func (w *outerWriter) sendRejection(status int) {
 	x := w.newExchange()
 	if w.pending.previous.key.IsWaiting() {
@@ -94,7 +99,8 @@ func (w *outerWriter) sendRejection(status int) {
 		x.sendError(w.pending.previous.keptKeyRejectionError(status))
 		return
 	}
-	if w.untrack != nil && status == http.StatusForbidden { // the first attempt may still be in the authentication, and succeed
+	// The first attempt may still be in authentication, and go on to succeed.
+	if w.untrack != nil && status == http.StatusForbidden {
 		w.untrack()
 		w.pending.guard.commits.Await(w.ctx, recovery.RouteID(w.r))
 	}

@@ -10,9 +10,10 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/recovery"
 )
 
-// No record shows that a commit without a key is a repetition. So this node remembers such commits in its memory.
+// A keyless commit has no record to show that it is a repeat, so each node remembers recent commits
+// in memory.
 
-// runKeylessCommit runs a commit that has no key, and sends the response.
+// runKeylessCommit runs a keyless commit and sends the response.
 func (x *exchange) runKeylessCommit(ctx context.Context) error {
 	x.commit = recovery.CommitIDOf(x.commitTarget(), x.state.body)
 	x.g.commits.Start(x.commit)
@@ -20,9 +21,9 @@ func (x *exchange) runKeylessCommit(ctx context.Context) error {
 	return x.settleAndSend(ctx, a, asKeylessCommit)
 }
 
-// settleKeylessCommit remembers the result of a commit without a key, and returns the response to send.
+// settleKeylessCommit remembers a keyless commit's result and returns the response to send.
 func (x *exchange) settleKeylessCommit(a *attempt) *attempt {
-	lostRace := a.followsSuccess && a.status == http.StatusConflict // a middleware could not commit its transaction
+	lostRace := a.followsSuccess && a.status == http.StatusConflict // middleware failed to commit
 	mayBeApplied := a.succeeded
 	if !a.succeeded {
 		mayBeApplied = a.classify(true) == resultUnknown && !lostRace
@@ -31,7 +32,8 @@ func (x *exchange) settleKeylessCommit(a *attempt) *attempt {
 	return x.correctCommit(a, false)
 }
 
-// startKeyedCommit remembers a commit whose repetition may lack the key. Call finish after the response.
+// startKeyedCommit remembers a commit that may be resent without its key. Call finish after
+// responding.
 func (x *exchange) startKeyedCommit() (finish func()) {
 	id := recovery.CommitIDOf(x.commitTarget(), x.state.body)
 	x.g.commits.Start(id)
@@ -42,15 +44,16 @@ func (x *exchange) startKeyedCommit() (finish func()) {
 	}
 }
 
-// commitTarget returns the text that identifies a commit together with its body. It uses the request as it has entered the
-// server, so that all layers get the same text.
+// commitTarget returns the string that, together with the body, identifies a commit. It uses the
+// request as it entered the server, so that all layers compute the same string.
 func (x *exchange) commitTarget() string {
 	r := x.entryRequest()
 	return r.Host + binding.FullPath(r) + "?" + r.URL.RawQuery + binding.Tenant(r, x.g.cfg.TenantHeaders)
 }
 
-// trackKeylessCommit counts a commit without a key under its recovery.RouteID, if its engine deletes files after any error.
-// The refusal of a repetition then waits for it. The result ends the count, and is nil for any other request.
+// trackKeylessCommit tracks a keyless commit under its recovery.RouteID if its engine deletes files
+// after any error, so that the rejection of a repeat can wait for it. It returns a function that
+// stops tracking, or nil for any other request.
 func (g *Guard) trackKeylessCommit(r *http.Request, op *Operation) (untrack func()) {
 	isKeylessCommit := op.StateUnknown && r.Header.Get(op.KeyHeader) == ""
 	if !isKeylessCommit || !recovery.ClientOf(r.Header).DeletesAfterAnyError {

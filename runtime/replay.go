@@ -11,12 +11,13 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// replay sends a recorded response, if the caller may see it.
+// replay sends a stored response if the caller may see it.
 func (k *keyedRequest) replay(o *store.Outcome) error {
 	check := k.recovery().CheckReplay(&k.history, o)
 	switch check.Action {
 	case verdict.Replay:
-		if name := check.Subrequest.Principal; name != "" && Principal(k.r.Context()) == "" { // for Config.Replay
+		// Pass the principal on to Config.Replay.
+		if name := check.Subrequest.Principal; name != "" && Principal(k.r.Context()) == "" {
 			k.setRequest(k.r.WithContext(WithPrincipal(k.r.Context(), name)))
 		}
 		return k.replayStored(o)
@@ -46,8 +47,8 @@ func (k *keyedRequest) replay(o *store.Outcome) error {
 	return verdictError(check.Verdict, nil)
 }
 
-// replayStored sends a recorded response. If the record is damaged, the client gets an error: the
-// request must not run again.
+// replayStored sends a stored response. If the record is damaged, the client gets an error, because
+// the request must not run again.
 func (k *keyedRequest) replayStored(o *store.Outcome) error {
 	isValidRedirect := httpmsg.IsRedirect(o.Status) && !k.traits.HasPlainSuccess
 	if !IsFinal(o.Status) && !isValidRedirect {
@@ -65,7 +66,8 @@ func (k *keyedRequest) replayStored(o *store.Outcome) error {
 	}
 	a := &attempt{status: o.Status, header: k.w.Header().Clone()}
 	a.body.Write(body)
-	if httpmsg.IsClientError(o.Status) && k.g.transactional != nil { // a transaction stores a refusal before it is corrected
+	// In transactional mode, a rejection is stored before it is corrected.
+	if httpmsg.IsClientError(o.Status) && k.g.transactional != nil {
 		stored := a
 		if a = k.correctCommit(stored, k.isKeyFresh()); a != stored && !a.succeeded {
 			k.observe(EventUnknown)
@@ -103,8 +105,7 @@ func (k *keyedRequest) replaySummary(o *store.Outcome) error {
 	return k.notReplayableError("its response could not be rebuilt", a.err)
 }
 
-// sendReplay marks the response of a as a replay and sends it. It adds those stored headers that the
-// response does not have.
+// sendReplay marks a as a replay and sends it, adding any stored headers that it lacks.
 func (k *keyedRequest) sendReplay(a *attempt, stored http.Header) error {
 	k.observe(EventReplayed)
 	for name, values := range stored {
@@ -126,7 +127,8 @@ func (k *keyedRequest) notReplayableError(reason string, cause error) error {
 	k.observe(EventNotReplayable)
 	e := Errorf(http.StatusInternalServerError, "",
 		"This request was executed before and is not executed again, but its record cannot be replayed: %s", reason)
-	e.Cause = fmt.Errorf("record of key %s", k.key.Claim.Key) // for a text key, this is the hash in the store
+	// For a non-UUID key, this is the hash under which it is stored.
+	e.Cause = fmt.Errorf("record of key %s", k.key.Claim.Key)
 	if cause != nil {
 		e.Cause = fmt.Errorf("%w: %w", e.Cause, cause)
 	}

@@ -16,12 +16,13 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/verdict"
 )
 
-// This file lets an operator follow a key. Each response that the guard replaces or refuses has a reason, and passes
-// exchange.report on its way to the client. docs/troubleshooting.md has the next step for each reason, which the log has in
-// its field "rule". Package verdict explains the reasons that depend on subrequests. The other reasons stand where the
-// protocol refuses a request.
+// This file implements the logs and events that let an operator trace a key. Every response that
+// the guard overrides or rejects has a reason, and passes through exchange.report, which logs the
+// reason in the "rule" field. docs/troubleshooting.md gives a next step for each one. Reasons that
+// depend on subrequests are explained in package verdict, and the others appear where the protocol
+// rejects the request.
 
-// reasonedError is an error response of the guard, with its reason for the log.
+// reasonedError is an error response chosen by the guard, with the reason to log.
 type reasonedError struct {
 	reason   string
 	response *Error
@@ -30,11 +31,11 @@ type reasonedError struct {
 func (e *reasonedError) Error() string { return e.response.Error() }
 func (e *reasonedError) Unwrap() error { return e.response }
 
-// withReason returns err as an error response of the guard, which report logs with the reason.
+// withReason marks err as the guard's own error response, which report logs with reason.
 func withReason(reason string, err error) *reasonedError { return &reasonedError{reason, toError(err)} }
 
-// reasonOf returns the reason why the guard has chosen an error. It is empty for the error of a handler,
-// also if that error wraps one of the guard.
+// reasonOf returns the reason the guard chose err. It is empty for a handler's error, even if that
+// wraps one of the guard's.
 func reasonOf(err error) string {
 	if e, ok := err.(*reasonedError); ok { //nolint:errorlint // see above
 		return e.reason
@@ -47,14 +48,15 @@ func unavailableError(reason, message string, cause error) *reasonedError {
 	return &reasonedError{reason, &Error{Status: http.StatusServiceUnavailable, Message: message, RetryAfter: time.Second, Cause: cause}}
 }
 
-// notExecutedError is like unavailableError, for a request that already holds its key. The guard then releases the key.
+// notExecutedError is like unavailableError for a request that already holds its key, which the
+// guard then releases.
 func notExecutedError(reason, message string) *reasonedError {
 	e := unavailableError(reason, message, nil)
 	e.response.NotApplied = true
 	return e
 }
 
-// stateUnknownError returns the 500 after which clients keep their files.
+// stateUnknownError returns the 500 that tells clients to keep their files.
 func stateUnknownError(reason, message string, cause error) *reasonedError {
 	return &reasonedError{reason, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}
 }
@@ -70,8 +72,8 @@ func verdictError(v verdict.Verdict, cause error) *reasonedError {
 	return stateUnknownError(v.Reason, v.Message, cause)
 }
 
-// report logs and counts a response before it is sent. e is nil for a success, and level is the level of e.
-// If reason is empty, the response is the handler's, and report only logs its error.
+// report logs and counts a response before it is sent. e is nil for a success, and level is e's log
+// level. If reason is empty, the response is the handler's own, and report only logs its error.
 func (x *exchange) report(reason string, status int, e *Error, level slog.Level) {
 	switch {
 	case reason == "" && e == nil, x.sender.IsPostponed():
@@ -89,7 +91,7 @@ func (x *exchange) report(reason string, status int, e *Error, level slog.Level)
 		}
 		safe := *e
 		safe.Message = logText(e.Message) // Operation.CheckKey may quote the key
-		if level < slog.LevelInfo {       // the error of a hook, such as Config.Authorize, may quote a token
+		if level < slog.LevelInfo {       // an error from a hook such as Config.Authorize may quote a token
 			logError(x.r, x.g.cfg.Logger, level, x.state, &safe)
 			safe.Cause = nil
 		}
@@ -101,15 +103,15 @@ func (x *exchange) report(reason string, status int, e *Error, level slog.Level)
 	}
 }
 
-// logTakeover logs that this request now holds the key of an attempt that has left no outcome.
+// logTakeover logs that this request took over the key of an attempt that left no outcome.
 func (k *keyedRequest) logTakeover() {
 	k.log().InfoContext(k.r.Context(), "key taken over from a lost attempt",
 		slog.String("message", "The earlier attempt has failed or crashed, and has stored no outcome"))
 }
 
-// observe reports an event to the observer. Of the events that end a request, it reports only the first. So the
-// protocol can report a precise event before report adds a general one. The outer layer shares this count: if it
-// has responded to a timeout, the later outcome of the handler is no further event.
+// observe reports an event to the Observer. Only the first terminal event is reported, so the
+// protocol can report a specific one before report adds a generic one. The outer layer shares that
+// limit: once it has responded to a timeout, the handler's eventual outcome is not reported.
 func (x *exchange) observe(event Event) {
 	if x.sender.IsPostponed() {
 		return
@@ -124,10 +126,11 @@ func (x *exchange) observe(event Event) {
 	}
 }
 
-// terminalEvent makes sure that only one event ends a request.
+// terminalEvent ensures that a request reports only one terminal event.
 type terminalEvent struct{ isReported bool }
 
-// take reports whether the caller may report that event. All layers of a request share entryPoint, which may be nil.
+// take reports whether the caller may report the terminal event. entryPoint is shared by all layers
+// of the request, and may be nil.
 func (e *terminalEvent) take(entryPoint *entry.Point) bool {
 	if e.isReported {
 		return false
@@ -136,10 +139,10 @@ func (e *terminalEvent) take(entryPoint *entry.Point) bool {
 	return entryPoint == nil || entryPoint.CountOnce()
 }
 
-// skip leaves that event to another exchange.
+// skip leaves the terminal event to another exchange.
 func (e *terminalEvent) skip() { e.isReported = true }
 
-// log returns a logger whose lines name the operation and the key of the request.
+// log returns a logger that adds the request's operation and key to each line.
 func (x *exchange) log() *slog.Logger { return requestLog{x.g.cfg.Logger, x.state}.Logger() }
 
 // requestLog implements reservation.Log.
@@ -153,8 +156,9 @@ func (l requestLog) Logger() *slog.Logger {
 	return slog.New(l.logger.Handler().WithAttrs(l.state.logAttrs()))
 }
 
-// logAttrs returns the fields by which an operator finds all lines of a request and its retries. The
-// key is the text that the client has sent, and not the hash under which a text key is stored.
+// logAttrs returns the fields that let an operator find all log lines for a request and its
+// retries. The key is logged as the client sent it, not as the hash under which a non-UUID key is
+// stored.
 func (s *requestState) logAttrs() []slog.Attr {
 	attrs := []slog.Attr{slog.String("operation", s.op.ID)}
 	if len(s.sentKeys) > 0 {
@@ -163,7 +167,8 @@ func (s *requestState) logAttrs() []slog.Attr {
 	return attrs
 }
 
-// logText returns a text that cannot forge a line or fill the log, even if the log's handler escapes nothing.
+// logText sanitizes text so that it can't forge a line or flood the log, even if the log handler
+// escapes nothing.
 func logText(text string) string {
 	const maxLength = 1024
 	if len(text) > maxLength || strings.ContainsFunc(text, func(r rune) bool { return r == utf8.RuneError || !unicode.IsPrint(r) }) {
@@ -172,7 +177,7 @@ func logText(text string) string {
 	return text
 }
 
-// logError logs an error response. state.op is nil if the request has reached no operation.
+// logError logs an error response. state.op is nil if the request didn't reach an operation.
 func logError(r *http.Request, log *slog.Logger, level slog.Level, state *requestState, e *Error, more ...slog.Attr) {
 	if !log.Enabled(r.Context(), level) {
 		return
@@ -205,7 +210,7 @@ func WithLogger(ctx context.Context, log *slog.Logger) context.Context {
 	return context.WithValue(ctx, loggerKey{}, log)
 }
 
-// loggerOf returns the logger that WithLogger has set, or slog.Default.
+// loggerOf returns the logger set by WithLogger, or slog.Default.
 func loggerOf(ctx context.Context) *slog.Logger {
 	if log, _ := ctx.Value(loggerKey{}).(*slog.Logger); log != nil {
 		return log
@@ -213,7 +218,7 @@ func loggerOf(ctx context.Context) *slog.Logger {
 	return slog.Default()
 }
 
-// logUnsentError logs the error of an attempt whose response is not sent. a may be nil.
+// logUnsentError logs the error of an attempt whose response won't be sent. a may be nil.
 func (x *exchange) logUnsentError(a *attempt) {
 	if a != nil && a.err != nil {
 		logError(x.r, x.g.cfg.Logger, slog.LevelDebug, x.state, a.err)

@@ -23,7 +23,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// operator has the log at its default level and the counters of a guard.
+// operator sees what an operator would: a guard's counters, and its log at the default level.
 type operator struct {
 	*testServer
 	lines *logBuffer
@@ -35,7 +35,7 @@ func newOperator(t *testing.T, s store.Store, handler runtime.Handler, configure
 	return operator{newServerWithStore(t, s, handler, append(configure, withLog)...), lines}
 }
 
-// logLine has the fields of a line that these tests check.
+// logLine holds the log fields that these tests check.
 type logLine struct {
 	Key, Rule, Operation, Message string
 	Status                        int
@@ -52,7 +52,7 @@ func (o operator) logLines() (lines []logLine) {
 	return lines
 }
 
-// endings returns the events that have ended requests, each as often as it was reported.
+// endings returns the terminal events, each as many times as it was reported.
 func (o operator) endings() (endings []runtime.Event) {
 	o.events.mu.Lock()
 	defer o.events.mu.Unlock()
@@ -65,8 +65,9 @@ func (o operator) endings() (endings []runtime.Event) {
 	return endings
 }
 
-// wantReport sends a request, and checks its status, its only line with a rule, and its only ending event.
-// An unknown outcome with the status 500 must have its error type. For any other 500, check the type in the response.
+// wantReport sends a request and checks its status, its single log line with a rule, and its single
+// terminal event. A 500 for an unknown outcome must have that error type. For any other 500, check
+// the type in the returned response.
 func (o operator) wantReport(r request, status int, rule string, event runtime.Event) *response {
 	o.t.Helper()
 	o.events.mu.Lock()
@@ -426,8 +427,8 @@ func TestTextKeysAreLoggedSafely(t *testing.T) {
 	})
 }
 
-// isSilentRule reports whether a node of package verdict names a rule that writes no line to the log. Such a rule
-// only runs the handler, or sends the handler's response or a replay.
+// isSilentRule reports whether a syntax node in package verdict names a rule that is never logged.
+// Such a rule only runs the handler, or sends the handler's response or a replay.
 func isSilentRule(node ast.Node) bool {
 	switch node := node.(type) {
 	case *ast.CallExpr:
@@ -441,8 +442,9 @@ func isSilentRule(node ast.Node) bool {
 	return false
 }
 
-// loggedRules returns the names of all rules that the log can show: the texts in the form of a name in package verdict,
-// except silent rules, and the first arguments of the functions of package runtime that have a parameter "reason".
+// loggedRules returns every rule name that can appear in the log: the name-like strings in package
+// verdict, except silent rules, and the first arguments to functions in package runtime that have a
+// "reason" parameter.
 func loggedRules(t *testing.T) map[string]bool {
 	names, isName := map[string]bool{}, regexp.MustCompile(`^"[a-z]+(-[a-z]+)*"$`).MatchString
 	add := func(node ast.Node) bool {

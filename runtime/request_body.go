@@ -31,8 +31,8 @@ func readLimited(r *http.Request, limit int64, allowCoding bool) ([]byte, error)
 	return body, nil
 }
 
-// unreadableBodyError returns the response to an error of a request's body. If a middleware has replaced the body,
-// its error keeps its status.
+// unreadableBodyError returns the response for an error from reading the request body. If
+// middleware replaced the body, the status of its error is preserved.
 func unreadableBodyError(r *http.Request, err error) error {
 	if rejection, ok := errors.AsType[*Error](err); ok {
 		return rejection
@@ -40,20 +40,21 @@ func unreadableBodyError(r *http.Request, err error) error {
 	if maxBytes, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return bodyTooLargeError(maxBytes.Limit)
 	}
-	if status, _ := entry.RouterStatus(err); status != 0 { // such as the 413 of Echo's BodyLimit for a chunked body
+	// For example, Echo's BodyLimit returns 413 for a chunked body.
+	if status, _ := entry.RouterStatus(err); status != 0 {
 		return routeError(r, err)
 	}
 	return &Error{Status: http.StatusBadRequest, Message: "Request body could not be read to its end", Cause: err}
 }
 
-// readAll is like io.ReadAll, but copies little if the body has the announced length. The buffer grows
-// in steps, so that a client cannot occupy much memory by only announcing a large body.
+// readAll is like io.ReadAll, but copies less when the body has the announced length. The buffer
+// grows in steps, so that a client can't tie up memory merely by announcing a large body.
 func readAll(r io.Reader, announced int64) ([]byte, error) {
 	const firstSize, growth = 32 << 10, 8
 	var body []byte
 	for int64(len(body)) <= announced {
 		if len(body) == cap(body) {
-			size := announced + 1 // the last Read needs space to report the end
+			size := announced + 1 // the last Read needs room to report EOF
 			for size > firstSize && size/growth > int64(len(body)) {
 				size /= growth
 			}
@@ -68,7 +69,7 @@ func readAll(r io.Reader, announced int64) ([]byte, error) {
 			return nil, err
 		}
 	}
-	// The length is unknown, or a middleware has replaced the body.
+	// The length is unknown, or middleware replaced the body.
 	return io.ReadAll(io.MultiReader(bytes.NewReader(body), r))
 }
 

@@ -11,28 +11,30 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/separators"
 )
 
-// requestState is shared by the guard, the codecs and the handler of a request. It is in
-// the request's context.
+// requestState is the per-request state that the guard, codecs and handler share through the
+// request's context.
 type requestState struct {
 	endpoint
 	pathValues []pathmatch.Value
 	maxBody    int64
 	position   entry.Position
-	separators *separators.Table // of the guard
-	// separatorSource belongs to the generated API. It is nil in Middleware, and if the API has no function for the configuration.
+	separators *separators.Table // the guard's
+	// separatorSource belongs to the generated API. It is nil in Middleware, or if the API has no
+	// config function.
 	separatorSource *separators.Source
-	// router is the router around Middleware or behind it. It is nil if the guard knows none.
+	// router is the router around or behind Middleware, or nil if the guard knows of none.
 	router http.Handler
-	// wrapper is set if Middleware serves the request. matched differs from op after servedOperations.prefer.
+	// wrapper is set if Middleware is serving the request. matched is the operation that Middleware
+	// matched, which servedOperations.prefer may have replaced in op.
 	wrapper *Guard
 	matched *Operation
-	failure *entry.Failure // nil if the router's handlers return no errors
+	failure *entry.Failure // nil if the router's handlers don't return errors
 
 	bodyRead bool
 	body     []byte
 	bodyErr  error
 
-	sentKeys  []string // the values of Operation.KeyHeader, which a handler may remove from the request
+	sentKeys  []string // copied from Operation.KeyHeader, which a handler may remove
 	key       string   // set if the handler runs under a key
 	takenOver bool
 
@@ -41,7 +43,8 @@ type requestState struct {
 
 func (s *requestState) copyKeys(header http.Header) { s.sentKeys = header.Values(s.op.KeyHeader) }
 
-// routeSubrequestsTo lets the guard's subrequests start at a router behind the middlewares, which has received r.
+// routeSubrequestsTo makes subrequests start at router, which is behind the middleware and received
+// r.
 func (s *requestState) routeSubrequestsTo(router http.Handler, r *http.Request) {
 	s.position.Inner = &entry.Point{Server: router, Request: r}
 }
@@ -75,7 +78,7 @@ func (s *requestState) forgetBody() {
 	s.bodyErr = nil
 }
 
-// readBody reads the body at the first call. Later calls return the same result.
+// readBody reads the body on the first call, and returns the same result on later calls.
 func (s *requestState) readBody(r *http.Request) ([]byte, error) {
 	if !s.bodyRead {
 		s.bodyRead = true
@@ -84,24 +87,25 @@ func (s *requestState) readBody(r *http.Request) ([]byte, error) {
 	return s.body, s.bodyErr
 }
 
-// propagateError gives the router the handler's error in place of a response. A middleware
-// before the guard may log that error, roll back because of it, or turn it into a response.
+// propagateError gives the router the handler's error instead of a response. Middleware before the
+// guard may log it, roll back because of it, or turn it into a response.
 func (s *requestState) propagateError() { s.failure.IsPassedOn = true }
 
-// returnToRouter gives the router an error in addition to the guard's response, so that a middleware can roll back.
+// returnToRouter gives the router an error in addition to the guard's response, so that middleware
+// can roll back.
 func (s *requestState) returnToRouter(err error) { s.failure.Err = err }
 
-// responseState has the values that SetHeader, AddHeader, SetStatus and Summarize have set.
+// responseState holds the values set by SetHeader, AddHeader, SetStatus and Summarize.
 type responseState struct {
 	header     http.Header
 	added      http.Header // see AddHeader
 	status     int
 	summary    []byte
 	summarized bool
-	cause      error // the error of the handler, also if its router has written the response
+	cause      error // the handler's error, even if its router wrote the response
 }
 
-// newState returns the state of a request of which only the operation is known.
+// newState returns the state for a request when only its operation is known.
 func newState(op *Operation) *requestState { return &requestState{endpoint: endpoint{op: op}} }
 
 type (
@@ -110,7 +114,8 @@ type (
 	wrappingKey      struct{} // for the state of the innermost request that Middleware serves
 )
 
-// stateContext has the values that the guard gives each request. A context for each value would cost more.
+// stateContext carries all the values that the guard adds to a request, which is cheaper than one
+// context per value.
 type stateContext struct {
 	context.Context
 	state  *requestState

@@ -17,29 +17,29 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file lets the application's router choose the status of an error. That happens before the guard sees the error, so
-// the guard checks and stores the same status that the client gets.
+// This file lets the application's router choose an error's status. That happens before the guard
+// sees the error, so the guard checks and stores the same status that the client gets.
 
-// withErrorStatus returns a handler whose errors have passed routeError and readOutageAs503.
-// g may be nil.
+// withErrorStatus wraps h to pass its errors through routeError and readOutageAs503. g may be nil.
 func (g *Guard) withErrorStatus(h Handler) Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if errorHandlerOf(r) == nil {
 			err := h(w, r)
 			return g.readOutageAs503(r, err, withRouterStatus(err))
 		}
-		err := callHandler(h, w, r) // a middleware with a transaction must also learn of a panic
+		err := callHandler(h, w, r) // transaction middleware must also hear about a panic
 		return g.readOutageAs503(r, err, routeError(r, err))
 	}
 }
 
-// errorHandlerOf returns nil unless the Mount or Register of an adapter has added the request's route.
+// errorHandlerOf returns nil unless the request's route was added by an adapter's Mount or
+// Register.
 func errorHandlerOf(r *http.Request) entry.ErrorHandler {
 	handler, _ := r.Context().Value(entry.ErrorHandlerKey{}).(entry.ErrorHandler)
 	return handler
 }
 
-// withRouterStatus turns an error of the application's router, such as an *echo.HTTPError, into an Error with the same
+// withRouterStatus converts a router's error, such as an *echo.HTTPError, to an Error with the same
 // status and message. It returns other errors unchanged.
 func withRouterStatus(err error) error {
 	if _, isOwn := errors.AsType[*Error](err); err == nil || isOwn {
@@ -51,8 +51,9 @@ func withRouterStatus(err error) error {
 	return err
 }
 
-// routeError keeps err for the router's middlewares, and returns it with the status that the router's error handler
-// has chosen. err may be nil. An Error is a complete response already, so the error handler does not get it.
+// routeError saves err for the router's middleware, and returns it with the status chosen by the
+// router's error handler. err may be nil. An Error is already a complete response, so it skips the
+// error handler.
 func routeError(r *http.Request, err error) error {
 	handler := errorHandlerOf(r)
 	state := requestStateOf(r.Context())
@@ -62,7 +63,7 @@ func routeError(r *http.Request, err error) error {
 
 	isWrapped := state.position.WrapsServer() && state.op.isMutation()
 	if response := pendingResponseOf(r.Context()); response != nil && response != pendingResponseOf(handler.OuterContext()) {
-		isWrapped = true // the application has added the outer layer as a middleware
+		isWrapped = true // the application added the outer layer as middleware
 	}
 	handler.Record(r, err, isWrapped)
 	if isWrapped && state.failure != nil {
@@ -74,10 +75,12 @@ func routeError(r *http.Request, err error) error {
 	return chooseError(r, state.op, handler, err)
 }
 
-// chooseError returns err with the status of the error handler, unless that status is useless or not safe.
+// chooseError returns err with the error handler's status, unless that status is uninformative or
+// unsafe.
 func chooseError(r *http.Request, op *Operation, handler entry.ErrorHandler, err error) error {
 	choice := handler.Choose(r, err)
-	// Error handlers respond with 500 to an error that they do not know, and that includes a wrapped *echo.HTTPError.
+	// Error handlers return 500 for errors they don't recognize, including a wrapped
+	// *echo.HTTPError.
 	if choice.Status < http.StatusBadRequest || choice.Status == http.StatusInternalServerError {
 		return withRouterStatus(err)
 	}
@@ -96,8 +99,8 @@ func chooseError(r *http.Request, op *Operation, handler entry.ErrorHandler, err
 	return withRouterStatus(err)
 }
 
-// messageOf returns the message for the client. Many error handlers send the text of the error, which may have
-// a secret and must stay out of the record.
+// messageOf returns the message to send to the client. Many error handlers send the error's text,
+// which may contain a secret and must be kept out of the record.
 func messageOf(choice entry.Choice, err error) string {
 	status, message := entry.RouterStatus(err)
 	if status == choice.Status {
@@ -109,7 +112,7 @@ func messageOf(choice entry.Choice, err error) string {
 	return cmp.Or(choice.Message, http.StatusText(choice.Status))
 }
 
-// quotesError reports whether a message contains the text of err, or of an error that it wraps.
+// quotesError reports whether message contains the text of err or of any error it wraps.
 func quotesError(message string, err error) bool {
 	if err == nil {
 		return false
@@ -123,8 +126,9 @@ func quotesError(message string, err error) bool {
 	return quotesError(message, errors.Unwrap(err))
 }
 
-// isSafeChoice reports whether the guard can act on the response of an error handler. That handler was written for the
-// application's own routes, where a wrong refusal neither deletes files nor lets a request run twice.
+// isSafeChoice reports whether the guard can act on an error handler's response. That handler was
+// written for the application's own routes, where a wrong rejection neither deletes files nor lets
+// a request run twice.
 func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, chosen *Error) bool {
 	isUsedByGuard := op.isMutation() || IsGuardRequest(r.Context())
 	if !isUsedByGuard || !chosen.impliesNotApplied() {
@@ -132,7 +136,7 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 	}
 	ownStatus, _ := entry.RouterStatus(chosen.Cause)
 	switch {
-	case httpmsg.IsClientError(ownStatus): // the function itself has refused the request
+	case httpmsg.IsClientError(ownStatus): // the function itself rejected the request
 		return true
 	case isInTransaction(r.Context()):
 		return isSafeAfterRollback(r, op, handler, chosen)
@@ -145,20 +149,21 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 	if isRoutineRejection(op, chosen) {
 		return true
 	}
-	// The guard confirms the conflict of a commit with a subrequest.
+	// The guard confirms a commit's conflict with a subrequest.
 	if chosen.Status != http.StatusConflict && hasStatusCode(chosen.Cause, chosen.Status) {
 		return false
 	}
 	return chosen.Status != handler.DefaultStatus(r)
 }
 
-// isSafeAfterRollback is isSafeChoice in transactional mode. The rollback proves that nothing was applied. But the
-// guard stores a refusal, so a status for all unknown errors would make an outage final.
+// isSafeAfterRollback is isSafeChoice for transactional mode. The rollback proves that nothing was
+// applied, but the guard stores rejections, so a catch-all 4xx for unknown errors would make an
+// outage final.
 func isSafeAfterRollback(r *http.Request, op *Operation, handler entry.ErrorHandler, chosen *Error) bool {
-	if rollback.IsRepeatedAfter(r.Context(), chosen.Cause) { // the store would not repeat a refused transaction
+	if rollback.IsRepeatedAfter(r.Context(), chosen.Cause) { // the store wouldn't retry a rejected transaction
 		return false
 	}
-	if chosen.Status == http.StatusServiceUnavailable { // the guard does not store it, and the retry runs
+	if chosen.Status == http.StatusServiceUnavailable { // not stored, so the retry runs
 		return true
 	}
 	isOutage := isFailure(chosen.Cause) || rollback.ReportsOutage(r.Context(), chosen.Cause)
@@ -168,12 +173,14 @@ func isSafeAfterRollback(r *http.Request, op *Operation, handler entry.ErrorHand
 	return chosen.Status != handler.DefaultStatus(r)
 }
 
-// isRoutineRejection reports whether a mutation gets a 404 or a 409 after which no client deletes files.
+// isRoutineRejection reports whether chosen is a mutation's 404 or 409 that won't make any client
+// delete files.
 func isRoutineRejection(op *Operation, chosen *Error) bool {
 	return op.isMutation() && !op.StateUnknown && isOneOf(chosen.Status, http.StatusNotFound, http.StatusConflict)
 }
 
-// isFailure reports whether an error is known to be no refusal: it is an interruption, or it has a 5xx of the router.
+// isFailure reports whether err is definitely not a rejection: it is an interruption, or a router
+// error whose status isn't a 4xx.
 func isFailure(err error) bool {
 	status, _ := entry.RouterStatus(err)
 	if status != 0 {
@@ -182,14 +189,16 @@ func isFailure(err error) bool {
 	return isInterruption(err)
 }
 
-// hasStatusCode reports whether an error names this status itself. The default error handler of Echo 5 uses such a
-// status, although the error may come from the client of another service, after the function has made its change.
+// hasStatusCode reports whether err carries status in a StatusCode method. Echo v5's default error
+// handler uses that status, even though the error may come from another service's client after the
+// function has made its change.
 func hasStatusCode(err error, status int) bool {
 	var coded interface{ StatusCode() int }
 	return errors.As(err, &coded) && coded.StatusCode() == status
 }
 
-// impliesNotApplied reports whether clients and the guard conclude from the response that the request was not applied.
+// impliesNotApplied reports whether clients and the guard would conclude from e that the request
+// was not applied.
 func (e *Error) impliesNotApplied() bool {
 	if e.Status == http.StatusServiceUnavailable {
 		return e.RetryAfter > 0
@@ -197,7 +206,7 @@ func (e *Error) impliesNotApplied() bool {
 	return httpmsg.IsClientError(e.Status) || e.Status == http.StatusNotImplemented
 }
 
-// isInterruption reports whether a call has ended without a response, so that it may have made its change.
+// isInterruption reports whether a call ended without a response, so that it may have taken effect.
 func isInterruption(err error) bool {
 	if _, isNetwork := errors.AsType[*net.OpError](err); isNetwork {
 		return true

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// runHandler runs a handler. An error or a panic becomes the response of the attempt.
+// runHandler runs h as a new attempt. An error or panic becomes the attempt's response.
 func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	if x.sender.IsPostponed() {
 		return x.failedAttempt(ctx, waitedTooLongError())
@@ -51,7 +51,7 @@ func (x *exchange) runHandler(ctx context.Context, h Handler) *attempt {
 	return a
 }
 
-// callHandler calls a handler or a function of Config. A panic becomes an error.
+// callHandler calls a handler or Config hook, and converts a panic to an error.
 func callHandler(h Handler, w http.ResponseWriter, r *http.Request) (err error) {
 	defer func() {
 		if value := recover(); value != nil {
@@ -61,27 +61,28 @@ func callHandler(h Handler, w http.ResponseWriter, r *http.Request) (err error) 
 	return h(w, r)
 }
 
-// failedAttempt returns an attempt whose response is an error of the guard.
+// failedAttempt returns an attempt whose response is err.
 func (x *exchange) failedAttempt(ctx context.Context, err error) *attempt {
 	a := &attempt{}
 	x.fail(ctx, a, err)
 	return a
 }
 
-// fail replaces the response of an attempt by an error.
+// fail replaces a's response with err.
 func (x *exchange) fail(ctx context.Context, a *attempt, err error) {
 	a.restartWithError(ctx, err, x.w.Header().Clone())
 	writeError(a, x.r, x.state.op, a.err)
 }
 
-// replaceWithSuccess returns success as the response instead of that of a. reason is for the log.
+// replaceWithSuccess returns success as the response to send instead of a's. reason is logged.
 func (x *exchange) replaceWithSuccess(reason string, a, success *attempt) *attempt {
 	x.logUnsentError(a)
 	success.inheritPrincipal(a)
 	return success.withReason(reason)
 }
 
-// unconfirmedSuccess returns the result in place of a success that a middleware may have rolled back.
+// unconfirmedSuccess returns the "commit state unknown" that replaces a success which middleware
+// may have rolled back.
 func (x *exchange) unconfirmedSuccess(cause error) *attempt {
 	failed := x.failedAttempt(x.r.Context(), stateUnknownError("failed-after-handler",
 		"The server has failed after the handler; it is unknown whether the request was applied", cause))

@@ -134,7 +134,8 @@ func TestSignatureInErrorIsNotStored(t *testing.T) {
 	})
 }
 
-// protectCatalog returns a server behind Protect, in which each request gets the body that respond returns.
+// protectCatalog returns a server behind Protect that answers every request with the body from
+// respond.
 func protectCatalog(t *testing.T, respond func() string) *testServer {
 	server, mux := newServer(t, nil), http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {

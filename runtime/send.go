@@ -8,29 +8,29 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// This file writes responses.
-
-// sendResponse reports a response from memory, and writes it to the middlewares, or to the replacement within finish.
-// It panics with http.ErrAbortHandler if the handler aborted the connection.
+// sendResponse reports a buffered response and writes it to the middleware or, during finish, to
+// the replacement. It panics with http.ErrAbortHandler if the handler aborted the connection.
 func (x *exchange) sendResponse(a *attempt) error {
 	x.report(a.reason, a.status, a.err, a.errLevel)
 	if a.aborted {
 		panic(http.ErrAbortHandler)
 	}
-	if a.status < http.StatusInternalServerError && x.canPropagateError(a) { // a middleware might turn a 5xx into a false 4xx
+	// A 5xx isn't propagated, because middleware might turn it into a false 4xx.
+	if a.status < http.StatusInternalServerError && x.canPropagateError(a) {
 		x.state.propagateError()
 		return nil
 	}
 	return x.writeResponse(a)
 }
 
-// canPropagateError reports whether a is the response of a router's error handler to the error of the handler; see entry.Failure.
+// canPropagateError reports whether a is the response that the router's error handler wrote for the
+// handler's error; see entry.Failure.
 func (x *exchange) canPropagateError(a *attempt) bool {
 	failure := x.state.failure
 	if failure == nil || failure.Writer != http.ResponseWriter(a) {
 		return false
 	}
-	if a.reason != "" || a.succeeded { // the response no longer stands for that error
+	if a.reason != "" || a.succeeded { // the response no longer represents that error
 		return false
 	}
 	return x.progress.stage.IsInMiddlewares() && x.entryPoint.IsProtected
@@ -56,15 +56,16 @@ func (x *exchange) writeResponse(a *attempt) error {
 	return nil
 }
 
-// sendError sends an error response. It panics with http.ErrAbortHandler if the handler has aborted the
-// connection, or has started another response.
+// sendError sends an error response. It panics with http.ErrAbortHandler if the handler aborted the
+// connection or already started another response.
 func (x *exchange) sendError(err error) {
 	if isAbort(err) {
 		panic(http.ErrAbortHandler)
 	}
 	ctx := x.r.Context()
-	if x.handlerErr != nil && !x.progress.endsInFinish() && !x.w.started { // the middlewares must get a panic as an error
-		_ = x.settleAndSend(ctx, x.failedAttempt(ctx, err), asIs) // it returns an error only for a success
+	// Middleware must receive a handler's panic as an error.
+	if x.handlerErr != nil && !x.progress.endsInFinish() && !x.w.started {
+		_ = x.settleAndSend(ctx, x.failedAttempt(ctx, err), asIs) // only a success can fail
 		return
 	}
 	e := toError(err)
@@ -75,12 +76,12 @@ func (x *exchange) sendError(err error) {
 	writeError(x.w, x.r, x.state.op, e)
 }
 
-// sendError sends an error for a request that the guard does not serve itself.
+// sendError sends an error for a request that the guard isn't serving itself.
 func (g *Guard) sendError(w http.ResponseWriter, r *http.Request, op *Operation, err error) {
 	g.newExchange(w, r, newState(op)).sendError(err)
 }
 
-// writeBody writes a success response with a JSON body. If body is nil, the response has no body.
+// writeBody writes a success response with body encoded as JSON, or with no body if it is nil.
 func writeBody(w http.ResponseWriter, r *http.Request, body any) error {
 	if body == nil {
 		WriteResponse(w, r, "", nil)
@@ -95,7 +96,7 @@ func writeBody(w http.ResponseWriter, r *http.Request, body any) error {
 	}
 	WriteResponse(w, r, "application/json", parts[0])
 	for _, part := range parts[1:] {
-		_, _ = w.Write(part) // fails only if the client has disconnected or the status has no body
+		_, _ = w.Write(part) // fails only after a disconnect, or if the status forbids a body
 	}
 	return nil
 }
@@ -105,7 +106,7 @@ func writeBody(w http.ResponseWriter, r *http.Request, body any) error {
 type responseWriter struct {
 	http.ResponseWriter
 	started bool
-	status  int // of the last call of WriteHeader
+	status  int // from the last WriteHeader call
 }
 
 func (w *responseWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

@@ -9,19 +9,19 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/entry"
 )
 
-// servedOperations has the operations for which a guard has made a handler or a middleware.
+// servedOperations tracks the operations for which a guard has created a handler or middleware.
 type servedOperations struct {
 	mu         sync.RWMutex
 	operations []*Operation
-	paths      []string                // of the GET operations; they are only appended to
-	generated  map[*Operation]endpoint // by the counterpart in IcebergOperations
-	table      routeTable              // of operations; nil until routes needs it
+	paths      []string                // of GET operations; append-only
+	generated  map[*Operation]endpoint // by counterpart in IcebergOperations
+	table      routeTable              // built lazily by routes
 
-	// These maps have the operations by endpoint.route.
+	// These maps are keyed by endpoint.route.
 	inMiddleware map[string]bool
 	inHandler    map[string]*Operation
 	handlers     map[string][]*guardedHandler // of generated APIs
-	// implemented has the endpoints whose generated handlers have a function.
+	// implemented holds the endpoints whose generated handlers have a function.
 	implemented map[string]bool
 }
 
@@ -49,8 +49,9 @@ func (s *servedOperations) markImplemented(endpoints []string) {
 	}
 }
 
-// hasInner reports whether the application has made a Middleware or a generated handler for an operation. A handler
-// without a function does not count, because the application may still serve that operation with its own handler.
+// hasInner reports whether the application created a Middleware or generated handler for e. A
+// handler without a function generally doesn't count, because the application may still serve the
+// operation with its own handler.
 func (s *servedOperations) hasInner(e endpoint) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -64,7 +65,7 @@ func (s *servedOperations) hasInner(e endpoint) bool {
 	return op.needsPrincipal() || s.implemented[op.Endpoint()]
 }
 
-// lacksFunction reports whether generated code has declared its functions, and has none for an operation.
+// lacksFunction reports whether generated code has declared its functions and has none for op.
 func (s *servedOperations) lacksFunction(op *Operation) bool {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -105,9 +106,9 @@ func (s *servedOperations) addGenerated(h *guardedHandler) {
 	s.handlers[h.route] = append(s.handlers[h.route], h)
 }
 
-// onlyHandlerOf returns a generated handler of an operation. It returns nil if the operation has no
-// function, if its API leaves the configuration to the application, or if several APIs with
-// configurations of their own serve it.
+// onlyHandlerOf returns e's generated handler. It returns nil if the operation has no function, if
+// its API leaves the config endpoint to the application, or if it is served by several APIs with
+// their own configs.
 func (s *servedOperations) onlyHandlerOf(e endpoint) *guardedHandler {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -128,7 +129,8 @@ func (s *servedOperations) list() []*Operation {
 	return slices.Clone(s.operations)
 }
 
-// routes returns the routes of all operations. It keeps them, because each refused request with a key needs them.
+// routes returns the route table for all operations. It is cached, because every rejected keyed
+// request needs it.
 func (s *servedOperations) routes() routeTable {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -138,7 +140,7 @@ func (s *servedOperations) routes() routeTable {
 	return s.table
 }
 
-// prefer replaces an element of IcebergOperations by the server's generated operation, whose spec
+// prefer replaces an element of IcebergOperations with the server's generated operation, whose spec
 // may declare more secrets and headers, and whose rule the application may have corrected.
 func (s *servedOperations) prefer(e endpoint) endpoint {
 	s.mu.RLock()
@@ -151,7 +153,7 @@ func (s *servedOperations) prefer(e endpoint) endpoint {
 
 func isStandard(op *Operation) bool { return slices.Contains(icebergTable, op) }
 
-// isSameOperation reports whether two operations are equal, or if one is the other's counterpart in
+// isSameOperation reports whether a and b are identical, or one is the other's counterpart in
 // IcebergOperations.
 func isSameOperation(a, b *Operation) bool {
 	if a == b {

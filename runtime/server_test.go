@@ -111,8 +111,8 @@ func newServerWithStore(t *testing.T, s store.Store, handler runtime.Handler, co
 	return server
 }
 
-// newRouter serves all operations, with and without the prefix in the path. The principal is
-// the header X-User.
+// newRouter serves all operations, with and without a path prefix. The X-User header sets the
+// principal.
 func newRouter(guard *runtime.Guard, handler runtime.Handler) http.Handler {
 	type route struct {
 		method  string
@@ -155,11 +155,11 @@ func (s *testServer) wantRuns(want int64) {
 	}
 }
 
-// plannedPanic begins the value of each panic that a test causes on purpose.
+// plannedPanic is the prefix of every panic value that a test raises on purpose.
 const plannedPanic = "broken"
 
-// wantOnlyPlannedPanics checks the log for other panics. The response does not show them: for a commit, the guard
-// turns a panic into the same status and error type as an unknown outcome.
+// wantOnlyPlannedPanics checks the log for unplanned panics. The response doesn't reveal them,
+// because a panic in a commit gets the same status and error type as an unknown outcome.
 func (s *testServer) wantOnlyPlannedPanics() {
 	for line := range strings.Lines(s.log.String()) {
 		_, value, found := strings.Cut(line, "panic: ")
@@ -186,7 +186,7 @@ func (s *testServer) isRecorded(key string) bool {
 	return record != nil && record.Final()
 }
 
-// request is a request of a test. By default it creates a table without a key.
+// request describes a test request. The zero value creates a table without a key.
 type request struct {
 	method string // default: POST
 	path   string // default: tablesPath
@@ -284,7 +284,7 @@ func (r *response) check(status int, body string, replay bool) *response {
 	return r
 }
 
-// wantError checks that the response is an error in Iceberg's form, and not a replay.
+// wantError checks that the response is an error in Iceberg's format, and not a replay.
 func (r *response) wantError(status int, typ string) *response {
 	r.t.Helper()
 	var body struct {
@@ -355,7 +355,7 @@ func (e *events) storeCalls() int {
 	return e.calls
 }
 
-// logBuffer is a buffer for concurrent use.
+// logBuffer is a buffer that is safe for concurrent use.
 type logBuffer struct {
 	mu   sync.Mutex
 	text bytes.Buffer
@@ -384,7 +384,7 @@ func keyWithTime(createdAt time.Time) string {
 	return key.String()
 }
 
-// sleep waits for d of the fake time within synctest.Test.
+// sleep advances the fake clock of synctest.Test by d.
 func sleep(d time.Duration) {
 	time.Sleep(d) //nolint:forbidigo // costs no real time
 }
@@ -414,8 +414,8 @@ func failWithStatus(status int) runtime.Handler {
 
 func panickingHandler(http.ResponseWriter, *http.Request) error { panic(plannedPanic) }
 
-// blockingHandler returns a handler that sends to started, and runs next after release was
-// called.
+// blockingHandler returns a handler that signals started, waits for release to be called, and then
+// runs next.
 func blockingHandler(next runtime.Handler) (handler runtime.Handler, started <-chan struct{}, release func()) {
 	start, released := make(chan struct{}, 100), make(chan struct{})
 	return func(w http.ResponseWriter, r *http.Request) error {

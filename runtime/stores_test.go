@@ -26,16 +26,16 @@ func newMemory(t *testing.T) *memory.Store {
 	return s
 }
 
-// errConnection is the error of a store that cannot be reached.
+// errConnection simulates an unreachable store.
 var errConnection = errors.New("connection refused")
 
-// fault returns the error of the n-th call of a method, counted from 1. If applied is true,
-// the call takes effect although it fails.
+// fault returns the error for the nth call of a method, starting at 1. If applied is true, the call
+// takes effect despite failing.
 type fault func(n int64) (err error, applied bool)
 
 func failAlways(err error) fault { return func(int64) (error, bool) { return err, false } }
 
-// failFirst lets the first n calls fail.
+// failFirst makes the first n calls fail.
 func failFirst(n int64, err error, applied bool) fault {
 	return func(call int64) (error, bool) {
 		if call <= n {
@@ -53,7 +53,7 @@ type faultyStore struct {
 	reserves, finalizes, releases, renews atomic.Int64
 }
 
-// call calls a method of the store, or returns the error of the fault. calls counts the calls of the method.
+// call calls a store method or returns the injected error. calls counts the method's calls.
 func (f fault) call(calls *atomic.Int64, call func() error) error {
 	n := calls.Add(1)
 	if f == nil {
@@ -107,8 +107,8 @@ func runAndCrash(t *testing.T, s store.Store, r request) {
 	}
 }
 
-// transactionalStore is an in-memory database with records, and with rows that handlers write
-// in the same transaction. The fields for faults are set while no request is running.
+// transactionalStore is an in-memory database that holds records and the rows that handlers write
+// in the same transaction. Set its fault fields only while no request is running.
 type transactionalStore struct {
 	*memory.Store
 	beginErr   error // the transaction does not begin
@@ -205,14 +205,14 @@ func (s *transactionalStore) commit(
 	return nil, s.Finalize(context.Background(), claim.Key, claim.Token, outcome, claim.Retain)
 }
 
-// modes has all modes. A transactionalStore supports both.
+// modes lists both modes, which transactionalStore supports.
 var modes = []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional}
 
 func withMode(mode runtime.Mode) func(*runtime.Config) {
 	return func(cfg *runtime.Config) { cfg.Mode = mode }
 }
 
-// exclusiveStore gives requests without a key a transaction, too.
+// exclusiveStore also gives keyless requests a transaction.
 type exclusiveStore struct{ *transactionalStore }
 
 func (s exclusiveStore) RunInTransaction(ctx context.Context, mutation func(context.Context) error) error {

@@ -8,9 +8,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
-// This file gives package subrequest the values of a request.
-
-// subrequests returns the sender with the present state of the request.
+// subrequests returns the exchange's Sender, updated with the request's current state.
 func (x *exchange) subrequests() *subrequest.Sender {
 	request := x.g.describeForSubrequests(x.r, x.state)
 	request.Caller = &x.caller
@@ -47,14 +45,16 @@ func (g *Guard) describeForSubrequests(r *http.Request, state *requestState) sub
 // so you must still authorize it.
 func IsGuardRequest(ctx context.Context) bool { return entry.SubrequestOf(ctx) != nil }
 
-// noteMissingRoute tells the guard that the 400 of its subrequest only means that the server has no such route.
+// noteMissingRoute tells the guard that its subrequest's 400 only means that the server has no such
+// route.
 func noteMissingRoute(ctx context.Context) {
 	if mark := entry.SubrequestOf(ctx); mark != nil {
 		mark.HasNoRoute.Store(true)
 	}
 }
 
-// answerAuthProbe reports whether r is a subrequest that checks only the authentication. It then responds, so that an access log has a status.
+// answerAuthProbe reports whether r is a subrequest that only tests authentication. If so, it
+// responds with 200 so that access logs have a status.
 func (g *Guard) answerAuthProbe(w http.ResponseWriter, r *http.Request) bool {
 	hasEnded := g.subrequests.EndsHere(r)
 	if hasEnded {

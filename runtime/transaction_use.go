@@ -9,8 +9,9 @@ import (
 	"github.com/onceberg/onceberg/internal/database/rollback"
 )
 
-// reportUnusedTransaction logs an error if a mutation has succeeded without the transaction in ctx. Its handler probably
-// writes on its own pool. After a failure, the guard would assume a rollback, and let the retry repeat the change.
+// reportUnusedTransaction logs an error if a mutation succeeded without using the transaction in
+// ctx. Its handler probably writes through its own pool, so after a failure the guard would wrongly
+// assume a rollback and let the retry repeat the change.
 func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
 	if !rollback.IsUnused(ctx) {
 		x.g.usingTransaction.LoadOrStore(x.state.op, true)
@@ -28,9 +29,10 @@ func (x *exchange) reportUnusedTransaction(ctx context.Context, a *attempt) {
 		"if the operation changes nothing, add it to Config.ReadOnly (logged once for each operation)")
 }
 
-// mayBypassTransaction reports whether the handler may have written on its own pool, so that a rollback proves nothing.
-// A deadline can also end a handler before its first statement, so an earlier request that has used its transaction counts too,
-// unless another request has succeeded without its transaction.
+// mayBypassTransaction reports whether the handler may have written through its own pool, in which
+// case a rollback proves nothing. A deadline can stop a handler before its first statement, so the
+// handler is also trusted if an earlier request for the operation used its transaction and none has
+// succeeded without it.
 func (x *exchange) mayBypassTransaction(ctx context.Context) bool {
 	if !rollback.IsUnused(ctx) {
 		return false
@@ -40,7 +42,8 @@ func (x *exchange) mayBypassTransaction(ctx context.Context) bool {
 	return hasBypassed || !hasUsed
 }
 
-// mustRunOnce reports whether the operation accepts a key, and the request is expected to change data.
+// mustRunOnce reports whether the operation accepts a key and the request is expected to change
+// data.
 func (x *exchange) mustRunOnce() bool {
 	op := x.state.op
 	if op.Rule != nil && op.Rule.Effect == "none" {
@@ -49,8 +52,9 @@ func (x *exchange) mustRunOnce() bool {
 	return op.Idempotent && !x.recovery().IsHarmless()
 }
 
-// hasFailedAtDeadline reports whether a deadline has caused a 500, or a 503 that does not ask the client to retry.
-// Drivers report a deadline in many ways, for example as a closed connection, so the end of the context counts too.
+// hasFailedAtDeadline reports whether a deadline caused a 500, or a 503 that doesn't ask for a
+// retry. Drivers report deadlines in many ways, for example as a closed connection, so a done
+// context also counts.
 func (a *attempt) hasFailedAtDeadline() bool {
 	cause := a.state.cause
 	if !isOneOf(a.status, http.StatusInternalServerError, http.StatusServiceUnavailable) || a.asksForRetry() {
@@ -60,15 +64,15 @@ func (a *attempt) hasFailedAtDeadline() bool {
 		return false
 	}
 	if own, ok := errors.AsType[*Error](cause); ok && own.Type != "" && a.reason != "timeout" {
-		return false // the handler has chosen this response, for example for an unknown outcome in another system
+		return false // the handler chose it, perhaps for an unknown outcome in another system
 	}
 	return a.timedOut || errors.Is(cause, context.DeadlineExceeded) || errors.Is(cause, os.ErrDeadlineExceeded)
 }
 
 type transactionKey struct{}
 
-// markTransaction marks a context that has a transaction. If a handler calls another route with it
-// and without a key, that route joins the transaction.
+// markTransaction marks ctx as carrying a transaction. If a handler uses it to call another route
+// without a key, that route joins the transaction.
 func markTransaction(ctx context.Context) context.Context {
 	return context.WithValue(ctx, transactionKey{}, true)
 }

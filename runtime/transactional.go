@@ -14,18 +14,20 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file has transactional mode, in the order of its steps. The store's Transact first commits a reservation of the key. Then
-// it runs the handler, and finalizes the key in the handler's own transaction. So a crash or a panic leaves neither a change
-// nor an outcome. The store gives the key to the retry, which runs like a first request.
+// This file implements transactional mode. The store's Transact first commits a reservation for the
+// key, then runs the handler and finalizes the key in the handler's own transaction. A crash or
+// panic therefore leaves neither a change nor an outcome. The store hands the key to the retry,
+// which runs as a first request.
 
 // tryTransactional reserves the key, runs the handler, and commits its changes together with the
-// outcome. If a record holds the key, it only returns that record.
+// outcome. If the key already has a record, it returns the record instead.
 func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	ctx, cancel := k.executionContext()
 	defer cancel()
 	k.state.setKey(k.key.Claim.Key)
 	k.state.setTakenOver(k.history.WasLost)
-	// Only a reservation of two-phase mode sets WasLost. The store itself replaces that of a lost transaction.
+	// Only a two-phase reservation sets WasLost. The store replaces a lost transaction's
+	// reservation by itself.
 	if k.history.WasLost {
 		if v := k.decideRerun(ctx, verdict.Evidence{}); v.Action != verdict.Run {
 			k.observe(EventUnknown)
@@ -34,8 +36,9 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	}
 	k.key.Claim.Token = store.NewToken()
 	if k.g.exclusive == nil {
-		// Such a store may run the handler although the key has a record, and replaces the reservation of a lost
-		// attempt without a sign. So the guard reads the record itself, and the store need not read it again.
+		// Such a store may run the handler even though the key has a record, and silently replaces
+		// a lost attempt's reservation. The guard therefore reads the record itself, and the store
+		// needn't read it again.
 		k.key.Claim.Retry = false
 		k.key.Claim.NoTakeover = false
 		if holder, err = k.g.keys.Load(ctx, k.key.Claim.Key); err != nil {
@@ -48,14 +51,16 @@ func (k *keyedRequest) tryTransactional() (holder *store.Record, err error) {
 	return k.transact(ctx)
 }
 
-// transact runs the handler in the transaction that stores its outcome. Its results are those of tryTransactional.
+// transact runs the handler in the transaction that stores its outcome. It returns the same values
+// as tryTransactional.
 func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err error) {
 	var a *attempt
 	var outcome *store.Outcome
 	claim := k.key.Claim
 	if _, hasDeadline := ctx.Deadline(); !hasDeadline && k.g.exclusive != nil {
-		// A store without heartbeats holds the key until the deadline. Without a deadline it needs a lease. That
-		// lease is long, because a renewal conflicts with the transaction at the isolation level REPEATABLE READ.
+		// A store without heartbeats holds the key until the deadline, so without a deadline it
+		// needs a lease. The lease is long because a renewal conflicts with the transaction under
+		// REPEATABLE READ.
 		claim.Lease = max(claim.Lease, k.g.cfg.ExecutionTimeout)
 		k.key.StartRenewal(claim.Lease)
 		defer k.key.StopRenewal()
@@ -92,19 +97,20 @@ func (k *keyedRequest) transact(ctx context.Context) (holder *store.Record, err 
 	return holder, nil
 }
 
-// followsLostAttempt reports whether the store has taken the key over for the transaction in ctx.
+// followsLostAttempt reports whether the store took over the key for the transaction in ctx.
 func (k *keyedRequest) followsLostAttempt(ctx context.Context) bool {
 	return k.history.WasLost || rollback.IsAfterLostAttempt(ctx)
 }
 
-// runTransactionalHandler runs a handler with a context from the store, which has the transaction.
+// runTransactionalHandler runs h with a context from the store, which carries the transaction.
 func (x *exchange) runTransactionalHandler(ctx context.Context, h Handler) *attempt {
 	a := x.runHandler(markTransaction(ctx), h)
 	x.reportUnusedTransaction(ctx, a)
 	return a
 }
 
-// failIfAbandoned replaces a success by an error if the client has given up, so that the transaction is rolled back.
+// failIfAbandoned replaces a success with an error if the client has given up, so that the
+// transaction rolls back.
 func (x *exchange) failIfAbandoned(ctx context.Context, a *attempt) *attempt {
 	if !a.succeeded || !x.isAbandoned() {
 		return a
@@ -113,8 +119,9 @@ func (x *exchange) failIfAbandoned(ctx context.Context, a *attempt) *attempt {
 	return x.failedAttempt(ctx, unavailableError("abandoned", message, nil))
 }
 
-// isAbandoned reports whether the client may have cleaned up after the request. It looks at the context at
-// the server's entry, because a client still waits after the deadline of a middleware further in.
+// isAbandoned reports whether the client may already have cleaned up after the request. It checks
+// the context at the server's entry point, because the client is still waiting after an inner
+// middleware's deadline.
 func (x *exchange) isAbandoned() bool {
 	err := x.entryRequest().Context().Err()
 	if recovery.ClientOf(x.r.Header).DeletesAfterAnyError {
@@ -131,7 +138,7 @@ func (k *keyedRequest) respondAfterTransaction(
 ) error {
 	endedNormally := err == nil && holder == nil
 	if endedNormally && a.looksLikeFailure() && !a.isFinal() {
-		// The client may clean up after this response. Check that no other attempt was applied.
+		// The client may clean up after this response, so check that no other attempt was applied.
 		holder, err = k.g.keys.Load(k.r.Context(), k.key.Claim.Key)
 	}
 	k.holdKeyWhileHandlerMayRun(a)
@@ -152,14 +159,16 @@ func (k *keyedRequest) respondAfterTransaction(
 	return k.sendOwnResponse(ctx, a, outcome)
 }
 
-// sendOwnResponse responds to a request whose transaction has ended as its attempt has asked.
+// sendOwnResponse responds to a request whose transaction committed or rolled back as its attempt
+// requested.
 func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome *store.Outcome) error {
 	event := EventExecuted
 	if !a.isFinal() {
 		event = EventReleased
 		outcome = nil
 	}
-	// Within the transaction, no subrequest could test whether this 404 has refused the caller.
+	// Inside the transaction, no subrequest could test whether this 404 was a rejection of the
+	// caller.
 	if a.origin == admission.FromAuthentication && a.status == http.StatusNotFound && !k.admission(ctx).IsRefusalOfCaller(a.forAdmission(), false) {
 		event = EventExecuted
 		a.markForeign(admission.PerhapsFromMiddleware)
@@ -170,12 +179,13 @@ func (k *keyedRequest) sendOwnResponse(ctx context.Context, a *attempt, outcome 
 	return k.settleAndSend(ctx, a, asTransaction) // continues in settleTransaction
 }
 
-// settleTransaction returns the response to send after the transaction has ended. isFromHandler is false if a middleware has
-// replaced the handler's response by result.
+// settleTransaction returns the response to send after the transaction has ended. isFromHandler is
+// false if middleware replaced the handler's response with result.
 func (k *keyedRequest) settleTransaction(result *attempt, isFromHandler bool) *attempt {
 	sent := k.correctCommit(result, isFromHandler && k.isKeyFresh())
 	isCorrected := sent != result
-	if isCorrected && !sent.succeeded { // the transaction is rolled back, but an earlier attempt may have been applied
+	// This transaction rolled back, but an earlier attempt may have been applied.
+	if isCorrected && !sent.succeeded {
 		k.observe(EventUnknown)
 		return sent
 	}
@@ -186,7 +196,8 @@ func (k *keyedRequest) settleTransaction(result *attempt, isFromHandler bool) *a
 	return sent
 }
 
-// storeRejection stores a 4xx that has turned out to be final after the rollback. If that fails, a retry runs the handler again.
+// storeRejection stores a 4xx that turned out to be final after the rollback. If that fails, a
+// retry runs the handler again.
 func (k *keyedRequest) storeRejection(a *attempt) {
 	err := k.key.ReserveAndFinalize(k.r.Context(), func() *store.Outcome { return k.outcomeOf(a) })
 	if err != nil {
@@ -194,10 +205,11 @@ func (k *keyedRequest) storeRejection(a *attempt) {
 	}
 }
 
-// holdKeyWhileHandlerMayRun reserves the key again if a timeout middleware has responded for the handler, so
-// that the retry does not overlap it. Transact has released the key. It must not wait for that handler, because
-// the transaction would keep its locks. The key is later released, because an expired lease would make the
-// retry look for a change that was rolled back.
+// holdKeyWhileHandlerMayRun reserves the key again if timeout middleware responded in the handler's
+// place, so that a retry doesn't overlap the handler. Transact has already released the key, and
+// can't wait for the handler because the transaction would keep its locks. The key is later
+// released rather than left to expire, which would make the retry look for a change that was rolled
+// back.
 func (k *keyedRequest) holdKeyWhileHandlerMayRun(a *attempt) {
 	if a.mayRunFor > 0 {
 		k.key.HoldFor(k.r.Context(), a.mayRunFor)
@@ -222,7 +234,8 @@ func transactionError(err error) error {
 	if errors.Is(err, store.ErrUnknownOutcome) {
 		return stateUnknownError("commit-unconfirmed", "The database did not confirm the commit; it is unknown whether it was applied", err)
 	}
-	if errors.Is(err, store.ErrRefused) { // a retry would meet the same reason, such as a deferred constraint
+	// A retry would fail for the same reason, such as a deferred constraint.
+	if errors.Is(err, store.ErrRefused) {
 		const message = "The database has refused the change; this attempt has changed nothing"
 		return withReason("transaction-refused", &Error{Status: http.StatusInternalServerError, Message: message, Cause: err})
 	}
@@ -232,10 +245,11 @@ func transactionError(err error) error {
 var errHandlerFailed = errors.New("the handler failed")
 
 // rollbackError returns the error that makes the store roll back the attempt. Unless the response
-// is final, it wraps the handler's error, in which the store recognises a deadlock.
+// is final, it wraps the handler's error so that the store can recognize a deadlock.
 //
-// After a deadline, the error matches store.ErrBusy, so that the client gets 503. The transaction in ctx is never
-// committed then. That proves nothing about a handler that bypasses it, so such a handler keeps its response.
+// After a deadline, the error matches store.ErrBusy so that the client gets 503, since the
+// transaction in ctx is never committed. That proves nothing about a handler that bypasses the
+// transaction, so such a handler keeps its response.
 func (x *exchange) rollbackError(ctx context.Context, a *attempt) error {
 	if a.hasFailedAtDeadline() && !x.mayBypassTransaction(ctx) {
 		return fmt.Errorf("%w: a deadline has ended the handler: %w", store.ErrBusy, a.failure())
@@ -246,7 +260,7 @@ func (x *exchange) rollbackError(ctx context.Context, a *attempt) error {
 	return fmt.Errorf("%w: %w", errHandlerFailed, a.state.cause)
 }
 
-// storeFailure returns the error of a transaction, or nil if only the handler has failed.
+// storeFailure returns a transaction's error, or nil if only the handler failed.
 func storeFailure(err error) error {
 	if errors.Is(err, errHandlerFailed) && !errors.Is(err, store.ErrBusy) {
 		return nil

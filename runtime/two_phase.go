@@ -9,21 +9,23 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// This file has two-phase mode, in the order of its steps:
+// This file implements two-phase mode, whose steps are:
 //
 //	reserve   tryTwoPhase
-//	run       runFirstAttempt, or runAfterLostAttempt
-//	settle    settleFirstAttempt or settleRerun, when the application's middlewares have returned
-//	finalize  endReservation, which releases or expires the key if the response is not final
+//	run       runFirstAttempt or runAfterLostAttempt
+//	settle    settleFirstAttempt or settleRerun, once all middleware has returned
+//	finalize  endReservation, which releases or expires the key if the response isn't final
 //
-// Before these steps, keyed_request.go takes the pre-image and waits for duplicates. Between "run" and "settle", the
-// response passes the middlewares, and pending_attempt.go keeps the attempt until they have returned.
+// Before these steps, keyed_request.go waits for duplicates and takes the pre-image. Between "run"
+// and "settle", the response passes back through the middleware while outer_settle.go keeps the
+// attempt pending.
 //
-// If the process crashes in between, nobody renews the lease. Retries wait until it has expired, and then reach
-// runAfterLostAttempt. A panic of the handler is a 500. Unless the recovery then finds the handler's change,
-// endReservation expires the key at once.
+// If the process crashes along the way, nothing renews the lease. Retries wait until it expires and
+// then reach runAfterLostAttempt. A handler's panic becomes a 500, and unless recovery finds the
+// handler's change, endReservation expires the key immediately.
 
-// tryTwoPhase reserves the key and runs the handler. If a record holds the key, it only returns that record.
+// tryTwoPhase reserves the key and runs the handler. If the key already has a record, it returns
+// the record instead.
 func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
 	k.key.Claim.Audit = k.history.Audit()
 	reserved, err := k.key.Reserve(k.r.Context(), k.progress.keptKey())
@@ -41,8 +43,9 @@ func (k *keyedRequest) tryTwoPhase() (holder *store.Record, err error) {
 	return reserved.Existing, nil
 }
 
-// runWithReservation runs the handler while this request holds the key. takenOver is true if the store has replaced
-// the reservation of a lost attempt. History.WasLost is true if this request has seen that reservation before.
+// runWithReservation runs the handler while this request holds the key. takenOver is true if the
+// store replaced a lost attempt's reservation, and History.WasLost is true if this request saw that
+// reservation beforehand.
 func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	k.key.StartRenewal(k.key.Claim.Lease)
 	defer k.progress.finally(func() { k.key.StopRenewal() })
@@ -50,12 +53,13 @@ func (k *keyedRequest) runWithReservation(takenOver bool) error {
 	defer cancel()
 	k.state.setKey(k.key.Claim.Key)
 
-	if takenOver || k.history.WasLost { // a store reports no takeover from a transaction, which was rolled back
+	// Stores don't report a takeover from a lost transaction, which was rolled back.
+	if takenOver || k.history.WasLost {
 		k.logTakeover()
 	}
 	if takenOver {
 		k.observe(EventTakenOver)
-		if !k.history.WasLost { // the store has ignored Claim.NoTakeover
+		if !k.history.WasLost { // the store ignored Claim.NoTakeover
 			k.history.DiscardPreImage()
 		}
 	}
@@ -70,15 +74,15 @@ func (k *keyedRequest) runFirstAttempt(ctx context.Context) error {
 	handler := k.handlerUnlessAbandoned()
 	if k.sender.IsRecheckPostponed() {
 		k.keyForNextPass = k.key.Keep(k.r.Context())
-		return waitedTooLongError() // only the middlewares get this response
+		return waitedTooLongError() // only the middleware sees this response
 	}
 	k.handlerStart = time.Now()
 	a := k.runHandler(ctx, handler)
 	return k.settleAndSend(ctx, a, asFirstAttempt) // continues in settleFirstAttempt
 }
 
-// runAfterLostAttempt runs the handler again if that is safe. Otherwise it sends the success that the recovery has
-// found, or an error that leaves the outcome open.
+// runAfterLostAttempt reruns the handler if that is safe. Otherwise it sends the success that
+// recovery found, or an error that leaves the outcome open.
 func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) error {
 	if found := k.resolveLostAttempt(ctx); found != nil {
 		const onlyAttempt = false // the lost attempt may have been applied
@@ -90,7 +94,8 @@ func (k *keyedRequest) runAfterLostAttempt(ctx context.Context) error {
 	return k.settleAndSend(ctx, a, asRerun) // continues in settleRerun
 }
 
-// settleFirstAttempt lets the recovery check a failure, ends the reservation, and returns the response to send.
+// settleFirstAttempt has recovery check a failure, ends the reservation, and returns the response
+// to send.
 func (k *keyedRequest) settleFirstAttempt(ctx context.Context, a *attempt) *attempt {
 	forClient, forRetry := k.verify(ctx, a)
 	return k.endReservation(ctx, forClient, forRetry, true)
@@ -102,9 +107,9 @@ func (k *keyedRequest) settleRerun(ctx context.Context, a *attempt) *attempt {
 	return k.endReservation(ctx, forClient, forClient, onlyAttempt)
 }
 
-// endReservation finalizes, releases or expires the key, depending on the response forRetry. It returns the response
-// forClient, unless that is a failure and another attempt may have been applied. Both are usually the same attempt.
-// onlyAttempt is true if no earlier attempt can have been applied.
+// endReservation finalizes, releases or expires the key, depending on forRetry. It returns
+// forClient, unless that is a failure and another attempt may have been applied. The two are
+// usually the same attempt. onlyAttempt is true if no earlier attempt can have been applied.
 func (k *keyedRequest) endReservation(ctx context.Context, forClient, forRetry *attempt, onlyAttempt bool) *attempt {
 	k.key.StopRenewal()
 
@@ -129,7 +134,7 @@ func (k *keyedRequest) endReservation(ctx context.Context, forClient, forRetry *
 	if isLeaseLost {
 		k.log().Warn("lease lost while the handler ran")
 		k.observe(EventLeaseLost)
-	} else if err != nil { // the key repeats the write in the background
+	} else if err != nil { // the write is retried in the background
 		k.observe(EventStoreError)
 	}
 
@@ -137,7 +142,8 @@ func (k *keyedRequest) endReservation(ctx context.Context, forClient, forRetry *
 	if isLeaseLost || isFailedRerun {
 		return k.withUnknownOutcome(ctx, forClient)
 	}
-	if result == resultUnknown && forClient.err == nil { // the handler has written its own failure, which sendResponse does not log
+	// sendResponse doesn't log a failure that the handler wrote itself.
+	if result == resultUnknown && forClient.err == nil {
 		k.log().Warn("outcome unknown", slog.Int("status", forClient.status), slog.Any("cause", forClient.failure()))
 	}
 	k.observe(event)

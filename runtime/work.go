@@ -7,13 +7,13 @@ import (
 	"sync/atomic"
 )
 
-// workGroup owns the requests with a key and the guard's goroutines, so that Guard.Close can wait for them.
+// workGroup tracks keyed requests and background goroutines, so that Guard.Close can wait for them.
 type workGroup struct {
 	mu       sync.Mutex
 	closed   bool
 	closing  chan struct{}  // closed when Close is called
 	running  sync.WaitGroup // keyed requests and background work
-	inFlight atomic.Int64   // the number of them
+	inFlight atomic.Int64   // the size of running
 
 	backgroundContext context.Context
 	stopBackground    context.CancelFunc
@@ -25,8 +25,8 @@ func newWorkGroup() *workGroup {
 	return w
 }
 
-// Start adds a request or a background task to the running work, for which Close waits. The
-// caller must call End at the end. Start returns false if the guard is closed.
+// Start registers a request or background task that Close must wait for, or returns false if the
+// guard is closed. After a successful Start, the caller must call End.
 func (w *workGroup) Start() bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -38,13 +38,14 @@ func (w *workGroup) Start() bool {
 	return true
 }
 
-// End removes the work that Start has added.
+// End marks the work registered by Start as finished.
 func (w *workGroup) End() {
 	w.inFlight.Add(-1)
 	w.running.Done()
 }
 
-// Go runs work in a goroutine. Only a running request may call it, so Close has not returned yet.
+// Go runs work in a goroutine. Only a running request may call it, which guarantees that Close is
+// still waiting.
 func (w *workGroup) Go(work func()) {
 	w.running.Add(1)
 	w.inFlight.Add(1)
@@ -54,7 +55,7 @@ func (w *workGroup) Go(work func()) {
 	}()
 }
 
-// Context ends when Close stops the background work.
+// Context returns a context that is canceled when Close stops the background work.
 func (w *workGroup) Context() context.Context { return w.backgroundContext }
 
 func (w *workGroup) close(ctx context.Context) error {
@@ -66,7 +67,7 @@ func (w *workGroup) close(ctx context.Context) error {
 	w.mu.Unlock()
 	defer w.stopBackground()
 	finished := make(chan struct{})
-	go func() { // ends with the last handler
+	go func() { // exits when the last handler does
 		w.running.Wait()
 		close(finished)
 	}()

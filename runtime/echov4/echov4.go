@@ -36,7 +36,7 @@ func HandleError(err error, c echo.Context) {
 
 func init() { entry.AddRouterErrors(statusOf) }
 
-// statusOf returns the status and the message of an *echo.HTTPError. The status is zero for other errors.
+// statusOf returns the status and message of an *echo.HTTPError, or zero for any other error.
 func statusOf(err error) (status int, message string) {
 	e, ok := errors.AsType[*echo.HTTPError](err)
 	if !ok || e == nil {

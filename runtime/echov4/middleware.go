@@ -26,7 +26,7 @@ func Middleware(guard *runtime.Guard, operations []*runtime.Operation) echo.Midd
 	}
 }
 
-// serve lets a request pass the guard on its way to next. subrequests is optional; see entry.Chain.
+// serve passes a request through the guard to next. subrequests is optional; see entry.Chain.
 func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.HandlerFunc, subrequests http.Handler) error {
 	if passed, ok := c.Get(entry.ContextName).(context.Context); ok {
 		c.SetRequest(entry.Restore(passed, c.Request()))
@@ -44,7 +44,7 @@ func serve(c echo.Context, wrap func(http.Handler) http.Handler, next echo.Handl
 	return p.err
 }
 
-// middlewareCall is the state of serve for one request. It is one struct, so that a request needs one allocation.
+// middlewareCall is serve's per-request state, kept in one struct so that it takes one allocation.
 type middlewareCall struct {
 	c        echo.Context
 	next     echo.HandlerFunc
@@ -52,15 +52,15 @@ type middlewareCall struct {
 	response *echo.Response
 	chain    entry.Chain
 
-	err    error       // the error of next, if the error handler has not got it
-	failed error       // the error for which the error handler has written a response
+	err    error       // next's error, if the error handler hasn't received it
+	failed error       // the error for which the error handler wrote a response
 	header http.Header // before the error handler ran
 }
 
-// ServeHTTP calls next with the writer and the request that the guard has chosen.
+// ServeHTTP calls next with the writer and request that the guard supplies.
 func (p *middlewareCall) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := p.c
-	if r == p.request { // the guard passes the request on
+	if r == p.request { // the guard passed the request through
 		if p.err = p.next(c); p.err != nil {
 			runtime.RecordError(r.Context(), p.err)
 		}
@@ -71,7 +71,7 @@ func (p *middlewareCall) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		c.SetResponse(echo.NewResponse(w, c.Echo()))
 		c.Response().Status = http.StatusOK // Echo's default
 		defer c.SetResponse(p.response)
-		defer c.SetRequest(p.request) // the context of r ends with its transaction
+		defer c.SetRequest(p.request) // r's context ends with its transaction
 	}
 	p.err = p.next(c)
 	if p.err == nil {
@@ -81,7 +81,8 @@ func (p *middlewareCall) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if !needsResponse || entry.PassError(w) { // Echo gets the error
 		return
 	}
-	if c.Response().Committed && p.chain.Failure.Err != nil { // a mounted function has failed, and the error handler has run
+	// A mounted function failed, and the error handler has already run.
+	if c.Response().Committed && p.chain.Failure.Err != nil {
 		p.err = nil
 		return
 	}
@@ -91,6 +92,6 @@ func (p *middlewareCall) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		p.header = w.Header().Clone()
 	}
 	c.Error(p.err)
-	HandleError(p.err, c) // if the error handler has written no response
+	HandleError(p.err, c) // in case the error handler wrote nothing
 	p.err = nil
 }

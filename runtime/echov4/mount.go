@@ -68,7 +68,7 @@ func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares [
 		}
 	}
 	if m.Guarded != nil {
-		prepend(e, m.layer) // for the refusals of earlier middlewares in e.Pre
+		prepend(e, m.layer) // to cover rejections by earlier e.Pre middleware
 		pass := &entry.SecondPass{Router: e}
 		wrapEcho(e, pass, m.Guarded.WrapServer(pass))
 	}
@@ -81,7 +81,7 @@ type mounted struct {
 	e *echo.Echo
 }
 
-// layer is a middleware for e.Pre. It calls serve for the requests that the API covers.
+// layer is middleware for e.Pre that calls serve for the requests that the API covers.
 func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		if mount.HasErrorWriter(c) {
@@ -96,7 +96,8 @@ func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 	}
 }
 
-// serve runs the remaining middlewares and the handler, and gives an error response the form of the API.
+// serve runs the remaining middleware and the handler, and converts an error response to the API's
+// format.
 func (m mounted) serve(c echo.Context, next echo.HandlerFunc) {
 	w := m.NewErrorWriter(c, c.Response().Writer)
 	ctx := c.Request().Context()
@@ -172,7 +173,8 @@ func (r router) HandleError(c echo.Context, w http.ResponseWriter, err error) {
 	c.Error(err)
 }
 
-// route lets Echo choose the route for the request of c. It returns the request's host if that host has its own routes.
+// route runs Echo's router on c's request. It returns the request's host if that host has its own
+// routes.
 func route(e *echo.Echo, c echo.Context) (host string) {
 	r := c.Request()
 	table := e.Router()

@@ -31,7 +31,8 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 	e.Use(func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error { return serve(c, pass.Inner, next, subrequestRouter(c, pass, next)) }
 	})
-	// All requests pass the outer layer before Echo reads its list of middlewares, so the first one can still extend it.
+	// Every request passes the outer layer before Echo reads its middleware list, so the first
+	// request can still append to it.
 	addDispatch := sync.OnceFunc(func() { e.Use(dispatchSubrequests) })
 	wrapEcho(e, pass, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		addDispatch()
@@ -39,14 +40,16 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 	}))
 }
 
-// subrequestHandlerName is the name under which the context of a subrequest has the handler of its route.
+// subrequestHandlerName is the name under which a subrequest's echo.Context stores its route's
+// handler.
 const subrequestHandlerName = "onceberg.read"
 
-// subrequestHandlerKey is the key of that handler in the context of the subrequest's request.
+// subrequestHandlerKey is the key for the same handler in the subrequest's context.Context.
 type subrequestHandlerKey struct{}
 
-// subrequestRouter returns the handler that gives a subrequest to the middlewares after the guard, with the values that earlier
-// middlewares have set in c. It returns nil if c has a type of the application, which only those middlewares can make.
+// subrequestRouter returns a handler that sends a subrequest through the middleware behind the
+// guard, with the values that earlier middleware set in c. It returns nil if c has an
+// application-defined type, which only that earlier middleware can construct.
 func subrequestRouter(c echo.Context, pass *entry.SecondPass, next echo.HandlerFunc) http.Handler {
 	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
 		return nil
@@ -76,21 +79,22 @@ func subrequestRouter(c echo.Context, pass *entry.SecondPass, next echo.HandlerF
 	})
 }
 
-// dispatchSubrequests is the last middleware. A subrequest has taken the chain of the caller's request, which ends in the
-// handler of the mutation.
+// dispatchSubrequests is the last middleware, and sends a subrequest to its own route's handler. A
+// subrequest reuses its parent's chain, which ends in the mutation's handler.
 func dispatchSubrequests(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		if handler, ok := c.Get(subrequestHandlerName).(echo.HandlerFunc); ok {
 			return handler(c)
 		}
 		if handler, ok := c.Request().Context().Value(subrequestHandlerKey{}).(echo.HandlerFunc); ok && c.Get(entry.ContextName) == nil {
-			return handler(c) // a middleware has replaced c
+			return handler(c) // middleware replaced c
 		}
 		return next(c)
 	}
 }
 
-// wrapEcho lets all requests of e pass the outer layer before they reach the first middleware. outer ends in pass.
+// wrapEcho sends all of e's requests through the outer layer before they reach any middleware.
+// outer must end in pass.
 func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 	isFirst := prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c echo.Context) error {
@@ -98,8 +102,8 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 				outer.ServeHTTP(c.Response().Writer, c.Request())
 				return nil
 			}
-			// Echo reuses its contexts, also while a handler behind middleware.Timeout still writes to one.
-			// That response would be stored for another request.
+			// Echo reuses contexts even while a handler behind middleware.Timeout is still writing
+			// to one, and that response would be stored for a different request.
 			c = e.NewContext(c.Request(), c.Response().Writer)
 			c.Response().Status = http.StatusOK // the default of a reused context
 			ctx := c.Request().Context()
@@ -117,14 +121,16 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 	}
 }
 
-// prepend adds a middleware before all others, and reports whether that has worked. The authentication may already be
-// in e.Pre, and Echo v4 has no public hook that runs earlier.
+// prepend installs middleware ahead of everything else, and reports whether it succeeded. The
+// application may already have registered its authentication with e.Pre, and Echo v4 has no public
+// hook that runs earlier.
 func prepend(e *echo.Echo, middleware echo.MiddlewareFunc) bool {
 	e.Pre(middleware)
 	return moveLastToFront(reflect.ValueOf(e).Elem().FieldByName("premiddleware"))
 }
 
-// moveLastToFront changes a private list of middlewares. It returns false if the field is no such list.
+// moveLastToFront reorders Echo's private middleware slice. It returns false if field is not such a
+// slice.
 func moveLastToFront(field reflect.Value) bool {
 	if !field.IsValid() || field.Type() != reflect.TypeFor[[]echo.MiddlewareFunc]() || field.Len() == 0 {
 		return false

@@ -9,8 +9,9 @@ import (
 	"github.com/onceberg/onceberg/runtime/internal/mount"
 )
 
-// Only echo.NotFoundHandler runs behind all middlewares, also those of a group. A group copies that variable when it
-// gets its first middleware, so it is too late to wrap it in Mount. Requests for other paths keep their error.
+// echo.NotFoundHandler is the only hook that runs behind all middleware, including a group's. A
+// group copies the variable when it gets its first middleware, so wrapping it in Mount would be too
+// late. Requests for paths outside the API keep their error.
 func init() {
 	notFound := echo.NotFoundHandler
 	echo.NotFoundHandler = func(c echo.Context) error {

@@ -39,15 +39,17 @@ func isCommitted(c *echo.Context) bool {
 
 func init() { entry.AddRouterErrors(statusOf) }
 
-// statusOf returns the status and the message of an *echo.HTTPError, or of one of Echo's errors such as echo.ErrNotFound.
-// The status is zero for other errors, also if they have the method StatusCode. The clients of other services return
-// such errors, and their 404 does not mean that a table is missing. Only the application's error handler can give them a status.
+// statusOf returns the status and message of an *echo.HTTPError or one of Echo's sentinel errors,
+// such as echo.ErrNotFound. It returns zero for other errors, even those with a StatusCode method:
+// clients of other services return such errors, and their 404 doesn't mean that a table is missing.
+// Only the application's error handler can assign them a status.
 func statusOf(err error) (status int, message string) {
 	if e, ok := errors.AsType[*echo.HTTPError](err); ok && e != nil {
 		return e.Code, cmp.Or(e.Message, http.StatusText(e.Code))
 	}
 	var coder echo.HTTPStatusCoder
-	if errors.As(err, &coder) && reflect.TypeOf(coder) == reflect.TypeOf(echo.ErrNotFound) { // Echo does not export this type
+	// Echo doesn't export the type of its sentinel errors.
+	if errors.As(err, &coder) && reflect.TypeOf(coder) == reflect.TypeOf(echo.ErrNotFound) {
 		return coder.StatusCode(), http.StatusText(coder.StatusCode())
 	}
 	return 0, ""

@@ -69,7 +69,7 @@ func mountOn(e *echo.Echo, group routeAdder, routes []codec.Route, middlewares [
 		}
 	}
 	if m.Guarded != nil {
-		prepend(e, m.layer) // for the refusals of earlier middlewares in e.Pre
+		prepend(e, m.layer) // to cover rejections by earlier e.Pre middleware
 		pass := &entry.SecondPass{Router: e}
 		wrapEcho(e, pass, m.Guarded.WrapServer(pass))
 	}
@@ -82,7 +82,7 @@ type mounted struct {
 	e *echo.Echo
 }
 
-// layer is a middleware for e.Pre. It calls serve for the requests that the API covers.
+// layer is middleware for e.Pre that calls serve for the requests that the API covers.
 func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c *echo.Context) error {
 		if mount.HasErrorWriter(c) || !m.Covers(c.Request()) {
@@ -93,7 +93,8 @@ func (m mounted) layer(next echo.HandlerFunc) echo.HandlerFunc {
 	}
 }
 
-// reportUnknownPath is a middleware. It gives earlier middlewares the status that the client gets for an unknown path.
+// reportUnknownPath is middleware that shows outer middleware the status that the client gets for
+// an unknown path.
 func (m mounted) reportUnknownPath(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c *echo.Context) error {
 		err := next(c)
@@ -104,7 +105,8 @@ func (m mounted) reportUnknownPath(next echo.HandlerFunc) echo.HandlerFunc {
 	}
 }
 
-// serve runs the remaining middlewares and the handler, and gives an error response the form of the API.
+// serve runs the remaining middleware and the handler, and converts an error response to the API's
+// format.
 func (m mounted) serve(c *echo.Context, next echo.HandlerFunc) {
 	original := c.Response()
 	ctx := c.Request().Context()
@@ -162,7 +164,7 @@ func (r router) NewError(status int, message string, cause error) error {
 }
 
 func (r router) NewContext(request *http.Request) *echo.Context {
-	c := r.e.NewContext(request.WithContext(request.Context()), nil) // Route sets the field Pattern of the request
+	c := r.e.NewContext(request.WithContext(request.Context()), nil) // Route sets Request.Pattern
 	r.e.Router().Route(c)
 	return c
 }

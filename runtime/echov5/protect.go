@@ -28,7 +28,8 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 	pass := &entry.SecondPass{Router: e}
 	outer := runtime.Protect(pass, guard, operations...)
 	position := len(e.Middlewares())
-	// later is the chain of a subrequest: the middlewares after the guard, and the handler of the subrequest's route.
+	// later is a subrequest's chain: the middleware behind the guard, followed by the handler for
+	// the subrequest's route.
 	later := sync.OnceValue(func() echo.HandlerFunc {
 		h := func(c *echo.Context) error {
 			if handler, ok := c.Get(subrequestHandlerName).(echo.HandlerFunc); ok {
@@ -47,11 +48,13 @@ func Protect(e *echo.Echo, guard *runtime.Guard, operations ...*runtime.Operatio
 	wrapEcho(e, pass, outer)
 }
 
-// subrequestHandlerName is the name under which the context of a subrequest has the handler of its route.
+// subrequestHandlerName is the name under which a subrequest's echo.Context stores its route's
+// handler.
 const subrequestHandlerName = "onceberg.read"
 
-// subrequestRouter returns the handler that gives a subrequest to the middlewares after the guard, with the values that earlier
-// middlewares have set in c. It returns nil if these values are unknown.
+// subrequestRouter returns a handler that sends a subrequest through the middleware behind the
+// guard, with the values that earlier middleware set in c. It returns nil if those values can't be
+// read.
 func subrequestRouter(c *echo.Context, pass *entry.SecondPass, later func() echo.HandlerFunc) http.Handler {
 	if method := c.Request().Method; method == http.MethodGet || method == http.MethodHead {
 		return nil
@@ -75,7 +78,8 @@ func subrequestRouter(c *echo.Context, pass *entry.SecondPass, later func() echo
 	})
 }
 
-// wrapEcho lets all requests of e pass the outer layer before they reach the first middleware. outer ends in pass.
+// wrapEcho sends all of e's requests through the outer layer before they reach any middleware.
+// outer must end in pass.
 func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 	prepend(e, func(next echo.HandlerFunc) echo.HandlerFunc {
 		return func(c *echo.Context) error {
@@ -98,11 +102,12 @@ func wrapEcho(e *echo.Echo, pass *entry.SecondPass, outer http.Handler) {
 	})
 }
 
-// prepend adds a middleware before all others. The authentication may already be in e.Pre.
+// prepend installs middleware ahead of everything else, because the application may already have
+// registered its authentication with e.Pre.
 func prepend(e *echo.Echo, middleware echo.MiddlewareFunc) {
 	e.Pre(middleware)
 	list := e.PreMiddlewares()
 	copy(list[1:], list)
 	list[0] = middleware
-	e.Pre() // builds the chain again
+	e.Pre() // rebuilds the chain
 }

@@ -133,7 +133,7 @@ func (o *Observer) ObserveStore(ctx context.Context, call runtime.StoreCall, ela
 	span.End()
 }
 
-// outcomeLabel returns the label "outcome" for the result of a store call.
+// outcomeLabel returns the "outcome" label for a store call's result.
 func outcomeLabel(err error) string {
 	switch {
 	case err == nil:
@@ -146,10 +146,11 @@ func outcomeLabel(err error) string {
 	return "failed"
 }
 
-// startSpan returns a child of the request's span. Its start time is elapsed before now. If the
-// request has no recorded span, the returned span has no effect.
+// startSpan starts a child of the request's span, backdated by elapsed. If the request isn't being
+// traced, it returns a no-op span.
 func (o *Observer) startSpan(ctx context.Context, name string, elapsed time.Duration, attributes ...attribute.KeyValue) trace.Span {
-	// The guard stores a success after the middlewares have returned, so the request's span may have ended.
+	// The guard stores a success after all middleware has returned, so the request's span may
+	// already have ended.
 	parent := trace.SpanFromContext(ctx)
 	if id := parent.SpanContext(); !parent.IsRecording() && (!id.IsSampled() || id.IsRemote()) {
 		return noop.Span{}

@@ -21,7 +21,8 @@ import (
 // In two-phase mode, the default, the guard opens no transaction for handlers, so a lock or a
 // multi-statement change needs its own RunInTx; see [sqlstore.DB].
 func Open(ctx context.Context, dsn string, cfg runtime.Config) (guard *runtime.Guard, closeGuard func() error, err error) {
-	// pgx is faster. But in transactional mode, handlers use the pool and expect the errors of pgdriver.
+	// pgx is faster, but in transactional mode handlers share the pool and expect pgdriver's
+	// errors.
 	db, err := sqlstore.OpenDB(ctx, dsn, sqlstore.Options{Pgx: cfg.Mode != runtime.ModeTransactional, Logger: cfg.Logger})
 	if err != nil {
 		return nil, nil, err
