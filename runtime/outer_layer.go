@@ -1,10 +1,18 @@
 package runtime
 
 import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
 	"maps"
 	"net/http"
+	"strings"
 
 	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
 )
 
 // The guard's inner layer wraps the handler, and "before the guard" and "behind the guard" are
@@ -56,4 +64,237 @@ func (g *Guard) serveOuterLayer(
 		g.serveOuterLayer(w, next.request(ctx, entryPoint), op, server, *next)
 	}
 	return !isGuarded && outer.showsSuccess()
+}
+
+// outerWriter is the writer that the outer layer passes to middleware. It buffers the response if
+// the inner layer asks it to, and overrides a middleware's 4xx for a commit that may have been
+// applied.
+type outerWriter struct {
+	http.ResponseWriter // the client's
+	op                  *Operation
+	r                   *http.Request
+	ctx                 context.Context // r's context plus the pending response
+	untrack             func()          // optional; see trackKeylessCommit
+
+	pending  pendingResponse
+	target   writeTarget
+	response attempt // holds the whole body only if target is toMemory
+}
+
+// writeTarget is where an outerWriter sends the middleware's response.
+type writeTarget int
+
+const (
+	toClient  writeTarget = iota
+	toMemory              // until the exchange is finished
+	toDiscard             // the client gets a different response
+)
+
+// runMiddleware passes the request to server. If a handler's panic propagates through the
+// middleware, it recovers, sends the response and returns false. Any other panic continues once the
+// exchange has been finished.
+func (w *outerWriter) runMiddleware(server http.Handler) (hasReturned bool) {
+	w.ctx = context.WithValue(w.pending.lifetime, pendingResponseKey{}, &w.pending)
+	defer func() {
+		if hasReturned {
+			return
+		}
+		if w.pending.hasHandlerPanic.Load() {
+			if value := recover(); value != nil {
+				w.finish()
+				return
+			}
+		}
+		w.pending.fail(errMiddlewarePanicked)
+		w.pending.end(&attempt{status: http.StatusOK, header: http.Header{}})
+	}()
+	defer w.hideMethodPattern(w.r.Pattern)
+	entry.ServeWith(w.ctx, server, w, w.r)
+	return true
+}
+
+// hideMethodPattern restores the request's earlier pattern if the server has set one with a method.
+// If the caller served the same request again, routerOf would take that pattern for an outer
+// router's, and Protect would replay ahead of the middleware.
+func (w *outerWriter) hideMethodPattern(earlier string) {
+	if w.r.Pattern != earlier && hasMethodPattern(w.r) {
+		w.r.Pattern = earlier
+	}
+}
+
+// finish runs once the middleware has returned. It lets the waiting exchange store its outcome, and
+// then sends the response. If it returns a next pass, nothing has been sent yet.
+func (w *outerWriter) finish() *nextPass {
+	w.response.setHeader(w.Header())
+	w.response.endResponse()
+	step := w.pending.end(&w.response)
+	switch {
+	case step.replacement != nil:
+		w.discardResponse()
+		step.replacement.copyTo(w.ResponseWriter)
+	case step.pass == nil && w.target == toMemory:
+		w.sendHeldResponse()
+	}
+	return step.pass
+}
+
+// sendHeldResponse sends the buffered response to the client.
+func (w *outerWriter) sendHeldResponse() {
+	w.target = toClient
+	w.response.copyTo(w)
+}
+
+// discardResponse drops the body of the server's response and the headers that describe it. Other
+// headers, such as CORS headers, are kept.
+func (w *outerWriter) discardResponse() {
+	if w.target == toClient {
+		w.target = toDiscard
+	}
+	maps.DeleteFunc(w.Header(), describesResponse)
+	if coding := w.pending.header["Content-Encoding"]; coding != nil {
+		w.Header()["Content-Encoding"] = coding
+	}
+}
+
+// describesResponse reports whether a header must be removed when its response is replaced.
+func describesResponse(name string, _ []string) bool {
+	if strings.HasPrefix(name, "Content-") {
+		return name != "Content-Security-Policy"
+	}
+	return isOneOf(name, "Www-Authenticate", "Location", "Retry-After", "ETag", "Etag", "Idempotency-Replayed")
+}
+
+// showsSuccess reports whether the finished response is a handler's success. An empty 200 doesn't
+// count: servers send one when middleware writes nothing, for example after a disconnect or after
+// its own check times out.
+func (w *outerWriter) showsSuccess() bool {
+	status := w.response.status
+	if w.ctx.Err() != nil || httpmsg.IsPage(status, w.Header()) {
+		return false
+	}
+	return httpmsg.IsSuccess(status) && !w.response.isEmpty200()
+}
+
+func (w *outerWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// start begins the response if it hasn't begun already.
+func (w *outerWriter) start(status int) {
+	if w.response.status != 0 || status < http.StatusOK {
+		return
+	}
+	w.response.WriteHeader(status)
+	if isHeld := w.pending.startResponse(); isHeld {
+		w.target = toMemory
+	}
+}
+
+// Flush implements http.Flusher.
+func (w *outerWriter) Flush() {
+	w.start(http.StatusOK)
+	if w.target != toMemory {
+		_ = http.NewResponseController(w.ResponseWriter).Flush()
+	}
+}
+
+func (w *outerWriter) Write(p []byte) (int, error) {
+	w.start(http.StatusOK)
+	switch w.target {
+	case toMemory:
+		return w.response.Write(p)
+	case toDiscard:
+		return len(p), nil
+	}
+	if !w.pending.entryPoint.IsClaimed() { // showsSuccess needs the start of the body
+		free := max(maxEmptyBody+1-w.response.body.Len(), 0)
+		w.response.body.Write(p[:min(len(p), free)])
+	}
+	return w.ResponseWriter.Write(p)
+}
+
+func (w *outerWriter) WriteHeader(status int) {
+	if httpmsg.IsSuccess(w.response.status) && status >= http.StatusBadRequest {
+		w.pending.fail(fmt.Errorf("a middleware has written the status %d after a success", status))
+	}
+	w.start(status)
+	if w.target != toClient {
+		return
+	}
+
+	isCommit := w.op.StateUnknown
+	isRejection := httpmsg.IsClientError(status) || isOneOf(status, http.StatusFound, http.StatusSeeOther)
+	switch {
+	case isCommit && httpmsg.IsTimeout(status):
+		x := w.newExchange()
+		w.discardResponse()
+		x.sendError(timeoutError())
+	case isCommit && isRejection && !w.pending.entryPoint.IsClaimed():
+		w.sendRejection(status)
+	default:
+		w.ResponseWriter.WriteHeader(status)
+	}
+}
+
+// newExchange returns an exchange without a handler, which the outer layer uses to respond to the
+// client itself.
+func (w *outerWriter) newExchange() *exchange {
+	entryPoint := w.pending.entryPoint
+	x := w.pending.guard.newExchange(w.ResponseWriter, entryPoint.Request.WithContext(w.ctx), newState(w.op))
+	x.setEntryPoint(entryPoint)
+	return x
+}
+
+// nextPass is the state that a request carries into another pass through the middleware. When a
+// subrequest is postponed, its parent request returns through the middleware and then re-enters the
+// server.
+//
+// A late commit's second check is valid only while the key is reserved. If that check is postponed,
+// the request keeps its key, and its next pass through authentication serves as the check.
+// Returning 503 instead would block all commits while the application's pool is full.
+
+type nextPass struct {
+	postponed []subrequest.Postponed
+	body      []byte
+	// key and caller are set if the request kept its key.
+	key    *reservation.Kept
+	caller subrequest.Caller
+}
+
+// prepareNextPass sends the postponed subrequest once the middleware has returned. It returns nil
+// if there will be no next pass, in which case the client gets the 503. result may be nil.
+func (x *exchange) prepareNextPass(result *middlewareResult) *nextPass {
+	response := x.progress.response
+	if !response.allowsNextPass(result) {
+		x.keyForNextPass.Release()
+		return nil
+	}
+	if x.keyForNextPass != nil {
+		return &nextPass{postponed: response.previous.postponed, body: x.state.body, key: x.keyForNextPass, caller: &x.caller}
+	}
+	postponed, ok := x.subrequests().SendPostponed()
+	if !ok {
+		return nil
+	}
+	return &nextPass{postponed: postponed, body: x.state.body}
+}
+
+// request returns the request as it first entered the server, with an unread body and a new entry
+// point.
+func (p *nextPass) request(ctx context.Context, first *entry.Point) *http.Request {
+	r := first.Request.WithContext(ctx)
+	r.Body = io.NopCloser(bytes.NewReader(p.body))
+	r = entry.Mark(r, first.Server)
+	entry.Of(r.Context()).IsProtected = first.IsProtected
+	return r
+}
+
+// keptKeyRejectionError returns the response to send when middleware rejects the next pass with
+// status. The first pass may have used up the caller's token or quota, so this is recorded to make
+// the client's retry wait for its subrequest instead of postponing it.
+func (p *nextPass) keptKeyRejectionError(status int) error {
+	if status == http.StatusTooManyRequests {
+		p.caller.NoteThrottled()
+	} else if httpmsg.IsUnauthenticated(status) {
+		p.caller.NoteUsedToken()
+	}
+	return waitedTooLongError()
 }

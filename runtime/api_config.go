@@ -1,0 +1,343 @@
+package runtime
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/store"
+)
+
+// Config configures a Guard. Fields left at zero take their defaults, and the zero Config is safe.
+//
+// Most servers need only a few fields:
+//
+//   - Mode selects whether a change and its response are stored in one transaction.
+//   - Authorize checks permissions, including before a replay.
+//   - Logger and Observer receive logs and metrics.
+//
+// Advanced settings:
+//
+//   - Multi-node rollout: HideLifetime.
+//   - Timing: Lifetime, Grace, Lease, WaitTimeout, ExecutionTimeout and, in tests, Now.
+//   - Limits: MaxWaiters, MaxStoredBody, MaxRequestBody and MaxRequestBodyOf.
+//   - Key scope and validation: TenantHeaders, AnyUUIDVersion and StaleKey.
+//   - Responses to requests that cannot run: InProgressStatus and OnStoreError.
+//   - Changes outside the guard's database: ConsistentReads, Durable, Volatile, Reconcile and
+//     RefuseRerun.
+//   - Storing a summary instead of a large response: Replay.
+//
+// The remaining fields adapt generated code to your spec:
+//
+//   - ReadOnly and RequireKey override what the spec declares for individual operations.
+//   - ErrorBody formats errors for a non-Iceberg spec.
+type Config struct {
+	// Lifetime is how long clients may retry with a key. Generated servers advertise it in
+	// GET /v1/config. The default is 30 minutes and the minimum is 1 second.
+	Lifetime time.Duration
+	// HideLifetime omits the lifetime from GET /v1/config so that clients don't send keys. The
+	// guard still honors any keys it receives. Set it until every node runs the guard: a client
+	// that uses keys retries a commit after a lost response, and deletes the commit's files if an
+	// unguarded node rejects the retry.
+	HideLifetime bool
+	// Grace is how long a record is kept beyond Lifetime, to cover late retries. The default is 5
+	// minutes.
+	Grace time.Duration
+	// Lease is how long a key stays reserved after its server crashes. The lease is renewed while
+	// the handler runs. It defaults to 30 seconds and must be between 10 milliseconds and Lifetime
+	// plus Grace. In transactional mode, sqlstore frees the key after about 4 seconds.
+	Lease time.Duration
+	// WaitTimeout is how long a request waits for a concurrent duplicate. The default is 2
+	// seconds.
+	WaitTimeout time.Duration
+	// MaxWaiters is the maximum number of requests that may wait at once. Additional requests are
+	// answered immediately. The default is 1000.
+	MaxWaiters int
+	// ExecutionTimeout limits how long the handler may run for operations that accept keys. The
+	// handler's context is canceled at this timeout or at the request context's deadline, whichever
+	// comes first, but not when the client disconnects. The default is 60 seconds.
+	//
+	// For an existing server's handlers behind Protect or Middleware, the default timeout starts
+	// only once the client disconnects. In two-phase mode, such a handler keeps its original
+	// context for keyless requests, so a disconnect does cancel those.
+	ExecutionTimeout time.Duration
+	// ConsistentReads declares that reads such as loadTable are never served by a lagging replica
+	// or cache. In two-phase mode, an unchanged object then proves that a failed attempt was not
+	// applied, so a retried property or view update can run. By default such a retry gets
+	// "commit state unknown", because it could overwrite a newer value that the read doesn't
+	// reflect yet.
+	ConsistentReads bool
+
+	// Durable lets the guard wait for a change to become durable before reporting a success that it
+	// observed only through a read. It defaults to the store. Set it if your data lives in a
+	// separate database with synchronous replicas.
+	Durable store.Durable
+	// InProgressStatus is the status returned while another attempt is running. The default is
+	// InProgressAuto.
+	InProgressStatus InProgressStatus
+	// StaleKey selects how to handle a key that has no record and is older than Lifetime plus
+	// Grace. The default is StaleKeyExecute.
+	StaleKey StaleKey
+	// OnStoreError selects how to handle a keyed request when the store is unavailable before the
+	// handler runs. The default is StoreErrorFail.
+	OnStoreError OnStoreError
+	// MaxStoredBody is the maximum size of a stored response body, in bytes. A larger response is
+	// still sent, but cannot be replayed unless the handler calls Summarize. The default is 16 MiB
+	// and the maximum is 1 GiB.
+	MaxStoredBody int64
+	// MaxRequestBody is the maximum request body size in bytes. The default is
+	// DefaultMaxRequestBody.
+	MaxRequestBody int64
+	// MaxRequestBodyOf, if set, returns an operation's maximum request body size in bytes. It
+	// overrides MaxRequestBody.
+	MaxRequestBodyOf func(op *Operation) int64
+	// TenantHeaders lists the request headers that select a tenant, such as "X-Organization". A key
+	// is bound to their values, and reusing it in another tenant returns 422. Polaris-Realm,
+	// X-Project-Id, X-Tenant and X-Tenant-Id are always included when present in the first request.
+	TenantHeaders []string
+	// AnyUUIDVersion accepts any UUID as a key, not just a UUIDv7. It has no effect on operations
+	// that set CheckKey.
+	AnyUUIDVersion bool
+	// Mode selects how changes and records are stored. The default is ModeTwoPhase.
+	Mode Mode
+	// ReadOnly lists operations that accept a key but only read, such as planTableScan. Their
+	// handlers run outside the transaction that stores the outcome, and their keys may be UUIDs of
+	// any version, which is always the case for Iceberg's scan operations.
+	//
+	// You can also list a POST that doesn't accept keys; it then runs without a transaction and can
+	// stream its response.
+	ReadOnly []*Operation
+	// RequireKey lists operations that require a key even though the spec makes it optional.
+	// Requests without one are rejected with 400.
+	RequireKey []*Operation
+	// Volatile declares that records are lost when the process exits, as with store/memory, while
+	// the handlers' changes persist. A request whose key predates the guard may then have been
+	// applied by an earlier process, so if it fails, the client gets "commit state unknown".
+	Volatile bool
+	// Authorize decides whether a request is allowed. If nil, all requests are allowed.
+	//
+	// It is called for every request, including retries, before the record is read, so the table
+	// that the request names may no longer exist. A commit that had to wait for its key is
+	// authorized again. With both Authorize and WithPrincipal, a replay doesn't require read
+	// permission.
+	//
+	// A returned Error is sent to the client. Any other error becomes a 403 that omits the error
+	// text. For retried commits, see Guard.Refuse.
+	Authorize func(ctx context.Context, req *Request) error
+	// Reconcile determines whether a lost attempt was applied and, if so, returns the response
+	// body. It may call SetHeader and Summarize. It is optional, because the guard checks Iceberg's
+	// operations itself by reading the catalog.
+	//
+	// In two-phase mode, it is called before the request is rerun, and again if the rerun fails.
+	// The second call happens after your middleware has returned, so it must not use a transaction
+	// that middleware put in the context.
+	Reconcile func(ctx context.Context, req *Request) (result ReconcileResult, body any, err error)
+	// RefuseRerun reports whether it is unsafe to rerun a request after a lost attempt, in which
+	// case the client gets "commit state unknown". A second dropTable, for example, could drop a
+	// new table with the same name. It is called only when the lost attempt may have been applied
+	// and neither Reconcile nor a read can tell.
+	//
+	// If nil, commitcheck.MayRunAgain decides for Iceberg's operations. Other operations are not
+	// rerun, except in code generated by earlier releases; see Operation.Rule. A handler can detect
+	// a rerun with TakenOver.
+	RefuseRerun func(ctx context.Context, req *Request) bool
+	// Replay rebuilds a response body from its summary; see Summarize. The body may contain newer
+	// state and fresh credentials, and Replay may call SetHeader. If it fails, the client gets a
+	// 503 or 500, since the request was already applied.
+	Replay func(ctx context.Context, req *Request, summary []byte) (body any, err error)
+	// ErrorBody, if set, returns the JSON body for errors without an Error.Body, including guard
+	// and request validation errors. Use it for specs that don't follow Iceberg's error format. op
+	// is nil if the request didn't reach an operation. Returning nil keeps the default format.
+	ErrorBody func(op *Operation, e *Error) any
+	// Observer receives events and measurements. It is optional.
+	Observer Observer
+	// Logger receives errors and their causes. The default is slog.Default.
+	//
+	// Whenever the guard overrides a response or rejects a request, it logs the key and a rule
+	// name; docs/troubleshooting.md explains what to do about each rule. The "cause" field holds
+	// the error or status that was overridden. Lines without a "rule" field report handler or
+	// middleware errors. When Authorize rejects a request with 403, its error is logged only at
+	// debug level, because the text may contain a token.
+	Logger *slog.Logger
+	// Now returns the time that key timestamps are compared against. The default is time.Now.
+	// Leases and retention use only the store's clock.
+	Now func() time.Time
+}
+
+// InProgressStatus is the status returned while another attempt is running. The response includes a
+// Retry-After header.
+type InProgressStatus string
+
+// InProgressAuto returns 503 for commits and for all requests from Iceberg's Java client, and 409
+// otherwise. The Java client retries after a 503, but treats a 409 as "already exists" or, for a
+// commit, deletes its files even though the commit may still succeed.
+const (
+	InProgressAuto InProgressStatus = "auto"
+	InProgress409  InProgressStatus = "409"
+	InProgress503  InProgressStatus = "503"
+)
+
+// StaleKey selects how to handle a request whose key is too old to have a record.
+type StaleKey string
+
+// StaleKeyExecute runs the request, as Iceberg's reference implementation does. StaleKeyReject
+// returns 400.
+const (
+	StaleKeyExecute StaleKey = "execute"
+	StaleKeyReject  StaleKey = "reject"
+)
+
+// OnStoreError selects how to handle a request when the store is unavailable.
+type OnStoreError string
+
+// StoreErrorFail returns 503 with Retry-After. StoreErrorBypass runs the request as if it had no
+// key, which means a retry may apply it twice.
+const (
+	StoreErrorFail   OnStoreError = "fail"
+	StoreErrorBypass OnStoreError = "bypass"
+)
+
+// Mode determines whether a request's changes and its idempotency record are stored in one
+// transaction or separately.
+type Mode string
+
+// ModeTwoPhase reserves the key, runs the handler, and then stores the outcome. It works with
+// every store. ModeTransactional stores the changes and the outcome in a single transaction. The
+// store must be a store.Transactional, and the handler must write to the same database.
+//
+// In two-phase mode, the guard opens no transaction for the handler. A lock such as FOR UPDATE, or
+// a multi-statement change, then needs its own transaction, for example from bun's RunInTx.
+const (
+	ModeTwoPhase      Mode = "two-phase"
+	ModeTransactional Mode = "transactional"
+)
+
+// DefaultMaxRequestBody is the default for Config.MaxRequestBody, 64 MiB.
+const DefaultMaxRequestBody = 64 << 20
+
+func (cfg Config) withDefaults() Config {
+	cfg.Lifetime = cmp.Or(cfg.Lifetime, 30*time.Minute)
+	cfg.Grace = cmp.Or(cfg.Grace, 5*time.Minute)
+	cfg.Lease = cmp.Or(cfg.Lease, 30*time.Second)
+	cfg.WaitTimeout = cmp.Or(cfg.WaitTimeout, 2*time.Second)
+	cfg.MaxWaiters = cmp.Or(cfg.MaxWaiters, 1000)
+	cfg.ExecutionTimeout = cmp.Or(cfg.ExecutionTimeout, time.Minute)
+	cfg.InProgressStatus = cmp.Or(cfg.InProgressStatus, InProgressAuto)
+	cfg.StaleKey = cmp.Or(cfg.StaleKey, StaleKeyExecute)
+	cfg.OnStoreError = cmp.Or(cfg.OnStoreError, StoreErrorFail)
+	cfg.MaxStoredBody = cmp.Or(cfg.MaxStoredBody, 16<<20)
+	cfg.MaxRequestBody = cmp.Or(cfg.MaxRequestBody, DefaultMaxRequestBody)
+	cfg.Mode = cmp.Or(cfg.Mode, ModeTwoPhase)
+	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
+	if cfg.Now == nil {
+		cfg.Now = time.Now
+	}
+	return cfg
+}
+
+func (cfg *Config) isReadOnly(op *Operation) bool { return containsOperation(cfg.ReadOnly, op) }
+
+func (cfg *Config) requiresKey(op *Operation) bool {
+	return op.KeyRequired || containsOperation(cfg.RequireKey, op)
+}
+
+func (cfg *Config) maxRequestBody(op *Operation) int64 {
+	if cfg.MaxRequestBodyOf != nil {
+		return cfg.MaxRequestBodyOf(op)
+	}
+	return cfg.MaxRequestBody
+}
+
+// validate returns an error naming the first invalid field.
+func (cfg *Config) validate(s store.Store) error {
+	_, transactional := s.(store.Transactional)
+	for _, rule := range []struct {
+		valid bool
+		field string
+		value any
+		want  string
+	}{
+		{cfg.Lifetime >= time.Second, "Lifetime", cfg.Lifetime, "must be at least 1s"},
+		{cfg.Grace >= 0, "Grace", cfg.Grace, "must not be negative"},
+		{cfg.Lease >= 10*time.Millisecond, "Lease", cfg.Lease, "must be at least 10ms"},
+		{cfg.Lease <= cfg.Lifetime+cfg.Grace, "Lease", cfg.Lease, "must not exceed Lifetime plus Grace"},
+		{cfg.WaitTimeout >= 0, "WaitTimeout", cfg.WaitTimeout, "must not be negative"},
+		{cfg.MaxWaiters >= 0, "MaxWaiters", cfg.MaxWaiters, "must not be negative"},
+		{cfg.ExecutionTimeout >= 0, "ExecutionTimeout", cfg.ExecutionTimeout, "must not be negative"},
+		{
+			isOneOf(cfg.InProgressStatus, InProgressAuto, InProgress409, InProgress503),
+			"InProgressStatus", cfg.InProgressStatus, "must be auto, 409 or 503",
+		},
+		{isOneOf(cfg.StaleKey, StaleKeyExecute, StaleKeyReject), "StaleKey", cfg.StaleKey, "must be execute or reject"},
+		{isOneOf(cfg.OnStoreError, StoreErrorFail, StoreErrorBypass), "OnStoreError", cfg.OnStoreError, "must be fail or bypass"},
+		{cfg.MaxStoredBody >= 0 && cfg.MaxStoredBody <= httpmsg.MaxBody, "MaxStoredBody", cfg.MaxStoredBody, "must be between 0 and 1 GiB"},
+		{cfg.MaxRequestBody >= 0, "MaxRequestBody", cfg.MaxRequestBody, "must not be negative"},
+		{isOneOf(cfg.Mode, ModeTwoPhase, ModeTransactional), "Mode", cfg.Mode, "must be two-phase or transactional"},
+		{!slices.ContainsFunc(cfg.TenantHeaders, isInvalidHeaderName), "TenantHeaders", cfg.TenantHeaders, "must have only names of headers"},
+		{cfg.Mode != ModeTransactional || transactional, "Mode", cfg.Mode, "needs a store.Transactional as the store"},
+	} {
+		if !rule.valid {
+			return fmt.Errorf("runtime: Config.%s %s: %v", rule.field, rule.want, rule.value)
+		}
+	}
+	for _, list := range []struct {
+		field      string
+		operations []*Operation
+	}{{"ReadOnly", cfg.ReadOnly}, {"RequireKey", cfg.RequireKey}} {
+		for i, op := range list.operations {
+			if op == nil {
+				return fmt.Errorf("runtime: Config.%s[%d] is nil", list.field, i)
+			}
+			mayLackKey := list.field == "ReadOnly" && op.isMutation()
+			if !op.Idempotent && !mayLackKey {
+				return fmt.Errorf("runtime: Config.%s has the operation %q, which accepts no idempotency key", list.field, op.ID)
+			}
+		}
+	}
+	return nil
+}
+
+func isInvalidHeaderName(name string) bool { return name == "" || strings.ContainsAny(name, " \t,:;") }
+
+func isOneOf[T comparable](value T, allowed ...T) bool { return slices.Contains(allowed, value) }
+
+// ReconcileResult indicates whether a lost attempt was applied. An attempt is one run of the
+// handler, and it is lost if its reservation expires without a stored response, for example after a
+// crash.
+type ReconcileResult int
+
+// The results of Config.Reconcile.
+const (
+	// ReconcileUnknown means that the attempt may have been applied. The request runs again if that
+	// is safe; see Config.RefuseRerun. If it then fails, the client gets "commit state unknown".
+	ReconcileUnknown ReconcileResult = iota
+	// ReconcileNotApplied means that the attempt changed nothing and never will. The retry runs as
+	// a first request.
+	ReconcileNotApplied
+	// ReconcileApplied means that the attempt was applied. Instead of rerunning the request, the
+	// guard stores and sends the body returned by Config.Reconcile. If that is nil for an operation
+	// with a response body, the client gets "commit state unknown".
+	ReconcileApplied
+)
+
+// FormatDuration returns d as an ISO 8601 duration for GET /v1/config, such as PT30M or
+// PT168H, or an empty string if d is less than a second. It uses no unit above hours, because
+// Iceberg's Java client rejects weeks and months.
+func FormatDuration(d time.Duration) string {
+	if d < time.Second {
+		return ""
+	}
+	text := d.String() // such as 1h0m0s
+	if strings.HasSuffix(text, "m0s") {
+		text = strings.TrimSuffix(text, "0s")
+	}
+	if strings.HasSuffix(text, "h0m") {
+		text = strings.TrimSuffix(text, "0m")
+	}
+	return "PT" + strings.ToUpper(text)
+}

@@ -1,0 +1,86 @@
+package runtime
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/runtime/internal/separators"
+)
+
+// Request is the request passed to Config.Authorize, Config.Reconcile and Config.Replay. It is
+// valid only for the duration of the call.
+type Request struct {
+	// Operation is the requested operation.
+	Operation *Operation
+	// Principal identifies who sent the request. It is empty without authentication.
+	Principal string
+
+	http  *http.Request
+	state *requestState
+}
+
+// HTTP returns the underlying HTTP request. Use Body to read its body.
+func (r *Request) HTTP() *http.Request { return r.http }
+
+// PathValue returns a path parameter, like the [PathValue] function. For a namespace, use
+// NamespaceLevels.
+func (r *Request) PathValue(name string) (value string, ok bool, err error) {
+	return r.state.pathValue(name)
+}
+
+// RawPathValue returns an undecoded path parameter, like the [RawPathValue] function.
+func (r *Request) RawPathValue(name string) string { return r.state.findPathValue(name).Raw }
+
+// Query returns the first value of a query parameter, or an empty string.
+func (r *Request) Query(name string) string { return r.http.URL.Query().Get(name) }
+
+// Body returns the request body, which the caller must not modify. The handler can still read it.
+// Body returns a 413 error if the body is too large, or a 415 if it has a content encoding.
+func (r *Request) Body() ([]byte, error) { return r.state.readBody(r.http) }
+
+// SetValue passes a value, such as a parsed body, from Config.Authorize to the handler, which
+// retrieves it from its context by key; see context.WithValue.
+func (r *Request) SetValue(key, value any) {
+	r.http = r.http.WithContext(context.WithValue(r.http.Context(), key, value))
+}
+
+// NamespaceLevels returns the levels of the "namespace" path parameter, outermost first, or nil if
+// the path has none. These are the same levels that a generated handler passes to its function.
+//
+// Use it instead of PathValue in authorization checks. When the server advertises a
+// namespace-separator, a namespace can be spelled several ways, and PathValue returns whichever the
+// client sent.
+//
+// After a restart, NamespaceLevels may call your GET /v1/config function to learn the separator. It
+// returns a 503 error if that call fails, or a 400 if the encoding is invalid.
+//
+// NamespaceLevels is stricter with handwritten handlers, because they split namespaces themselves.
+// A level that contains the separator is rejected with 400. A namespace containing symbols other
+// than "_" and "-" gets 503 until the guard has seen the configuration for its prefix, which the
+// guard requests both without a warehouse and with the prefix as the warehouse.
+func (r *Request) NamespaceLevels() ([]string, error) {
+	text, ok, err := r.PathValue("namespace")
+	if !ok || err != nil {
+		return nil, err
+	}
+	return r.levelsOf(separators.Namespace{Text: text, Segment: r.RawPathValue("namespace")})
+}
+
+// ParentLevels is like NamespaceLevels for the "parent" query parameter of listNamespaces. It
+// returns nil for the top level and for other operations.
+func (r *Request) ParentLevels() ([]string, error) {
+	_, path := iceberg.SplitBase(r.Operation.Path) // the spec may omit or rename {prefix}
+	if contract, _ := iceberg.ContractOf(r.Operation.Method, iceberg.BasePath+path); !contract.HasParent {
+		return nil, nil
+	}
+	query, err := url.ParseQuery(r.http.URL.RawQuery)
+	if err != nil || len(query["parent"]) > 1 {
+		return nil, Errorf(http.StatusBadRequest, "", "Query parameter parent is given twice, or the query is not validly encoded")
+	}
+	if query.Get("parent") == "" {
+		return nil, nil
+	}
+	return r.levelsOf(separators.Namespace{Text: query.Get("parent")})
+}

@@ -1,0 +1,142 @@
+package runtime
+
+import (
+	"cmp"
+	"log/slog"
+	"net/http"
+	"slices"
+
+	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/separators"
+)
+
+// guardedHandler is the handler that Guard.Handler returns. Router adapters reach the guard through
+// it.
+type guardedHandler struct {
+	endpoint
+	g        *Guard
+	template []string
+	handler  Handler
+	// subrequestRouter routes the guard's subrequests to the same API's GET handlers. It is nil if
+	// they are unknown.
+	subrequestRouter http.Handler
+	separatorSource  *separators.Source // see requestState
+	// hasConfig is true if the same API has an operation for GET /v1/config.
+	hasConfig bool
+}
+
+func (h *guardedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	g := h.g
+	op := h.op
+	r = g.withErrorFormat(r, op)
+	pathValues, ok := pathmatch.Match(h.template, escapedPath(r))
+	switch {
+	case !ok:
+		g.sendError(w, r, op, RouteNotFound(r))
+	case g.answerAuthProbe(w, r):
+	case g.isWrapping(r, op): // Middleware already guards the request
+		if err := callHandler(h.handler, w, r); err != nil {
+			RecordError(r.Context(), err)
+			g.sendError(w, r, op, err)
+		}
+	default:
+		state := &requestState{
+			endpoint:        h.endpoint,
+			pathValues:      pathValues,
+			maxBody:         g.cfg.maxRequestBody(op),
+			separators:      &g.separators,
+			separatorSource: h.separatorSource,
+		}
+		if h.subrequestRouter != nil && op.Idempotent {
+			state.routeSubrequestsTo(h.subrequestRouter, r)
+		}
+		g.serveOperation(w, r, state, h.handler)
+	}
+}
+
+// WrapServer implements entry.Guarded. The outer layer overrides unsafe rejections of requests that
+// never reach the guard; see Guard.Refuse.
+func (h *guardedHandler) WrapServer(server http.Handler) http.Handler {
+	if pass, ok := server.(*entry.SecondPass); ok {
+		pass.Log = h.g.cfg.Logger
+	}
+	routes := newRoutes(slices.DeleteFunc(h.g.served.list(), func(op *Operation) bool { return !op.isMutation() }))
+	outer := h.g.warnAboutIgnoredKeys(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if route, _ := routes.find(r.Method, escapedPath(r)); route == nil || h.g.isWrapping(r, route.op) {
+			server.ServeHTTP(w, r)
+		} else {
+			marked := entry.Mark(r, routerOf(server, r))
+			defer entry.Track(r, marked).CopyBack()
+			h.g.serveOuterLayer(w, marked, route.op, server, nextPass{})
+		}
+	}))
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		withFormat := h.WithErrorForm(r)
+		defer entry.Track(r, withFormat).CopyBack()
+		outer.ServeHTTP(w, withFormat)
+	})
+}
+
+// WithErrorForm implements entry.Guarded.
+func (h *guardedHandler) WithErrorForm(r *http.Request) *http.Request {
+	return h.g.withErrorFormat(r, h.op)
+}
+
+// LacksFunction implements entry.Guarded.
+func (h *guardedHandler) LacksFunction() bool { return h.g.served.lacksFunction(h.op) }
+
+// Logger implements entry.Guarded.
+func (h *guardedHandler) Logger() *slog.Logger { return h.g.cfg.Logger }
+
+// SetSiblings implements entry.Guarded. A subrequest goes to the GET handler with the longest
+// matching template. Except for the config endpoint, that template must contain {prefix} exactly
+// when h's does.
+func (h *guardedHandler) SetSiblings(siblings []entry.Guarded) {
+	h.subrequestRouter = nil
+	if siblings == nil {
+		return
+	}
+	h.hasConfig = slices.ContainsFunc(siblings, func(sibling entry.Guarded) bool {
+		s, ok := sibling.(*guardedHandler)
+		return ok && isConfig(s.op)
+	})
+	h.subrequestRouter = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var best *guardedHandler
+		path := escapedPath(r)
+		hasPrefix := slices.Contains(h.template, "{prefix}")
+		for _, sibling := range siblings {
+			s, ok := sibling.(*guardedHandler)
+			if !ok || s.op.Method != http.MethodGet {
+				continue
+			}
+			if slices.Contains(s.template, "{prefix}") != hasPrefix && !isConfig(s.op) {
+				continue
+			}
+			_, matches := pathmatch.Match(s.template, path)
+			if matches && (best == nil || s.precedes(best)) {
+				best = s
+			}
+		}
+		if best == nil {
+			w.WriteHeader(http.StatusNotImplemented)
+			return
+		}
+		best.ServeHTTP(w, r)
+	})
+}
+
+// precedes reports whether h takes priority over other for a subrequest that matches both.
+func (h *guardedHandler) precedes(other *guardedHandler) bool {
+	return cmp.Or(len(other.template)-len(h.template), pathtemplate.Compare(h.template, other.template)) < 0
+}
+
+// SetSeparatorSource implements entry.Guarded.
+func (h *guardedHandler) SetSeparatorSource(source *separators.Source) {
+	h.separatorSource = source
+	h.g.served.addGenerated(h)
+	if source != nil {
+		source.Table.OnOtherSeparator = h.g.warnAboutSeparator
+	}
+}

@@ -1,0 +1,185 @@
+package runtime
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+	"github.com/onceberg/onceberg/runtime/internal/routers"
+)
+
+// middleware is the guard installed at one layer of an existing server.
+type middleware struct {
+	g      *Guard
+	layer  entry.Layer
+	routes routeTable
+	// acceptsKeys is false for a spec without keys, whose config must not invite retries.
+	acceptsKeys bool
+}
+
+func (g *Guard) newMiddleware(operations []*Operation, l entry.Layer) *middleware {
+	if err := g.CheckOperations(operations); err != nil {
+		panic(err)
+	}
+	if !slices.ContainsFunc(operations, isConfig) { // clients send keys only if they see a lifetime
+		operations = append(slices.Clone(operations), configOperation)
+	}
+	m := &middleware{g: g, layer: l, routes: newRoutes(operations), acceptsKeys: acceptsKeys(operations)}
+	if g != nil {
+		for _, route := range m.routes {
+			g.served.add(route.endpoint, l)
+		}
+	}
+	return m
+}
+
+func (m *middleware) wrap(next http.Handler) http.Handler {
+	if m.g == nil {
+		return next
+	}
+	h := &wrappedHandler{middleware: m, next: next}
+	if chain, isChain := next.(*entry.Chain); isChain {
+		h.subrequestRouter = chain.Subrequests
+		h.router = chain.Router
+		h.failure = &chain.Failure
+		return h
+	}
+	h.isFiber = routers.IsFiberMiddleware()
+	if m.layer != entry.InProtect && routers.IsRouter(next) {
+		h.subrequestRouter = h // not next, because subrequests must pass Config.Authorize
+		h.nextIsRouter = true
+	}
+	return h
+}
+
+// wrappedHandler is an application's handler wrapped in the guard's middleware.
+type wrappedHandler struct {
+	*middleware
+	next                  http.Handler
+	subrequestRouter      http.Handler   // see entry.Position.Inner
+	router                http.Handler   // see entry.Chain
+	failure               *entry.Failure // see requestState.failure
+	isFiber, nextIsRouter bool
+}
+
+func (h *wrappedHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	g := h.g
+	if mark := entry.SubrequestOf(r.Context()); mark != nil && mark.Layer == h.layer {
+		// Set this even if the layer doesn't serve the subrequest, because a later rejection
+		// counts.
+		mark.HasReachedGuard.Store(true)
+	}
+	route, pathValues := h.routes.find(r.Method, escapedPath(r))
+	switch {
+	case route == nil || g.isWrapping(r, route.op):
+		h.next.ServeHTTP(w, r)
+	case h.isFiber:
+		g.sendError(w, r, route.op, withReason("wrong-set-up", Errorf(http.StatusInternalServerError, "",
+			"The server is set up wrongly: adaptor.HTTPMiddleware hides responses from the guard; "+
+				"serve runtime.Protect(adaptor.FiberApp(app), guard)")))
+	case h.defersToInnerLayer(route):
+		// The inner layer sends its subrequests to this position.
+		if point := entry.Of(r.Context()); point != nil && route.op.isMutation() {
+			point.Inner.Store(&entry.Point{Server: h.subrequestRouter, Request: r.Clone(r.Context())})
+		}
+		h.next.ServeHTTP(w, r)
+	case h.layer != entry.InProtect && g.answerAuthProbe(w, r): // it only tests authentication
+	default:
+		h.serveGuarded(w, r, route, pathValues)
+	}
+}
+
+// defersToInnerLayer reports whether the layer in an adapter's router leaves an operation to an
+// inner layer, such as Middleware on a group. It never does with Config.Authorize, because a route
+// without that inner layer would skip authorization.
+func (m *middleware) defersToInnerLayer(route *endpoint) bool {
+	if m.layer != entry.InRouter || m.g.cfg.Authorize != nil {
+		return false
+	}
+	return !isConfig(route.op) && m.g.served.hasInner(*route)
+}
+
+// serveGuarded serves a request in this layer, and marks its entry point if the layer can act as
+// one.
+func (h *wrappedHandler) serveGuarded(w http.ResponseWriter, r *http.Request, route *endpoint, pathValues []pathmatch.Value) {
+	g := h.g
+	e := g.served.prefer(*route)
+	subrequestRouter := h.subrequestRouter
+	r = g.withErrorFormat(r, route.op)
+	if h.layer == entry.InProtect {
+		r = entry.Mark(r, routerOf(h.next, r))
+	} else if h.nextIsRouter {
+		subrequestRouter = routerOf(h, r)
+		r = entry.Mark(r, subrequestRouter)
+	}
+	state := &requestState{
+		endpoint:   e,
+		pathValues: pathValues,
+		maxBody:    g.cfg.maxRequestBody(e.op),
+		position:   entry.Position{Layer: h.layer},
+		separators: &g.separators,
+		router:     cmp.Or(subrequestRouter, h.router),
+		wrapper:    g,
+		matched:    route.op,
+		failure:    h.failure,
+	}
+	if e.op.isMutation() {
+		if subrequestRouter != nil {
+			state.routeSubrequestsTo(subrequestRouter, r)
+		}
+		outer, handler := detectBypass(w, func(w http.ResponseWriter, r *http.Request) error {
+			entry.ServeAndRemoveUploads(h.next, w, httpmsg.WithSupportedCodings(r))
+			return nil
+		})
+		g.serveOperation(outer, r, state, handler)
+		return
+	}
+	// A read keeps its writer so that it can stream, and its panics are left to the server.
+	authorized, err := g.authorize(r.WithContext(&stateContext{r.Context(), state, r.Header}), state)
+	switch {
+	case err != nil:
+		g.sendError(w, r, e.op, err)
+	case isConfig(e.op) && (h.acceptsKeys && g.Lifetime() > 0 || g.cfg.HideLifetime):
+		g.serveConfig(w, httpmsg.WithSupportedCodings(authorized), h.next)
+	default:
+		h.next.ServeHTTP(w, authorized)
+	}
+}
+
+func (op *Operation) isMutation() bool {
+	return op.Idempotent || !isOneOf(op.Method, http.MethodGet, http.MethodHead, http.MethodOptions)
+}
+
+// recordInAttempt passes err to the attempt that Middleware or Protect is running, if any.
+func recordInAttempt(ctx context.Context, err error) {
+	if a, ok := ctx.Value(attemptKey{}).(*attempt); ok {
+		a.recorded.CompareAndSwap(nil, &err)
+	}
+}
+
+// reportingMediaType wraps a generated handler that has no guard of its own. Otherwise a guard
+// around the server would see only the status of entry.ErrMediaType, and store the response.
+func reportingMediaType(h Handler) Handler {
+	return func(w http.ResponseWriter, r *http.Request) error {
+		err := h(w, r)
+		if errors.Is(err, entry.ErrMediaType) {
+			recordInAttempt(r.Context(), err)
+		}
+		return err
+	}
+}
+
+// isWrapping reports whether g is already serving the request in Middleware. Serving it a second
+// time would wait on the request's own key.
+func (g *Guard) isWrapping(r *http.Request, op *Operation) bool {
+	outer, _ := r.Context().Value(wrappingKey{}).(*requestState)
+	if outer == nil || outer.wrapper != g {
+		return false
+	}
+	return isSameOperation(outer.op, op) || outer.matched == op
+}

@@ -1,0 +1,300 @@
+package runtime
+
+import (
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/onceberg/onceberg/internal/iceberg"
+	"github.com/onceberg/onceberg/internal/wire/pathtemplate"
+	"github.com/onceberg/onceberg/runtime/internal/entry"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/pathmatch"
+)
+
+// endpoint is an operation that a server serves, with the data that the guard derives from it.
+type endpoint struct {
+	op *Operation
+	// standard holds op's rule or, if it has none, only the path after the prefix. It is nil
+	// without a guard.
+	standard *iceberg.Operation
+	// route is the same for an element of IcebergOperations and its generated counterpart.
+	route string
+	// responses is nil without a guard.
+	responses *outcome.Policy
+}
+
+func newEndpoint(op *Operation) endpoint {
+	standard := iceberg.Identify(op.ID, op.Method, op.Path)
+	if op.Rule != nil {
+		declared, _ := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status) // an invalid rule is opaque
+		standard.Path = declared.Path
+		standard.Rule = declared.Rule
+	}
+	if standard.Effect == iceberg.NoChange { // no subrequest can verify such a request
+		standard.Rule = iceberg.Rule{}
+	}
+	return endpoint{op, &standard, op.routeWithoutNames(), policyOf(op)}
+}
+
+// rule returns the operation's rule, or nil if the guard doesn't know how to load its object. The
+// rule's effect may still be unknown.
+func (e endpoint) rule() *iceberg.Rule {
+	if !e.standard.HasLoad() {
+		return nil
+	}
+	return &e.standard.Rule
+}
+
+// escapedPath returns the request's encoded path, in which "+" means a space; see
+// iceberg.EscapedPath.
+func escapedPath(r *http.Request) string { return iceberg.EscapedPath(r) }
+
+// expectedErrorType returns the error type that Iceberg clients expect from op for status, or an
+// empty string. op may be nil.
+func expectedErrorType(op *Operation, status int) string {
+	if op == nil {
+		return ""
+	}
+	contract, _ := iceberg.ContractOf(op.Method, op.Path)
+	return contract.DefaultType(status)
+}
+
+// route is an operation with its path template.
+type route struct {
+	endpoint
+	pathtemplate.Suffix
+}
+
+// routeTable looks up operations by path suffix.
+type routeTable []route
+
+func newRoutes(operations []*Operation) (routes routeTable) {
+	for _, op := range operations {
+		routes = append(routes, route{newEndpoint(op), pathtemplate.NewSuffix(op.Path)})
+	}
+	slices.SortStableFunc(routes, func(a, b route) int { return a.Compare(b.Suffix) })
+	return routes
+}
+
+// find returns a request's operation and path parameters, or nil. It also matches the variations
+// that routers commonly accept, because keys on those requests must not be ignored.
+func (routes routeTable) find(method, escaped string) (*endpoint, []pathmatch.Value) {
+	segments := slices.AppendSeq(make([]string, 0, 16), strings.SplitSeq(escaped, "/"))[1:]
+	for i := range routes {
+		r := &routes[i]
+		if r.op.Method != method {
+			continue
+		}
+		if values, ok := r.match(segments); ok {
+			return &r.endpoint, values
+		}
+	}
+	if clean := path.Clean("/" + escaped); clean != escaped {
+		return routes.find(method, clean)
+	}
+	if method == http.MethodHead {
+		if op, values := routes.find(http.MethodGet, escaped); op != nil {
+			return op, values
+		}
+	}
+	// Gin and gorilla/mux route by the decoded path.
+	if decoded := pathmatch.SlashDecoder.Replace(escaped); decoded != escaped {
+		return routes.find(method, decoded)
+	}
+	return nil, nil
+}
+
+// match returns the path parameters, preferring the shortest prefix.
+func (r *route) match(segments []string) ([]pathmatch.Value, bool) {
+	values, ok := pathmatch.MatchEnd(r.Tail, segments)
+	if !ok || !r.HasPrefix {
+		return values, ok
+	}
+	segments = segments[:len(segments)-len(r.Tail)]
+	for start := len(segments); start >= 0; start-- {
+		before, ok := pathmatch.MatchEnd(r.Head, segments[:start])
+		// Without a head, the prefix starts at the first segment.
+		isPrefixTooShort := len(r.Head) == 0 && start > 0
+		if !ok || isPrefixTooShort {
+			continue
+		}
+		if start < len(segments) {
+			before = append(before, pathmatch.Value{Name: "prefix", Raw: strings.Join(segments[start:], "/")})
+		}
+		if len(before) == 0 {
+			return values, true
+		}
+		return append(before, values...), true
+	}
+	return nil, false
+}
+
+// servedOperations tracks the operations for which a guard has created a handler or middleware.
+type servedOperations struct {
+	mu         sync.RWMutex
+	operations []*Operation
+	paths      []string                // of GET operations; append-only
+	generated  map[*Operation]endpoint // by counterpart in IcebergOperations
+	table      routeTable              // built lazily by routes
+
+	// These maps are keyed by endpoint.route.
+	inMiddleware map[string]bool
+	inHandler    map[string]*Operation
+	handlers     map[string][]*guardedHandler // of generated APIs
+	// implemented holds the endpoints whose generated handlers have a function.
+	implemented map[string]bool
+}
+
+func newServedOperations() servedOperations {
+	return servedOperations{
+		generated: map[*Operation]endpoint{}, inHandler: map[string]*Operation{},
+		inMiddleware: map[string]bool{}, implemented: map[string]bool{}, handlers: map[string][]*guardedHandler{},
+	}
+}
+
+func (s *servedOperations) markImplemented(endpoints []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, text := range endpoints {
+		s.implemented[text] = true
+	}
+}
+
+// hasInner reports whether the application created a Middleware or generated handler for e. A
+// handler without a function generally doesn't count, because the application may still serve the
+// operation with its own handler.
+func (s *servedOperations) hasInner(e endpoint) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if s.inMiddleware[e.route] {
+		return true
+	}
+	op := s.inHandler[e.route]
+	if op == nil {
+		return false
+	}
+	return op.needsPrincipal() || s.implemented[op.Endpoint()]
+}
+
+// lacksFunction reports whether generated code has declared its functions and has none for op.
+func (s *servedOperations) lacksFunction(op *Operation) bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return len(s.implemented) > 0 && !s.implemented[op.Endpoint()]
+}
+
+func (s *servedOperations) add(e endpoint, l entry.Layer) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch l {
+	case entry.InHandler:
+		s.inHandler[e.route] = e.op
+	case entry.InMiddleware:
+		s.inMiddleware[e.route] = true
+	}
+	if slices.Contains(s.operations, e.op) {
+		return
+	}
+	s.operations = append(s.operations, e.op)
+	s.table = nil
+	s.paths = append(s.paths, pathsOfGET(e.op)...)
+	if isStandard(e.op) || !e.op.Idempotent {
+		return
+	}
+	for _, standard := range icebergTable {
+		_, hasOne := s.generated[standard]
+		isFirstWithID := !hasOne && standard.ID == e.standard.ID // it may have another base path
+		hasSameRoute := standard.Method == e.op.Method && iceberg.IsSamePath(standard.Path, e.op.Path)
+		if isFirstWithID || hasSameRoute {
+			s.generated[standard] = e
+		}
+	}
+}
+
+func (s *servedOperations) addGenerated(h *guardedHandler) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.handlers[h.route] = append(s.handlers[h.route], h)
+}
+
+// onlyHandlerOf returns e's generated handler. It returns nil if the operation has no function, if
+// its API leaves the config endpoint to the application, or if it is served by several APIs with
+// their own configs.
+func (s *servedOperations) onlyHandlerOf(e endpoint) *guardedHandler {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	handlers := s.handlers[e.route]
+	if len(handlers) == 0 || !handlers[0].hasConfig || !s.implemented[handlers[0].op.Endpoint()] {
+		return nil
+	}
+	belongsToOtherAPI := func(h *guardedHandler) bool { return h.separatorSource != handlers[0].separatorSource }
+	if slices.ContainsFunc(handlers, belongsToOtherAPI) {
+		return nil
+	}
+	return handlers[0]
+}
+
+func (s *servedOperations) list() []*Operation {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return slices.Clone(s.operations)
+}
+
+// routes returns the route table for all operations. It is cached, because every rejected keyed
+// request needs it.
+func (s *servedOperations) routes() routeTable {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.table == nil {
+		s.table = newRoutes(s.operations)
+	}
+	return s.table
+}
+
+// prefer replaces an element of IcebergOperations with the server's generated operation, whose spec
+// may declare more secrets and headers, and whose rule the application may have corrected.
+func (s *servedOperations) prefer(e endpoint) endpoint {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if generated, ok := s.generated[e.op]; ok {
+		return generated
+	}
+	return e
+}
+
+func isStandard(op *Operation) bool { return slices.Contains(icebergTable, op) }
+
+// isSameOperation reports whether a and b are identical, or one is the other's counterpart in
+// IcebergOperations.
+func isSameOperation(a, b *Operation) bool {
+	if a == b {
+		return true
+	}
+	if a.ID != b.ID {
+		return false
+	}
+	return isStandard(a) || isStandard(b)
+}
+
+func containsOperation(operations []*Operation, op *Operation) bool {
+	return slices.ContainsFunc(operations, func(other *Operation) bool { return isSameOperation(other, op) })
+}
+
+// PathsOfGET implements subrequest.Routes.
+func (s *servedOperations) PathsOfGET() []string {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.paths
+}
+
+func pathsOfGET(operations ...*Operation) (paths []string) {
+	for _, op := range operations {
+		if op.Method == http.MethodGet {
+			paths = append(paths, op.Path)
+		}
+	}
+	return paths
+}

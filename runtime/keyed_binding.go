@@ -1,0 +1,113 @@
+package runtime
+
+import (
+	"net/http"
+	"regexp"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/runtime/internal/binding"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/store"
+)
+
+// recordKey returns the key under which the request's record is stored. Any error is a 400.
+func recordKey(r *http.Request, op *Operation, values []string, anyVersion bool) (string, error) {
+	if op.CheckKey == nil || len(values) != 1 {
+		return parseKey(op.KeyHeader, values, anyVersion)
+	}
+	key := values[0]
+	if quotedKey.MatchString(key) {
+		key = keyEscapes.Replace(key[1 : len(key)-1])
+	}
+	if key == "" {
+		return "", Errorf(http.StatusBadRequest, "", "%s must not be empty", op.KeyHeader)
+	}
+	// The spec's pattern may include the quotes, so accept either form.
+	if err := op.CheckKey(key); err != nil && op.CheckKey(values[0]) != nil {
+		return "", Errorf(http.StatusBadRequest, "", "%s is invalid: %v", op.KeyHeader, err)
+	}
+	if id, err := parseKey(op.KeyHeader, []string{key}, true); err == nil {
+		return id, nil
+	}
+	return binding.DeriveKey(Principal(r.Context()), key), nil
+}
+
+// quotedKey matches an RFC 8941 string, the key format of the IETF draft.
+var (
+	quotedKey  = regexp.MustCompile(`^"([^"\\]|\\["\\])*"$`)
+	keyEscapes = strings.NewReplacer(`\"`, `"`, `\\`, `\`)
+)
+
+// parseKey returns the idempotency key in lowercase. The header must have exactly one value, a UUID
+// in 8-4-4-4-12 form, which must be a UUIDv7 unless anyVersion is true.
+func parseKey(header string, values []string, anyVersion bool) (string, error) {
+	if len(values) != 1 {
+		return "", Errorf(http.StatusBadRequest, "", "%s must be sent once", header)
+	}
+	id, err := uuid.Parse(values[0])
+	switch {
+	case err != nil || len(values[0]) != 36:
+		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of 36 characters", header)
+	case id.Variant() != uuid.RFC4122:
+		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of the variant of RFC 9562", header)
+	case id.Version() != 7 && !anyVersion:
+		return "", Errorf(http.StatusBadRequest, "", "%s must be a UUID of version 7, not %d", header, id.Version())
+	}
+	return strings.ToLower(values[0]), nil
+}
+
+// newBinding reads the body and returns the hashes that identify the request, its principal and its
+// tenant.
+func (k *keyedRequest) newBinding() (store.Binding, error) {
+	if _, err := k.state.readBody(k.r); err != nil {
+		return store.Binding{}, err
+	}
+	for _, v := range k.state.pathValues {
+		if _, _, err := k.state.pathValue(v.Name); err != nil {
+			return store.Binding{}, err
+		}
+	}
+	request := k.boundRequest()
+	bound := request.Binding()
+	bound.Operation += binding.Tenant(k.entryRequest(), k.g.cfg.TenantHeaders)
+	return bound, nil
+}
+
+func (k *keyedRequest) boundRequest() binding.Request {
+	return binding.Request{
+		HTTP:        k.r,
+		OperationID: k.state.op.ID,
+		PathValues:  k.state.pathValues,
+		Body:        k.state.body,
+		Principal:   Principal(k.r.Context()),
+		Selectors:   fieldsOf(k.state.op.Selectors),
+		Credentials: fieldsOf(k.state.op.Credentials),
+	}
+}
+
+// isSameRequest reports whether record is bound to this request. It returns an error if the record
+// uses an unknown hash version.
+func (k *keyedRequest) isSameRequest(record *store.Record) (bool, error) {
+	own := k.binding
+	stored := record.Binding
+	if stored.Principal != own.Principal && !k.isPrincipalInNote(record) {
+		return false, nil
+	}
+
+	request := k.boundRequest()
+	return request.Matches(own, stored)
+}
+
+// isPrincipalInNote reports whether record was written for this principal by a guard that ran ahead
+// of authentication. Such a guard stores the principal in the outcome's note rather than in the
+// binding.
+func (k *keyedRequest) isPrincipalInNote(record *store.Record) bool {
+	name := Principal(k.r.Context())
+	return name != "" && record.Final() && outcome.NoteOf(record.Outcome).Principal == k.digest(name)
+}
+
+func (k *keyedRequest) digest(values ...string) string {
+	return binding.Digest(k.key.Claim.Key, values...)
+}

@@ -1,0 +1,210 @@
+package runtime
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+
+	"github.com/onceberg/onceberg/internal/wire/secretname"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/outcome"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+	"github.com/onceberg/onceberg/store"
+)
+
+// policyOf returns the operation's settings that determine what its records contain.
+func policyOf(op *Operation) *outcome.Policy {
+	policy := &outcome.Policy{
+		Headers:      op.Headers,
+		StoredFields: op.StoredFields,
+		IsIceberg:    op.CheckKey == nil, // only other specs describe their keys
+	}
+	for _, secret := range op.Secrets {
+		policy.Secrets = append(policy.Secrets, outcome.Secret(secret))
+	}
+	return policy
+}
+
+// outcomeOf returns the outcome to store for an attempt: the handler's summary, or else the
+// response body with secrets removed. If the body is too large, or contains large metadata that a
+// replay can load, the outcome is store.KindOmitted and has no body.
+func (k *keyedRequest) outcomeOf(a *attempt) *store.Outcome {
+	o := k.state.responses.New(a.status, a.header)
+	note := k.newNote(a)
+	if a.state.summarized && a.succeeded {
+		o.Kind = store.KindSummary
+		o.Payload = a.state.summary
+	} else if body, ok := k.bodyToStore(a, &note); ok {
+		outcome.SetBody(o, body)
+	}
+	note.AddTo(o)
+	return o
+}
+
+// bodyToStore returns the response body with secrets removed, or false if the record must omit it.
+func (k *keyedRequest) bodyToStore(a *attempt, note *outcome.Note) (body []byte, ok bool) {
+	body, err := httpmsg.Decode(a.header, k.w.Header(), a.body.Bytes(), httpmsg.MaxBody)
+	ok = err == nil
+	// Generated handlers have already filtered their response.
+	if ok && k.state.position.WrapsServer() && httpmsg.IsJSON(a.header) {
+		body = k.state.op.filter(a.status, body)
+	}
+	if ok && a.succeeded {
+		secrets, omit := k.recovery().FindSecrets(body, note)
+		if omit {
+			return nil, false
+		}
+		if len(body) > 0 && len(secrets) > 0 {
+			body, ok = outcome.RemoveSecrets(body, secrets)
+		}
+	} else if ok { // an error message may quote a signed URL
+		body = secretname.WithoutSignatures(body)
+	}
+	if !ok || int64(len(body)) > k.g.cfg.MaxStoredBody {
+		k.observe(EventOmitted)
+		k.log().Warn("response stored without its body, so it cannot be replayed", slog.Int("bytes", len(body)))
+		return nil, false
+	}
+	return body, true
+}
+
+// newNote returns a note identifying the attempt's caller. It is empty if the request has a
+// principal, which the binding already covers.
+func (k *keyedRequest) newNote(a *attempt) (note outcome.Note) {
+	if Principal(k.r.Context()) != "" {
+		return note
+	}
+	note.WasAnonymous = k.caller.LacksRequiredAuth()
+	if credentials := k.caller.Credentials(); len(credentials) > 0 {
+		note.Credentials = k.digest(credentials...)
+	}
+	if name := a.principal.Name(); name != "" {
+		note.Principal = k.digest(name)
+	}
+	return note
+}
+
+// replay sends a stored response if the caller may see it.
+func (k *keyedRequest) replay(o *store.Outcome) error {
+	check := k.recovery().CheckReplay(&k.history, o)
+	switch check.Action {
+	case verdict.Replay:
+		// Pass the principal on to Config.Replay.
+		if name := check.Subrequest.Principal; name != "" && Principal(k.r.Context()) == "" {
+			k.setRequest(k.r.WithContext(WithPrincipal(k.r.Context(), name)))
+		}
+		return k.replayStored(o)
+	case verdict.Rebuild:
+		header := o.Header.Clone()
+		delete(header, "ETag") // it describes the first response
+		return k.sendReplay(k.newSuccess(check.Success), header)
+	case verdict.SucceedWithoutData:
+		success := k.durableSuccess(k.r.Context(), check.Success)
+		return k.sendReplay(success.withReason(check.Reason), nil)
+	case verdict.Run:
+		k.observe(EventExecuted)
+		k.state.setKey(k.key.Claim.Key)
+		return k.runWithoutKey()
+	case verdict.KeyReused:
+		return withReason(check.Reason, k.keyReusedError())
+	case verdict.NotReplayable:
+		return withReason(check.Reason, k.notReplayableError(check.Message, nil))
+	case verdict.TryLater:
+		k.observe(EventInProgress)
+	default:
+		k.copyChallenge(check.Subrequest)
+	}
+	if check.Subrequest.LeavesRightUnknown() {
+		return verdictError(check.Verdict, check.Subrequest.Failure())
+	}
+	return verdictError(check.Verdict, nil)
+}
+
+// replayStored sends a stored response. If the record is damaged, the client gets an error, because
+// the request must not run again.
+func (k *keyedRequest) replayStored(o *store.Outcome) error {
+	isValidRedirect := httpmsg.IsRedirect(o.Status) && !k.traits.HasPlainSuccess
+	if !IsFinal(o.Status) && !isValidRedirect {
+		return k.notReplayableError("its status is invalid", fmt.Errorf("status %d", o.Status))
+	}
+	if o.Kind == store.KindSummary {
+		return k.replaySummary(o)
+	}
+	body, err := outcome.Body(o)
+	if err != nil {
+		return k.notReplayableError(err.Error(), fmt.Errorf("kind %q", o.Kind))
+	}
+	if len(body) > 0 && !httpmsg.AllowsBody(o.Status) {
+		return k.notReplayableError("it has a body, which its status does not allow", nil)
+	}
+	a := &attempt{status: o.Status, header: k.w.Header().Clone()}
+	a.body.Write(body)
+	// In transactional mode, a rejection is stored before it is corrected.
+	if httpmsg.IsClientError(o.Status) && k.g.transactional != nil {
+		stored := a
+		if a = k.correctCommit(stored, k.isKeyFresh()); a != stored && !a.succeeded {
+			k.observe(EventUnknown)
+		}
+	}
+	return k.sendReplay(a, o.Header)
+}
+
+// replaySummary rebuilds a response from its summary.
+func (k *keyedRequest) replaySummary(o *store.Outcome) error {
+	if k.g.cfg.Replay == nil {
+		return k.notReplayableError("it is a summary, and Config.Replay is not set", nil)
+	}
+	a := k.runHandler(k.r.Context(), func(w http.ResponseWriter, r *http.Request) error {
+		SetStatus(r.Context(), o.Status)
+		body, err := k.g.cfg.Replay(r.Context(), newRequest(r, k.state), o.Payload)
+		if err == nil && body == nil && httpmsg.AllowsBody(o.Status) {
+			err = errors.New("Config.Replay returned no body")
+		}
+		if err != nil {
+			return err
+		}
+		return writeBody(w, r, body)
+	})
+	switch {
+	case a.err == nil:
+		return k.sendReplay(a, o.Header)
+	case k.r.Context().Err() != nil:
+		return k.inProgressError()
+	case a.status == http.StatusServiceUnavailable: // the client should try again
+		k.observe(EventInProgress)
+		return withReason("summary-unavailable", a.err)
+	}
+	// Whatever the error is, the request was applied, so the client must not see a 4xx.
+	return k.notReplayableError("its response could not be rebuilt", a.err)
+}
+
+// sendReplay marks a as a replay and sends it, adding any stored headers that it lacks.
+func (k *keyedRequest) sendReplay(a *attempt, stored http.Header) error {
+	k.observe(EventReplayed)
+	for name, values := range stored {
+		describesNoBody := name == "Content-Type" && !httpmsg.AllowsBody(a.status)
+		if name == outcome.NoteHeader || describesNoBody {
+			continue
+		}
+		if _, exists := a.header[name]; !exists {
+			a.header[name] = values
+		}
+	}
+	a.header["Idempotency-Replayed"] = []string{"true"}
+	a.header["Cache-Control"] = []string{"no-store"}
+	return k.sendResponse(a)
+}
+
+// notReplayableError returns the error for a retry whose record has no usable response.
+func (k *keyedRequest) notReplayableError(reason string, cause error) error {
+	k.observe(EventNotReplayable)
+	e := Errorf(http.StatusInternalServerError, "",
+		"This request was executed before and is not executed again, but its record cannot be replayed: %s", reason)
+	// For a non-UUID key, this is the hash under which it is stored.
+	e.Cause = fmt.Errorf("record of key %s", k.key.Claim.Key)
+	if cause != nil {
+		e.Cause = fmt.Errorf("%w: %w", e.Cause, cause)
+	}
+	return withReason("record-unusable", e)
+}

@@ -1,0 +1,233 @@
+package runtime
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+
+	"github.com/onceberg/onceberg/runtime/internal/admission"
+	"github.com/onceberg/onceberg/runtime/internal/binding"
+	"github.com/onceberg/onceberg/runtime/internal/httpmsg"
+	"github.com/onceberg/onceberg/runtime/internal/recovery"
+	"github.com/onceberg/onceberg/runtime/internal/reservation"
+	"github.com/onceberg/onceberg/runtime/internal/subrequest"
+	"github.com/onceberg/onceberg/runtime/internal/verdict"
+)
+
+// This file chooses the response to a commit that was rejected before reaching its handler, for
+// example with 401. An earlier attempt may have applied the commit, in which case the rejection
+// would make the client delete live files.
+
+// rejectWithoutKey returns the error to send for a keyless request that Config.Authorize rejected,
+// or nil if it has sent a success instead.
+func (x *exchange) rejectWithoutKey(rejection error) error {
+	if !x.traits.IsCheckedCommit {
+		return rejection
+	}
+	if x.state.bodyRead { // by Config.Authorize
+		x.setRequest(x.requestWithContext(x.r.Context()))
+	}
+	isSuccess, err := x.checkRejection(rejection)
+	if isSuccess {
+		x.sendRememberedSuccess()
+	}
+	return err
+}
+
+// checkRejectionStatus is checkRejection for a middleware's response status. err is nil if that
+// response doesn't need to be replaced with an error.
+func (x *exchange) checkRejectionStatus(status int) (isSuccess bool, err error) {
+	if httpmsg.IsRedirect(status) { // to a login page
+		status = http.StatusUnauthorized
+	}
+	isSuccess, err = x.checkRejection(statusError(status))
+	if reasonOf(err) == "" {
+		return isSuccess, nil
+	}
+	return false, err
+}
+
+// correctRejection is checkRejectionStatus for the inner layer, when the handler hasn't run. It
+// sends a remembered success itself.
+func (x *exchange) correctRejection(status int) (isSuccess bool, err error) {
+	if !x.state.op.StateUnknown || status >= http.StatusInternalServerError {
+		return false, nil
+	}
+	isSuccess, err = x.checkRejectionStatus(status)
+	if isSuccess {
+		x.sendRememberedSuccess()
+	}
+	return isSuccess, err
+}
+
+// checkRejection chooses the response to a commit that middleware or Config.Authorize rejected:
+// either a remembered success or err. It may read the request body.
+func (x *exchange) checkRejection(rejection error) (isSuccess bool, err error) {
+	earlier := x.recallCommit(rejection)
+	if earlier.Succeeded {
+		return true, nil
+	}
+	if earlier.MayBeApplied {
+		return false, rejectedRetryError(rejection)
+	}
+
+	if x.usesKey() && !isInTransaction(x.r.Context()) {
+		// If the client disconnects while waiting, the store isn't read.
+		release := x.g.callers.AwaitRefusedPermit(x.r.Context())
+		defer release()
+	}
+	return false, x.g.overrideRejection(x.r, x.state.op, rejection)
+}
+
+// recallCommit returns what this node remembers about a rejected commit. It may read the body.
+func (x *exchange) recallCommit(rejection error) recovery.CommitHistory {
+	rejected := recovery.RefusedCommit{HTTP: x.r, Target: x.commitTarget(), Status: toError(rejection).Status, HasKey: x.usesKey()}
+	return x.g.commits.AfterRefusal(x.entryRequest().Context(), rejected)
+}
+
+// usesKey reports whether the request has a key that the guard honors.
+func (x *exchange) usesKey() bool {
+	return x.g.store != nil && x.r.Header.Get(x.state.op.KeyHeader) != ""
+}
+
+// sendRememberedSuccess sends a 204 with no data, because the caller isn't authorized.
+func (x *exchange) sendRememberedSuccess() {
+	x.report("success-remembered", http.StatusNoContent, nil, slog.LevelInfo)
+	x.w.WriteHeader(http.StatusNoContent)
+}
+
+// sendRejection sends the status with which middleware rejected a commit, or a replacement if the
+// commit may have been applied.
+func (w *outerWriter) sendRejection(status int) {
+	x := w.newExchange()
+	if w.pending.previous.key.IsWaiting() {
+		w.discardResponse()
+		x.sendError(w.pending.previous.keptKeyRejectionError(status))
+		return
+	}
+	// The first attempt may still be in authentication, and go on to succeed.
+	if w.untrack != nil && status == http.StatusForbidden {
+		w.untrack()
+		w.pending.guard.commits.Await(w.ctx, recovery.RouteID(w.r))
+	}
+
+	isSuccess, err := x.checkRejectionStatus(status)
+	switch {
+	case isSuccess:
+		w.discardResponse()
+		x.sendRememberedSuccess()
+	case err != nil:
+		w.discardResponse()
+		x.sendError(err)
+	default:
+		w.ResponseWriter.WriteHeader(status)
+	}
+}
+
+// repeatsKeylessCommit reports whether Refuse must replace the rejection of a keyless commit that
+// this node may have applied.
+func (g *Guard) repeatsKeylessCommit(r *http.Request, op *Operation, rejection error) bool {
+	if g == nil || op == nil || !op.StateUnknown {
+		return false
+	}
+	// An enclosing layer of the guard checks the rejection itself. It needs the unread body, and
+	// unlike Refuse it can send the success that DuckDB needs.
+	if requestStateOf(r.Context()) != nil || pendingResponseOf(r.Context()) != nil {
+		return false
+	}
+	x := g.newExchange(nil, r, newState(op))
+	if x.usesKey() || r.Body == nil || r.ContentLength > admission.MaxAnonymousBody {
+		return false
+	}
+
+	// The application may still read the body, for example for an audit log.
+	var start bytes.Buffer
+	recorded := r.WithContext(r.Context())
+	recorded.Body = io.NopCloser(io.TeeReader(r.Body, &start))
+	x.setRequest(recorded)
+	earlier := x.recallCommit(rejection)
+	if start.Len() > 0 {
+		r.Body = rewoundBody{io.MultiReader(&start, r.Body), r.Body}
+	}
+	return earlier.MayBeApplied
+}
+
+// rewoundBody is a request body whose already consumed start is replayed from memory.
+type rewoundBody struct {
+	io.Reader
+	io.Closer
+}
+
+// loggedCause marks a cause that Refuse has logged, so that WriteError doesn't log it again.
+type loggedCause struct{ error }
+
+func (c loggedCause) Unwrap() error { return c.error }
+
+// overrideRejection is the part of Refuse that checks the key's record. The caller is responsible
+// for logging and counting the result.
+func (g *Guard) overrideRejection(r *http.Request, op *Operation, rejection error) error {
+	if g == nil || g.store == nil {
+		return rejection
+	}
+	isCommit := op.Idempotent && op.StateUnknown
+	if !isCommit || !httpmsg.IsClientError(toError(rejection).Status) {
+		return rejection
+	}
+	if r.Context().Value(attemptKey{}) != nil { // the guard is running this attempt, and will settle it
+		return rejection
+	}
+	key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)
+	if err != nil {
+		return rejection
+	}
+	cause := rejection
+	if mayBeApplied, err := g.mayBeApplied(r, op, key); err != nil {
+		// Without the record, an earlier attempt can't be ruled out. Log both errors.
+		cause = fmt.Errorf("%w; and the record of the key cannot be read: %w", rejection, err)
+	} else if !mayBeApplied {
+		return rejection
+	}
+	if toError(rejection).Status == http.StatusTooManyRequests {
+		// Clients retry after a 503, as they do after a 429.
+		return unavailableError("throttled-retry", verdict.MessageThrottled, cause)
+	}
+	return rejectedRetryError(cause)
+}
+
+// rejectedRetryError replaces the rejection of a commit that an earlier attempt may have applied.
+func rejectedRetryError(rejection error) error {
+	return stateUnknownError("refused-retry", verdict.MessageRefusedRetry+toError(rejection).Message, rejection)
+}
+
+// mayBeApplied reports whether an attempt with the key may have applied the request, or still
+// might. It doesn't read the body, because the caller isn't authorized.
+func (g *Guard) mayBeApplied(r *http.Request, op *Operation, key string) (bool, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), reservation.StoreTimeout)
+	defer cancel()
+	// Check for a duplicate first, because a duplicate writes its record before it leaves.
+	hasDuplicate := g.arrivals.HasDuplicate(ctx, r.Header.Get(op.KeyHeader))
+	record, err := g.keys.Load(ctx, key)
+	if record == nil || err != nil {
+		return hasDuplicate, err
+	}
+	if name := Principal(ctx); name != "" && !isOneOf(record.Binding.Principal, sha256.Sum256([]byte(name)), sha256.Sum256(nil)) {
+		return false, nil
+	}
+	wasRejected := record.Final() && httpmsg.IsClientError(record.Outcome.Status)
+	return binding.HasSamePath(record.Binding, r, op.ID) && !wasRejected, nil
+}
+
+// copyChallenge forwards a denied subrequest's WWW-Authenticate header to the caller.
+func (x *exchange) copyChallenge(found subrequest.Response) {
+	if challenge := found.Header["Www-Authenticate"]; challenge != nil && found.Result == verdict.ReadDenied {
+		x.w.Header()["Www-Authenticate"] = challenge
+	}
+}
+
+func statusError(status int) *Error {
+	return Errorf(status, "", "%d %s", status, http.StatusText(status))
+}
