@@ -250,7 +250,6 @@ func (w *outerWriter) newExchange() *exchange {
 // A late commit's second check is valid only while the key is reserved. If that check is postponed,
 // the request keeps its key, and its next pass through authentication serves as the check.
 // Returning 503 instead would block all commits while the application's pool is full.
-
 type nextPass struct {
 	postponed []subrequest.Postponed
 	body      []byte

@@ -60,7 +60,8 @@ func stateUnknownError(reason, message string, cause error) *reasonedError {
 	return &reasonedError{reason, &Error{Status: http.StatusInternalServerError, Type: TypeStateUnknown, Message: message, Cause: cause}}
 }
 
-// verdictError returns the error response for a verdict that neither runs the handler nor sends a success.
+// verdictError returns the error response for a verdict that neither runs the handler nor sends a
+// success.
 func verdictError(v verdict.Verdict, cause error) *reasonedError {
 	switch v.Action {
 	case verdict.TryLater:
