@@ -3,21 +3,29 @@
 package install
 
 import (
+	"encoding/json"
+	"maps"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// newProject returns the folder of a server from "gen init".
-func newProject(t *testing.T) (folder string) {
+// newProject runs "gen init" and returns the starter server's directory.
+func newProject(t *testing.T) (dir string) {
 	t.Helper()
-	folder = t.TempDir()
+	dir = t.TempDir()
 	t.Setenv("GEN", testproc.Build(t, "../..", "./cmd/gen"))
-	t.Setenv("TEAM", folder)
+	t.Setenv("TEAM", dir)
 	t.Setenv("CLONE", run(t, "../..", "pwd"))
 	t.Setenv("GOWORK", "off")
 	run(t, "../..", `"$GEN" init --dir "$TEAM"`)
-	return folder
+	return dir
 }
 
 // TestCheckoutWithCRLF clones a project as Git does on Windows by default.
@@ -29,14 +37,103 @@ func TestCheckoutWithCRLF(t *testing.T) {
 		echo '// changed' >> catalog/server.gen.go; if go tool gen check; then exit 1; fi`)
 }
 
-// TestNewestDependencies updates all modules of a project, as update bots do. It does what "go get -u" does, except
-// that it looks for no newer version of onceberg, which may not be published.
+// upgradeAll upgrades every required module, as update bots do. It is like "go get -u", except that
+// it doesn't look for a newer version of onceberg, which may not be published.
+const upgradeAll = `go get $(go mod edit -json | jq -r '.Require[].Path | select(. != "` + module + `") + "@upgrade"')`
+
+// TestNewestDependencies checks that users can upgrade our dependencies before we do.
 func TestNewestDependencies(t *testing.T) {
+	t.Run("starter server", testUpgradedStarter)
+	t.Run("internals", testUpgradedInternals)
+}
+
+func testUpgradedStarter(t *testing.T) {
 	const adapters = module + "/runtime/echov4 " + module + "/runtime/echov5 " + module + "/tests/mount"
 	t.Log(run(t, newProject(t), `echo 'package main; import _ "github.com/labstack/echo/v5"' > echo5.go; go mod tidy
-		go get $(go mod edit -json | jq -r '.Require[].Path | select(. != "`+module+`") + "@upgrade"')
+		`+upgradeAll+`
 		go mod tidy; go generate; go test -vet=off -short ./... >&2
-		# These tests fail if Echo has changed the private fields that the adapters use.
 		go test -mod=mod -vet=off `+adapters+` >&2
 		go list -m github.com/labstack/echo/v{4,5} github.com/{uptrace/bun,jackc/pgx/v5,getkin/kin-openapi,oapi-codegen/oapi-codegen/v2}`))
+}
+
+// testUpgradedInternals upgrades the modules in a copy of the repository, and runs the tests that
+// docs/architecture.md lists for our dependencies on other people's internals.
+func testUpgradedInternals(t *testing.T) {
+	tests := listedTests(t)
+	root := t.TempDir()
+	t.Setenv("COPY", root)
+	t.Setenv("GOWORK", "off")
+	run(t, "../..", `git ls-files -z --cached --others --exclude-standard | tar -c --null -T - | tar -x -C "$COPY"`)
+	run(t, root, upgradeAll+"; go mod tidy")
+	for _, nested := range []string{"cmd/server", "tests/routers"} {
+		run(t, filepath.Join(root, nested), `go mod edit -replace `+module+`=../..; `+upgradeAll)
+	}
+
+	for _, dir := range slices.Sorted(maps.Keys(tests)) {
+		t.Run(dir, func(t *testing.T) { requirePass(t, filepath.Join(root, dir), tests[dir]) })
+	}
+}
+
+// listedTests returns the tests in the table's last column, by package directory.
+func listedTests(t *testing.T) map[string][]string {
+	page, err := os.ReadFile("../../docs/architecture.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "\n## Dependencies on other people's internals\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	lastCells := regexp.MustCompile(`(?m)^\|.*\|(.*)\|$`).FindAllStringSubmatch(section, -1)
+	const headerRows = 2
+	if len(lastCells) <= headerRows {
+		t.Fatal("docs/architecture.md has no table of dependencies on internals")
+	}
+
+	testLink := regexp.MustCompile(`\[(Test\w+)\]\(([^)]+)\)`)
+	tests := map[string][]string{}
+	for _, cell := range lastCells[headerRows:] {
+		links := testLink.FindAllStringSubmatch(cell[1], -1)
+		if len(links) == 0 || len(links) != strings.Count(cell[1], "Test") {
+			t.Fatalf("want tests in the form [TestName](../package), got %q", cell[1])
+		}
+		for _, link := range links {
+			dir := path.Join("docs", link[2])
+			tests[dir] = append(tests[dir], link[1])
+		}
+	}
+	return tests
+}
+
+// requirePass runs the named tests of the package in dir. It fails if any of them fails, doesn't
+// exist, or is skipped in whole or in part.
+func requirePass(t *testing.T, dir string, names []string) {
+	cmd := shell(t, dir, `go test -mod=mod -vet=off -count=1 -json -run '^(`+strings.Join(names, "|")+`)$'`)
+	var log strings.Builder
+	cmd.Stderr = &log
+	events, err := cmd.Output()
+	if err != nil {
+		t.Errorf("go test: %v", err)
+	}
+
+	passed := map[string]bool{}
+	for line := range strings.Lines(string(events)) {
+		var event struct{ Action, Test, Output string }
+		if err := json.Unmarshal([]byte(line), &event); err != nil {
+			event.Output = line
+		}
+		log.WriteString(event.Output)
+		switch event.Action {
+		case "pass":
+			passed[event.Test] = true
+		case "skip":
+			t.Errorf("%s was skipped", event.Test)
+		}
+	}
+	for _, name := range names {
+		if !passed[name] {
+			t.Errorf("%s failed or doesn't exist", name)
+		}
+	}
+	if t.Failed() {
+		t.Log(log.String())
+	}
 }
