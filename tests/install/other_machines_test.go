@@ -41,6 +41,10 @@ func TestCheckoutWithCRLF(t *testing.T) {
 // it doesn't look for a newer version of onceberg, which may not be published.
 const upgradeAll = `go get $(go mod edit -json | jq -r '.Require[].Path | select(. != "` + module + `") + "@upgrade"')`
 
+// upgradeDirect is like upgradeAll, but lets the go command choose the indirect dependencies. In a
+// graph as large as the server's, some of them are needed at a commit after their newest release.
+const upgradeDirect = `go get $(go mod edit -json | jq -r '.Require[] | select(.Indirect | not) | .Path | select(. != "` + module + `") + "@upgrade"')`
+
 // TestNewestDependencies checks that users can upgrade our dependencies before we do.
 func TestNewestDependencies(t *testing.T) {
 	t.Run("starter server", testUpgradedStarter)
@@ -63,10 +67,10 @@ func testUpgradedInternals(t *testing.T) {
 	root := t.TempDir()
 	t.Setenv("COPY", root)
 	t.Setenv("GOWORK", "off")
-	run(t, "../..", `git ls-files -z --cached --others --exclude-standard | tar -c --null -T - | tar -x -C "$COPY"`)
-	run(t, root, upgradeAll+"; go mod tidy")
+	run(t, "../..", `git ls-files -z --cached --others --exclude-standard | tar -cf - --null -T - | tar -xf - -C "$COPY"`)
+	run(t, root, upgradeDirect+"; go mod tidy")
 	for _, nested := range []string{"cmd/server", "tests/routers"} {
-		run(t, filepath.Join(root, nested), `go mod edit -replace `+module+`=../..; `+upgradeAll)
+		run(t, filepath.Join(root, nested), `go mod edit -replace `+module+`=../..; `+upgradeDirect)
 	}
 
 	for _, dir := range slices.Sorted(maps.Keys(tests)) {

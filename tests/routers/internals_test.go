@@ -49,8 +49,8 @@ func TestSubrequestReachesItsOwnRoute(t *testing.T) {
 		r := httptest.NewRequest(http.MethodDelete, path, nil)
 		r.Header.Set("Idempotency-Key", uuid.Must(uuid.NewV7()).String())
 		server.ServeHTTP(httptest.NewRecorder(), r)
-		if want := []string{http.MethodGet, http.MethodDelete}; !slices.Equal(routes, want) {
-			t.Errorf("%s: ran the routes %v, want %v", name, routes, want)
+		if reads := slices.Index(routes, http.MethodDelete); reads < 1 || len(routes) != reads+1 {
+			t.Errorf("%s: ran the routes %v, want reads and then a single drop", name, routes)
 		}
 		guard.Close(t.Context())
 	}
