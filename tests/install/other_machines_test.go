@@ -69,12 +69,22 @@ func testUpgradedInternals(t *testing.T) {
 	t.Setenv("GOWORK", "off")
 	run(t, "../..", `git ls-files -z --cached --others --exclude-standard | tar -cf - --null -T - | tar -xf - -C "$COPY"`)
 	run(t, root, upgradeDirect+"; go mod tidy")
-	for _, nested := range []string{"cmd/server", "tests/routers"} {
-		run(t, filepath.Join(root, nested), `go mod edit -replace `+module+`=../..; `+upgradeDirect)
-	}
 
+	dirsByModule := map[string][]string{}
 	for _, dir := range slices.Sorted(maps.Keys(tests)) {
-		t.Run(dir, func(t *testing.T) { requirePass(t, filepath.Join(root, dir), tests[dir]) })
+		name := run(t, filepath.Join(root, dir), `basename "$(go list -m)"`)
+		dirsByModule[name] = append(dirsByModule[name], dir)
+	}
+	for _, name := range slices.Sorted(maps.Keys(dirsByModule)) {
+		t.Run(name, func(t *testing.T) {
+			dirs := dirsByModule[name]
+			if name != path.Base(module) { // a nested module, which must use the upgraded copy
+				run(t, filepath.Join(root, dirs[0]), `go mod edit -replace "`+module+`=$COPY"; `+upgradeDirect)
+			}
+			for _, dir := range dirs {
+				t.Run(dir, func(t *testing.T) { requirePass(t, filepath.Join(root, dir), tests[dir]) })
+			}
+		})
 	}
 }
 
