@@ -68,8 +68,8 @@ type Item struct {
 
 func (i *Item) AfterCreate(tx *gorm.DB) error { return add(tx, i.Text) }
 
-// habits has the ways in which GORM begins a transaction. Each of them leaves the events "a" and "b".
-var habits = map[string]func(orm *gorm.DB) error{
+// transactionStyles has the ways in which GORM begins a transaction. Each of them leaves the events "a" and "b".
+var transactionStyles = map[string]func(orm *gorm.DB) error{
 	"implicit": func(orm *gorm.DB) error { return errors.Join(add(orm, "a"), add(orm, "b")) },
 	"implicit, after a duplicate": func(orm *gorm.DB) error {
 		event := &Event{Text: "a"}
@@ -148,18 +148,18 @@ func TestHabits(t *testing.T) {
 				if err := errors.Join(orm.AutoMigrate(&Event{}, &Order{}, &Item{}), orm.AutoMigrate(&Event{})); err != nil {
 					t.Fatal(err)
 				}
-				check := func(habit string, err, wantErr error, want string) {
+				check := func(style string, err, wantErr error, want string) {
 					t.Helper()
 					var texts []string
 					plain.Model(&Event{}).Order("id").Pluck("text", &texts)
 					if !errors.Is(err, wantErr) || strings.Join(texts, "") != want {
-						t.Errorf("%s: events %q, error %v", habit, texts, err)
+						t.Errorf("%s: events %q, error %v", style, texts, err)
 					}
 					var joinedRows, plainRows []map[string]any // their types come from the driver
 					orm.Table("events").Order("id").Find(&joinedRows)
 					plain.Table("events").Order("id").Find(&plainRows)
 					if !reflect.DeepEqual(joinedRows, plainRows) {
-						t.Errorf("%s: read %#v, want %#v", habit, joinedRows, plainRows)
+						t.Errorf("%s: read %#v, want %#v", style, joinedRows, plainRows)
 					}
 					plain.Exec("DELETE FROM events")
 				}
@@ -168,15 +168,15 @@ func TestHabits(t *testing.T) {
 					return errors.Join(err, errPlanned)
 				})
 				check("WithContext after the begin", late, errPlanned, "")
-				for habit, run := range habits {
+				for style, run := range transactionStyles {
 					mutate := func(result error) error {
 						return records.RunInTransaction(t.Context(), func(ctx context.Context) error {
 							return errors.Join(run(orm.WithContext(ctx)), result)
 						})
 					}
-					check(habit, run(orm), nil, "ab")
-					check(habit, mutate(errPlanned), errPlanned, "")
-					check(habit, mutate(nil), nil, "ab")
+					check(style, run(orm), nil, "ab")
+					check(style, mutate(errPlanned), errPlanned, "")
+					check(style, mutate(nil), nil, "ab")
 				}
 			})
 		}

@@ -38,7 +38,7 @@ func TestWrongContentTypeKeepsTheKeyFree(t *testing.T) {
 	const name = `{"namespace":["n"],"name":"t"}`
 
 	for _, mode := range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
-		for place, setUp := range setUps {
+		for place, setUp := range setups {
 			server := setUp(api, openGuard(t, filepath.Join(t.TempDir(), "keys.db"), runtime.Config{Mode: mode, Logger: slog.New(slog.DiscardHandler)}))
 			for _, c := range []struct{ path, body, want string }{
 				{"/v1/namespaces", name, "[415 415 200 200true]"},

@@ -89,33 +89,33 @@ func TestAdoption(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			folder := t.TempDir()
-			t.Setenv("TEAM", folder)
+			dir := t.TempDir()
+			t.Setenv("TEAM", dir)
 			write := func(source string) {
-				if err := os.WriteFile(filepath.Join(folder, "main.go"), []byte(source), 0o600); err != nil {
+				if err := os.WriteFile(filepath.Join(dir, "main.go"), []byte(source), 0o600); err != nil {
 					t.Fatal(err)
 				}
 			}
 			source := fmt.Sprintf(teamServer, test.imports, test.routes, test.handler)
 			write(source)
-			run(t, folder, "go mod init acme/lake; go mod edit -go=1.25.0; go get "+test.modules+"; go mod tidy; "+test.prepare)
-			before := directRequirements(t, folder)
+			run(t, dir, "go mod init acme/lake; go mod edit -go=1.25.0; go get "+test.modules+"; go mod tidy; "+test.prepare)
+			before := directRequirements(t, dir)
 			output := run(t, "../..", `"$GEN" init --dir "$TEAM" `+test.flags)
-			for name, now := range directRequirements(t, folder) {
+			for name, now := range directRequirements(t, dir) {
 				old, existed := before[name]
 				if isListed := strings.Contains(output, "\n  "+name+" "+old+" -> "+now+"\n"); existed && isListed != (old != now) {
 					t.Errorf("%s had the version %s, and now has %s, but init has printed:\n%s", name, old, now, output)
 				}
 			}
 			printed := strings.Split(output, "\n\n")
-			if packages := run(t, folder, "go list -export ./..."); (packages == "acme/lake") != (test.flags == "") {
+			if packages := run(t, dir, "go list -export ./..."); (packages == "acme/lake") != (test.flags == "") {
 				t.Errorf("the module has the packages %s", packages)
 			}
 			lines := strings.Replace(printed[2], ".API{", ".API{"+test.function, 1)
 			write(strings.NewReplacer("// IMPORTS", printed[1], "// LINES", lines).Replace(source))
-			run(t, folder, "go build -ldflags=-s -o server .")
-			url, _ := testproc.Serve(t, shell(t, folder, "exec ./server"))
-			if got := run(t, folder, `for key in 1 1 2; do curl -fsS `+url+`/v1/namespaces -H 'Content-Type: application/json' \
+			run(t, dir, "go build -ldflags=-s -o server .")
+			url, _ := testproc.Serve(t, shell(t, dir, "exec ./server"))
+			if got := run(t, dir, `for key in 1 1 2; do curl -fsS `+url+`/v1/namespaces -H 'Content-Type: application/json' \
 				-H "Idempotency-Key: 0199c82c-c000-7000-8000-00000000000$key" -d '{"namespace":["a"]}'; done | tr -cd 0-9`); got != "112" {
 				t.Errorf("a request, its retry and another request got %q", got)
 			}
@@ -124,9 +124,9 @@ func TestAdoption(t *testing.T) {
 }
 
 // directRequirements returns the versions of Go and of the direct requirements of a module.
-func directRequirements(t *testing.T, folder string) map[string]string {
+func directRequirements(t *testing.T, dir string) map[string]string {
 	versions := map[string]string{}
-	for line := range strings.Lines(run(t, folder, `GOWORK=off go list -m -f '{{if not (or .Main .Indirect)}}{{.Path}} {{.Version}}{{end}}' go all`)) {
+	for line := range strings.Lines(run(t, dir, `GOWORK=off go list -m -f '{{if not (or .Main .Indirect)}}{{.Path}} {{.Version}}{{end}}' go all`)) {
 		name, version, _ := strings.Cut(strings.TrimSpace(line), " ")
 		versions[name] = version
 	}
@@ -135,15 +135,15 @@ func directRequirements(t *testing.T, folder string) map[string]string {
 
 // keepsWorkingModule checks that init restores a module that cannot compile with the versions that onceberg needs.
 func keepsWorkingModule(t *testing.T) {
-	folder := t.TempDir()
-	t.Setenv("TEAM", folder)
+	dir := t.TempDir()
+	t.Setenv("TEAM", dir)
 	const files = "ls; cat go.mod go.sum"
-	before := run(t, folder, `echo 'package lake; import "go.opentelemetry.io/otel/log"; var _ = new(log.EnabledParameters).SetSeverity' > lake.go
+	before := run(t, dir, `echo 'package lake; import "go.opentelemetry.io/otel/log"; var _ = new(log.EnabledParameters).SetSeverity' > lake.go
 		go mod init acme/lake; go get go.opentelemetry.io/otel/log@v0.8.0; go mod vendor; `+files)
 	printed := run(t, "../..", `! "$GEN" init --dir "$TEAM" --generate 2>&1`)
-	if after := run(t, folder, files); after != before || !strings.Contains(printed, "SetSeverity undefined") {
+	if after := run(t, dir, files); after != before || !strings.Contains(printed, "SetSeverity undefined") {
 		t.Errorf("%s\n%s", printed, after)
 	}
-	run(t, folder, `sed -i.old s/.SetSeverity// lake.go`)
+	run(t, dir, `sed -i.old s/.SetSeverity// lake.go`)
 	run(t, "../..", `"$GEN" init --dir "$TEAM"; cd "$TEAM"; go build .; test -d vendor/`+module+`/runtime/sqlguard`)
 }

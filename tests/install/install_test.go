@@ -18,15 +18,15 @@ const module = "github.com/onceberg/onceberg"
 const commitAll = "git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qam change"
 
 // shell returns a command that runs a script in a folder until one of its lines fails.
-func shell(t *testing.T, folder, script string) *exec.Cmd {
+func shell(t *testing.T, dir, script string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), "bash", "-eo", "pipefail", "-c", script)
-	cmd.Dir = folder
+	cmd.Dir = dir
 	return cmd
 }
 
-func run(t *testing.T, folder, script string) string {
+func run(t *testing.T, dir, script string) string {
 	t.Helper()
-	return strings.TrimSpace(testproc.Output(t, shell(t, folder, script)))
+	return strings.TrimSpace(testproc.Output(t, shell(t, dir, script)))
 }
 
 // publish clones the last commit as the branch main, and lets the go command use the clone in place of the public
@@ -51,13 +51,13 @@ func publish(t *testing.T) (clone string) {
 // newModuleCache returns a module cache that has no version of onceberg, and keeps this run's versions out of the
 // user's cache. For all other modules it has links into the user's cache, because they take a minute to unpack.
 func newModuleCache(t *testing.T) string {
-	folder := t.TempDir()
-	run(t, folder, `shopt -s nullglob; shared=$(go env GOMODCACHE)
+	dir := t.TempDir()
+	run(t, dir, `shopt -s nullglob; shared=$(go env GOMODCACHE)
 		mkdir -p {.,cache/download}/github.com/onceberg
 		for parent in {.,cache/download}{,/github.com}; do
 			for entry in "$shared/$parent"/*; do [ -e "$parent/${entry##*/}" ] || ln -s "$entry" "$parent"; done
 		done`)
-	return folder
+	return dir
 }
 
 func TestInstall(t *testing.T) {
@@ -74,11 +74,11 @@ func TestInstall(t *testing.T) {
 		for _, command := range regexp.MustCompile(`go install \S+@main`).FindAllString(string(manual), -1) {
 			run(t, bin, command)
 		}
-		usePrograms(t, bin, " v")
+		exerciseCommands(t, bin, " v")
 	})
 	t.Run("archive", func(t *testing.T) {
 		run(t, clone, `TARGETS=$(go env GOOS)/$(go env GOARCH) make dist; cd dist; shasum -a 256 --check SHA256SUMS; tar -xzf onceberg_*.tar.gz`)
-		usePrograms(t, filepath.Join(clone, "dist"), version)
+		exerciseCommands(t, filepath.Join(clone, "dist"), version)
 	})
 	t.Run("older dependencies", keepVersions)
 }
@@ -125,8 +125,8 @@ func TestInstallKeepsOtherPrograms(t *testing.T) {
 	}
 }
 
-// usePrograms lets each program in the folder bin do its main job.
-func usePrograms(t *testing.T, bin, version string) {
+// exerciseCommands lets each program in the folder bin do its main job.
+func exerciseCommands(t *testing.T, bin, version string) {
 	t.Setenv("BIN", bin)
 	for _, program := range []string{"gen", "conform", "proxy", "server"} {
 		if got := run(t, bin, "./"+program+" --version"); !strings.Contains(got, version) || strings.Contains(got, "devel") {

@@ -124,8 +124,8 @@ func TestFailedCommandChangesNothing(t *testing.T) {
 	stayOffline(t)
 	t.Setenv("FAULTY", run(t, t.TempDir(), `printf '#!/bin/sh\n"%s" "$@" || exit\ncase "$*" in "$STEP"*) eval "$FAULT";; esac\n' "$(command -v go)" > go
 		chmod +x go; pwd`))
-	folder := t.TempDir()
-	before := run(t, folder, workspaceFunctions+`new lib; new app example.com/lib; go work init lib app
+	dir := t.TempDir()
+	before := run(t, dir, workspaceFunctions+`new lib; new app example.com/lib; go work init lib app
 		{ init server --generate; vendor server; GOWORK=off go mod vendor -C server; go work vendor; } >&2
 		echo '// stale' >> server/catalog/server.gen.go; touch server/{vendor,third_party/onceberg}/old.txt; files`)
 	for _, test := range []struct{ command, step, fault, want string }{
@@ -139,11 +139,11 @@ func TestFailedCommandChangesNothing(t *testing.T) {
 	} {
 		t.Setenv("STEP", test.step)
 		t.Setenv("FAULT", test.fault)
-		printed := run(t, folder, workspaceFunctions+"trap - ERR; PATH=$FAULTY:$PATH; ! "+test.command+" 2>&1")
+		printed := run(t, dir, workspaceFunctions+"trap - ERR; PATH=$FAULTY:$PATH; ! "+test.command+" 2>&1")
 		if !strings.HasPrefix(printed, "gen: no file has changed: ") || !strings.Contains(printed, test.want) {
 			t.Errorf("%+v has printed:\n%s", test, printed)
 		}
-		if run(t, folder, workspaceFunctions+"files") != before {
+		if run(t, dir, workspaceFunctions+"files") != before {
 			t.Fatalf("%+v has changed files", test)
 		}
 	}

@@ -66,7 +66,7 @@ func (c *catalog) update(in call) reply {
 	if result := c.commit(in.route.kind, body); result != noContent {
 		return result
 	}
-	return success(c.objects[in.name].members())
+	return success(c.objects[in.name].fields())
 }
 
 func (c *catalog) transact(in call) reply {

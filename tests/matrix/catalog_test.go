@@ -48,23 +48,23 @@ type reply struct {
 	retryAfter bool
 }
 
-// refusalMessage is the message of all errors of the catalog.
-const refusalMessage = "refused"
+// catalogErrorMessage is the message of all errors of the catalog.
+const catalogErrorMessage = "refused"
 
-func refuse(status int, errorType string) reply {
-	return reply{status: status, errorType: errorType, body: fmt.Sprintf(`{"error":{"code":%d,"type":"%s","message":"%s"}}`, status, errorType, refusalMessage)}
+func errorReply(status int, errorType string) reply {
+	return reply{status: status, errorType: errorType, body: fmt.Sprintf(`{"error":{"code":%d,"type":"%s","message":"%s"}}`, status, errorType, catalogErrorMessage)}
 }
 
-func success(members string) reply { return reply{status: 200, body: "{" + members + "}"} }
+func success(fields string) reply { return reply{status: 200, body: "{" + fields + "}"} }
 
 var (
-	serviceFailure = refuse(500, "ServiceFailureException")
+	serviceFailure = errorReply(500, "ServiceFailureException")
 	noContent      = reply{status: 204}
-	conflict       = refuse(409, "CommitFailedException")
-	alreadyExists  = refuse(409, "AlreadyExistsException")
+	conflict       = errorReply(409, "CommitFailedException")
+	alreadyExists  = errorReply(409, "AlreadyExistsException")
 	notFound       = map[kind]reply{
-		tables: refuse(404, "NoSuchTableException"), views: refuse(404, "NoSuchViewException"), namespaces: refuse(404, "NoSuchNamespaceException"),
-		indexes: refuse(404, "NoSuchIndexException"),
+		tables: errorReply(404, "NoSuchTableException"), views: errorReply(404, "NoSuchViewException"), namespaces: errorReply(404, "NoSuchNamespaceException"),
+		indexes: errorReply(404, "NoSuchIndexException"),
 	}
 )
 
@@ -138,9 +138,9 @@ func (c *catalog) load(in call) reply {
 	case o.kind == namespaces:
 		return success(fmt.Sprintf(`"namespace":[%q],"properties":%s`, in.name, toJSON(o.properties)))
 	case o.kind == views, o.kind == indexes:
-		return success(o.members())
+		return success(o.fields())
 	default:
-		return success(o.members() + credentials)
+		return success(o.fields() + credentials)
 	}
 }
 
@@ -183,7 +183,7 @@ func (c *catalog) drop(in call) reply {
 	delete(c.objects, in.name)
 	c.history = append(c.history, application{o.uuid, true})
 	if in.route.method == "POST" {
-		return success(o.members())
+		return success(o.fields())
 	}
 	return noContent
 }

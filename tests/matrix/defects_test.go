@@ -21,7 +21,7 @@ func (w *world) addDefect(text string) { w.locked(func() { w.defects = append(w.
 // type of "state unknown" too, so only its message distinguishes it.
 func (w *world) check500(e icebergError) {
 	isInternal := e.Message == "Internal server error" || strings.Contains(e.Message, "cannot be replayed")
-	if e.Message == refusalMessage || e.Type == runtime.TypeStateUnknown && !isInternal {
+	if e.Message == catalogErrorMessage || e.Type == runtime.TypeStateUnknown && !isInternal {
 		return
 	}
 	// A replay needs new credentials for the table, and the guard cannot get them if the table has another name,

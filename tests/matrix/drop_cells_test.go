@@ -28,7 +28,7 @@ func purgeScenarios(e *entry) []scenario {
 // withErrorType removes the type from the 404 for a missing table, as one public catalog does.
 func (op *operation) withErrorType(r reply) reply {
 	if op.isMissing && r == notFound[tables] {
-		return refuse(404, "")
+		return errorReply(404, "")
 	}
 	return r
 }
@@ -43,8 +43,8 @@ func missingTableScenarios(e *entry) []scenario {
 	return e.combine([]*operation{dropMissing}, where(faults, losesResponse), []*event{nameTaken})
 }
 
-// entriesBehindLogin have the guard behind the authentication. Before it, a 404 without a type may hide a refused caller.
-var entriesBehindLogin = func() (all []*entry) {
+// entriesBehindAuth have the guard behind the authentication. Before it, a 404 without a type may hide a refused caller.
+var entriesBehindAuth = func() (all []*entry) {
 	for _, e := range slices.Concat(wrappingEntries, insideEntries) {
 		if !e.isAddedFirst {
 			all = append(all, entryWith(e.name, where(e.backends, func(b backend) bool {
@@ -58,7 +58,7 @@ var entriesBehindLogin = func() (all []*entry) {
 // TestMissingTableIsReplayed checks that the retry gets the stored 404. The matrix would also accept an unknown state.
 func TestMissingTableIsReplayed(t *testing.T) {
 	s := scenario{dropMissing, engines[0], find(faults, func(f *fault) bool { return f.name == "lost-after" }), nameTaken}
-	for _, e := range entriesBehindLogin {
+	for _, e := range entriesBehindAuth {
 		synctest.Test(t, func(t *testing.T) {
 			got := e.deploy(t, defaults, e.backends[0]).run(s)
 			if last := got.serverResponses[len(got.serverResponses)-1]; !got.last.is(404) || !strings.HasSuffix(last, "replayed") || got.harm != 0 {

@@ -22,16 +22,16 @@ type engine struct {
 	// ignoresBody is true if the status is enough for the success of a commit.
 	ignoresBody bool
 	rebases     bool
-	// looksBeforeValidation is true if a rebase first looks for the client's own snapshot.
-	looksBeforeValidation bool
+	// checksOwnSnapshotFirst is true if a rebase first looks for the client's own snapshot.
+	checksOwnSnapshotFirst bool
 	// reconciles is true if the client looks for its snapshot after a 5xx.
 	reconciles bool
 	// deletes reports whether the client deletes the files of a commit after its last response.
 	deletes func(got response) bool
 }
 
-// patience ends the requests of clients that have no timeout.
-const patience = 5 * time.Minute
+// fallbackTimeout ends the requests of clients that have no timeout.
+const fallbackTimeout = 5 * time.Minute
 
 var engines = []*engine{java("1.12", true), java("1.11", false), duckDB, pyIceberg}
 
@@ -39,7 +39,7 @@ var engines = []*engine{java("1.12", true), java("1.11", false), duckDB, pyIcebe
 // SnapshotProducer. Its retries keep their token. Trino 483 has version 1.11.
 func java(version string, retriesWithKey bool) *engine {
 	return &engine{
-		name: "java" + version, timeout: patience, sendsKeys: true, rebases: true, reconciles: true,
+		name: "java" + version, timeout: fallbackTimeout, sendsKeys: true, rebases: true, reconciles: true,
 		header: http.Header{"User-Agent": {"Apache-HttpClient/5.6"}, "X-Client-Version": {"Apache Iceberg " + version + ".0"}, "Accept-Encoding": {"gzip"}},
 		retry: func(r *http.Request, got response, n int) (time.Duration, bool) {
 			isSafe := r.Method != "POST" || retriesWithKey && r.Header.Get("Idempotency-Key") != ""
@@ -69,14 +69,14 @@ var duckDB = &engine{
 
 // pyIceberg follows RestCatalog and Transaction.commit_transaction of version 0.12.
 var pyIceberg = &engine{
-	name: "pyiceberg", timeout: patience, renewsToken: true, rebases: true, looksBeforeValidation: true, retry: never,
+	name: "pyiceberg", timeout: fallbackTimeout, renewsToken: true, rebases: true, checksOwnSnapshotFirst: true, retry: never,
 	header:  http.Header{"User-Agent": {"PyIceberg/0.12.0"}, "X-Client-Version": {"PyIceberg 0.12.0"}, "Accept-Encoding": {"gzip"}},
 	deletes: func(got response) bool { return got.is(409) },
 }
 
 // goProgram follows docs/engines/client.md.
 var goProgram = &engine{
-	name: "go", timeout: patience, retry: never, header: http.Header{},
+	name: "go", timeout: fallbackTimeout, retry: never, header: http.Header{},
 	deletes: func(got response) bool {
 		return got.status/100 == 4 || got.status == 0 && !client.IsStateUnknown(got.err)
 	},

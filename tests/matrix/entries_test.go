@@ -32,7 +32,7 @@ type backend struct {
 	quota      quota // checked where the token is
 	tx         txMiddleware
 	rollout    rollout
-	distance   distance
+	latency    latency
 }
 
 func serverBackends(places ...place) (all []backend) {
@@ -101,7 +101,7 @@ var entries = []*entry{
 	{name: "proxy-keys", server: onEcho4(protect), control: onEcho4(protect), backends: networks, isProxy: true},
 }
 
-func (e *entry) isBesideEngine() bool { return e.client != nil || e.isProxy }
+func (e *entry) isClientSide() bool { return e.client != nil || e.isProxy }
 
 // deployment is a server, and the way of an engine to it.
 type deployment struct {

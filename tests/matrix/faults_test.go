@@ -15,9 +15,9 @@ type fault struct {
 	inHandler        func(context.Context, attempt) reply
 	// inCommit replaces the commit of the application's transaction middleware. It returns the failure, or the zero reply.
 	inCommit func(w *world, end func(isCommitted bool)) reply
-	// isImpatient makes the gateway respond with 504 after a second, while the server continues.
-	isImpatient bool
-	only        func(*operation) bool // optional
+	// gatewayTimesOut makes the gateway respond with 504 after a second, while the server continues.
+	gatewayTimesOut bool
+	only            func(*operation) bool // optional
 }
 
 // attempt is a run of a handler.
@@ -45,7 +45,7 @@ var noFault = &fault{name: "none"}
 var faults = append(gatewayFaults(), serverFaults()...)
 
 func retryLater(status int) reply {
-	r := refuse(status, "SlowDownException")
+	r := errorReply(status, "SlowDownException")
 	r.retryAfter = true
 	return r
 }
@@ -98,24 +98,27 @@ func serverFaults() []*fault {
 			inHandler: func(_ context.Context, a attempt) reply { a.apply(); return serviceFailure },
 			inGateway: func(x exchange) { response := x.forward(); x.runEvent(); x.respond(response) },
 		},
-		{name: "slow-login-before", isImpatient: true, inAuthentication: func(w *world) { w.runEvent(); sleep(shortDelay) }},
+		{name: "slow-login-before", gatewayTimesOut: true, inAuthentication: func(w *world) { w.runEvent(); sleep(shortDelay) }},
 		{name: "half-transaction", only: func(op *operation) bool { return op.name == "transaction" }, inHandler: func(_ context.Context, a attempt) reply {
 			a.locked(func() { a.stopsHalfway = true })
 			defer a.runEvent()
 			return a.apply()
 		}},
 	}
-	add := func(name string, isImpatient bool, fail func(context.Context, attempt) reply) {
-		all = append(all, aroundChange(fault{name: name, isImpatient: isImpatient}, fail)...)
+	add := func(name string, gatewayTimesOut bool, fail func(context.Context, attempt) reply) {
+		all = append(all, aroundChange(fault{name: name, gatewayTimesOut: gatewayTimesOut}, fail)...)
 	}
 	for _, status := range []int{500, 502, 503, 504} {
-		add(fmt.Sprint(status), false, func(context.Context, attempt) reply { return refuse(status, "ServiceFailureException") })
+		add(fmt.Sprint(status), false, func(context.Context, attempt) reply { return errorReply(status, "ServiceFailureException") })
 	}
 	add("running", true, func(_ context.Context, a attempt) reply { sleep(shortDelay); return a.apply() })
 	add("slow", false, func(_ context.Context, a attempt) reply { sleep(longDelay); return a.apply() })
 	add("deadline", false, hangUntilDeadline)
 	add("panic", false, func(context.Context, attempt) reply { panic(faultPanic) })
-	add("crash", false, func(_ context.Context, a attempt) reply { a.node.crash(); return refuse(500, "InternalServerError") })
+	add("crash", false, func(_ context.Context, a attempt) reply {
+		a.node.crash()
+		return errorReply(500, "InternalServerError")
+	})
 	return all
 }
 

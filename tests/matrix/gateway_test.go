@@ -47,7 +47,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		x.goSilent()
 	case isFirst && x.fault.inGateway != nil:
 		x.fault.inGateway(x)
-	case isFirst && x.fault.isImpatient:
+	case isFirst && x.fault.gatewayTimesOut:
 		go x.detached().forward()
 		sleep(time.Second)
 		http.Error(w, "gateway", http.StatusGatewayTimeout)
@@ -72,7 +72,7 @@ func (x exchange) copyRequest() *http.Request {
 func (x exchange) forward() *httptest.ResponseRecorder {
 	r := x.copyRequest()
 	token, key := r.Header.Get("Authorization"), r.Header.Get("Idempotency-Key")
-	hasRight := x.checkToken(token).status == 0 && x.hasRightToObject()
+	permitted := x.checkToken(token).status == 0 && x.canAccessObject()
 	x.logf("  server gets %s %s, %q, key %q", r.Method, r.URL, token, key)
 	n, response, isComplete := x.server.liveNode(x.goesToOldNode()), httptest.NewRecorder(), make(chan bool, 1)
 	r = r.WithContext(context.WithValue(r.Context(), http.ServerContextKey, &http.Server{Handler: n.handler}))
@@ -90,10 +90,10 @@ func (x exchange) forward() *httptest.ResponseRecorder {
 		}
 	}
 	x.traceResponse(number, response)
-	if !hasRight || *showSteps {
+	if !permitted || *showSteps {
 		text, _ := readBody(response.Header(), bytes.NewReader(response.Body.Bytes()))
 		x.logf("  server sends %d, Retry-After %q: %.200s", response.Code, response.Header().Get("Retry-After"), bytes.TrimSpace(text))
-		if !hasRight && (bytes.Contains(text, []byte(warehouse)) || bytes.Contains(text, []byte(storageSecret))) {
+		if !permitted && (bytes.Contains(text, []byte(warehouse)) || bytes.Contains(text, []byte(storageSecret))) {
 			x.locked(func() { x.hasLeaked = true })
 		}
 	}

@@ -81,7 +81,7 @@ func (n *node) call(ctx context.Context, in call) (string, error) {
 	case result.status < 300:
 		return result.body, nil
 	}
-	err := runtime.Errorf(result.status, result.errorType, refusalMessage)
+	err := runtime.Errorf(result.status, result.errorType, catalogErrorMessage)
 	if result.retryAfter {
 		err.RetryAfter = time.Second
 	}

@@ -34,9 +34,9 @@ func (h hooks) authorize(_ context.Context, req *runtime.Request) error {
 	if req.Principal == "" {
 		panic("Authorize runs before the authentication")
 	}
-	if !w.hasRights(req.Principal) {
+	if !w.isAuthorized(req.Principal) {
 		w.count(forbidden)
-		return runtime.Errorf(403, "ForbiddenException", refusalMessage)
+		return runtime.Errorf(403, "ForbiddenException", catalogErrorMessage)
 	}
 	return nil
 }
@@ -77,7 +77,7 @@ func (h hooks) reconcile(ctx context.Context, req *runtime.Request) (runtime.Rec
 	case id == "commitTransaction":
 		return runtime.ReconcileApplied, nil, nil
 	}
-	result := success(visible.objects[subject].members())
+	result := success(visible.objects[subject].fields())
 	summarize(ctx, result)
 	return runtime.ReconcileApplied, json.RawMessage(result.body), nil
 }

@@ -56,7 +56,7 @@ var limits = []*limit{
 		harm:    filesLost | falseRefusal,
 		witness: "proxy/defaults/memory/append/java1.12/gateway-repeats-after/reads-lag",
 		covers: func(c cell) bool {
-			return c.entry.isBesideEngine() && oneOf(c.fault.name, "gateway-repeats-after half-transaction") &&
+			return c.entry.isClientSide() && oneOf(c.fault.name, "gateway-repeats-after half-transaction") &&
 				(c.readsLag() || oneOf(c.event.name, "token-expires right-revoked name-reused renamed"))
 		},
 	},
@@ -160,8 +160,8 @@ var limits = []*limit{
 		harm:   falseRefusal | blocked, mayExceedControl: true,
 		witness: "proxy-keys/defaults/memory/create-table/duckdb/running-before/reads-lag",
 		covers: func(c cell) bool {
-			isOvertaken := c.fault.isImpatient || oneOf(c.fault.name, "overtaken-before slow-before")
-			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.op.needsVends && c.readsLag() && isOvertaken
+			isOvertaken := c.fault.gatewayTimesOut || oneOf(c.fault.name, "overtaken-before slow-before")
+			return c.entry.name == "proxy-keys" && c.engine == duckDB && c.op.needsCredentials && c.readsLag() && isOvertaken
 		},
 	},
 	{

@@ -99,8 +99,8 @@ func (o *object) metadataFile(version int) string {
 	return fmt.Sprintf("%s%s/%d.json", warehouse, o.uuid, version)
 }
 
-// members returns the members that all responses with a table or a view have.
-func (o *object) members() string {
+// fields returns the fields that all responses with a table or a view have.
+func (o *object) fields() string {
 	return `"metadata-location":"` + o.metadataFile(len(o.times)-1) + `","metadata":` + o.metadata()
 }
 

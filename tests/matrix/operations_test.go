@@ -22,28 +22,28 @@ type operation struct {
 	route *route
 	query string // with its question mark
 	// body returns the request for the state of the subject that the client has read.
-	body       func(base *object) string
-	creates    bool // the subject does not exist before
-	isMissing  bool // the subject does not exist before, so the request must get 404
-	isEmpty    bool // the subject has no snapshot before
-	addsFile   bool
-	rebases    bool   // after a conflict, Java and PyIceberg load the table and commit again
-	validates  bool   // the rebase fails if the table has any new snapshot
-	needsVends bool   // the client writes files with the credentials in the response
-	notIn      string // the clients that lack the operation
+	body             func(base *object) string
+	creates          bool // the subject does not exist before
+	isMissing        bool // the subject does not exist before, so the request must get 404
+	isEmpty          bool // the subject has no snapshot before
+	addsFile         bool
+	rebases          bool   // after a conflict, Java and PyIceberg load the table and commit again
+	validates        bool   // the rebase fails if the table has any new snapshot
+	needsCredentials bool   // the client writes files with the credentials in the response
+	notIn            string // the clients that lack the operation
 }
 
 var operations = []*operation{
-	{name: "append", route: routes["updateTable"], body: braces(appendMembers), addsFile: true, rebases: true},
-	{name: "first-append", route: routes["updateTable"], body: braces(appendMembers), addsFile: true, rebases: true, isEmpty: true},
-	{name: "overwrite", route: routes["updateTable"], body: braces(appendMembers), addsFile: true, rebases: true, validates: true, notIn: "duckdb go"},
+	{name: "append", route: routes["updateTable"], body: braces(appendFields), addsFile: true, rebases: true},
+	{name: "first-append", route: routes["updateTable"], body: braces(appendFields), addsFile: true, rebases: true, isEmpty: true},
+	{name: "overwrite", route: routes["updateTable"], body: braces(appendFields), addsFile: true, rebases: true, validates: true, notIn: "duckdb go"},
 	{name: "create-as-select", route: routes["updateTable"], body: createAsSelect, addsFile: true, creates: true},
 	{name: "transaction", route: routes["commitTransaction"], body: twoTableCommit, addsFile: true, notIn: "pyiceberg"},
 	{name: "set-properties", route: routes["updateTable"], body: setProperties},
 	{name: "add-column", route: routes["updateTable"], body: addColumn},
-	{name: "create-table", route: routes["createTable"], body: fixed(`{` + newSubject + `}`), creates: true, needsVends: true},
-	{name: "stage-table", route: routes["createTable"], body: fixed(`{` + newSubject + `,"stage-create":true}`), creates: true, needsVends: true},
-	{name: "register-table", route: routes["registerTable"], body: register, creates: true, needsVends: true, notIn: "duckdb"},
+	{name: "create-table", route: routes["createTable"], body: fixed(`{` + newSubject + `}`), creates: true, needsCredentials: true},
+	{name: "stage-table", route: routes["createTable"], body: fixed(`{` + newSubject + `,"stage-create":true}`), creates: true, needsCredentials: true},
+	{name: "register-table", route: routes["registerTable"], body: register, creates: true, needsCredentials: true, notIn: "duckdb"},
 	{name: "unregister-table", route: routes["unregisterTable"], body: fixed(""), notIn: "java1.11 duckdb pyiceberg"},
 	{name: "drop-table", route: routes["dropTable"], body: fixed("")},
 	{name: "rename-table", route: routes["renameTable"], body: rename},
@@ -82,8 +82,8 @@ var (
 
 func fixed(body string) func(*object) string { return func(*object) string { return body } }
 
-func braces(members func(*object) string) func(*object) string {
-	return func(base *object) string { return "{" + members(base) + "}" }
+func braces(fields func(*object) string) func(*object) string {
+	return func(base *object) string { return "{" + fields(base) + "}" }
 }
 
 func identifier(name string) string { return `{"namespace":["n"],"name":"` + name + `"}` }
@@ -97,7 +97,7 @@ func snapshotUpdates(base *object) string {
 	return fmt.Sprintf(`{"action":"add-snapshot","snapshot":%s},{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%d}`, s.json(), s.ID)
 }
 
-func appendMembers(base *object) string {
+func appendFields(base *object) string {
 	main := "null"
 	if base.main != 0 {
 		main = strconv.FormatInt(base.main, 10)
@@ -113,7 +113,7 @@ func createAsSelect(*object) string {
 
 func twoTableCommit(base *object) string {
 	return fmt.Sprintf(`{"table-changes":[{"identifier":%s,%s},{"identifier":%s,"requirements":[],"updates":[%s]}]}`,
-		identifier(subject), appendMembers(base), identifier(secondTable), setOwner)
+		identifier(subject), appendFields(base), identifier(secondTable), setOwner)
 }
 
 func setProperties(base *object) string {

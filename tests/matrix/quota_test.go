@@ -58,7 +58,7 @@ func (n *node) charge(r *http.Request) reply {
 	case n.backend.quota == rateLimit && m.slots == 0:
 		return retryLater(429)
 	case n.backend.quota == oneTimeTokens && !m.tokens[token]:
-		return refuse(401, "NotAuthorizedException")
+		return errorReply(401, "NotAuthorizedException")
 	default:
 		m.slots--
 		delete(m.tokens, token)

@@ -75,24 +75,24 @@ func (n *node) admit(at place, w http.ResponseWriter, r *http.Request) (_ *http.
 	if n.backend.auth != at {
 		return r, true
 	}
-	if refusal := n.charge(r); refusal.status != 0 {
-		refusal.write(w)
+	if rejection := n.charge(r); rejection.status != 0 {
+		rejection.write(w)
 		return r, false
 	}
-	if failure, hasArrived := n.backend.distance.travel(r.Context(), n.backend.distance.authentication); !hasArrived {
+	if failure, completed := n.backend.latency.roundTrip(r.Context(), n.backend.latency.authentication); !completed {
 		failure.write(w)
 		return r, false
 	}
 	token := r.Header.Get("Authorization")
-	refusal := n.world.Load().authenticate(n, r.Method, token)
-	refusal.write(w)
-	if refusal.status == 0 && n.setup.authorizes {
+	rejection := n.world.Load().authenticate(n, r.Method, token)
+	rejection.write(w)
+	if rejection.status == 0 && n.setup.authorizes {
 		r = r.WithContext(runtime.WithPrincipal(r.Context(), principalOf(token)))
 	}
-	return r, refusal.status == 0
+	return r, rejection.status == 0
 }
 
-func (n *node) withLogin(at place, next http.Handler) http.Handler {
+func (n *node) withAuth(at place, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if admitted, ok := n.admit(at, w, r); ok {
 			next.ServeHTTP(w, admitted)
@@ -117,7 +117,7 @@ func onHTTP(a adoption) builder {
 				if a == protectGroup {
 					inGroup = guard(inGroup)
 				}
-				mux.Handle(pattern, n.withLogin(onGroup, n.withTransaction(onGroup, beforeGuard, inGroup)))
+				mux.Handle(pattern, n.withAuth(onGroup, n.withTransaction(onGroup, beforeGuard, inGroup)))
 			}
 			h = mux
 		}
@@ -125,7 +125,7 @@ func onHTTP(a adoption) builder {
 		if a == middleware || a == protect {
 			h = runtime.Middleware(n.guard, n.spec.operationsOr(generated.Operations))(h)
 		}
-		h = n.withLogin(onRouter, n.withTransaction(onRouter, beforeGuard, h))
+		h = n.withAuth(onRouter, n.withTransaction(onRouter, beforeGuard, h))
 		if n.backend.isStock {
 			h = n.withRecovery(http.TimeoutHandler(h, serverTimeout, "timeout"))
 		}

@@ -34,8 +34,8 @@ func onOwnRoutes(n *node) http.Handler {
 func (n *node) withRefuse(route codec.Route) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		token := r.Header.Get("Authorization")
-		if refusal := n.world.Load().authenticate(n, r.Method, token); refusal.status != 0 {
-			err := runtime.Errorf(refusal.status, refusal.errorType, refusalMessage)
+		if rejection := n.world.Load().authenticate(n, r.Method, token); rejection.status != 0 {
+			err := runtime.Errorf(rejection.status, rejection.errorType, catalogErrorMessage)
 			runtime.WriteError(w, r, n.guard.Refuse(r, route.Operation, err))
 			return
 		}

@@ -36,7 +36,7 @@ const basePart = "base"
 
 // These entry points have most of their code in common.
 var (
-	wrappingEntries = where(entries, func(e *entry) bool { return !e.isInside && !e.isBesideEngine() })
+	wrappingEntries = where(entries, func(e *entry) bool { return !e.isInside && !e.isClientSide() })
 	insideEntries   = where(entries, func(e *entry) bool { return e.isInside })
 	proxyEntries    = where(entries, func(e *entry) bool { return e.isProxy })
 	clientEntries   = where(entries, func(e *entry) bool { return e.client != nil })
@@ -52,17 +52,17 @@ var families = []family{
 	{"purge", slices.Concat(wrappingEntries, insideEntries), purgeScenarios, 0.5},
 	{"purge", proxyEntries, purgeScenarios, 0.05},
 	{"purge", clientEntries, purgeScenarios, 0.1},
-	{"missing", entriesBehindLogin, missingTableScenarios, 5},
+	{"missing", entriesBehindAuth, missingTableScenarios, 5},
 	{"mount", mountEntries, (*entry).scenarios, 0.1},
 	{"mount", mountTransactionEntries, centralTransactionScenarios, 0.5},
 	{"routes", routesEntries, routesScenarios, 1},
 	{"rollout", rolloutEntries, rolloutScenarios, 0.1},
-	{"distance", atDistance(far, "-far", wrappingEntries, mountEntries), (*entry).scenarios, 0.15},
-	{"distance", atDistance(far, "-far", proxyEntries), (*entry).scenarios, 0.02},
-	{"distance", atDistance(far, "-far", clientEntries), (*entry).scenarios, 0.02},
-	{"distance", atDistance(far, "-far", transactionEntries), centralTransactionScenarios, 1},
-	{"quiet", atDistance(farQuiet, "-quiet", wrappingEntries, mountEntries), disconnectScenarios, 1},
-	{"quiet", atDistance(farQuiet, "-quiet", transactionEntries), disconnectScenarios, 1},
+	{"distance", withLatency(far, "-far", wrappingEntries, mountEntries), (*entry).scenarios, 0.15},
+	{"distance", withLatency(far, "-far", proxyEntries), (*entry).scenarios, 0.02},
+	{"distance", withLatency(far, "-far", clientEntries), (*entry).scenarios, 0.02},
+	{"distance", withLatency(far, "-far", transactionEntries), centralTransactionScenarios, 1},
+	{"quiet", withLatency(farQuiet, "-quiet", wrappingEntries, mountEntries), disconnectScenarios, 1},
+	{"quiet", withLatency(farQuiet, "-quiet", transactionEntries), disconnectScenarios, 1},
 }
 
 func where[T any](items []T, matches func(T) bool) []T {
@@ -196,7 +196,7 @@ func (e *entry) combine(operations []*operation, faults []*fault, events []*even
 					continue
 				}
 				for _, ev := range events {
-					if ev.fits(op, f) && (!ev.onNetwork || e.isBesideEngine()) {
+					if ev.fits(op, f) && (!ev.onNetwork || e.isClientSide()) {
 						all = append(all, scenario{op, client, f, ev})
 					}
 				}

@@ -77,8 +77,8 @@ var newActions = []*operation{
 	{name: "compact-table", route: routes["compactTable"], body: fixed("{}")},
 }
 
-// objectRightRevoked takes away only the right to the object, which the handlers check.
-var objectRightRevoked = &event{name: "object-right-revoked", happen: func(w *world) { w.isObjectRevoked = true }}
+// objectAccessRevoked takes away only the right to the object, which the handlers check.
+var objectAccessRevoked = &event{name: "object-right-revoked", happen: func(w *world) { w.isObjectRevoked = true }}
 
 const (
 	tablePath   = "  /v1/{prefix}/namespaces/{namespace}/tables/{table}:\n"
@@ -176,12 +176,12 @@ func (s *ownSpec) loadsObjects() bool {
 // with other scenarios.
 func rowsOfNewOperations(own *ownSpec, operations []*operation, round int) (rows []row) {
 	for _, s := range setups {
-		rows = append(rows, family{entries: where(entries, func(e *entry) bool { return !e.isBesideEngine() })}.rows(s)...)
+		rows = append(rows, family{entries: where(entries, func(e *entry) bool { return !e.isClientSide() })}.rows(s)...)
 	}
 	var all []scenario
 	ownEvents := events
 	if own.loadsObjects() {
-		ownEvents = append(slices.Clone(events), objectRightRevoked)
+		ownEvents = append(slices.Clone(events), objectAccessRevoked)
 	}
 	for _, op := range operations {
 		for _, f := range faults {

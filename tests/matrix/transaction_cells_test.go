@@ -16,12 +16,12 @@ import (
 // transactionBackends returns the backends with the middleware at one position, such as tx-before-router-stock-pool1.
 // With one connection, a read that needs a second connection stalls. With four, a retry can overlap the first attempt.
 func transactionBackends(auth place, s side, at place, hasEchoHandlers bool) (all []backend) {
-	for _, habits := range []string{"bare", "stock", "bare-errors", "stock-errors"} {
+	for _, variant := range []string{"bare", "stock", "bare-errors", "stock-errors"} {
 		for _, size := range []int{1, 4} {
-			tx := txMiddleware{at: at, side: s, poolSize: size, usesErrors: strings.HasSuffix(habits, "errors")}
+			tx := txMiddleware{at: at, side: s, poolSize: size, usesErrors: strings.HasSuffix(variant, "errors")}
 			if hasEchoHandlers || !tx.usesErrors {
-				name := fmt.Sprintf("tx-%s-%s-%s-pool%d", s, at, habits, size)
-				all = append(all, backend{name: name, auth: auth, isStock: strings.HasPrefix(habits, "stock"), tx: tx})
+				name := fmt.Sprintf("tx-%s-%s-%s-pool%d", s, at, variant, size)
+				all = append(all, backend{name: name, auth: auth, isStock: strings.HasPrefix(variant, "stock"), tx: tx})
 			}
 		}
 	}
@@ -57,8 +57,8 @@ var transactionEntries = func() (all []*entry) {
 // transactionFaults need a transaction that can undo the change.
 var transactionFaults = slices.Concat(
 	[]*fault{
-		refusalAfterWrite(refuse(400, "BadRequestException")),
-		refusalAfterWrite(conflict),
+		rejectionAfterWrite(errorReply(400, "BadRequestException")),
+		rejectionAfterWrite(conflict),
 		failedCommit("commit-fails-before", false, serviceFailure),
 		failedCommit("commit-conflicts-before", false, conflict),
 		failedCommit("commit-fails-after", true, serviceFailure), // the database has committed, but its response is lost
@@ -69,12 +69,12 @@ var transactionFaults = slices.Concat(
 	}),
 )
 
-// refusalAfterWrite returns the fault of a handler that relies on the rollback.
-func refusalAfterWrite(refusal reply) *fault {
-	return &fault{name: fmt.Sprint(refusal.status, "-after"), inHandler: func(_ context.Context, a attempt) reply {
+// rejectionAfterWrite returns the fault of a handler that relies on the rollback.
+func rejectionAfterWrite(rejection reply) *fault {
+	return &fault{name: fmt.Sprint(rejection.status, "-after"), inHandler: func(_ context.Context, a attempt) reply {
 		a.apply()
 		a.runEvent()
-		return refusal
+		return rejection
 	}}
 }
 

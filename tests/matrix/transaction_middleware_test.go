@@ -60,7 +60,7 @@ func (n *node) runInTransaction(w http.ResponseWriter, r *http.Request, next fun
 	if hasEnded(r.Context()) {
 		yieldToTimers()
 	}
-	if n.backend.distance.isQuiet && errors.Is(r.Context().Err(), context.Canceled) {
+	if n.backend.latency.isQuiet && errors.Is(r.Context().Err(), context.Canceled) {
 		return nil // it rolls back, and nobody waits for a response
 	}
 	if err == nil && (held.Code < 400 || n.backend.tx.usesErrors) {
@@ -124,8 +124,8 @@ func (n *node) transaction5(at place, s side) []echo5.MiddlewareFunc {
 func (n *node) handleReplyErrors4(e *echo4.Echo) {
 	if usual := e.HTTPErrorHandler; n.backend.tx.usesErrors {
 		e.HTTPErrorHandler = func(err error, c echo4.Context) {
-			if refusal := (replyError{}); errors.As(err, &refusal) && !c.Response().Committed {
-				refusal.write(c.Response())
+			if rejection := (replyError{}); errors.As(err, &rejection) && !c.Response().Committed {
+				rejection.write(c.Response())
 			} else {
 				usual(err, c)
 			}
@@ -138,8 +138,8 @@ func (n *node) handleReplyErrors5(e *echo5.Echo) {
 	if usual := e.HTTPErrorHandler; n.backend.tx.usesErrors {
 		e.HTTPErrorHandler = func(c *echo5.Context, err error) {
 			response, _ := echo5.UnwrapResponse(c.Response())
-			if refusal := (replyError{}); errors.As(err, &refusal) && (response == nil || !response.Committed) {
-				refusal.write(c.Response())
+			if rejection := (replyError{}); errors.As(err, &rejection) && (response == nil || !response.Committed) {
+				rejection.write(c.Response())
 			} else {
 				usual(c, err)
 			}

@@ -48,9 +48,9 @@ type trace struct {
 	defects         []string
 	warnings        []string // of the guard
 	logins          int      // of the mutation
-	// ofGuard counts the store calls, the events and the logged rules of the guard, and the checks of tokens.
+	// guardCounts counts the store calls, the events and the logged rules of the guard, and the checks of tokens.
 	// It is nil without -transcript.
-	ofGuard map[string]int
+	guardCounts map[string]int
 }
 
 func (w *world) count(c counter) { w.locked(func() { w.counts[c]++ }) }
@@ -61,9 +61,9 @@ func (w *world) traceGuard(kind, name string) {
 	}
 	w.locked(func() {
 		counts := map[string]int{} // a finished cell keeps its map, while the guard may still work in the background
-		maps.Copy(counts, w.ofGuard)
+		maps.Copy(counts, w.guardCounts)
 		counts[kind+":"+name]++
-		w.ofGuard = counts
+		w.guardCounts = counts
 	})
 }
 
@@ -131,8 +131,8 @@ func (c cell) transcriptLine() string {
 			fmt.Fprintf(&line, " %v=%d", counter(kind), n)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(r.ofGuard)) {
-		fmt.Fprintf(&line, " %s=%d", name, r.ofGuard[name])
+	for _, name := range slices.Sorted(maps.Keys(r.guardCounts)) {
+		fmt.Fprintf(&line, " %s=%d", name, r.guardCounts[name])
 	}
 	fmt.Fprintf(&line, " | success=%t harm=%v control=%v\n", r.isSuccess, r.harm, c.control.harm)
 	return line.String()

@@ -68,7 +68,7 @@ func (d *deployment) run(s scenario) result {
 		d.hasKeys = bytes.Contains(client.call("GET", "/v1/config", "").body, []byte("idempotency-key-lifetime"))
 	}
 	r := result{report: client.run()}
-	limit := d.backend.distance.longestConflict()
+	limit := d.backend.latency.longestConflict()
 	w.locked(func() {
 		if w.ownWaits != 0 { // that wait is a harm of its own
 			limit += briefWait
@@ -97,12 +97,12 @@ func (w *world) judge(r report) harm {
 		usesFile = usesFile || slices.Contains(o.files(o.main), clientFile)
 	}
 	// A 401 or a 403 is about the caller. Only for a commit do clients conclude that it has failed.
-	isRefused := !r.isSuccess && (r.last.is(400, 404, 409, 422) || w.op.addsFile && r.last.is(401, 403))
+	isRejected := !r.isSuccess && (r.last.is(400, 404, 409, 422) || w.op.addsFile && r.last.is(401, 403))
 	return filesLost.when(r.deletedFiles && usesFile) |
 		appliedTwice.when(w.changes() > 1 || w.op.isMissing && w.changes() > 0) |
 		failureCommitted.when(w.hasCommittedFailure) | w.ownWaits |
 		uselessSuccess.when(r.isSuccess && len(w.history) > 0 && !w.isUsable(r.last)) |
-		falseRefusal.when(isRefused && w.changes() > 0 && !(r.deletedFiles && usesFile)) |
+		falseRefusal.when(isRejected && w.changes() > 0 && !(r.deletedFiles && usesFile)) |
 		leak.when(w.hasLeaked) | overlap.when(w.hasOverlapped) | defect.when(len(w.defects) > 0)
 }
 
@@ -112,7 +112,7 @@ func (w *world) isUsable(got response) bool {
 		return true
 	}
 	isOwn := slices.ContainsFunc(w.history, func(a application) bool { return bytes.Contains(got.body, []byte(a.uuid)) })
-	return isOwn && (!w.op.needsVends || bytes.Contains(got.body, []byte(storageSecret)))
+	return isOwn && (!w.op.needsCredentials || bytes.Contains(got.body, []byte(storageSecret)))
 }
 
 // isHarmless reports whether the request cannot replace the work of a rival.

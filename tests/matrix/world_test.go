@@ -123,19 +123,19 @@ func (w *world) checkToken(token string) reply {
 	defer w.mu.Unlock()
 	switch {
 	case token == "" || token == firstToken && w.isExpired:
-		return refuse(401, "NotAuthorizedException")
+		return errorReply(401, "NotAuthorizedException")
 	case token == strangerToken || w.isRevoked:
-		return refuse(403, "ForbiddenException")
+		return errorReply(403, "ForbiddenException")
 	}
 	return reply{}
 }
 
-func (w *world) hasRights(principal string) (ok bool) {
+func (w *world) isAuthorized(principal string) (ok bool) {
 	w.locked(func() { ok = principal == clientPrincipal && !w.isRevoked && !w.isObjectRevoked })
 	return ok
 }
 
-func (w *world) hasRightToObject() (ok bool) {
+func (w *world) canAccessObject() (ok bool) {
 	w.locked(func() { ok = !w.isObjectRevoked })
 	return ok
 }
@@ -146,14 +146,14 @@ func (w *world) authenticate(n *node, method, token string) reply {
 	if method != "GET" {
 		w.locked(func() { w.logins++ })
 	}
-	refusal := w.checkToken(token)
-	if refusal.status == 403 && n.setup.authorizes { // the rights are checked later
-		refusal = reply{}
+	rejection := w.checkToken(token)
+	if rejection.status == 403 && n.setup.authorizes { // the rights are checked later
+		rejection = reply{}
 	}
 	if w.fault.inAuthentication != nil && method != "GET" && w.takeFault() {
 		w.fault.inAuthentication(w)
 	}
-	return refusal
+	return rejection
 }
 
 // handle is the handler of all operations.
@@ -161,28 +161,28 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 	defer func() { result = w.op.withErrorType(result) }()
 	defer func() { w.logf("    handler: %s %s: %d %s", in.route.method, in.name, result.status, result.errorType) }()
 	if n.hasCrashed.Load() {
-		return refuse(500, "InternalServerError")
+		return errorReply(500, "InternalServerError")
 	}
-	if n.setup.authorizes && n.adoption == plain && !w.hasRights(principalOf(in.token)) {
-		return refuse(403, "ForbiddenException")
+	if n.setup.authorizes && n.adoption == plain && !w.isAuthorized(principalOf(in.token)) {
+		return errorReply(403, "ForbiddenException")
 	}
 	if n.backend.auth == inHandler {
-		if failure, hasArrived := n.backend.distance.travel(ctx, n.backend.distance.authentication); !hasArrived {
+		if failure, completed := n.backend.latency.roundTrip(ctx, n.backend.latency.authentication); !completed {
 			return failure
 		}
-		if refusal := w.authenticate(n, in.route.method, in.token); refusal.status != 0 {
-			return refusal
+		if rejection := w.authenticate(n, in.route.method, in.token); rejection.status != 0 {
+			return rejection
 		}
 	}
-	if in.route != listNamespaces && !w.hasRightToObject() {
-		return refuse(403, "ForbiddenException")
+	if in.route != listNamespaces && !w.canAccessObject() {
+		return errorReply(403, "ForbiddenException")
 	}
 	if in.route.method == "GET" {
 		w.count(reads)
 		if runtime.IsGuardRequest(ctx) {
 			w.count(subrequests)
 		}
-		if failure, hasArrived := n.backend.distance.travel(ctx, n.backend.distance.ofRead(in)); !hasArrived {
+		if failure, completed := n.backend.latency.roundTrip(ctx, n.backend.latency.forRead(in)); !completed {
 			return failure
 		}
 		if n.backend.hasTransactions() {
@@ -235,7 +235,7 @@ func (w *world) serveFrom(draft *catalog, in call) reply {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if in.route.method == "GET" && w.takeReadFailure() {
-		return refuse(503, "ServiceUnavailableException")
+		return errorReply(503, "ServiceUnavailableException")
 	}
 	return in.route.serve(cmp.Or(draft, w.catalogFor(in)), in)
 }

@@ -57,7 +57,7 @@ func (w writer) run() report {
 		switch {
 		case current == nil:
 			return report{last: got, deletedFiles: w.engine.deletes(loaded)}
-		case hasSnapshot && (w.engine.looksBeforeValidation || !w.op.validates):
+		case hasSnapshot && (w.engine.checksOwnSnapshotFirst || !w.op.validates):
 			return report{isSuccess: true, last: got}
 		case w.op.validates && current.main != base.main:
 			return failure

@@ -59,8 +59,8 @@ func withConnection(pool chan struct{}, needsOne func(*http.Request) bool) middl
 	}
 }
 
-// patience is how long a read may spend in the middlewares before it counts as blocked.
-const patience = 2 * time.Second
+// blockedReadTimeout is how long a read may spend in the middlewares before it counts as blocked.
+const blockedReadTimeout = 2 * time.Second
 
 // A drop, a rename and each replay need a read before the handler, while the request holds its connection.
 func TestRequestMakesWayForItsRead(t *testing.T) {
@@ -91,7 +91,7 @@ func TestRequestMakesWayForItsRead(t *testing.T) {
 				}
 				writers.Wait()
 				// Three writers share each connection, and each of them has up to three blocked reads.
-				if runs := int(catalog.mutations.Load()); runs != 3*size || time.Since(start) > 10*patience {
+				if runs := int(catalog.mutations.Load()); runs != 3*size || time.Since(start) > 10*blockedReadTimeout {
 					t.Errorf("%s, pool of %d: %d runs in %v", request, size, runs, time.Since(start))
 				}
 				if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "move it behind the guard") {
@@ -109,7 +109,7 @@ func TestRequestWithUsedTokenIsNotSentAgain(t *testing.T) {
 		var mu sync.Mutex
 		catalog, key, used := &stubCatalog{}, newKey(), []string{}
 		server := onGroup(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int {
-			<-time.After(patience + time.Second)
+			<-time.After(blockedReadTimeout + time.Second)
 			mu.Lock()
 			defer mu.Unlock()
 			if token := r.Header.Get("Authorization"); !slices.Contains(used, token) {
@@ -179,7 +179,7 @@ func TestLateCommitDoesNotDelayOtherRequests(t *testing.T) {
 		}
 		start := time.Now()
 		got := serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "bob"))
-		if d := time.Since(start); d > patience+time.Second || got.Code != 204 {
+		if d := time.Since(start); d > blockedReadTimeout+time.Second || got.Code != 204 {
 			t.Errorf("bob's drop got %d after %v", got.Code, d)
 		}
 	})
@@ -206,7 +206,7 @@ func TestThrottledCallerDoesNotDelayOtherRequests(t *testing.T) {
 		}
 		start := time.Now()
 		got = serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "bob"))
-		if d := time.Since(start); d > patience+time.Second || got.Code != 204 {
+		if d := time.Since(start); d > blockedReadTimeout+time.Second || got.Code != 204 {
 			t.Errorf("bob's drop got %d after %v", got.Code, d)
 		}
 	})

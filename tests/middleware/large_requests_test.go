@@ -53,16 +53,16 @@ func TestRefusedRequestCostsLittleIfTheServerReadsItsBody(t *testing.T) {
 		packed := gzipped(large)
 		for _, p := range positions {
 			for _, c := range []struct {
-				refusal int
-				coding  string
-				body    []byte
+				rejection int
+				coding    string
+				body      []byte
 			}{{401, "gzip", packed}, {403, "gzip", packed}, {401, "", large}, {401, "", paddedBody(20 << 10)}} {
-				server := p.build(guardOn(t, newRecords(t), runtime.Config{}), afterReadingBody(onlyAlice(c.refusal)), &stubCatalog{})
+				server := p.build(guardOn(t, newRecords(t), runtime.Config{}), afterReadingBody(onlyAlice(c.rejection)), &stubCatalog{})
 				for _, request := range []string{updateTable, rename} {
 					for _, key := range []string{newKey(), staleKey, ""} {
 						got, status := allocatedBy(server, newRequest(request, key, c.body, "Authorization", "expired", "Content-Encoding", c.coding))
-						if got > 1<<20 || status != c.refusal {
-							t.Errorf("%s, %s, %d bytes, key %q: status %d, want %d; %d KiB", p.name, request, len(c.body), key, status, c.refusal, got>>10)
+						if got > 1<<20 || status != c.rejection {
+							t.Errorf("%s, %s, %d bytes, key %q: status %d, want %d; %d KiB", p.name, request, len(c.body), key, status, c.rejection, got>>10)
 						}
 					}
 				}
@@ -144,16 +144,16 @@ func TestLargeRequestOfStrangerIsNotMarked(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, p := range positions {
-			for _, refusal := range []int{401, 403} {
+			for _, rejection := range []int{401, 403} {
 				counted := 0
 				server := p.build(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int {
 					if !runtime.IsGuardRequest(r.Context()) {
 						counted++
 					}
-					return refusal
+					return rejection
 				}), &stubCatalog{})
-				if got := serve(server, newRequest(updateTable, newKey(), paddedBody(20<<10), "Authorization", "guess")); got.Code != refusal || counted != 1 {
-					t.Errorf("%s: got %d, want %d; %d requests without the mark", p.name, got.Code, refusal, counted)
+				if got := serve(server, newRequest(updateTable, newKey(), paddedBody(20<<10), "Authorization", "guess")); got.Code != rejection || counted != 1 {
+					t.Errorf("%s: got %d, want %d; %d requests without the mark", p.name, got.Code, rejection, counted)
 				}
 			}
 		}

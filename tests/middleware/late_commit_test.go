@@ -18,9 +18,9 @@ import (
 )
 
 // remoteCheck is an authentication that needs some time. It writes nothing if its request ends first.
-func remoteCheck(duration time.Duration, refusal func(*http.Request) int) middlewareFunc {
+func remoteCheck(duration time.Duration, rejection func(*http.Request) int) middlewareFunc {
 	return func(next http.Handler) http.Handler {
-		next = checkWith(refusal)(next)
+		next = checkWith(rejection)(next)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if wait.For(r.Context(), duration) == nil {
 				next.ServeHTTP(w, r)
@@ -184,7 +184,7 @@ func TestLateCommitBehindARepeatingMiddleware(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		catalog := &stubCatalog{}
 		server := aroundMux(loggedGuard(t, nil, io.Discard), func(next http.Handler) http.Handler {
-			return remoteCheck(patience+time.Second, acceptAll)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			return remoteCheck(blockedReadTimeout+time.Second, acceptAll)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				got := serve(next, r)
 				if got.Code >= 500 {
 					r.Body = io.NopCloser(strings.NewReader(firstAppend))
@@ -224,7 +224,7 @@ func TestRetryOfLateCommitWithOneTimeTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var used sync.Map
 		catalog, key := &stubCatalog{}, newKey()
-		server := aroundMux(loggedGuard(t, nil, io.Discard), remoteCheck(patience+time.Second, func(r *http.Request) int {
+		server := aroundMux(loggedGuard(t, nil, io.Discard), remoteCheck(blockedReadTimeout+time.Second, func(r *http.Request) int {
 			if _, isUsed := used.LoadOrStore(r.Header.Get("Authorization"), true); isUsed && !runtime.IsGuardRequest(r.Context()) {
 				return http.StatusUnauthorized
 			}

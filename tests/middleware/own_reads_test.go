@@ -24,12 +24,12 @@ func TestReadsLeaveQuotaAndTokenToTheCaller(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		for _, p := range positions {
-			for _, refusal := range []int{http.StatusTooManyRequests, http.StatusUnauthorized} {
+			for _, rejection := range []int{http.StatusTooManyRequests, http.StatusUnauthorized} {
 				var log strings.Builder
 				catalog, key, isUsed := &stubCatalog{}, newKey(), false
 				server := p.build(loggedGuard(t, nil, &log), checkWith(func(*http.Request) int {
 					if isUsed {
-						return refusal
+						return rejection
 					}
 					isUsed = true
 					return 0
@@ -38,12 +38,12 @@ func TestReadsLeaveQuotaAndTokenToTheCaller(t *testing.T) {
 				var statuses []int
 				for len(statuses) < 2 && !slices.Contains(statuses, 204) {
 					isUsed = false
-					token := fmt.Sprint("token-", len(statuses)*(refusal%429))
+					token := fmt.Sprint("token-", len(statuses)*(rejection%429))
 					statuses = append(statuses, send(server, "DELETE "+tableURL, key, "Authorization", token).Code)
 				}
 				hasWarned := strings.Contains(log.String(), "runtime.Middleware(guard")
 				if statuses[len(statuses)-1] != 204 || statuses[0] == 401 || hasWarned == p.isAfter || p.isAfter && len(statuses) > 1 {
-					t.Errorf("%s, refusal %d: got %v, log: %s", p.name, refusal, statuses, &log)
+					t.Errorf("%s, refusal %d: got %v, log: %s", p.name, rejection, statuses, &log)
 				}
 				if isUsed = false; p.isAfter {
 					wantResponse(t, send(server, "DELETE "+tableURL, key, "Authorization", "token-0"), 204, "", true)

@@ -103,10 +103,10 @@ var positions = []position{
 }
 
 // checkWith returns a middleware that refuses a request if refusal returns a status.
-func checkWith(refusal func(*http.Request) int) middlewareFunc {
+func checkWith(rejection func(*http.Request) int) middlewareFunc {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if status := refusal(r); status != 0 {
+			if status := rejection(r); status != 0 {
 				w.Header().Set("Location", "/login")
 				w.WriteHeader(status)
 				return

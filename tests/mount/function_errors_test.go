@@ -175,25 +175,25 @@ func (a *team) start5() http.Handler {
 	return e
 }
 
-// setUp is a version of Echo with a guard, and with or without keys.
-type setUp struct {
+// setup is a version of Echo with a guard, and with or without keys.
+type setup struct {
 	version
 	guard                   *runtime.Guard
 	isTransactional, hasKey bool
 }
 
-func (s setUp) newTeam(err error, respond func(http.ResponseWriter, error)) *team {
+func (s setup) newTeam(err error, respond func(http.ResponseWriter, error)) *team {
 	return &team{version: s.version, guard: s.guard, respond: respond, function: func(context.Context) error { return err }}
 }
 
-func (s setUp) headers() []string {
+func (s setup) headers() []string {
 	if s.hasKey {
 		return []string{"Accept-Encoding", "gzip", "Idempotency-Key", uuid.Must(uuid.NewV7()).String()}
 	}
 	return []string{"Accept-Encoding", "gzip"}
 }
 
-func (s setUp) expect(t *testing.T, a *team, request, want string) http.Header {
+func (s setup) expect(t *testing.T, a *team, request, want string) http.Header {
 	t.Helper()
 	w := s.send(a.start(), request, s.headers()...)
 	if got := icebergError(w); !strings.HasPrefix(got, want) || strings.Contains(got, "secret") {
@@ -224,12 +224,12 @@ func newSQLGuard(t *testing.T, config runtime.Config) *runtime.Guard {
 	return guard
 }
 
-func forEachSetUp(t *testing.T, test func(*testing.T, setUp)) {
+func forEachSetUp(t *testing.T, test func(*testing.T, setup)) {
 	t.Helper()
 	forEach(t, versions, func(t *testing.T, v version) {
 		twoPhase, _ := newGuard(t)
 		transactional := newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional})
-		for name, s := range map[string]setUp{
+		for name, s := range map[string]setup{
 			"no-guard": {v, nil, false, false}, "two-phase": {v, twoPhase, false, false}, "two-phase-key": {v, twoPhase, false, true},
 			"transactional": {v, transactional, true, false}, "transactional-key": {v, transactional, true, true},
 		} {
@@ -256,7 +256,7 @@ func mapsAllTo(status int) func(http.ResponseWriter, error) {
 
 func TestFunctionErrorTakesEchosWay(t *testing.T) {
 	const want = "404 NoSuchTableException: gone"
-	forEachSetUp(t, func(t *testing.T, s setUp) {
+	forEachSetUp(t, func(t *testing.T, s setup) {
 		failure := fmt.Errorf("load: %w", errNoRows)
 		for habits := range 16 {
 			for _, request := range []string{loadTable, dropTable} {
@@ -295,7 +295,7 @@ func TestKindsOfErrorHandlers(t *testing.T) {
 	sends := func(status int, contentType, body string) func(http.ResponseWriter, error) {
 		return func(w http.ResponseWriter, _ error) { writes(status, contentType, body)(step{w: w}) }
 	}
-	forEachSetUp(t, func(t *testing.T, s setUp) {
+	forEachSetUp(t, func(t *testing.T, s setup) {
 		for _, test := range []struct {
 			err     error
 			respond func(http.ResponseWriter, error)
@@ -328,7 +328,7 @@ func TestKindsOfErrorHandlers(t *testing.T) {
 
 func TestUnknownOutcomeStaysUnknown(t *testing.T) {
 	const unknown = "500 CommitStateUnknownException"
-	forEachSetUp(t, func(t *testing.T, s setUp) {
+	forEachSetUp(t, func(t *testing.T, s setup) {
 		s.expect(t, s.newTeam(errNoRows, mapsNoRows), updateTable, "404 ")
 		a := s.newTeam(nil, mapsAllTo(400))
 		a.function = func(context.Context) error { panic("secret") }
@@ -363,7 +363,7 @@ func (fullDiskError) Code() int { return 13 }
 func TestStatusForUnknownErrorsMakesNoOutageFinal(t *testing.T) {
 	outages := []error{&net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}, fullDiskError{errors.New("the disk is full")}}
 	forEach(t, versions, func(t *testing.T, v version) {
-		s := setUp{v, newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), true, true}
+		s := setup{v, newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), true, true}
 		for _, status := range []int{400, 403, 404, 409, 422} {
 			for _, outage := range outages {
 				a := s.newTeam(outage, mapsAllTo(status))
@@ -387,7 +387,7 @@ func (busyError) Code() int { return 5 }
 func TestTransactionAfterMappedError(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, hasKey := range []bool{false, true} {
-			s := setUp{v, newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), true, hasKey}
+			s := setup{v, newSQLGuard(t, runtime.Config{Mode: runtime.ModeTransactional}), true, hasKey}
 			results := []error{errNoRows, busyError{errors.New("database is locked (5) (SQLITE_BUSY)")}, nil}
 			a := s.newTeam(nil, mapsAllTo(404))
 			a.function = func(ctx context.Context) error {
@@ -408,7 +408,7 @@ func TestTransactionAfterMappedError(t *testing.T) {
 }
 
 func TestMiddlewaresAfterFunctionError(t *testing.T) {
-	forEachSetUp(t, func(t *testing.T, s setUp) {
+	forEachSetUp(t, func(t *testing.T, s setup) {
 		for name, around := range map[string]func(http.ResponseWriter, func() error) error{
 			"responds": func(w http.ResponseWriter, next func() error) error {
 				http.Error(w, fmt.Sprint(next()), 400)
@@ -432,7 +432,7 @@ func TestMiddlewaresAfterFunctionError(t *testing.T) {
 }
 
 func TestErrorsOfEchosMiddlewares(t *testing.T) {
-	forEachSetUp(t, func(t *testing.T, s setUp) {
+	forEachSetUp(t, func(t *testing.T, s setup) {
 		for _, request := range []string{loadTable, updateTable} {
 			a := &team{version: s.version, guard: s.guard, loggerHandles: true}
 			a.function = func(context.Context) error { return context.DeadlineExceeded } // ContextTimeout looks only at the error
@@ -459,7 +459,7 @@ func TestFunctionErrorBehindProtect(t *testing.T) {
 		for _, mode := range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
 			guard := newSQLGuard(t, runtime.Config{Mode: mode, Authorize: func(context.Context, *runtime.Request) error { return nil }})
 			for habits := range 4 {
-				s := setUp{version: v, guard: guard, hasKey: habits&1 > 0}
+				s := setup{version: v, guard: guard, hasKey: habits&1 > 0}
 				for _, request := range []string{loadTable, dropTable} {
 					a := s.newTeam(errNoRows, mapsNoRows)
 					a.hasProtect = true
@@ -479,7 +479,7 @@ func TestGuardJudgesMappedConflict(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, hasProtect := range []bool{false, true} {
 			guard, _ := newGuard(t)
-			s := setUp{version: v, guard: guard, hasKey: true}
+			s := setup{version: v, guard: guard, hasKey: true}
 			a := s.newTeam(errNoRows, func(w http.ResponseWriter, err error) {
 				if errors.Is(err, errNoRows) {
 					w.WriteHeader(http.StatusConflict)
@@ -496,7 +496,7 @@ func TestGuardJudgesMappedConflict(t *testing.T) {
 func TestReadsOfGuardPassErrorHandler(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		guard, _ := newGuard(t)
-		s := setUp{version: v, guard: guard, hasKey: true}
+		s := setup{version: v, guard: guard, hasKey: true}
 		h, headers := s.newTeam(nil, mapsNoRows).start(), s.headers()
 		var w *httptest.ResponseRecorder
 		for _, token := range []string{"Bearer old", "Bearer new"} {
@@ -513,7 +513,7 @@ func TestFailedReadGrantsNoReplay(t *testing.T) {
 	forEach(t, versions, func(t *testing.T, v version) {
 		for _, readErr := range []error{context.DeadlineExceeded, errUnknown} {
 			guard, _ := newGuard(t)
-			s := setUp{version: v, guard: guard, hasKey: true}
+			s := setup{version: v, guard: guard, hasKey: true}
 			a := s.newTeam(nil, mapsAllTo(404))
 			a.readErr = readErr
 			h, headers := a.start(), s.headers()

@@ -13,7 +13,7 @@ import (
 func TestStatusOfDatabaseOutage(t *testing.T) {
 	outage := fmt.Errorf("load: %w", fullDiskError{errors.New("the secret disk is full")})
 	forEach(t, versions, func(t *testing.T, v version) {
-		s := setUp{v, newSQLGuard(t, runtime.Config{}), false, true}
+		s := setup{v, newSQLGuard(t, runtime.Config{}), false, true}
 		for _, errorHandler := range []func(http.ResponseWriter, error){nil, mapsAllTo(500)} {
 			header := s.expect(t, s.newTeam(outage, errorHandler), loadTable, "503 ServiceUnavailableException")
 			if got := header.Get("Retry-After"); got != "1" {
@@ -37,7 +37,7 @@ func TestStatusOfDatabaseOutage(t *testing.T) {
 func TestApplicationHandlesDatabaseOutage(t *testing.T) {
 	outage := fullDiskError{errors.New("the secret disk is full")}
 	forEach(t, versions, func(t *testing.T, v version) {
-		s := setUp{v, newSQLGuard(t, runtime.Config{}), false, true}
+		s := setup{v, newSQLGuard(t, runtime.Config{}), false, true}
 		for mapped, want := range map[int]string{429: "429 ", 500: "503 ", 502: "502 ", 503: "503 ", 504: "504 "} {
 			a := s.newTeam(outage, nil)
 			a.around = func(_ http.ResponseWriter, next func() error) error {

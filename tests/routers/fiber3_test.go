@@ -41,7 +41,7 @@ func addFiber3Routes(app *fiber.App, b *backend) {
 func TestFiber3MiddlewareIsRefused(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		wantFiberRefusal(t, func(b *backend, middleware func(http.Handler) http.Handler) http.Handler {
+		wantFiberRejection(t, func(b *backend, middleware func(http.Handler) http.Handler) http.Handler {
 			app := fiber.New()
 			app.Use(adaptor.HTTPMiddleware(middleware))
 			addFiber3Routes(app, b)

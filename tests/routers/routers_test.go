@@ -63,8 +63,8 @@ func TestRecipes(t *testing.T) {
 	}
 }
 
-// wantFiberRefusal checks that no handler runs if the guard is behind adaptor.HTTPMiddleware.
-func wantFiberRefusal(t *testing.T, newApp func(*backend, func(http.Handler) http.Handler) http.Handler) {
+// wantFiberRejection checks that no handler runs if the guard is behind adaptor.HTTPMiddleware.
+func wantFiberRejection(t *testing.T, newApp func(*backend, func(http.Handler) http.Handler) http.Handler) {
 	for _, guarded := range []guardMiddleware{useMiddleware, useProtect} {
 		for _, isInChain := range []bool{false, true} {
 			s := start(t, "", plainName, func(b *backend, guard *runtime.Guard) *http.Server {

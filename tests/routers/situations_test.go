@@ -61,11 +61,11 @@ var situations = map[string]func(*server){
 	},
 	"commit repeated without a key": func(s *server) {
 		s.send(s.createRequest()).wantTable()
-		commit, rival := s.commitRequest(1), s.commitRequest(2)
-		commit.key, rival.key = "", ""
+		commit, other := s.commitRequest(1), s.commitRequest(2)
+		commit.key, other.key = "", ""
 		s.send(commit).wantTable()
 		s.send(commit).wantTable()
-		s.send(rival).want(409, "CommitFailedException")
+		s.send(other).want(409, "CommitFailedException")
 	},
 	"credentials of a replay": func(s *server) {
 		create := s.createRequest()

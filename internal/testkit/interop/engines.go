@@ -75,10 +75,10 @@ func (e Engine) RunConform(t *testing.T, s Subject) {
 			"--check", python + " " + program + " count", "--",
 		}
 		args := slices.Concat(flags, e.wrapper, []string{python, program, "write"})
-		ended := RunToFile(Command(ctx, ClientPath("engines"), conform, args...), filepath.Join(r.Dir, "output.log"))
+		runErr := RunToFile(Command(ctx, ClientPath("engines"), conform, args...), filepath.Join(r.Dir, "output.log"))
 		text, err := os.ReadFile(file)
 		if err != nil {
-			return nil, errors.Join(ended, err)
+			return nil, errors.Join(runErr, err)
 		}
 		var result conformance.EngineReport
 		if err := json.Unmarshal(text, &result); err != nil {

@@ -23,11 +23,11 @@ import (
 
 // Root is the folder of the repository.
 var Root = func() string {
-	// A test runs in the folder of its package. The paths in the program do not help, because -trimpath removes them.
-	folder, err := os.Getwd()
-	for ; err == nil && folder != filepath.Dir(folder); folder = filepath.Dir(folder) {
-		if _, err := os.Stat(filepath.Join(folder, "go.work")); err == nil {
-			return folder
+	// A test runs in the dir of its package. The paths in the program do not help, because -trimpath removes them.
+	dir, err := os.Getwd()
+	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if _, err := os.Stat(filepath.Join(dir, "go.work")); err == nil {
+			return dir
 		}
 	}
 	panic("interop: the tests must run in a checkout, below its go.work")

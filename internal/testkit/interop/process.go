@@ -46,9 +46,9 @@ func (r Run) keepLog(t *testing.T, server *testproc.Process) {
 }
 
 // Command returns a command whose process group is killed when ctx ends.
-func Command(ctx context.Context, folder, program string, args ...string) *exec.Cmd {
+func Command(ctx context.Context, dir, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Dir = folder
+	cmd.Dir = dir
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	testproc.SignalWithParent(cmd.SysProcAttr, syscall.SIGKILL)
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }

@@ -26,14 +26,14 @@ func PyIcebergTests(argument string) func(context.Context, *testing.T, Run) ([]r
 }
 
 // Pytest returns a function that runs the Python tests in a folder of tests/clients. The argument of pytest selects tests.
-func Pytest(folder, requirements, argument string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
+func Pytest(dir, requirements, argument string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
 	return func(ctx context.Context, _ *testing.T, r Run) ([]report.Test, error) {
 		python, err := PreparePython(requirements)
 		if err != nil {
 			return nil, err
 		}
 		file := filepath.Join(r.Dir, "pytest.xml")
-		cmd := Command(ctx, ClientPath(folder), python, "-m", "pytest", "-v", "--tb=short", "-p", "no:cacheprovider", "--junitxml="+file, argument)
+		cmd := Command(ctx, ClientPath(dir), python, "-m", "pytest", "-v", "--tb=short", "-p", "no:cacheprovider", "--junitxml="+file, argument)
 		cmd.Env = append(os.Environ(), "PYTHONDONTWRITEBYTECODE=1",
 			"ONCEBERG_TEST_URL="+r.Server.URL, "ONCEBERG_TEST_WAREHOUSE="+Warehouse)
 		cmd.Env = append(cmd.Env, r.Env...)

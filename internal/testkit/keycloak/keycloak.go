@@ -68,11 +68,11 @@ func Start(t *testing.T, clients ...Client) *Server {
 // unpack returns a new folder with Keycloak's distribution.
 func unpack(t *testing.T) string {
 	t.Helper()
-	folder := t.TempDir()
-	testproc.Output(t, interop.Command(t.Context(), folder, "mvn", "-q", "-B", "dependency:copy",
-		"-Dartifact=org.keycloak:keycloak-quarkus-dist:"+version+":tar.gz", "-DoutputDirectory="+folder))
-	testproc.Output(t, interop.Command(t.Context(), folder, "tar", "-xzf", "keycloak-quarkus-dist-"+version+".tar.gz"))
-	return filepath.Join(folder, "keycloak-"+version)
+	dir := t.TempDir()
+	testproc.Output(t, interop.Command(t.Context(), dir, "mvn", "-q", "-B", "dependency:copy",
+		"-Dartifact=org.keycloak:keycloak-quarkus-dist:"+version+":tar.gz", "-DoutputDirectory="+dir))
+	testproc.Output(t, interop.Command(t.Context(), dir, "tar", "-xzf", "keycloak-quarkus-dist-"+version+".tar.gz"))
+	return filepath.Join(dir, "keycloak-"+version)
 }
 
 // realm returns the JSON that Keycloak imports at its start.

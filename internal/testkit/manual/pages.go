@@ -17,9 +17,9 @@ var CodeBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
 const Omission = "// ...\n"
 
 // Read returns the text of a file below a folder.
-func Read(t *testing.T, folder, file string) string {
+func Read(t *testing.T, dir, file string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(folder, file))
+	text, err := os.ReadFile(filepath.Join(dir, file))
 	if err != nil {
 		t.Fatal(err)
 	}

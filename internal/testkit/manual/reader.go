@@ -45,8 +45,8 @@ func NewReader(t *testing.T) *Reader {
 }
 
 // AddToPath lets later commands find the programs in a folder.
-func (r *Reader) AddToPath(folder string) {
-	r.Exports += "export PATH='" + folder + `':"$PATH"` + "\n"
+func (r *Reader) AddToPath(dir string) {
+	r.Exports += "export PATH='" + dir + `':"$PATH"` + "\n"
 }
 
 // Step matches a code block, and the name of a file if the sentence before the block ends with it.

@@ -25,13 +25,13 @@ const (
 // Start starts a server that ends with the test, and returns its URL.
 func Start(tb testing.TB) string {
 	tb.Helper()
-	program, err := findProgram()
+	binary, err := findBinary()
 	if err != nil {
 		tb.Fatal(err)
 	}
 	address := "127.0.0.1:" + testkit.FreePort(tb)
 	home := tb.TempDir()
-	cmd := exec.Command(program, "server", "--quiet", "--address", address, filepath.Join(home, "data"))
+	cmd := exec.Command(binary, "server", "--quiet", "--address", address, filepath.Join(home, "data"))
 	cmd.Env = []string{
 		"HOME=" + home, "MINIO_ROOT_USER=" + AccessKey, "MINIO_ROOT_PASSWORD=" + SecretKey, "MINIO_SITE_REGION=" + Region,
 		"MINIO_UPDATE=off",  // it would contact its vendor
@@ -41,7 +41,7 @@ func Start(tb testing.TB) string {
 	return "http://" + address
 }
 
-func findProgram() (string, error) {
+func findBinary() (string, error) {
 	cache := cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(os.Getenv("HOME"), ".cache"))
 	for _, name := range []string{filepath.Join(cache, "onceberg", "minio", "bin", "minio"), "minio"} {
 		if path, err := exec.LookPath(name); err == nil {

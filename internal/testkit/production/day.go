@@ -72,10 +72,10 @@ type day struct {
 // Run runs the day. It writes the logs to a folder with the name of the test, below interop.OutFolder.
 func Run(t *testing.T, deployment Deployment) {
 	d := &day{Deployment: deployment, t: t, logs: map[string]*testproc.Log{}}
-	if err := errors.Join(os.RemoveAll(d.logFolder()), os.MkdirAll(d.logFolder(), 0o755)); err != nil {
+	if err := errors.Join(os.RemoveAll(d.logDir()), os.MkdirAll(d.logDir(), 0o755)); err != nil {
 		t.Fatal(err)
 	}
-	storage := d.startDistantStorage(new(trigger))
+	storage := d.startSlowStorage(new(trigger))
 	d.startNodes(storage)
 	for _, client := range clients {
 		d.engines = append(d.engines, d.startEngine(client, storage))
@@ -87,7 +87,7 @@ func Run(t *testing.T, deployment Deployment) {
 	}
 
 	d.runPhase("no fault", d.raceAppends)
-	d.checkNoAlarm()
+	d.checkNoErrors()
 	d.runPhase("rolling restart", d.restartNodes)
 	d.runPhase("kill -9", d.killNodes)
 	d.runPhase("restart of the database", d.restartDatabase)
@@ -111,18 +111,18 @@ func (d *day) runPhase(name string, events func()) {
 	}
 }
 
-// alarm matches a warning or an error in both text formats of slog.
-var alarm = regexp.MustCompile(`(?m)^.*\b(WARN|ERROR)\b.*$`)
+// warningOrError matches a warning or an error in both text formats of slog.
+var warningOrError = regexp.MustCompile(`(?m)^.*\b(WARN|ERROR)\b.*$`)
 
-// checkNoAlarm checks that no node has responded with 5xx, and that no node or proxy has logged a warning.
-func (d *day) checkNoAlarm() {
+// checkNoErrors checks that no node has responded with 5xx, and that no node or proxy has logged a warning.
+func (d *day) checkNoErrors() {
 	for _, e := range d.engines {
 		if count := e.balancer.failures.Load(); count > 0 {
 			d.t.Errorf("without a fault, %s has got %d responses with 5xx", e.session.Client, count)
 		}
 	}
 	for name, log := range d.logs {
-		for _, line := range alarm.FindAllString(log.String(), 5) {
+		for _, line := range warningOrError.FindAllString(log.String(), 5) {
 			d.t.Errorf("without a fault, %s has logged: %s", name, line)
 		}
 	}
@@ -136,11 +136,11 @@ func (d *day) serve(name string, cmd *exec.Cmd) (string, *testproc.Process) {
 	return url, process
 }
 
-func (d *day) logFolder() string { return filepath.Join(interop.OutFolder(), d.t.Name()) }
+func (d *day) logDir() string { return filepath.Join(interop.OutFolder(), d.t.Name()) }
 
 func (d *day) saveAtEnd(file string, log *testproc.Log) {
 	d.t.Cleanup(func() {
-		if err := os.WriteFile(filepath.Join(d.logFolder(), file), []byte(log.String()), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(d.logDir(), file), []byte(log.String()), 0o644); err != nil {
 			d.t.Error(err)
 		}
 	})
@@ -150,6 +150,6 @@ func (d *day) saveAtEnd(file string, log *testproc.Log) {
 func (d *day) must(err error) {
 	d.t.Helper()
 	if err != nil {
-		d.t.Fatalf("%v\nthe logs are in %s", err, d.logFolder())
+		d.t.Fatalf("%v\nthe logs are in %s", err, d.logDir())
 	}
 }

@@ -35,7 +35,7 @@ func (d *day) startNodes(engineStorage string) {
 	network.SetDelay(databaseDelay)
 	d.nodes = []*node{{name: "node-a"}, {name: "node-b"}}
 	for _, n := range d.nodes {
-		n.addresses = Addresses{DSN: dsn, Storage: d.startDistantStorage(&n.upload), EngineStorage: engineStorage}
+		n.addresses = Addresses{DSN: dsn, Storage: d.startSlowStorage(&n.upload), EngineStorage: engineStorage}
 	}
 	if d.Migrate != nil {
 		d.Migrate(d.nodes[0].addresses)
@@ -63,8 +63,8 @@ func (n *node) isReady() bool {
 	return response.StatusCode == http.StatusOK
 }
 
-// startDistantStorage returns a URL of MinIO at which each request takes longer.
-func (d *day) startDistantStorage(upload *trigger) string {
+// startSlowStorage returns a URL of MinIO at which each request takes longer.
+func (d *day) startSlowStorage(upload *trigger) string {
 	return testkit.Intercept(d.t, d.MinIO, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 		<-time.After(storageDelay)
 		if r.Method == http.MethodPut && strings.HasSuffix(r.URL.Path, ".metadata.json") {

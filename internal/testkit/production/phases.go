@@ -12,17 +12,17 @@ import (
 // raceAppends lets a rival overtake the first append to a new table, and then a later append. The slower writer must get
 // a conflict and commit again. ClickHouse writes the requirement and the parent of a first append differently from Java.
 func (d *day) raceAppends() {
-	rival := d.engine(interop.PyIcebergClient)
+	otherWriter := d.engine(interop.PyIcebergClient)
 	for _, e := range []*engine{d.engine(interop.ClickHouseClient), d.engine(interop.JavaClient)} {
 		contested := &table{name: sharedNamespace + ".race_" + e.namespace}
-		d.must(rival.run("create", contested.name))
+		d.must(otherWriter.run("create", contested.name))
 		for range 2 {
 			s := d.newShift()
 			commit := s.arm(&e.balancer.beforeCommit)
 			insert := contested.planInsert()
 			s.workers.Go(func() error { return e.run(insert...) })
 			s.waitFor("the append of "+e.namespace, commit.hasRequest.Load)
-			d.must(rival.run(contested.planInsert()...))
+			d.must(otherWriter.run(contested.planInsert()...))
 			commit.release()
 			d.must(s.workers.Wait())
 		}

@@ -55,14 +55,14 @@ var corrections = []correction{
 	{
 		reason: "The Java client sends null instead of omitting a member",
 		apply: func(spec object) {
-			for name, members := range map[string][]string{
+			for name, fields := range map[string][]string{
 				"CreateTableRequest":               {"location", "partition-spec", "write-order"},
 				"CreateNamespaceRequest":           {"properties"},
 				"UpdateNamespacePropertiesRequest": {"removals", "updates"},
 			} {
 				properties := schema(spec, name)["properties"].(object)
-				for _, member := range members {
-					properties[member] = object{"nullable": true, "allOf": []any{properties[member]}}
+				for _, field := range fields {
+					properties[field] = object{"nullable": true, "allOf": []any{properties[field]}}
 				}
 			}
 		},

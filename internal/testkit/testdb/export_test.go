@@ -1,7 +1,7 @@
 package testdb
 
 // RemoveOldFolders deletes the folders of processes that no longer exist.
-func RemoveOldFolders() { removeOldFolders() }
+func RemoveOldFolders() { removeStaleDirs() }
 
 // ErrMissingProgram returns the error for a program that is not installed.
 func ErrMissingProgram(s *Server) error {

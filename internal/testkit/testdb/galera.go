@@ -27,12 +27,12 @@ func Galera(tb testing.TB) []string {
 func galeraNode(cluster string, addrs []string) *kind {
 	k := *mariadb
 	k.command = func(s *Server) (string, []string) {
-		program, args := mariaDBCommand(s)
+		binary, args := mariaDBCommand(s)
 		if cluster != "gcomm://" { // the node copies the data of the first node, including the user
 			args = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--init-file=") })
 		}
 		host, _, _ := net.SplitHostPort(s.addr)
-		return program, append(args,
+		return binary, append(args,
 			"--wsrep-on=ON", "--wsrep-provider="+galeraLibrary, "--wsrep-cluster-address="+cluster,
 			"--binlog-format=ROW", "--innodb-autoinc-lock-mode=2", "--wsrep-node-address="+host,
 			"--wsrep-sst-method=rsync", "--wsrep-sst-receive-address="+addrs[2],

@@ -6,7 +6,7 @@ var mariadb = withMySQLProtocol(kind{
 	name:  "MariaDB",
 	setup: "apt-get install mariadb-server",
 	users: []string{"mysql", "nobody"},
-	programs: map[string][]string{
+	binaries: map[string][]string{
 		"mariadb-install-db": {"/usr/bin/mariadb-install-db", "/usr/local/mysql/scripts/mariadb-install-db"},
 		"mariadbd":           {"/usr/sbin/mariadbd", "/usr/libexec/mariadbd", "/usr/local/mysql/bin/mariadbd"},
 	},
@@ -15,10 +15,10 @@ var mariadb = withMySQLProtocol(kind{
 })
 
 func installMariaDB(ctx context.Context, s *Server) error {
-	return s.run(ctx, "mariadb-install-db", "--no-defaults", "--datadir="+s.dataFolder(),
+	return s.run(ctx, "mariadb-install-db", "--no-defaults", "--datadir="+s.dataDir(),
 		"--auth-root-authentication-method=normal", "--skip-test-db", "--innodb-log-file-size=48M")
 }
 
-func mariaDBCommand(s *Server) (program string, args []string) {
+func mariaDBCommand(s *Server) (binary string, args []string) {
 	return "mariadbd", append(commonMySQLFlags(s), "--innodb-log-file-size=48M")
 }

@@ -34,9 +34,9 @@ func selectedMySQL() *kind {
 	return withMySQLProtocol(kind{
 		name:     "MySQL " + version,
 		setup:    "scripts/deps mysql",
-		programs: map[string][]string{mysqld: nil},
+		binaries: map[string][]string{mysqld: nil},
 		install: func(ctx context.Context, s *Server) error {
-			return s.run(ctx, mysqld, append([]string{"--no-defaults", "--initialize-insecure", "--datadir=" + s.dataFolder()}, flags...)...)
+			return s.run(ctx, mysqld, append([]string{"--no-defaults", "--initialize-insecure", "--datadir=" + s.dataDir()}, flags...)...)
 		},
 		command: func(s *Server) (string, []string) {
 			// The X Protocol would listen on a fixed port of all interfaces.
@@ -98,7 +98,7 @@ GRANT ALL ON *.* TO '` + userName + `'@'127.0.0.1' WITH GRANT OPTION;
 `
 
 func writeUserSQL(s *Server) error {
-	file := filepath.Join(s.folder, "user.sql")
+	file := filepath.Join(s.dir, "user.sql")
 	if err := os.WriteFile(file, []byte(createUserSQL), 0o600); err != nil {
 		return err
 	}
@@ -109,9 +109,9 @@ func writeUserSQL(s *Server) error {
 func commonMySQLFlags(s *Server) []string {
 	_, port, _ := net.SplitHostPort(s.addr)
 	args := []string{
-		"--no-defaults", "--datadir=" + s.dataFolder(), "--bind-address=127.0.0.1", "--port=" + port,
-		"--socket=" + filepath.Join(s.folder, "socket"), "--pid-file=" + filepath.Join(s.folder, "pid"),
-		"--init-file=" + filepath.Join(s.folder, "user.sql"), "--tmpdir=" + s.folder,
+		"--no-defaults", "--datadir=" + s.dataDir(), "--bind-address=127.0.0.1", "--port=" + port,
+		"--socket=" + filepath.Join(s.dir, "socket"), "--pid-file=" + filepath.Join(s.dir, "pid"),
+		"--init-file=" + filepath.Join(s.dir, "user.sql"), "--tmpdir=" + s.dir,
 		"--skip-name-resolve", "--skip-log-bin", "--max-connections=1000",
 		// The statement for a response of 16 MiB has twice that size.
 		"--max-allowed-packet=64M",

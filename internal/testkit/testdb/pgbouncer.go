@@ -26,16 +26,16 @@ func PgBouncer(tb testing.TB, dsn string) string {
 	s := startForTest(tb, &kind{
 		name: "PgBouncer", setup: "apt-get install pgbouncer", variable: "PATH",
 		users:    postgres.users,
-		programs: map[string][]string{"pgbouncer": {"/usr/sbin/pgbouncer"}},
+		binaries: map[string][]string{"pgbouncer": {"/usr/sbin/pgbouncer"}},
 		stop:     syscall.SIGKILL, abort: syscall.SIGKILL,
 		configure: func(s *Server) error {
 			secret, _ := target.User.Password()
-			return os.WriteFile(filepath.Join(s.folder, "users"), fmt.Appendf(nil, "%q %q\n", target.User.Username(), secret), 0o644)
+			return os.WriteFile(filepath.Join(s.dir, "users"), fmt.Appendf(nil, "%q %q\n", target.User.Username(), secret), 0o644)
 		},
 		command: func(s *Server) (string, []string) {
 			_, port, _ := net.SplitHostPort(s.addr)
 			config := fmt.Appendf(nil, pgBouncerConfig, target.Hostname(), target.Port(), port)
-			if err := os.WriteFile(filepath.Join(s.folder, "pgbouncer.ini"), config, 0o644); err != nil {
+			if err := os.WriteFile(filepath.Join(s.dir, "pgbouncer.ini"), config, 0o644); err != nil {
 				tb.Error(err)
 			}
 			return "pgbouncer", []string{"pgbouncer.ini"}

@@ -22,7 +22,7 @@ var postgres = &kind{
 	users:    []string{"postgres", "nobody"},
 	stop:     syscall.SIGINT, // the "fast" shutdown
 	abort:    syscall.SIGQUIT,
-	programs: map[string][]string{
+	binaries: map[string][]string{
 		"initdb":   {"/usr/lib/postgresql/*/bin/initdb", "/usr/local/pgsql/bin/initdb"},
 		"postgres": {"/usr/lib/postgresql/*/bin/postgres", "/usr/local/pgsql/bin/postgres"},
 
@@ -79,14 +79,14 @@ func installPostgres(ctx context.Context, s *Server) error {
 	if s.durable {
 		auth = "scram-sha-256"
 	}
-	pwfile := filepath.Join(s.folder, "password")
+	pwfile := filepath.Join(s.dir, "password")
 	if err := os.WriteFile(pwfile, []byte(password), 0o600); err != nil {
 		return err
 	}
 	if err := s.chown(pwfile); err != nil {
 		return err
 	}
-	return s.run(ctx, "initdb", "--pgdata="+s.dataFolder(), "--username="+userName, "--pwfile="+pwfile,
+	return s.run(ctx, "initdb", "--pgdata="+s.dataDir(), "--username="+userName, "--pwfile="+pwfile,
 		"--auth="+auth, "--encoding=UTF8", "--locale=C", "--no-sync", "--no-instructions")
 }
 
@@ -94,7 +94,7 @@ func installPostgres(ctx context.Context, s *Server) error {
 // each page of a new database to its log, which is slower than a copy of the files.
 func createOnPostgres(s *Server, name string) string {
 	if s.external == "" {
-		version, _ := os.ReadFile(filepath.Join(s.dataFolder(), "PG_VERSION"))
+		version, _ := os.ReadFile(filepath.Join(s.dataDir(), "PG_VERSION"))
 		if major, _ := strconv.Atoi(strings.TrimSpace(string(version))); major >= 15 {
 			return "CREATE DATABASE " + name + " STRATEGY FILE_COPY"
 		}
@@ -102,10 +102,10 @@ func createOnPostgres(s *Server, name string) string {
 	return "CREATE DATABASE " + name
 }
 
-func postgresCommand(s *Server) (program string, args []string) {
+func postgresCommand(s *Server) (binary string, args []string) {
 	_, port, _ := net.SplitHostPort(s.addr)
 	args = []string{
-		"-D", s.dataFolder(), "-h", "127.0.0.1", "-p", port, "-k", s.folder,
+		"-D", s.dataDir(), "-h", "127.0.0.1", "-p", port, "-k", s.dir,
 		"-c", "max_connections=1000", "-c", "password_encryption=scram-sha-256",
 	}
 	if !s.durable { // committed data survives the end of the process, but not a power failure

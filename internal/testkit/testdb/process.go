@@ -17,11 +17,11 @@ import (
 )
 
 // find returns the path of a program.
-func (k *kind) find(program string) (string, error) {
-	if path, err := exec.LookPath(program); err == nil {
+func (k *kind) find(binary string) (string, error) {
+	if path, err := exec.LookPath(binary); err == nil {
 		return path, nil
 	}
-	for _, pattern := range k.programs[program] {
+	for _, pattern := range k.binaries[binary] {
 		matches, _ := filepath.Glob(pattern)
 		for i := len(matches) - 1; i >= 0; i-- { // the newest version is the last one
 			if info, err := os.Stat(matches[i]); err == nil && info.Mode()&0o111 != 0 {
@@ -30,7 +30,7 @@ func (k *kind) find(program string) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("this test needs %s, and its program %q was not found: "+
-		"run `make deps` or `%s`, or set %s", k.name, program, k.setup, k.variable)
+		"run `make deps` or `%s`, or set %s", k.name, binary, k.setup, k.variable)
 }
 
 // findSystemUser returns the first of the users that exists. If the tests do not run as root, or the list is empty, it
@@ -63,34 +63,34 @@ func (s *Server) chown(path string) error {
 
 // command returns a command that runs as the user of the server, in its folder and without the
 // environment of the tests.
-func (s *Server) command(ctx context.Context, program string, args ...string) (*exec.Cmd, error) {
-	path, err := s.kind.find(program)
+func (s *Server) command(ctx context.Context, binary string, args ...string) (*exec.Cmd, error) {
+	path, err := s.kind.find(binary)
 	if err != nil {
 		return nil, err
 	}
 	cmd := exec.CommandContext(ctx, path, args...)
-	cmd.Dir = s.folder
-	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + s.folder, "TMPDIR=" + s.folder, "LC_ALL=C", "TZ=UTC"}
+	cmd.Dir = s.dir
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + s.dir, "TMPDIR=" + s.dir, "LC_ALL=C", "TZ=UTC"}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Credential: s.credential, Setpgid: true}
 	return cmd, nil
 }
 
 // run runs a program. If it fails, the error contains its output.
-func (s *Server) run(ctx context.Context, program string, args ...string) error {
-	cmd, err := s.command(ctx, program, args...)
+func (s *Server) run(ctx context.Context, binary string, args ...string) error {
+	cmd, err := s.command(ctx, binary, args...)
 	if err != nil {
 		return err
 	}
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w\n%s", program, err, out)
+		return fmt.Errorf("%s: %w\n%s", binary, err, out)
 	}
 	return nil
 }
 
 func (s *Server) startProcess() (*testproc.Process, error) {
-	program, args := s.kind.command(s)
+	binary, args := s.kind.command(s)
 	args = append(args, s.flags...)
-	cmd, err := s.command(context.Background(), program, args...)
+	cmd, err := s.command(context.Background(), binary, args...)
 	if err != nil {
 		return nil, err
 	}
@@ -104,28 +104,28 @@ func (s *Server) startProcess() (*testproc.Process, error) {
 	return testproc.Start(cmd)
 }
 
-const folderPrefix = "onceberg-testdb-"
+const dirPrefix = "onceberg-testdb-"
 
-// newFolder creates the folder of a server. Its name contains the ID of this process.
-func newFolder() (string, error) {
-	removeOldFoldersOnce()
-	folder, err := os.MkdirTemp("", fmt.Sprintf("%s%d-", folderPrefix, os.Getpid()))
+// newServerDir creates the folder of a server. Its name contains the ID of this process.
+func newServerDir() (string, error) {
+	removeStaleDirsOnce()
+	dir, err := os.MkdirTemp("", fmt.Sprintf("%s%d-", dirPrefix, os.Getpid()))
 	if err != nil {
 		return "", err
 	}
-	return folder, os.Chmod(folder, 0o700)
+	return dir, os.Chmod(dir, 0o700)
 }
 
-var removeOldFoldersOnce = sync.OnceFunc(removeOldFolders)
+var removeStaleDirsOnce = sync.OnceFunc(removeStaleDirs)
 
-// removeOldFolders deletes the folders of processes that no longer exist.
-func removeOldFolders() {
-	folders, _ := filepath.Glob(filepath.Join(os.TempDir(), folderPrefix+"*"))
-	for _, folder := range folders {
-		id, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(folder), folderPrefix), "-")
+// removeStaleDirs deletes the folders of processes that no longer exist.
+func removeStaleDirs() {
+	dirs, _ := filepath.Glob(filepath.Join(os.TempDir(), dirPrefix+"*"))
+	for _, dir := range dirs {
+		id, _, _ := strings.Cut(strings.TrimPrefix(filepath.Base(dir), dirPrefix), "-")
 		pid, err := strconv.Atoi(id)
 		if err == nil && errors.Is(syscall.Kill(pid, 0), syscall.ESRCH) {
-			_ = os.RemoveAll(folder) // it may belong to another user
+			_ = os.RemoveAll(dir) // it may belong to another user
 		}
 	}
 }

@@ -33,7 +33,7 @@ type kind struct {
 	variable string // the environment variable with the DSN of an external server
 
 	users    []string            // the server runs as one of these users if the tests run as root
-	programs map[string][]string // the usual paths of each program, as patterns
+	binaries map[string][]string // the usual paths of each program, as patterns
 	stop     syscall.Signal      // ends the server without waiting for its sessions
 	abort    syscall.Signal      // ends all processes of the server immediately
 
@@ -42,7 +42,7 @@ type kind struct {
 	// install creates the data folder. It is nil for a server without data.
 	install func(ctx context.Context, s *Server) error
 	// command returns the program of the server and its arguments.
-	command func(s *Server) (program string, args []string)
+	command func(s *Server) (binary string, args []string)
 
 	// dsn returns the DSN of a database. If the name is empty, it returns a DSN for statements such as
 	// CREATE DATABASE.
@@ -63,7 +63,7 @@ type Server struct {
 	durable  bool   // writes each commit to disk
 	external string // the DSN from the environment variable; empty if this package starts the server
 
-	folder     string
+	dir        string
 	credential *syscall.Credential // nil means the user of the tests
 	addr       string
 	standby    *Server  // see Follow
@@ -75,13 +75,13 @@ type Server struct {
 	process *testproc.Process // nil if the server is stopped
 }
 
-func (s *Server) dataFolder() string { return filepath.Join(s.folder, "data") }
-func (s *Server) logFile() string    { return filepath.Join(s.folder, "log") }
+func (s *Server) dataDir() string { return filepath.Join(s.dir, "data") }
+func (s *Server) logFile() string { return filepath.Join(s.dir, "log") }
 
 // newServer creates a server in a new folder and starts it.
 func newServer(tb testing.TB, k *kind, durable bool) (*Server, error) {
-	for program := range k.programs {
-		if _, err := k.find(program); err != nil {
+	for binary := range k.binaries {
+		if _, err := k.find(binary); err != nil {
 			return nil, err
 		}
 	}
@@ -90,7 +90,7 @@ func newServer(tb testing.TB, k *kind, durable bool) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{kind: k, durable: durable, credential: credential}
-	if s.folder, err = newFolder(); err != nil {
+	if s.dir, err = newServerDir(); err != nil {
 		return nil, err
 	}
 	if err := s.initializeAndStart(tb); err != nil {
@@ -100,7 +100,7 @@ func newServer(tb testing.TB, k *kind, durable bool) (*Server, error) {
 }
 
 func (s *Server) initializeAndStart(tb testing.TB) error {
-	if err := s.chown(s.folder); err != nil {
+	if err := s.chown(s.dir); err != nil {
 		return err
 	}
 	if s.kind.configure != nil {
@@ -109,7 +109,7 @@ func (s *Server) initializeAndStart(tb testing.TB) error {
 		}
 	}
 	if s.kind.install != nil {
-		if err := s.createDataFolder(); err != nil {
+		if err := s.createDataDir(); err != nil {
 			return err
 		}
 	}
@@ -136,14 +136,14 @@ func (s *Server) start(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := s.waitForResponse(ctx, p); err != nil {
+	if err := s.waitUntilReady(ctx, p); err != nil {
 		return errors.Join(err, p.Stop(syscall.SIGKILL))
 	}
 	s.process = p
 	return nil
 }
 
-func (s *Server) waitForResponse(ctx context.Context, p *testproc.Process) error {
+func (s *Server) waitUntilReady(ctx context.Context, p *testproc.Process) error {
 	db, err := s.openAdmin()
 	if err != nil {
 		return err
@@ -161,8 +161,8 @@ func (s *Server) waitForResponse(ctx context.Context, p *testproc.Process) error
 	return nil
 }
 
-// endProcess sends a signal to the server and waits until it has ended.
-func (s *Server) endProcess(sig syscall.Signal) error {
+// stopProcess sends a signal to the server and waits until it has ended.
+func (s *Server) stopProcess(sig syscall.Signal) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.process == nil {
@@ -175,13 +175,13 @@ func (s *Server) endProcess(sig syscall.Signal) error {
 
 // remove stops the server and deletes its folder.
 func (s *Server) remove() error {
-	return errors.Join(s.endProcess(s.kind.stop), os.RemoveAll(s.folder))
+	return errors.Join(s.stopProcess(s.kind.stop), os.RemoveAll(s.dir))
 }
 
 // Stop shuts the server down. Only the test that started the server can call it.
 func (s *Server) Stop(tb testing.TB) {
 	tb.Helper()
-	if err := s.endProcess(s.kind.stop); err != nil {
+	if err := s.stopProcess(s.kind.stop); err != nil {
 		tb.Fatal(err)
 	}
 }
@@ -190,7 +190,7 @@ func (s *Server) Stop(tb testing.TB) {
 // call it.
 func (s *Server) Kill(tb testing.TB) {
 	tb.Helper()
-	if err := s.endProcess(syscall.SIGKILL); err != nil {
+	if err := s.stopProcess(syscall.SIGKILL); err != nil {
 		tb.Fatal(err)
 	}
 }

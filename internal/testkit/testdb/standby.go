@@ -19,9 +19,9 @@ func (s *Server) Follow(tb testing.TB, primary *Server) {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
-	err := errors.Join(s.endProcess(syscall.SIGKILL), os.RemoveAll(s.dataFolder()))
+	err := errors.Join(s.stopProcess(syscall.SIGKILL), os.RemoveAll(s.dataDir()))
 	if err == nil {
-		err = s.run(ctx, "pg_basebackup", "--pgdata="+s.dataFolder(), "--dbname="+primary.kind.dsn(primary.addr, ""),
+		err = s.run(ctx, "pg_basebackup", "--pgdata="+s.dataDir(), "--dbname="+primary.kind.dsn(primary.addr, ""),
 			"--write-recovery-conf", "--checkpoint=fast", "--no-sync")
 	}
 	if err != nil {

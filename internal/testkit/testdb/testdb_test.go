@@ -150,8 +150,8 @@ func TestRemoveOldFolders(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	old := filepath.Join(os.TempDir(), "onceberg-testdb-2147483646-x") // larger than any process ID
 	used := filepath.Join(os.TempDir(), "onceberg-testdb-1-x")
-	for _, folder := range []string{old, used} {
-		if err := os.MkdirAll(filepath.Join(folder, "data"), 0o700); err != nil {
+	for _, dir := range []string{old, used} {
+		if err := os.MkdirAll(filepath.Join(dir, "data"), 0o700); err != nil {
 			t.Fatal(err)
 		}
 	}

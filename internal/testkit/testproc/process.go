@@ -61,10 +61,10 @@ func Start(cmd *exec.Cmd) (*Process, error) {
 func (p *Process) WaitUntil(ctx context.Context, ready func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	if err := testkit.Poll(ctx, func() bool { return p.hasEnded() || ready() }); err != nil {
+	if err := testkit.Poll(ctx, func() bool { return p.exited() || ready() }); err != nil {
 		return fmt.Errorf("%s is not ready: %w", p.cmd.Path, err)
 	}
-	if p.hasEnded() {
+	if p.exited() {
 		return fmt.Errorf("%s ended before it was ready: %v", p.cmd.Path, p.cmd.ProcessState)
 	}
 	return nil
@@ -83,7 +83,7 @@ func (p *Process) WaitForURL(ctx context.Context) (url string, err error) {
 	return url, err
 }
 
-func (p *Process) hasEnded() bool {
+func (p *Process) exited() bool {
 	select {
 	case <-p.done:
 		return true
@@ -106,7 +106,7 @@ func (p *Process) Err() error {
 
 // Stop sends a signal and waits for the end of the program. After a minute, it kills the program and fails.
 func (p *Process) Stop(sig syscall.Signal) error {
-	if p.hasEnded() {
+	if p.exited() {
 		return nil
 	}
 	p.stopped.Store(true)

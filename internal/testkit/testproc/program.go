@@ -21,14 +21,14 @@ import (
 // TestMain must call Main, which deletes the programs after the tests.
 func Program(command string, flags ...string) func(testing.TB) (path string) {
 	buildOnce := sync.OnceValues(func() (string, error) {
-		if programs == "" {
+		if binDir == "" {
 			return "", errors.New("testproc: TestMain must call testproc.Main")
 		}
-		folder, err := os.MkdirTemp(programs, "")
+		dir, err := os.MkdirTemp(binDir, "")
 		if err != nil {
 			return "", fmt.Errorf("testproc: %w", err)
 		}
-		path := filepath.Join(folder, command)
+		path := filepath.Join(dir, command)
 		if output, err := buildCommand(path, "github.com/onceberg/onceberg/cmd/"+command, flags...).CombinedOutput(); err != nil {
 			return "", fmt.Errorf("go build cmd/%s: %w\n%s", command, err, output)
 		}
@@ -46,11 +46,11 @@ func Program(command string, flags ...string) func(testing.TB) (path string) {
 
 // Build builds a main package for one test, and returns the path of the program. It runs the go command in a
 // folder, which may belong to another module.
-func Build(tb testing.TB, folder, pkg string) (path string) {
+func Build(tb testing.TB, dir, pkg string) (path string) {
 	tb.Helper()
 	path = filepath.Join(tb.TempDir(), "program")
 	cmd := buildCommand(path, pkg)
-	cmd.Dir = folder
+	cmd.Dir = dir
 	Output(tb, cmd)
 	return path
 }
@@ -62,8 +62,8 @@ func buildCommand(path, pkg string, flags ...string) *exec.Cmd {
 	return exec.Command("go", slices.Concat([]string{"run", "-exec", "cp"}, flags, []string{pkg, path})...)
 }
 
-// programs is the folder of the programs. It exists while the tests run.
-var programs string
+// binDir is the folder of the binDir. It exists while the tests run.
+var binDir string
 
 // Tests is implemented by *testing.M.
 type Tests interface{ Run() int }
@@ -76,14 +76,14 @@ type runner struct{ tests Tests }
 
 // Run runs the tests, deletes the programs, and returns the exit code for os.Exit.
 func (r runner) Run() (code int) {
-	folder, err := os.MkdirTemp("", "onceberg-programs-")
+	dir, err := os.MkdirTemp("", "onceberg-programs-")
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "testproc:", err)
 		return 1
 	}
-	programs = folder
+	binDir = dir
 	defer func() {
-		if err := os.RemoveAll(folder); err != nil {
+		if err := os.RemoveAll(dir); err != nil {
 			fmt.Fprintln(os.Stderr, "testproc:", err)
 			code = max(code, 1)
 		}

@@ -16,10 +16,10 @@ func ReleaseSource(commit string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("testproc: %w", err)
 	}
-	folder := filepath.Join(cache, "onceberg", "releases", commit)
+	dir := filepath.Join(cache, "onceberg", "releases", commit)
 	const extract = `[ -d "$1" ] || { cd "$(git rev-parse --show-toplevel)"; mkdir -p "$1.$$"; git archive "$0" | tar -x -C "$1.$$"; mv "$1.$$" "$1"; }`
-	if out, err := exec.Command("bash", "-eo", "pipefail", "-c", extract, commit, folder).CombinedOutput(); err != nil {
+	if out, err := exec.Command("bash", "-eo", "pipefail", "-c", extract, commit, dir).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("testproc: extract %s: %w\n%s", commit, err, out)
 	}
-	return folder, nil
+	return dir, nil
 }

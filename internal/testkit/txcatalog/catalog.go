@@ -28,10 +28,10 @@ const PoolSize = 10
 
 // Catalog is the database of a catalog. Its nodes share it.
 type Catalog struct {
-	t           testing.TB
-	dsn, folder string
-	db          *sql.DB
-	afterWrite  atomic.Pointer[func(context.Context) error]
+	t          testing.TB
+	dsn, dir   string
+	db         *sql.DB
+	afterWrite atomic.Pointer[func(context.Context) error]
 	// writers has the header Authorization of each mutation that holds a connection, and whether its handler has run.
 	// The guard's reads have the same header, so concurrent clients need different tokens.
 	writers           sync.Map
@@ -40,7 +40,7 @@ type Catalog struct {
 
 // New creates an empty catalog on the shared server of package testdb. It ends with the test.
 func New(t testing.TB) *Catalog {
-	c := &Catalog{t: t, dsn: testdb.Postgres(t).Database(t), folder: t.TempDir()}
+	c := &Catalog{t: t, dsn: testdb.Postgres(t).Database(t), dir: t.TempDir()}
 	var err error
 	if c.db, err = sql.Open("pgx", c.dsn); err != nil {
 		t.Fatal(err)
@@ -91,7 +91,7 @@ func (c *Catalog) transact(r *http.Request, serve func(*http.Request) (status in
 
 func (c *Catalog) routes(tables map[plaincatalog.Name]*metadata.Table) []plaincatalog.Route {
 	plain := &plaincatalog.Catalog{
-		NewLocation: func() string { return "file://" + filepath.Join(c.folder, rand.Text()) },
+		NewLocation: func() string { return "file://" + filepath.Join(c.dir, rand.Text()) },
 		TableConfig: func() map[string]string { return map[string]string{} },
 	}
 	plain.KeepTablesIn(tables)

@@ -23,11 +23,11 @@ var Files = []string{
 // Path returns the path of a file in the folder of the specs.
 func Path(t testing.TB, name string) string {
 	t.Helper()
-	folder := os.Getenv("ONCEBERG_SPEC_DIR")
-	if folder == "" {
+	dir := os.Getenv("ONCEBERG_SPEC_DIR")
+	if dir == "" {
 		t.Fatal("set ONCEBERG_SPEC_DIR to the folder with the public specs; see spec/README.md")
 	}
-	return filepath.Join(folder, name)
+	return filepath.Join(dir, name)
 }
 
 // Spec returns the content of a file in the folder of the specs. A missing file fails the test.
@@ -44,20 +44,20 @@ var versionField = regexp.MustCompile(`(?m)^\x{feff}?openapi:|"openapi"\s*:\s*"`
 
 // Find returns the names of all specs below a subfolder, such as ".". It leaves out files without the field openapi,
 // which are parts of other specs. The test fails if there is no spec.
-func Find(t testing.TB, subfolder string) []string {
+func Find(t testing.TB, subdir string) []string {
 	t.Helper()
 	var names []string
-	err := fs.WalkDir(os.DirFS(Path(t, ".")), subfolder, func(name string, _ fs.DirEntry, err error) error {
+	err := fs.WalkDir(os.DirFS(Path(t, ".")), subdir, func(name string, _ fs.DirEntry, err error) error {
 		if err == nil && slices.Contains([]string{".yaml", ".yml", ".json"}, filepath.Ext(name)) && versionField.Match(Spec(t, name)) {
 			names = append(names, name)
 		}
 		return err
 	})
 	if err != nil {
-		t.Fatalf("find specs in %s: %v", Path(t, subfolder), err)
+		t.Fatalf("find specs in %s: %v", Path(t, subdir), err)
 	}
 	if len(names) == 0 {
-		t.Fatalf("%s has no specs", Path(t, subfolder))
+		t.Fatalf("%s has no specs", Path(t, subdir))
 	}
 	return names
 }

@@ -13,21 +13,21 @@ import (
 // These tests change the environment, so they are not parallel.
 
 func TestFind(t *testing.T) {
-	folder := t.TempDir()
+	dir := t.TempDir()
 	for name, text := range map[string]string{"a.yaml": "openapi: 3.1.0", "b.json": `{"openapi": "3.0.3"}`, "part.yaml": "paths: {}"} {
-		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	t.Setenv("ONCEBERG_SPEC_DIR", folder)
+	t.Setenv("ONCEBERG_SPEC_DIR", dir)
 	if got := upstream.Find(t, "."); !slices.Equal(got, []string{"a.yaml", "b.json"}) {
 		t.Errorf("Find = %q", got)
 	}
 }
 
 func TestMissingSpecsFailTheTest(t *testing.T) {
-	for _, folder := range []string{"", t.TempDir()} {
-		t.Setenv("ONCEBERG_SPEC_DIR", folder)
+	for _, dir := range []string{"", t.TempDir()} {
+		t.Setenv("ONCEBERG_SPEC_DIR", dir)
 		for name, call := range map[string]func(testing.TB){
 			"Spec": func(t testing.TB) { upstream.Spec(t, "missing.yaml") },
 			"Find": func(t testing.TB) { upstream.Find(t, ".") },
@@ -40,7 +40,7 @@ func TestMissingSpecsFailTheTest(t *testing.T) {
 			}()
 			<-done
 			if !r.failed {
-				t.Errorf("%s passes with the folder %q", name, folder)
+				t.Errorf("%s passes with the folder %q", name, dir)
 			}
 		}
 	}

@@ -13,22 +13,22 @@ import (
 
 // This file has the cells in which the server's authentication and its storage are remote services.
 
-// distance has the times that a server needs without any fault. The zero value is a server that needs no time.
-type distance struct {
+// latency has the times that a server needs without any fault. The zero value is a server that needs no time.
+type latency struct {
 	authentication, load time.Duration
 	// isQuiet is true if the middlewares write no response after the client has left.
 	isQuiet bool
 }
 
 var (
-	far      = distance{authentication: 300 * time.Millisecond, load: 1500 * time.Millisecond}
-	farQuiet = distance{authentication: far.authentication, load: far.load, isQuiet: true}
+	far      = latency{authentication: 300 * time.Millisecond, load: 1500 * time.Millisecond}
+	farQuiet = latency{authentication: far.authentication, load: far.load, isQuiet: true}
 	// farthest has the slowest authentication that is still ordinary.
-	farthest = distance{authentication: 500 * time.Millisecond, load: far.load}
+	farthest = latency{authentication: 500 * time.Millisecond, load: far.load}
 )
 
-// travel waits for a remote service. If the request ends first, it returns the server's reply and false.
-func (d distance) travel(ctx context.Context, duration time.Duration) (_ reply, hasArrived bool) {
+// roundTrip waits for a remote service. If the request ends first, it returns the server's reply and false.
+func (d latency) roundTrip(ctx context.Context, duration time.Duration) (_ reply, completed bool) {
 	if duration == 0 || wait.For(ctx, duration) == nil {
 		return reply{}, true
 	}
@@ -39,8 +39,8 @@ func (d distance) travel(ctx context.Context, duration time.Duration) (_ reply, 
 	return serviceFailure, false
 }
 
-// ofRead returns the time of a read. A list needs only the database, and no file.
-func (d distance) ofRead(in call) time.Duration {
+// forRead returns the time of a read. A list needs only the database, and no file.
+func (d latency) forRead(in call) time.Duration {
 	if in.name == "" {
 		return min(d.load, 20*time.Millisecond)
 	}
@@ -49,18 +49,18 @@ func (d distance) ofRead(in call) time.Duration {
 
 // longestConflict is the time within which an ordinary conflict must be resolved. Beside the client's two
 // commits and its load, it allows one load each for the guard and the proxy.
-func (d distance) longestConflict() time.Duration {
+func (d latency) longestConflict() time.Duration {
 	return time.Second + 6*d.authentication + 3*d.load
 }
 
-// atDistance returns copies of entry points. The names of their backends end with suffix.
-func atDistance(d distance, suffix string, near ...[]*entry) (all []*entry) {
+// withLatency returns copies of entry points. The names of their backends end with suffix.
+func withLatency(d latency, suffix string, near ...[]*entry) (all []*entry) {
 	for _, e := range slices.Concat(near...) {
 		moved := *e
 		moved.backends = slices.Clone(e.backends)
 		for i := range moved.backends {
 			moved.backends[i].name += suffix
-			moved.backends[i].distance = d
+			moved.backends[i].latency = d
 		}
 		all = append(all, &moved)
 	}
@@ -85,9 +85,9 @@ func (r row) isRecommended() bool { return !r.entry.isInside && r.backend.tx.sid
 
 // TestSlowIsNotBroken checks that distance alone changes nothing that an application can see.
 func TestSlowIsNotBroken(t *testing.T) {
-	distant := atDistance(farthest, "-farthest", entries, mountEntries, transactionEntries)
+	remote := withLatency(farthest, "-farthest", entries, mountEntries, transactionEntries)
 	for _, s := range setups {
-		for i, r := range where(family{entries: distant}.rows(s), row.isRecommended) {
+		for i, r := range where(family{entries: remote}.rows(s), row.isRecommended) {
 			if selectedShare() < 1 && i%11 != 0 {
 				continue
 			}

@@ -10,14 +10,14 @@ import (
 	"syscall"
 )
 
-// createDataFolder gives a server new data. The installation takes seconds of CPU time, so only the first server in a run
+// createDataDir gives a server new data. The installation takes seconds of CPU time, so only the first server in a run
 // of go test installs its data. The other servers, also those of other packages, get a copy.
-func (s *Server) createDataFolder() error {
-	run := folderOfRun()
+func (s *Server) createDataDir() error {
+	run := goTestWorkDir()
 	if run == "" || s.durable {
 		return s.install()
 	}
-	template := filepath.Join(run, folderPrefix+s.kind.name)
+	template := filepath.Join(run, dirPrefix+s.kind.name)
 	lock, err := os.Create(template + ".lock")
 	if err != nil {
 		return err
@@ -34,7 +34,7 @@ func (s *Server) createDataFolder() error {
 	if err := errors.Join(s.install(), os.RemoveAll(incomplete)); err != nil {
 		return err
 	}
-	if err := os.CopyFS(incomplete, os.DirFS(s.dataFolder())); err != nil {
+	if err := os.CopyFS(incomplete, os.DirFS(s.dataDir())); err != nil {
 		return err
 	}
 	return os.Rename(incomplete, template)
@@ -48,24 +48,24 @@ func (s *Server) install() error {
 
 // copyData creates the data folder from a template.
 func (s *Server) copyData(template string) error {
-	if err := os.Mkdir(s.dataFolder(), 0o700); err != nil { // PostgreSQL requires this mode
+	if err := os.Mkdir(s.dataDir(), 0o700); err != nil { // PostgreSQL requires this mode
 		return err
 	}
-	if err := os.CopyFS(s.dataFolder(), os.DirFS(template)); err != nil {
+	if err := os.CopyFS(s.dataDir(), os.DirFS(template)); err != nil {
 		return err
 	}
-	return filepath.WalkDir(s.dataFolder(), func(path string, _ fs.DirEntry, err error) error {
+	return filepath.WalkDir(s.dataDir(), func(path string, _ fs.DirEntry, err error) error {
 		return errors.Join(err, s.chown(path))
 	})
 }
 
-// folderOfRun returns the folder in which go test has built the test programs, and which it deletes at its end.
-// If go test has not started this program, folderOfRun returns an empty string.
-func folderOfRun() string {
-	program, err := os.Executable() // such as /tmp/go-build123/b001/store.test
-	folder := filepath.Dir(filepath.Dir(program))
-	if err != nil || !strings.HasPrefix(filepath.Base(folder), "go-build") {
+// goTestWorkDir returns the folder in which go test has built the test programs, and which it deletes at its end.
+// If go test has not started this program, goTestWorkDir returns an empty string.
+func goTestWorkDir() string {
+	binary, err := os.Executable() // such as /tmp/go-build123/b001/store.test
+	dir := filepath.Dir(filepath.Dir(binary))
+	if err != nil || !strings.HasPrefix(filepath.Base(dir), "go-build") {
 		return ""
 	}
-	return folder
+	return dir
 }

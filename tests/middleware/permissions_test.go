@@ -30,11 +30,11 @@ func TestUnusualRefusalsGetNoReplay(t *testing.T) {
 		cfg := runtime.Config{Reconcile: func(context.Context, *runtime.Request) (runtime.ReconcileResult, any, error) {
 			return runtime.ReconcileApplied, map[string]string{"text": "private"}, nil
 		}}
-		for refusal, authorization := range map[int]string{401: "Digest x", 403: "AWS4-HMAC-SHA256 x", 400: "", 302: ""} {
+		for rejection, authorization := range map[int]string{401: "Digest x", 403: "AWS4-HMAC-SHA256 x", 400: "", 302: ""} {
 			for _, first := range []int{200, 500} {
 				server, key := runtime.Protect(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 					if r.Header.Get("X-Badge") == "" {
-						w.WriteHeader(refusal)
+						w.WriteHeader(rejection)
 						return
 					}
 					if r.Method == http.MethodPost {
@@ -46,10 +46,10 @@ func TestUnusualRefusalsGetNoReplay(t *testing.T) {
 				got := send(server, updateTable, key, "Authorization", authorization)
 				wantError(t, got, 500, runtime.TypeStateUnknown)
 				if strings.Contains(got.Body.String(), "private") {
-					t.Errorf("refusal %d after %d: got %d %s", refusal, first, got.Code, got.Body)
+					t.Errorf("refusal %d after %d: got %d %s", rejection, first, got.Code, got.Body)
 				}
 				if got := send(server, updateTable, key, "X-Badge", "1"); got.Code != 200 {
-					t.Errorf("refusal %d after %d: the first caller got %d", refusal, first, got.Code)
+					t.Errorf("refusal %d after %d: the first caller got %d", rejection, first, got.Code)
 				}
 			}
 		}

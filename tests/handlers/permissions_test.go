@@ -35,8 +35,8 @@ func TestRuleIsThatOfTheManual(t *testing.T) {
 	}
 }
 
-// setUps are the places in which a guard can call Config.Authorize for a generated API.
-var setUps = map[string]func(generated.API, *runtime.Guard) http.Handler{
+// setups are the places in which a guard can call Config.Authorize for a generated API.
+var setups = map[string]func(generated.API, *runtime.Guard) http.Handler{
 	"generated": generated.Handler,
 	"Register": func(api generated.API, guard *runtime.Guard) http.Handler {
 		e := echo.New()
@@ -208,7 +208,7 @@ func as(user string, server http.Handler) http.Handler {
 // TestRuleForOneNamespace checks that no function gets a namespace that the manual's rule forbids.
 func TestRuleForOneNamespace(t *testing.T) {
 	t.Parallel()
-	for name, setUp := range setUps {
+	for name, setUp := range setups {
 		for _, separator := range []string{"%1F", "%2E", ".", "%3A%3A"} {
 			var used []string
 			server := setUp(recordingAPI(separator, &used), newGuard(t, runtime.Config{Authorize: protectHR}))
@@ -241,7 +241,7 @@ func TestRuleForOneNamespace(t *testing.T) {
 
 func TestFirstRequestOfNodeHasItsLevels(t *testing.T) {
 	t.Parallel()
-	for name, setUp := range setUps {
+	for name, setUp := range setups {
 		for _, request := range []string{"GET /v1/namespaces/a%2Eb", "HEAD /v1/p/namespaces/a%2Eb", "DELETE /v1/namespaces/a%2Eb", "GET /v1/namespaces?parent=a.b"} {
 			var checked [][]string
 			var used []string
@@ -319,7 +319,7 @@ func TestGeneratedHandlersNeedNoConfigForTheDefaultSeparator(t *testing.T) {
 		var used []string
 		api := recordingAPI("", &used)
 		api.GetConfig = configOfTenants
-		respond(setUps[name](api, newGuard(t, runtime.Config{Authorize: protectHR})), "GET /v1/id-plain/namespaces/raw__x")
+		respond(setups[name](api, newGuard(t, runtime.Config{Authorize: protectHR})), "GET /v1/id-plain/namespaces/raw__x")
 		if !slices.Equal(used, []string{"raw__x"}) {
 			t.Errorf("%s: the function has got %q", name, used)
 		}
@@ -330,7 +330,7 @@ func TestWarningAboutSeparator(t *testing.T) {
 	t.Parallel()
 	allow := func(context.Context, *runtime.Request) error { return nil }
 	warning := regexp.MustCompile(`level=WARN .*namespace-separator.*NamespaceLevels`)
-	for name, setUp := range setUps {
+	for name, setUp := range setups {
 		for _, c := range []struct {
 			separator string
 			authorize func(context.Context, *runtime.Request) error

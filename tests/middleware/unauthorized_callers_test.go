@@ -63,7 +63,7 @@ func TestRefusedRequestCostsLittle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		requests := costlyRequests()
 		for _, p := range positions {
-			for _, refusal := range []struct {
+			for _, rejection := range []struct {
 				status int
 				token  string
 			}{{401, "wrong"}, {400, ""}, {403, "AWS4-HMAC-SHA256 forged"}, {302, ""}} {
@@ -71,14 +71,14 @@ func TestRefusedRequestCostsLittle(t *testing.T) {
 				check := func(next http.Handler) http.Handler {
 					return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 						checks++
-						onlyAlice(refusal.status)(next).ServeHTTP(w, r)
+						onlyAlice(rejection.status)(next).ServeHTTP(w, r)
 					})
 				}
 				ours, control := p.build(guardOn(t, records, runtime.Config{}), check, &stubCatalog{}), p.build(nil, check, &stubCatalog{})
 				for _, c := range requests {
 					for _, key := range []string{newKey(), ""} {
 						allocated := func(server http.Handler) (bytes int64, status int) {
-							r := newRequest(c.request, key, c.body, "Authorization", refusal.token, "Content-Encoding", c.coding, "X-Client-Version", "Apache Iceberg 1.10.0")
+							r := newRequest(c.request, key, c.body, "Authorization", rejection.token, "Content-Encoding", c.coding, "X-Client-Version", "Apache Iceberg 1.10.0")
 							if checks = 0; c.hasUnknownSize {
 								r.ContentLength = -1
 							}
@@ -93,7 +93,7 @@ func TestRefusedRequestCostsLittle(t *testing.T) {
 						_, err := records.Load(t.Context(), key)
 						if got-base > 1<<20 || status < 300 || status >= 500 || checks > 5 || !errors.Is(err, store.ErrNotFound) {
 							t.Errorf("%s, refusal %d, %s, key %q: status %d, %d KiB more than the control, %d requests, record: %v",
-								p.name, refusal.status, c.name, key, status, (got-base)>>10, checks, err)
+								p.name, rejection.status, c.name, key, status, (got-base)>>10, checks, err)
 						}
 					}
 				}

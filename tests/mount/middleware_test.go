@@ -207,11 +207,11 @@ func TestMiddlewaresOfPreStillChangeTheRoute(t *testing.T) {
 			e.Pre(pre...)
 		}
 		var dropped []string
-		checkRights := check(func(s step) (bool, error) {
+		checkPermissions := check(func(s step) (bool, error) {
 			dropped = append(dropped, s.param("namespace"))
 			return false, nil
 		})
-		echov4.Mount(e, e.Group("/api", checkRights.on4), generated.Routes(generated.API{DropTable: func(_ context.Context, in generated.DropTableInput) error {
+		echov4.Mount(e, e.Group("/api", checkPermissions.on4), generated.Routes(generated.API{DropTable: func(_ context.Context, in generated.DropTableInput) error {
 			dropped = append(dropped, in.Namespace+"."+in.Table)
 			return nil
 		}}, guard))
