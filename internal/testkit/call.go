@@ -8,7 +8,8 @@ import (
 	"testing"
 )
 
-// Call sends a request, and returns the status and the body of its response. headers has names and values.
+// Call sends a JSON request and returns the response's status and body. headers is a list of
+// alternating names and values.
 func Call(tb testing.TB, method, address, body string, headers ...string) (status int, text string) {
 	tb.Helper()
 	request, err := http.NewRequestWithContext(tb.Context(), method, address, strings.NewReader(body))
@@ -31,7 +32,7 @@ func Call(tb testing.TB, method, address, body string, headers ...string) (statu
 	return response.StatusCode, string(received)
 }
 
-// CallOK is like Call, but ends the test unless the response is a success.
+// CallOK is like Call but fails the test if the status is 300 or above.
 func CallOK(tb testing.TB, method, address, body string, headers ...string) (text string) {
 	tb.Helper()
 	status, text := Call(tb, method, address, body, headers...)
@@ -41,7 +42,7 @@ func CallOK(tb testing.TB, method, address, body string, headers ...string) (tex
 	return text
 }
 
-// Decode returns the value of a JSON text. It ends the test if the text does not fit the type.
+// Decode unmarshals JSON text into a T, failing the test on error.
 func Decode[T any](tb testing.TB, text string) (value T) {
 	tb.Helper()
 	if err := json.Unmarshal([]byte(text), &value); err != nil {

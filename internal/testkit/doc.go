@@ -1,5 +1,5 @@
-// Package testkit has the helpers that the tests of both modules share: an HTTP and a TCP fault proxy, a
-// free port, and the wait for a condition. A fault that never happens fails its test.
+// Package testkit contains test helpers shared by both modules: the fault-injecting [HTTPProxy] and
+// [TCPProxy], [FreePort], and [Wait]. A test fails if it injects a fault that is never triggered.
 //
-// Package testproc builds and starts programs, and package testdb starts databases.
+// Package testproc builds and runs binaries, and package testdb starts databases.
 package testkit

@@ -9,18 +9,19 @@ import (
 	"testing"
 )
 
-// faultList has all faults that a test has set on a proxy.
+// faultList tracks the faults that a test has injected into a proxy.
 type faultList struct {
 	mu     sync.Mutex
 	faults []*expectedFault
 }
 
 type expectedFault struct {
-	line     string // of the test
+	line     string // file:line where the test injected it
 	happened atomic.Bool
 }
 
-// add registers a fault. The exported method of the proxy calls it directly, so that it finds the line of the test.
+// add registers a fault. It must be called directly from the proxy's exported method, because it
+// records the position of that method's caller.
 func (l *faultList) add() *expectedFault {
 	_, file, line, _ := runtime.Caller(2)
 	f := &expectedFault{line: fmt.Sprintf("%s:%d", filepath.Base(file), line)}
@@ -30,7 +31,7 @@ func (l *faultList) add() *expectedFault {
 	return f
 }
 
-// check fails the test for each fault that has not happened.
+// check reports an error for each fault that was never triggered, unless the test was skipped.
 func (l *faultList) check(tb testing.TB) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -8,9 +8,10 @@ import (
 	"github.com/onceberg/onceberg/internal/faultproxy"
 )
 
-// HTTPProxy forwards requests to a server, and causes faults. Each fault must happen before the test ends.
+// HTTPProxy is a reverse proxy that injects faults. The test fails if a fault has not been
+// triggered by the time it ends.
 type HTTPProxy struct {
-	// URL is the address for clients.
+	// URL is the proxy's own URL.
 	URL string
 
 	expected faultList
@@ -20,7 +21,7 @@ type HTTPProxy struct {
 	handle  faultproxy.Fault
 }
 
-// StartHTTPProxy starts a proxy for the server at a URL. It ends with the test.
+// StartHTTPProxy runs a proxy to the given server URL until the test ends.
 func StartHTTPProxy(tb testing.TB, server string) *HTTPProxy {
 	tb.Helper()
 	p := &HTTPProxy{handle: faultproxy.Forward}
@@ -35,8 +36,9 @@ func StartHTTPProxy(tb testing.TB, server string) *HTTPProxy {
 	return p
 }
 
-// Intercept starts a proxy that calls handle for each request until the test ends, and returns its URL.
-// It is for balancers and observers. For a fault use StartHTTPProxy, which checks that the fault happens.
+// Intercept runs a proxy that passes every request to handle until the test ends, and returns its
+// URL. Use it for load balancers and observers. To inject a fault, use StartHTTPProxy, which
+// verifies that the fault was triggered.
 func Intercept(tb testing.TB, server string, handle faultproxy.Fault) string {
 	tb.Helper()
 	proxy, err := faultproxy.Start(faultproxy.Upstream{URL: server}, handle)
@@ -47,12 +49,12 @@ func Intercept(tb testing.TB, server string, handle faultproxy.Fault) string {
 	return proxy.URL
 }
 
-// SetFault sets the fault of all later requests. It replaces the current fault.
+// SetFault applies fault to all subsequent requests, replacing the current fault.
 func (p *HTTPProxy) SetFault(fault faultproxy.Fault) {
 	p.setFault(p.expected.add(), func(*http.Request) bool { return true }, fault)
 }
 
-// SetFaultFor is like SetFault for the requests that match. The proxy forwards all other requests.
+// SetFaultFor is like SetFault but applies only to matching requests. Others are forwarded.
 func (p *HTTPProxy) SetFaultFor(matches func(*http.Request) bool, fault faultproxy.Fault) {
 	p.setFault(p.expected.add(), matches, fault)
 }
@@ -70,14 +72,14 @@ func (p *HTTPProxy) setFault(expected *expectedFault, matches func(*http.Request
 	}
 }
 
-// Restore ends the current fault.
+// Restore removes the current fault.
 func (p *HTTPProxy) Restore() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.handle = faultproxy.Forward
 }
 
-// TakeMethods returns the HTTP methods of the requests since its last call.
+// TakeMethods returns the HTTP methods of the requests received since it was last called.
 func (p *HTTPProxy) TakeMethods() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -9,8 +9,9 @@ import (
 
 type lastUseKey struct{}
 
-// NewIdleClosingServer returns a server for HTTP/1 that gives up a connection after an idle time. The client always
-// learns that too late: the connection closes when the next request arrives, and the handler does not get that request.
+// NewIdleClosingServer returns an HTTP/1 server that drops connections that have been idle for
+// limit. The client always loses the race: the connection is closed only when the next request
+// arrives, and that request never reaches the handler.
 func NewIdleClosingServer(limit time.Duration, handler http.HandlerFunc) *http.Server {
 	return &http.Server{
 		ConnContext: func(ctx context.Context, _ net.Conn) context.Context {

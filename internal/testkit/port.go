@@ -8,17 +8,17 @@ import (
 	"testing"
 )
 
-// The ports of FreePort are below those that the system assigns. Otherwise a parallel test could get one before the program
-// listens on it, or while the program restarts.
+// FreePort stays below the ephemeral port range. Otherwise the kernel could assign the port to a
+// parallel test before the process binds it, or while the process restarts.
 const (
 	firstPort = 12_000
 	portCount = 20_000
 )
 
-// returnedPorts has the earlier results of FreePort, on which no program may listen yet.
+// returnedPorts records the ports that FreePort has handed out, which may not be bound yet.
 var returnedPorts sync.Map
 
-// FreePort returns an unused port of 127.0.0.1, for a program that cannot choose its own.
+// FreePort returns an unused port on 127.0.0.1, for processes that can't pick their own.
 func FreePort(tb testing.TB) string {
 	tb.Helper()
 	var err error
@@ -37,8 +37,8 @@ func FreePort(tb testing.TB) string {
 	return ""
 }
 
-// Listen listens on an unused port of 127.0.0.1 until the test ends. Without calls of Accept, it
-// is a server that lets clients connect and never responds.
+// Listen listens on an unused port on 127.0.0.1 until the test ends. If Accept is never called, it
+// acts as a server that accepts connections but never responds.
 func Listen(tb testing.TB) net.Listener {
 	tb.Helper()
 	listener, err := net.Listen("tcp", "127.0.0.1:0")

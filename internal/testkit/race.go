@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// SkipWithRaceDetector skips a test that would be too slow with the race detector. A .ci/run job must also run the
-// test's package without the detector.
+// SkipWithRaceDetector skips a test that would be too slow under the race detector. Some .ci/run
+// job must also run the test's package without it.
 func SkipWithRaceDetector(tb testing.TB, reason string) {
 	tb.Helper()
 	if HasRaceDetector() {

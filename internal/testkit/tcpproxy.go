@@ -10,35 +10,36 @@ import (
 	"time"
 )
 
-// TCPProxy forwards connections to a server, and causes faults. Each fault must happen before the test ends.
+// TCPProxy forwards connections to a server and injects faults. The test fails if a fault has not
+// been triggered by the time it ends.
 type TCPProxy struct {
-	// Addr is the address for clients.
+	// Addr is the address that the proxy listens on.
 	Addr string
 
-	server   string // its address
+	server   string // upstream address
 	running  sync.WaitGroup
 	expected faultList
-	silence  atomic.Pointer[expectedFault] // nil if responses pass
+	silence  atomic.Pointer[expectedFault] // non-nil while responses are discarded
 
 	delay, roundTrips, accepted atomic.Int64
 
 	mu    sync.Mutex
-	cut   *expectedFault // nil if the proxy allows connections
+	cut   *expectedFault // non-nil while connections are refused
 	conns map[net.Conn]struct{}
-	fault *fault // nil if none is planned
+	fault *fault // the pending fault, if any
 }
 
-// fault is a planned fault. It happens once, at the first request that contains the text.
+// fault is a one-shot fault, triggered by the first request that matches text.
 type fault struct {
 	expected     *expectedFault
 	text         *regexp.Regexp
 	loseResponse bool // lose the response instead of the request
-	cut          bool // then refuse all connections
-	forget       bool // keep the connection open, and drop all its later requests too
+	cut          bool // also close and refuse all other connections
+	forget       bool // keep the connection open, but drop its later requests too
 	happened     chan struct{}
 }
 
-// StartTCPProxy starts a proxy for the server at an address. It ends with the test.
+// StartTCPProxy runs a proxy to the given address until the test ends.
 func StartTCPProxy(tb testing.TB, server string) *TCPProxy {
 	tb.Helper()
 	listener := Listen(tb)
@@ -62,13 +63,13 @@ func StartTCPProxy(tb testing.TB, server string) *TCPProxy {
 	return p
 }
 
-// SetDelay makes each later round trip take longer.
+// SetDelay adds latency d to every subsequent round trip.
 func (p *TCPProxy) SetDelay(d time.Duration) { p.delay.Store(int64(d)) }
 
-// RoundTrips returns how often a client has sent data after a response.
+// RoundTrips returns the number of times that a client has sent data after receiving a response.
 func (p *TCPProxy) RoundTrips() int64 { return p.roundTrips.Load() }
 
-// Connections returns how often a client has connected.
+// Connections returns the number of connections accepted so far.
 func (p *TCPProxy) Connections() int64 { return p.accepted.Load() }
 
 // Silence discards all responses until Restore is called. The connections stay open.
@@ -87,7 +88,7 @@ func (p *TCPProxy) closeConnections(cut *expectedFault) {
 	}
 }
 
-// Restore ends Cut and Silence.
+// Restore undoes Cut and Silence.
 func (p *TCPProxy) Restore() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -95,29 +96,32 @@ func (p *TCPProxy) Restore() {
 	p.silence.Store(nil)
 }
 
-// LoseRequest plans a fault: the next request that contains the text does not reach the server, and
-// its connection is closed. Then the returned channel is closed.
+// LoseRequest drops the next request that contains text and closes its connection. The returned
+// channel is closed when that happens.
 func (p *TCPProxy) LoseRequest(text string) <-chan struct{} {
 	return p.planFault(&fault{expected: p.expected.add(), text: wholeText(text)})
 }
 
-// LoseResponse is like LoseRequest, but the request reaches the server, and its response is lost.
+// LoseResponse is like LoseRequest but delivers the request and drops the response.
 func (p *TCPProxy) LoseResponse(text string) <-chan struct{} {
 	return p.planFault(&fault{expected: p.expected.add(), text: wholeText(text), loseResponse: true})
 }
 
-// CutAtResponse is like LoseResponse, but also closes all other connections, and refuses new ones until Restore is called.
+// CutAtResponse is like LoseResponse but also closes all other connections, and refuses new ones
+// until Restore is called.
 func (p *TCPProxy) CutAtResponse(text string) <-chan struct{} {
 	return p.planFault(&fault{expected: p.expected.add(), text: wholeText(text), loseResponse: true, cut: true})
 }
 
-// ForgetConnection acts like a firewall that has forgotten a connection. From the next request that contains the
-// text, it drops all requests of that connection without closing it. The channel is closed at that request.
+// ForgetConnection simulates a firewall that has lost a connection's state. Starting with the next
+// request that contains text, it drops everything sent on that connection without closing it. The
+// returned channel is closed when that request arrives.
 func (p *TCPProxy) ForgetConnection(text string) <-chan struct{} {
 	return p.planFault(&fault{expected: p.expected.add(), text: wholeText(text), forget: true})
 }
 
-// wholeText matches a text unless a capital follows it. MySQL's connections begin with READ COMMITTED, which is no COMMIT.
+// wholeText matches text unless an uppercase letter follows, so that COMMIT doesn't match the READ
+// COMMITTED that MySQL connections start with.
 func wholeText(text string) *regexp.Regexp {
 	return regexp.MustCompile(regexp.QuoteMeta(text) + `(?:[^A-Z]|$)`)
 }
@@ -130,7 +134,7 @@ func (p *TCPProxy) planFault(f *fault) <-chan struct{} {
 	return f.happened
 }
 
-// takeFault returns the planned fault if it applies to a request of the client.
+// takeFault consumes and returns the pending fault if request triggers it.
 func (p *TCPProxy) takeFault(client net.Conn, request []byte) *fault {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -151,8 +155,8 @@ func (p *TCPProxy) takeFault(client net.Conn, request []byte) *fault {
 	return f
 }
 
-// addConnection registers an open connection, so that Cut can close it. It returns false if the proxy
-// refuses connections.
+// addConnection registers a connection so that Cut can close it. It returns false if the proxy is
+// refusing connections.
 func (p *TCPProxy) addConnection(conn net.Conn) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -170,7 +174,7 @@ func (p *TCPProxy) removeConnection(conn net.Conn) {
 	delete(p.conns, conn)
 }
 
-// serve forwards the data of a connection until one side closes it or a fault happens.
+// serve relays a connection until either side closes it or a fault is triggered.
 func (p *TCPProxy) serve(client net.Conn) {
 	defer client.Close()
 	if !p.addConnection(client) {
@@ -183,7 +187,7 @@ func (p *TCPProxy) serve(client net.Conn) {
 	}
 	defer server.Close()
 
-	var lost atomic.Pointer[fault] // loses the next response
+	var lost atomic.Pointer[fault] // set when the next response must be dropped
 	var responded atomic.Bool
 	responses := make(chan struct{})
 	go func() {
@@ -200,7 +204,7 @@ func (p *TCPProxy) serve(client net.Conn) {
 		if followsResponse {
 			p.roundTrips.Add(1)
 		}
-		if followsResponse || isFirst { // one quick response would make a client take the server for a near one
+		if followsResponse || isFirst { // one fast response would make the server look local
 			<-time.After(time.Duration(p.delay.Load()))
 		}
 		isFirst = false
@@ -224,7 +228,7 @@ func (p *TCPProxy) serve(client net.Conn) {
 	}
 }
 
-// responseWriter writes to a client, unless the proxy is silent.
+// responseWriter writes to a client unless the proxy is silenced.
 type responseWriter struct {
 	client net.Conn
 	proxy  *TCPProxy

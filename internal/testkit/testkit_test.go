@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// errorRecorder keeps the errors of a test instead of failing it.
+// errorRecorder records a test's errors instead of failing it.
 type errorRecorder struct {
 	testing.TB
 	errors []string
@@ -28,14 +28,14 @@ func (r *errorRecorder) Errorf(format string, args ...any) {
 	r.errors = append(r.errors, fmt.Sprintf(format, args...))
 }
 
-// startEcho starts a server that responds with the host and the target of each request.
+// startEcho starts a server that echoes each request's host and target.
 func startEcho(t *testing.T) *httptest.Server {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { io.WriteString(w, r.Host+r.RequestURI) }))
 	t.Cleanup(server.Close)
 	return server
 }
 
-// get returns the body of a response, or an empty string after a failure.
+// get returns the response body, or "" on failure.
 func get(url string) string {
 	response, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Get(url)
 	if err != nil {

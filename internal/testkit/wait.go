@@ -11,17 +11,18 @@ const (
 	pollInterval = 10 * time.Millisecond
 )
 
-// Wait waits until a condition is true. After two minutes, the test ends with "gave up waiting for" and the event.
+// Wait polls until condition is true. After two minutes, it fails the test with "gave up waiting
+// for" followed by event.
 func Wait(tb testing.TB, event string, condition func() bool) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout) // tb.Context has ended during a cleanup
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout) // tb.Context is already canceled during cleanup
 	defer cancel()
 	if Poll(ctx, condition) != nil {
 		tb.Fatalf("gave up waiting for %s", event)
 	}
 }
 
-// Poll waits until a condition is true. If the context ends first, Poll returns its error.
+// Poll polls until condition is true, or returns ctx's error if ctx is done first.
 func Poll(ctx context.Context, condition func() bool) error {
 	for !condition() {
 		select {

@@ -1,7 +1,7 @@
 //go:build unix
 
-// Package apache runs RESTCatalogServer, the server that Apache uses to test its own Iceberg
-// clients, for comparisons with cmd/server. It needs Maven and Java 17.
+// Package apache runs RESTCatalogServer, the server that Apache tests its own Iceberg clients
+// against, as a reference to compare cmd/server with. It requires Maven and Java 17.
 package apache
 
 import (
@@ -23,37 +23,38 @@ import (
 type Server struct {
 	*testproc.Process
 	URL      string
-	Database string // the SQLite file of the catalog
+	Database string // path of the catalog's SQLite file
 }
 
-// Start starts a server on 127.0.0.1 that ends with the test. It waits for a locked database for lockTimeout.
-// env has further environment variables.
+// Start runs a server on 127.0.0.1 until the test ends. lockTimeout is SQLite's busy timeout, and
+// env holds additional environment variables.
 func Start(tb testing.TB, classPath string, lockTimeout time.Duration, env ...string) Server {
 	tb.Helper()
 	port := testkit.FreePort(tb)
 	s := Server{URL: "http://127.0.0.1:" + port, Database: filepath.Join(tb.TempDir(), "catalog.db")}
-	cmd := exec.Command("java", "-Xmx1g", "-cp", classPath, "org.apache.iceberg.rest.LoopbackServer") // a class of the Maven project
+	cmd := exec.Command("java", "-Xmx1g", "-cp", classPath, "org.apache.iceberg.rest.LoopbackServer") // defined in the Maven project
 	cmd.Env = append([]string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + tb.TempDir(), "LC_ALL=C.UTF-8",
 		"CATALOG_REST_PORT=" + port,
 		"CATALOG_WAREHOUSE=file://" + tb.TempDir(),
 		"CATALOG_URI=jdbc:sqlite:" + s.Database + "?busy_timeout=" + strconv.FormatInt(lockTimeout.Milliseconds(), 10),
-		"CATALOG_JDBC_STRICT__MODE=true", // tables need a namespace
+		"CATALOG_JDBC_STRICT__MODE=true", // a table's namespace must exist
 	}, env...)
 	s.Process = testproc.ServeAt(tb, cmd, s.URL+"/v1/config")
 	return s
 }
 
-// compileIfChanged runs Maven, unless the file that Maven writes last is newer than all sources, and the libraries
-// that it lists still exist. Maven itself needs several seconds to find out that it has nothing to do.
+// compileIfChanged runs Maven unless target/classpath, the last file it writes, is newer than every
+// source and all the libraries listed in it still exist. Maven takes several seconds even when it
+// has nothing to do.
 const compileIfChanged = `
 if [ -f target/classpath ] && [ -z "$(find pom.xml src -newer target/classpath)" ] &&
 	(IFS=:; ls $(cat target/classpath) >/dev/null 2>&1); then exit; fi
 rm -f target/classpath
 exec mvn -q -B test-compile dependency:build-classpath -Dmdep.outputFile=target/classpath -Dmdep.includeScope=test`
 
-// ClassPath compiles a Maven project that depends on the server, and returns its class path.
-// It writes Maven's output to logFile.
+// ClassPath compiles a Maven project that depends on the server and returns its class path. Maven's
+// output goes to logFile.
 func ClassPath(ctx context.Context, mavenProject, logFile string) (classPath string, err error) {
 	output, err := os.Create(logFile)
 	if err != nil {

@@ -19,18 +19,19 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// Outcomes contains the expected results of conform engine by fault. An entry also holds for the
-// second append, unless that has its own entry. Default: WrittenOnce.
+// Outcomes maps each fault to the expected result of "conform engine". An entry also applies to the
+// second append unless that has an entry of its own. The default is WrittenOnce.
 type Outcomes map[string]conformance.Outcome
 
-// Engine is a client whose programs are in tests/clients/engines. docs/server/clients.md lists the outcomes.
+// Engine is a query engine driven by the scripts in tests/clients/engines. docs/server/clients.md
+// documents the outcomes.
 type Engine struct {
 	Name         string
-	Requirements string // of its Python environment
-	Tests        int    // in test_NAME.py
+	Requirements string // requirements file for its Python environment
+	Tests        int    // number of tests in test_NAME.py
 	Outcomes     Outcomes
-	SecondAppend bool     // also disturb a second append, which doubles the time
-	wrapper      []string // a command that runs the write command; optional
+	SecondAppend bool     // also inject faults into a second append, doubling the run time
+	wrapper      []string // optional command that wraps the write command
 }
 
 // The engines, with their outcomes on a catalog that supports keys.
@@ -48,7 +49,7 @@ var (
 	Spark = Engine{Name: "spark", Requirements: "engines/spark.txt", Tests: 7, Outcomes: Outcomes{
 		"half": conformance.FailedAlthoughWritten, "delay": conformance.FailedAlthoughWritten,
 	}}
-	// Trino needs a server at TRINO_URL.
+	// Trino requires a running server at TRINO_URL.
 	Trino = Engine{Name: "trino", Requirements: "engines/trino.txt", Outcomes: Outcomes{
 		"disconnect": conformance.FailedAlthoughWritten, "half": conformance.FailedAlthoughWritten,
 		"500": conformance.FailedAlthoughWritten, "502": conformance.FailedAlthoughWritten,
@@ -59,7 +60,7 @@ var (
 
 var buildConform = testproc.Program("conform")
 
-// RunConform runs conform engine as a suite, in which each fault is a test.
+// RunConform runs "conform engine" as a suite with one test per fault.
 func (e Engine) RunConform(t *testing.T, s Subject) {
 	RunSuite(t, s, Suite{Name: e.Name + "-lost", AtLeast: 12, Run: func(ctx context.Context, _ *testing.T, r Run) (tests []report.Test, err error) {
 		conform := buildConform(t)
@@ -70,7 +71,7 @@ func (e Engine) RunConform(t *testing.T, s Subject) {
 		file, program := filepath.Join(r.Dir, "report.json"), e.Name+"_rows.py"
 		flags := []string{
 			"engine", "--catalog", r.Server.URL, "--json", file,
-			"--delay", "40s", // DuckDB waits for 30 seconds
+			"--delay", "40s", // DuckDB times out after 30 seconds
 			fmt.Sprint("--first-append-only=", !e.SecondAppend),
 			"--check", python + " " + program + " count", "--",
 		}

@@ -23,26 +23,27 @@ var PrepareJava = sync.OnceValues(func() (string, error) {
 	})
 })
 
-// JavaFlags make a short run of Java cheaper. The second compiler and a parallel collector would cost more
-// than they save, and the verification of bytecode takes a tenth of the start.
+// JavaFlags speed up short-lived JVMs. The C2 compiler and a parallel collector would cost more
+// than they save, and bytecode verification accounts for a tenth of the startup time.
 var JavaFlags = []string{
 	"-Xmx1g", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote",
 }
 
-// kit returns a function that runs a class of Apache's compatibility kit, or only the given methods.
+// kit returns a suite function that runs a class from Apache's compatibility kit, or only the given
+// methods of it.
 func kit(class string, methods ...string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
 	return func(ctx context.Context, t *testing.T, r Run) ([]report.Test, error) {
 		return JUnit(ctx, t, r, map[string]string{
 			"rck.local":                     "false",
 			"rck.requires-namespace-create": "true",
 			"rck.supports-names-with-dot":   strconv.FormatBool(r.Subject.Dots),
-			// The kit of 1.11.0 has no test of it yet.
+			// The 1.11.0 kit has no variant test yet.
 			"rck.supports-variant": "true",
 		}, Selectors(class, methods)...)
 	}
 }
 
-// Selectors returns the arguments of JUnit's launcher that select a class, or only the given methods.
+// Selectors returns the JUnit launcher arguments that select a class, or only the given methods.
 func Selectors(class string, methods []string) []string {
 	if len(methods) == 0 {
 		return []string{"--select-class=" + class}
@@ -54,7 +55,7 @@ func Selectors(class string, methods []string) []string {
 	return selected
 }
 
-// JavaTests returns a function that runs test classes of this project with Apache's client.
+// JavaTests returns a suite function that runs this project's test classes with Apache's client.
 func JavaTests(classes ...string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
 	return func(ctx context.Context, t *testing.T, r Run) ([]report.Test, error) {
 		properties := map[string]string{
@@ -72,7 +73,7 @@ func JavaTests(classes ...string) func(context.Context, *testing.T, Run) ([]repo
 	}
 }
 
-// JUnit runs the selected tests against a server, with system properties.
+// JUnit runs the selected tests against r.Server with the given system properties.
 func JUnit(ctx context.Context, t *testing.T, r Run, properties map[string]string, Selectors ...string) ([]report.Test, error) {
 	classPath, err := PrepareJava()
 	if err != nil {
@@ -81,7 +82,8 @@ func JUnit(ctx context.Context, t *testing.T, r Run, properties map[string]strin
 	return JUnitOn(ctx, t, r, classPath, properties, Selectors...)
 }
 
-// ClassPathWith returns the compiled tests with the libraries of another release of Iceberg.
+// ClassPathWith returns a class path that combines the compiled tests with the libraries of another
+// Iceberg release.
 func ClassPathWith(ctx context.Context, r Run, release string) (string, error) {
 	classPath, err := PrepareJava()
 	if err != nil {
@@ -96,7 +98,7 @@ func ClassPathWith(ctx context.Context, r Run, release string) (string, error) {
 	return filepath.SplitList(classPath)[0] + string(filepath.ListSeparator) + string(libraries), err
 }
 
-// JUnitOn is like JUnit with another class path.
+// JUnitOn is like JUnit but uses the given class path.
 func JUnitOn(ctx context.Context, t *testing.T, r Run, classPath string, properties map[string]string, Selectors ...string) ([]report.Test, error) {
 	// The kit passes all system properties to its client.
 	args := append(slices.Clone(JavaFlags), "-Djava.io.tmpdir="+t.TempDir(), "-Duri="+r.Server.URL, "-Dwarehouse="+Warehouse)
@@ -114,7 +116,7 @@ func JUnitOn(ctx context.Context, t *testing.T, r Run, classPath string, propert
 	return readJUnit(filepath.Join(r.Dir, "TEST-junit-jupiter.xml"), exitErr)
 }
 
-// readJUnit reads the report of a command. exitErr is the error of the command.
+// readJUnit parses the JUnit report written by a command that returned exitErr.
 func readJUnit(file string, exitErr error) ([]report.Test, error) {
 	f, err := os.Open(file)
 	if err != nil {
@@ -128,7 +130,7 @@ func readJUnit(file string, exitErr error) ([]report.Test, error) {
 	return tests, ErrorWithoutFailure(tests, exitErr)
 }
 
-// ErrorWithoutFailure returns the error of a command, unless a failed test explains it.
+// ErrorWithoutFailure returns a command's exit error, or nil if a failed test explains it.
 func ErrorWithoutFailure(tests []report.Test, exitErr error) error {
 	if exitErr == nil || (report.Suite{Tests: tests}).Count(report.Failed) > 0 {
 		return nil

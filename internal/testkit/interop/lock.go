@@ -18,13 +18,12 @@ import (
 	_ "modernc.org/sqlite"
 )
 
-// lockTimeout limits the wait for the lock.
 const lockTimeout = time.Minute
 
-// Locker locks a server's database, so that changes of the catalog wait until release is called.
+// Locker locks a server's database, blocking catalog changes until release is called.
 type Locker func(context.Context) (release func() error, err error)
 
-// SQLiteLocker returns a locker that takes the write lock of the database.
+// SQLiteLocker returns a Locker that takes the database's write lock.
 func SQLiteLocker(file string) Locker {
 	return func(ctx context.Context) (func() error, error) {
 		db, err := sql.Open("sqlite", "file:"+file+"?_pragma=busy_timeout(60000)")
@@ -35,12 +34,12 @@ func SQLiteLocker(file string) Locker {
 	}
 }
 
-// catalogTablesQuery selects the tables to lock. The idempotency records stay unlocked, so that a
-// retry can find out that the first attempt is running.
+// catalogTablesQuery selects the tables to lock. The idempotency records stay unlocked so that a
+// retry can see that the first attempt is still running.
 const catalogTablesQuery = `SELECT quote_ident(tablename) FROM pg_tables WHERE schemaname = current_schema()
 	AND tablename NOT LIKE '%idempotency%' AND tablename NOT LIKE '%migration%'`
 
-// PostgresLocker returns a locker that locks all tables of the catalog.
+// PostgresLocker returns a Locker that locks all of the catalog's tables.
 func PostgresLocker(dsn string) Locker {
 	return func(ctx context.Context) (func() error, error) {
 		connector, err := pgdriver.NewDriver().OpenConnector(dsn)
@@ -76,7 +75,8 @@ func catalogTables(ctx context.Context, db *sql.DB) ([]string, error) {
 	return names, rows.Err()
 }
 
-// lockDatabase runs the statements on its own connection, which has the lock until release is called.
+// lockDatabase runs the statements on a dedicated connection, which holds the lock until release is
+// called.
 func lockDatabase(ctx context.Context, db *sql.DB, statements ...string) (release func() error, err error) {
 	ctx, cancel := context.WithTimeout(ctx, lockTimeout)
 	defer cancel()
@@ -97,14 +97,15 @@ func lockDatabase(ctx context.Context, db *sql.DB, statements ...string) (releas
 	}, nil
 }
 
-// databaseLock is an HTTP handler for the Java tests. POST locks the database, and DELETE unlocks it.
+// databaseLock lets the Java tests lock the database over HTTP: POST locks it and DELETE unlocks
+// it.
 type databaseLock struct {
 	hold    Locker
 	mu      sync.Mutex
 	release func() error
 }
 
-// serve returns the URL of the handler. The lock ends with the test.
+// serve starts an HTTP server for l and returns its URL. The lock is released when the test ends.
 func (l *databaseLock) serve(t *testing.T) string {
 	s := httptest.NewServer(l)
 	t.Cleanup(func() {

@@ -15,7 +15,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// DocumentedLogin returns the client's settings for a login with a secret, from the table in docs/server/access.md.
+// DocumentedLogin returns the client's settings for logging in with a client secret, taken from the
+// table in docs/server/access.md.
 func (c Client) DocumentedLogin(t *testing.T, id, secret, tokenURL string) (settings []string) {
 	t.Helper()
 	page, err := os.ReadFile(filepath.Join(Root, "docs", "server", "access.md"))
@@ -33,10 +34,11 @@ func (c Client) DocumentedLogin(t *testing.T, id, secret, tokenURL string) (sett
 	return settings
 }
 
-// LatestToken remembers the bearer token that a client has sent last. It can be used concurrently.
+// LatestToken records the most recent bearer token that a client sent. It is safe for concurrent
+// use.
 type LatestToken struct{ header atomic.Pointer[string] }
 
-// Observe remembers the token of a request, if it has one.
+// Observe records the request's bearer token, if any.
 func (l *LatestToken) Observe(r *http.Request) {
 	header := r.Header.Get("Authorization")
 	if strings.HasPrefix(header, "Bearer ") {
@@ -44,7 +46,7 @@ func (l *LatestToken) Observe(r *http.Request) {
 	}
 }
 
-// Header returns the header Authorization with the token. It ends the test if the client has sent no token.
+// Header returns the recorded Authorization header, failing the test if there is none.
 func (l *LatestToken) Header(t *testing.T) string {
 	t.Helper()
 	header := l.header.Load()
@@ -54,11 +56,11 @@ func (l *LatestToken) Header(t *testing.T) string {
 	return *header
 }
 
-// WaitForExpiry waits until a catalog refuses a value of the header Authorization.
+// WaitForExpiry waits until the catalog responds to the given Authorization header with 401.
 func WaitForExpiry(t *testing.T, catalogURL, authorization string) {
 	t.Helper()
 	testkit.Wait(t, "the end of a token", func() bool {
-		<-time.After(200 * time.Millisecond) // each request is a line in the catalog's log
+		<-time.After(200 * time.Millisecond) // poll slowly, because the catalog logs every request
 		status, _ := testkit.Call(t, http.MethodGet, catalogURL+"/v1/namespaces", "", "Authorization", authorization)
 		return status == http.StatusUnauthorized
 	})

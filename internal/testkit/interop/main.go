@@ -1,9 +1,10 @@
 //go:build interop
 
-// Package interop runs the real Iceberg clients in tests/clients against a server, and prints a table of
-// the results. Logs and reports are in the folder of -out, by default bin/interop.
+// Package interop runs the real Iceberg clients in tests/clients against a server and prints a
+// table of the results. Start with [RunSuite]. Logs and reports go to the -out directory, which
+// defaults to bin/interop.
 //
-// It needs Java 17 with Maven, and Python 3. The first run downloads packages.
+// It requires Java 17, Maven and Python 3. The first run downloads packages.
 package interop
 
 import (
@@ -21,9 +22,10 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// Root is the folder of the repository.
+// Root is the repository's root directory.
 var Root = func() string {
-	// A test runs in the dir of its package. The paths in the program do not help, because -trimpath removes them.
+	// Search upward from the package directory, where tests run. The source paths in the binary are
+	// no use, because -trimpath strips them.
 	dir, err := os.Getwd()
 	for ; err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Stat(filepath.Join(dir, "go.work")); err == nil {
@@ -35,13 +37,14 @@ var Root = func() string {
 
 var out = flag.String("out", filepath.Join(Root, "bin", "interop"), "folder for logs and reports")
 
-// OutFolder returns the folder for logs and reports.
+// OutFolder returns the directory for logs and reports.
 func OutFolder() string { return *out }
 
-// ClientPath returns the path of a file or folder in tests/clients.
+// ClientPath returns the path of a file or directory under tests/clients.
 func ClientPath(name string) string { return filepath.Join(Root, "tests", "clients", name) }
 
-// Main runs the tests, prints their results, and writes them to NAME.txt. It returns the exit code for os.Exit.
+// Main runs the tests, prints their results and saves them to NAME.txt. It returns the exit code to
+// pass to os.Exit.
 func Main(m *testing.M, name string) int {
 	flag.Parse()
 	code := testproc.Main(testdb.Main(m)).Run()
@@ -52,7 +55,7 @@ func Main(m *testing.M, name string) int {
 	return code
 }
 
-// SkipIfShort skips a slow test if the flag -short is set, as it is in CI. make interop runs all tests.
+// SkipIfShort skips a slow test under -short, which CI sets. "make interop" runs every test.
 func SkipIfShort(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
@@ -60,7 +63,7 @@ func SkipIfShort(t *testing.T) {
 	}
 }
 
-// results contains the results of all suites.
+// results collects the results of all suites.
 var results resultList
 
 type resultList struct {
@@ -74,14 +77,14 @@ func (b *resultList) add(s report.Suite) {
 	b.suites = append(b.suites, s)
 }
 
-// print prints a table of the results, and writes it to a file.
+// print writes the results table to standard output and to a file in the -out directory.
 func (b *resultList) print(file string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if len(b.suites) == 0 {
 		return nil
 	}
-	slices.SortFunc(b.suites, func(x, y report.Suite) int { // parallel suites end in any order
+	slices.SortFunc(b.suites, func(x, y report.Suite) int { // parallel suites finish in any order
 		return cmp.Or(cmp.Compare(x.Server, y.Server), cmp.Compare(x.Name, y.Name))
 	})
 	if err := report.Text(os.Stdout, b.suites); err != nil {

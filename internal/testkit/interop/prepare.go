@@ -11,11 +11,11 @@ import (
 	"time"
 )
 
-// prepareTimeout limits the downloads of the first run.
+// prepareTimeout bounds the downloads on the first run.
 const prepareTimeout = 15 * time.Minute
 
-// prepare calls install with a lock on the name of a client. Parallel tests, also those of other packages, would
-// otherwise write the same files.
+// prepare calls install while holding a file lock for the named client, so that parallel tests,
+// including those in other packages, don't write the same files at once.
 func prepare(name string, install func(context.Context) (string, error)) (string, error) {
 	if err := os.MkdirAll(*out, 0o755); err != nil {
 		return "", err
@@ -25,7 +25,7 @@ func prepare(name string, install func(context.Context) (string, error)) (string
 		return "", err
 	}
 	defer lock.Close() // releases the lock
-	// The wait ends with the prepareTimeout of the test that has the lock.
+	// The wait is bounded by the lock holder's prepareTimeout.
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return "", fmt.Errorf("lock %s: %w", lock.Name(), err)
 	}

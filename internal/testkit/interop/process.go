@@ -17,7 +17,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// ServerCommand returns a command that gets only a few variables of the environment.
+// ServerCommand returns a command with a minimal environment.
 func ServerCommand(t *testing.T, program string, args ...string) *exec.Cmd {
 	cmd := exec.Command(program, args...)
 	cmd.Env = []string{
@@ -27,8 +27,8 @@ func ServerCommand(t *testing.T, program string, args ...string) *exec.Cmd {
 	return cmd
 }
 
-// Serve runs a server until the test ends. It returns the URL of a proxy that checks requests and
-// responses against Iceberg's spec.
+// Serve runs a server until the test ends. It returns the URL of a proxy that validates requests
+// and responses against the Iceberg spec.
 func (r Run) Serve(t *testing.T, program string, args ...string) string {
 	t.Helper()
 	url, process := testproc.Serve(t, ServerCommand(t, program, args...))
@@ -36,7 +36,7 @@ func (r Run) Serve(t *testing.T, program string, args ...string) string {
 	return specwatch.Proxy(t, url)
 }
 
-// keepLog shuts a server down when the test ends, and writes its log to the folder of the run.
+// keepLog stops the server when the test ends and saves its log in r.Dir.
 func (r Run) keepLog(t *testing.T, server *testproc.Process) {
 	t.Cleanup(func() {
 		if err := errors.Join(server.Stop(syscall.SIGTERM), os.WriteFile(filepath.Join(r.Dir, "server.log"), []byte(server.Log.String()), 0o644)); err != nil {
@@ -45,7 +45,7 @@ func (r Run) keepLog(t *testing.T, server *testproc.Process) {
 	})
 }
 
-// Command returns a command whose process group is killed when ctx ends.
+// Command returns a command whose entire process group is killed when ctx is done.
 func Command(ctx context.Context, dir, program string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir = dir
@@ -56,7 +56,8 @@ func Command(ctx context.Context, dir, program string, args ...string) *exec.Cmd
 	return cmd
 }
 
-// RunToFile runs a command and writes its output to a file. An error contains the end of the output.
+// RunToFile runs a command with its output redirected to a file. If the command fails, the error
+// includes the tail of the output.
 func RunToFile(cmd *exec.Cmd, output string) error {
 	file, err := os.Create(output)
 	if err != nil {

@@ -12,20 +12,22 @@ import (
 
 var buildProxy = testproc.Program("proxy")
 
-// StartProxy runs cmd/proxy in front of a catalog until the test ends, and returns the URL for engines.
+// StartProxy runs cmd/proxy in front of a catalog until the test ends, and returns its URL.
 func StartProxy(t *testing.T, catalog string) string {
 	t.Helper()
 	url, _ := testproc.Serve(t, ServerCommand(t, buildProxy(t), "--catalog", catalog, "--listen", "127.0.0.1:0"))
 	return url
 }
 
-// RunThroughProxy runs conform engine with the faults between cmd/proxy and a catalog that supports keys, over HTTPS.
+// RunThroughProxy runs "conform engine" over HTTPS, injecting the faults between cmd/proxy and a
+// catalog that supports keys.
 func (e Engine) RunThroughProxy(t *testing.T, s Subject) { e.runThroughProxy(t, s, nil) }
 
-// RunThroughProxyOnApache is like RunThroughProxy with Apache's server, which does not advertise keys.
+// RunThroughProxyOnApache is like RunThroughProxy but uses Apache's server, which doesn't advertise
+// key support.
 func (e Engine) RunThroughProxyOnApache(t *testing.T) {
 	want := Outcomes{}
-	if e.Name != DuckDB.Name { // without a key, the first commit of a table is not safe to repeat
+	if e.Name != DuckDB.Name { // without a key, a table's first commit isn't safe to retry
 		for _, fault := range []string{"unapplied-disconnect", "unapplied-502", "unapplied-503"} {
 			want[fault], want["second-"+fault] = conformance.FailedNotWritten, conformance.WrittenOnce
 		}
@@ -36,7 +38,7 @@ func (e Engine) RunThroughProxyOnApache(t *testing.T) {
 func (e Engine) runThroughProxy(t *testing.T, s Subject, want Outcomes) {
 	t.Run(e.Name+"-"+s.Name, func(t *testing.T) {
 		e.Outcomes, e.wrapper = want, []string{"./through_proxy.sh", buildProxy(t)}
-		if runtime.GOOS != "darwin" { // there, Go ignores SSL_CERT_FILE
+		if runtime.GOOS != "darwin" { // Go ignores SSL_CERT_FILE on macOS
 			python, err := PreparePython(e.Requirements)
 			if err != nil {
 				t.Fatal(err)

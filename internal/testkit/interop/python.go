@@ -13,19 +13,22 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/pyenv"
 )
 
-// PreparePython returns the interpreter of a Python environment with the packages of a requirements file.
+// PreparePython installs a requirements file into a virtual environment and returns the path of its
+// interpreter.
 func PreparePython(requirements string) (string, error) {
 	return prepare(strings.ReplaceAll(requirements, "/", "-"), func(ctx context.Context) (string, error) {
 		return pyenv.Prepare(ctx, ClientPath(requirements))
 	})
 }
 
-// PyIcebergTests returns a function that runs the tests with PyIceberg. The argument of pytest selects tests.
+// PyIcebergTests returns a suite function that runs the PyIceberg tests selected by the given
+// pytest argument.
 func PyIcebergTests(argument string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
 	return Pytest("python", "python/requirements.txt", argument)
 }
 
-// Pytest returns a function that runs the Python tests in a folder of tests/clients. The argument of pytest selects tests.
+// Pytest returns a suite function that runs pytest in a subdirectory of tests/clients. argument
+// selects the tests.
 func Pytest(dir, requirements, argument string) func(context.Context, *testing.T, Run) ([]report.Test, error) {
 	return func(ctx context.Context, _ *testing.T, r Run) ([]report.Test, error) {
 		python, err := PreparePython(requirements)

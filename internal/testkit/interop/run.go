@@ -15,20 +15,20 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
-// suiteTimeout limits one suite. On an idle machine, each takes less than a minute.
+// suiteTimeout bounds one suite. On an idle machine, each takes less than a minute.
 const suiteTimeout = 20 * time.Minute
 
-// Run is a run of a suite with a server.
+// Run describes one run of a suite against a server.
 type Run struct {
 	Subject Subject
 	Server  Server
 	Dir     string // for logs and reports
 
-	Settings []string // further arguments of the server
-	Env      []string // further environment variables of the client
+	Settings []string // additional server arguments
+	Env      []string // additional environment variables for the client
 }
 
-// RunSuite runs a suite on a new server and checks the result.
+// RunSuite runs a suite against a fresh server and checks the result.
 func RunSuite(t *testing.T, subject Subject, suite Suite) {
 	dir := filepath.Join(*out, subject.Name, suite.Name)
 	if err := os.RemoveAll(dir); err != nil {
@@ -64,8 +64,8 @@ func RunSuite(t *testing.T, subject Subject, suite Suite) {
 	t.Errorf("%s\nsee %s", b.String(), dir)
 }
 
-// checkResult changes known failures to skipped tests. It reports an error for known failures that
-// now pass, for unexpected skips, and for missing tests.
+// checkResult marks known failures as skipped. It sets result.Err if a known failure passes, a test
+// is skipped unexpectedly, or too few tests ran.
 func checkResult(result *report.Suite, known map[string]string, suite Suite) {
 	var problems []string
 	if result.Err != "" {

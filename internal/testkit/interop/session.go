@@ -18,10 +18,10 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// Client is a program that can have a Session. Its value is its name in the manual.
+// Client identifies a client that supports a Session. The value is its name in the manual.
 type Client string
 
-// The clients. Trino needs a server at TRINO_URL, and can only list tables.
+// The supported clients. Trino requires a running server at TRINO_URL and can only list tables.
 const (
 	ClickHouseClient Client = "ClickHouse"
 	DuckDBClient     Client = "DuckDB"
@@ -30,30 +30,31 @@ const (
 	TrinoClient      Client = "Trino"
 )
 
-// statementTimeout ends a test whose client hangs.
+// statementTimeout keeps a hung client from blocking the test forever.
 const statementTimeout = 5 * time.Minute
 
-// SessionSettings connect a client to a catalog and to the bucket "lake" of MinIO.
+// SessionSettings connect a client to a catalog and to the MinIO bucket "lake".
 type SessionSettings struct {
 	CatalogURL, StorageURL string
-	// Login has settings in the client's own syntax; see DocumentedLogin.
+	// Login holds settings in the client's own syntax; see DocumentedLogin.
 	Login []string
-	// IsVended is true if the client must get its credentials for the storage from the catalog.
+	// IsVended forces the client to use storage credentials vended by the catalog.
 	IsVended bool
 }
 
-// Session is a client that keeps its connections and its token between statements. It runs one statement at a time.
+// Session is a long-running client that keeps its connections and token between statements. It runs
+// one statement at a time.
 type Session struct {
 	Client Client
-	// Log has the client's standard error.
+	// Log captures the client's standard error.
 	Log *testproc.Log
 
 	input  io.Writer
 	output *os.File
-	lines  *bufio.Scanner // of output
+	lines  *bufio.Scanner // reads from output
 }
 
-// StartSession starts a client that ends with the test. Its first statement must be "connect".
+// StartSession runs the client until the test ends. The first statement must be "connect".
 func (c Client) StartSession(t *testing.T, settings SessionSettings) *Session {
 	t.Helper()
 	cmd := c.command(t)
@@ -75,7 +76,7 @@ func (c Client) StartSession(t *testing.T, settings SessionSettings) *Session {
 	return &Session{Client: c, Log: &process.Log, input: input, output: output, lines: bufio.NewScanner(output)}
 }
 
-// command installs the client, and returns the command of its session.
+// command installs the client and returns the command that starts a session.
 func (c Client) command(t *testing.T) *exec.Cmd {
 	t.Helper()
 	if c == JavaClient {
@@ -100,7 +101,8 @@ func (c Client) command(t *testing.T) *exec.Cmd {
 	return cmd
 }
 
-// variables returns the environment of a session. An SDK always has an endpoint and keys, so it never contacts AWS.
+// variables returns a session's environment. It always sets endpoints and keys, so that the SDKs
+// never contact AWS.
 func (s SessionSettings) variables() []string {
 	secret := minioproc.SecretKey
 	if s.IsVended {
@@ -114,8 +116,8 @@ func (s SessionSettings) variables() []string {
 	}
 }
 
-// Run runs a statement such as "insert sales.orders 1 2" once, and returns the values of its result.
-// The first word names a method of the programs in tests/clients/sessions.
+// Run executes a statement such as "insert sales.orders 1 2" once and returns the result values.
+// The first word names a method of the scripts in tests/clients/sessions.
 func (s *Session) Run(statement string) ([]string, error) {
 	result, err := s.exchange(statement)
 	if err != nil {
@@ -128,7 +130,7 @@ func (s *Session) Run(statement string) ([]string, error) {
 	return strings.Fields(values), nil
 }
 
-// exchange sends a statement, and returns the line with its result. It skips other output of the client.
+// exchange sends a statement and returns its result line, skipping any other client output.
 func (s *Session) exchange(statement string) (string, error) {
 	if err := s.output.SetReadDeadline(time.Now().Add(statementTimeout)); err != nil {
 		return "", err

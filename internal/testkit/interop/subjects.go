@@ -13,30 +13,30 @@ import (
 // Server is a running server.
 type Server struct {
 	URL string
-	// Hold locks the server's database, so that changes of the catalog wait. Nil if that is impossible.
+	// Hold locks the server's database to block catalog changes. It is nil if unsupported.
 	Hold Locker
 }
 
 // Subject is a kind of server to test.
 type Subject struct {
 	Name string
-	// Start starts a new server. It ends with the test.
+	// Start starts a fresh server that runs until the test ends.
 	Start func(*testing.T, Run) Server
 	// Dots is true if names may contain dots.
 	Dots bool
-	// Advertise is the lifetime of keys that the tests add to the configuration of the server. Empty if the
-	// server advertises a lifetime itself.
+	// Advertise is the key lifetime that the tests inject into the server's configuration response.
+	// It is empty if the server advertises one itself.
 	Advertise string
-	// InProgress is the status of a retry while the first attempt runs, or "wait" if the response
-	// comes after the attempt. It is empty if the tests cannot hold an attempt.
+	// InProgress is the status that a retry gets while the first attempt is running, or "wait" if
+	// the retry blocks until that attempt finishes. It is empty if the tests can't hold an attempt.
 	InProgress string
 	// Logins is true if the server supports authentication.
 	Logins bool
-	// KnownFailures contains the reason for each known failure, by suite and test.
+	// KnownFailures maps suite and test names to the reason that the test is known to fail.
 	KnownFailures map[string]map[string]string
 }
 
-// Warehouse is the name that clients send.
+// Warehouse is the warehouse name that clients send.
 const Warehouse = "warehouse"
 
 // StartApache starts Apache's RESTCatalogServer.

@@ -9,33 +9,34 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop/report"
 )
 
-// Suite is a test suite with one client.
+// Suite is a set of tests for one client.
 type Suite struct {
 	Name    string
 	Run     func(context.Context, *testing.T, Run) ([]report.Test, error)
 	AtLeast int      // the minimum number of tests
-	Skips   []string // tests that it always skips
-	Env     []string // further environment variables of the client
+	Skips   []string // tests that are expected to be skipped
+	Env     []string // additional environment variables for the client
 }
 
 // kitSkips contains the tests that Apache's compatibility kit always skips.
 var kitSkips = []string{
 	"createTableInUniqueLocation",
-	// No URL can contain the empty namespace.
+	// The empty namespace can't be expressed in a URL.
 	"createAndDropEmptyNamespace", "listNamespacesWithEmptyNamespace", "listTablesInEmptyNamespace",
 	"namespacePropertiesOnEmptyNamespace", "listViewsInEmptyNamespace",
-	// The suite kit-more runs these tests.
+	// The kit-more suite runs these.
 	"testListNestedNamespaces", "testDropNamespaceWithNestedNamespace",
 	"testNamespaceWithSlash", "testTableNameWithSlash",
 }
 
-// Prefixes of test classes.
+// Class name prefixes.
 const (
 	apacheKit   = "org.apache.iceberg.rest.RESTCompatibilityKit"
 	JavaPackage = "onceberg.interop."
 )
 
-// JavaSuites returns Apache's compatibility kit, and the tests that lose responses to the Java client.
+// JavaSuites returns Apache's compatibility kit, plus the tests that drop responses to the Java
+// client.
 func JavaSuites() []Suite {
 	return []Suite{
 		{Name: "kit-catalog", AtLeast: 106, Skips: kitSkips, Run: kit(apacheKit + "CatalogTests")},

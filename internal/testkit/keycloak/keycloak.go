@@ -1,7 +1,7 @@
 //go:build interop
 
-// Package keycloak runs Keycloak on a loopback address, with a realm as docs/server/access.md describes it.
-// It needs Maven and Java 17.
+// Package keycloak runs Keycloak on loopback, with the realm described in docs/server/access.md. It
+// requires Maven and Java 17.
 package keycloak
 
 import (
@@ -26,22 +26,22 @@ const version = "26.5.6"
 // Audience is the audience of all tokens.
 const Audience = "onceberg"
 
-// Client is a client with a service account.
+// Client is an OAuth client with a service account.
 type Client struct {
 	ID, Secret    string
 	TokenLifetime time.Duration
-	// IsAnalyst gives the client the role "analysts".
+	// IsAnalyst grants the "analysts" role.
 	IsAnalyst bool
 }
 
-// Server is a running Keycloak with the realm "lake".
+// Server is a running Keycloak instance with the realm "lake".
 type Server struct {
 	url string
-	// admin may change the realm.
+	// admin is the client that administers the realm.
 	admin Client
 }
 
-// Start starts a server that ends with the test.
+// Start runs a server with the given clients until the test ends.
 func Start(t *testing.T, clients ...Client) *Server {
 	t.Helper()
 	port := testkit.FreePort(t)
@@ -65,7 +65,8 @@ func Start(t *testing.T, clients ...Client) *Server {
 	return s
 }
 
-// unpack returns a new folder with Keycloak's distribution.
+// unpack downloads and extracts Keycloak into a temporary directory, and returns its home
+// directory.
 func unpack(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -75,7 +76,7 @@ func unpack(t *testing.T) string {
 	return filepath.Join(dir, "keycloak-"+version)
 }
 
-// realm returns the JSON that Keycloak imports at its start.
+// realm returns the realm JSON that Keycloak imports at startup.
 func (s *Server) realm(clients []Client) string {
 	const (
 		client = `{"id": %q, "clientId": %[1]q, "secret": %q, "serviceAccountsEnabled": true, "attributes": {"access.token.lifespan": "%.0f"},
@@ -95,7 +96,7 @@ func (s *Server) realm(clients []Client) string {
 		strings.Join(entries, ","), strings.Join(users, ","))
 }
 
-// addCatalogScope allows clients the scope "catalog", which Iceberg's clients request by default.
+// addCatalogScope lets clients request the "catalog" scope, as Iceberg clients do by default.
 func (s *Server) addCatalogScope(t *testing.T, clients []Client) {
 	t.Helper()
 	s.Manage(t, http.MethodPost, "/client-scopes", `{"id": "catalog", "name": "catalog", "protocol": "openid-connect"}`)
@@ -104,18 +105,19 @@ func (s *Server) addCatalogScope(t *testing.T, clients []Client) {
 	}
 }
 
-// Issuer returns the claim iss of the tokens.
+// Issuer returns the iss claim of the server's tokens.
 func (s *Server) Issuer() string { return s.url + "/realms/lake" }
 
 // TokenURL returns the URL of the token endpoint.
 func (s *Server) TokenURL() string { return s.Issuer() + "/protocol/openid-connect/token" }
 
-// ServerFlags returns the flags with which the catalog server accepts the tokens. A principal is the ID of a client.
+// ServerFlags returns the flags that make the catalog server accept these tokens, using the client
+// ID as the principal.
 func (s *Server) ServerFlags() []string {
 	return []string{"--auth.type=oidc", "--auth.oidc.issuer=" + s.Issuer(), "--auth.oidc.audience=" + Audience, "--auth.oidc.principal-claim=azp"}
 }
 
-// Token returns a new token of a client.
+// Token obtains a new access token for c.
 func (s *Server) Token(t *testing.T, c Client) string {
 	t.Helper()
 	type response struct {
@@ -126,7 +128,7 @@ func (s *Server) Token(t *testing.T, c Client) string {
 	return testkit.Decode[response](t, text).Token
 }
 
-// PublicKey returns the key that verifies the tokens, in the format PEM.
+// PublicKey returns the PEM-encoded key that verifies the tokens.
 func (s *Server) PublicKey(t *testing.T) string {
 	t.Helper()
 	type response struct {
@@ -136,7 +138,7 @@ func (s *Server) PublicKey(t *testing.T) string {
 	return "-----BEGIN PUBLIC KEY-----\n" + key + "\n-----END PUBLIC KEY-----\n"
 }
 
-// Manage sends a request to the API for administrators of the realm, and returns the body of the response.
+// Manage calls the realm's admin API and returns the response body.
 func (s *Server) Manage(t *testing.T, method, path, body string) string {
 	t.Helper()
 	return testkit.CallOK(t, method, s.url+"/admin/realms/lake"+path, body, "Authorization", "Bearer "+s.Token(t, s.admin))

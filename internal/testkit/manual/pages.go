@@ -10,13 +10,13 @@ import (
 	"testing"
 )
 
-// CodeBlock matches the language and the text of a block in Markdown.
+// CodeBlock matches a fenced Markdown code block, capturing its language and content.
 var CodeBlock = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
 
-// Omission separates the parts of an excerpt of Go code.
+// Omission marks elided lines in a Go excerpt.
 const Omission = "// ...\n"
 
-// Read returns the text of a file below a folder.
+// Read returns the contents of a file relative to dir.
 func Read(t *testing.T, dir, file string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(dir, file))
@@ -26,7 +26,8 @@ func Read(t *testing.T, dir, file string) string {
 	return string(text)
 }
 
-// Between returns the part of a page between two texts, such as headings.
+// Between returns the text between two markers, such as headings, failing the test if either is
+// missing.
 func Between(t *testing.T, page, from, to string) string {
 	t.Helper()
 	_, rest, _ := strings.Cut(page, from)

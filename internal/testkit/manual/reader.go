@@ -1,6 +1,7 @@
 //go:build unix
 
-// Package manual performs the steps of the manual's pages in a project, as a reader would.
+// Package manual tests the manual by following its steps in a scratch project, as a reader would.
+// Start with [Reader.Follow].
 package manual
 
 import (
@@ -17,18 +18,18 @@ import (
 )
 
 const (
-	// pageURL is the address of the server in the pages. A test uses a free port instead.
+	// pageURL is the server address used in the manual. Tests substitute a free port.
 	pageURL = "http://127.0.0.1:8181"
 	// startCommand runs until the reader stops it.
 	startCommand = "go run .\n"
 )
 
-// Reader performs the steps of pages in one project.
+// Reader follows the steps of manual pages in one project.
 type Reader struct {
 	Folder string
-	// Machine replaces the commands that depend on the reader's machine.
+	// Machine rewrites commands that depend on the reader's machine.
 	Machine *strings.Replacer
-	// Exports has the variables of earlier steps.
+	// Exports holds the export statements of earlier steps.
 	Exports string
 	// URL is the address of the running server.
 	URL string
@@ -39,20 +40,20 @@ type Reader struct {
 	server *testproc.Process
 }
 
-// NewReader returns a reader in an empty folder.
+// NewReader returns a Reader that works in an empty directory.
 func NewReader(t *testing.T) *Reader {
 	return &Reader{t: t, Folder: testproc.StableDir(t), URL: pageURL, Machine: strings.NewReplacer()}
 }
 
-// AddToPath lets later commands find the programs in a folder.
+// AddToPath prepends a directory to PATH for subsequent commands.
 func (r *Reader) AddToPath(dir string) {
 	r.Exports += "export PATH='" + dir + `':"$PATH"` + "\n"
 }
 
-// Step matches a code block, and the name of a file if the sentence before the block ends with it.
+// Step matches a code block, along with the file name if the preceding sentence ends with one.
 var Step = regexp.MustCompile("(?s)(?:`([\\w./-]+)`:\n\n)?```(\\w+)\n(.*?)```")
 
-// Follow saves the files of a page, runs its commands, and compares their output.
+// Follow saves a page's files, runs its commands and checks their output.
 func (r *Reader) Follow(page string) {
 	for _, match := range Step.FindAllStringSubmatch(page, -1) {
 		file, language := match[1], match[2]
@@ -76,7 +77,7 @@ func (r *Reader) Follow(page string) {
 
 var export = regexp.MustCompile(`(?m)^export .*\n`)
 
-// Run runs commands in Bash, and ends the test if one of them fails.
+// Run runs commands in Bash, failing the test if any of them fails.
 func (r *Reader) Run(commands string) {
 	r.t.Helper()
 	cmd := exec.CommandContext(r.t.Context(), "bash", "-eo", "pipefail", "-c", r.Exports+commands)
@@ -91,7 +92,7 @@ func (r *Reader) Run(commands string) {
 	r.Exports += strings.Join(export.FindAllString(commands, -1), "")
 }
 
-// RestartServer builds the project and starts it on a free port, in place of the running server.
+// RestartServer stops any running server, then builds the project and starts it on a free port.
 func (r *Reader) RestartServer() {
 	if r.server != nil {
 		if err := r.server.Stop(syscall.SIGINT); err != nil {
@@ -104,7 +105,8 @@ func (r *Reader) RestartServer() {
 	r.Output = r.server.Log.String()
 }
 
-// CheckOutput checks that the last command has printed some lines in this order. Three dots stand for any text.
+// CheckOutput checks that the last command printed the lines of want, in order. Other lines may
+// come between them, and "..." matches any text within a line.
 func (r *Reader) CheckOutput(want string) {
 	rest := regexp.MustCompile(`[ \r]+\n`).ReplaceAllString(r.Output+"\n", "\n")
 	for line := range strings.Lines(want) {
@@ -118,13 +120,14 @@ func (r *Reader) CheckOutput(want string) {
 	}
 }
 
-// Edit applies changes to a file of the project. The line "@@" separates them, and each must fit at exactly one place.
+// Edit applies a diff to a project file. Hunks are separated by "@@" lines, and each must match
+// exactly once.
 func (r *Reader) Edit(file, diff string) {
 	text := Read(r.t, r.Folder, file)
 	for change := range strings.SplitSeq(diff, "@@\n") {
 		var before, after string
 		for line := range strings.Lines(change) {
-			content := line[min(1, len(line)-1):] // an empty line has no mark
+			content := line[min(1, len(line)-1):] // blank lines have no diff prefix
 			if line[0] != '+' {
 				before += content
 			}
@@ -140,7 +143,7 @@ func (r *Reader) Edit(file, diff string) {
 	r.Save(file, text)
 }
 
-// Save writes a file of the project.
+// Save writes a project file, creating its directory if necessary.
 func (r *Reader) Save(file, text string) {
 	path := filepath.Join(r.Folder, file)
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {

@@ -8,18 +8,20 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// InitWithRelease runs "gen init" of an earlier release. The new project uses the library of that release.
+// InitWithRelease runs an earlier release's "gen init". The new project depends on that release's
+// library.
 func (r *Reader) InitWithRelease(commit string) {
 	source, err := testproc.ReleaseSource(commit)
 	if err != nil {
 		r.t.Fatal(err)
 	}
 	cmd := exec.CommandContext(r.t.Context(), "go", "run", "./cmd/gen", "init", "--dir", r.Folder)
-	cmd.Dir = source // gen takes the library from the checkout in which it runs
+	cmd.Dir = source // gen uses the library from the checkout that it runs in
 	testproc.Output(r.t, cmd)
 }
 
-// UpgradeLibrary points the project to a checkout, and follows the steps of its upgrade page for every server.
+// UpgradeLibrary points the project at a checkout and follows the steps in its docs/upgrade.md that
+// apply to every server.
 func (r *Reader) UpgradeLibrary(checkout string) {
 	r.Run("go mod edit -replace 'github.com/onceberg/onceberg=" + checkout + "'")
 	r.Follow(Between(r.t, Read(r.t, checkout, "docs/upgrade.md"), "\n## Your own server\n", "\n### "))

@@ -1,6 +1,7 @@
 //go:build unix
 
-// Package minioproc runs MinIO on a loopback address. It links no SDK. scripts/deps minio installs the program.
+// Package minioproc runs MinIO on loopback without linking an SDK. Install the binary with
+// "scripts/deps minio".
 package minioproc
 
 import (
@@ -15,14 +16,14 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// The region and the keys of the administrator.
+// The region and the root credentials.
 const (
 	Region    = "eu-test-1"
 	AccessKey = "test-access-key"
 	SecretKey = "test-secret-key"
 )
 
-// Start starts a server that ends with the test, and returns its URL.
+// Start runs a server until the test ends, and returns its URL.
 func Start(tb testing.TB) string {
 	tb.Helper()
 	binary, err := findBinary()
@@ -34,10 +35,10 @@ func Start(tb testing.TB) string {
 	cmd := exec.Command(binary, "server", "--quiet", "--address", address, filepath.Join(home, "data"))
 	cmd.Env = []string{
 		"HOME=" + home, "MINIO_ROOT_USER=" + AccessKey, "MINIO_ROOT_PASSWORD=" + SecretKey, "MINIO_SITE_REGION=" + Region,
-		"MINIO_UPDATE=off",  // it would contact its vendor
+		"MINIO_UPDATE=off",  // don't phone home
 		"MINIO_BROWSER=off", // the console would listen on all addresses
 	}
-	testproc.ServeAt(tb, cmd, "http://"+address+"/minio/health/cluster") // this check includes the buckets and the users
+	testproc.ServeAt(tb, cmd, "http://"+address+"/minio/health/cluster") // also waits for buckets and users to load
 	return "http://" + address
 }
 

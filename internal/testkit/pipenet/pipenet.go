@@ -1,5 +1,5 @@
-// Package pipenet is a network in memory. Unlike sockets, it lets the clock of synctest.Test advance while a
-// server waits for requests.
+// Package pipenet provides an in-memory network. Unlike real sockets, it lets the synctest clock
+// advance while a server is waiting for requests.
 package pipenet
 
 import (
@@ -20,11 +20,11 @@ var (
 type listener struct {
 	address net.Addr
 	conns   chan net.Conn
-	ctx     context.Context // ends with Close
+	ctx     context.Context // canceled by Close
 	cancel  context.CancelFunc
 }
 
-// Listen returns a listener with a new address.
+// Listen returns a listener with a unique address.
 func Listen() net.Listener {
 	l := &listener{address: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: 1000 + int(lastPort.Add(1))}, conns: make(chan net.Conn)}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
@@ -51,7 +51,8 @@ func (l *listener) Close() error {
 // Addr implements net.Listener.
 func (l *listener) Addr() net.Addr { return l.address }
 
-// serverConn has IP addresses. A router may otherwise take the address "pipe" for a host name, and look it up.
+// serverConn reports IP addresses, because a router might treat net.Pipe's address, "pipe", as a
+// host name and try to resolve it.
 type serverConn struct {
 	net.Conn
 	address net.Addr
@@ -63,7 +64,7 @@ func (c serverConn) LocalAddr() net.Addr { return c.address }
 // RemoteAddr implements net.Conn.
 func (c serverConn) RemoteAddr() net.Addr { return c.address }
 
-// Dial connects to a listener of Listen. It fits http.Transport.DialContext.
+// Dial connects to a listener created by Listen. It can be used as http.Transport.DialContext.
 func Dial(_ context.Context, _, address string) (net.Conn, error) {
 	found, _ := listeners.Load(address)
 	l, ok := found.(*listener)
@@ -83,7 +84,7 @@ func Dial(_ context.Context, _, address string) (net.Conn, error) {
 func Serve(tb testing.TB, server *http.Server) string {
 	l := Listen()
 	var serving sync.WaitGroup
-	serving.Go(func() { _ = server.Serve(l) }) // ends with Close
+	serving.Go(func() { _ = server.Serve(l) }) // returns when the server is closed
 	tb.Cleanup(func() {
 		server.Close()
 		serving.Wait()

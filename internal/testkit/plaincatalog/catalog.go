@@ -1,6 +1,6 @@
-// Package plaincatalog is a catalog in memory for tests, with metadata that real engines can use. Like
-// most catalogs, it ignores idempotency keys and responds to a repeated commit with 409. Its handlers
-// fit any router. Every namespace exists.
+// Package plaincatalog is an in-memory test catalog whose metadata real engines can use. Like most
+// catalogs, it ignores idempotency keys and returns 409 for a repeated commit. Its handlers work
+// with any router, and it treats every namespace as existing. Start with [Catalog.Routes].
 package plaincatalog
 
 import (
@@ -12,11 +12,11 @@ import (
 	"github.com/onceberg/onceberg/metadata"
 )
 
-// Catalog has tables and access tokens. Set its fields before the first request.
+// Catalog stores tables and access tokens. Set its fields before serving requests.
 type Catalog struct {
 	// NewLocation returns the location of a new table. The catalog writes no files.
 	NewLocation func() string
-	// TableConfig returns the settings and credentials for a response with a table.
+	// TableConfig returns the settings and credentials to include in table responses.
 	TableConfig func() map[string]string
 
 	tokens sync.Map
@@ -24,10 +24,10 @@ type Catalog struct {
 	tables map[Name]*metadata.Table
 }
 
-// Name has the decoded path parameters of a request.
+// Name holds a request's decoded path parameters.
 type Name struct{ Namespace, Table string }
 
-// Request is the input of a Handler. The catalog keeps its strings and bytes.
+// Request is the input to a Handler. The catalog retains its strings and bytes.
 type Request struct {
 	Name
 	Body []byte
@@ -36,19 +36,19 @@ type Request struct {
 // Object is a JSON object.
 type Object = map[string]any
 
-// Handler returns the status and the body of a response. The body may be nil.
+// Handler returns a response's status and body. The body may be nil.
 type Handler func(context.Context, Request) (int, Object)
 
-// Route is an operation. Its path is below /v1, with the parameters {namespace} and {table}.
+// Route describes an operation. Path is relative to /v1 and may contain {namespace} and {table}.
 type Route struct {
 	Method, Path string
 	Handle       Handler
 }
 
-// TablePath is the Path of the operations on a table.
+// TablePath is the Route.Path of operations on a single table.
 const TablePath = "/namespaces/{namespace}/tables/{table}"
 
-// Routes returns the catalog's operations and the extra ones. getConfig advertises all of them.
+// Routes returns the catalog's operations plus extra, all of which getConfig advertises.
 func (c *Catalog) Routes(extra ...Route) []Route {
 	routes := append([]Route{
 		{http.MethodGet, "/namespaces", c.listNamespaces},
@@ -80,10 +80,10 @@ func (c *Catalog) NewToken() string {
 	return token
 }
 
-// ExpireTokens makes all existing tokens invalid.
+// ExpireTokens invalidates all existing tokens.
 func (c *Catalog) ExpireTokens() { c.tokens.Clear() }
 
-// Accepts reports whether the value of the header Authorization has a valid token.
+// Accepts reports whether an Authorization header carries a valid token.
 func (c *Catalog) Accepts(authorization string) bool {
 	_, ok := c.tokens.Load(authorization)
 	return ok

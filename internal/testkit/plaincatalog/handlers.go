@@ -16,7 +16,7 @@ func (c *Catalog) Table(name Name) *metadata.Table {
 	return c.tables[name]
 }
 
-// swap replaces a table if its current version is old. Nil is a table that does not exist.
+// swap is a compare-and-swap on a table's current version. Nil stands for a missing table.
 func (c *Catalog) swap(name Name, old, next *metadata.Table) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -30,7 +30,7 @@ func (c *Catalog) swap(name Name, old, next *metadata.Table) bool {
 	return true
 }
 
-// listNamespaces lists the namespaces that have had a table.
+// listNamespaces lists the namespaces that have ever contained a table.
 func (c *Catalog) listNamespaces(context.Context, Request) (int, Object) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -47,7 +47,7 @@ func loadNamespace(_ context.Context, r Request) (int, Object) {
 	return http.StatusOK, Object{"namespace": strings.Split(r.Namespace, "\x1f"), "properties": Object{}}
 }
 
-// CreateTable is the Handler of createTable.
+// CreateTable handles createTable.
 func (c *Catalog) CreateTable(_ context.Context, r Request) (int, Object) {
 	var request struct{ Name string }
 	if err := json.Unmarshal(r.Body, &request); err != nil {
@@ -78,7 +78,7 @@ func (c *Catalog) loadResult(table *metadata.Table) (int, Object) {
 	return http.StatusOK, result
 }
 
-// UpdateTable is the Handler of updateTable.
+// UpdateTable handles updateTable.
 func (c *Catalog) UpdateTable(ctx context.Context, r Request) (int, Object) {
 	commit, err := metadata.ParseCommit(r.Body)
 	if err != nil {
@@ -92,7 +92,8 @@ func (c *Catalog) UpdateTable(ctx context.Context, r Request) (int, Object) {
 	if err != nil {
 		return Failure(http.StatusConflict, "CommitFailedException", err.Error())
 	}
-	// Apply returns current for a repeated commit. A plain catalog sees only that its requirements fail.
+	// Apply recognizes a repeated commit and returns current, but an ordinary catalog would only
+	// see that the requirements fail.
 	if next == current || !c.swap(r.Name, current, next) {
 		return Failure(http.StatusConflict, "CommitFailedException", "Requirement failed: the table has changed")
 	}

@@ -17,18 +17,19 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// balancer is the load balancer for the requests of one engine. Like deploy/haproxy.cfg, it tries the other node
-// only if it cannot connect, and responds with 502 if a connection breaks.
+// balancer is the load balancer for one engine's requests. Like deploy/haproxy.cfg, it fails over
+// to the other node only if it can't connect, and returns 502 if a connection breaks.
 type balancer struct {
 	nodes []*node
-	// beforeCommit holds a commit that adds a snapshot before a node gets it.
+	// beforeCommit can hold a commit that adds a snapshot before it reaches a node.
 	beforeCommit trigger
-	// afterCommit holds the success of such a commit. That response is then lost.
+	// afterCommit can hold the successful response to such a commit, which is then replaced by a
+	// 502.
 	afterCommit trigger
-	// failures counts the responses with 5xx.
+	// failures counts 5xx responses.
 	failures atomic.Int64
 	token    interop.LatestToken
-	// log has a line for each request, with its body.
+	// log records one line per request, including the body.
 	log testproc.Log
 }
 
@@ -42,7 +43,7 @@ func (b *balancer) handle(w http.ResponseWriter, r *http.Request, next faultprox
 	}
 
 	n, response := b.forward(r, next)
-	if addsSnapshot && response.Status < http.StatusMultipleChoices { // DuckDB sends transactions, which get 204
+	if addsSnapshot && response.Status < http.StatusMultipleChoices { // DuckDB commits with transactions, which return 204
 		if b.afterCommit.pass(n) {
 			response = faultproxy.Response{Status: http.StatusBadGateway}
 		}
@@ -54,9 +55,11 @@ func (b *balancer) handle(w http.ResponseWriter, r *http.Request, next faultprox
 	response.Send(w)
 }
 
-// forward sends a request to a random node. With turns, all loads could go to one node and all commits to the other.
+// forward sends a request to a random node. Round-robin could send every load to one node and every
+// commit to the other.
 func (b *balancer) forward(r *http.Request, next faultproxy.Upstream) (n *node, response faultproxy.Response) {
-	// On a reused connection, net/http would repeat a request by itself, and hide the fault from the proxy.
+	// On a reused connection, net/http would retry the request itself, hiding the fault from the
+	// proxy.
 	next.Transport = &http.Transport{DisableCompression: true, DisableKeepAlives: true}
 	var err error
 	for _, i := range rand.Perm(len(b.nodes)) {

@@ -1,12 +1,14 @@
 //go:build interop
 
-// Package production runs an ordinary day in production: four engines use a catalog while tokens expire, and while
-// nodes and the database restart. Each statement runs once and must succeed, and each query must return the exact rows.
+// Package production simulates an ordinary day in production: four engines use a catalog while
+// tokens expire and the nodes and the database restart. Each statement runs once and must succeed,
+// and each query must return exactly the expected rows. Start with [Run].
 //
 //	engine -> cmd/proxy -> load balancer -> two nodes -> PostgreSQL (10 ms) and MinIO (30 ms)
 //
-// A request causes each fault, and a phase ends only after each engine has made progress. So a slow machine
-// makes the day longer, but no fault can miss the engines.
+// Faults are triggered by requests rather than timers, and a phase ends only after every engine has
+// made progress. A slow machine therefore lengthens the run but can't make a fault miss the
+// engines.
 package production
 
 import (
@@ -28,30 +30,31 @@ const (
 	databaseDelay = 10 * time.Millisecond
 	storageDelay  = 30 * time.Millisecond
 	tokenLifetime = 40 * time.Second
-	// The four phases last at least three lifetimes of a token.
+	// Together, the four phases span at least three token lifetimes.
 	shortestPhase = 3 * tokenLifetime / 4
 )
 
-// Deployment describes the programs under test.
+// Deployment describes the system under test.
 type Deployment struct {
-	// Keycloak is a result of StartKeycloak.
+	// Keycloak is a server returned by StartKeycloak.
 	Keycloak *keycloak.Server
-	// MinIO is the URL of a store with the empty bucket "lake". Tables must be allowed below s3://lake/warehouse.
+	// MinIO is the URL of an object store with an empty bucket named "lake". The nodes must allow
+	// tables under s3://lake/warehouse.
 	MinIO string
-	// Proxy is the path of cmd/proxy.
+	// Proxy is the path of the cmd/proxy binary.
 	Proxy string
-	// Migrate prepares the database. It is optional.
+	// Migrate, if set, prepares the database.
 	Migrate func(Addresses)
-	// Node returns the command for a node, which prints its URL.
+	// Node returns the command that starts a node. The node must print its URL.
 	Node func(Addresses) *exec.Cmd
-	// VendsCredentials is true if the nodes give the engines their credentials for MinIO.
+	// VendsCredentials is true if the nodes vend MinIO credentials to the engines.
 	VendsCredentials bool
 }
 
-// Addresses has the distant systems of a node.
+// Addresses locates the remote services that a node uses.
 type Addresses struct {
 	DSN string
-	// Storage is the URL of MinIO for this node, and EngineStorage that for the engines.
+	// Storage is this node's MinIO URL, and EngineStorage is the one that the engines use.
 	Storage, EngineStorage string
 }
 
@@ -63,13 +66,13 @@ type day struct {
 	nodes    []*node
 	engines  []*engine
 	history  *history
-	// tables has the tables that exist at the end of the day.
+	// tables lists the tables that exist at the end of the run.
 	tables []*table
-	// logs has the logs of all nodes and proxies by name.
+	// logs holds the log of every node and proxy by name.
 	logs map[string]*testproc.Log
 }
 
-// Run runs the day. It writes the logs to a folder with the name of the test, below interop.OutFolder.
+// Run runs the simulation. Logs go to a directory named after the test, under interop.OutFolder.
 func Run(t *testing.T, deployment Deployment) {
 	d := &day{Deployment: deployment, t: t, logs: map[string]*testproc.Log{}}
 	if err := errors.Join(os.RemoveAll(d.logDir()), os.MkdirAll(d.logDir(), 0o755)); err != nil {
@@ -98,7 +101,7 @@ func Run(t *testing.T, deployment Deployment) {
 	d.onEachEngine(d.checkAllTables)
 }
 
-// runPhase runs the events of a phase. Then each engine runs all its statements at least once more.
+// runPhase runs a phase's events, then has each engine run at least one more full round.
 func (d *day) runPhase(name string, events func()) {
 	d.t.Logf("phase %q", name)
 	began := time.Now()
@@ -111,10 +114,11 @@ func (d *day) runPhase(name string, events func()) {
 	}
 }
 
-// warningOrError matches a warning or an error in both text formats of slog.
+// warningOrError matches warnings and errors in both of slog's text formats.
 var warningOrError = regexp.MustCompile(`(?m)^.*\b(WARN|ERROR)\b.*$`)
 
-// checkNoErrors checks that no node has responded with 5xx, and that no node or proxy has logged a warning.
+// checkNoErrors checks that no engine's request has met a 5xx, and that no node or proxy has logged
+// a warning or an error.
 func (d *day) checkNoErrors() {
 	for _, e := range d.engines {
 		if count := e.balancer.failures.Load(); count > 0 {
@@ -146,7 +150,7 @@ func (d *day) saveAtEnd(file string, log *testproc.Log) {
 	})
 }
 
-// must ends the test after an error.
+// must fails the test if err is not nil.
 func (d *day) must(err error) {
 	d.t.Helper()
 	if err != nil {

@@ -15,12 +15,12 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/keycloak"
 )
 
-// pause is the time between two steps of an engine. Without it, the engines would use all processors.
+// pause separates an engine's steps, so that the engines don't saturate every CPU.
 const pause = 300 * time.Millisecond
 
 var clients = []interop.Client{interop.PyIcebergClient, interop.DuckDBClient, interop.JavaClient, interop.ClickHouseClient}
 
-// operator prepares the catalog. It renews no token.
+// operator is the account that sets up the catalog. It never refreshes a token.
 var operator = keycloak.Client{ID: "operator", Secret: "operator-secret", TokenLifetime: time.Hour}
 
 func accountOf(client interop.Client) keycloak.Client {
@@ -28,7 +28,7 @@ func accountOf(client interop.Client) keycloak.Client {
 	return keycloak.Client{ID: id, Secret: id + "-secret", TokenLifetime: tokenLifetime}
 }
 
-// StartKeycloak starts an identity provider that knows the engines. Several runs can share it.
+// StartKeycloak starts an identity provider with an account for each engine. Runs can share it.
 func StartKeycloak(t *testing.T) *keycloak.Server {
 	accounts := []keycloak.Client{operator}
 	for _, client := range clients {
@@ -37,7 +37,7 @@ func StartKeycloak(t *testing.T) *keycloak.Server {
 	return keycloak.Start(t, accounts...)
 }
 
-// engine is a client with its own proxy and its own namespace. Only one goroutine at a time runs its statements.
+// engine is a client with its own proxy and namespace. It is not safe for concurrent use.
 type engine struct {
 	session    *interop.Session
 	balancer   *balancer
@@ -64,7 +64,7 @@ func (d *day) startEngine(client interop.Client, storage string) *engine {
 
 func (d *day) engine(client interop.Client) *engine { return d.engines[slices.Index(clients, client)] }
 
-// runRound runs each kind of statement. The first statement only reads.
+// runRound runs every kind of statement, starting with a read.
 func (e *engine) runRound(ctx context.Context, shared *history) error {
 	staging := &table{name: e.namespace + ".staging"}
 	steps := []func() error{
@@ -95,7 +95,7 @@ func (e *engine) runRound(ctx context.Context, shared *history) error {
 
 func (e *engine) rename(t *table, to string) error {
 	if e.session.Client == interop.ClickHouseClient {
-		return nil // it cannot rename a table of any REST catalog
+		return nil // ClickHouse can't rename tables in any REST catalog
 	}
 	from := t.name
 	t.name = to
@@ -107,7 +107,7 @@ func (e *engine) checkRows(t *table) error { return e.expect(t.ids, "select", t.
 // run runs a statement that returns no values.
 func (e *engine) run(words ...string) error { return e.expect(nil, words...) }
 
-// expect runs a statement, and compares its result.
+// expect runs a statement and checks that it returns want.
 func (e *engine) expect(want []string, words ...string) error {
 	e.statements++
 	statement := strings.Join(words, " ")

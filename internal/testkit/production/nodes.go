@@ -15,14 +15,14 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// node is a catalog server. It has a new process and a new URL after each start.
+// node is a catalog server. Its process and URL change on every restart.
 type node struct {
 	name      string
 	addresses Addresses
 	starts    int
 	process   *testproc.Process
 	address   atomic.Pointer[string]
-	// upload holds the upload of a metadata file, so the node is in the middle of a change.
+	// upload can hold a metadata file upload, pausing the node in the middle of a change.
 	upload trigger
 }
 
@@ -52,7 +52,7 @@ func (d *day) startNode(n *node) {
 	n.address.Store(&url)
 }
 
-// isReady returns the result of a load balancer's probe.
+// isReady probes /readyz, as a load balancer would.
 func (n *node) isReady() bool {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: time.Minute}
 	response, err := client.Get(n.url() + "/readyz")
@@ -63,7 +63,7 @@ func (n *node) isReady() bool {
 	return response.StatusCode == http.StatusOK
 }
 
-// startSlowStorage returns a URL of MinIO at which each request takes longer.
+// startSlowStorage starts a proxy that adds latency to MinIO, and returns its URL.
 func (d *day) startSlowStorage(upload *trigger) string {
 	return testkit.Intercept(d.t, d.MinIO, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 		<-time.After(storageDelay)

@@ -9,8 +9,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/interop"
 )
 
-// raceAppends lets a rival overtake the first append to a new table, and then a later append. The slower writer must get
-// a conflict and commit again. ClickHouse writes the requirement and the parent of a first append differently from Java.
+// raceAppends has a concurrent writer overtake the first append to a new table, and then a later
+// append. The slower writer must get a conflict and commit again. It covers both ClickHouse and
+// Java, because they encode the requirement and parent of a first append differently.
 func (d *day) raceAppends() {
 	otherWriter := d.engine(interop.PyIcebergClient)
 	for _, e := range []*engine{d.engine(interop.ClickHouseClient), d.engine(interop.JavaClient)} {
@@ -26,7 +27,7 @@ func (d *day) raceAppends() {
 			commit.release()
 			d.must(s.workers.Wait())
 		}
-		// Lost rows of this table do not disturb the later phases, so the day goes on.
+		// Rows lost from this table don't affect later phases, so keep going.
 		if err := e.checkRows(contested); err != nil {
 			d.t.Error(err)
 			continue
@@ -35,7 +36,8 @@ func (d *day) raceAppends() {
 	}
 }
 
-// restartNodes replaces one node after the other. Each gets SIGTERM in the middle of a change, and must end without an error.
+// restartNodes performs a rolling restart. Each node receives SIGTERM in the middle of a change and
+// must exit cleanly.
 func (d *day) restartNodes() {
 	d.workDuring(func(s *shift) {
 		for _, n := range d.nodes {
@@ -52,8 +54,8 @@ func (d *day) restartNodes() {
 	})
 }
 
-// killNodes kills a node in the middle of a change. Then it kills a node for each engine,
-// when that node has applied a commit of the engine, and the response has not yet arrived.
+// killNodes kills a node in the middle of a change. Then, for each engine, it kills the node that
+// has just applied the engine's commit, before the response is delivered.
 func (d *day) killNodes() {
 	d.workDuring(func(s *shift) {
 		kill := func(n *node, request *hold) {
@@ -72,8 +74,8 @@ func (d *day) killNodes() {
 	})
 }
 
-// restartDatabase stops the database twice. The first outage hits the load with which each engine begins its round.
-// The second outage begins in the middle of a change.
+// restartDatabase causes two database outages. The first hits the table load that begins each
+// engine's round, and the second starts in the middle of a change.
 func (d *day) restartDatabase() {
 	before := d.countFailures()
 	d.database.Stop(d.t)
@@ -94,10 +96,11 @@ func (d *day) restartDatabase() {
 	})
 }
 
-// failuresInOutage is the length of an outage in attempts of each engine. The proxy makes up to ten.
+// failuresInOutage is how many failed attempts each engine sees before the outage ends. The proxy
+// makes up to ten attempts.
 const failuresInOutage = 3
 
-// countFailures returns the number of responses with 5xx for each engine.
+// countFailures returns the number of 5xx responses per engine.
 func (d *day) countFailures() (counts []int64) {
 	for _, e := range d.engines {
 		counts = append(counts, e.balancer.failures.Load())

@@ -13,13 +13,14 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// eventTimeout ends a test in which a fault finds no request.
+// eventTimeout bounds the wait for a request to trigger a fault.
 const eventTimeout = 10 * time.Minute
 
-// shift is a period in which engines work in the background, while the test's goroutine causes events.
+// shift is a period during which the engines work in the background while the test goroutine
+// injects events.
 type shift struct {
 	day *day
-	// ctx ends with the error of the first statement that fails.
+	// ctx is canceled with the error of the first failed statement.
 	ctx     context.Context
 	workers *errgroup.Group
 }
@@ -29,7 +30,7 @@ func (d *day) newShift() *shift {
 	return &shift{day: d, ctx: ctx, workers: workers}
 }
 
-// onEachEngine runs a function on all engines at the same time.
+// onEachEngine runs work on all engines concurrently.
 func (d *day) onEachEngine(work func(*engine) error) {
 	var workers errgroup.Group
 	for _, e := range d.engines {
@@ -38,7 +39,7 @@ func (d *day) onEachEngine(work func(*engine) error) {
 	d.must(workers.Wait())
 }
 
-// workDuring lets each engine repeat its round of statements until events has returned. Each engine runs at least one round.
+// workDuring has each engine repeat its round of statements, at least once, until events returns.
 func (d *day) workDuring(events func(*shift)) {
 	s := d.newShift()
 	var isOver atomic.Bool
@@ -57,7 +58,7 @@ func (d *day) workDuring(events func(*shift)) {
 	d.must(s.workers.Wait())
 }
 
-// waitFor waits until a condition is true. It ends the test if a statement fails meanwhile.
+// waitFor polls until condition is true, failing the test if a statement fails in the meantime.
 func (s *shift) waitFor(event string, condition func() bool) {
 	ctx, cancel := context.WithTimeoutCause(s.ctx, eventTimeout, fmt.Errorf("gave up waiting for %s", event))
 	defer cancel()
@@ -66,19 +67,19 @@ func (s *shift) waitFor(event string, condition func() bool) {
 	}
 }
 
-// trigger is a place at which the test can hold the next request.
+// trigger is a point at which the test can hold the next request.
 type trigger struct{ next atomic.Pointer[hold] }
 
-// hold stops one request at a trigger.
+// hold pauses one request at a trigger.
 type hold struct {
 	hasRequest atomic.Bool
-	// node has handled the request. Only the trigger afterCommit sets it.
+	// node is the node that handled the request. It is set only for afterCommit.
 	node     *node
 	released <-chan struct{}
 	release  context.CancelFunc
 }
 
-// arm plans to hold the next request at a trigger. The end of the shift releases the request too.
+// arm holds the next request that reaches a trigger, until it is released or the shift ends.
 func (s *shift) arm(at *trigger) *hold {
 	ctx, release := context.WithCancel(s.ctx)
 	h := &hold{released: ctx.Done(), release: release}
@@ -86,14 +87,14 @@ func (s *shift) arm(at *trigger) *hold {
 	return h
 }
 
-// holdNext waits for the next request at a trigger. The caller must release it.
+// holdNext waits until a request is held at a trigger. The caller must release it.
 func (s *shift) holdNext(at *trigger, request string) *hold {
 	h := s.arm(at)
 	s.waitFor(request, h.hasRequest.Load)
 	return h
 }
 
-// pass blocks while the test holds the calling request, and reports whether the test has held it.
+// pass blocks the calling request while the test holds it, and reports whether it was held.
 func (t *trigger) pass(handledBy *node) bool {
 	h := t.next.Swap(nil)
 	if h == nil {

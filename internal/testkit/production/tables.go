@@ -23,7 +23,7 @@ const (
 	rowsPerInsert    = 2
 )
 
-// table has the rows that a table must contain.
+// table tracks the rows that a real table is expected to contain.
 type table struct {
 	name string
 	// ids is in ascending order.
@@ -31,7 +31,7 @@ type table struct {
 	lastID int
 }
 
-// planInsert adds new rows, and returns the statement that adds them to the real table.
+// planInsert adds rows to the expected state and returns the statement that inserts them.
 func (t *table) planInsert() []string {
 	statement := []string{"insert", t.name}
 	for range rowsPerInsert {
@@ -43,20 +43,22 @@ func (t *table) planInsert() []string {
 	return statement
 }
 
-// planDelete is like planInsert, but removes the rows of the oldest insert. Java's library can only delete whole files.
+// planDelete is like planInsert but removes all rows of the oldest insert, because the Java library
+// can only delete whole files.
 func (t *table) planDelete() []string {
 	t.ids = t.ids[rowsPerInsert:]
 	return []string{"delete_below", t.name, t.ids[0]}
 }
 
-// history is the table with many snapshots. The engines take turns, so that a query has only one right result.
+// history is a shared table with many snapshots. The engines take turns on it, so that every query
+// has exactly one correct result.
 type history struct {
 	mu sync.Mutex
 	table
 }
 
-// use lets an engine append rows. DuckDB reads them instead: its snapshots lack total-files-size,
-// and ClickHouse refuses to append to such a snapshot before it sends a commit.
+// use has an engine append rows. DuckDB reads instead: its snapshots lack total-files-size, and
+// ClickHouse would reject an append on top of one without even sending a commit.
 func (h *history) use(e *engine) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -66,7 +68,7 @@ func (h *history) use(e *engine) error {
 	return e.run(h.planInsert()...)
 }
 
-// createTables connects the engines, and creates the tables that exist for the whole day.
+// createTables connects the engines and creates the tables that last for the whole run.
 func (d *day) createTables() {
 	const namespace = `{"namespace": [%q]}`
 	d.callAsOperator(http.MethodPost, "/v1/namespaces", fmt.Sprintf(namespace, sharedNamespace))
@@ -96,7 +98,8 @@ type loadedTable struct {
 	}
 }
 
-// lengthenHistory adds snapshots that have the manifest list of the first one. Real appends would take many minutes.
+// lengthenHistory adds snapshots that reuse the first one's manifest list, because real appends
+// would take many minutes.
 func (d *day) lengthenHistory() {
 	const (
 		addSnapshot = `{"action": "add-snapshot", "snapshot": {"snapshot-id": %d, "sequence-number": %[1]d, "parent-snapshot-id": %d,
@@ -122,7 +125,7 @@ func (d *day) callAsOperator(method, path, body string) string {
 	return testkit.CallOK(d.t, method, d.nodes[0].url()+path, body, "Authorization", "Bearer "+d.Keycloak.Token(d.t, operator))
 }
 
-// checkAllTables lets an engine read all tables, also those that other engines have written.
+// checkAllTables has an engine verify every table, including those written by other engines.
 func (d *day) checkAllTables(e *engine) error {
 	var problems []error
 	for _, t := range d.tables {

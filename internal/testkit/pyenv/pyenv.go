@@ -1,4 +1,4 @@
-// Package pyenv creates the Python environments of tests.
+// Package pyenv creates Python virtual environments for tests.
 package pyenv
 
 import (
@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 )
 
-// Prepare creates a Python environment with the packages of a requirements file, and returns its
-// interpreter. The environment stays in the user's cache folder for later runs.
+// Prepare installs a requirements file into a virtual environment and returns the path of its
+// interpreter. The environment is kept in the user's cache directory for later runs.
 func Prepare(ctx context.Context, requirements string) (string, error) {
 	requirements, err := filepath.Abs(requirements)
 	if err != nil {
@@ -36,7 +36,7 @@ func Prepare(ctx context.Context, requirements string) (string, error) {
 	return python, install(ctx, home, requirements)
 }
 
-// install creates the environment in a temporary folder and renames it to home.
+// install builds the environment in a temporary directory, then renames it to home.
 func install(ctx context.Context, home, requirements string) error {
 	draft, err := os.MkdirTemp(filepath.Dir(home), "draft-")
 	if err != nil {

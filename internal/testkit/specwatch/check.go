@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/conform/speccheck"
 )
 
-// maxBodySize is the size of the largest body that is checked.
+// maxBodySize is the size above which bodies aren't validated.
 const maxBodySize = 1 << 20
 
 // exchange is a request with its response.
@@ -21,7 +21,7 @@ type exchange struct {
 	header                    http.Header
 }
 
-// violation is a difference between an exchange and the specification.
+// violation describes how an exchange deviates from the spec.
 type violation struct {
 	operation string // the operationId
 	part      string // "request" or "response"
@@ -34,7 +34,7 @@ func (v violation) String() string {
 	return fmt.Sprintf("%s, %s (status %d), %s: %s", v.operation, v.part, v.status, v.pointer, v.reason)
 }
 
-// specification is Iceberg's spec with corrections.
+// specification is the Iceberg spec with corrections applied.
 type specification struct{ *speccheck.Spec }
 
 var correctedSpec = sync.OnceValues(func() (*specification, error) { return newSpecification(corrections) })
@@ -48,8 +48,8 @@ func newSpecification(corrections []correction) (*specification, error) {
 	return &specification{compiled}, err
 }
 
-// check returns the violations of an exchange, of any severity. Below /v1, the server must refuse a request that
-// belongs to no operation.
+// check returns an exchange's violations, regardless of severity. Under /v1, the server must reject
+// requests that match no operation.
 func (s *specification) check(x exchange) (violations []violation) {
 	r, path := x.request, escapedPath(x.request)
 	id := s.FindOperation(r.Method, path)
@@ -74,7 +74,7 @@ func (s *specification) check(x exchange) (violations []violation) {
 	return violations
 }
 
-// escapedPath returns the path as it is sent.
+// escapedPath returns the request path as it appears on the wire.
 func escapedPath(r *http.Request) string {
 	if path, ok := strings.CutPrefix(r.URL.Opaque, "//"+r.URL.Host); ok {
 		return path

@@ -8,11 +8,10 @@ import (
 	"github.com/onceberg/onceberg/internal/conform/speccheck"
 )
 
-// object is a JSON object of the specification.
+// object is a JSON object in the spec.
 type object = speccheck.Object
 
-// correction changes a point of the specification that contradicts the clients or is
-// incomplete.
+// correction patches a place where the spec is incomplete or contradicts real clients.
 type correction struct {
 	reason string
 	apply  func(spec object)
@@ -31,8 +30,8 @@ type example struct {
 
 const errorResponse = "BadRequestErrorResponse"
 
-// requireErrorWrapper makes the spec stricter. Views and the status 406 declare errors without the member error, but all
-// clients need it.
+// requireErrorWrapper tightens the spec. View operations and 406 responses are declared without the
+// "error" wrapper, but every client requires it.
 func requireErrorWrapper(spec object) {
 	speccheck.Walk(spec, func(node object) {
 		if schema := speccheck.Member(node, "schema"); schema["$ref"] == "#/components/schemas/ErrorModel" {
@@ -171,7 +170,7 @@ func exampleError(status int) string {
 	return fmt.Sprintf(`{"error":{"message":"m","type":"SomeException","code":%d}}`, status)
 }
 
-// scanPlanExample returns a scan plan with a file of one partition.
+// scanPlanExample returns a scan plan whose only file has the given partition value.
 func scanPlanExample(partition string) example {
 	return example{
 		operation: "POST /v1/namespaces/n/tables/t/plan", requestBody: "{}", status: 200,
@@ -184,14 +183,14 @@ func schema(spec object, name string) object {
 	return speccheck.Member(spec, "components", "schemas", name)
 }
 
-// makeOptional removes members from the required members of a schema.
+// makeOptional removes fields from a schema's required list.
 func makeOptional(schema object, members ...string) {
 	schema["required"] = slices.DeleteFunc(schema["required"].([]any), func(name any) bool {
 		return slices.Contains(members, name.(string))
 	})
 }
 
-// declareErrors declares error responses for the selected operations.
+// declareErrors adds error responses with the given statuses to the selected operations.
 func declareErrors(spec object, statuses []string, selected func(op object) bool) {
 	for _, item := range spec["paths"].(object) {
 		for method, value := range item.(object) {

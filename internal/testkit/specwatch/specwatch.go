@@ -1,11 +1,10 @@
-// Package specwatch compares the requests and responses of tests with Iceberg's specification.
+// Package specwatch validates test traffic against the Iceberg REST spec.
 //
-// Transport is for clients in the process of the test, and Proxy for other clients. They fail
-// the test if a response differs from the specification, or if the server accepts a request
-// that differs from it. Tests may send invalid requests if the server refuses them with 4xx.
+// Use [Transport] for in-process clients and [Proxy] for external ones. Both fail the test if a
+// response violates the spec, or if the server accepts a request that does. Tests may send invalid
+// requests as long as the server rejects them with a 4xx.
 //
-// The specification contradicts the clients in some points. It is corrected there first; see
-// corrections.
+// Where the spec contradicts real clients, it is patched first; see corrections.go.
 package specwatch
 
 import (
@@ -20,10 +19,10 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// maxViolations is the maximum number of violations in the output of a test.
+// maxViolations caps the number of violations reported per transport.
 const maxViolations = 20
 
-// Transport returns a transport that sends requests with base and checks them.
+// Transport wraps base to validate every request and response.
 func Transport(t testing.TB, base http.RoundTripper) http.RoundTripper {
 	t.Helper()
 	spec, err := correctedSpec()
@@ -33,10 +32,10 @@ func Transport(t testing.TB, base http.RoundTripper) http.RoundTripper {
 	return &transport{t: t, base: base, spec: spec, reported: map[violation]bool{}}
 }
 
-// Proxy starts a proxy for a server and returns its URL.
+// Proxy starts a validating proxy in front of server and returns its URL.
 func Proxy(t testing.TB, server string) string {
 	t.Helper()
-	// With keep-alive, net/http could send a request a second time.
+	// With keep-alives, net/http could resend a request.
 	checked := Transport(t, &http.Transport{DisableKeepAlives: true, DisableCompression: true})
 	return testkit.Intercept(t, server, func(w http.ResponseWriter, r *http.Request, next faultproxy.Upstream) {
 		next.Transport = checked
@@ -44,7 +43,7 @@ func Proxy(t testing.TB, server string) string {
 	})
 }
 
-// transport checks each request and reports each violation once.
+// transport validates every exchange and reports each distinct violation once.
 type transport struct {
 	t    testing.TB
 	base http.RoundTripper
@@ -74,7 +73,7 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	x.status, x.header = response.StatusCode, response.Header
 	x.responseBody, err = io.ReadAll(response.Body)
 	response.Body.Close()
-	if err != nil { // the client gets the same incomplete response
+	if err != nil { // pass the truncated response on to the client
 		response.Body = io.NopCloser(io.MultiReader(bytes.NewReader(x.responseBody), errorReader{err}))
 		return response, nil
 	}
@@ -86,7 +85,8 @@ func (t *transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return response, nil
 }
 
-// decompress returns the content of a gzip body. It returns nil for a damaged body, which then counts as invalid JSON.
+// decompress gunzips a body. It returns nil if the body is corrupt, which is then reported as
+// invalid JSON.
 func decompress(body []byte) []byte {
 	reader, err := gzip.NewReader(bytes.NewReader(body))
 	if err != nil {
@@ -99,8 +99,8 @@ func decompress(body []byte) []byte {
 	return content
 }
 
-// report reports the violations of an exchange. The messages contain no values from headers,
-// queries or bodies, because these can be secret.
+// report fails the test for each new violation. The messages omit header, query and body values,
+// which may be secret.
 func (t *transport) report(x exchange) {
 	violations := t.spec.check(x)
 	t.mu.Lock()

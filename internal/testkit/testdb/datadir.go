@@ -10,8 +10,9 @@ import (
 	"syscall"
 )
 
-// createDataDir gives a server new data. The installation takes seconds of CPU time, so only the first server in a run
-// of go test installs its data. The other servers, also those of other packages, get a copy.
+// createDataDir initializes the server's data directory. Initialization takes seconds of CPU time,
+// so only the first server in a go test invocation does it. Later servers, including those in other
+// packages, copy the result.
 func (s *Server) createDataDir() error {
 	run := goTestWorkDir()
 	if run == "" || s.durable {
@@ -22,14 +23,14 @@ func (s *Server) createDataDir() error {
 	if err != nil {
 		return err
 	}
-	defer lock.Close() // it releases the lock
+	defer lock.Close() // releases the lock
 	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX); err != nil {
 		return err
 	}
 	if _, err := os.Stat(template); err == nil {
 		return s.copyData(template)
 	}
-	// The template gets its name last, so that a process that is killed leaves no incomplete template.
+	// Rename the template into place last, so that a killed process can't leave a partial one.
 	incomplete := template + ".new"
 	if err := errors.Join(s.install(), os.RemoveAll(incomplete)); err != nil {
 		return err
@@ -46,7 +47,7 @@ func (s *Server) install() error {
 	return s.kind.install(ctx, s)
 }
 
-// copyData creates the data folder from a template.
+// copyData creates the data directory from a template.
 func (s *Server) copyData(template string) error {
 	if err := os.Mkdir(s.dataDir(), 0o700); err != nil { // PostgreSQL requires this mode
 		return err
@@ -59,8 +60,8 @@ func (s *Server) copyData(template string) error {
 	})
 }
 
-// goTestWorkDir returns the folder in which go test has built the test programs, and which it deletes at its end.
-// If go test has not started this program, goTestWorkDir returns an empty string.
+// goTestWorkDir returns the temporary directory in which go test built the test binaries, and which
+// it deletes on exit. It returns "" if this binary wasn't started by go test.
 func goTestWorkDir() string {
 	binary, err := os.Executable() // such as /tmp/go-build123/b001/store.test
 	dir := filepath.Dir(filepath.Dir(binary))

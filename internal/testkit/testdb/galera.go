@@ -9,26 +9,26 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// Galera starts a MariaDB Galera Cluster with two nodes for one test. It returns the DSNs of a new database on
-// each node. Both nodes accept changes.
+// Galera starts a two-node MariaDB Galera Cluster for one test. It creates a database and returns
+// its DSN on each node. Both nodes accept writes.
 func Galera(tb testing.TB) []string {
 	tb.Helper()
-	var addrs [6]string // for the group, the incremental and the full copy of each node
+	var addrs [6]string // per node: group communication, incremental and full state transfer
 	for i := range addrs {
 		addrs[i] = "127.0.0.1:" + testkit.FreePort(tb)
 	}
 	first := startForTest(tb, galeraNode("gcomm://", addrs[:3]))
 	second := startForTest(tb, galeraNode("gcomm://"+addrs[0], addrs[3:]))
-	dsn := first.Database(tb) + "?wsrep_sync_wait=7" // statements wait for the changes of the other node
+	dsn := first.Database(tb) + "?wsrep_sync_wait=7" // statements wait for the other node's writes
 	return []string{dsn, strings.Replace(dsn, first.addr, second.addr, 1)}
 }
 
-// galeraNode returns the kind of a MariaDB server that joins the cluster with this address.
+// galeraNode returns the kind for a MariaDB node that joins the cluster at the given address.
 func galeraNode(cluster string, addrs []string) *kind {
 	k := *mariadb
 	k.command = func(s *Server) (string, []string) {
 		binary, args := mariaDBCommand(s)
-		if cluster != "gcomm://" { // the node copies the data of the first node, including the user
+		if cluster != "gcomm://" { // joiners copy the first node's data, including the user
 			args = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--init-file=") })
 		}
 		host, _, _ := net.SplitHostPort(s.addr)
@@ -41,5 +41,5 @@ func galeraNode(cluster string, addrs []string) *kind {
 	return &k
 }
 
-// galeraLibrary is part of Debian's package galera-4, which mariadb-server needs.
+// galeraLibrary comes from Debian's galera-4 package, a dependency of mariadb-server.
 const galeraLibrary = "/usr/lib/galera/libgalera_smm.so"

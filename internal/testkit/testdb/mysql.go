@@ -15,21 +15,22 @@ import (
 	"github.com/go-sql-driver/mysql"
 )
 
-// defaultMySQLVersion is the release with long-term support. scripts/deps has the same default.
+// defaultMySQLVersion is the LTS release. Keep it in sync with scripts/deps.
 const defaultMySQLVersion = "8.4"
 
-// selectedMySQL returns the kind of server that ONCEBERG_TEST_MYSQL_SERVER selects. It reads the variable during a test,
-// because go test notices only these reads when it decides whether a cached result is still valid.
+// selectedMySQL returns the kind of server selected by ONCEBERG_TEST_MYSQL_SERVER. The variable is
+// read during the test rather than at init, because go test's result cache tracks only those reads.
 func selectedMySQL() *kind {
 	version := cmp.Or(os.Getenv("ONCEBERG_TEST_MYSQL_SERVER"), defaultMySQLVersion)
 	if version == "mariadb" {
 		return mariadb
 	}
-	// The program has an absolute path, because the mysqld in PATH is often a link to MariaDB.
-	home, _ := os.UserHomeDir() // without a home, the error names the missing program
+	// Use an absolute path, because the mysqld in PATH is often a link to MariaDB.
+	home, _ := os.UserHomeDir() // on failure, a later error reports the missing binary
 	cache := cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(home, ".cache"))
 	mysqld := filepath.Join(cache, "onceberg", "mysql-server-"+version, "bin", "mysqld")
-	// Other users often cannot read the cache folder of root. So the server keeps the user of the tests, and only root needs --user.
+	// Other users often can't read root's cache directory, so the server runs as the current user.
+	// The --user flag matters only for root.
 	flags := []string{"--user=root", "--innodb-redo-log-capacity=48M"}
 	return withMySQLProtocol(kind{
 		name:     "MySQL " + version,
@@ -39,13 +40,13 @@ func selectedMySQL() *kind {
 			return s.run(ctx, mysqld, append([]string{"--no-defaults", "--initialize-insecure", "--datadir=" + s.dataDir()}, flags...)...)
 		},
 		command: func(s *Server) (string, []string) {
-			// The X Protocol would listen on a fixed port of all interfaces.
+			// The X Protocol would listen on a fixed port on all interfaces.
 			return mysqld, append(append(commonMySQLFlags(s), flags...), "--mysqlx=OFF", "--performance-schema=OFF")
 		},
 	})
 }
 
-// withMySQLProtocol completes a kind with the fields that MySQL and MariaDB share.
+// withMySQLProtocol fills in the fields that MySQL and MariaDB share.
 func withMySQLProtocol(k kind) *kind {
 	k.variable = "ONCEBERG_TEST_MYSQL"
 	k.stop, k.abort = syscall.SIGTERM, syscall.SIGKILL
@@ -76,7 +77,7 @@ func withMySQLProtocol(k kind) *kind {
 	return &k
 }
 
-// IsMariaDB asks a server whether it is MariaDB. Tests use it to choose between the syntax of MariaDB and that of MySQL.
+// IsMariaDB reports whether the server is MariaDB, so that tests can pick the right SQL syntax.
 func (s *Server) IsMariaDB(tb testing.TB) bool {
 	tb.Helper()
 	db, err := s.openAdmin()
@@ -91,8 +92,8 @@ func (s *Server) IsMariaDB(tb testing.TB) bool {
 	return strings.Contains(version, "MariaDB")
 }
 
-// createUserSQL runs at each start. It names the host, because otherwise an anonymous user of the
-// installation would have priority.
+// createUserSQL runs on every start. It specifies the host because the installation's anonymous
+// user would otherwise take precedence.
 const createUserSQL = `CREATE USER IF NOT EXISTS '` + userName + `'@'127.0.0.1' IDENTIFIED BY '` + password + `';
 GRANT ALL ON *.* TO '` + userName + `'@'127.0.0.1' WITH GRANT OPTION;
 `
@@ -113,10 +114,10 @@ func commonMySQLFlags(s *Server) []string {
 		"--socket=" + filepath.Join(s.dir, "socket"), "--pid-file=" + filepath.Join(s.dir, "pid"),
 		"--init-file=" + filepath.Join(s.dir, "user.sql"), "--tmpdir=" + s.dir,
 		"--skip-name-resolve", "--skip-log-bin", "--max-connections=1000",
-		// The statement for a response of 16 MiB has twice that size.
+		// A statement that stores a 16 MiB response is twice that size.
 		"--max-allowed-packet=64M",
 	}
-	if !s.durable { // committed data survives the end of the process, but not a power failure
+	if !s.durable { // commits survive a process crash, but not a power failure
 		args = append(args, "--innodb-flush-log-at-trx-commit=2", "--innodb-doublewrite=0")
 	}
 	return args

@@ -10,8 +10,9 @@ import (
 	"testing"
 )
 
-// PgBouncer starts a PgBouncer for one test, in front of the database of a postgres:// URL. It
-// returns the URL for connections through it. PgBouncer gives each transaction the next of its sessions.
+// PgBouncer starts a PgBouncer for one test in front of the database at a postgres:// URL, and
+// returns the URL for connecting through it. It pools by transaction and assigns server sessions
+// round-robin.
 func PgBouncer(tb testing.TB, dsn string) string {
 	tb.Helper()
 	target, err := url.Parse(dsn)

@@ -66,7 +66,7 @@ var postgres = &kind{
 		if _, err := pgdriver.NewDriver().OpenConnector(dsn); err != nil {
 			return nil, err
 		}
-		// CREATE DATABASE and DROP DATABASE can take long on a busy machine.
+		// CREATE DATABASE and DROP DATABASE can be slow on a busy machine.
 		return sql.OpenDB(pgdriver.NewConnector(pgdriver.WithTimeout(startTimeout), pgdriver.WithDSN(dsn))), nil
 	},
 	create: createOnPostgres,
@@ -74,7 +74,8 @@ var postgres = &kind{
 }
 
 func installPostgres(ctx context.Context, s *Server) error {
-	// A login with SCRAM is slow on purpose, so the user of the tests has MD5. Users that a test creates have SCRAM.
+	// SCRAM is deliberately slow, so the test user authenticates with MD5. Users that a test
+	// creates still use SCRAM.
 	auth := "md5"
 	if s.durable {
 		auth = "scram-sha-256"
@@ -90,8 +91,8 @@ func installPostgres(ctx context.Context, s *Server) error {
 		"--auth="+auth, "--encoding=UTF8", "--locale=C", "--no-sync", "--no-instructions")
 }
 
-// createOnPostgres returns the statement that creates a database. Since version 15, PostgreSQL by default also writes
-// each page of a new database to its log, which is slower than a copy of the files.
+// createOnPostgres returns the CREATE DATABASE statement. Since version 15, PostgreSQL writes every
+// page of a new database to the WAL by default, which is slower than copying the files.
 func createOnPostgres(s *Server, name string) string {
 	if s.external == "" {
 		version, _ := os.ReadFile(filepath.Join(s.dataDir(), "PG_VERSION"))
@@ -108,7 +109,7 @@ func postgresCommand(s *Server) (binary string, args []string) {
 		"-D", s.dataDir(), "-h", "127.0.0.1", "-p", port, "-k", s.dir,
 		"-c", "max_connections=1000", "-c", "password_encryption=scram-sha-256",
 	}
-	if !s.durable { // committed data survives the end of the process, but not a power failure
+	if !s.durable { // commits survive a process crash, but not a power failure
 		args = append(args, "-c", "fsync=off", "-c", "full_page_writes=off")
 	}
 	return "postgres", args

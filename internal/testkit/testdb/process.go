@@ -16,14 +16,14 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// find returns the path of a program.
+// find locates a binary in PATH or in its usual installation directories.
 func (k *kind) find(binary string) (string, error) {
 	if path, err := exec.LookPath(binary); err == nil {
 		return path, nil
 	}
 	for _, pattern := range k.binaries[binary] {
 		matches, _ := filepath.Glob(pattern)
-		for i := len(matches) - 1; i >= 0; i-- { // the newest version is the last one
+		for i := len(matches) - 1; i >= 0; i-- { // the newest version sorts last
 			if info, err := os.Stat(matches[i]); err == nil && info.Mode()&0o111 != 0 {
 				return matches[i], nil
 			}
@@ -33,8 +33,8 @@ func (k *kind) find(binary string) (string, error) {
 		"run `make deps` or `%s`, or set %s", k.name, binary, k.setup, k.variable)
 }
 
-// findSystemUser returns the first of the users that exists. If the tests do not run as root, or the list is empty, it
-// returns nil. PostgreSQL and MariaDB refuse to run as root.
+// findSystemUser returns the credentials of the first of users that exists, because PostgreSQL and
+// MariaDB won't run as root. It returns nil if the tests aren't running as root or users is empty.
 func findSystemUser(users []string) (*syscall.Credential, error) {
 	if os.Geteuid() != 0 || len(users) == 0 {
 		return nil, nil
@@ -53,7 +53,7 @@ func findSystemUser(users []string) (*syscall.Credential, error) {
 	return nil, fmt.Errorf("testdb: the tests run as root, and a database server cannot; none of the users %v exists", users)
 }
 
-// chown makes the user of the server the owner of a file or folder.
+// chown transfers a file or directory to the user that the server runs as.
 func (s *Server) chown(path string) error {
 	if s.credential == nil {
 		return nil
@@ -61,8 +61,8 @@ func (s *Server) chown(path string) error {
 	return os.Chown(path, int(s.credential.Uid), int(s.credential.Gid))
 }
 
-// command returns a command that runs as the user of the server, in its folder and without the
-// environment of the tests.
+// command returns a command that runs as the server's user, in the server's directory and with a
+// clean environment.
 func (s *Server) command(ctx context.Context, binary string, args ...string) (*exec.Cmd, error) {
 	path, err := s.kind.find(binary)
 	if err != nil {
@@ -75,7 +75,7 @@ func (s *Server) command(ctx context.Context, binary string, args ...string) (*e
 	return cmd, nil
 }
 
-// run runs a program. If it fails, the error contains its output.
+// run runs a binary. If it fails, the error includes its output.
 func (s *Server) run(ctx context.Context, binary string, args ...string) error {
 	cmd, err := s.command(ctx, binary, args...)
 	if err != nil {
@@ -106,7 +106,8 @@ func (s *Server) startProcess() (*testproc.Process, error) {
 
 const dirPrefix = "onceberg-testdb-"
 
-// newServerDir creates the folder of a server. Its name contains the ID of this process.
+// newServerDir creates a server's directory. The name includes this process's ID, which
+// removeStaleDirs relies on.
 func newServerDir() (string, error) {
 	removeStaleDirsOnce()
 	dir, err := os.MkdirTemp("", fmt.Sprintf("%s%d-", dirPrefix, os.Getpid()))
@@ -118,7 +119,7 @@ func newServerDir() (string, error) {
 
 var removeStaleDirsOnce = sync.OnceFunc(removeStaleDirs)
 
-// removeStaleDirs deletes the folders of processes that no longer exist.
+// removeStaleDirs deletes the directories left behind by processes that no longer exist.
 func removeStaleDirs() {
 	dirs, _ := filepath.Glob(filepath.Join(os.TempDir(), dirPrefix+"*"))
 	for _, dir := range dirs {

@@ -20,55 +20,57 @@ import (
 
 const startTimeout = 90 * time.Second
 
-// The user of the servers that this package starts.
+// Credentials for the servers that this package starts.
 const (
 	userName = "onceberg"
 	password = "onceberg-secret"
 )
 
-// kind has the differences between PostgreSQL, MySQL and MariaDB.
+// kind captures the differences between PostgreSQL, MySQL and MariaDB.
 type kind struct {
 	name     string
-	setup    string // the command that installs the programs
-	variable string // the environment variable with the DSN of an external server
+	setup    string // command that installs the binaries
+	variable string // environment variable holding an external server's DSN
 
-	users    []string            // the server runs as one of these users if the tests run as root
-	binaries map[string][]string // the usual paths of each program, as patterns
-	stop     syscall.Signal      // ends the server without waiting for its sessions
-	abort    syscall.Signal      // ends all processes of the server immediately
+	users    []string            // system users to run as when the tests run as root
+	binaries map[string][]string // glob patterns for each binary's usual locations
+	stop     syscall.Signal      // stops the server without waiting for its sessions
+	abort    syscall.Signal      // terminates all server processes immediately
 
-	// configure writes the files beside the data folder. It is optional.
+	// configure, if set, writes the files that live outside the data directory.
 	configure func(s *Server) error
-	// install creates the data folder. It is nil for a server without data.
+	// install initializes the data directory. It is nil for stateless servers.
 	install func(ctx context.Context, s *Server) error
-	// command returns the program of the server and its arguments.
+	// command returns the server's binary and arguments.
 	command func(s *Server) (binary string, args []string)
 
-	// dsn returns the DSN of a database. If the name is empty, it returns a DSN for statements such as
-	// CREATE DATABASE.
+	// dsn returns a database's DSN. With an empty name, it returns one for administrative
+	// statements such as CREATE DATABASE.
 	dsn func(addr, database string) string
-	// setDatabase replaces the name of the database in a DSN.
+	// setDatabase replaces the database name in a DSN.
 	setDatabase func(dsn, database string) (string, error)
 	// setAddr replaces the address in a DSN and also returns the old address.
 	setAddr func(dsn, addr string) (changed, old string, err error)
 	open    func(dsn string) (*sql.DB, error)
 	// create returns the statement that creates a database.
 	create func(s *Server, name string) string
-	drop   string // the format of the statement that drops a database
+	drop   string // format string for the statement that drops a database
 }
 
-// Server is a database server. Tests can call its methods concurrently, except Stop, Kill and Start.
+// Server is a database server. Its methods are safe for concurrent use, except for Stop, Kill and
+// Start.
 type Server struct {
 	kind     *kind
-	durable  bool   // writes each commit to disk
-	external string // the DSN from the environment variable; empty if this package starts the server
+	durable  bool   // flushes every commit to disk
+	external string // DSN from the environment; empty if this package runs the server
 
 	dir        string
-	credential *syscall.Credential // nil means the user of the tests
+	credential *syscall.Credential // nil means the current user
 	addr       string
 	standby    *Server  // see Follow
 	flags      []string // see Start
-	// admin keeps the connections of exec. Only a shared server has it, because no test stops such a server.
+	// admin is the pool that exec reuses. Only shared servers have one, because they are never
+	// restarted.
 	admin *sql.DB
 
 	mu      sync.Mutex
@@ -78,7 +80,7 @@ type Server struct {
 func (s *Server) dataDir() string { return filepath.Join(s.dir, "data") }
 func (s *Server) logFile() string { return filepath.Join(s.dir, "log") }
 
-// newServer creates a server in a new folder and starts it.
+// newServer initializes and starts a server in a new directory.
 func newServer(tb testing.TB, k *kind, durable bool) (*Server, error) {
 	for binary := range k.binaries {
 		if _, err := k.find(binary); err != nil {
@@ -161,7 +163,7 @@ func (s *Server) waitUntilReady(ctx context.Context, p *testproc.Process) error 
 	return nil
 }
 
-// stopProcess sends a signal to the server and waits until it has ended.
+// stopProcess signals the server and waits for it to exit.
 func (s *Server) stopProcess(sig syscall.Signal) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -173,12 +175,12 @@ func (s *Server) stopProcess(sig syscall.Signal) error {
 	return p.Stop(sig)
 }
 
-// remove stops the server and deletes its folder.
+// remove stops the server and deletes its directory.
 func (s *Server) remove() error {
 	return errors.Join(s.stopProcess(s.kind.stop), os.RemoveAll(s.dir))
 }
 
-// Stop shuts the server down. Only the test that started the server can call it.
+// Stop shuts the server down. Only the test that started the server may call it.
 func (s *Server) Stop(tb testing.TB) {
 	tb.Helper()
 	if err := s.stopProcess(s.kind.stop); err != nil {
@@ -186,8 +188,8 @@ func (s *Server) Stop(tb testing.TB) {
 	}
 }
 
-// Kill ends the server like kill -9. Committed data survives. Only the test that started the server can
-// call it.
+// Kill terminates the server with SIGKILL. Committed data survives. Only the test that started the
+// server may call it.
 func (s *Server) Kill(tb testing.TB) {
 	tb.Helper()
 	if err := s.stopProcess(syscall.SIGKILL); err != nil {
@@ -195,8 +197,8 @@ func (s *Server) Kill(tb testing.TB) {
 	}
 }
 
-// Start starts a stopped or killed server on the same address and waits until it responds.
-// The flags are added to its command line.
+// Start restarts a stopped or killed server on the same address and waits until it responds. flags
+// are appended to its command line.
 func (s *Server) Start(tb testing.TB, flags ...string) {
 	tb.Helper()
 	s.flags = flags
@@ -204,7 +206,7 @@ func (s *Server) Start(tb testing.TB, flags ...string) {
 	defer cancel()
 	var err error
 	for ctx.Err() == nil {
-		// After a kill, other processes of the old server may use its files for a moment.
+		// After a kill, the old server's other processes may briefly keep using its files.
 		if err = s.start(ctx); err == nil {
 			return
 		}
@@ -212,8 +214,8 @@ func (s *Server) Start(tb testing.TB, flags ...string) {
 	tb.Fatalf("testdb: restart %s: %v", s.kind.name, err)
 }
 
-// Database creates an empty database and returns its DSN: a postgres:// URL, or the form of
-// go-sql-driver/mysql. The database is dropped when the test ends.
+// Database creates an empty database that is dropped when the test ends. It returns a postgres://
+// URL or a go-sql-driver/mysql DSN.
 func (s *Server) Database(tb testing.TB) string {
 	tb.Helper()
 	name := "t_" + strings.ToLower(rand.Text()[:16])
@@ -241,7 +243,8 @@ func (s *Server) Database(tb testing.TB) string {
 	return dsn
 }
 
-// Proxy starts a fault proxy for the database of a DSN. It also returns the DSN for connections through the proxy.
+// Proxy starts a fault-injecting proxy in front of the database at dsn. It also returns the DSN for
+// connecting through the proxy.
 func (s *Server) Proxy(tb testing.TB, dsn string) (*testkit.TCPProxy, string) {
 	tb.Helper()
 	_, database, err := s.kind.setAddr(dsn, "")
@@ -249,7 +252,7 @@ func (s *Server) Proxy(tb testing.TB, dsn string) (*testkit.TCPProxy, string) {
 		tb.Fatalf("testdb: proxy: %v", err)
 	}
 	proxy := testkit.StartTCPProxy(tb, database)
-	changed, _, _ := s.kind.setAddr(dsn, proxy.Addr) // the DSN is valid
+	changed, _, _ := s.kind.setAddr(dsn, proxy.Addr) // already parsed above
 	return proxy, changed
 }
 
@@ -259,7 +262,7 @@ func (s *Server) stopped() bool {
 	return s.external == "" && s.process == nil
 }
 
-// exec runs a statement outside of the databases of the tests.
+// exec runs an administrative statement, outside any test's database.
 func (s *Server) exec(statement string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
@@ -275,7 +278,7 @@ func (s *Server) exec(statement string) error {
 	return err
 }
 
-// openAdmin opens a pool for statements outside of the databases of the tests.
+// openAdmin opens a pool for administrative statements.
 func (s *Server) openAdmin() (*sql.DB, error) {
 	if s.external != "" {
 		return s.kind.open(s.external)

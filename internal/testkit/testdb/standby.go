@@ -11,10 +11,10 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// Follow replaces the data of a PostgreSQL server by a copy of the primary, and makes it the
-// synchronous standby: the primary confirms a commit when the standby has it, too. The standby is
-// read-only. [Server.Database] of the primary then returns a DSN with both servers. Only the test that
-// started the servers can call it.
+// Follow turns a PostgreSQL server into a read-only synchronous standby of primary, replacing its
+// data with a base backup. From then on, the primary acknowledges a commit only once the standby
+// has it, and its [Server.Database] returns a DSN that lists both servers. Only the test that
+// started the servers may call it.
 func (s *Server) Follow(tb testing.TB, primary *Server) {
 	tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
@@ -29,7 +29,8 @@ func (s *Server) Follow(tb testing.TB, primary *Server) {
 	}
 	s.Start(tb)
 	primary.standby = s
-	// The copy does not have this setting, because a promoted standby would wait for its own standby.
+	// Set this after the backup. If the standby inherited it, it would wait for a standby of its
+	// own once promoted.
 	for _, statement := range []string{"ALTER SYSTEM SET synchronous_standby_names = '*'", "SELECT pg_reload_conf()"} {
 		if err := primary.exec(statement); err != nil {
 			tb.Fatalf("testdb: %s: %v", statement, err)

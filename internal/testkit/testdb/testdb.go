@@ -1,26 +1,27 @@
-// Package testdb starts PostgreSQL, MySQL and MariaDB servers for tests. The servers run in temporary
-// folders on 127.0.0.1.
+// Package testdb starts PostgreSQL, MySQL and MariaDB servers for tests. The servers listen on
+// 127.0.0.1 and keep their data in temporary directories.
 //
-// [Postgres] and [MySQL] return a server that all tests of the process share. Each test creates its
-// own database with [Server.Database]. Tests that stop a server start their own with [NewPostgres] or
-// [NewMySQL]. Benchmarks get servers that write each commit to disk; the servers of tests do not.
+// [Postgres] and [MySQL] return a server shared by all tests in the process, on which each test
+// creates its own database with [Server.Database]. Tests that need to stop a server start their own
+// with [NewPostgres] or [NewMySQL]. Commits are flushed to disk for benchmarks but not for tests.
 //
-// MySQL is Oracle's MySQL 8.4. The environment variable ONCEBERG_TEST_MYSQL_SERVER selects another version, such
-// as 9.6, or MariaDB with the value "mariadb". So each test of MySQL must pass on both products.
+// MySQL means Oracle MySQL 8.4 by default. Set ONCEBERG_TEST_MYSQL_SERVER to another version, such
+// as 9.6, or to "mariadb". Every MySQL test must therefore pass on both products.
 //
 // [Main] stops the shared servers after the tests:
 //
 //	func TestMain(m *testing.M) { os.Exit(testdb.Main(m).Run()) }
 //
-// If the test process is killed, Linux kills the servers, and the next run deletes their folders.
+// If the test process is killed, Linux kills the servers too, and the next run deletes their
+// directories.
 //
-// With the flag -short, which "make test" sets, a test is skipped if it asks for MySQL, MariaDB or PgBouncer.
-// So such a test should be a subtest, beside those for SQLite and PostgreSQL.
+// Under -short, which "make test" sets, tests that ask for MySQL, MariaDB or PgBouncer are skipped.
+// Make them subtests alongside the SQLite and PostgreSQL ones.
 //
-// If a program is missing, the test fails with a message that explains how to install it. The
-// environment variables ONCEBERG_TEST_POSTGRES (a postgres:// URL) and ONCEBERG_TEST_MYSQL (a DSN of
-// go-sql-driver/mysql) replace the shared servers of tests. Their users need the right to create
-// databases.
+// If a binary is missing, the test fails with installation instructions. To use existing servers
+// instead of the shared ones, set ONCEBERG_TEST_POSTGRES to a postgres:// URL or
+// ONCEBERG_TEST_MYSQL to a go-sql-driver/mysql DSN. The user needs permission to create databases.
+// Benchmarks ignore both variables.
 package testdb
 
 import (
@@ -37,12 +38,12 @@ import (
 // Runner runs the tests of a package and then stops the shared servers.
 type Runner struct{ m *testing.M }
 
-// Main returns the Runner for TestMain. With it, more tests run in parallel than by default, because
-// tests with a database mostly wait. The flag -parallel overrides that.
+// Main returns the Runner for TestMain. It raises the default parallelism, because database tests
+// spend most of their time waiting. An explicit -parallel flag takes precedence.
 func Main(m *testing.M) Runner { return Runner{m} }
 
-// Run runs the tests, stops the shared servers, and returns the exit code for os.Exit. The exit code
-// is 0 if all tests pass and all servers stop.
+// Run runs the tests, stops the shared servers, and returns the exit code for os.Exit, which is 0
+// only if all tests pass and all servers stop.
 func (r Runner) Run() int {
 	if err := raiseParallelism(); err != nil {
 		fmt.Fprintln(os.Stderr, "testdb:", err)
@@ -58,7 +59,7 @@ func (r Runner) Run() int {
 	return code
 }
 
-// raiseParallelism sets the flag -parallel to three tests per processor if it is not set.
+// raiseParallelism defaults -parallel to three times GOMAXPROCS.
 func raiseParallelism() error {
 	const name = "test.parallel"
 	flag.Parse()
@@ -70,7 +71,7 @@ func raiseParallelism() error {
 	return flag.Set(name, strconv.Itoa(3*runtime.GOMAXPROCS(0)))
 }
 
-// shared is a server that starts at the first use.
+// shared is a lazily started server.
 type shared struct {
 	kind    *kind
 	durable bool
@@ -80,7 +81,7 @@ type shared struct {
 	err    error
 }
 
-// sharedServers has a *shared for each name of a kind, with and without durability.
+// sharedServers holds one *shared per combination of kind and durability.
 var sharedServers sync.Map
 
 // Postgres returns the shared PostgreSQL server. Tests must not stop it.
@@ -89,13 +90,14 @@ func Postgres(tb testing.TB) *Server {
 	return sharedServer(tb, postgres)
 }
 
-// MySQL returns the shared server of the selected version of MySQL. Tests must not stop it.
+// MySQL returns the shared server for the selected MySQL version. Tests must not stop it.
 func MySQL(tb testing.TB) *Server {
 	tb.Helper()
 	return sharedServer(tb, selectedMySQL())
 }
 
-// MariaDB returns the shared MariaDB server, for tests and benchmarks of that product only. Tests must not stop it.
+// MariaDB returns the shared MariaDB server, for tests and benchmarks specific to MariaDB. Tests
+// must not stop it.
 func MariaDB(tb testing.TB) *Server {
 	tb.Helper()
 	return sharedServer(tb, mariadb)
@@ -108,7 +110,7 @@ func sharedServer(tb testing.TB, k *kind) *Server {
 	return s.(*shared).get(tb)
 }
 
-// get returns the server. The first call starts it.
+// get returns the server, starting it on first use.
 func (s *shared) get(tb testing.TB) *Server {
 	tb.Helper()
 	s.kind.skipIfShort(tb)
@@ -119,7 +121,7 @@ func (s *shared) get(tb testing.TB) *Server {
 			return
 		}
 		if s.server.admin, s.err = s.server.openAdmin(); s.err == nil {
-			s.server.admin.SetMaxIdleConns(8) // parallel tests create and drop their databases at the same time
+			s.server.admin.SetMaxIdleConns(8) // parallel tests create and drop databases concurrently
 		}
 	})
 	if s.err != nil {
@@ -148,7 +150,8 @@ func NewPostgres(tb testing.TB) *Server {
 	return startForTest(tb, postgres)
 }
 
-// NewMySQL starts a server of the selected version of MySQL for one test. It is removed when the test ends.
+// NewMySQL starts a server of the selected MySQL version for one test. It is removed when the test
+// ends.
 func NewMySQL(tb testing.TB) *Server {
 	tb.Helper()
 	return startForTest(tb, selectedMySQL())
@@ -169,7 +172,7 @@ func startForTest(tb testing.TB, k *kind) *Server {
 	return s
 }
 
-// skipIfShort skips a test if the flag -short is set and the server is not PostgreSQL.
+// skipIfShort skips the test under -short, unless the server is PostgreSQL.
 func (k *kind) skipIfShort(tb testing.TB) {
 	tb.Helper()
 	if testing.Short() && k != postgres {

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Output runs a command and returns its standard output. If the command fails, the test ends.
+// Output runs a command and returns its standard output, failing the test on error.
 func Output(tb testing.TB, cmd *exec.Cmd) string {
 	tb.Helper()
 	var stderr strings.Builder
@@ -22,8 +22,8 @@ func Output(tb testing.TB, cmd *exec.Cmd) string {
 	return string(out)
 }
 
-// Run runs a program in the background until the test ends. The test fails if the program ends by itself.
-// The output of a failed test has the end of the program's log.
+// Run runs a command in the background until the test ends. The test fails if the process exits on
+// its own. A failed test logs the tail of the process's output.
 func Run(tb testing.TB, cmd *exec.Cmd) *Process {
 	tb.Helper()
 	process, err := Start(cmd)
@@ -41,7 +41,8 @@ func Run(tb testing.TB, cmd *exec.Cmd) *Process {
 	return process
 }
 
-// Serve is like Run for a server. It returns the first URL on 127.0.0.1 in the server's standard output.
+// Serve is like Run but waits for the server to print a 127.0.0.1 URL to standard output, and
+// returns that URL.
 func Serve(tb testing.TB, cmd *exec.Cmd) (url string, process *Process) {
 	tb.Helper()
 	process = Run(tb, cmd)
@@ -52,7 +53,8 @@ func Serve(tb testing.TB, cmd *exec.Cmd) (url string, process *Process) {
 	return url, process
 }
 
-// ServeAt is like Run for a server that prints no URL. It waits until a GET request for readyURL succeeds.
+// ServeAt is like Serve for servers that don't print a URL. It waits until GET readyURL returns
+// 200.
 func ServeAt(tb testing.TB, cmd *exec.Cmd, readyURL string) *Process {
 	tb.Helper()
 	process := Run(tb, cmd)

@@ -1,4 +1,5 @@
-// Package testproc builds the programs of this project for tests and runs them.
+// Package testproc builds this project's commands and runs them as subprocesses in tests. Start
+// with [Program] and [Serve].
 package testproc
 
 import (
@@ -6,7 +7,7 @@ import (
 	"sync"
 )
 
-// Log stores the log of a program. It can be used concurrently.
+// Log buffers a process's output. It is safe for concurrent use.
 type Log struct {
 	mu   sync.Mutex
 	text bytes.Buffer

@@ -23,20 +23,20 @@ const (
 	stopTimeout  = time.Minute
 )
 
-// Process is a program that runs in the background.
+// Process is a command running in the background.
 type Process struct {
-	// Log has the standard output and the standard error, unless the command has its own writers.
+	// Log captures standard output and standard error, unless the command sets its own writers.
 	Log Log
 
 	cmd     *exec.Cmd
 	stdout  Log
-	stopped atomic.Bool // by Stop
+	stopped atomic.Bool // set by Stop
 	done    chan struct{}
-	err     error // of exec.Cmd.Wait; set before done is closed
+	err     error // result of cmd.Wait; set before done is closed
 }
 
-// Start starts a program that the caller must end. Most tests call Run or Serve instead.
-// On Linux the program ends with the test process.
+// Start starts a process, which the caller must stop. Most tests should use Run or Serve instead.
+// On Linux, the process is killed when the test process dies.
 func Start(cmd *exec.Cmd) (*Process, error) {
 	p := &Process{cmd: cmd, done: make(chan struct{})}
 	if cmd.Stdout == nil {
@@ -57,7 +57,8 @@ func Start(cmd *exec.Cmd) (*Process, error) {
 	return p, nil
 }
 
-// WaitUntil waits until ready returns true. It fails if the program or the context ends first.
+// WaitUntil polls until ready returns true. It returns an error if the process exits, ctx is done
+// or startTimeout passes first.
 func (p *Process) WaitUntil(ctx context.Context, ready func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
@@ -72,7 +73,7 @@ func (p *Process) WaitUntil(ctx context.Context, ready func() bool) error {
 
 var loopbackURL = regexp.MustCompile(`(http://127\.0\.0\.1:\d+)\D`)
 
-// WaitForURL returns the first URL on 127.0.0.1 in the standard output.
+// WaitForURL waits for the first 127.0.0.1 URL on standard output and returns it.
 func (p *Process) WaitForURL(ctx context.Context) (url string, err error) {
 	err = p.WaitUntil(ctx, func() bool {
 		if match := loopbackURL.FindStringSubmatch(p.stdout.String()); match != nil {
@@ -92,19 +93,20 @@ func (p *Process) exited() bool {
 	}
 }
 
-// PID returns the ID of the process.
+// PID returns the process ID.
 func (p *Process) PID() int { return p.cmd.Process.Pid }
 
-// Done returns a channel that is closed when the program has ended.
+// Done returns a channel that is closed when the process exits.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Err waits for the end of the program. It returns nil if the exit status is 0.
+// Err waits for the process to exit, and returns nil if the exit status is 0.
 func (p *Process) Err() error {
 	<-p.done
 	return p.err
 }
 
-// Stop sends a signal and waits for the end of the program. After a minute, it kills the program and fails.
+// Stop sends sig and waits for the process to exit. After a minute, it kills the process and
+// returns an error.
 func (p *Process) Stop(sig syscall.Signal) error {
 	if p.exited() {
 		return nil
@@ -121,7 +123,8 @@ func (p *Process) Stop(sig syscall.Signal) error {
 	}
 }
 
-// Kill sends SIGKILL and waits for the end of the program. It fails if the program had ended by itself.
+// Kill sends SIGKILL and waits for the process to exit. It returns an error if the process had
+// already exited on its own.
 func (p *Process) Kill() error {
 	if err := p.Signal(syscall.SIGKILL); err != nil {
 		return err
@@ -133,7 +136,7 @@ func (p *Process) Kill() error {
 	return fmt.Errorf("%s ended before it was killed: %v", p.cmd.Path, p.cmd.ProcessState)
 }
 
-// Signal sends a signal. It has no effect if the program has ended.
+// Signal sends sig to the process. It does nothing if the process has exited.
 func (p *Process) Signal(sig syscall.Signal) error {
 	if err := p.cmd.Process.Signal(sig); !errors.Is(err, os.ErrProcessDone) {
 		return err

@@ -5,8 +5,8 @@ import (
 	"syscall"
 )
 
-// SignalWithParent makes the kernel send a signal to a new process when the test process dies.
-// It keeps the signal of an earlier call.
+// SignalWithParent makes the kernel send sig to the child when the test process dies. If a signal
+// is already set, it is kept.
 func SignalWithParent(attr *syscall.SysProcAttr, sig syscall.Signal) {
 	attr.Pdeathsig = cmp.Or(attr.Pdeathsig, sig)
 }

@@ -4,5 +4,5 @@ package testproc
 
 import "syscall"
 
-// SignalWithParent has no effect. Only Linux supports it.
+// SignalWithParent does nothing, because only Linux supports parent-death signals.
 func SignalWithParent(*syscall.SysProcAttr, syscall.Signal) {}

@@ -13,12 +13,12 @@ import (
 	"testing"
 )
 
-// Program returns a function that builds a command of this project at the first call and returns
-// the path of the program. It passes the build flags to the go command:
+// Program returns a function that builds cmd/<command> on first use and returns the binary's path.
+// flags are passed to the go command:
 //
 //	var buildServer = testproc.Program("server", "-tags", "chaos")
 //
-// TestMain must call Main, which deletes the programs after the tests.
+// TestMain must call Main, which deletes the binaries after the tests.
 func Program(command string, flags ...string) func(testing.TB) (path string) {
 	buildOnce := sync.OnceValues(func() (string, error) {
 		if binDir == "" {
@@ -44,8 +44,8 @@ func Program(command string, flags ...string) func(testing.TB) (path string) {
 	}
 }
 
-// Build builds a main package for one test, and returns the path of the program. It runs the go command in a
-// folder, which may belong to another module.
+// Build builds a main package for one test and returns the binary's path. The go command runs in
+// dir, which may belong to another module.
 func Build(tb testing.TB, dir, pkg string) (path string) {
 	tb.Helper()
 	path = filepath.Join(tb.TempDir(), "program")
@@ -55,26 +55,26 @@ func Build(tb testing.TB, dir, pkg string) (path string) {
 	return path
 }
 
-// buildCommand returns a command that writes a program to path. It uses "go run", which keeps the linked program in
-// the build cache, so that the tests of all packages share one build. With -exec, cp copies the program and nothing runs it.
-// The build has the settings of the environment, as the demo and the tests themselves do.
+// buildCommand returns a command that writes pkg's binary to path. It uses "go run", which keeps
+// the linked binary in the build cache, so that the tests of all packages share one build. With
+// "-exec cp", the binary is copied instead of run. The build inherits the environment's settings,
+// as the demo and the tests themselves do.
 func buildCommand(path, pkg string, flags ...string) *exec.Cmd {
 	return exec.Command("go", slices.Concat([]string{"run", "-exec", "cp"}, flags, []string{pkg, path})...)
 }
 
-// binDir is the folder of the binDir. It exists while the tests run.
+// binDir holds the binaries built by Program. It exists only while the tests run.
 var binDir string
 
 // Tests is implemented by *testing.M.
 type Tests interface{ Run() int }
 
-// Main is for TestMain. Run of the returned value runs the tests and then deletes the programs that
-// they have built.
+// Main wraps tests for TestMain, so that Run also deletes the binaries that the tests built.
 func Main(tests Tests) Tests { return runner{tests} }
 
 type runner struct{ tests Tests }
 
-// Run runs the tests, deletes the programs, and returns the exit code for os.Exit.
+// Run runs the tests, deletes the binaries, and returns the exit code for os.Exit.
 func (r runner) Run() (code int) {
 	dir, err := os.MkdirTemp("", "onceberg-programs-")
 	if err != nil {

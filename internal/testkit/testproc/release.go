@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 )
 
-// ReleaseSource returns a folder with the source of an earlier commit of this project. The folder
-// keeps its path, so that later runs find its packages in the build cache.
+// ReleaseSource returns a directory containing this project's source at an earlier commit. The path
+// is stable, so later runs hit the build cache.
 func ReleaseSource(commit string) (string, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {

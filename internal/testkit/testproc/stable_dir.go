@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// StableDir is like tb.TempDir, but the new folder usually has the same path in each run of the test. The path is part
-// of the keys in Go's build cache, so unchanged code in this folder is compiled only once.
+// StableDir is like tb.TempDir, but usually returns the same path on every run of the test. Go's
+// build cache keys include the path, so unchanged code in the directory is compiled only once.
 func StableDir(tb testing.TB) string {
 	tb.Helper()
 	test, _, _ := strings.Cut(tb.Name(), "/")

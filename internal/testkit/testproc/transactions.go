@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// CheckUsesTransactions fails the test if the guard of a server has logged a mutation that did not use its transaction.
+// CheckUsesTransactions fails the test if the server's guard logged that a mutation didn't use its
+// transaction.
 func CheckUsesTransactions(tb testing.TB, server *Process) {
 	tb.Helper()
 	for line := range strings.Lines(server.Log.String()) {

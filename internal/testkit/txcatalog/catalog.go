@@ -1,5 +1,6 @@
-// Package txcatalog is an application's catalog for tests. It has the handlers of package plaincatalog, keeps its tables in
-// PostgreSQL, and has a middleware that runs each request in one transaction of database/sql.
+// Package txcatalog simulates an application with per-request transactions. It serves the handlers
+// of package plaincatalog, stores its tables in PostgreSQL, and uses middleware to run each request
+// in a database/sql transaction. Start with [New] and [Catalog.StartNode].
 package txcatalog
 
 import (
@@ -26,19 +27,21 @@ import (
 // PoolSize is the number of connections that all nodes of a catalog share.
 const PoolSize = 10
 
-// Catalog is the database of a catalog. Its nodes share it.
+// Catalog is the database that a catalog's nodes share.
 type Catalog struct {
 	t          testing.TB
 	dsn, dir   string
 	db         *sql.DB
 	afterWrite atomic.Pointer[func(context.Context) error]
-	// writers has the header Authorization of each mutation that holds a connection, and whether its handler has run.
-	// The guard's reads have the same header, so concurrent clients need different tokens.
+	// writers maps the Authorization header of each mutation that holds a connection to whether its
+	// handler has started. The guard's reads carry the same header, so concurrent clients must use
+	// different tokens.
 	writers           sync.Map
 	secondConnections atomic.Int64
 }
 
-// New creates an empty catalog on the shared server of package testdb. It ends with the test.
+// New creates an empty catalog on testdb's shared PostgreSQL server. It is dropped when the test
+// ends.
 func New(t testing.TB) *Catalog {
 	c := &Catalog{t: t, dsn: testdb.Postgres(t).Database(t), dir: t.TempDir()}
 	var err error
@@ -54,13 +57,14 @@ func New(t testing.TB) *Catalog {
 	return c
 }
 
-// AfterNextWrite calls f once, when a handler has written a table and its transaction is still open.
-// If f returns an error, the handler responds with 400.
+// AfterNextWrite calls f once, after the next handler writes a table and while its transaction is
+// still open. If f returns an error, the handler returns 400.
 func (c *Catalog) AfterNextWrite(f func(context.Context) error) { c.afterWrite.Store(&f) }
 
-// SecondConnections returns how often a read has asked for a connection after a handler, while the mutation with its token
-// still held one. Such a read fails at once. A read before the handler waits, and is not counted: the guard sends
-// one for a commit that has waited long, which depends on the machine.
+// SecondConnections returns how many reads asked for a connection after a mutation's handler had
+// run, while that mutation (identified by its token) still held one. Such reads fail immediately.
+// Reads before the handler wait and aren't counted, because the guard sends one for any commit that
+// has waited a long time, which depends on machine speed.
 func (c *Catalog) SecondConnections() int64 { return c.secondConnections.Load() }
 
 type txKey struct{}
@@ -73,7 +77,7 @@ func (c *Catalog) transact(r *http.Request, serve func(*http.Request) (status in
 		defer c.writers.Delete(token)
 	} else if hasRun, isWriting := c.writers.Load(token); isWriting && hasRun.(bool) {
 		c.secondConnections.Add(1)
-		return errors.New("the request already holds a connection") // a wait could last until the guard's timeout
+		return errors.New("the request already holds a connection") // waiting could last until the guard times out
 	}
 	tx, err := c.db.BeginTx(r.Context(), nil)
 	if err != nil {
@@ -153,7 +157,7 @@ func loadTables(ctx context.Context, tx *sql.Tx, lock bool) (map[plaincatalog.Na
 	return tables, errors.Join(err, rows.Err())
 }
 
-// storeTable deletes the row if table is nil.
+// storeTable upserts a table's row, or deletes it if table is nil.
 func storeTable(ctx context.Context, tx *sql.Tx, name plaincatalog.Name, table *metadata.Table) (err error) {
 	if table == nil {
 		_, err = tx.ExecContext(ctx, "DELETE FROM tables WHERE namespace = $1 AND name = $2", name.Namespace, name.Table)

@@ -11,25 +11,27 @@ import (
 	"sync/atomic"
 )
 
-// Fault is what a gateway does to a commit.
+// Fault is a failure that the gateway injects into a commit.
 type Fault int
 
 const (
-	// Disconnect closes the connections to the node and to the client while the handler's transaction is open.
-	// The handler continues when the node's timeout middleware has responded, so the node must have the router HTTP.
+	// Disconnect closes the connections to both the node and the client while the handler's
+	// transaction is open. The handler resumes once the node's timeout middleware has responded, so
+	// the node must use the HTTP router.
 	Disconnect Fault = iota
 	// LoseResponse closes the connection to the client after the node has responded.
 	LoseResponse
 )
 
-// StartGateway starts a gateway on loopback, and returns its URL. The commit with the given number, counted
-// from 1, has the fault. That commit and all earlier requests go to the node first, and later requests go to second.
+// StartGateway starts a gateway on loopback and returns its URL. It injects fault into the given
+// commit, counting from 1. That commit and all earlier requests go to the node at first, and later
+// requests go to second.
 func (c *Catalog) StartGateway(fault Fault, commit int64, first, second string) string {
 	var commits atomic.Int64
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/oauth/tokens" {
 			w.Header().Set("Content-Type", "application/json")
-			_, _ = io.WriteString(w, `{"access_token":"token","token_type":"bearer"}`) // the client reports a lost response
+			_, _ = io.WriteString(w, `{"access_token":"token","token_type":"bearer"}`) // the client notices if this fails
 			return
 		}
 		if isCommit := r.Method == http.MethodPost && strings.Contains(r.URL.Path, "/tables/"); !isCommit || commits.Add(1) != commit {
@@ -47,7 +49,7 @@ func (c *Catalog) StartGateway(fault Fault, commit int64, first, second string) 
 				disconnect()
 				select {
 				case <-handler.Value(returnKey{}).(chan struct{}):
-				case <-handler.Done(): // only without the guard, which keeps the context alive
+				case <-handler.Done(): // only without the guard, which detaches the context
 				}
 				return nil
 			})
@@ -64,7 +66,8 @@ func (c *Catalog) StartGateway(fault Fault, commit int64, first, second string) 
 	return server.URL
 }
 
-// transport uses each connection once, because Go repeats a request with a key if a reused connection breaks.
+// transport disables keep-alives, because net/http retries a request with an Idempotency-Key header
+// if a reused connection breaks.
 var transport = &http.Transport{DisableKeepAlives: true}
 
 func forward(w http.ResponseWriter, r *http.Request, node string) {

@@ -17,7 +17,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 )
 
-// Position is the place of the transaction middleware, seen from the guard.
+// Position is where the transaction middleware sits relative to the guard.
 type Position string
 
 // NoGuard is the control. TransactionBehind is the position that the manual shows.
@@ -27,26 +27,27 @@ const (
 	TransactionBehind Position = "transaction-behind"
 )
 
-// Positions has all positions.
+// Positions lists every Position.
 var Positions = []Position{NoGuard, TransactionBefore, TransactionBehind}
 
-// Router is the router of a node, with the place of its middlewares.
+// Router selects a node's router and where its middleware is installed.
 type Router string
 
-// HTTP is an http.ServeMux behind http.TimeoutHandler. Echo has its middlewares on the server, and EchoGroup on a group.
+// HTTP is an http.ServeMux behind http.TimeoutHandler. Echo installs its middleware on the server,
+// and EchoGroup on a group.
 const (
 	HTTP      Router = "http"
 	Echo      Router = "echo"
 	EchoGroup Router = "echo-group"
 )
 
-// Routers has all routers.
+// Routers lists every Router.
 var Routers = []Router{HTTP, Echo, EchoGroup}
 
-// StartNode starts a node on loopback, and returns its URL. It accepts every token. The guard keeps its records
-// in the catalog's database, with a pool of its own.
+// StartNode starts a node on loopback and returns its URL. The node accepts any token. Its guard
+// stores records in the catalog's database, using a separate pool.
 func (c *Catalog) StartNode(router Router, position Position, cfg runtime.Config) string {
-	var guard *runtime.Guard // a nil guard changes nothing
+	var guard *runtime.Guard // a nil guard is a no-op
 	if position != NoGuard {
 		opened, closeGuard, err := sqlguard.Open(c.t.Context(), c.dsn, cfg)
 		if err != nil {
@@ -89,7 +90,8 @@ func (c *Catalog) onServeMux(guard *runtime.Guard, position Position) http.Handl
 	return handler
 }
 
-// httpTransaction sends the response after the commit, so that it can report a commit that fails.
+// httpTransaction buffers the response until after the commit, so that it can report a failed
+// commit.
 func (c *Catalog) httpTransaction(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		held := httptest.NewRecorder()
@@ -169,8 +171,8 @@ func respond(w http.ResponseWriter, status int, body plaincatalog.Object) {
 
 type returnKey struct{}
 
-// signalReturn gives a request a channel, which is closed when next has returned. Behind http.TimeoutHandler,
-// that happens after a disconnect while the request's handler still runs.
+// signalReturn adds a channel to the request context that is closed when next returns. With
+// http.TimeoutHandler, that happens on a disconnect, while the handler is still running.
 func signalReturn(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		returned := make(chan struct{})

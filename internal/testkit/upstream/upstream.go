@@ -1,7 +1,7 @@
-// Package upstream provides public specs to the tests of "make corpus".
+// Package upstream gives the "make corpus" tests access to public OpenAPI specs.
 //
-// The files are not part of this repository. They are in the folder that the environment variable ONCEBERG_SPEC_DIR
-// names. Tests that use this package have the build tag corpus, and names that begin with TestCorpus.
+// The specs aren't part of this repository; ONCEBERG_SPEC_DIR names the directory that holds them.
+// Tests that use this package have the corpus build tag and names that begin with TestCorpus.
 package upstream
 
 import (
@@ -13,14 +13,14 @@ import (
 	"testing"
 )
 
-// Files are the names of Apache Iceberg's specs, newest first.
+// Files lists Apache Iceberg's specs, newest first.
 var Files = []string{
 	"iceberg-main-2026-08-21.yaml",
 	"iceberg-1.11.0.yaml",
 	"iceberg-1.6.1.yaml",
 }
 
-// Path returns the path of a file in the folder of the specs.
+// Path returns the path of a file in the spec directory.
 func Path(t testing.TB, name string) string {
 	t.Helper()
 	dir := os.Getenv("ONCEBERG_SPEC_DIR")
@@ -30,7 +30,7 @@ func Path(t testing.TB, name string) string {
 	return filepath.Join(dir, name)
 }
 
-// Spec returns the content of a file in the folder of the specs. A missing file fails the test.
+// Spec returns the contents of a file in the spec directory, failing the test if it is missing.
 func Spec(t testing.TB, name string) []byte {
 	t.Helper()
 	text, err := os.ReadFile(Path(t, name))
@@ -42,8 +42,8 @@ func Spec(t testing.TB, name string) []byte {
 
 var versionField = regexp.MustCompile(`(?m)^\x{feff}?openapi:|"openapi"\s*:\s*"`)
 
-// Find returns the names of all specs below a subfolder, such as ".". It leaves out files without the field openapi,
-// which are parts of other specs. The test fails if there is no spec.
+// Find returns the names of all specs under a subdirectory, such as ".". Files without an openapi
+// field are fragments of other specs and are skipped. The test fails if there are no specs.
 func Find(t testing.TB, subdir string) []string {
 	t.Helper()
 	var names []string

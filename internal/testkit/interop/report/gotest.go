@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// event is a line of go test -json, as cmd/test2json describes it.
+// event is a line of "go test -json" output; see cmd/test2json.
 type event struct {
 	Action string
 	Test   string
@@ -19,16 +19,17 @@ type event struct {
 
 var outcomes = map[string]Outcome{"pass": Passed, "fail": Failed, "skip": Skipped}
 
-// goRun has the outcomes and outputs of a run of go test, by test. The key of output outside of
-// tests is empty.
+// goRun holds the outcomes and output of a go test run by test name. Output that belongs to no test
+// is stored under the empty name.
 type goRun struct {
-	order  []string // of the ends of tests
+	order  []string // test names in order of completion
 	ended  map[string]Outcome
 	output map[string]string
 }
 
-// GoTest reads the events of go test -json. It returns the tests without subtests, and those that
-// failed although their subtests passed. Without tests, it returns [ErrNoTests] with the output.
+// GoTest parses "go test -json" output. It returns the leaf tests, plus any parent that failed
+// although none of its subtests did. If no tests ran, the error wraps [ErrNoTests] and includes the
+// output.
 func GoTest(r io.Reader) ([]Test, error) {
 	run, err := readGoRun(r)
 	if err != nil {
@@ -68,7 +69,7 @@ func readGoRun(r io.Reader) (goRun, error) {
 	}
 }
 
-// parseEvent parses a line. A line of the compiler becomes an event with this output.
+// parseEvent parses one line. Non-JSON lines, such as compiler errors, become output events.
 func parseEvent(line []byte) event {
 	var e event
 	if json.Unmarshal(bytes.TrimSpace(line), &e) != nil {
@@ -77,8 +78,8 @@ func parseEvent(line []byte) event {
 	return e
 }
 
-// isReported reports whether GoTest returns a test: it has no subtests, or it failed although all subtests
-// passed.
+// isReported reports whether GoTest includes the named test: either it has no subtests, or it
+// failed although none of them did.
 func (r goRun) isReported(name string) bool {
 	parent, childFailed := false, false
 	for other, outcome := range r.ended {
@@ -90,7 +91,7 @@ func (r goRun) isReported(name string) bool {
 	return !parent || r.ended[name] == Failed && !childFailed
 }
 
-// message returns the output of a test without the lines that go test adds.
+// message returns the output of a failed or skipped test, without go test's framing lines.
 func (r goRun) message(name string) string {
 	if r.ended[name] == Passed {
 		return ""

@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// ErrNoTests is the error for a report without tests.
+// ErrNoTests indicates that a report contains no tests.
 var ErrNoTests = errors.New("the report contains no tests")
 
-// testCase has the fields that both JUnit's launcher and pytest write.
+// testCase holds the fields written by both the JUnit launcher and pytest.
 type testCase struct {
 	Name    string   `xml:"name,attr"`
 	Class   string   `xml:"classname,attr"`
@@ -27,8 +27,8 @@ type message struct {
 	Text string `xml:",chardata"`
 }
 
-// JUnit reads a report in JUnit's XML format. It returns [ErrNoTests] if there are no tests, and an
-// error for an incomplete report.
+// JUnit parses a JUnit XML report. It returns [ErrNoTests] if the report has no tests, and an error
+// if it is truncated.
 func JUnit(r io.Reader) ([]Test, error) {
 	decoder := xml.NewDecoder(r)
 	var tests []Test
@@ -49,7 +49,7 @@ func JUnit(r io.Reader) ([]Test, error) {
 		if err := decoder.DecodeElement(&c, &start); err != nil {
 			return nil, fmt.Errorf("JUnit report: %w", err)
 		}
-		// pytest reports a test twice if its clean-up failed.
+		// pytest reports a test twice if its teardown failed.
 		key := [2]string{c.Class, c.Name}
 		if at, known := seen[key]; !known {
 			seen[key] = len(tests)
@@ -78,7 +78,7 @@ func (c testCase) test() Test {
 }
 
 var (
-	// invocation matches the name of a test with parameters. The output contains its display name.
+	// invocation matches the name of a parameterized test, whose display name is in its output.
 	invocation  = regexp.MustCompile(`^(\w+)\(.*\)\[\d+\]$`)
 	displayName = regexp.MustCompile(`(?m)^display-name: (.*)$`)
 	parameters  = regexp.MustCompile(`^(\w+)\([^)]*\)$`)
@@ -102,10 +102,10 @@ func (m message) detail() string {
 	return strings.TrimSpace(text)
 }
 
-// assumption matches the text of AssertJ and JUnit before the reason of a skip.
+// assumption matches the prefix that AssertJ and JUnit put before a skip reason.
 var assumption = regexp.MustCompile(`^(?:[\w.]+Exception: )?(?:assumption was not met due to: ?)?(?:Assumption failed: ?)?`)
 
-// reason returns the reason of a skipped test.
+// reason returns why a test was skipped.
 func (m message) reason() string {
 	text := m.detail()
 	prefix := assumption.FindString(text)

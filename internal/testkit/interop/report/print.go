@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// Text prints a table of counts, the reasons of skipped tests, and the failures.
+// Text prints a table of counts, followed by the skip reasons and the failures.
 func Text(w io.Writer, suites []Suite) error {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "server\tsuite\ttests\trun\tpassed\tfailed\tskipped\ttime\t")
@@ -34,7 +34,7 @@ func Text(w io.Writer, suites []Suite) error {
 	return err
 }
 
-// printSkipped prints the skipped tests of a suite by reason.
+// printSkipped prints a suite's skipped tests, grouped by reason.
 func printSkipped(b *strings.Builder, s Suite) {
 	var reasons []string
 	names := map[string][]string{}
@@ -49,7 +49,6 @@ func printSkipped(b *strings.Builder, s Suite) {
 	}
 }
 
-// printFailures prints the error of a suite and its failed tests.
 func printFailures(b *strings.Builder, s Suite) {
 	if s.Err != "" {
 		fmt.Fprintf(b, "FAILED, %s, %s: %s\n", s.Server, s.Name, s.Err)

@@ -1,4 +1,4 @@
-// Package report reads the results of JUnit, pytest and go test, and prints them as one table.
+// Package report parses JUnit, pytest and go test results and prints them as a single table.
 package report
 
 import (
@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// Outcome is the outcome of a test.
+// Outcome says whether a test passed, failed or was skipped.
 type Outcome string
 
-// The outcomes.
+// The possible outcomes.
 const (
 	Passed  Outcome = "passed"
 	Failed  Outcome = "failed"
@@ -21,27 +21,27 @@ const (
 type Test struct {
 	Name    string
 	Outcome Outcome
-	// Detail is the reason of a skip or the message of a failure.
+	// Detail is the skip reason or failure message.
 	Detail string
 }
 
-// Suite is the result of one suite with one server.
+// Suite is the result of running one suite against one server.
 type Suite struct {
 	Server string
 	Name   string
 	Tests  []Test // including skipped tests
 	Took   time.Duration
-	// Err is an error of the complete suite, such as missing tests.
+	// Err describes a problem with the suite as a whole, such as missing tests.
 	Err string
 }
 
-// Count returns the number of tests with an outcome.
+// Count returns the number of tests with the given outcome.
 func (s Suite) Count(outcome Outcome) int { return len(s.With(outcome)) }
 
 // Run returns the number of tests that were not skipped.
 func (s Suite) Run() int { return len(s.Tests) - s.Count(Skipped) }
 
-// With returns the tests with an outcome, sorted by name.
+// With returns the tests with the given outcome, sorted by name.
 func (s Suite) With(outcome Outcome) []Test {
 	var tests []Test
 	for _, test := range s.Tests {
