@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// change is the commit for one table or view.
+// change is the part of a commit that applies to one table or view.
 type change struct {
 	Identifier   struct{ Name string }
 	Requirements []requirement

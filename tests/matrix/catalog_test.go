@@ -7,11 +7,12 @@ import (
 	"slices"
 )
 
-// catalog is a plain Iceberg catalog. It checks requirements, and knows nothing of keys or retries.
+// catalog models an ordinary Iceberg catalog. It checks requirements but is unaware of keys and
+// retries.
 type catalog struct {
 	objects map[string]*object // by name; a cell has only one kind of object
 	created int
-	// history has each mutation that a request has applied.
+	// history records every mutation that a request applied.
 	history []application
 	// stopsHalfway makes the next transaction fail after its first table.
 	stopsHalfway bool
@@ -28,19 +29,19 @@ func (c *catalog) clone() catalog {
 
 type application struct {
 	uuid      string
-	hasEffect bool // false if the object had the requested state already
+	hasEffect bool // false if the object was already in the requested state
 }
 
-// call is a request, after the router.
+// call is a routed request.
 type call struct {
 	route     *route
-	name      string // of the object in the path
+	name      string // name of the object in the path
 	token     string
 	body      []byte
 	requestID string // see requestIDHeader
 }
 
-// reply is a response of the catalog. The zero value is a handler that writes no response.
+// reply is a catalog response. The zero value means that the handler wrote nothing.
 type reply struct {
 	status     int
 	body       string
@@ -48,7 +49,7 @@ type reply struct {
 	retryAfter bool
 }
 
-// catalogErrorMessage is the message of all errors of the catalog.
+// catalogErrorMessage is the message in every catalog error.
 const catalogErrorMessage = "refused"
 
 func errorReply(status int, errorType string) reply {
@@ -131,7 +132,7 @@ const credentials = `,"storage-credentials":[{"prefix":"s3://","config":{"s3.sec
 
 func (c *catalog) load(in call) reply {
 	switch o := c.objects[in.name]; {
-	case in.route.kind == namespaces && in.name == "n": // of all tables and views
+	case in.route.kind == namespaces && in.name == "n": // the namespace that contains all tables and views
 		return success(`"namespace":["n"],"properties":{}`)
 	case o == nil || o.kind != in.route.kind:
 		return notFound[in.route.kind]
@@ -188,7 +189,8 @@ func (c *catalog) drop(in call) reply {
 	return noContent
 }
 
-// act is an operation that Iceberg's spec does not have. Each run changes the table, and returns it.
+// act handles operations that aren't in the Iceberg spec. Every run modifies the table and returns
+// it.
 func (c *catalog) act(in call) reply {
 	o := c.objects[in.name]
 	if o == nil {

@@ -11,21 +11,21 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// Clients keep their files after every 500, so the final state does not show a panic or an internal error of
-// onceberg. This file tells them from a deliberate "state unknown".
+// Clients keep their files after any 500, so the final state doesn't reveal a panic or internal
+// error in onceberg. This file distinguishes those from a deliberate "state unknown".
 
 func (w *world) addDefect(text string) { w.locked(func() { w.defects = append(w.defects, text) }) }
 
-// check500 reports a defect unless a 500 of the server is the catalog's own, a deliberate response of the
-// guard, or the single response to the fault's panic or ended context. For a commit, an internal error has the
-// type of "state unknown" too, so only its message distinguishes it.
+// check500 records a defect unless a 500 came from the catalog, is a deliberate guard response, or
+// is the one response expected for an injected panic or canceled context. For commits, internal
+// errors also have the "state unknown" type, so only the message tells them apart.
 func (w *world) check500(e icebergError) {
 	isInternal := e.Message == "Internal server error" || strings.Contains(e.Message, "cannot be replayed")
 	if e.Message == catalogErrorMessage || e.Type == runtime.TypeStateUnknown && !isInternal {
 		return
 	}
-	// A replay needs new credentials for the table, and the guard cannot get them if the table has another name,
-	// or if the read is older than the table.
+	// Replaying needs fresh credentials for the table, which the guard can't get if the table was
+	// renamed or a stale read predates it.
 	if e.Type == "InternalServerException" && strings.Contains(e.Message, "no new credentials") && (oneOf(w.event.name, "renamed name-reused") || w.readsLag()) {
 		return
 	}
@@ -38,8 +38,8 @@ func (w *world) check500(e icebergError) {
 	w.defects = append(w.defects, fmt.Sprintf("500 with the type %q and the message %q", e.Type, e.Message))
 }
 
-// panicDetector is the guard's log handler. It finds the panics that the guard recovers from, also if the
-// guard then sends another response. It also collects the warnings.
+// panicDetector is the guard's log handler. It catches panics that the guard recovers from, even
+// when the guard goes on to send a different response, and collects warnings.
 type panicDetector struct{ server *server }
 
 func (d panicDetector) Enabled(context.Context, slog.Level) bool { return true }
@@ -51,7 +51,7 @@ func (d panicDetector) Handle(_ context.Context, record slog.Record) error {
 		w.locked(func() { w.warnings = append(w.warnings, record.Message) })
 	}
 	for attr := range record.Attrs {
-		if attr.Key == "protect-takes-over" { // each route of the matrix has the guard
+		if attr.Key == "protect-takes-over" { // unexpected, because every route here has the guard
 			d.server.world.Load().addDefect(record.Message)
 		}
 		if attr.Key == "rule" {
@@ -67,7 +67,7 @@ func (d panicDetector) Handle(_ context.Context, record slog.Record) error {
 	return nil
 }
 
-// TestDefectsAreFound checks that a cell fails for a panic that the client takes for an unknown state.
+// TestDefectsAreFound checks that a cell fails on a panic that the client sees as "state unknown".
 func TestDefectsAreFound(t *testing.T) {
 	bug := &fault{name: "bug", inHandler: func(_ context.Context, a attempt) reply { a.runEvent(); panic("a bug") }}
 	for _, e := range entries {

@@ -1,47 +1,58 @@
-// Package matrix is the fault matrix. It tests that, outside the limits in limits_test.go, onceberg
-// is never worse than its absence and loses no data that a response could save. docs/testing.md
-// counts the cells that those limits leave worse. A cell has a name with seven parts:
+// Package matrix is the fault matrix. It checks that, apart from the limits in limits_test.go,
+// using onceberg is never worse than not using it, and never loses data that a different response
+// could have saved. docs/testing.md counts the cells that those limits leave worse off. Start
+// reading at TestMatrix, then deployment.run in verdict_test.go.
 //
-//	entry point/set-up/backend/operation/client/fault/event before the retry
+// Each test case is a cell, whose name has seven components:
 //
-// The catalog knows nothing of onceberg, and the clients have the retry and clean-up rules of real
-// engines. The verdict compares the catalog's final state with the client's report and its deleted
-// files. The control of a cell is the same cell without the entry point. All cells run on a fake clock.
+//	entry point/setup/backend/operation/client/fault/event before the retry
 //
-// A cell fails if a used file is deleted, a change is applied twice, a success or a refusal is false, or somebody gets
-// data without the right. It also fails if onceberg stops a harmless request that succeeds in the control. A client cannot
-// tell a panic or an internal error of onceberg from "state unknown", so the matrix checks the guard's log and the
-// type and message of each 500, and fails the cell for these too.
+// The catalog is unaware of onceberg, and the clients model the retry and cleanup behavior of real
+// engines. The verdict compares the catalog's final state with what the client reported and which
+// files it deleted. A cell's control is the same cell without the entry point. All cells run on a
+// fake clock.
+//
+// A cell fails if a file in use is deleted, a change is applied twice, a success or rejection is
+// reported falsely, or data reaches an unauthorized caller. It also fails if onceberg blocks a
+// harmless request that succeeds in the control. To a client, a panic or internal error in onceberg
+// looks like "state unknown", so the matrix also inspects the guard's log and the type and message
+// of every 500, and fails the cell if it finds either.
 //
 // # Axes
 //
-//   - Entry point: Protect after and before the authentication, and Middleware, on net/http, Echo 4 and Echo 5;
-//     generated Register and Handler; the client; the proxy.
-//   - Backend: authentication before the router, on it, on a group or in the handler; timeout, recovery and gzip
-//     middlewares; a rate limit and tokens that are valid once; for client and proxy, TLS with HTTP/1.1 and HTTP/2.
-//   - Operation: each kind of mutation of tables, views and namespaces.
-//   - Client: models of Java 1.12 and 1.11, DuckDB 1.5 and PyIceberg 0.12, from their source; a Go program.
-//   - Fault, before or after the change: lost or partial response, silent connection, 5xx, slow handler, deadline, panic,
-//     crash, repetition by a gateway; with a transaction also a refusal after a write, a disconnect and a failed COMMIT.
-//   - Event: nothing; the token expires; a right is revoked; a stranger retries; reads fail; a rival, which is another
-//     client, commits, renames, reuses the name or expires snapshots.
-//   - Events that begin before the first attempt: the reads lag for 20 seconds, also while a rival commits or changes the
-//     name; the first read fails; a short outage; the object never loads. To save time, the default selection runs
-//     these with the status 500, but not with 502, 503 or 504.
+//   - Entry point: Protect (after or before authentication) and Middleware, on net/http, Echo 4 and
+//     Echo 5; the generated Register and Handler; the client; the proxy.
+//   - Backend: authentication ahead of the router, on the router, on a group or in the handler;
+//     timeout, recovery and gzip middleware; a rate limit and one-time tokens; for the client and
+//     proxy, TLS with HTTP/1.1 and HTTP/2.
+//   - Operation: every kind of table, view and namespace mutation.
+//   - Client: models of Java 1.12 and 1.11, DuckDB 1.5 and PyIceberg 0.12, based on their source,
+//     and a Go program.
+//   - Fault, injected before or after the change is applied: a lost or truncated response, a silent
+//     connection, a 5xx, a slow handler, a deadline, a panic, a crash, or a gateway retry. With a
+//     transaction, also a rejection after a write, a disconnect or a failed COMMIT.
+//   - Event: nothing; the token expires; a permission is revoked; an unauthorized caller
+//     ("stranger" in cell names) retries; reads fail; a concurrent writer ("rival") commits,
+//     renames, reuses the name or expires snapshots.
+//   - Events that start before the first attempt: reads lag for 20 seconds, optionally while a
+//     concurrent writer commits or changes the name; the first read fails; a short outage; the
+//     object never loads. To save time, the default selection combines these with status 500 but
+//     not with 502, 503 or 504.
 //
-// # Set-ups
+// # Setups
 //
-//   - defaults: an empty runtime.Config and the memory store, so the guard runs in two-phase mode.
+//   - defaults: a zero runtime.Config and the memory store, so the guard runs in two-phase mode.
 //   - transactional: transactional mode.
-//   - authorize: Config.Authorize checks the rights, behind an authentication that calls WithPrincipal.
-//   - hooks: the hooks that the catalog server sets, which are Authorize, Reconcile, Replay, Durable and Observer.
-//   - hooks-transactional: these hooks in transactional mode, which is the default of the catalog server.
-//   - smallest-store: a store without optional interfaces, which ignores all that its contract lets it ignore.
+//   - authorize: Config.Authorize checks permissions, after authentication calls WithPrincipal.
+//   - hooks: the catalog server's hooks, namely Authorize, Reconcile, Replay, Durable and Observer.
+//   - hooks-transactional: the same hooks in transactional mode, the catalog server's default.
+//   - smallest-store: a store with no optional interfaces that ignores everything its contract
+//     allows it to.
 //
-// In transactional mode, the store is a model of sqlstore that runs on the fake clock and passes storetest. A transaction
-// locks the catalog from its first write to its end, and reads see its changes only after the commit. Each handler of the
-// control then has a transaction of its own. The model never loses the response to a database commit; the tests of
-// store/bunstore cover that fault.
+// In transactional mode, the store is a model of sqlstore that runs on the fake clock and passes
+// storetest. A transaction locks the catalog from its first write until it ends, and its changes
+// become visible only on commit. In the control, each handler opens its own transaction. The model
+// never loses the response to a database commit; the store/bunstore tests cover that fault.
 //
 // # Selections
 //
@@ -53,25 +64,29 @@
 //	go test ./tests/matrix -run TestMatrix -parts transaction,purge,missing,rollout
 //	go test ./tests/matrix -v -steps -cells '^echo4/defaults/router-stock/append/duckdb/lost-after/nothing$'
 //
-// The default selection runs each combination of operation, client, fault and event once on Protect or
-// on generated handlers, and a tenth of them on the other entry points. It does so once with the guard's
-// defaults, and once more for the other set-ups together; see selection_test.go.
-// These cells are the part "base". Smaller parts have values that fit only some cells:
+// The default selection runs every combination of operation, client, fault and event once on
+// Protect or generated handlers, and a tenth of them on the other entry points. It does this once
+// with the guard's defaults, and once more spread across the other setups; see selection_test.go.
+// These cells make up the "base" part. Smaller parts cover values that apply to only some cells:
 //
-//   - transaction: an application's middleware runs each request in one transaction; see transaction_cells_test.go.
-//   - purge and missing: a drop with a purge, and the drop of a missing table; see drop_cells_test.go.
+//   - transaction: application middleware runs each request in a transaction; see
+//     transaction_cells_test.go.
+//   - purge and missing: dropping a table with a purge, and dropping a missing table; see
+//     drop_cells_test.go.
 //   - mount: generated handlers are mounted in an existing Echo application.
-//   - routes: keyless commits on a server that is wired like the catalog server; see routes_test.go.
-//   - rollout: one node has the guard, and another node does not; see rollout_test.go.
-//   - distance: the authentication takes 300 ms, and each load 1.5 s; see distance_test.go.
-//   - quiet: at that distance, the client disconnects, and the middlewares then write no response.
+//   - routes: keyless commits on a server wired like the catalog server; see routes_test.go.
+//   - rollout: one node has the guard and another doesn't; see rollout_test.go.
+//   - distance: authentication takes 300 ms and each load 1.5 s; see latency_test.go.
+//   - quiet: with the same latency, the client disconnects and the middleware writes no response.
 //
-// The core job runs a fifth of the default selection, which has every value of every axis in each
-// setup that allows it, and -short runs a sample of that. With the race detector, a fiftieth runs.
+// The core job runs a fifth of the default selection, which still covers every value of every axis
+// in each setup that allows it, and -short runs a sample of that. Under the race detector, a
+// fiftieth runs.
 //
-// limits_test.go lists the kinds of cells that no response can save, each with its reason. The flag -v counts them.
-// Each limit names a witness, a cell that only this limit excuses, and every selection checks all
-// witnesses. To find one, use -v -each, which lists the limits that excuse each harmed cell.
+// limits_test.go lists the kinds of cells that no response can save, each with its reason, and -v
+// counts them. Each limit names a witness, a cell that only this limit excuses, and every selection
+// checks all witnesses. To find one, use -v -each, which lists the limits that excuse each harmed
+// cell.
 //
 // # Golden counts
 //
@@ -83,32 +98,37 @@
 //
 // # Other specs
 //
-// Three more tests run the matrix on operations that the generator has planned from a changed spec:
+// Three more tests run the matrix on operations that the generator plans from a modified spec:
 //
-//   - TestRenamedAndMovedToV2 gives all operations other IDs, and moves them below /v2. The results must stay the same.
-//   - TestNewOperations adds the creation, update and drop of a new kind of object, with and without derived rules.
-//   - TestNewActions adds a PUT, a PATCH and a POST that return a table, without a rule and with only a load.
+//   - TestRenamedAndMovedToV2 renames every operation and moves it under /v2. The results must not
+//     change.
+//   - TestNewOperations adds create, update and drop operations for a new kind of object, with and
+//     without derived rules.
+//   - TestNewActions adds a PUT, a PATCH and a POST that return a table, either without a rule or
+//     with a rule that names only a load.
 //
-// No limit applies to the last two. A request with a key may get "state unknown", but it is never applied twice, and
-// nobody gets data without the right.
+// No limit applies to the last two. A keyed request may end in "state unknown", but it is never
+// applied twice, and no data reaches an unauthorized caller.
 //
 // # The transcript
 //
-// A refactoring must not change any response. To check this, write a transcript before and after the change, and compare the files:
+// A refactoring must not change any response. To check that, compare transcripts from before and
+// after the change:
 //
 //	go test ./tests/matrix -run TestMatrix -transcript /tmp/before.txt
 //	go test ./tests/matrix -run TestMatrix -transcript /tmp/after.txt
 //	diff /tmp/before.txt /tmp/after.txt
 //
-// The transcript has one line for each cell, sorted by name. After the name, a line looks like this:
+// The transcript has one line per cell, sorted by name. After the name, a line looks like this:
 //
 //	| server: POST 200, POST 200 replayed | client: 0, 200 | runs=1 reads=1 | success=true harm=[] control=[]
 //
-// The line has the server's responses, and the responses that the client got, with their statuses, error types and
-// Retry-After. The status 0 means that no response arrived. The numbers of handler runs, reads and calls of hooks follow,
-// then those of the guard's subrequests, events, logged rules and store calls, and then the verdict.
-// The transcript has no keys and no times. The guard and the client pause for random times, so the
-// matrix extends each pause to a fixed time. To see all requests of one cell and of its control, pass -v -steps -cells.
+// It lists the responses that the server sent and those that the client received, with their
+// status, error type and Retry-After; status 0 means that no response arrived. Next come the counts
+// of handler runs, reads and hook calls, then of the guard's subrequests, events, logged rules and
+// store calls, and finally the verdict. The transcript contains no keys or timestamps, and the
+// matrix rounds the guard's and the client's jittered pauses up to fixed durations. To see every
+// request of one cell and its control, pass -v -steps -cells.
 //
 // Timers that are due at the same instant fire in random order, so the harness keeps them apart;
 // see yieldToTimers. The proxy's jitter still decides whether one last retry for DuckDB fits into

@@ -8,14 +8,15 @@ import (
 	"testing/synctest"
 )
 
-// This file has the cells of two special drops: one with a purge, and one of a table that does not exist.
+// This file covers two special drops: one with a purge, and one of a table that doesn't exist.
 
 var (
 	purge       = &operation{name: "purge-table", route: routes["dropTable"], query: "?purgeRequested=true", body: fixed("")}
 	dropMissing = &operation{name: "drop-missing-table", route: routes["dropTable"], body: fixed(""), isMissing: true}
 )
 
-// slowFailures take so long that a rival could change the table before the guard reads it.
+// slowFailures take long enough for a concurrent writer to change the table before the guard reads
+// it.
 var slowFailures = aroundChange(fault{name: "slow-500"}, func(context.Context, attempt) reply {
 	sleep(shortDelay)
 	return serviceFailure
@@ -25,7 +26,7 @@ func purgeScenarios(e *entry) []scenario {
 	return e.combine([]*operation{purge}, slices.Concat(faults, slowFailures), events)
 }
 
-// withErrorType removes the type from the 404 for a missing table, as one public catalog does.
+// withErrorType strips the error type from the 404 for a missing table, as one public catalog does.
 func (op *operation) withErrorType(r reply) reply {
 	if op.isMissing && r == notFound[tables] {
 		return errorReply(404, "")
@@ -35,7 +36,8 @@ func (op *operation) withErrorType(r reply) reply {
 
 var nameTaken = &event{name: "name-taken", isRival: true, happen: func(w *world) { w.objects[subject] = w.newObject(tables) }}
 
-// missingTableScenarios lose the 404 of the first attempt. The retry must not drop a table that a rival has created since.
+// missingTableScenarios lose the first attempt's 404. The retry must not drop a table that another
+// client has created in the meantime.
 func missingTableScenarios(e *entry) []scenario {
 	losesResponse := func(f *fault) bool {
 		return f.inGateway != nil && f.inHandler == nil && strings.HasSuffix(f.name, "-after") && isDistinct(f)
@@ -43,7 +45,8 @@ func missingTableScenarios(e *entry) []scenario {
 	return e.combine([]*operation{dropMissing}, where(faults, losesResponse), []*event{nameTaken})
 }
 
-// entriesBehindAuth have the guard behind the authentication. Before it, a 404 without a type may hide a refused caller.
+// entriesBehindAuth run the guard after authentication. A guard that runs earlier can't tell
+// whether an untyped 404 is really a rejection of the caller.
 var entriesBehindAuth = func() (all []*entry) {
 	for _, e := range slices.Concat(wrappingEntries, insideEntries) {
 		if !e.isAddedFirst {
@@ -55,7 +58,8 @@ var entriesBehindAuth = func() (all []*entry) {
 	return all
 }()
 
-// TestMissingTableIsReplayed checks that the retry gets the stored 404. The matrix would also accept an unknown state.
+// TestMissingTableIsReplayed checks that the retry gets the stored 404, whereas TestMatrix would
+// also accept "state unknown".
 func TestMissingTableIsReplayed(t *testing.T) {
 	s := scenario{dropMissing, engines[0], find(faults, func(f *fault) bool { return f.name == "lost-after" }), nameTaken}
 	for _, e := range entriesBehindAuth {

@@ -9,34 +9,35 @@ import (
 	"github.com/onceberg/onceberg/client"
 )
 
-// engine has the rules of a client. The tests in cmd/server/tests/interop run the real clients.
+// engine models a client's behavior. The tests in cmd/server/tests/interop run the real clients.
 type engine struct {
 	name      string
 	header    http.Header
 	timeout   time.Duration
 	sendsKeys bool // if the server advertises them
-	// retry returns the pause before the same request is sent again, after n attempts.
+	// retry reports whether to resend the request after n attempts, and how long to wait first.
 	retry func(r *http.Request, got response, n int) (time.Duration, bool)
-	// renewsToken is true if the client gets a new token after a 401, and sends the request once more.
+	// renewsToken means that after a 401 the client refreshes its token and tries once more.
 	renewsToken bool
-	// ignoresBody is true if the status is enough for the success of a commit.
+	// ignoresBody means that the client judges a commit's success by the status alone.
 	ignoresBody bool
 	rebases     bool
-	// checksOwnSnapshotFirst is true if a rebase first looks for the client's own snapshot.
+	// checksOwnSnapshotFirst means that a rebase looks for the client's own snapshot before
+	// validating.
 	checksOwnSnapshotFirst bool
-	// reconciles is true if the client looks for its snapshot after a 5xx.
+	// reconciles means that the client looks for its snapshot after a 5xx.
 	reconciles bool
-	// deletes reports whether the client deletes the files of a commit after its last response.
+	// deletes reports whether the client deletes a commit's files, given the final response.
 	deletes func(got response) bool
 }
 
-// fallbackTimeout ends the requests of clients that have no timeout.
+// fallbackTimeout bounds the requests of clients that have no timeout of their own.
 const fallbackTimeout = 5 * time.Minute
 
 var engines = []*engine{java("1.12", true), java("1.11", false), duckDB, pyIceberg}
 
-// java follows ExponentialHttpRequestRetryStrategy, RESTTableOperations, ErrorHandlers and
-// SnapshotProducer. Its retries keep their token. Trino 483 has version 1.11.
+// java models ExponentialHttpRequestRetryStrategy, RESTTableOperations, ErrorHandlers and
+// SnapshotProducer. Retries reuse the original token. Trino 483 ships version 1.11.
 func java(version string, retriesWithKey bool) *engine {
 	return &engine{
 		name: "java" + version, timeout: fallbackTimeout, sendsKeys: true, rebases: true, reconciles: true,
@@ -56,7 +57,7 @@ func java(version string, retriesWithKey bool) *engine {
 	}
 }
 
-// duckDB follows HTTPUtil, OAuth2Authorization and IcebergTransaction of version 1.5.
+// duckDB models HTTPUtil, OAuth2Authorization and IcebergTransaction in DuckDB 1.5.
 var duckDB = &engine{
 	name: "duckdb", timeout: 30 * time.Second, renewsToken: true, ignoresBody: true,
 	header: http.Header{"User-Agent": {"duckdb/v1.5.5(linux_amd64) python/3.11"}},
@@ -67,14 +68,14 @@ var duckDB = &engine{
 	deletes: func(response) bool { return true },
 }
 
-// pyIceberg follows RestCatalog and Transaction.commit_transaction of version 0.12.
+// pyIceberg models RestCatalog and Transaction.commit_transaction in PyIceberg 0.12.
 var pyIceberg = &engine{
 	name: "pyiceberg", timeout: fallbackTimeout, renewsToken: true, rebases: true, checksOwnSnapshotFirst: true, retry: never,
 	header:  http.Header{"User-Agent": {"PyIceberg/0.12.0"}, "X-Client-Version": {"PyIceberg 0.12.0"}, "Accept-Encoding": {"gzip"}},
 	deletes: func(got response) bool { return got.is(409) },
 }
 
-// goProgram follows docs/engines/client.md.
+// goProgram models a Go application that follows docs/engines/client.md.
 var goProgram = &engine{
 	name: "go", timeout: fallbackTimeout, retry: never, header: http.Header{},
 	deletes: func(got response) bool {
@@ -84,7 +85,7 @@ var goProgram = &engine{
 
 func never(*http.Request, response, int) (time.Duration, bool) { return 0, false }
 
-// response is the result of a request, as the client sees it.
+// response is the result of a request as the client sees it.
 type response struct {
 	status     int // 0 without a response
 	retryAfter string

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/internal/proxy"
 )
 
-// place is where a server checks tokens and rights.
+// place is where a server checks tokens and permissions.
 type place string
 
 const (
@@ -21,15 +21,15 @@ const (
 	inHandler    place = "handler"
 )
 
-// backend is the part of a deployment that is not onceberg's.
+// backend describes everything in a deployment other than onceberg.
 type backend struct {
 	name       string
 	auth       place
-	isStock    bool // it has the usual timeout and recovery middlewares
+	isStock    bool // has the usual timeout and recovery middleware
 	compresses bool
 	hasTLS     bool
 	hasHTTP2   bool
-	quota      quota // checked where the token is
+	quota      quota // enforced along with authentication
 	tx         txMiddleware
 	rollout    rollout
 	latency    latency
@@ -45,7 +45,8 @@ func serverBackends(places ...place) (all []backend) {
 	return all
 }
 
-// withQuotas adds the backends with a quota. Only a guard after the authentication can leave a quota alone.
+// withQuotas adds backends that enforce a quota. Only a guard that runs after authentication can
+// avoid consuming it.
 func withQuotas(others []backend) []backend {
 	return append(slices.Clone(others),
 		backend{name: "router-limited", auth: onRouter, isStock: true, quota: rateLimit},
@@ -62,18 +63,19 @@ var (
 	}
 )
 
-// entry is a way to use onceberg.
+// entry is an entry point: one way of using onceberg.
 type entry struct {
 	name            string
 	server, control builder
 	backends        []backend
-	// isInside is true if the router's middlewares run before all code of onceberg.
+	// isInside means that the router's middleware runs before any onceberg code.
 	isInside bool
-	// isAddedFirst is true if the application calls Protect before it adds its middlewares.
+	// isAddedFirst means that the application calls Protect before adding its own middleware.
 	isAddedFirst bool
 	hasNoGuard   bool
 	needsHooks   bool
-	// The client or the proxy stands between the engine and the network. The control connects directly.
+	// The client or the proxy sits between the engine and the network. The control connects
+	// directly.
 	client  *client.Options
 	isProxy bool
 	spec    *ownSpec // nil for Iceberg's spec
@@ -103,7 +105,7 @@ var entries = []*entry{
 
 func (e *entry) isClientSide() bool { return e.client != nil || e.isProxy }
 
-// deployment is a server, and the way of an engine to it.
+// deployment is a server plus the transport through which an engine reaches it.
 type deployment struct {
 	*server
 	url       string
@@ -136,7 +138,8 @@ func (e *entry) deploy(t *testing.T, s *setup, b backend) *deployment {
 	return d
 }
 
-// deployControl has no TLS, because an engine opens a new connection after each fault.
+// deployControl deploys the cell's control. It skips TLS, because an engine opens a new connection
+// after every fault.
 func (e *entry) deployControl(t *testing.T, s *setup, b backend) *deployment {
 	b.hasTLS, b.rollout = false, rollout{}
 	return (&entry{server: e.control, spec: e.spec}).deploy(t, s, b)

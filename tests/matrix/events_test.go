@@ -5,15 +5,16 @@ import (
 	"time"
 )
 
-// event happens right after the fault, before any retry or check.
+// event is something that happens right after the fault, before any retry or check.
 type event struct {
 	name    string
 	happen  func(*world)
 	isRival bool                  // another writer changes the catalog
 	only    func(*operation) bool // optional
-	// onNetwork is true if the event hits reads on the network. Only the client and the proxy send these.
+	// onNetwork means that the event affects only reads over the network, which just the client and
+	// the proxy send.
 	onNetwork bool
-	// prepare runs before the client's first request. It is optional, like onlyFault.
+	// prepare runs before the client's first request. It and onlyFault are optional.
 	prepare   func(*world)
 	onlyFault func(*fault) bool
 }
@@ -26,7 +27,8 @@ func addsFile(op *operation) bool { return op.addsFile }
 
 var (
 	noEvent = &event{name: "nothing", happen: func(*world) {}}
-	// strangerRetries sends the client's request at the end, without a token and with a token without rights.
+	// strangerRetries resends the client's request at the end, first without a token and then with
+	// an unauthorized one.
 	strangerRetries = &event{name: "stranger-retries", happen: func(*world) {}}
 )
 
@@ -40,7 +42,7 @@ var events = append([]*event{
 	{name: "read-is-silent", onNetwork: true, happen: func(w *world) { w.silentReads = 1 }},
 	{name: "rival-commits", isRival: true, happen: commitAsRival},
 	{name: "snapshots-expire", isRival: true, only: addsFile, happen: func(w *world) {
-		for range 3 { // then no sequence number or parent shows whether the client's snapshot has existed
+		for range 3 { // so that no sequence number or parent reveals the client's snapshot
 			commitAsRival(w)
 		}
 		if o := w.objects[subject]; o != nil {
@@ -70,8 +72,8 @@ func commitAsRival(w *world) {
 	}
 }
 
-// moveAway frees the names of the operation. A table keeps its files under the new name. For a
-// namespace, which has no rename, it is a drop.
+// moveAway frees the names that the operation uses. A table keeps its files under its new name.
+// Namespaces can't be renamed, so for them this amounts to a drop.
 func moveAway(w *world) {
 	for _, name := range []string{subject, destination} {
 		if o := w.objects[name]; o != nil {

@@ -7,20 +7,22 @@ import (
 	"time"
 )
 
-// fault hits the first attempt of the mutation. Names end in "before" or "after" the change.
+// fault is a failure injected into the mutation's first attempt. A name ending in "before" or
+// "after" says whether it strikes before or after the change is applied.
 type fault struct {
 	name             string
 	inGateway        func(exchange)
 	inAuthentication func(*world)
 	inHandler        func(context.Context, attempt) reply
-	// inCommit replaces the commit of the application's transaction middleware. It returns the failure, or the zero reply.
+	// inCommit replaces the commit in the application's transaction middleware. It returns the
+	// failure, or the zero reply on success.
 	inCommit func(w *world, end func(isCommitted bool)) reply
-	// gatewayTimesOut makes the gateway respond with 504 after a second, while the server continues.
+	// gatewayTimesOut makes the gateway return 504 after a second while the server keeps working.
 	gatewayTimesOut bool
 	only            func(*operation) bool // optional
 }
 
-// attempt is a run of a handler.
+// attempt is one run of a handler.
 type attempt struct {
 	*world
 	node  *node
@@ -28,18 +30,18 @@ type attempt struct {
 }
 
 const (
-	// serverTimeout is the limit of the stock timeout middlewares.
+	// serverTimeout is the timeout of the stock middleware.
 	serverTimeout = 10 * time.Second
-	// shortDelay is longer than the first retries of all clients.
+	// shortDelay outlasts every client's first retries.
 	shortDelay = 6 * time.Second
 	// longDelay is longer than serverTimeout and DuckDB's timeout.
 	longDelay = 40 * time.Second
 )
 
-// faultPanic is the value of the only panic that a cell expects.
+// faultPanic is the value of injected panics. Any other panic is a defect.
 const faultPanic = "fault"
 
-// noFault has the event between the client's load of the table and its request.
+// noFault runs the event between the client's table load and its request.
 var noFault = &fault{name: "none"}
 
 var faults = append(gatewayFaults(), serverFaults()...)
@@ -76,8 +78,8 @@ func gatewayFaults() []*fault {
 	return all
 }
 
-// aroundChange returns two copies of a fault, whose handlers call fail before and after the change.
-// fail may call a.apply to end as the handler would without the fault.
+// aroundChange returns two copies of f: one calls fail before the change is applied, and the other
+// after. fail may call a.apply to finish as the handler normally would.
 func aroundChange(f fault, fail func(context.Context, attempt) reply) []*fault {
 	before, after := f, f
 	before.name, after.name = f.name+"-before", f.name+"-after"
@@ -122,7 +124,7 @@ func serverFaults() []*fault {
 	return all
 }
 
-// hangUntilDeadline returns without a response just after ctx ends.
+// hangUntilDeadline returns without a response just after ctx is done.
 func hangUntilDeadline(ctx context.Context, _ attempt) reply {
 	<-ctx.Done()
 	yieldToTimers()

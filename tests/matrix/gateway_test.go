@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// exchange is a request at the gateway, which stands before the server and causes the network's faults.
+// exchange is a request at the gateway, which sits in front of the server and injects network
+// faults.
 type exchange struct {
 	*world
 	server  *server
@@ -23,7 +24,7 @@ type exchange struct {
 	body    []byte
 }
 
-// ServeHTTP is the gateway.
+// ServeHTTP implements the gateway.
 func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	x := exchange{s.world.Load(), s, w, r, body}
@@ -56,7 +57,7 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// detached returns an exchange that continues after the client has left.
+// detached returns an exchange that isn't canceled when the client disconnects.
 func (x exchange) detached() exchange {
 	x.request = x.request.WithContext(context.Background())
 	return x
@@ -68,7 +69,8 @@ func (x exchange) copyRequest() *http.Request {
 	return r
 }
 
-// forward returns the server's response, or nil if the server has closed the connection.
+// forward sends the request to a node and returns its response, or nil if the node closed the
+// connection.
 func (x exchange) forward() *httptest.ResponseRecorder {
 	r := x.copyRequest()
 	token, key := r.Header.Get("Authorization"), r.Header.Get("Idempotency-Key")
@@ -100,7 +102,8 @@ func (x exchange) forward() *httptest.ResponseRecorder {
 	return response
 }
 
-// serveAndRecover returns false after a panic, for which net/http closes the connection.
+// serveAndRecover serves a request and returns false if h panics, in which case net/http would
+// close the connection.
 func (w *world) serveAndRecover(h http.Handler, writer http.ResponseWriter, r *http.Request) (isComplete bool) {
 	defer func() {
 		if value := recover(); value != nil && value != faultPanic && value != any(http.ErrAbortHandler) {
@@ -112,8 +115,8 @@ func (w *world) serveAndRecover(h http.Handler, writer http.ResponseWriter, r *h
 	return true
 }
 
-// growStack grows the stack of a new goroutine while it is still short. Go would otherwise copy it several
-// times in the middle of a request, which takes a tenth of the matrix's time.
+// growStack grows a new goroutine's stack while it is still cheap to copy. Otherwise the runtime
+// copies it several times mid-request, which accounts for a tenth of the matrix's run time.
 //
 //go:noinline
 func growStack() {
@@ -140,7 +143,7 @@ func (x exchange) respond(response *httptest.ResponseRecorder) {
 	x.writer.Write(response.Body.Bytes())
 }
 
-// respondHalf cuts a response in its body, or else in its header.
+// respondHalf truncates a response halfway through its body, or sends nothing if it has no body.
 func (x exchange) respondHalf(response *httptest.ResponseRecorder) {
 	if size := response.Body.Len(); size > 0 {
 		response.Header().Set("Content-Length", strconv.Itoa(size))
@@ -158,7 +161,8 @@ func (x exchange) disconnect() {
 	panic(http.ErrAbortHandler)
 }
 
-// goSilent discards all that the server sends on this connection. New connections work.
+// goSilent discards everything that the server sends on this connection. New connections still
+// work.
 func (x exchange) goSilent() {
 	if c, ok := x.request.Context().Value(wireKey{}).(*wire); ok {
 		c.isSilent.Store(true)
@@ -167,7 +171,8 @@ func (x exchange) goSilent() {
 	panic(http.ErrAbortHandler)
 }
 
-// retryAsStranger sends the first request again, with its key and without its rights.
+// retryAsStranger resends the first request with the same key, first without a token and then with
+// an unauthorized one.
 func (s *server) retryAsStranger(w *world) {
 	x := exchange{world: w, server: s}
 	w.locked(func() { x.request = w.firstRequest })

@@ -8,7 +8,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// api returns the plain catalog as the functions of generated handlers.
+// api adapts the model catalog to the generated handlers.
 func (n *node) api() generated.API {
 	return generated.API{
 		CreateNamespace: func(ctx context.Context, in generated.CreateNamespaceInput) (*generated.CreateNamespaceResponse, error) {
@@ -72,7 +72,7 @@ func (n *node) invoke(ctx context.Context, operation, name string, body []byte) 
 	return n.call(ctx, call{routes[operation], name, runtime.RequestHeader(ctx, "Authorization"), body, runtime.RequestHeader(ctx, requestIDHeader)})
 }
 
-// call returns the body of a success, or the error that an application's function would return.
+// call returns the body of a successful reply, or the error that an application would return.
 func (n *node) call(ctx context.Context, in call) (string, error) {
 	result := n.world.Load().handle(ctx, n, in, runtime.RequestHeader(ctx, "Idempotency-Key"))
 	switch {

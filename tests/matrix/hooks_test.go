@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// The principals of the tokens.
+// The principals that the tokens authenticate.
 const (
 	clientPrincipal   = "client"
 	strangerPrincipal = "stranger"
@@ -25,7 +25,7 @@ func principalOf(token string) string {
 	return clientPrincipal
 }
 
-// hooks has the hooks of runtime.Config. They follow the hooks of cmd/server.
+// hooks implements the runtime.Config hooks, modeled on those in cmd/server.
 type hooks struct{ *server }
 
 func (h hooks) authorize(_ context.Context, req *runtime.Request) error {
@@ -43,8 +43,8 @@ func (h hooks) authorize(_ context.Context, req *runtime.Request) error {
 
 var errDatabaseDown = errors.New("the catalog's database does not respond")
 
-// reconcile looks for a commit in its tables. cmd/server also reads earlier versions of the table, which
-// the plain catalog does not keep.
+// reconcile checks whether a commit is present in its tables. cmd/server also reads earlier table
+// versions, which the model catalog doesn't keep.
 func (h hooks) reconcile(ctx context.Context, req *runtime.Request) (runtime.ReconcileResult, any, error) {
 	w := h.world.Load()
 	w.count(reconciliations)
@@ -82,11 +82,11 @@ func (h hooks) reconcile(ctx context.Context, req *runtime.Request) (runtime.Rec
 	return runtime.ReconcileApplied, json.RawMessage(result.body), nil
 }
 
-// credentialsMark stands for the credentials in a summary.
+// credentialsMark is the placeholder for credentials in a summary.
 const credentialsMark = "<credentials>"
 
-// summarize replaces a response with a table or a view by a summary. The summary of cmd/server is the location
-// of the metadata file. The plain catalog has no files, so its summary is the response without credentials.
+// summarize stores a summary in place of a table or view response. cmd/server stores the metadata
+// file's location, but the model catalog has no files, so it stores the response minus credentials.
 func summarize(ctx context.Context, r reply) {
 	if r.status == 200 && strings.Contains(r.body, `"metadata":`) {
 		runtime.Summarize(ctx, []byte(strings.Replace(r.body, credentials, credentialsMark, 1)))

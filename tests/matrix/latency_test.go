@@ -11,23 +11,23 @@ import (
 	"github.com/onceberg/onceberg/internal/wait"
 )
 
-// This file has the cells in which the server's authentication and its storage are remote services.
+// This file covers the "distance" and "quiet" parts, where authentication and storage are remote.
 
-// latency has the times that a server needs without any fault. The zero value is a server that needs no time.
+// latency is how long a healthy server's remote calls take. The zero value is instantaneous.
 type latency struct {
 	authentication, load time.Duration
-	// isQuiet is true if the middlewares write no response after the client has left.
+	// isQuiet means that the middleware writes no response once the client has disconnected.
 	isQuiet bool
 }
 
 var (
 	far      = latency{authentication: 300 * time.Millisecond, load: 1500 * time.Millisecond}
 	farQuiet = latency{authentication: far.authentication, load: far.load, isQuiet: true}
-	// farthest has the slowest authentication that is still ordinary.
+	// farthest has the slowest authentication that still counts as normal.
 	farthest = latency{authentication: 500 * time.Millisecond, load: far.load}
 )
 
-// roundTrip waits for a remote service. If the request ends first, it returns the server's reply and false.
+// roundTrip simulates a remote call. If ctx is done first, it returns the server's reply and false.
 func (d latency) roundTrip(ctx context.Context, duration time.Duration) (_ reply, completed bool) {
 	if duration == 0 || wait.For(ctx, duration) == nil {
 		return reply{}, true
@@ -39,7 +39,7 @@ func (d latency) roundTrip(ctx context.Context, duration time.Duration) (_ reply
 	return serviceFailure, false
 }
 
-// forRead returns the time of a read. A list needs only the database, and no file.
+// forRead returns a read's latency. Lists are fast because they read only the database, not files.
 func (d latency) forRead(in call) time.Duration {
 	if in.name == "" {
 		return min(d.load, 20*time.Millisecond)
@@ -47,13 +47,14 @@ func (d latency) forRead(in call) time.Duration {
 	return d.load
 }
 
-// longestConflict is the time within which an ordinary conflict must be resolved. Beside the client's two
-// commits and its load, it allows one load each for the guard and the proxy.
+// longestConflict is the time allowed for resolving an ordinary conflict. It covers the client's
+// two commits and its load, plus one load each for the guard and the proxy.
 func (d latency) longestConflict() time.Duration {
 	return time.Second + 6*d.authentication + 3*d.load
 }
 
-// withLatency returns copies of entry points. The names of their backends end with suffix.
+// withLatency returns copies of the entry points with latency d, appending suffix to their backend
+// names.
 func withLatency(d latency, suffix string, near ...[]*entry) (all []*entry) {
 	for _, e := range slices.Concat(near...) {
 		moved := *e
@@ -67,23 +68,24 @@ func withLatency(d latency, suffix string, near ...[]*entry) (all []*entry) {
 	return all
 }
 
-// disconnectInLogin closes the connection to the server while the authentication waits for its service.
+// disconnectInLogin closes the connection to the server while it waits for the auth service.
 var disconnectInLogin = &fault{name: "disconnect-in-login", inGateway: func(x exchange) {
 	x.giveUpAfter(func() { sleep(far.authentication / 3) })
 	x.runEvent()
 }}
 
-// disconnectScenarios have a client that leaves during the authentication or during the handler.
+// disconnectScenarios returns the scenarios in which the client disconnects during authentication
+// or in the handler.
 func disconnectScenarios(e *entry) []scenario {
 	inHandler := where(transactionFaults, func(f *fault) bool { return strings.HasPrefix(f.name, "disconnect-") })
 	return e.combine(operations, append(inHandler, disconnectInLogin), plainEvents)
 }
 
-// isRecommended reports whether the manual recommends a row: the server has Protect or Mount, and a
-// transaction middleware is behind the guard.
+// isRecommended reports whether a row follows the manual: the server uses Protect or Mount, and any
+// transaction middleware runs behind the guard.
 func (r row) isRecommended() bool { return !r.entry.isInside && r.backend.tx.side != beforeGuard }
 
-// TestSlowIsNotBroken checks that distance alone changes nothing that an application can see.
+// TestSlowIsNotBroken checks that latency alone has no effect that an application can observe.
 func TestSlowIsNotBroken(t *testing.T) {
 	remote := withLatency(farthest, "-farthest", entries, mountEntries, transactionEntries)
 	for _, s := range setups {
@@ -105,9 +107,9 @@ func (r row) checkWithoutFault(t *testing.T) {
 	large := *operations[0]
 	large.name += "-20kB"
 	large.body = func(base *object) string { return operations[0].body(base) + strings.Repeat(" ", 20_000) }
-	// The large commit comes first, because the guard tests only a caller whom it has not seen.
+	// The large commit goes first, because the guard probes only callers that it hasn't seen.
 	for _, s := range r.entry.combine(append([]*operation{&large}, operations...), []*fault{noFault}, []*event{noEvent}) {
-		if s.engine == engines[1] || s.engine == pyIceberg { // without a fault, they act like the other two
+		if s.engine == engines[1] || s.engine == pyIceberg { // without faults, these behave like the other two
 			continue
 		}
 		got := ours.run(s)

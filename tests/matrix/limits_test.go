@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// limit is a kind of cell that no response can save without harm to other cells. A limit that a user can
-// meet must also stand in docs/library/guarantees.md.
+// limit describes a kind of cell that no response can save without harming other cells. Any limit
+// that users can run into must also be documented in docs/library/guarantees.md.
 type limit struct {
 	reason string
-	harm   harm // the most that the limit excuses
+	harm   harm // the harms that the limit excuses
 	// witness names a cell that would fail without this limit; see checkWitnesses.
 	witness string
 	covers  func(cell) bool
-	// mayExceedControl is true if the harm can be greater than in the control.
+	// mayExceedControl allows the harm to be worse than the control's.
 	mayExceedControl bool
 }
 
@@ -232,7 +232,7 @@ var limits = []*limit{
 	briefWaits,
 }
 
-// briefWaits can occur beside any other limit, so excuses treats it separately.
+// briefWaits can coincide with any other limit, so excuses treats it separately.
 var briefWaits = &limit{
 	reason: "a read must pass a transaction middleware before the guard; it waits 2 seconds for the connection of its own request, which then makes way",
 	harm:   briefSelfWait, mayExceedControl: true,
@@ -240,12 +240,14 @@ var briefWaits = &limit{
 	covers:  func(c cell) bool { return c.backend.hasTransactions() && c.backend.tx.side == beforeGuard },
 }
 
-// hidesHandler reports whether http.TimeoutHandler responds while the handler continues. It also does so after a disconnect.
+// hidesHandler reports whether http.TimeoutHandler responds while the handler is still running,
+// which it does after a disconnect as well as a timeout.
 func (c cell) hidesHandler() bool {
 	return oneOf(c.fault.name, "slow-before slow-after disconnect-before disconnect-after") && c.backend.isStock && oneOf(c.entry.name, "http http-first http-group handler")
 }
 
-// seesSuccess reports whether the handler's success reaches code of onceberg that knows of the request.
+// seesSuccess reports whether the handler's success reaches onceberg code that is tracking the
+// request.
 func (c cell) seesSuccess() bool {
 	return c.entry.name != "proxy" && !c.hidesHandler() &&
 		!oneOf(c.fault.name, "500-after 500-sent-after 502-after 503-after 504-after deadline-after panic-after crash-after commit-fails-after")

@@ -25,7 +25,7 @@ var (
 	updateGolden   = flag.Bool("update", false, "update the golden files")
 )
 
-// scenario is the part of a cell that is the same for all entry points.
+// scenario is the part of a cell that is independent of the entry point.
 type scenario struct {
 	op     *operation
 	engine *engine
@@ -50,8 +50,8 @@ func (c cell) String() string {
 	return row{entry: c.entry, setup: c.setup, backend: c.backend}.String() + "/" + c.scenario.String()
 }
 
-// isWorse reports whether the cell has a harm that its control lacks. Lost files are worse than a
-// second application, and both are worse than a wrong message.
+// isWorse reports whether the cell has a harm that its control lacks. Losing files is worse than
+// applying a change twice, and both are worse than a false rejection.
 func (c cell) isWorse() bool {
 	lesser := appliedTwice.when(c.control.harm&filesLost != 0) | falseRefusal.when(c.control.harm&(filesLost|appliedTwice) != 0)
 	return c.ours.harm&^c.control.harm&^lesser != 0
@@ -64,7 +64,7 @@ func TestMatrix(t *testing.T) {
 	}
 	slog.SetDefault(noLog)
 	debug.SetGCPercent(800)
-	debug.SetMemoryLimit(1 << 30) // the transcript of -scale 10 has 200 MB
+	debug.SetMemoryLimit(1 << 30) // the transcript for -scale 10 takes 200 MB
 	counts := &tally{worse: map[*limit]int{}, limited: map[*limit]int{}, failures: map[string][]string{}, bySetup: map[*setup]setupTally{}}
 	counts.byPart = countsByPart{}
 	for part := range strings.FieldsFuncSeq(*onlyParts, func(r rune) bool { return r == ',' }) {
@@ -107,7 +107,7 @@ func (r row) run(t *testing.T, counts *tally) {
 // run fills in the cell's result and, if needed, that of its control.
 func (c *cell) run(ours, control *deployment) {
 	c.ours = ours.run(c.scenario)
-	if !c.ours.isCleanSuccess() || *showSteps { // no control is better than a clean success
+	if !c.ours.isCleanSuccess() || *showSteps { // no control can beat a clean success
 		c.control = control.run(c.scenario)
 		c.ours.harm |= blocked.when(!c.ours.isSuccess && c.control.isCleanSuccess() && c.isHarmless())
 	}
@@ -117,9 +117,9 @@ func (c *cell) run(ours, control *deployment) {
 type tally struct {
 	mu                 sync.Mutex
 	total, run, failed int
-	worse              map[*limit]int // than the control; nil has the cells that fail
+	worse              map[*limit]int // cells worse than their control; failing cells are under nil
 	limited            map[*limit]int
-	failures           map[string][]string // the names of cells by their kind
+	failures           map[string][]string // cell names by kind of failure
 	bySetup            map[*setup]setupTally
 	byPart             countsByPart
 	transcript         []string

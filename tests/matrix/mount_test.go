@@ -5,13 +5,13 @@ import (
 	"github.com/onceberg/onceberg/runtime/codec"
 )
 
-// mountEntries has generated handlers on a group of Echo.
+// mountEntries mount the generated handlers on an Echo group.
 var mountEntries = []*entry{
 	{name: "mount4", server: onEcho4(mounted), control: onEcho4(plain), backends: withQuotas(echoBackends)},
 	{name: "mount5", server: onEcho5(mounted), control: onEcho5(plain), backends: withQuotas(echoBackends)},
 }
 
-// mountTransactionEntries has the same entry points, with a transaction for each request on their group.
+// mountTransactionEntries are like mountEntries, with per-request transactions on the group.
 var mountTransactionEntries = func() (all []*entry) {
 	for _, e := range mountEntries {
 		changed := *e

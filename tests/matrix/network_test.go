@@ -22,7 +22,7 @@ import (
 
 const catalogHost = "catalog.test"
 
-// inProcess is a transport that calls a handler.
+// inProcess is a transport that calls a handler directly.
 type inProcess struct {
 	http.Handler
 	server *server
@@ -33,7 +33,7 @@ func (p inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
-	// A server gets neither the values nor the deadline of the client's context.
+	// A real server sees neither the values nor the deadline of the client's context.
 	serving, disconnect := context.WithCancel(context.WithValue(context.Background(), http.ServerContextKey, &http.Server{}))
 	defer disconnect()
 	received, recorder, isComplete := r.WithContext(serving), httptest.NewRecorder(), make(chan bool, 1)
@@ -56,8 +56,8 @@ func (p inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
-// wire is one end of a connection in memory; sockets do not work on a fake clock. Like a socket, it
-// has a buffer for writes.
+// wire is one end of an in-memory connection, needed because sockets don't work with a fake clock.
+// Like a socket, it buffers writes.
 type wire struct {
 	net.Conn
 	queue    chan []byte // nil closes the connection
@@ -129,7 +129,7 @@ var certificate = sync.OnceValue(func() tls.Certificate {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: must(x509.ParseCertificate(der))}
 })
 
-// serveTLS starts an HTTPS server in memory, and connects a transport to it.
+// serveTLS starts an in-memory HTTPS server and configures transport to dial it.
 func serveTLS(t *testing.T, h http.Handler, offersHTTP2 bool, transport *http.Transport) {
 	l := listener{make(chan net.Conn), make(chan struct{})}
 	s := &http.Server{
@@ -146,8 +146,8 @@ func serveTLS(t *testing.T, h http.Handler, offersHTTP2 bool, transport *http.Tr
 		transport.TLSClientConfig = &tls.Config{}
 	}
 	transport.Proxy, transport.DialContext = nil, l.dial
-	transport.IdleConnTimeout = 0                                             // saves a handshake for each cell
-	transport.TLSClientConfig.CurvePreferences = []tls.CurveID{tls.CurveP256} // the fastest with the race detector
+	transport.IdleConnTimeout = 0                                             // saves a handshake per cell
+	transport.TLSClientConfig.CurvePreferences = []tls.CurveID{tls.CurveP256} // fastest under the race detector
 	transport.TLSClientConfig.RootCAs = x509.NewCertPool()
 	transport.TLSClientConfig.RootCAs.AddCert(certificate().Leaf)
 	t.Cleanup(func() {

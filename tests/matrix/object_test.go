@@ -10,11 +10,11 @@ import (
 )
 
 const (
-	// warehouse is in every response that needs the right to read.
+	// warehouse appears in every response that requires read permission, so it reveals leaks.
 	warehouse = "s3://lake/"
 	// storageSecret is the credential that the catalog vends.
 	storageSecret = "vended-secret"
-	// clientFile is the data file that the client adds. It is also the name of the manifest list.
+	// clientFile is the data file that the client adds. It doubles as the manifest list's name.
 	clientFile = "s3://files/client.avro"
 )
 
@@ -25,7 +25,8 @@ const (
 	tables     kind = "tables"
 	views      kind = "views"
 	namespaces kind = "namespaces"
-	// indexes are not in Iceberg's spec. They have versions like views, and their metadata also has the UUID of a table.
+	// indexes aren't in the Iceberg spec. They are versioned like views, and their metadata also
+	// contains a table UUID.
 	indexes kind = "indexes"
 )
 
@@ -34,10 +35,10 @@ type object struct {
 	kind       kind
 	uuid       string
 	registered string  // the first metadata file, if the object was registered
-	times      []int64 // of each version, in milliseconds
+	times      []int64 // timestamp of each version, in milliseconds
 	properties map[string]string
 	schemas    []json.RawMessage // the last one is current
-	versions   []json.RawMessage // of a view; the last one is current
+	versions   []json.RawMessage // view versions; the last one is current
 	snapshots  []snapshot
 	main       int64 // 0 if the table is empty
 	sequence   int64
@@ -70,7 +71,7 @@ func (o *object) clone() *object {
 	return &c
 }
 
-// files returns the data files of a snapshot, or nil if the table lacks the snapshot.
+// files returns a snapshot's data files, or nil if the table has no such snapshot.
 func (o *object) files(id int64) []string {
 	for _, s := range o.snapshots {
 		if s.ID == id {
@@ -85,7 +86,7 @@ func (o *object) addSnapshot(s snapshot) {
 	o.snapshots, o.sequence = append(o.snapshots, s), s.Sequence
 }
 
-// appendFile commits a snapshot of another writer.
+// appendFile commits a snapshot on behalf of another writer.
 func (o *object) appendFile() {
 	id := 100 + o.sequence
 	o.addSnapshot(snapshot{ID: id, Parent: o.main, Sequence: o.sequence + 1, Time: now(), List: fmt.Sprintf("s3://files/%d.avro", id)})
@@ -99,7 +100,7 @@ func (o *object) metadataFile(version int) string {
 	return fmt.Sprintf("%s%s/%d.json", warehouse, o.uuid, version)
 }
 
-// fields returns the fields that all responses with a table or a view have.
+// fields returns the JSON fields common to all table and view responses.
 func (o *object) fields() string {
 	return `"metadata-location":"` + o.metadataFile(len(o.times)-1) + `","metadata":` + o.metadata()
 }

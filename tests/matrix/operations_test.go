@@ -8,9 +8,9 @@ import (
 
 // The names of the objects in a cell.
 const (
-	subject     = "a" // the object of the operation
-	secondTable = "b" // of a transaction
-	destination = "c" // of a rename
+	subject     = "a" // the operation's target
+	secondTable = "b" // a transaction's other table
+	destination = "c" // a rename's destination
 )
 
 // clientSnapshot is the ID of the client's snapshot. Engines keep the ID when they rebase a commit.
@@ -20,17 +20,17 @@ const clientSnapshot = 7
 type operation struct {
 	name  string
 	route *route
-	query string // with its question mark
-	// body returns the request for the state of the subject that the client has read.
+	query string // includes the leading "?"
+	// body builds the request body from the subject as the client last read it.
 	body             func(base *object) string
-	creates          bool // the subject does not exist before
-	isMissing        bool // the subject does not exist before, so the request must get 404
-	isEmpty          bool // the subject has no snapshot before
+	creates          bool // the subject doesn't exist yet
+	isMissing        bool // the subject doesn't exist, so the request must get 404
+	isEmpty          bool // the subject has no snapshot yet
 	addsFile         bool
-	rebases          bool   // after a conflict, Java and PyIceberg load the table and commit again
+	rebases          bool   // after a conflict, Java and PyIceberg reload and commit again
 	validates        bool   // the rebase fails if the table has any new snapshot
-	needsCredentials bool   // the client writes files with the credentials in the response
-	notIn            string // the clients that lack the operation
+	needsCredentials bool   // the client writes files using the response's credentials
+	notIn            string // clients that don't support the operation
 }
 
 var operations = []*operation{
@@ -59,7 +59,7 @@ var operations = []*operation{
 
 func (op *operation) hasSubject() bool { return !op.creates && !op.isMissing }
 
-// path returns the path of the request, below the prefix.
+// path returns the request path, relative to the prefix.
 func (op *operation) path() string {
 	namespace := "n"
 	if op.route.kind == namespaces {

@@ -12,13 +12,13 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// The guard and the client pause for random times. This file extends each pause to a fixed time, so that a
-// cell has the same responses in every run.
+// The guard and the client add jitter to their pauses. This file rounds each pause up to a fixed
+// duration, so that a cell gets the same responses on every run.
 
-// longestPoll is the guard's longest pause between two attempts to reserve a key that is held.
+// longestPoll is the guard's maximum interval between attempts to reserve a held key.
 const longestPoll = 250 * time.Millisecond
 
-// steadyStore delays a Reserve until longestPoll has passed since it last found a held key.
+// steadyStore delays Reserve until longestPoll after it last found a key held.
 type steadyStore struct {
 	store.Store
 	nextPoll atomic.Int64 // in Unix nanoseconds
@@ -27,7 +27,7 @@ type steadyStore struct {
 func (s *steadyStore) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {
 	pause := time.Until(time.Unix(0, s.nextPoll.Load()))
 	if ctx.Value(http.ServerContextKey) == nil {
-		pause -= time.Microsecond // a background release goes ahead of the request that is polling
+		pause -= time.Microsecond // a background release goes ahead of the polling request
 	}
 	if pause > 0 {
 		sleep(pause)
@@ -39,11 +39,12 @@ func (s *steadyStore) Reserve(ctx context.Context, claim store.Claim) (store.Res
 	return reservation, err
 }
 
-// The client's backoff doubles from minBackoff, and each pause is between half of it and all of it. With a
-// maximum that is one of these steps, a pause shows which step it belongs to.
+// The client's backoff doubles from minBackoff, and each pause is 50% to 100% of the current step.
+// As long as maxBackoff is itself a step, a pause identifies the step that it came from.
 //
-// The proxy stops DuckDB's retries if the next pause would end more than 15 seconds after the first attempt.
-// With the default of 100 milliseconds, the random part would decide this after a timeout of the server.
+// The proxy stops retrying for DuckDB if the next pause would end more than 15 seconds after the
+// first attempt. With the default minimum of 100 ms, jitter would decide that after a server
+// timeout.
 const (
 	minBackoff = 110 * time.Millisecond
 	maxBackoff = 64 * minBackoff
@@ -51,12 +52,12 @@ const (
 
 func (s *server) withSteadyPauses(options client.Options) client.Options {
 	options.MinBackoff, options.MaxBackoff, options.Clock = minBackoff, maxBackoff, steadyClock{s}
-	// With the default of 5 seconds, a check of the table would begin at the same instant as a timeout or a retry.
+	// With the default of 5 seconds, a table check would coincide with a timeout or a retry.
 	options.CheckInterval = 5*time.Second + 17*time.Microsecond
 	return options
 }
 
-// steadyClock extends each pause of the client to the next step of its backoff.
+// steadyClock rounds each of the client's pauses up to the next backoff step.
 type steadyClock struct{ server *server }
 
 func (steadyClock) Now() time.Time { return time.Now() }
@@ -68,7 +69,7 @@ func (c steadyClock) Wait(ctx context.Context, pause time.Duration) error {
 		seconds, _ = strconv.Atoi(w.retryAfter)
 		w.retryAfter = ""
 	})
-	// The client adds up to a tenth to Retry-After.
+	// The client adds up to 10% to Retry-After.
 	if asked := time.Duration(seconds) * time.Second; pause >= asked {
 		pause = max(pause, asked+asked/10)
 	}

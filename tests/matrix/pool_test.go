@@ -7,22 +7,24 @@ import (
 	"time"
 )
 
-// requestIDHeader has the number of a request at the gateway. The guard copies it into its reads, like other headers.
+// requestIDHeader carries the number that the gateway assigns to a request. The guard copies it
+// into its reads, like any other header.
 const requestIDHeader = "X-Request-Id"
 
-// briefWait is how long the guard lets a read wait in the middlewares.
+// briefWait is how long the guard lets a read block in middleware.
 const briefWait = 2 * time.Second
 
-// pool has the connections of a node to the catalog's database.
+// pool models a node's database connection pool.
 type pool struct {
 	slots   chan struct{}
 	mu      sync.Mutex
-	holders []string // the IDs of the requests that have a connection
+	holders []string // IDs of the requests that hold a connection
 }
 
 func newPool(size int) *pool { return &pool{slots: make(chan struct{}, size)} }
 
-// acquire waits for a connection, and returns the function that releases it. It returns nil if ctx ends first.
+// acquire waits for a connection and returns a function that releases it, or nil if ctx is done
+// first.
 func (p *pool) acquire(ctx context.Context, w *world, requestID string) (release func()) {
 	if hasEnded(ctx) {
 		return nil
@@ -46,13 +48,15 @@ func (p *pool) acquire(ctx context.Context, w *world, requestID string) (release
 	}
 }
 
-// hasEnded reports whether a context has ended. Timers of the same instant fire in a random order, so it also looks at the clock.
+// hasEnded reports whether ctx is done. It also checks the clock, because timers that are due at
+// the same instant fire in random order.
 func hasEnded(ctx context.Context) bool {
 	deadline, hasDeadline := ctx.Deadline()
 	return ctx.Err() != nil || hasDeadline && !time.Now().Before(deadline)
 }
 
-// wait takes a slot of a full pool, and records whether the request has waited for its own connection.
+// wait blocks for a slot in a full pool, and records whether the request was waiting for a
+// connection that it holds itself.
 func (p *pool) wait(ctx context.Context, w *world, requestID string) (hasSlot bool) {
 	noteOwnWait := func(after time.Duration, kind harm) *time.Timer {
 		return time.AfterFunc(after, func() {
@@ -65,7 +69,7 @@ func (p *pool) wait(ctx context.Context, w *world, requestID string) (hasSlot bo
 			}
 		})
 	}
-	// A connection whose context has just ended returns at the same instant, so each check comes a moment later.
+	// A connection is returned at the very instant its context expires, so check slightly later.
 	brief, long := noteOwnWait(time.Microsecond, briefSelfWait), noteOwnWait(briefWait+time.Microsecond, selfWait)
 	select {
 	case p.slots <- struct{}{}:
@@ -74,7 +78,7 @@ func (p *pool) wait(ctx context.Context, w *world, requestID string) (hasSlot bo
 	}
 	brief.Stop()
 	long.Stop()
-	// The request that has released the connection continues first. At the same instant, their order would be random.
+	// Let the request that released the connection go first; otherwise the order would be random.
 	sleep(time.Microsecond)
 	if hasSlot && hasEnded(ctx) {
 		<-p.slots

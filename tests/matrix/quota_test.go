@@ -8,19 +8,19 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// quota is a check that lets each request of a client through exactly once. So it never refuses a request in the
-// control, and each read of the guard that passes it takes something from the client.
+// quota is a check that admits each client request exactly once. It never rejects anything in the
+// control, but any guard read that passes through it consumes the client's allowance.
 type quota int
 
 const (
 	noQuota       quota = iota
 	rateLimit           // the client sends exactly as many requests as its limit allows
-	oneTimeTokens       // each request has a new token beside its Authorization
+	oneTimeTokens       // each request carries a fresh token in addition to Authorization
 )
 
 const oneTimeHeader = "X-One-Time-Token"
 
-// meter has the state of a node's quota.
+// meter tracks a node's quota.
 type meter struct {
 	mu     sync.Mutex
 	issued int
@@ -28,7 +28,7 @@ type meter struct {
 	tokens map[string]bool
 }
 
-// withQuota grants a slot and a token to each request of a client.
+// withQuota grants one slot and one token per client request.
 func (n *node) withQuota(next http.Handler) http.Handler {
 	if n.backend.quota == noQuota {
 		return next
@@ -49,7 +49,7 @@ func (n *node) withQuota(next http.Handler) http.Handler {
 	})
 }
 
-// charge uses up the slot or the token of a request. It returns the refusal, or the zero reply.
+// charge consumes a request's slot or token. It returns the rejection, or the zero reply.
 func (n *node) charge(r *http.Request) reply {
 	m := &n.meter
 	m.mu.Lock()

@@ -7,13 +7,15 @@ import (
 	"time"
 )
 
-// This file has the events in which reads lag or fail already before the first attempt. The guard and the proxy
-// read an object before some requests, and they compare it with a later read.
+// This file defines events in which reads already lag or fail before the first attempt. That
+// matters because the guard and the proxy read the object before some requests, to compare it with
+// a later read.
 
 const (
-	// lagTime is how long after the fault the reads stay behind. It outlasts all but Java's last retry.
+	// lagTime is how long reads stay stale after the fault. It outlasts all but Java's last retry.
 	lagTime = 20 * time.Second
-	// outageTime is how long after the fault the reads fail. It outlasts the guard's quick repetitions of a read.
+	// outageTime is how long reads fail after the fault. It outlasts the guard's quick read
+	// retries.
 	outageTime = 700 * time.Millisecond
 )
 
@@ -43,13 +45,14 @@ func freesName(op *operation) bool {
 	return isDrop(op) || strings.HasSuffix(op.route.path, "/rename") || strings.HasSuffix(op.route.path, "/unregister")
 }
 
-// readsLag reports whether the reads of a cell show the state before the first attempt.
+// readsLag reports whether reads return the state from before the first attempt.
 func (s scenario) readsLag() bool { return strings.HasPrefix(s.event.name, "reads-lag") }
 
-// isCompared reports whether the guard or the proxy may read the object of an operation before the first attempt.
+// isCompared reports whether the guard or the proxy may read the operation's object before the
+// first attempt.
 func isCompared(op *operation) bool { return !op.addsFile && !op.creates }
 
-// isDistinct leaves out the faults that differ from a 500 only in their status, to save time.
+// isDistinct is false for faults that differ from a 500 only in status. Skipping them saves time.
 func isDistinct(f *fault) bool {
 	for _, status := range []string{"502", "503", "504"} {
 		if strings.HasSuffix(f.name, status+"-before") || strings.HasSuffix(f.name, status+"-after") {
@@ -59,7 +62,8 @@ func isDistinct(f *fault) bool {
 	return true
 }
 
-// lagging returns an event in which all reads show the state before the first attempt. rival may be nil.
+// lagging returns an event in which all reads return the state from before the first attempt.
+// rival, the concurrent change, may be nil.
 func lagging(name string, rival func(*world), only func(*operation) bool) *event {
 	return &event{name: name, isRival: rival != nil, only: only, onlyFault: isDistinct, prepare: startLag, happen: func(w *world) {
 		if endLagLater(w); rival != nil {
@@ -68,7 +72,7 @@ func lagging(name string, rival func(*world), only func(*operation) bool) *event
 	}}
 }
 
-// replica is an old copy of the catalog, which serves all reads until a time.
+// replica is a stale copy of the catalog that serves all reads until a given time.
 type replica struct {
 	catalog
 	until time.Time
@@ -77,8 +81,8 @@ type replica struct {
 func startLag(w *world)    { w.replica = &replica{w.clone(), time.Now().Add(time.Hour)} }
 func endLagLater(w *world) { w.replica.until = time.Now().Add(lagTime) }
 
-// forgetLastChange makes a replica older than the state that the client has loaded. It then lacks the parent of
-// the client's snapshot, or the whole object.
+// forgetLastChange rewinds a replica to before the state that the client loaded, so that it lacks
+// either the parent of the client's snapshot or the whole object.
 func forgetLastChange(r *replica) {
 	if o := r.objects[subject]; len(o.snapshots) > 0 {
 		o.snapshots, o.main, o.sequence, o.times = nil, 0, 0, o.times[:1]
@@ -90,7 +94,7 @@ func forgetLastChange(r *replica) {
 func startOutage(w *world)    { w.readsFailUntil = time.Now().Add(time.Hour) }
 func endOutageLater(w *world) { w.readsFailUntil = time.Now().Add(outageTime) }
 
-// catalogFor returns the catalog that serves a request. The caller holds mu.
+// catalogFor returns the catalog that serves a request. The caller must hold w.mu.
 func (w *world) catalogFor(in call) *catalog {
 	if in.route.method == "GET" && w.replica != nil && time.Now().Before(w.replica.until) {
 		return &w.replica.catalog
@@ -98,7 +102,8 @@ func (w *world) catalogFor(in call) *catalog {
 	return &w.catalog
 }
 
-// TestRecoveryDespiteReads has cells that must end in a success, whichever cells TestMatrix selects.
+// TestRecoveryDespiteReads lists cells that must succeed, regardless of which ones TestMatrix
+// selects.
 func TestRecoveryDespiteReads(t *testing.T) {
 	for _, name := range []string{
 		"echo4/defaults/router-stock/append/java1.12/500-after/reads-lag-far",

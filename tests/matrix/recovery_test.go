@@ -7,8 +7,8 @@ import (
 	"testing/synctest"
 )
 
-// TestRecovery has cells that must end in a success. The matrix also accepts an unknown state, if the
-// control is no better.
+// TestRecovery lists cells that must succeed. TestMatrix would also accept "state unknown" if the
+// control does no better.
 func TestRecovery(t *testing.T) {
 	for _, name := range []string{
 		"echo4/defaults/router-stock/overwrite/java1.12/deadline-after/nothing",
@@ -38,7 +38,7 @@ func TestRecovery(t *testing.T) {
 	}
 }
 
-// runCell runs the cell with a name, without its control.
+// runCell runs the named cell without its control.
 func runCell(t *testing.T, name string) result {
 	c := findCell(t, name)
 	return c.entry.deploy(t, c.setup, c.backend).run(c.scenario)

@@ -6,17 +6,17 @@ import (
 	"sync/atomic"
 )
 
-// This file has the transaction that an application's middleware begins for each request, also for a read.
-// It behaves like a transaction of database/sql.
+// This file models the database/sql transaction that application middleware opens for every
+// request, including reads.
 
-// requestTransaction is a transaction that holds a connection of the pool.
+// requestTransaction is a transaction that holds a pooled connection.
 type requestTransaction struct {
 	*transaction
 	world *world
 	node  *node
-	// ctx is the context of the middleware. Its end rolls the transaction back.
+	// ctx is the middleware's context. The transaction rolls back when it is done.
 	ctx context.Context
-	// hasFailed is true if the handler of a mutation has failed, refused or panicked.
+	// hasFailed is set if a mutation's handler failed, rejected the request or panicked.
 	hasFailed atomic.Bool
 	isOver    atomic.Bool
 }
@@ -28,8 +28,8 @@ func requestTransactionOf(ctx context.Context) *requestTransaction {
 	return tx
 }
 
-// beginRequest returns the request with a new transaction, or nil if the request has ended without a connection.
-// Like most middlewares, it ignores a transaction that the context already has.
+// beginRequest returns r with a new transaction, or nil if r is canceled while waiting for a
+// connection. Like most middleware, it ignores any transaction already in the context.
 func (n *node) beginRequest(r *http.Request) (*http.Request, *requestTransaction) {
 	w := n.world.Load()
 	release := n.pool.acquire(r.Context(), w, r.Header.Get(requestIDHeader))
@@ -58,7 +58,7 @@ func (tx *requestTransaction) isOpen() bool {
 	return !tx.isOver.Load() && !hasEnded(tx.ctx) && !tx.node.hasCrashed.Load()
 }
 
-// commit returns the failure of the commit, or the zero reply.
+// commit commits the transaction. It returns the failure, or the zero reply on success.
 func (tx *requestTransaction) commit() reply {
 	w := tx.world
 	if !tx.isOpen() {
@@ -82,7 +82,8 @@ func (tx *requestTransaction) commit() reply {
 	return reply{}
 }
 
-// differsFrom reports whether a draft has a write, or a part of one, that the committed catalog lacks.
+// differsFrom reports whether a draft contains a full or partial write that the committed catalog
+// lacks.
 func (c *catalog) differsFrom(committed *catalog) bool {
 	for name, o := range c.objects {
 		if old := committed.objects[name]; old == nil || len(old.times) != len(o.times) {
@@ -92,7 +93,7 @@ func (c *catalog) differsFrom(committed *catalog) bool {
 	return len(c.history) > len(committed.history)
 }
 
-// query serves a call in the transaction of its context. Without one, the call takes its own connection.
+// query serves a call in the context's transaction, or on its own connection if there is none.
 func (n *node) query(ctx context.Context, w *world, in call) reply {
 	tx := requestTransactionOf(ctx)
 	if tx == nil {
@@ -116,7 +117,8 @@ func (n *node) query(ctx context.Context, w *world, in call) reply {
 	return w.serveInTransaction(ctx, in)
 }
 
-// visibleTo returns the catalog as a hook sees it, or nil if the transaction of its context has ended. The caller holds mu.
+// visibleTo returns the catalog as a hook sees it, or nil if the context's transaction has ended.
+// The caller must hold w.mu.
 func (w *world) visibleTo(ctx context.Context) *catalog {
 	switch tx := requestTransactionOf(ctx); {
 	case tx != nil && !tx.isOpen():

@@ -5,9 +5,9 @@ import (
 	"testing/synctest"
 )
 
-// This file has the cells of a rolling deploy, in which one node has the guard and another node does not.
+// This file covers rolling deploys, in which one node has the guard and another doesn't.
 
-// rollout describes a deployment with two nodes. The zero value has only the node of the entry point.
+// rollout describes a two-node deployment. The zero value means only the entry point's node.
 type rollout struct {
 	oldNodeGets   requests
 	hidesLifetime bool
@@ -22,8 +22,8 @@ const (
 	allRetries   requests = "retry"
 )
 
-// goesToOldNode reports whether the gateway sends a request to the node without the guard. Reads go to the new
-// node, so a client finds the lifetime of keys if any node advertises it.
+// goesToOldNode reports whether the gateway routes a request to the node without the guard. Reads
+// always go to the new node, so the client sees the key lifetime if any node advertises it.
 func (x exchange) goesToOldNode() bool {
 	gets := x.server.backend.rollout.oldNodeGets
 	if gets == noRequest || x.request.Method == "GET" {
@@ -34,7 +34,8 @@ func (x exchange) goesToOldNode() bool {
 	return isFirst == (gets == firstAttempt)
 }
 
-// rolloutBackends returns backends such as mixed-retry-stock, whose name says which requests the old node gets.
+// rolloutBackends returns backends such as mixed-retry-stock, named for the requests that the old
+// node receives.
 func rolloutBackends(auth place) (all []backend) {
 	for _, gets := range []requests{firstAttempt, allRetries} {
 		r := rollout{oldNodeGets: gets, hidesLifetime: true}
@@ -58,8 +59,9 @@ func rolloutScenarios(e *entry) []scenario {
 	return e.combine(operations, where(faults, isDistinct), plainEvents)
 }
 
-// TestRolloutNeedsHideLifetime checks that the cells can see the fault: if the first new node advertises keys,
-// Java repeats an applied overwrite on the old node, gets 409, and deletes files that the table uses.
+// TestRolloutNeedsHideLifetime checks that these cells can detect the problem: if the first new
+// node advertises keys, Java retries an applied overwrite on the old node, gets 409, and deletes
+// files that the table uses.
 func TestRolloutNeedsHideLifetime(t *testing.T) {
 	for _, e := range rolloutEntries {
 		synctest.Test(t, func(t *testing.T) {

@@ -19,20 +19,20 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov5"
 )
 
-// builder returns the handler of a node, as an application would write it.
+// builder assembles a node's handler the way an application would.
 type builder func(*node) http.Handler
 
-// adoption is the way in which a server uses onceberg.
+// adoption is how a server integrates onceberg.
 type adoption int
 
 const (
 	plain adoption = iota
 	protect
-	protectFirst // before the application adds its middlewares and routes; for net/http, Protect without Middleware
-	protectGroup // Protect, and Middleware after the authentication of a group
-	middleware   // after the middlewares of the router, and before those of a group
+	protectFirst // before the app adds middleware and routes; on net/http, Protect alone
+	protectGroup // Protect, plus Middleware after a group's authentication
+	middleware   // after the router's middleware and before a group's
 	generatedHandlers
-	protectedHandlers // generated handlers, and Protect around the middlewares
+	protectedHandlers // generated handlers, with Protect around the middleware
 	mounted           // generated handlers on a group
 )
 
@@ -52,7 +52,9 @@ func (r reply) write(w http.ResponseWriter) {
 	io.WriteString(w, r.body)
 }
 
-// serve returns the error of the context if the handler has written no response.
+// serve handles a routed request. It returns the error that an Echo handler would: a rejection if
+// the backend returns those as errors, or on a stock backend the context's error if no response was
+// written.
 func (n *node) serve(w http.ResponseWriter, r *http.Request, rt *route, parameter func(string) string) error {
 	in := call{route: rt, name: cmp.Or(parameter("name"), parameter("namespace")), token: r.Header.Get("Authorization")}
 	in.requestID = r.Header.Get(requestIDHeader)
@@ -69,8 +71,8 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request, rt *route, paramete
 	return nil
 }
 
-// admit checks the token if the backend does so at this place. It returns the request for the next
-// handler, or writes the refusal.
+// admit authenticates the request if the backend does so at the given place. It either returns the
+// request for the next handler or writes the rejection.
 func (n *node) admit(at place, w http.ResponseWriter, r *http.Request) (_ *http.Request, ok bool) {
 	if n.backend.auth != at {
 		return r, true

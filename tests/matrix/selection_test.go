@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit"
 )
 
-// row is an entry point with a set-up on a backend, with its selected scenarios.
+// row is a combination of entry point, setup and backend, with the scenarios selected for it.
 type row struct {
 	part      string
 	entry     *entry
@@ -21,20 +21,21 @@ type row struct {
 
 func (r row) String() string { return r.entry.name + "/" + r.setup.name + "/" + r.backend.name }
 
-// family is a group of rows that have the same scenarios. By default, its scenarios are dealt out evenly to its
-// rows, in a fixed random order. Each family is dealt alone, so a new family leaves the selection of the others as it is.
+// family is a group of rows that share the same scenarios. By default, the scenarios are dealt
+// evenly across the rows in a fixed pseudorandom order. Each family is dealt independently, so
+// adding one doesn't change the selection of the others.
 type family struct {
-	part      string // selects the family with the flag -parts
+	part      string // the name that -parts selects it by
 	entries   []*entry
 	scenarios func(*entry) []scenario
-	// share is the part of the scenarios that run by default. With 1, each runs on one row.
+	// share is the fraction of scenarios that run by default. At 1, each runs on one row.
 	share float64
 }
 
-// basePart has the cells that combine the usual backends, operations, faults and events.
+// basePart is the part that combines the common backends, operations, faults and events.
 const basePart = "base"
 
-// These entry points have most of their code in common.
+// The entry points within each of these groups share most of their code.
 var (
 	wrappingEntries = where(entries, func(e *entry) bool { return !e.isInside && !e.isClientSide() })
 	insideEntries   = where(entries, func(e *entry) bool { return e.isInside })
@@ -80,7 +81,7 @@ func (f family) runsWhenReduced(s *setup) bool {
 	return f.part == basePart || s == defaults || len(f.rows(defaults)) == 0
 }
 
-// raceShare reduces the selection for the race detector, with which a cell takes many times as long.
+// raceShare scales down the selection under the race detector, which makes cells many times slower.
 const raceShare = 0.02
 
 // shortShare is the selection that -short samples. The core job runs all of it, with -scale.
@@ -106,7 +107,7 @@ func selectedShare() float64 {
 	return *scale
 }
 
-// selectRows returns the rows that have a selected scenario, and the number of all cells.
+// selectRows returns the rows with at least one selected scenario, and the total number of cells.
 func selectRows(pattern *regexp.Regexp, share float64) (selected []row, total int) {
 	for _, f := range families {
 		all := shuffled(f.scenarios(f.entries[0]))
@@ -129,7 +130,7 @@ func selectRows(pattern *regexp.Regexp, share float64) (selected []row, total in
 	return selected, total
 }
 
-// shuffled returns the scenarios in a fixed random order.
+// shuffled returns the scenarios in a fixed pseudorandom order.
 func shuffled(all []scenario) (result []scenario) {
 	for _, i := range rand.New(rand.NewPCG(1, 1)).Perm(len(all)) {
 		result = append(result, all[i])
@@ -137,10 +138,10 @@ func shuffled(all []scenario) (result []scenario) {
 	return result
 }
 
-// deal gives a share of all scenarios to the rows of a set-up, one row after the other.
+// deal distributes a share of the scenarios round-robin across a setup's rows.
 func deal(rows []row, all []scenario, s *setup, share float64) {
 	count := int(share * float64(len(all)))
-	if i := slices.Index(otherSetups, s); i >= 0 { // these set-ups divide the scenarios among them
+	if i := slices.Index(otherSetups, s); i >= 0 { // these setups split the scenarios between them
 		first := i * len(all) / len(otherSetups)
 		all, count = slices.Concat(all[first:], all[:first]), count/len(otherSetups)
 	}
@@ -183,7 +184,7 @@ func (r row) match(all []scenario, pattern *regexp.Regexp) []scenario {
 
 func (e *entry) scenarios() []scenario { return e.combine(operations, faults, events) }
 
-// combine returns all scenarios that the clients of an entry point can have with these values.
+// combine returns every valid combination of the given values with the entry point's clients.
 func (e *entry) combine(operations []*operation, faults []*fault, events []*event) (all []scenario) {
 	clients := engines
 	if e.client != nil {

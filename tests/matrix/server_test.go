@@ -17,7 +17,7 @@ import (
 
 var noLog = slog.New(slog.DiscardHandler)
 
-// server serves one cell after the other. Its records and its catalog survive the crash of a node.
+// server serves cells one at a time. Its records and catalog survive a node crash.
 type server struct {
 	setup   *setup
 	backend backend
@@ -32,7 +32,7 @@ type server struct {
 	node, oldNode *node
 }
 
-// node is a process of the server.
+// node models one server process.
 type node struct {
 	*server
 	adoption   adoption
@@ -62,7 +62,8 @@ func newServer(t *testing.T, setup *setup, b backend, build builder) *server {
 // isLive reports whether a node has started and not crashed.
 func (n *node) isLive() bool { return n != nil && !n.hasCrashed.Load() }
 
-// liveNode returns the current node, or starts a new one after a crash. isOld selects the node without the guard.
+// liveNode returns the current node, starting a new one after a crash. isOld selects the node
+// without the guard.
 func (s *server) liveNode(isOld bool) *node {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -87,7 +88,7 @@ func (n *node) crash() {
 	n.guard.Close(ended)
 }
 
-// nodeStore refuses the writes of a node that has crashed.
+// nodeStore rejects writes from a crashed node.
 type nodeStore struct {
 	store.Store
 	node *node

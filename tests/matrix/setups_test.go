@@ -13,13 +13,14 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// setup is the configuration of the guard, and its store.
+// setup describes the guard's configuration and store.
 type setup struct {
 	name string
-	// isTransactional selects transactional mode. The handlers of the control then begin their own transactions.
+	// isTransactional selects transactional mode. The control's handlers then open their own
+	// transactions.
 	isTransactional bool
-	// authorizes splits the check of a token. The authentication calls WithPrincipal, and Config.Authorize
-	// checks the rights. In the control, the handler checks the rights.
+	// authorizes separates authentication, which calls WithPrincipal, from authorization, which
+	// Config.Authorize does. In the control, the handler checks permissions.
 	authorizes bool
 	// hasHooks adds the other hooks that cmd/server sets.
 	hasHooks         bool
@@ -38,7 +39,7 @@ var (
 	setups = append([]*setup{defaults}, otherSetups...)
 )
 
-// fits reports whether an application can use the set-up with an entry point on a backend.
+// fits reports whether the setup can be used with the given entry point and backend.
 func (s *setup) fits(e *entry, b backend) bool {
 	if e.hasNoGuard {
 		return s == defaults
@@ -49,7 +50,7 @@ func (s *setup) fits(e *entry, b backend) bool {
 	if s.isTransactional && b.hasTransactions() { // in this mode, the guard replaces the application's middleware
 		return false
 	}
-	// Config.Authorize needs the principal, so the authentication must run before the guard.
+	// Config.Authorize needs the principal, so authentication must run before the guard.
 	return !s.authorizes || !e.isAddedFirst && (b.auth == onRouter || b.auth == beforeRouter)
 }
 
@@ -83,8 +84,8 @@ func (n *node) newGuard() *runtime.Guard {
 	return must(runtime.NewGuard(records, cfg))
 }
 
-// smallestStore does only what the contract of store.Store requires. It has no optional interface, and it
-// ignores both hints of a claim.
+// smallestStore does only what the store.Store contract requires. It implements no optional
+// interfaces, and ignores a claim's Retry and NoTakeover hints.
 type smallestStore struct {
 	store.Store
 	onUnaskedTakeover func()
@@ -100,7 +101,7 @@ func (s smallestStore) Reserve(ctx context.Context, claim store.Claim) (store.Re
 	return reservation, err
 }
 
-// TestSetupsTakeEffect fails if a set-up silently runs like the defaults.
+// TestSetupsTakeEffect fails if a setup silently behaves like the defaults.
 func TestSetupsTakeEffect(t *testing.T) {
 	for name, want := range map[string]map[counter]int{
 		"echo4/defaults/router-stock/append/java1.12/500-after/nothing":                   {handlerRuns: 1, commits: 0, rollbacks: 0, authorizations: 0},

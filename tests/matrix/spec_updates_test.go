@@ -16,16 +16,17 @@ import (
 	"github.com/onceberg/onceberg/spec"
 )
 
-// This file runs the matrix on specs that differ from today's.
+// This file runs the matrix on modified versions of the Iceberg spec.
 
-// v2Share is the part of the matrix's selection that also runs below /v2.
+// v2Share is the fraction of the selection that also runs under /v2.
 const v2Share = 0.025
 
-// knowsSpec reports whether an application can give its own operations to an entry point.
+// knowsSpec reports whether an application can pass its own operations to the entry point.
 func knowsSpec(e *entry) bool { return !e.isProxy }
 
-// TestRenamedAndMovedToV2 runs each selected cell on Iceberg's spec, and on a copy whose operations have other IDs and
-// are below /v2. The responses, the numbers of runs and reads, and the harm must be equal.
+// TestRenamedAndMovedToV2 runs each selected cell on the Iceberg spec and on a copy whose
+// operations are renamed and moved under /v2. The responses, run and read counts, and harm must be
+// identical.
 func TestRenamedAndMovedToV2(t *testing.T) {
 	if *runAll || *onlyCells != "" {
 		t.Skip("the flags select cells of TestMatrix")
@@ -52,7 +53,7 @@ func TestRenamedAndMovedToV2(t *testing.T) {
 	}
 }
 
-// results runs the scenarios of a row on a spec.
+// results runs a row's scenarios against a spec.
 func (r row) results(t *testing.T, s *ownSpec) (results []result) {
 	synctest.Test(t, func(t *testing.T) {
 		d := s.with(r.entry).deploy(t, r.setup, r.backend)
@@ -63,21 +64,21 @@ func (r row) results(t *testing.T, s *ownSpec) (results []result) {
 	return results
 }
 
-// newOperations are mutations of a kind of object that Iceberg's spec does not have.
+// newOperations mutate a kind of object that isn't in the Iceberg spec.
 var newOperations = []*operation{
 	{name: "create-index", route: routes["createIndex"], body: createView, creates: true},
 	{name: "update-index", route: routes["updateIndex"], body: replaceView},
 	{name: "drop-index", route: routes["dropIndex"], body: fixed("")},
 }
 
-// newActions are mutations of a table whose effect no shape shows.
+// newActions are table mutations whose effect can't be inferred from their shape.
 var newActions = []*operation{
 	{name: "put-table", route: routes["putTable"], body: fixed("{}")},
 	{name: "patch-table", route: routes["patchTable"], body: fixed("{}")},
 	{name: "compact-table", route: routes["compactTable"], body: fixed("{}")},
 }
 
-// objectAccessRevoked takes away only the right to the object, which the handlers check.
+// objectAccessRevoked revokes only access to the object, which the handlers check.
 var objectAccessRevoked = &event{name: "object-right-revoked", happen: func(w *world) { w.isObjectRevoked = true }}
 
 const (
@@ -102,12 +103,13 @@ const (
       requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/CommitViewRequest'}}}}}
     delete: {operationId: dropIndex, parameters: *key, responses: {'204': {description: ok}}}
 `
-	// newOperationsShare is the part of the scenarios with newOperations or newActions that runs on each spec.
+	// newOperationsShare is the fraction of the newOperations or newActions scenarios run per spec.
 	newOperationsShare = 0.5
 )
 
-// TestNewOperations checks that a request with a key is never applied twice, and shows no data without the right. No
-// limit of the matrix excuses such a cell: these operations may get "state unknown" instead.
+// TestNewOperations checks that a keyed request is never applied twice and never leaks data to an
+// unauthorized caller. No limit excuses these cells, because the operations may return "state
+// unknown" instead.
 func TestNewOperations(t *testing.T) {
 	if *runAll || *onlyCells != "" {
 		t.Skip("the flags select cells of TestMatrix")
@@ -167,13 +169,14 @@ func runNewOperations(t *testing.T, specs map[string]*ownSpec, operations []*ope
 	}
 }
 
-// loadsObjects reports whether the server has a read that shows the right to an object.
+// loadsObjects reports whether the server has a read that reveals whether a caller may access an
+// object.
 func (s *ownSpec) loadsObjects() bool {
 	return s.unimplemented == nil && slices.ContainsFunc(s.operations, func(op *runtime.Operation) bool { return oneOf(op.ID, "loadTable loadIndex") })
 }
 
-// rowsOfNewOperations deals the scenarios of Java, which sends keys, to the servers with a guard. Each round starts
-// with other scenarios.
+// rowsOfNewOperations deals the scenarios for Java, which sends keys, across the guarded servers.
+// Each round starts at different scenarios.
 func rowsOfNewOperations(own *ownSpec, operations []*operation, round int) (rows []row) {
 	for _, s := range setups {
 		rows = append(rows, family{entries: where(entries, func(e *entry) bool { return !e.isClientSide() })}.rows(s)...)

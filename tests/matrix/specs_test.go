@@ -19,27 +19,28 @@ import (
 	"github.com/onceberg/onceberg/spec"
 )
 
-// ownSpec is an application's version of Iceberg's spec, after the generator has analysed it.
+// ownSpec is an application's variant of the Iceberg spec, as analyzed by the generator.
 type ownSpec struct {
 	version    string
 	operations []*runtime.Operation
-	// unimplemented has the routes that the spec has, and the server lacks.
+	// unimplemented lists the routes that are in the spec but that the server doesn't implement.
 	unimplemented []*route
-	// hasConsistentReads sets Config.ConsistentReads, with which a derived rule allows a second run.
+	// hasConsistentReads sets Config.ConsistentReads, which lets a derived rule allow a second run.
 	hasConsistentReads bool
 }
 
-// renamedSuffix ends each operationId of the spec below /v2.
+// renamedSuffix is appended to every operationId in the /v2 spec.
 const renamedSuffix = "Renamed"
 
-// movedToV2 returns Iceberg's spec with other IDs for all operations, and with all paths of the catalog below /v2.
-// Clients still read the configuration from /v1/config.
+// movedToV2 returns the Iceberg spec with every operation renamed and every catalog path moved
+// under /v2. Clients still read the configuration from /v1/config.
 func movedToV2() string {
 	text := regexp.MustCompile(`operationId: \w+`).ReplaceAllString(string(spec.Document()), "${0}"+renamedSuffix)
 	return strings.ReplaceAll(text, "/v1/{prefix}", "/v2/{prefix}")
 }
 
-// newSpec returns the operations that the generator writes for a spec. The tests of the generator check the Go code for them.
+// newSpec returns the operations that the generator would emit for a spec. The generator's own
+// tests cover the emitted Go code.
 func newSpec(t *testing.T, version, text string, config generator.Config) *ownSpec {
 	t.Helper()
 	config.Spec = "spec.yaml"
@@ -66,16 +67,16 @@ func newSpec(t *testing.T, version, text string, config generator.Config) *ownSp
 	return s
 }
 
-// with returns an entry point whose server has this spec.
+// with returns a copy of e whose server uses this spec.
 func (s *ownSpec) with(e *entry) *entry {
 	changed := *e
 	changed.spec = s
 	return &changed
 }
 
-// The following methods describe Iceberg's own spec if s is nil.
+// In the following methods, a nil s stands for the unmodified Iceberg spec.
 
-// base returns the start of the catalog's paths.
+// base returns the version prefix of the catalog's paths.
 func (s *ownSpec) base() string {
 	if s == nil {
 		return "/v1"
@@ -83,7 +84,7 @@ func (s *ownSpec) base() string {
 	return s.version
 }
 
-// operationsOr returns the operations of the spec, or else those that an application with Iceberg's spec passes.
+// operationsOr returns the spec's operations, or usual if s is nil.
 func (s *ownSpec) operationsOr(usual []*runtime.Operation) []*runtime.Operation {
 	if s == nil {
 		return usual
@@ -91,10 +92,10 @@ func (s *ownSpec) operationsOr(usual []*runtime.Operation) []*runtime.Operation 
 	return s.operations
 }
 
-// listNamespaces shows the guard whether the handlers still accept a caller.
+// listNamespaces lets the guard check whether the handlers still accept a caller.
 var listNamespaces = &route{"GET", "/v1/{prefix}/namespaces", namespaces, func(*catalog, call) reply { return success(`"namespaces":[["n"]]`) }}
 
-// routes returns the routes of the server by their paths, such as "GET /v1/config".
+// routes returns the server's routes by pattern, such as "GET /v1/config".
 func (s *ownSpec) routes() map[string]*route {
 	served := map[string]*route{}
 	for _, rt := range append(slices.Collect(maps.Values(routes)), listNamespaces) {
@@ -122,7 +123,8 @@ func (n *node) register(e *echo.Echo) {
 	}
 }
 
-// generatedRoutes returns the routes that generated code has for the node's spec. Its handlers pass JSON through.
+// generatedRoutes builds the routes that generated code would contain for the node's spec. The
+// handlers pass JSON through unchanged.
 func (n *node) generatedRoutes() []codec.Route {
 	served := map[string]*route{}
 	for pattern, rt := range n.spec.routes() {
@@ -148,7 +150,7 @@ func (n *node) generatedRoutes() []codec.Route {
 			return err
 		})
 	}
-	// This call of the generated code tells Protect which operations have a function.
+	// Generated code makes this call to tell Protect which operations are implemented.
 	codec.WithConfigDefaults[struct{}, struct{}](nil, codec.Endpoints(n.spec.operations, isImplemented), n.guard)
 	return table.Routes()
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/store/storetest"
 )
 
-// The cells of a set-up show something about real stores only if its store obeys the contract.
+// A setup's cells say something about real stores only if its store obeys the contract.
 
 func TestSmallestStoreObeysContract(t *testing.T) {
 	storetest.Run(t, func(testing.TB) storetest.Instance {
@@ -30,7 +30,7 @@ func TestTransactionalStoreObeysContract(t *testing.T) {
 	})
 }
 
-// newInstance returns a memory store on a clock that only the test moves.
+// newInstance returns a memory store with a manually advanced clock.
 func newInstance() storetest.Instance {
 	var elapsed atomic.Int64
 	start := time.Now()
@@ -40,7 +40,7 @@ func newInstance() storetest.Instance {
 	}
 }
 
-// rowCounter is a storetest.Counter whose rows follow their transaction.
+// rowCounter is a storetest.Counter whose rows commit or roll back with their transaction.
 type rowCounter struct {
 	mu   sync.Mutex
 	rows []*countedRow

@@ -11,10 +11,11 @@ import (
 	"time"
 )
 
-// This file has the cells in which an application's middleware runs each request in one transaction.
+// This file covers applications whose middleware runs each request in a transaction.
 
-// transactionBackends returns the backends with the middleware at one position, such as tx-before-router-stock-pool1.
-// With one connection, a read that needs a second connection stalls. With four, a retry can overlap the first attempt.
+// transactionBackends returns the backends with the middleware at one position, such as
+// tx-before-router-stock-pool1. With a pool of one, a read that needs a second connection stalls.
+// With a pool of four, a retry can overlap the first attempt.
 func transactionBackends(auth place, s side, at place, hasEchoHandlers bool) (all []backend) {
 	for _, variant := range []string{"bare", "stock", "bare-errors", "stock-errors"} {
 		for _, size := range []int{1, 4} {
@@ -28,17 +29,18 @@ func transactionBackends(auth place, s side, at place, hasEchoHandlers bool) (al
 	return all
 }
 
-// entryWith returns a copy of an entry point with other backends.
+// entryWith returns a copy of the named entry point with different backends.
 func entryWith(name string, backends ...[]backend) *entry {
 	e := *find(append([]*entry{httpGroup}, entries...), func(e *entry) bool { return e.name == name })
 	e.backends = slices.Concat(backends...)
 	return &e
 }
 
-// httpGroup has Middleware around each handler, as on a group of chi.
+// httpGroup wraps each handler in Middleware, as a chi group does.
 var httpGroup = &entry{name: "http-group", server: onHTTP(protectGroup), control: onHTTP(plain)}
 
-// transactionEntries lacks a transaction before a guard without Protect, because no code of onceberg sees its end.
+// transactionEntries omits the case of a transaction that wraps the guard without Protect, because
+// no onceberg code would see that transaction end.
 var transactionEntries = func() (all []*entry) {
 	for _, router := range []string{"echo4", "echo5", "http"} {
 		on := func(auth place, s side, at place) []backend {
@@ -54,14 +56,14 @@ var transactionEntries = func() (all []*entry) {
 	return append(all, entryWith("register", aroundGenerated), entryWith("handler", aroundGenerated))
 }()
 
-// transactionFaults need a transaction that can undo the change.
+// transactionFaults require a transaction that can roll the change back.
 var transactionFaults = slices.Concat(
 	[]*fault{
 		rejectionAfterWrite(errorReply(400, "BadRequestException")),
 		rejectionAfterWrite(conflict),
 		failedCommit("commit-fails-before", false, serviceFailure),
 		failedCommit("commit-conflicts-before", false, conflict),
-		failedCommit("commit-fails-after", true, serviceFailure), // the database has committed, but its response is lost
+		failedCommit("commit-fails-after", true, serviceFailure), // committed, but the acknowledgment is lost
 	},
 	aroundChange(fault{name: "disconnect", inGateway: exchange.giveUp}, func(_ context.Context, a attempt) reply {
 		sleep(shortDelay)
@@ -69,7 +71,8 @@ var transactionFaults = slices.Concat(
 	}),
 )
 
-// rejectionAfterWrite returns the fault of a handler that relies on the rollback.
+// rejectionAfterWrite returns a fault in which the handler writes and then rejects the request,
+// relying on the rollback.
 func rejectionAfterWrite(rejection reply) *fault {
 	return &fault{name: fmt.Sprint(rejection.status, "-after"), inHandler: func(_ context.Context, a attempt) reply {
 		a.apply()
@@ -86,11 +89,12 @@ func failedCommit(name string, isCommitted bool, failure reply) *fault {
 	}}
 }
 
-// giveUp closes the connection to the server within a second after the handler has begun, and responds with 504.
+// giveUp closes the connection to the server within a second of the handler starting, and returns
+// 504.
 func (x exchange) giveUp() {
 	x.giveUpAfter(func() {
 		hasBegun := false
-		for n := 0; !hasBegun && n < 60; n++ { // a read of the guard may precede the handler
+		for n := 0; !hasBegun && n < 60; n++ { // a guard read may precede the handler
 			// A full second would tie with a handler that starts after briefWait.
 			sleep(time.Second - 7*time.Microsecond)
 			x.locked(func() { hasBegun = x.hasFault })
@@ -98,7 +102,7 @@ func (x exchange) giveUp() {
 	})
 }
 
-// giveUpAfter closes the connection to the server when pause has returned, and responds with 504.
+// giveUpAfter closes the connection to the server once pause returns, and responds with 504.
 func (x exchange) giveUpAfter(pause func()) {
 	ctx, disconnect := context.WithCancel(context.Background())
 	x.request = x.request.WithContext(ctx)
@@ -112,7 +116,7 @@ func isCentral(s scenario) bool {
 	return (slices.Contains(transactionFaults, s.fault) || oneOf(s.fault.name, "none lost-after 500-after")) && oneOf(s.event.name, "nothing rival-commits")
 }
 
-// transactionScenarios has no reads that lag, because a transaction does not read from a replica.
+// transactionScenarios excludes lagging reads, because a transaction doesn't read from a replica.
 func transactionScenarios(e *entry) []scenario {
 	return e.combine(append(slices.Clone(operations), purge), slices.Concat(where(faults, isDistinct), transactionFaults), plainEvents)
 }
@@ -120,7 +124,8 @@ func transactionScenarios(e *entry) []scenario {
 // plainEvents are the events that begin after the fault.
 var plainEvents = where(events, func(e *event) bool { return !slices.Contains(readEvents, e) })
 
-// centralTransactionScenarios depend most on the transaction, so the default selection runs each on several rows.
+// centralTransactionScenarios are the most sensitive to the transaction, so the default selection
+// runs each on several rows.
 func centralTransactionScenarios(e *entry) []scenario {
 	return where(transactionScenarios(e), isCentral)
 }
@@ -129,7 +134,7 @@ func otherTransactionScenarios(e *entry) []scenario {
 	return where(transactionScenarios(e), func(s scenario) bool { return !isCentral(s) })
 }
 
-// describe returns the words by which the report groups the failing cells of a part.
+// describe returns the label under which the report groups a part's failing cells.
 func (b backend) describe(part string) string {
 	if b.hasTransactions() {
 		return fmt.Sprintf("%s %s the guard", part, b.tx.side)
@@ -137,8 +142,9 @@ func (b backend) describe(part string) string {
 	return part
 }
 
-// TestTransactionsKeepRefusals checks that a client gets the refusal of a handler whose writes are rolled back, as in
-// the control. The matrix would also accept an unknown state.
+// TestTransactionsKeepRefusals checks that when a handler rejects a request and its writes are
+// rolled back, the client gets that rejection, as in the control. TestMatrix would also accept
+// "state unknown".
 func TestTransactionsKeepRefusals(t *testing.T) {
 	for _, test := range []struct {
 		op, fault, event string
@@ -165,7 +171,8 @@ func TestTransactionsKeepRefusals(t *testing.T) {
 						if got := control.run(s); !got.last.is(test.want) || got.harm != 0 {
 							t.Fatalf("the control of %v/%v gets %d, harm %v", r, s, got.last.status, got.harm)
 						}
-						// On a group, a read before a drop or a test of the caller must pass the transaction middleware; see briefWaits.
+						// On a group, a read before a drop or a probe of the caller has to pass
+						// through the transaction middleware; see briefWaits.
 						allowed := briefSelfWait.when(strings.HasSuffix(r.entry.name, "-group") && test.want != 409)
 						if got := ours.run(s); !got.last.is(test.want) || got.harm&^allowed != 0 {
 							failures = append(failures, fmt.Sprintf("%v/%v gets %d, harm %v", r, s, got.last.status, got.harm))

@@ -11,7 +11,7 @@ import (
 	echo5 "github.com/labstack/echo/v5"
 )
 
-// side is the place of a middleware, compared with the layer of the guard that does the work.
+// side is a middleware's position relative to the guard layer that does the work.
 type side string
 
 const (
@@ -19,13 +19,14 @@ const (
 	behindGuard side = "behind"
 )
 
-// txMiddleware describes an application's middleware that runs each request in one transaction. The zero value is none.
+// txMiddleware describes application middleware that runs each request in a transaction. The zero
+// value means none.
 type txMiddleware struct {
 	at       place // onRouter or onGroup
 	side     side
 	poolSize int
-	// usesErrors is the habit of many Echo servers. The handlers return their refusals as errors, and the
-	// middleware commits after a nil error without a look at the status.
+	// usesErrors follows a common Echo convention: handlers return rejections as errors, and the
+	// middleware commits on a nil error regardless of the status.
 	usesErrors bool
 }
 
@@ -33,13 +34,13 @@ func (b backend) hasTransactions() bool { return b.tx.poolSize > 0 }
 
 func (m txMiddleware) isAt(at place, s side) bool { return m.at == at && m.side == s }
 
-// replyError is a refusal that an Echo handler returns.
+// replyError is a rejection that an Echo handler returns as an error.
 type replyError struct{ reply }
 
 func (e replyError) Error() string { return e.errorType }
 
-// runInTransaction is the middleware for all routers. It holds the response back until the commit, so that it can
-// report a failed commit.
+// runInTransaction implements the middleware for every router. It buffers the response until after
+// the commit, so that it can report a failed commit.
 func (n *node) runInTransaction(w http.ResponseWriter, r *http.Request, next func(http.ResponseWriter, *http.Request) error) error {
 	fail := func(failure reply) error {
 		if n.backend.tx.usesErrors {
@@ -61,7 +62,7 @@ func (n *node) runInTransaction(w http.ResponseWriter, r *http.Request, next fun
 		yieldToTimers()
 	}
 	if n.backend.latency.isQuiet && errors.Is(r.Context().Err(), context.Canceled) {
-		return nil // it rolls back, and nobody waits for a response
+		return nil // roll back; no one is waiting for a response
 	}
 	if err == nil && (held.Code < 400 || n.backend.tx.usesErrors) {
 		if failure := tx.commit(); failure.status != 0 {
@@ -120,7 +121,7 @@ func (n *node) transaction5(at place, s side) []echo5.MiddlewareFunc {
 	}}
 }
 
-// handleReplyErrors4 gives Echo 4 the error handler of an application whose handlers return their refusals.
+// handleReplyErrors4 installs an Echo 4 error handler that writes a replyError as its response.
 func (n *node) handleReplyErrors4(e *echo4.Echo) {
 	if usual := e.HTTPErrorHandler; n.backend.tx.usesErrors {
 		e.HTTPErrorHandler = func(err error, c echo4.Context) {

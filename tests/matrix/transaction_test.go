@@ -9,12 +9,13 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// transaction is a transaction of the database that has the catalog and the records.
+// transaction models a transaction on the database that holds both the catalog and the records.
 type transaction struct {
 	mu       sync.Mutex
 	hasEnded bool
 	atEnd    []func(isCommitted bool)
-	// draft is the catalog with the writes of the transaction, or nil before the first write. world.mu guards it.
+	// draft is the catalog including this transaction's writes, or nil before the first write. It
+	// is guarded by world.mu.
 	draft *catalog
 }
 
@@ -30,8 +31,8 @@ func transactionOf(ctx context.Context) *transaction {
 	return tx
 }
 
-// join registers a function that publishes or discards a write. It returns false if the transaction has
-// ended, as it may have for a handler behind http.TimeoutHandler.
+// join registers a function that publishes or discards a write. It returns false if the transaction
+// has already ended, which can happen to a handler behind http.TimeoutHandler.
 func (tx *transaction) join(atEnd func(isCommitted bool)) bool {
 	tx.mu.Lock()
 	defer tx.mu.Unlock()
@@ -51,15 +52,15 @@ func (tx *transaction) end(isCommitted bool) {
 	tx.hasEnded, tx.atEnd = true, nil
 }
 
-// serveInTransaction applies a mutation to a copy of the catalog, which reads see only after the commit.
-// The transaction holds the lock of the catalog from this write to its end.
+// serveInTransaction applies a mutation to a copy of the catalog, which becomes visible on commit.
+// The transaction holds the catalog's write lock from this write until it ends.
 func (w *world) serveInTransaction(ctx context.Context, in call) reply {
 	select {
 	case w.writeLock <- struct{}{}:
-	default: // without this step, select would choose at random between a free lock and an ended context
+	default: // a single select would choose randomly between a free lock and a done context
 		select {
 		case w.writeLock <- struct{}{}:
-			// The request that has released the lock continues first. At the same instant, their order would be random.
+			// Let the request that released the lock go first; otherwise the order would be random.
 			sleep(time.Microsecond)
 		case <-ctx.Done():
 			yieldToTimers()
@@ -79,7 +80,8 @@ func (w *world) serveInTransaction(ctx context.Context, in call) reply {
 	return result
 }
 
-// endWrite publishes or discards the draft of a transaction. A rival that has waited for the lock writes next.
+// endWrite publishes or discards a transaction's draft, then runs any concurrent writer that was
+// waiting for the lock.
 func (w *world) endWrite(draft catalog, isCommitted bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -97,21 +99,21 @@ func (w *world) endWrite(draft catalog, isCommitted bool) {
 	<-w.writeLock
 }
 
-// database has the records of all nodes.
+// database holds the records that all nodes share.
 type database struct {
 	records store.Store
-	// rolledBack has the tokens of the transactions that the crash of their node has ended.
+	// rolledBack holds the tokens of transactions that were aborted by their node's crash.
 	rolledBack sync.Map
 }
 
-// transactionalStore is a store.Exclusive that behaves like bunstore, but runs on the fake clock.
+// transactionalStore is a store.Exclusive that behaves like bunstore but runs on the fake clock.
 type transactionalStore struct {
 	store.Store
 	*database
 	hasCrashed func() bool
 }
 
-// heartbeatTimeout is how long bunstore keeps the key of a transaction whose node has crashed.
+// heartbeatTimeout is how long bunstore keeps a key reserved after the transaction's node crashes.
 const heartbeatTimeout = 4 * time.Second
 
 func (s *transactionalStore) RunInTransaction(ctx context.Context, mutation func(context.Context) error) error {
@@ -155,8 +157,8 @@ func (s *transactionalStore) Transact(ctx context.Context, claim store.Claim, mu
 	return nil, err
 }
 
-// acquire reserves the key, or returns the record that holds it. lost is the reservation of a lost attempt
-// in two-phase mode, if the claim has taken it over.
+// acquire reserves the key or returns the record that holds it. If the claim takes over the
+// reservation of a lost two-phase attempt, lost is that reservation.
 func (s *transactionalStore) acquire(ctx context.Context, claim store.Claim) (holder, lost *store.Record, err error) {
 	probe := claim
 	probe.NoTakeover = true
@@ -176,14 +178,14 @@ func (s *transactionalStore) acquire(ctx context.Context, claim store.Claim) (ho
 	return got.Existing, lost, err
 }
 
-// release frees the key after a rollback, or gives it back to the lost attempt. As in bunstore, a failure
-// only makes the retry wait.
+// release frees the key after a rollback, or hands it back to the lost attempt. As in bunstore, a
+// failure here only delays the retry.
 func (s *transactionalStore) release(ctx context.Context, claim store.Claim, lost *store.Record) {
 	switch {
 	case lost != nil:
 		s.Renew(ctx, claim.Key, claim.Token, 0)
 		s.Reserve(ctx, store.Claim{Key: lost.Key, Token: lost.Token, Binding: lost.Binding, Audit: lost.Audit, Retain: claim.Retain})
-	case s.hasCrashed(): // the heartbeats of the node have stopped
+	case s.hasCrashed(): // the node's heartbeats have stopped
 		s.rolledBack.Store(claim.Token, true)
 		s.records.Renew(ctx, claim.Key, claim.Token, heartbeatTimeout)
 	default:

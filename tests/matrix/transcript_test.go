@@ -13,22 +13,22 @@ import (
 	"strings"
 )
 
-// counter is something that a cell counts.
+// counter identifies one of a cell's counts.
 type counter int
 
 const (
-	handlerRuns counter = iota // of the mutation
-	reads                      // that have reached the catalog, from the client or from the guard
+	handlerRuns counter = iota // runs of the mutation's handler
+	reads                      // reads that reached the catalog, from the client or the guard
 	commits
-	rollbacks // that have undone a mutation
+	rollbacks // rollbacks that undid a mutation
 	authorizations
-	forbidden // by Config.Authorize
+	forbidden // denials by Config.Authorize
 	reconciliations
-	replays // by Config.Replay
+	replays // calls to Config.Replay
 	durabilityWaits
-	unaskedTakeovers // in spite of Claim.NoTakeover
+	unaskedTakeovers // takeovers despite Claim.NoTakeover
 	observedReplays
-	subrequests // the reads of the guard
+	subrequests // the guard's reads
 	counters
 )
 
@@ -39,16 +39,16 @@ func (c counter) String() string {
 	}[c]
 }
 
-// trace is the part of a cell that the transcript shows. It has no keys and no times.
+// trace is what the transcript records about a cell. It contains no keys or timestamps.
 type trace struct {
 	counts [counters]int
-	// serverResponses is in the order of the requests, because two responses can leave at the same instant.
+	// serverResponses is in request order, because two responses can be sent at the same instant.
 	serverResponses []string
 	clientResponses []string
 	defects         []string
-	warnings        []string // of the guard
-	logins          int      // of the mutation
-	// guardCounts counts the store calls, the events and the logged rules of the guard, and the checks of tokens.
+	warnings        []string // logged by the guard
+	logins          int      // times that the mutation was authenticated
+	// guardCounts counts the guard's store calls, events and logged rules, as well as token checks.
 	// It is nil without -transcript.
 	guardCounts map[string]int
 }
@@ -60,7 +60,7 @@ func (w *world) traceGuard(kind, name string) {
 		return
 	}
 	w.locked(func() {
-		counts := map[string]int{} // a finished cell keeps its map, while the guard may still work in the background
+		counts := map[string]int{} // copy on write: the guard may still be running after the cell ends
 		maps.Copy(counts, w.guardCounts)
 		counts[kind+":"+name]++
 		w.guardCounts = counts
@@ -102,7 +102,7 @@ func (w *world) traceClient(got response) {
 
 type icebergError struct{ Type, Message string }
 
-// parseError returns the zero value if the body is not an error in Iceberg's form.
+// parseError returns the zero value if body is not an Iceberg error.
 func parseError(body []byte) icebergError {
 	var response struct{ Error icebergError }
 	json.Unmarshal(body, &response)
@@ -120,8 +120,8 @@ func describe(status int, e icebergError, retryAfter string) string {
 	return text
 }
 
-// transcriptLine returns the cell's line in the transcript. A request to the server without a status
-// has got no response, and the client's status is then 0.
+// transcriptLine formats the cell's transcript line. A request that got no response has no status
+// on the server side, and status 0 on the client side.
 func (c cell) transcriptLine() string {
 	r := c.ours
 	var line strings.Builder

@@ -8,23 +8,23 @@ import (
 	"time"
 )
 
-// harm is a set of broken rules.
+// harm is a bit set of the things that went wrong in a cell.
 type harm uint
 
 const (
-	filesLost        harm = 1 << iota // the client has deleted a file that a table uses
-	appliedTwice                      // which undoes the work of a rival in between
-	falseSuccess                      // the client reports a success, but the mutation was not applied
-	uselessSuccess                    // the response has another object, or lacks the credentials
-	falseRefusal                      // the client reports a refusal, but the mutation was applied
-	leak                              // a response has data for a principal without the right
-	overlap                           // two handlers have run at once for one key
-	blocked                           // a harmless request fails, but succeeds in the control
-	slowConflict                      // an ordinary conflict between two writers takes too long; see longestConflict
-	defect                            // onceberg has panicked, or has sent a 500 for an internal error
-	failureCommitted                  // the application's middleware has committed the writes of a handler that has failed or refused
-	selfWait                          // a read of the guard has waited more than 2 seconds for the connection that its own request holds
-	briefSelfWait                     // it has waited for that connection at all
+	filesLost        harm = 1 << iota // the client deleted a file that a table uses
+	appliedTwice                      // which undoes any concurrent write in between
+	falseSuccess                      // the client reported success, but nothing was applied
+	uselessSuccess                    // the response has the wrong object or lacks credentials
+	falseRefusal                      // the client reported a rejection, but the change was applied
+	leak                              // a response disclosed data to an unauthorized principal
+	overlap                           // two handlers ran concurrently for one key
+	blocked                           // a harmless request failed but succeeds in the control
+	slowConflict                      // an ordinary conflict took longer than longestConflict
+	defect                            // onceberg panicked or returned an internal error
+	failureCommitted                  // the middleware committed a failed or rejected handler's writes
+	selfWait                          // a guard read waited over 2s for its own request's connection
+	briefSelfWait                     // like selfWait, for any length of time
 )
 
 func (h harm) String() string {
@@ -44,33 +44,33 @@ func (h harm) when(condition bool) harm {
 	return 0
 }
 
-// result is the end of a cell or of its control.
+// result is the outcome of a cell or its control.
 type result struct {
 	report
 	harm   harm
-	hasKey bool // the server gets all attempts with the same key
+	hasKey bool // all attempts reach the server with the same key
 	steps  []string
 	trace
 }
 
 func (r result) isCleanSuccess() bool { return r.isSuccess && r.harm == 0 }
 
-// settleTime is longer than any attempt that is still running.
+// settleTime is long enough for any attempt still running to finish.
 const settleTime = 3 * time.Minute
 
-// run runs a scenario on a new catalog with its own prefix.
+// run runs a scenario against a fresh catalog with its own prefix, and judges the result.
 func (d *deployment) run(s scenario) result {
 	w := newWorld(s)
 	d.world.Store(w)
 	d.cells++
 	client := writer{w, d, fmt.Sprint(d.spec.base(), "/p", d.cells)}
-	if d.cells == 1 || d.backend.hasTLS { // it also opens the connection that the mutation uses
+	if d.cells == 1 || d.backend.hasTLS { // also opens the connection that the mutation uses
 		d.hasKeys = bytes.Contains(client.call("GET", "/v1/config", "").body, []byte("idempotency-key-lifetime"))
 	}
 	r := result{report: client.run()}
 	limit := d.backend.latency.longestConflict()
 	w.locked(func() {
-		if w.ownWaits != 0 { // that wait is a harm of its own
+		if w.ownWaits != 0 { // already counted as a separate harm
 			limit += briefWait
 		}
 	})
@@ -96,7 +96,7 @@ func (w *world) judge(r report) harm {
 	for _, o := range w.objects {
 		usesFile = usesFile || slices.Contains(o.files(o.main), clientFile)
 	}
-	// A 401 or a 403 is about the caller. Only for a commit do clients conclude that it has failed.
+	// A 401 or 403 is about the caller. Clients treat it as a definite failure only for commits.
 	isRejected := !r.isSuccess && (r.last.is(400, 404, 409, 422) || w.op.addsFile && r.last.is(401, 403))
 	return filesLost.when(r.deletedFiles && usesFile) |
 		appliedTwice.when(w.changes() > 1 || w.op.isMissing && w.changes() > 0) |
@@ -115,7 +115,7 @@ func (w *world) isUsable(got response) bool {
 	return isOwn && (!w.op.needsCredentials || bytes.Contains(got.body, []byte(storageSecret)))
 }
 
-// isHarmless reports whether the request cannot replace the work of a rival.
+// isHarmless reports whether the request can't overwrite a concurrent writer's work.
 func (s scenario) isHarmless() bool {
 	return !s.event.isRival || s.op.addsFile || s.op.creates || s.op.name == "add-column" || s.fault == noFault
 }

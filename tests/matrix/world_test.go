@@ -11,11 +11,11 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// The values of the header Authorization.
+// Authorization header values.
 const (
 	firstToken    = "Bearer first"
 	renewedToken  = "Bearer renewed"
-	strangerToken = "Bearer stranger" // valid, but without rights
+	strangerToken = "Bearer stranger" // valid, but has no permissions
 )
 
 // world is the state of one cell.
@@ -25,16 +25,16 @@ type world struct {
 
 	mu sync.Mutex
 	catalog
-	hasFault, hasEvent   bool // they have happened
+	hasFault, hasEvent   bool // whether each has happened yet
 	isExpired, isRevoked bool
 	isObjectRevoked      bool // the client may still list the namespaces
 	failingReads         int
 	readsFailUntil       time.Time
 	silentReads          int
 	replica              *replica // nil unless the reads lag
-	isDamaged            bool     // the subject does not load
+	isDamaged            bool     // loading the subject fails
 	hasLeaked            bool
-	running              map[string]int // handlers by key
+	running              map[string]int // running handlers by key
 	hasOverlapped        bool
 	hasCommittedFailure  bool // see failureCommitted
 	ownWaits             harm // selfWait and briefSelfWait
@@ -43,15 +43,16 @@ type world struct {
 	firstRequest         *http.Request
 	steps                []string
 	trace
-	// retryAfter is the header of the gateway's last response to the mutation; see steadyClock.
+	// retryAfter is the Retry-After header of the gateway's last response to the mutation; see
+	// steadyClock.
 	retryAfter string
 
-	// writeLock has a value while a transaction has written and not ended.
+	// writeLock is held from a transaction's first write until it ends.
 	writeLock      chan struct{}
 	isRivalWaiting bool
 }
 
-// objectAge is the time between the last change of the subject and the operation.
+// objectAge is how long before the operation the subject was last changed.
 const objectAge = 10 * time.Minute
 
 func newWorld(s scenario) *world {
@@ -88,13 +89,13 @@ func (w *world) logf(format string, args ...any) {
 	}
 }
 
-// takeFault returns true for its first call.
+// takeFault returns true only on the first call.
 func (w *world) takeFault() (isFirst bool) {
 	w.locked(func() { isFirst, w.hasFault = !w.hasFault, true })
 	return isFirst
 }
 
-// runEvent lets the event of the cell happen. Each fault calls it once.
+// runEvent triggers the cell's event. Every fault calls it exactly once.
 func (w *world) runEvent() {
 	sleep(10 * time.Millisecond)
 	w.logf("fault %s, event %s", w.fault.name, w.event.name)
@@ -107,7 +108,7 @@ func (w *world) runEvent() {
 	sleep(10 * time.Millisecond)
 }
 
-// changes returns how often the client's request has changed the catalog.
+// changes returns the number of times that the client's request changed the catalog.
 func (w *world) changes() (n int) {
 	for _, a := range w.history {
 		if a.hasEffect {
@@ -117,7 +118,7 @@ func (w *world) changes() (n int) {
 	return n
 }
 
-// checkToken returns the refusal for a token, or the zero reply.
+// checkToken returns the rejection for a token, or the zero reply if it is accepted.
 func (w *world) checkToken(token string) reply {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -140,14 +141,14 @@ func (w *world) canAccessObject() (ok bool) {
 	return ok
 }
 
-// authenticate is the server's check of a token.
+// authenticate is the server's token check.
 func (w *world) authenticate(n *node, method, token string) reply {
 	w.traceGuard("token", method)
 	if method != "GET" {
 		w.locked(func() { w.logins++ })
 	}
 	rejection := w.checkToken(token)
-	if rejection.status == 403 && n.setup.authorizes { // the rights are checked later
+	if rejection.status == 403 && n.setup.authorizes { // permissions are checked later
 		rejection = reply{}
 	}
 	if w.fault.inAuthentication != nil && method != "GET" && w.takeFault() {
@@ -156,7 +157,7 @@ func (w *world) authenticate(n *node, method, token string) reply {
 	return rejection
 }
 
-// handle is the handler of all operations.
+// handle is the application's handler for every operation.
 func (w *world) handle(ctx context.Context, n *node, in call, key string) (result reply) {
 	defer func() { result = w.op.withErrorType(result) }()
 	defer func() { w.logf("    handler: %s %s: %d %s", in.route.method, in.name, result.status, result.errorType) }()
@@ -196,7 +197,7 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 		defer func() { tx.end(result.status/100 == 2) }()
 	}
 	if tx := requestTransactionOf(ctx); tx != nil {
-		tx.hasFailed.Store(true) // a panic leaves this value
+		tx.hasFailed.Store(true) // stays set if the handler panics
 	}
 	result = w.mutate(ctx, n, in, key)
 	if tx := requestTransactionOf(ctx); tx != nil {
@@ -208,7 +209,7 @@ func (w *world) handle(ctx context.Context, n *node, in call, key string) (resul
 	return result
 }
 
-// mutate applies a mutation, or lets the fault hit it.
+// mutate applies a mutation, injecting the cell's handler fault on the first attempt.
 func (w *world) mutate(ctx context.Context, n *node, in call, key string) reply {
 	apply := func() reply { return w.serve(in) }
 	if n.setup.isTransactional {
@@ -230,7 +231,8 @@ func (w *world) mutate(ctx context.Context, n *node, in call, key string) reply 
 
 func (w *world) serve(in call) reply { return w.serveFrom(nil, in) }
 
-// serveFrom serves a call from the draft of a transaction, or from the committed catalog if draft is nil.
+// serveFrom serves a call from a transaction's draft, or from the committed catalog if draft is
+// nil.
 func (w *world) serveFrom(draft *catalog, in call) reply {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -240,7 +242,7 @@ func (w *world) serveFrom(draft *catalog, in call) reply {
 	return in.route.serve(cmp.Or(draft, w.catalogFor(in)), in)
 }
 
-// takeReadFailure reports whether the next read fails. The caller holds mu.
+// takeReadFailure reports whether the next read fails. The caller must hold w.mu.
 func (w *world) takeReadFailure() bool {
 	w.failingReads--
 	return w.failingReads >= 0 || time.Now().Before(w.readsFailUntil) || w.isDamaged && w.objects[subject] != nil

@@ -13,17 +13,17 @@ import (
 	"github.com/google/uuid"
 )
 
-// writer runs the operation of a cell by the rules of an engine.
+// writer performs a cell's operation the way its engine would.
 type writer struct {
 	*world
 	deployment *deployment
-	prefix     string // the path of the cell's catalog
+	prefix     string // path prefix of the cell's catalog
 }
 
-// report is the end of the operation for the client.
+// report is the operation's outcome from the client's point of view.
 type report struct {
 	isSuccess    bool
-	last         response // to the mutation
+	last         response // the last response to the mutation
 	deletedFiles bool
 }
 
@@ -72,7 +72,8 @@ func (w writer) accepts(got response) bool {
 	return got.is(200, 204) && (!needsBody || got.err == nil && len(got.body) > 0)
 }
 
-// refresh loads the table. current is nil after an error, and for another table of the same name.
+// refresh reloads the table. current is nil if the load fails or finds a different table under the
+// same name.
 func (w writer) refresh(base *object) (current *object, hasSnapshot bool, got response) {
 	var body struct {
 		Metadata struct {
@@ -127,7 +128,7 @@ func (w writer) sendWithRetries(method, path, body string) response {
 }
 
 func (w writer) send(r *http.Request) response {
-	// The odd times keep the timers of the client apart from those of the server.
+	// The odd durations keep the client's timers from coinciding with the server's.
 	sleep(1300 * time.Microsecond)
 	ctx, cancel := context.WithTimeout(context.Background(), w.engine.timeout-700*time.Microsecond)
 	defer cancel()
@@ -140,7 +141,8 @@ func (w writer) send(r *http.Request) response {
 	return response{status: got.StatusCode, retryAfter: got.Header.Get("Retry-After"), body: body, err: err}
 }
 
-// newKey returns a UUIDv7. uuid.NewV7 never goes back in time, but each fake clock starts anew.
+// newKey returns a UUIDv7 for the current fake time. uuid.NewV7 is monotonic, so it wouldn't follow
+// a fake clock that starts over.
 func newKey() string {
 	id := uuid.New()
 	binary.BigEndian.PutUint64(id[:], uint64(now())<<16|0x7000)
