@@ -14,10 +14,11 @@ import (
 
 const module = imports.Module
 
-// signer signs the requests of conform. It is a module without dependencies, and no part of the AWS SDK.
+// signer is the dependency-free module that conform signs requests with. It is not part of the AWS
+// SDK.
 const signer = "github.com/aws/smithy-go/aws-http-auth"
 
-// Groups of packages of other modules. Each name includes the packages below it.
+// Groups of third-party packages. Each path also covers its subpackages.
 var (
 	optionalClouds = imports.OptionalClouds
 	clouds         = imports.Clouds
@@ -40,7 +41,7 @@ func TestDependencies(t *testing.T) {
 	)
 	tests := []struct {
 		packages  string // for go list
-		own       string // the allowed packages of this project, besides packages
+		own       string // other packages of this project that they may import
 		forbidden [][]string
 	}{
 		{"spec", "", [][]string{iceberg, clouds, databases, generators}},
@@ -114,8 +115,8 @@ func TestForbiddenNamesExist(t *testing.T) {
 	}
 }
 
-// TestRootModule checks that an application that adds the root module gets few other modules, and keeps its versions of gRPC and
-// the cloud SDKs.
+// TestRootModule checks that depending on the root module pulls in few other modules, and leaves an
+// application's gRPC and cloud SDK versions alone.
 func TestRootModule(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../go.mod")
@@ -136,7 +137,8 @@ func TestRootModule(t *testing.T) {
 	}
 }
 
-// dependenciesByPattern is like a call of imports.All for each pattern, but starts the go command only once.
+// dependenciesByPattern is like calling imports.All for each pattern, but runs the go command only
+// once.
 func dependenciesByPattern(t *testing.T, patterns []string) map[string]map[string]bool {
 	t.Helper()
 	const pairs = `{{range $pattern := .Match}}{{$pattern}}={{$.ImportPath}} {{range $.Deps}}{{$pattern}}={{.}} {{end}}{{end}}`
@@ -151,7 +153,8 @@ func dependenciesByPattern(t *testing.T, patterns []string) map[string]map[strin
 	return found
 }
 
-// needServerModules skips a test in a short run, which would otherwise download the large modules of the catalog server.
+// needServerModules skips the test under -short, to avoid downloading the catalog server's large
+// modules.
 func needServerModules(t *testing.T) {
 	t.Helper()
 	if testing.Short() {

@@ -32,7 +32,7 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore/pgxtx"
 )
 
-// All faults happen after the function has committed its own transaction.
+// Every fault strikes after the handler has committed its own transaction.
 const (
 	failure             = "failure"
 	crashInFunction     = "crash in the function"
@@ -47,7 +47,8 @@ func TestMain(m *testing.M) {
 	os.Exit(testdb.Main(m).Run())
 }
 
-// libraries has functions that return the pool for the guard, and a change that adds a row each time.
+// libraries maps each database library to a constructor. It returns the guard's pool and a mutation
+// that inserts one row per call.
 var libraries = map[string]func(dsn string) (*sql.DB, func(context.Context) error){
 	"GORM": func(dsn string) (*sql.DB, func(context.Context) error) {
 		pool := must(sql.Open("pgx", dsn))
@@ -68,7 +69,7 @@ var libraries = map[string]func(dsn string) (*sql.DB, func(context.Context) erro
 	},
 }
 
-// serve prints the URL of a new server, and runs it until the standard input ends.
+// serve starts a server, prints its URL, and runs until standard input is closed.
 func serve(library, dsn, fault string) {
 	pool, change := libraries[library](dsn)
 	guard, _, err := bunguard.New(context.Background(), bun.NewDB(pool, pgdialect.New()), runtime.Config{Mode: runtime.ModeTransactional})
@@ -103,7 +104,7 @@ type crashingWriter struct{ http.ResponseWriter }
 
 func (crashingWriter) WriteHeader(int) { os.Exit(1) }
 
-// startNode runs serve in another process until the test ends, and returns its URL.
+// startNode runs serve in a subprocess until the test ends, and returns its URL.
 func startNode(t *testing.T, library, dsn, fault string) string {
 	node := exec.CommandContext(t.Context(), must(os.Executable()), "serve", library, dsn, fault)
 	node.Stderr = t.Output()
@@ -119,7 +120,8 @@ func startNode(t *testing.T, library, dsn, fault string) string {
 	return output.Text()
 }
 
-// post always sends the same request with the same key. Without a response, the status is 0.
+// post always sends the same request with the same key. It returns status 0 if there is no
+// response.
 func post(url string) (status int, isReplayed bool) {
 	r := must(http.NewRequest("POST", url+"/v1/namespaces", strings.NewReader(`{"namespace":["a"]}`)))
 	r.Header = http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {"01890a5d-ac96-774b-bcce-b302099a8057"}}

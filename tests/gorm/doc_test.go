@@ -1,3 +1,3 @@
-// Package gorm_test tests GORM in the transaction of a request. It is a module of its own, so that the library
-// does not require GORM. Run it with ".ci/run databases".
+// Package gorm_test tests GORM inside a request's transaction. It is a separate module so that the
+// library doesn't depend on GORM. Run it with ".ci/run databases".
 package gorm_test

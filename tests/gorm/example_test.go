@@ -32,7 +32,7 @@ type Event struct {
 
 type server struct{ orm *gorm.DB }
 
-// createNamespace is ordinary code for GORM. WithContext gives it the transaction of the request.
+// createNamespace is ordinary GORM code. WithContext makes it use the request's transaction.
 func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
 	name := strings.Join(in.Body.Namespace, "\x1f")
 	err := s.orm.WithContext(ctx).Transaction(func(tx *gorm.DB) error {
@@ -47,7 +47,7 @@ func (s *server) createNamespace(ctx context.Context, in catalog.CreateNamespace
 	return &catalog.CreateNamespaceResponse{Namespace: in.Body.Namespace}, nil
 }
 
-// mountCatalog gives GORM the result of Join, and gives the guard the pool itself.
+// mountCatalog passes the result of Join to GORM, and the pool itself to the guard.
 func mountCatalog(ctx context.Context, e *echo.Echo, pool *sql.DB) (closeCatalog func() error, err error) {
 	orm, err := gorm.Open(postgres.New(postgres.Config{Conn: bunstore.Join(pool)}))
 	if err != nil {
@@ -67,7 +67,7 @@ func mountCatalog(ctx context.Context, e *echo.Echo, pool *sql.DB) (closeCatalog
 }
 
 func Example() {
-	pool, err := sql.Open("pgx", os.Getenv("DATABASE_URL")) // GORM's package postgres links this driver
+	pool, err := sql.Open("pgx", os.Getenv("DATABASE_URL")) // linked by GORM's postgres package
 	if err != nil {
 		panic(err)
 	}

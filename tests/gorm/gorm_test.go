@@ -53,7 +53,7 @@ func add(orm *gorm.DB, text string) error { return orm.Create(&Event{Text: text}
 
 func addAndFail(tx *gorm.DB) error { return errors.Join(add(tx, "undone"), errPlanned) }
 
-// Order and Item add an event in a hook of an association.
+// Order and Item add an event from an association hook.
 type Order struct {
 	ID    int
 	Name  string
@@ -68,7 +68,8 @@ type Item struct {
 
 func (i *Item) AfterCreate(tx *gorm.DB) error { return add(tx, i.Text) }
 
-// transactionStyles has the ways in which GORM begins a transaction. Each of them leaves the events "a" and "b".
+// transactionStyles lists the ways in which GORM begins a transaction. Each leaves the events "a"
+// and "b".
 var transactionStyles = map[string]func(orm *gorm.DB) error{
 	"implicit": func(orm *gorm.DB) error { return errors.Join(add(orm, "a"), add(orm, "b")) },
 	"implicit, after a duplicate": func(orm *gorm.DB) error {

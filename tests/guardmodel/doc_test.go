@@ -1,5 +1,5 @@
-// Package guardmodel tests the guard against a model, with seeded random histories of two guards on
-// one store, for each store and mode. It checks three rules:
+// Package guardmodel checks the guard against a model. For each store and mode, it runs seeded
+// random histories on two guards that share a store, and verifies three rules:
 //
 //  1. Reserve, then run: no handler runs while its key has a response or another attempt.
 //  2. Unknown is the default: an applied change is never undone or reported as failed.

@@ -10,15 +10,15 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// fault makes calls of a store or of its database fail.
+// fault makes calls to a store or its database fail.
 type fault struct {
-	skip, count int    // the numbers of calls before the fault, and of failing calls
-	from        string // calls are counted from the first one with this prefix
-	applied     bool   // the calls take effect although they fail
+	skip, count int    // let skip calls through, then fail count calls
+	from        string // start counting at the first call with this prefix
+	applied     bool   // the calls take effect despite failing
 	err         error
 }
 
-// injector applies the planned fault to the calls of a node.
+// injector applies the planned fault to one node's calls.
 type injector struct {
 	mu           sync.Mutex
 	fault        fault
@@ -62,7 +62,7 @@ func (in *injector) call(name string, do func() error) error {
 	return f.err
 }
 
-// faultyStore injects faults into a store without a database.
+// faultyStore injects faults into a store that has no database.
 type faultyStore struct {
 	store.Store
 	*injector

@@ -38,9 +38,10 @@ func TestHistories(t *testing.T) {
 			t.Run(kind+"/"+string(mode), func(t *testing.T) {
 				t.Parallel()
 				dsn, now := newDSN(t, kind), time.Now()
-				// The fake clock stands still during each call of the database, so that a slow call reaches no time limit.
+				// The fake clock stands still during database calls, so a slow call can't trigger a
+				// timeout.
 				synctest.Test(t, func(t *testing.T) {
-					<-time.After(time.Until(now)) // the database compares the times in keys with the real clock
+					<-time.After(time.Until(now)) // the database checks key timestamps against the real clock
 					c := newCluster(t, kind, dsn)
 					for seed := range historyCount() {
 						h := &history{t: t, cluster: c, mode: mode, random: rand.New(rand.NewPCG(uint64(seed), uint64(i)))}
@@ -54,7 +55,7 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-// history is a random sequence of requests, faults and jumps in time.
+// history is a random sequence of requests, faults and clock jumps.
 type history struct {
 	*cluster
 	t      *testing.T
@@ -125,7 +126,7 @@ func (h *history) randomRequest(key *keyModel) request {
 	}
 }
 
-// sendWithFault sends a random request. Half of the requests meet a fault.
+// sendWithFault sends a random request, injecting a fault half of the time.
 func (h *history) sendWithFault(key *keyModel) {
 	r := h.randomRequest(key)
 	if key.id != "" && pick(h, true, false) {
@@ -148,7 +149,8 @@ func (h *history) sendWithFault(key *keyModel) {
 	h.faults[r.node].plan(fault{}, nil)
 }
 
-// reserveDuringPurge uses an expired key again after a purge has selected it. The new record must stay.
+// reserveDuringPurge reuses an expired key after a purge has selected it. The new record must
+// survive.
 func (h *history) reserveDuringPurge() {
 	h.steps = append(h.steps, "the records expire")
 	h.advance(2 * lifetime)

@@ -18,7 +18,7 @@ var commit = &runtime.Operation{
 	ID: "commit", Method: http.MethodPost, Path: "/commit", Idempotent: true, KeyHeader: "Idempotency-Key", StateUnknown: true,
 }
 
-// action is the way in which a handler ends.
+// action is how a handler ends.
 type action string
 
 const (
@@ -32,13 +32,13 @@ const (
 	panics      action = "panic"
 )
 
-// keyModel is the expected state of a key. A request without a key has its own, with an empty id.
+// keyModel is the expected state of a key. Each keyless request has its own, with an empty id.
 type keyModel struct {
 	id      string
 	runs    int
 	running bool
 	applied int
-	body    string                     // of the request that was applied or has a final response
+	body    string                     // body of the request that was applied or finalized
 	final   *httptest.ResponseRecorder // the first final response
 }
 
@@ -48,16 +48,16 @@ type request struct {
 	body      string
 	action    action
 	faulty    bool     // the store may fail
-	duplicate *request // is sent while the handler runs
+	duplicate *request // sent while the handler is running
 }
 
-// run is a run of the handler.
+// run is one execution of the handler.
 type run struct {
 	id              string
 	applied, undone bool
 }
 
-// send sends a request, checks its effects and its response, and returns its status.
+// send sends a request, checks its effects and response, and returns the status.
 func (h *history) send(r request) int {
 	h.steps = append(h.steps, fmt.Sprintf("node %d: key %q, body %s, %s", r.node, r.key.id, r.body, r.action))
 	defer func() {
@@ -119,7 +119,7 @@ func (h *history) handle(ctx context.Context, w http.ResponseWriter, r request, 
 		h.send(*r.duplicate)
 		r.key.running = false
 	}
-	if h.mode == runtime.ModeTwoPhase { // a handler without a transaction refuses before its change
+	if h.mode == runtime.ModeTwoPhase { // without a transaction, a handler rejects before writing
 		current.applied = r.action == succeed || r.action == returnError || r.action == write500 || r.action == panics
 	} else if _, err := sqlstore.DB(ctx, h.db).ExecContext(ctx, "INSERT INTO changes VALUES (?)", current.id); err != nil {
 		return err
@@ -164,8 +164,9 @@ func (h *history) checkEffects(r request, runs []*run, out *httptest.ResponseRec
 	}
 }
 
-// isStateUnknown reports whether a 500 is the handler's own, or has the error type after which a client keeps its
-// files. Only a handler that fails may cause the general message, because a panic in the guard has that message too.
+// isStateUnknown reports whether a 500 is the handler's own or has the error type that makes
+// clients keep their files. The generic message is accepted only if the handler failed, because a
+// panic in the guard produces it too.
 func isStateUnknown(r request, out *httptest.ResponseRecorder) bool {
 	body := out.Body.String()
 	return r.action == write500 ||

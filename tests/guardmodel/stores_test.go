@@ -20,14 +20,14 @@ import (
 	"github.com/onceberg/onceberg/store/sqlstore"
 )
 
-// cluster is one store as two nodes and the test see it.
+// cluster is one store, as seen by two nodes and by the test.
 type cluster struct {
 	nodes   [2]store.Store
 	faults  [2]injector
 	direct  store.Store // without faults
 	db      *bun.DB     // without faults; nil for the memory store
 	advance func(time.Duration)
-	errs    []error // the errors of faults
+	errs    []error // the errors that faults can return
 }
 
 var discard = slog.New(slog.DiscardHandler)
@@ -66,7 +66,7 @@ func newCluster(t *testing.T, kind, dsn string) *cluster {
 		c.connect(t, dsn)
 	case "mysql":
 		c.connect(t, dsn)
-		// Proxies and clusters send these codes also for a COMMIT that was applied.
+		// Proxies and clusters can return these codes even for a COMMIT that was applied.
 		c.errs = append(c.errs, &mysql.MySQLError{Number: 2013}, &mysql.MySQLError{Number: 1213})
 	}
 	return c

@@ -11,7 +11,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/jsoncodec"
 )
 
-// BenchmarkFrom compares FromX on a plan of 20,000 tasks with plain encoding. It reports the ratios of the shortest times.
+// BenchmarkFrom compares FromX with plain encoding on a plan of 20,000 tasks. It reports the ratios
+// of the fastest runs.
 func BenchmarkFrom(b *testing.B) {
 	tasks := make([]catalog.FileScanTask, 20_000)
 	for i := range tasks {

@@ -20,7 +20,8 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// respond sends a request such as "GET /path" or "POST /path BODY". headers has names and values.
+// respond sends a request such as "GET /path" or "POST /path BODY". headers is a list of
+// alternating names and values.
 func respond(h http.Handler, request string, headers ...string) *httptest.ResponseRecorder {
 	parts := append(strings.SplitN(request, " ", 3), "")
 	w, r := httptest.NewRecorder(), httptest.NewRequest(parts[0], parts[1], strings.NewReader(parts[2]))

@@ -1,3 +1,3 @@
-// Package handlers tests the code that is generated from Iceberg's spec, with and without the setting
-// validate.
+// Package handlers tests the code generated from the Iceberg spec, with and without the validate
+// setting.
 package handlers

@@ -35,7 +35,7 @@ func TestRuleIsThatOfTheManual(t *testing.T) {
 	}
 }
 
-// setups are the places in which a guard can call Config.Authorize for a generated API.
+// setups lists the positions from which a guard can call Config.Authorize for a generated API.
 var setups = map[string]func(generated.API, *runtime.Guard) http.Handler{
 	"generated": generated.Handler,
 	"Register": func(api generated.API, guard *runtime.Guard) http.Handler {
@@ -56,7 +56,7 @@ var setups = map[string]func(generated.API, *runtime.Guard) http.Handler{
 	},
 }
 
-// newGuard returns a guard on the memory store. By default it discards its log.
+// newGuard returns a guard backed by the memory store. Its log is discarded by default.
 func newGuard(t *testing.T, config runtime.Config) *runtime.Guard {
 	t.Helper()
 	records, err := memory.New(memory.Options{})
@@ -77,7 +77,8 @@ func newGuard(t *testing.T, config runtime.Config) *runtime.Guard {
 	return guard
 }
 
-// recordingAPI has a function for each operation. They append the namespaces of a client's request to used, joined as in the starter.
+// recordingAPI implements every operation by appending the namespaces in each client request to
+// used, joined as in the starter server.
 func recordingAPI(separator string, used *[]string) generated.API {
 	var api generated.API
 	for _, function := range reflect.ValueOf(&api).Elem().Fields() {
@@ -125,7 +126,8 @@ func namespacesOfInput(input any) (all [][]string) {
 	return all
 }
 
-// namespacesOfCommit decodes a raw commit as the handlers do, and also with encoding/json, which ignores the case of names.
+// namespacesOfCommit decodes a raw commit both as the handlers do and with encoding/json, which
+// matches field names case-insensitively.
 func namespacesOfCommit(text []byte) [][]string {
 	var commit struct {
 		Identifier generated.TableIdentifier `json:"identifier"`
@@ -136,7 +138,7 @@ func namespacesOfCommit(text []byte) [][]string {
 	return [][]string{commit.Identifier.Namespace, own.Identifier.Namespace}
 }
 
-// In the spellings, TOP stands for the outermost level. The first spelling of each list is the usual one.
+// In these spellings, TOP stands for the outermost level. Each list starts with the usual spelling.
 var (
 	spellingsInURL = []string{
 		"TOP%1Fpay", "TOP", "TOP%1fpay", "TOP%1F%70ay", "TOP%1F", "%1FTOP", "TOP%251Fpay", "TOP%2Epay", "TOP%2epay", "TOP.pay",
@@ -151,7 +153,7 @@ var (
 	}
 )
 
-// anyBody is valid for each operation that has its namespace in the path.
+// anyBody is valid for every operation that takes its namespace from the path.
 const anyBody = `{"name":"t","schema":{"type":"struct","fields":[]},"metadata-location":"x","plan-task":"x","updates":[],` +
 	`"view-version":{"version-id":1,"schema-id":0,"representations":[],"default-namespace":[]},` +
 	`"report-type":"commit-report","table-name":"t","snapshot-id":1,"sequence-number":1,"operation":"append","metrics":{},` +
@@ -159,7 +161,7 @@ const anyBody = `{"name":"t","schema":{"type":"struct","fields":[]},"metadata-lo
 
 var pathParameter = regexp.MustCompile(`\{[^}]*\}`)
 
-// requestsFor returns the requests of an operation in all spellings, the usual one first.
+// requestsFor returns an operation's request in every spelling, starting with the usual one.
 func requestsFor(op *runtime.Operation) (requests []string) {
 	path := strings.NewReplacer("/{prefix}", "", "{namespace}", "@").Replace(op.Path)
 	start := op.Method + " " + pathParameter.ReplaceAllString(path, "x")

@@ -17,14 +17,14 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// accepted is the message of functions that a request has reached.
+// accepted is the error message that shows a request reached its handler function.
 const accepted = "accepted"
 
 func accept[Input, Result any](context.Context, Input) (*Result, error) {
 	return nil, runtime.Errorf(http.StatusBadRequest, "", accepted)
 }
 
-// send sends a POST, or a GET if there is no body. It returns the message of the error response.
+// send sends a POST, or a GET if body is empty, and returns the error message in the response.
 func send(t *testing.T, handler http.Handler, target, body string) string {
 	t.Helper()
 	r, w := httptest.NewRequest(http.MethodPost, "/v1/namespaces"+target, strings.NewReader(body)), httptest.NewRecorder()

@@ -18,7 +18,8 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// configOfTenants has prefixes that differ from their warehouses. Only the warehouse "dot" has a separator of its own.
+// configOfTenants returns prefixes that differ from the warehouse names. Only the "dot" warehouse
+// has a custom separator.
 func configOfTenants(_ context.Context, in generated.GetConfigInput) (*generated.CatalogConfig, error) {
 	if in.Warehouse == nil || strings.HasPrefix(*in.Warehouse, "id-") {
 		return nil, runtime.Errorf(400, "", "unknown warehouse")
@@ -81,7 +82,7 @@ func TestRequestsRarelyCallConfig(t *testing.T) {
 	})
 }
 
-// startNode returns a new node that has not served its configuration.
+// startNode returns a new node that hasn't served its configuration yet.
 func startNode(t *testing.T, api generated.API, records store.Store) http.Handler {
 	t.Helper()
 	guard, err := runtime.NewGuard(records, runtime.Config{Volatile: true})

@@ -23,7 +23,7 @@ func advertising(separator string) configFunc {
 	}
 }
 
-// echoLevels returns a server that responds with the levels that its functions get.
+// echoLevels returns a server that echoes the namespace levels that its functions receive.
 func echoLevels(config configFunc) http.Handler {
 	return generated.Handler(generated.API{
 		GetConfig: config,

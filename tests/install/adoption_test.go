@@ -45,7 +45,8 @@ func run(ctx context.Context) error {
 }
 `
 
-// TestAdoption runs "gen init" in modules of applications, and pastes the printed lines into their servers.
+// TestAdoption runs "gen init" in existing application modules and pastes the lines that it prints
+// into their servers.
 func TestAdoption(t *testing.T) {
 	t.Setenv("GEN", testproc.Build(t, "../..", "./cmd/gen"))
 	t.Run("code that needs an old library", keepsWorkingModule)
@@ -123,7 +124,7 @@ func TestAdoption(t *testing.T) {
 	}
 }
 
-// directRequirements returns the versions of Go and of the direct requirements of a module.
+// directRequirements returns a module's Go version and the versions of its direct requirements.
 func directRequirements(t *testing.T, dir string) map[string]string {
 	versions := map[string]string{}
 	for line := range strings.Lines(run(t, dir, `GOWORK=off go list -m -f '{{if not (or .Main .Indirect)}}{{.Path}} {{.Version}}{{end}}' go all`)) {
@@ -133,7 +134,8 @@ func directRequirements(t *testing.T, dir string) map[string]string {
 	return versions
 }
 
-// keepsWorkingModule checks that init restores a module that cannot compile with the versions that onceberg needs.
+// keepsWorkingModule checks that init restores a module that doesn't compile with the versions that
+// onceberg requires.
 func keepsWorkingModule(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("TEAM", dir)

@@ -15,7 +15,8 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(testdb.Main(m).Run()) }
 
-// databaseLibrary has the code of an application for one library. The statements use the names of the printed lines.
+// databaseLibrary holds the application code for one database library. The statements use the
+// identifiers from the lines that gen prints.
 type databaseLibrary struct{ variable, goType, exec, queryRow string }
 
 var (
@@ -24,7 +25,8 @@ var (
 	withGORM = databaseLibrary{"orm", "*gorm.DB", "%s.WithContext(ctx).Exec(%q)", "joined.WithContext(ctx).Raw(%q).Row()"}
 )
 
-// insertAndCount is the application's function. It inserts a row and responds with the number of rows. Its first run fails after the insert.
+// insertAndCount is the application's handler. It inserts a row and returns the row count. Its
+// first run fails after the insert.
 const insertAndCount = `CreateNamespace: func(ctx context.Context, _ catalog.CreateNamespaceInput) (*catalog.CreateNamespaceResponse, error) {
 	%s
 	if calls++; calls == 1 {
@@ -35,7 +37,8 @@ const insertAndCount = `CreateNamespace: func(ctx context.Context, _ catalog.Cre
 	return &catalog.CreateNamespaceResponse{Namespace: []string{fmt.Sprint(rows)}}, err
 },`
 
-// TestLinesForDatabases pastes the lines of "gen init" into a server whose database code is in a sibling module.
+// TestLinesForDatabases pastes the lines printed by "gen init" into a server whose database code is
+// in a sibling module.
 func TestLinesForDatabases(t *testing.T) {
 	prepareWorkspaces(t)
 	postgres := func(t *testing.T) string { return testdb.Postgres(t).Database(t) }

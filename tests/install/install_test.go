@@ -17,7 +17,7 @@ const module = "github.com/onceberg/onceberg"
 
 const commitAll = "git -c user.name=test -c user.email=test@example.com -c commit.gpgsign=false commit -qam change"
 
-// shell returns a command that runs a script in a folder until one of its lines fails.
+// shell returns a command that runs a script in dir, stopping at the first failure.
 func shell(t *testing.T, dir, script string) *exec.Cmd {
 	cmd := exec.CommandContext(t.Context(), "bash", "-eo", "pipefail", "-c", script)
 	cmd.Dir = dir
@@ -29,27 +29,28 @@ func run(t *testing.T, dir, script string) string {
 	return strings.TrimSpace(testproc.Output(t, shell(t, dir, script)))
 }
 
-// publish clones the last commit as the branch main, and lets the go command use the clone in place of the public
-// repository.
+// publish clones the latest commit as the main branch, and points the go command at the clone
+// instead of the public repository.
 func publish(t *testing.T) (clone string) {
 	clone = t.TempDir()
 	t.Setenv("CLONE", clone)
 	run(t, "../..", `git clone -q --shared . "$CLONE"; cd "$CLONE"; git checkout -qB main`)
-	// The clone of a pull request gets the pin that main will get after the merge.
+	// For a pull request, pin the library version as main will after the merge.
 	run(t, clone, `scripts/library-version check || { scripts/library-version pin; `+commitAll+`; }`)
 	for name, value := range map[string]string{
 		"GIT_CONFIG_COUNT": "1", "GIT_CONFIG_KEY_0": "url.file://" + clone + ".insteadOf", "GIT_CONFIG_VALUE_0": "https://" + module,
 		"GIT_ALLOW_PROTOCOL": "file", "GOPRIVATE": module, "GOSUMDB": "off", "CGO_ENABLED": "0", "GOMODCACHE": newModuleCache(t),
 		"GOPROXY": run(t, ".", `echo "file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"`),
-		"GOFLAGS": os.Getenv("GOFLAGS") + " -modcacherw -ldflags=-s -trimpath", // without paths in the objects, all runs share the build cache
+		"GOFLAGS": os.Getenv("GOFLAGS") + " -modcacherw -ldflags=-s -trimpath", // -trimpath lets all runs share the build cache
 	} {
 		t.Setenv(name, value)
 	}
 	return clone
 }
 
-// newModuleCache returns a module cache that has no version of onceberg, and keeps this run's versions out of the
-// user's cache. For all other modules it has links into the user's cache, because they take a minute to unpack.
+// newModuleCache returns a module cache with no version of onceberg in it, which also keeps this
+// run's versions out of the user's cache. All other modules are linked from the user's cache,
+// because unpacking them takes a minute.
 func newModuleCache(t *testing.T) string {
 	dir := t.TempDir()
 	run(t, dir, `shopt -s nullglob; shared=$(go env GOMODCACHE)
@@ -83,14 +84,14 @@ func TestInstall(t *testing.T) {
 	t.Run("older dependencies", keepVersions)
 }
 
-// installFromClone checks that a gen from "make install" finds its clone from any folder.
+// installFromClone checks that a gen built by "make install" finds its clone from any directory.
 func installFromClone(t *testing.T, clone string) {
 	bin, project := t.TempDir(), t.TempDir()
 	t.Setenv("GOBIN", bin)
 	if printed := run(t, clone, "make install"); !strings.Contains(printed, `export PATH="`+bin+":") {
 		t.Errorf("make install does not say how to find the programs:\n%s", printed)
 	}
-	run(t, clone, "make install") // an update replaces the programs
+	run(t, clone, "make install") // reinstalling replaces the binaries
 	run(t, bin, "for program in gen conform proxy server; do ./$program --version; done")
 	if got := run(t, project, `"$GOBIN/gen" init >&2; go list -m -f '{{.Dir}}' `+module); got != clone {
 		t.Errorf("the new server uses the library in %s, and not in %s", got, clone)
@@ -101,7 +102,7 @@ func installFromClone(t *testing.T, clone string) {
 	}
 }
 
-// Many Go users already have a program with the name gen or server.
+// Many Go users already have a binary named gen or server.
 func TestInstallKeepsOtherPrograms(t *testing.T) {
 	for name, test := range map[string]struct{ program, create string }{
 		"other module": {"server", `go mod init ` + module + `-tools; echo 'package main; func main() {}' >main.go; go build -o "$GOBIN/server"`},
@@ -125,7 +126,7 @@ func TestInstallKeepsOtherPrograms(t *testing.T) {
 	}
 }
 
-// exerciseCommands lets each program in the folder bin do its main job.
+// exerciseCommands has each binary in bin perform its main job.
 func exerciseCommands(t *testing.T, bin, version string) {
 	t.Setenv("BIN", bin)
 	for _, program := range []string{"gen", "conform", "proxy", "server"} {
@@ -134,7 +135,8 @@ func exerciseCommands(t *testing.T, bin, version string) {
 		}
 	}
 	project := t.TempDir()
-	// "go run tool" runs the only tool of go.mod. "go tool gen" ignores build flags, and would compile all dependencies again.
+	// "go run tool" runs the only tool in go.mod. "go tool gen" ignores build flags and would
+	// recompile every dependency.
 	if goMod := run(t, project, `"$BIN/gen" init >&2; go run tool check >&2; go build -o program .; cat go.mod`); strings.Contains(goMod, "replace") {
 		t.Errorf("the new server needs a checkout:\n%s", goMod)
 	}

@@ -10,13 +10,14 @@ import (
 	"testing"
 )
 
-// TestProjectLeavesItsMachine creates a project from a clone that is not published, and uses it where that clone does not exist.
+// TestProjectLeavesItsMachine creates a project from an unpublished clone, then uses it where that
+// clone doesn't exist.
 func TestProjectLeavesItsMachine(t *testing.T) {
 	root := t.TempDir()
 	t.Setenv("ROOT", root)
-	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath") // without paths in the objects, all runs share the build cache
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath") // lets all runs share the build cache
 	t.Setenv("GOWORK", "off")
-	// The clone has the files of the working tree, so that the test also covers changes that are not committed.
+	// Copy the working tree, so that the test also covers uncommitted changes.
 	run(t, "../..", `mkdir -p "$ROOT"/first/{onceberg,lake} "$ROOT/second"
 		git ls-files -z --cached --others --exclude-standard | tar --null --ignore-failed-read -T - -cf - | tar -xf - -C "$ROOT/first/onceberg"
 		cd "$ROOT/first/onceberg"; make install-gen GOBIN="$ROOT/first"`)
@@ -42,7 +43,7 @@ func TestProjectLeavesItsMachine(t *testing.T) {
 	if printed := run(t, colleague, "cp -r . ../tools; cd ../tools\n"+string(steps[1])); !strings.Contains(printed, "conform URL") {
 		t.Errorf("conform has printed no help:\n%s", printed)
 	}
-	// The cure of docs/troubleshooting.md for a lost tool line.
+	// The fix that docs/troubleshooting.md gives for a missing tool directive.
 	run(t, colleague, `cd ../tools; go mod edit -droptool `+module+`/cmd/gen; go mod tidy
 		(go tool gen check 2>&1 || true) | grep 'no such tool "gen"'; go mod edit -tool `+module+`/cmd/gen; go mod tidy; go tool gen check`)
 	// The application may later import any package, and build for another system.

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// workspaceFunctions are the shell functions of the tests with a go.work.
+// workspaceFunctions defines the shell functions that the go.work tests share.
 const workspaceFunctions = `
 	# A gen from "go build" finds the library only if it runs in the clone.
 	init() { (project=$PWD/$1; shift; cd "$CLONE"; "$GEN" init --dir "$project" "$@"); }
@@ -28,14 +28,14 @@ const workspaceFunctions = `
 
 // prepareWorkspaces builds gen, and downloads the modules that its projects need.
 func prepareWorkspaces(t *testing.T) {
-	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath") // without paths in the objects, all runs share the build cache
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath") // lets all runs share the build cache
 	t.Setenv("GOWORK", "")
 	t.Setenv("GEN", testproc.Build(t, "../..", "./cmd/gen"))
 	t.Setenv("CLONE", run(t, "../..", "pwd"))
 	run(t, t.TempDir(), workspaceFunctions+"go work init; init server; cd server; go mod download all")
 }
 
-// stayOffline makes each download fail, as it does for the unpublished modules of an application.
+// stayOffline makes every download fail, as it would for an application's unpublished modules.
 func stayOffline(t *testing.T) {
 	t.Setenv("GOPROXY", "off")
 	t.Setenv("GOSUMDB", "off")
@@ -118,7 +118,7 @@ func TestWorkspaceKeepsSiblingsWorking(t *testing.T) {
 	}
 }
 
-// TestFailedCommandChangesNothing lets one call of the go command fail, or sends gen a signal during that call.
+// TestFailedCommandChangesNothing makes one go command invocation fail, or signals gen during it.
 func TestFailedCommandChangesNothing(t *testing.T) {
 	prepareWorkspaces(t)
 	stayOffline(t)

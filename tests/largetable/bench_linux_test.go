@@ -7,8 +7,9 @@ import (
 	"testing"
 )
 
-// BenchmarkLargeTable reports the median CPU time of a request for a table of 2 MB. It compares this time with one
-// json.Unmarshal of the snapshot IDs, and with the same request for a tenth of the table and for ten times the table.
+// BenchmarkLargeTable reports the median CPU time of a request for a 2 MB table. It compares that
+// with a single json.Unmarshal of the snapshot IDs, and with the same request for tables a tenth
+// and ten times the size.
 func BenchmarkLargeTable(b *testing.B) {
 	small := metadataWith(250)
 	medium := metadataWith(2_500)

@@ -29,7 +29,7 @@ const (
 	transactionPath = "/v1/transactions/commit"
 )
 
-// snapshot returns about 800 bytes, as Spark writes them for an append.
+// snapshot returns a snapshot of about 800 bytes, like those that Spark writes for an append.
 func snapshot(id, sequence int) string {
 	var summary strings.Builder
 	for i := range 18 {
@@ -39,7 +39,8 @@ func snapshot(id, sequence int) string {
 		`"manifest-list":"s3://lake/%0100[1]d.avro","summary":{"operation":"append"%[4]s}}`, id, sequence-1, sequence, &summary)
 }
 
-// head is the ID and the sequence number of the newest snapshot of each table. So all snapshots have the same size.
+// head is the ID and sequence number of every table's newest snapshot, chosen so that all snapshots
+// are the same size.
 const head = 999_999
 
 func metadataWith(snapshots int) []byte {
@@ -51,14 +52,15 @@ func metadataWith(snapshots int) []byte {
 		`"refs":{"main":{"snapshot-id":%[2]d,"type":"branch"}},"snapshots":[%s]}`, tableUUID, head, strings.Join(list, ","))
 }
 
-// appendCommit returns an append to the parent of the newest snapshot. It was applied if id is head.
+// appendCommit returns an append on top of the newest snapshot's parent. If id is head, the commit
+// has already been applied.
 func appendCommit(id int) string {
 	return fmt.Sprintf(`{"identifier":{"namespace":["n"],"name":"t"},"requirements":[{"type":"assert-table-uuid","uuid":%q},`+
 		`{"type":"assert-ref-snapshot-id","ref":"main","snapshot-id":%d}],"updates":[{"action":"add-snapshot","snapshot":%s},`+
 		`{"action":"set-snapshot-ref","ref-name":"main","type":"branch","snapshot-id":%d}]}`, tableUUID, head-1, snapshot(id, head), id)
 }
 
-// catalog has prepared responses, so that it adds no work of its own to a measurement.
+// catalog serves precomputed responses, so that it adds no work to a measurement.
 type catalog struct {
 	table          []byte
 	acceptsCommits bool
@@ -107,7 +109,7 @@ func throughProxy(c catalog) http.Handler {
 	return must(proxy.New(&url.URL{Scheme: "http", Host: "localhost"}, client.Options{Base: c}, slog.New(slog.DiscardHandler)))
 }
 
-// scenario is a request that passes one entry point.
+// scenario is a request through one entry point.
 type scenario struct {
 	name           string
 	through        func(catalog) http.Handler
@@ -154,7 +156,7 @@ func (s scenario) prepare(tb testing.TB, metadata []byte) (send func()) {
 		if s.key != nil {
 			r.Header.Set("Idempotency-Key", s.key())
 		}
-		w := &httptest.ResponseRecorder{} // it keeps no body
+		w := &httptest.ResponseRecorder{} // discards the body
 		handler.ServeHTTP(w, r)
 		if w.Code != s.want {
 			tb.Fatalf("got status %d, want %d", w.Code, s.want)

@@ -1,2 +1,3 @@
-// Package largetable_test measures the work of the guard, the client and the proxy on tables with many snapshots.
+// Package largetable_test measures the overhead of the guard, the client and the proxy on tables
+// with many snapshots.
 package largetable_test

@@ -20,7 +20,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// onGroup returns a server whose group has a middleware before the guard. The guard's reads pass that middleware too.
+// onGroup returns a server whose group runs a middleware before the guard. The guard's reads pass
+// through that middleware too.
 func onGroup(guard *runtime.Guard, before middlewareFunc, catalog http.Handler) http.Handler {
 	e := echo.New()
 	e.Group("/v1", echo.WrapMiddleware(before), echov4.Middleware(guard, runtime.IcebergOperations())).Any("/*", echo.WrapHandler(catalog))
@@ -28,17 +29,17 @@ func onGroup(guard *runtime.Guard, before middlewareFunc, catalog http.Handler) 
 	return e
 }
 
-// connectionKey marks the context of a request that has a connection.
+// connectionKey marks the context of a request that holds a connection.
 type connectionKey struct{}
 
-// withPool lets each request hold one of a few connections.
+// withPool makes every request hold one of size connections.
 func withPool(size int) middlewareFunc {
 	return withConnection(make(chan struct{}, size), anyRequest)
 }
 
 func anyRequest(*http.Request) bool { return true }
 
-// withConnection takes a connection of the pool for each request that needs one.
+// withConnection takes a connection from pool for each request that needs one.
 func withConnection(pool chan struct{}, needsOne func(*http.Request) bool) middlewareFunc {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -59,7 +60,7 @@ func withConnection(pool chan struct{}, needsOne func(*http.Request) bool) middl
 	}
 }
 
-// blockedReadTimeout is how long a read may spend in the middlewares before it counts as blocked.
+// blockedReadTimeout is how long a read may spend in middleware before it counts as blocked.
 const blockedReadTimeout = 2 * time.Second
 
 // A drop, a rename and each replay need a read before the handler, while the request holds its connection.

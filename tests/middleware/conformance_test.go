@@ -30,7 +30,7 @@ func TestConformance(t *testing.T) {
 
 type object = map[string]any
 
-// plainRequest has the members of all request bodies that the plain server reads.
+// plainRequest combines the fields of all request bodies that the plain server reads.
 type plainRequest struct {
 	path         string
 	Namespace    []string
@@ -43,7 +43,7 @@ type plainRequest struct {
 	}
 }
 
-// plainCatalog has namespaces and tables by their paths. It knows no keys.
+// plainCatalog stores namespaces and tables by path. It is unaware of keys.
 type plainCatalog map[string]object
 
 func newPlainServer() http.Handler {

@@ -17,7 +17,7 @@ import (
 
 const purge = "DELETE " + tableURL + "?purgeRequested=true"
 
-// slowPurge needs longer than the default of Config.ExecutionTimeout.
+// slowPurge takes longer than the default Config.ExecutionTimeout.
 func slowPurge(runs *atomic.Int64) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		runs.Add(1)

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// expiringAt is a remote check that refuses each token after a time.
+// expiringAt is a remote auth check that rejects every token after expiry.
 func expiringAt(expiry *time.Time) middlewareFunc {
 	return remoteCheck(300*time.Millisecond, func(*http.Request) int {
 		if time.Now().After(*expiry) {

@@ -24,7 +24,7 @@ var (
 	fromOldJava = []string{"X-Client-Version", "Apache Iceberg 1.10.0"}
 )
 
-// hookedServer sets all three hooks, and calls Guard.Refuse in its authentication.
+// hookedServer sets all three hooks, and calls Guard.Refuse when authentication fails.
 type hookedServer struct {
 	http.Handler
 	guard                  *runtime.Guard

@@ -23,7 +23,7 @@ func paddedBody(size int) []byte {
 	return []byte(`{"requirements":[],"updates":[],"padding":"` + strings.Repeat("x", size) + `"}`)
 }
 
-// allocatedBy counts all allocations of the process, so its tests are not parallel.
+// allocatedBy measures process-wide allocations, so tests that use it can't run in parallel.
 func allocatedBy(server http.Handler, r *http.Request) (bytes uint64, status int) {
 	var before, after goruntime.MemStats
 	goruntime.ReadMemStats(&before)
@@ -32,7 +32,7 @@ func allocatedBy(server http.Handler, r *http.Request) (bytes uint64, status int
 	return after.TotalAlloc - before.TotalAlloc, status
 }
 
-// afterReadingBody runs check after it has read the body, as Fiber's adaptor and the checks of signatures do.
+// afterReadingBody reads the body before running check, as Fiber's adaptor and signature checks do.
 func afterReadingBody(check middlewareFunc) middlewareFunc {
 	return func(next http.Handler) http.Handler {
 		next = check(next)

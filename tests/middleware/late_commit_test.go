@@ -17,7 +17,8 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// remoteCheck is an authentication that needs some time. It writes nothing if its request ends first.
+// remoteCheck is authentication middleware that takes the given time. It writes nothing if the
+// request is canceled first.
 func remoteCheck(duration time.Duration, rejection func(*http.Request) int) middlewareFunc {
 	return func(next http.Handler) http.Handler {
 		next = checkWith(rejection)(next)
@@ -35,7 +36,8 @@ func aroundMux(guard *runtime.Guard, before middlewareFunc, catalog http.Handler
 	return runtime.Protect(before(runtime.Middleware(guard, runtime.IcebergOperations())(muxOf(catalog))), guard)
 }
 
-// forEachCheck runs a test for authentications on both sides of each timer of the guard.
+// forEachCheck runs a test with authentication latencies on both sides of each of the guard's
+// timers.
 func forEachCheck(t *testing.T, test func(t *testing.T, duration time.Duration, build serverBuilder)) {
 	for name, build := range map[string]serverBuilder{"group": onGroup, "mux": aroundMux} {
 		for _, milliseconds := range []time.Duration{200, 800, 1500, 2500, 5000, 15000} {

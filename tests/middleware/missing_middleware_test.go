@@ -17,7 +17,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// In these servers, the routes below /v1 have Middleware, and those below /other/v1 lack it.
+// partlyGuarded lists servers that use Middleware under /v1 but not under /other/v1.
 var partlyGuarded = map[string]func(*runtime.Guard, http.Handler) http.Handler{
 	"http": func(guard *runtime.Guard, catalog http.Handler) http.Handler {
 		mux := muxOf(runtime.Middleware(guard, runtime.IcebergOperations())(muxOf(catalog)))
@@ -87,7 +87,7 @@ func TestProtectServesOperationThatHasMissedMiddlewareInTransactionalMode(t *tes
 	})
 }
 
-// In these servers, all routes have Middleware after the authentication.
+// fullyGuarded lists servers that run Middleware after authentication on every route.
 var fullyGuarded = map[string]func(*runtime.Guard, middlewareFunc, http.Handler) http.Handler{
 	"http": positions[0].build,
 	"http, Protect twice": func(guard *runtime.Guard, check middlewareFunc, catalog http.Handler) http.Handler {
@@ -101,7 +101,7 @@ var fullyGuarded = map[string]func(*runtime.Guard, middlewareFunc, http.Handler)
 	},
 }
 
-// reservationCounter counts the calls of Reserve.
+// reservationCounter counts calls to Reserve.
 type reservationCounter struct {
 	store.Store
 	calls atomic.Int32

@@ -16,7 +16,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov4"
 )
 
-// guardedObject is a server whose handlers check the rights. Each GET responds with the status in reads, or else with 200.
+// guardedObject is a server whose handlers check permissions. Each GET returns its status from
+// reads, or 200 by default.
 type guardedObject struct {
 	reads map[string]int
 	seen  []string

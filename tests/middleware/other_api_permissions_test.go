@@ -20,14 +20,15 @@ import (
 
 const privateData = `{"data":"private"}`
 
-// shopOperations returns a keyed operation of an API that is no catalog, with the load of an order.
+// shopOperations returns a keyed operation of a non-catalog API, plus the operation that loads an
+// order.
 func shopOperations(method, path string) []*runtime.Operation {
 	op := keyed(method, path, 200, &runtime.Rule{Effect: "unknown"})
 	op.CheckKey = func(string) error { return nil }
 	return withReads(op, "/orders/{id}")
 }
 
-// shopOnGroup returns a server with Middleware on a group, behind the given middlewares.
+// shopOnGroup returns a server that runs Middleware on a group, after the given middleware.
 func shopOnGroup(g *runtime.Guard, operations []*runtime.Operation, h http.HandlerFunc, before ...echo.MiddlewareFunc) *echo.Echo {
 	e := echo.New()
 	e.Group("", append(before, echov4.Middleware(g, operations))...).Any("/orders/*", echo.WrapHandler(h))
@@ -36,7 +37,7 @@ func shopOnGroup(g *runtime.Guard, operations []*runtime.Operation, h http.Handl
 
 func shopPositions() map[string]func(*runtime.Guard, []*runtime.Operation, http.HandlerFunc) http.Handler {
 	servers := maps.Clone(guardPositions)
-	delete(servers, "Protect") // it refuses other APIs
+	delete(servers, "Protect") // it rejects other APIs
 	servers["a group"] = func(g *runtime.Guard, operations []*runtime.Operation, h http.HandlerFunc) http.Handler {
 		return shopOnGroup(g, operations, h)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov4"
 )
 
-// unlessRevoked refuses all requests once *isRevoked is true.
+// unlessRevoked rejects all requests once *isRevoked is true.
 func unlessRevoked(isRevoked *bool) echo4.MiddlewareFunc {
 	return echo4.WrapMiddleware(checkWith(func(*http.Request) int { return map[bool]int{true: http.StatusUnauthorized}[*isRevoked] }))
 }

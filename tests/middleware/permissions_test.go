@@ -15,7 +15,8 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// withBody replaces the body of send, and names the handler as that of the http.Server.
+// withBody replaces the body of requests made with send, and registers server as the http.Server's
+// handler.
 func withBody(server http.Handler, body string) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		r.Body, r.ContentLength = io.NopCloser(strings.NewReader(body)), int64(len(body))

@@ -23,10 +23,11 @@ import (
 
 type middlewareFunc = func(http.Handler) http.Handler
 
-// A position is a way to combine a check of callers with the guard. With a nil guard, build returns the control.
+// A position is one way to combine authentication with the guard. With a nil guard, build returns
+// the control.
 type position struct {
 	name string
-	// isAfter is true if the guard runs after the check, and its reads skip it.
+	// isAfter means that the guard runs after the check, so its reads bypass it.
 	isAfter bool
 	build   func(guard *runtime.Guard, check middlewareFunc, catalog http.Handler) http.Handler
 }
@@ -102,7 +103,8 @@ var positions = []position{
 	}},
 }
 
-// checkWith returns a middleware that refuses a request if refusal returns a status.
+// checkWith returns middleware that rejects a request with the status that rejection returns, if
+// any.
 func checkWith(rejection func(*http.Request) int) middlewareFunc {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -125,7 +127,7 @@ func onlyAlice(status int) middlewareFunc {
 	})
 }
 
-// stubCatalog has one table, and accepts each mutation whose body it can read.
+// stubCatalog has one table, and accepts any mutation whose body it can read.
 type stubCatalog struct{ mutations atomic.Int32 }
 
 func (c *stubCatalog) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -162,7 +164,7 @@ func serve(h http.Handler, r *http.Request) *httptest.ResponseRecorder {
 	return w
 }
 
-// loggedGuard returns a guard whose warnings are in log.
+// loggedGuard returns a guard that writes its warnings to log.
 func loggedGuard(t *testing.T, records store.Store, log io.Writer) *runtime.Guard {
 	guard, err := runtime.NewGuard(cmp.Or(records, newRecords(t)), runtime.Config{Logger: slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))})
 	if err != nil {

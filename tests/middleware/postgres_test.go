@@ -22,8 +22,9 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(testdb.Main(m).Run()) }
 
-// forEachTransactionPosition runs a test on a new catalog in PostgreSQL, for each router and position.
-// The tests run one at a time, because together they would need more connections than the server allows.
+// forEachTransactionPosition runs a test against a fresh PostgreSQL catalog for each router and
+// position. The subtests run sequentially, because together they would exceed the server's
+// connection limit.
 func forEachTransactionPosition(t *testing.T, routers []txcatalog.Router, test func(*testing.T, *txcatalog.Catalog, txcatalog.Router, txcatalog.Position)) {
 	t.Parallel()
 	for _, router := range routers {
@@ -51,7 +52,8 @@ func createOrders(t *testing.T, url string) tableClient {
 	return c
 }
 
-// send returns the status 0 if the connection breaks. It uses a new connection, so Go does not repeat the request.
+// send returns status 0 if the connection breaks. It always opens a new connection, so that
+// net/http doesn't retry the request.
 func (c tableClient) send(request, key, body string) (int, string) {
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(c.t.Context(), method, c.url+path, strings.NewReader(body))
@@ -72,7 +74,8 @@ func (c tableClient) send(request, key, body string) (int, string) {
 	return response.StatusCode, string(text)
 }
 
-// commit sends a commit until it is no longer in progress. The guard itself waits before each 503.
+// commit retries a commit until it is no longer in progress. The guard itself waits before each
+// 503.
 func (c tableClient) commit(key, body string) (status int, response string) {
 	for range 100 {
 		if status, response = c.send("POST "+ordersPath, key, body); status != http.StatusServiceUnavailable {

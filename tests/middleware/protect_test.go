@@ -27,7 +27,7 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// Package matrix tests the faults. These tests cover what a final state does not show.
+// Package matrix covers faults. These tests cover what the final state doesn't reveal.
 
 const (
 	tableURL    = "/v1/namespaces/n/tables/t"
@@ -266,7 +266,7 @@ func panicOf(f func()) (text string) {
 	return ""
 }
 
-// slowStore is the store of a node whose pool is busy.
+// slowStore simulates a store whose connection pool is busy.
 type slowStore struct{ store.Store }
 
 func (s slowStore) Reserve(ctx context.Context, claim store.Claim) (store.Reservation, error) {

@@ -23,7 +23,7 @@ func keyed(method, path string, status int, rule *runtime.Rule) *runtime.Operati
 	return &runtime.Operation{ID: method, Method: method, Path: path, Status: status, Idempotent: true, KeyHeader: "Idempotency-Key", Rule: rule}
 }
 
-// guardPositions has the ways to put a guard before the handler of some operations.
+// guardPositions lists the ways to put a guard in front of a handler for some operations.
 var guardPositions = map[string]func(*runtime.Guard, []*runtime.Operation, http.HandlerFunc) http.Handler{
 	"generated": func(g *runtime.Guard, operations []*runtime.Operation, h http.HandlerFunc) http.Handler {
 		table := codec.NewRouteTable(operations)

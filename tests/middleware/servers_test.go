@@ -22,8 +22,8 @@ import (
 	"github.com/onceberg/onceberg/runtime/sqlguard"
 )
 
-// A router returns a server with the middleware and a handler for all paths. The server's own error
-// handler responds with 409 and the text of the error.
+// A router builds a server with the middleware and a catch-all handler. The server's own error
+// handler responds with 409 and the error text.
 type router func(*runtime.Guard, runtime.Handler) http.Handler
 
 var routers = map[string]router{
@@ -66,7 +66,7 @@ func newGuard(t *testing.T, cfg runtime.Config) *runtime.Guard {
 
 type wrapper func(runtime.Handler) http.Handler
 
-// forEachServer runs a test with each router and mode, on the fake clock of synctest.Test.
+// forEachServer runs a test with each router and mode, on synctest's fake clock.
 func forEachServer(t *testing.T, cfg runtime.Config, test func(*testing.T, wrapper)) {
 	t.Parallel()
 	for _, cfg.Mode = range []runtime.Mode{runtime.ModeTwoPhase, runtime.ModeTransactional} {
@@ -81,8 +81,8 @@ func forEachServer(t *testing.T, cfg runtime.Config, test func(*testing.T, wrapp
 	}
 }
 
-// newKey returns a key with the current time. That of uuid.NewV7 never goes back, so it would not follow the
-// clock of synctest.Test.
+// newKey returns a key for the current time. uuid.NewV7 is monotonic, so it wouldn't follow
+// synctest's clock.
 func newKey() string {
 	key := uuid.Must(uuid.NewV7())
 	copy(key[:], binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMilli()))[2:])
@@ -91,7 +91,7 @@ func newKey() string {
 
 const requestBody = `{"namespace": ["sales"]}`
 
-// send sends a request such as "GET /v1/config". headers has names and values in turn.
+// send sends a request such as "GET /v1/config". headers is a list of alternating names and values.
 func send(h http.Handler, request, key string, headers ...string) *httptest.ResponseRecorder {
 	method, path, _ := strings.Cut(request, " ")
 	r := httptest.NewRequest(method, path, strings.NewReader(requestBody))
@@ -114,8 +114,8 @@ func wantResponse(t *testing.T, got *httptest.ResponseRecorder, status int, body
 	}
 }
 
-// wantError checks the status and the type of an error that the guard has chosen. The guard's response to a panic or
-// to an unexpected error can have the same status and type, so its message is refused.
+// wantError checks the status and type of a deliberate guard error. The response to a panic or an
+// unexpected error can have the same status and type, so its message fails the check.
 func wantError(t *testing.T, got *httptest.ResponseRecorder, status int, typ string) {
 	t.Helper()
 	var body struct {

@@ -22,7 +22,7 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov5"
 )
 
-// This file has the habits of transaction middlewares that the fault matrix lacks.
+// This file covers transaction middleware behavior that the fault matrix doesn't model.
 
 // The middleware commits unless the handler panics.
 func TestPanicReachesMiddleware(t *testing.T) {
@@ -86,7 +86,7 @@ func TestMiddlewareRepeatsItsTransaction(t *testing.T) {
 	}
 }
 
-// slowDatabase has a transaction in the context of each request. Its end takes 2 s if it has written.
+// slowDatabase puts a transaction in each request's context. Ending one that has written takes 2 s.
 type slowDatabase struct {
 	mu            sync.Mutex
 	table         string

@@ -20,9 +20,10 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov5"
 )
 
-// stagingCatalog has one table. A change is visible to the request that has made it, and to others after commit.
+// stagingCatalog has one table. A change is visible at once to the request that made it, and to
+// others after the commit.
 type stagingCatalog struct {
-	committed, staged string // the response of loadTable; empty if the table is missing
+	committed, staged string // loadTable responses; empty if the table is missing
 	runs, commits     int
 	afterChange       func() error // optional
 	beforeCommit      func() error // optional
@@ -51,7 +52,7 @@ func (c *stagingCatalog) handle(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// transact commits the changes of run, unless run fails.
+// transact commits run's changes unless run fails.
 func (c *stagingCatalog) transact(run func() error) error {
 	defer func() { c.staged = c.committed }()
 	c.staged = c.committed
@@ -89,8 +90,8 @@ func transactingEcho5(guard *runtime.Guard, c *stagingCatalog) http.Handler {
 	return e
 }
 
-// transactingHTTP has a middleware that calls report after a failed commit. If isBuffered is true, the
-// middleware sends the handler's response only after the commit.
+// transactingHTTP builds servers whose transaction middleware calls report after a failed commit.
+// If isBuffered is true, the middleware holds the handler's response until after the commit.
 func transactingHTTP(isBuffered bool, report func(http.ResponseWriter)) func(*runtime.Guard, *stagingCatalog) http.Handler {
 	return func(guard *runtime.Guard, c *stagingCatalog) http.Handler {
 		inner := runtime.Middleware(guard, runtime.IcebergOperations())(muxOf(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { c.handle(w, r) })))
@@ -179,7 +180,7 @@ func TestDuplicateWaitsForCommitOfMiddleware(t *testing.T) {
 	})
 }
 
-// echoFailure is Echo's response to the error of a handler.
+// echoFailure is Echo's default response to a handler error.
 const echoFailure = `{"message":"Internal Server Error"}`
 
 // The guard's read sees the change of a failed handler, but the middleware then rolls it back.

@@ -23,7 +23,7 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// costlyRequest is a request whose body takes much memory to read, unpack or parse.
+// costlyRequest is a request whose body takes a lot of memory to read, decompress or parse.
 type costlyRequest struct {
 	name, request, coding string
 	body                  []byte
@@ -142,7 +142,7 @@ func TestResponseOfRouterIsNotStored(t *testing.T) {
 	})
 }
 
-// serialStore serves one call at a time, and takes storeDelay for each.
+// serialStore serves one call at a time, each taking storeDelay.
 type serialStore struct {
 	store.Store
 	connection chan struct{}
@@ -200,8 +200,8 @@ func TestRefusedClientsTakeTurnsAtTheStore(t *testing.T) {
 	}
 }
 
-// BenchmarkCommitBesideRefusedClients reports the median of valid commits on SQLite, alone and beside 200 clients
-// that each send a refused commit every 100 milliseconds.
+// BenchmarkCommitBesideRefusedClients reports the median latency of valid commits on SQLite, both
+// alone and alongside 200 clients that each send a rejected commit every 100 ms.
 func BenchmarkCommitBesideRefusedClients(b *testing.B) {
 	for _, p := range positions {
 		b.Run(p.name, func(b *testing.B) {

@@ -20,11 +20,11 @@ import (
 
 // loggedApp is an application with Echo's RequestLogger.
 type loggedApp struct {
-	place        string // of the logger: "pre", "use", "group", or "late" for e.Use after Mount
+	place        string // where the logger is: "pre", "use", "group", or "late" (e.Use after Mount)
 	handlesError bool
 	routes       []codec.Route
 	logged       int
-	hasRoute     bool // the router of Echo 5 has found a route
+	hasRoute     bool // Echo 5's router found a route
 }
 
 func (a *loggedApp) on4() http.Handler {

@@ -24,7 +24,7 @@ import (
 	"github.com/onceberg/onceberg/store/memory"
 )
 
-// step is what a middleware of a test sees in both versions of Echo.
+// step is a test middleware's view of a request, independent of the Echo version.
 type step struct {
 	w     http.ResponseWriter
 	r     *http.Request
@@ -34,30 +34,32 @@ type step struct {
 	httpError func(status int, message string) error
 }
 
-// check is a middleware. The request continues if it neither returns an error nor sets isDone.
+// check is a test middleware. The request continues unless it returns an error or isDone.
 type check func(s step) (isDone bool, err error)
 
-// errSuspended is an error of the application, which only its error handler knows.
+// errSuspended is an application error that only the application's error handler recognizes.
 var errSuspended = errors.New("the account is suspended")
 
 // app describes an application.
 type app struct {
 	api   *generated.API // nil for the application without a catalog
 	guard *runtime.Guard
-	// pre is in e.Pre before the catalog is added, and auth is on the group.
+	// pre is registered with e.Pre before the catalog is added, and auth on the group.
 	pre, auth   check
 	byOperation map[*runtime.Operation]check
-	// routes has the application's own routes, such as "GET /reports/:id". Each returns a 404 of Echo.
+	// routes lists the application's own routes, such as "GET /reports/:id". Each returns Echo's
+	// 404.
 	routes []string
 	// With logs, a middleware calls the error handler itself, as Echo's loggers do.
 	logs, compresses, recoversInPre bool
 	// setsHandlerLater is true if the application sets its error handler after the catalog is added.
 	setsHandlerLater bool
-	// errorStatus is the status of all responses of the application's error handler. Zero keeps the status of the error.
+	// errorStatus, if nonzero, overrides the status of every response from the application's error
+	// handler.
 	errorStatus int
 }
 
-// version is a way to add the catalog to an app.
+// version is one way of adding the catalog to an app.
 type version struct {
 	name, base string
 	build      func(a app, base string) http.Handler
@@ -72,7 +74,7 @@ var (
 	versions = append([]version{{"register4", "", build4, httpError4}, {"register5", "", build5, httpError5}}, mounts...)
 )
 
-// groupPath is the path of the group. Its parameter shows that the base path need not be a fixed text.
+// groupPath includes a parameter to show that the base path need not be a literal.
 const groupPath = "/t/:tenant/api"
 
 func forEach(t *testing.T, list []version, test func(*testing.T, version)) {
@@ -211,7 +213,7 @@ func fewRoutes(routes []codec.Route) []codec.Route {
 	})
 }
 
-// newGuard returns a guard with its log.
+// newGuard returns a guard and the buffer that it logs to.
 func newGuard(t *testing.T) (*runtime.Guard, *bytes.Buffer) {
 	t.Helper()
 	records, err := memory.New(memory.Options{})
@@ -227,7 +229,8 @@ func newGuard(t *testing.T) (*runtime.Guard, *bytes.Buffer) {
 	return guard, &log
 }
 
-// send sends a request such as "GET /v1/config" or "POST /v1/namespaces BODY" below the base path. headers has names and values.
+// send sends a request such as "GET /v1/config" or "POST /v1/namespaces BODY", relative to the base
+// path. headers is a list of alternating names and values.
 func (v version) send(h http.Handler, request string, headers ...string) *httptest.ResponseRecorder {
 	parts := append(strings.SplitN(request, " ", 3), "")
 	w, r := httptest.NewRecorder(), httptest.NewRequest(parts[0], v.base+parts[1], strings.NewReader(parts[2]))

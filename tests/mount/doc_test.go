@@ -1,2 +1,3 @@
-// Package mount tests generated handlers in an existing Echo application, with Mount and Register of both versions of Echo.
+// Package mount tests adding generated handlers to an existing Echo application with Mount and
+// Register, on both versions of Echo.
 package mount

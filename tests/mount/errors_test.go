@@ -20,7 +20,8 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// icebergError returns the status, the type and the message of an error response. For another form, it returns the whole response.
+// icebergError formats the status, type and message of an Iceberg error response. Any other
+// response is returned whole.
 func icebergError(w *httptest.ResponseRecorder) string {
 	body := w.Body.Bytes()
 	if w.Header().Get("Content-Encoding") == "gzip" {
@@ -152,7 +153,8 @@ func TestOwnRouteThatFunctionWouldReplace(t *testing.T) {
 	})
 }
 
-// TestWhoGetsTheRequest checks the rules of docs/library/handlers.md for own routes and for unknown paths.
+// TestWhoGetsTheRequest checks the rules in docs/library/handlers.md for the application's own
+// routes and for unknown paths.
 func TestWhoGetsTheRequest(t *testing.T) {
 	const team, catalog, unknown = "404 ", "501 ", "400 BadRequestException: No route"
 	forEach(t, mounts, func(t *testing.T, v version) {
@@ -207,7 +209,7 @@ func TestUnknownPathOfTheAPI(t *testing.T) {
 	})
 }
 
-// serviceError is like the error of a client for another service.
+// serviceError mimics an error from another service's client library.
 type serviceError struct{ error }
 
 func (serviceError) StatusCode() int { return http.StatusNotFound }

@@ -40,16 +40,19 @@ var (
 	errUnknown = errors.New("the secret host has failed")
 )
 
-// team is an application with an error handler and a logging middleware. Its error handler never checks whether the response has begun.
+// team is an application with an error handler and logging middleware. The error handler never
+// checks whether the response has already started.
 type team struct {
 	version
 	guard *runtime.Guard
-	// function serves the three operations, except for the guard's reads, which get readErr or else errNoRows.
+	// function serves the three operations. The guard's reads get readErr instead, or errNoRows if
+	// that is nil.
 	function func(ctx context.Context) error
 	readErr  error
-	// respond is the error handler. If it is nil, the handler turns errNoRows into echo.ErrNotFound, and calls the adapter's HandleError.
+	// respond is the error handler. If nil, errNoRows is mapped to echo.ErrNotFound and the
+	// adapter's HandleError is called.
 	respond func(w http.ResponseWriter, err error)
-	// around is the last middleware.
+	// around is the innermost middleware.
 	around func(w http.ResponseWriter, next func() error) error
 
 	loggerHandles, compresses, setsHandlerLater, hasOldCode, hasProtect bool
@@ -175,7 +178,7 @@ func (a *team) start5() http.Handler {
 	return e
 }
 
-// setup is a version of Echo with a guard, and with or without keys.
+// setup combines an Echo version with a guard, with or without keys.
 type setup struct {
 	version
 	guard                   *runtime.Guard
@@ -355,7 +358,7 @@ func TestUnknownOutcomeStaysUnknown(t *testing.T) {
 	})
 }
 
-// fullDiskError is like the error of a driver for SQLITE_FULL.
+// fullDiskError mimics a driver's SQLITE_FULL error.
 type fullDiskError struct{ error }
 
 func (fullDiskError) Code() int { return 13 }
@@ -379,7 +382,7 @@ func TestStatusForUnknownErrorsMakesNoOutageFinal(t *testing.T) {
 	})
 }
 
-// busyError is like the error of a driver for SQLITE_BUSY.
+// busyError mimics a driver's SQLITE_BUSY error.
 type busyError struct{ error }
 
 func (busyError) Code() int { return 5 }

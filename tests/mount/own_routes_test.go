@@ -118,7 +118,7 @@ var entryPointsHTTP = map[string]entryPoint[*http.ServeMux]{
 	},
 }
 
-// ownRoute is a request, and the handler that the application has for /own/{id}.
+// ownRoute pairs a request with the application's handler for /own/{id}.
 type ownRoute struct {
 	method, path string
 	handle       func(v *visit, w http.ResponseWriter, r *http.Request) error
@@ -207,7 +207,7 @@ func (v *visit) note(values ...any) {
 	v.notes = append(v.notes, strings.TrimSpace(fmt.Sprintln(values...)))
 }
 
-// upload parses the form with so little memory that its file goes to the disk.
+// upload parses the form with a memory limit so low that the file spills to disk.
 func (v *visit) upload(r *http.Request) error {
 	if err := r.ParseMultipartForm(1); err != nil {
 		return err

@@ -15,14 +15,14 @@ import (
 // noResponse is the status of a handler that returns without a response.
 const noResponse = 0
 
-// backend is the part of a server that is the same on all routers.
+// backend is the router-independent part of a server.
 type backend struct {
 	plaincatalog.Catalog
 	t *testing.T
 
-	mutations     atomic.Int32 // runs of handlers
-	timeoutBefore atomic.Bool  // the next mutation returns silently, without a change
-	timeoutAfter  atomic.Bool  // the next mutation is applied, and gets the 503 of a timeout middleware
+	mutations     atomic.Int32 // number of handler runs
+	timeoutBefore atomic.Bool  // the next mutation returns silently without being applied
+	timeoutAfter  atomic.Bool  // the next mutation is applied but gets a timeout middleware's 503
 }
 
 func newBackend(t *testing.T) *backend {
@@ -41,7 +41,7 @@ func (b *backend) routes() []plaincatalog.Route {
 	})
 }
 
-// serve runs the handler of a route. The test fails if a read of the guard reaches a mutation.
+// serve runs a route's handler. The test fails if a guard read reaches a mutation.
 func (b *backend) serve(route plaincatalog.Route, method, namespace, table string, body []byte) (int, plaincatalog.Object) {
 	if method != route.Method {
 		b.t.Errorf("a %s request has reached the handler of %s %s", method, route.Method, route.Path)
@@ -66,6 +66,6 @@ var withColons = strings.NewReplacer("{", ":", "}", "")
 
 // unescape returns a copy, because Fiber reuses the memory of its strings.
 func unescape(parameter string) string {
-	decoded, _ := url.PathUnescape(parameter) // net/http has refused invalid paths
+	decoded, _ := url.PathUnescape(parameter) // net/http has already rejected invalid paths
 	return strings.Clone(decoded)
 }

@@ -24,21 +24,22 @@ func belowChi(b *backend, guard *runtime.Guard) *http.Server {
 	return &http.Server{Handler: outer}
 }
 
-// inChiRouter adds a middleware that runs before the routing.
+// inChiRouter installs the guard as middleware that runs before routing.
 func inChiRouter(guarded guardMiddleware) recipe {
 	return func(b *backend, guard *runtime.Guard) *http.Server {
 		return &http.Server{Handler: newChi(b, chi.Chain(guarded(guard)), b.authenticate)}
 	}
 }
 
-// inChiGroup adds a middleware that chi puts around the handler of each route.
+// inChiGroup installs the guard as middleware that chi wraps around each route's handler.
 func inChiGroup(guarded guardMiddleware) recipe {
 	return func(b *backend, guard *runtime.Guard) *http.Server {
 		return &http.Server{Handler: newChi(b, nil, guarded(guard), b.authenticate)}
 	}
 }
 
-// afterChiAuthentication is a server that had Middleware in its documented position, and has added Protect.
+// afterChiAuthentication builds a server that already had Middleware in its documented position and
+// then added Protect.
 func afterChiAuthentication(b *backend, guard *runtime.Guard) *http.Server {
 	return &http.Server{Handler: runtime.Protect(newChi(b, nil, b.authenticate, useMiddleware(guard)), guard)}
 }
@@ -56,7 +57,7 @@ func newChi(b *backend, ofRouter chi.Middlewares, ofGroup ...func(http.Handler) 
 	return router
 }
 
-// chiParameter decodes a parameter if chi has routed by the encoded path.
+// chiParameter returns a path parameter, decoding it if chi routed on the encoded path.
 func chiParameter(r *http.Request, name string) string {
 	if r.URL.RawPath == "" {
 		return chi.URLParam(r, name)

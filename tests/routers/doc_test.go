@@ -1,3 +1,4 @@
-// Package routers tests the recipes of docs/library/existing-server.md on a catalog that knows no keys. It is a module of
-// its own, so that users of the library do not depend on Gin, Fiber and chi. Run it with ".ci/run library".
+// Package routers tests the recipes in docs/library/existing-server.md against a catalog that is
+// unaware of keys. It is a separate module so that library users don't depend on Gin, Fiber or chi.
+// Run it with ".ci/run library".
 package routers

@@ -12,7 +12,7 @@ import (
 // recipe returns a server with authentication on a group of routes.
 type recipe func(*backend, *runtime.Guard) *http.Server
 
-// guardMiddleware returns the guard in the form that the method Use of a router takes.
+// guardMiddleware adapts the guard to the type that a router's Use method takes.
 type guardMiddleware func(*runtime.Guard) func(http.Handler) http.Handler
 
 func useMiddleware(guard *runtime.Guard) func(http.Handler) http.Handler {

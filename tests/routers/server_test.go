@@ -35,7 +35,7 @@ type server struct {
 	name       plaincatalog.Name
 }
 
-// crashingStore can leave a record as a crash does: without an outcome, and with an expired lease.
+// crashingStore can leave a record as a crash would: with no outcome and an expired lease.
 type crashingStore struct {
 	store.Store
 	crash atomic.Bool
@@ -91,8 +91,8 @@ func (s *server) storedBody(r request) string {
 
 type request struct{ method, path, key, body string }
 
-// newKey returns a key with the current time. That of uuid.NewV7 never goes back, so it would not follow the
-// clock of synctest.Test.
+// newKey returns a key for the current time. uuid.NewV7 is monotonic, so it wouldn't follow
+// synctest's clock.
 func newKey() string {
 	key := uuid.Must(uuid.NewV7())
 	copy(key[:], binary.BigEndian.AppendUint64(nil, uint64(time.Now().UnixMilli()))[2:])
@@ -152,7 +152,7 @@ func (s *server) send(r request) response {
 
 func (r response) want(status int, part string) response {
 	r.t.Helper()
-	// A panic in the handling of a commit has the same status and error type as an unknown outcome.
+	// A panic during a commit produces the same status and error type as an unknown outcome.
 	isUnexpected := strings.Contains(r.body, "Internal server error")
 	if r.status != status || isUnexpected || !strings.Contains(r.body, part) {
 		r.t.Fatalf("got %d %.300q, want %d with %q", r.status, r.body, status, part)
@@ -160,7 +160,8 @@ func (r response) want(status int, part string) response {
 	return r
 }
 
-// wantTable checks that the response has the current version of the table, and returns its storage key.
+// wantTable checks that the response contains the table's current version, and returns its storage
+// key.
 func (r response) wantTable() (storageKey string) {
 	r.t.Helper()
 	var result struct {

@@ -9,7 +9,7 @@ import (
 	"github.com/google/uuid"
 )
 
-// situations are checked on each recipe. Each starts with an empty catalog.
+// situations are run against every recipe, each starting with an empty catalog.
 var situations = map[string]func(*server){
 	"keys are advertised": func(s *server) {
 		s.send(request{method: "GET", path: "/config"}).want(200, `"idempotency-key-lifetime":"PT30M"`)
@@ -97,7 +97,7 @@ var situations = map[string]func(*server){
 	},
 }
 
-// retryDropOfOldTable checks that the retry of a drop leaves a new table of the same name.
+// retryDropOfOldTable checks that a retried drop spares a new table with the same name.
 func retryDropOfOldTable(s *server, crash bool) response {
 	s.send(s.createRequest()).wantTable()
 	drop := request{"DELETE", s.tablePath(), newKey(), ""}

@@ -14,8 +14,8 @@ import (
 	"github.com/onceberg/onceberg/tests/speed/internal/ogen"
 )
 
-// BenchmarkHandlers reports the CPU time and the allocations of a request, from the router to the written
-// response. The servers take turns, so that other load affects them equally.
+// BenchmarkHandlers reports the CPU time and allocations per request, from the router to the
+// written response. The servers take turns, so that background load affects them equally.
 func BenchmarkHandlers(b *testing.B) {
 	servers := newServers(b)
 	for _, op := range operations() {
@@ -44,7 +44,7 @@ type server struct {
 	handler http.Handler
 }
 
-// newServers returns the servers to compare. Ours is the first.
+// newServers returns the servers to compare, with onceberg's first.
 func newServers(b *testing.B) []server {
 	ogenServer, err := ogen.NewServer(ogenBackend{})
 	if err != nil {
@@ -86,7 +86,7 @@ func repeat(count int, format string) string {
 	return strings.Join(parts, ",")
 }
 
-// prepare returns a function that sends the request, and the writer that then has the response.
+// prepare returns a function that sends the request, and the writer that receives the response.
 func (op operation) prepare(server http.Handler) (send func(), w *responseWriter) {
 	r := httptest.NewRequest(http.MethodPost, op.target, strings.NewReader(op.request))
 	r.Header.Set("Content-Type", "application/json")
@@ -99,7 +99,7 @@ func (op operation) prepare(server http.Handler) (send func(), w *responseWriter
 	}, w
 }
 
-// measure sends many requests, checks the last response, and returns the microseconds for a request.
+// measure sends many requests, checks the last response, and returns the microseconds per request.
 func (op operation) measure(b *testing.B, server http.Handler) float64 {
 	send, w := op.prepare(server)
 	start := cpuMicroseconds(b)
@@ -122,7 +122,7 @@ func cpuMicroseconds(b *testing.B) float64 {
 	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1000
 }
 
-// responseWriter costs less than httptest's recorder, whose time would hide differences.
+// responseWriter is cheaper than httptest's recorder, whose overhead would hide the differences.
 type responseWriter struct {
 	bytes.Buffer
 	header http.Header

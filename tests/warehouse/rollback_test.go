@@ -1,5 +1,5 @@
-// Package warehouse tests metadata.Warehouse in the guard's transactions. In package metadata, these tests would add
-// the database drivers to the go.sum of each user.
+// Package warehouse tests metadata.Warehouse inside the guard's transactions. If these tests lived
+// in package metadata, they would add the database drivers to every user's go.sum.
 package warehouse
 
 import (
