@@ -1,9 +1,10 @@
-// Package examples embeds the source files of the example catalog, which is the server of "gen init".
+// Package examples embeds the source of the example catalog, which "gen init" copies to create the
+// starter server.
 package examples
 
 import "embed"
 
-// Catalog has the files of the folder catalog, without the generated code.
+// Catalog contains the files in the catalog directory, excluding generated code.
 //
 //go:embed catalog/*.go catalog/README.md catalog/onceberg.yaml catalog/.gitignore
 var Catalog embed.FS

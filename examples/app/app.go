@@ -1,6 +1,6 @@
 package main
 
-// This file has the application as it is without the catalog.
+// This file contains the application as it would be without the catalog.
 
 import (
 	"database/sql"
@@ -52,7 +52,7 @@ func newApp(db *bun.DB, secret []byte) (*echo.Echo, *echo.Group) {
 	return e, group
 }
 
-// handleError writes the errors of the application's own routes.
+// handleError writes error responses for the application's own routes.
 func handleError(err error, c echo.Context) {
 	response, ok := errors.AsType[*echo.HTTPError](err)
 	if !ok {

@@ -12,11 +12,13 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// authenticate accepts the tokens that secret has signed. echo-jwt stores each token with c.Set("user", token).
+// authenticate accepts tokens signed with secret. echo-jwt stores each token with c.Set("user",
+// token).
 func authenticate(secret []byte) echo.MiddlewareFunc {
 	return echojwt.WithConfig(echojwt.Config{
 		SigningKey: secret,
-		// An idempotency key belongs to its principal, also if the user gets a new token before a retry.
+		// Idempotency keys are bound to the principal, so a retry with a refreshed token still
+		// matches.
 		SuccessHandler: func(c echo.Context) {
 			r := c.Request()
 			c.SetRequest(r.WithContext(runtime.WithPrincipal(r.Context(), nameOf(c.Get("user").(*jwt.Token)))))
@@ -24,7 +26,7 @@ func authenticate(secret []byte) echo.MiddlewareFunc {
 	})
 }
 
-// userOf returns the name of the user in a function of the catalog.
+// userOf returns the current user's name from the context of a catalog function.
 func userOf(ctx context.Context) string { return nameOf(ctx.Value("user").(*jwt.Token)) }
 
 func nameOf(token *jwt.Token) string {

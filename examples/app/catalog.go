@@ -21,7 +21,7 @@ import (
 	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
-// mountCatalog adds Iceberg's API to a group. Call closeCatalog after the server has stopped.
+// mountCatalog adds the Iceberg API to a group. Call closeCatalog after the server has stopped.
 func mountCatalog(ctx context.Context, e *echo.Echo, group *echo.Group, db *bun.DB, folder string) (closeCatalog func() error, err error) {
 	files, err := metadata.OpenWarehouse([]string{folder})
 	if err != nil {
@@ -56,7 +56,7 @@ func mountAPI(e *echo.Echo, group *echo.Group, db *bun.DB, files *metadata.Wareh
 	echov4.Mount(e, group, catalog.Routes(api, guard))
 }
 
-// store has a function for each operation of the catalog.
+// store implements the catalog's operations.
 type store struct {
 	// conn returns a mutation's transaction, which the guard commits together with the response.
 	// For reads, and for every request in two-phase mode, it returns the pool.
@@ -81,7 +81,7 @@ func changedRow(result sql.Result, err error) (bool, error) {
 	return rows > 0, err
 }
 
-// The codes of PostgreSQL's errors.
+// PostgreSQL error codes.
 const (
 	foreignKeyViolation = "23503"
 	uniqueViolation     = "23505"
@@ -92,9 +92,10 @@ func hasCode(err error, code string) bool {
 	return ok && e.Field('C') == code
 }
 
-// find loads a row by its primary key, which consists of names. lock is empty, or a clause such as "UPDATE".
+// find loads a row by its primary key, which consists of names. lock is a row lock mode such as
+// "UPDATE", or empty.
 func (s *store) find(ctx context.Context, row any, names []string, lock string) error {
-	if checkNames(names...) != nil { // bun would omit the character NUL, and find another row
+	if checkNames(names...) != nil { // bun would drop a NUL character and match a different row
 		return sql.ErrNoRows
 	}
 	query := s.conn(ctx).NewSelect().Model(row).WherePK()
@@ -104,7 +105,7 @@ func (s *store) find(ctx context.Context, row any, names []string, lock string) 
 	return query.Scan(ctx)
 }
 
-// orNotFound returns a 404 with a type for a missing row, and other errors unchanged.
+// orNotFound maps a missing row to a typed 404, and returns other errors unchanged.
 func orNotFound(err error, kind, name string) error {
 	if errors.Is(err, sql.ErrNoRows) {
 		return notFound(kind, name)
@@ -116,7 +117,7 @@ func notFound(kind, name string) error {
 	return runtime.Errorf(http.StatusNotFound, "NoSuch"+kind+"Exception", "%s does not exist: %s", kind, name)
 }
 
-// checkNames returns a 400 for a name that a path or an index of PostgreSQL cannot contain.
+// checkNames returns a 400 for a name that isn't valid in a URL path or a PostgreSQL index.
 func checkNames(names ...string) error {
 	if len(names) == 0 {
 		return runtime.Errorf(http.StatusBadRequest, "", "A namespace needs at least one level")

@@ -1,5 +1,5 @@
-// Command app is an ordinary Echo application that also serves an Iceberg catalog from its own tables in PostgreSQL.
-// docs/library/handlers.md explains it.
+// Command app is an ordinary Echo application that also serves an Iceberg catalog from its own
+// PostgreSQL tables. See docs/library/handlers.md for a walkthrough.
 package main
 
 import (

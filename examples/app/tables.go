@@ -39,8 +39,8 @@ func (s *store) lockTable(ctx context.Context, row *table) error {
 	return s.find(ctx, row, row.names(), "UPDATE")
 }
 
-// reserveName returns 409 if a table has the name of row. In transactional mode, the lock on the
-// namespace keeps the name free until the request ends; otherwise the primary key has the last word.
+// reserveName returns 409 if row's name is taken. In transactional mode, the namespace lock keeps
+// the name free until the request ends; otherwise the primary key enforces uniqueness.
 func (s *store) reserveName(ctx context.Context, row *table) error {
 	if err := checkNames(row.Name); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (s *store) createTable(ctx context.Context, in catalog.CreateTableInput) (*
 		return nil, err
 	}
 	result := &catalog.LoadTableResult{Metadata: created.JSON()}
-	if created.FileLocation() == "" { // a staged table gets only its folders, and a later commit creates it
+	if created.FileLocation() == "" { // a staged table gets only its directories until a commit creates it
 		return result, nil
 	}
 
@@ -176,7 +176,8 @@ func (s *store) renameTable(ctx context.Context, in catalog.RenameTableInput) er
 	return err
 }
 
-// dropTable keeps the table's files, also if the client requests a purge, because other tables may use them.
+// dropTable keeps the table's files even if the client requests a purge, because other tables may
+// use them.
 func (s *store) dropTable(ctx context.Context, in catalog.DropTableInput) error {
 	row := &table{Namespace: in.NamespaceLevels(), Name: in.Table}
 	if err := s.lockTable(ctx, row); err != nil {

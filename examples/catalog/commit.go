@@ -43,7 +43,7 @@ func (s *server) commitTransaction(ctx context.Context, in catalog.CommitTransac
 	return nil
 }
 
-// commit changes or creates a table. The table is locked meanwhile, so its commits run one after another.
+// commit updates or creates a table. It locks the table, so commits to it are serialized.
 func (s *server) commit(ctx context.Context, tx *metadata.Transaction, e entry, body catalog.CommitTableRequest) (*metadata.Table, error) {
 	commit, err := metadata.ParseCommit(body)
 	if err != nil {

@@ -20,9 +20,9 @@ import (
 
 const (
 	sqliteFile = "catalog.db"
-	// separator is between the levels of a namespace in the database.
+	// separator joins a namespace's levels in the database.
 	separator = "\x1f"
-	// maxNameBytes keeps primary keys within the limit of PostgreSQL.
+	// maxNameBytes keeps primary keys within PostgreSQL's size limit.
 	maxNameBytes = 1024
 )
 
@@ -33,7 +33,7 @@ type namespaceRow struct {
 	Properties map[string]string
 }
 
-// openDatabase opens a database and creates its tables. An empty DSN means SQLite in the file.
+// openDatabase opens a database and creates its tables. An empty DSN means SQLite, stored in file.
 func openDatabase(ctx context.Context, file, dsn string) (*bun.DB, error) {
 	if dsn == "" {
 		dsn = "sqlite:" + (&url.URL{Path: file}).EscapedPath() + "?_pragma=foreign_keys(1)"
@@ -84,8 +84,8 @@ func (s *server) exec(ctx context.Context, statement string, args ...any) error 
 	return timeoutAs503(ctx, err)
 }
 
-// timeoutAs503 converts the error of a statement whose request has run out of time, for example behind
-// large registrations. The guard rolls the request back, so the client can retry.
+// timeoutAs503 converts the error of a statement whose request timed out, for example while queued
+// behind large registrations. The guard rolls the request back, so the client can retry.
 func timeoutAs503(ctx context.Context, err error) error {
 	if err == nil || ctx.Err() == nil {
 		return err
@@ -104,7 +104,7 @@ func timeoutAs503(ctx context.Context, err error) error {
 func (s *server) selectLocked(ctx context.Context) *bun.SelectQuery {
 	tx, err := sqlstore.Tx(ctx)
 	query := s.conn(ctx).NewSelect().Err(err)
-	if tx != nil && query.Dialect().Name() == dialect.PG { // a transaction of SQLite locks the whole database
+	if tx != nil && query.Dialect().Name() == dialect.PG { // a SQLite transaction locks the whole database
 		return query.For("UPDATE")
 	}
 	return query
@@ -141,7 +141,8 @@ func checkName(name string) error {
 	return nil
 }
 
-// joined returns the name of a namespace in the database. A path has another separator if GetConfig advertises one.
+// joined returns a namespace's name in the database. URL paths may use a different separator if
+// GetConfig advertises one.
 func joined(levels []string) string { return strings.Join(levels, separator) }
 
 // withDots returns the name of a namespace as users write it.

@@ -15,7 +15,7 @@ import (
 	"github.com/onceberg/onceberg/examples/internal/catalog"
 )
 
-// kind distinguishes tables from views. Clients recognise errors by these words.
+// kind distinguishes tables from views. Clients recognize errors by these words.
 type kind string
 
 const (
@@ -25,10 +25,10 @@ const (
 
 var kinds = []kind{kindTable, kindView}
 
-// sqlTable returns the database table with the entries of a kind.
+// sqlTable returns the SQL table that stores entries of this kind.
 func (k kind) sqlTable() bun.Ident { return bun.Ident(strings.ToLower(string(k)) + "s") }
 
-// entry identifies a table or a view. Its row has the location of the current metadata file.
+// entry identifies a table or a view. Its row stores the location of the current metadata file.
 type entry struct {
 	kind            kind
 	namespace, name string
@@ -40,7 +40,8 @@ func entryOf(k kind, id catalog.TableIdentifier) entry {
 
 func (e entry) String() string { return withDots(e.namespace) + "." + e.name }
 
-// findFile returns the location of an entry's metadata file, or a 404. In a transaction, it locks the entry.
+// findFile returns the location of an entry's metadata file, or a 404. In a transaction, it locks
+// the entry.
 func (s *server) findFile(ctx context.Context, e entry) (location string, err error) {
 	if checkName(e.namespace) == nil && checkName(e.name) == nil {
 		err = s.selectLocked(ctx).TableExpr("?", e.kind.sqlTable()).Column("metadata_location").
@@ -52,7 +53,7 @@ func (s *server) findFile(ctx context.Context, e entry) (location string, err er
 	return "", runtime.Errorf(http.StatusNotFound, "NoSuch"+string(e.kind)+"Exception", "%s does not exist: %s", e.kind, e)
 }
 
-// lockName returns the kind of the entry that has the name of e, or "" if the name is free. It locks
+// lockName returns the kind of the entry that uses e's name, or "" if the name is free. It locks
 // the namespace, so that a free name stays free until the request ends.
 func (s *server) lockName(ctx context.Context, e entry) (kind, error) {
 	if _, err := s.findNamespace(ctx, e.namespace); err != nil {
@@ -68,7 +69,8 @@ func (s *server) lockName(ctx context.Context, e entry) (kind, error) {
 	return "", checkName(e.name)
 }
 
-// reserveName locks a name, and returns a 409 if it is in use. With mayExist, it accepts an entry of the same kind.
+// reserveName locks a name, and returns a 409 if it is taken. With mayExist, it accepts an existing
+// entry of the same kind.
 func (s *server) reserveName(ctx context.Context, e entry, mayExist bool) error {
 	existing, err := s.lockName(ctx, e)
 	if err != nil {
@@ -95,7 +97,8 @@ func (s *server) save(ctx context.Context, e entry, file *metadata.File) error {
 	return s.setFile(ctx, e, file)
 }
 
-// setFile sets the current metadata file. The request must have locked the entry or reserved its name.
+// setFile sets the current metadata file. The request must have locked the entry or reserved its
+// name.
 func (s *server) setFile(ctx context.Context, e entry, file *metadata.File) error {
 	return s.exec(ctx, `INSERT INTO ? (namespace, name, metadata_location) VALUES (?, ?, ?)
 		ON CONFLICT (namespace, name) DO UPDATE SET metadata_location = excluded.metadata_location`,
@@ -148,7 +151,8 @@ func (s *server) rename(ctx context.Context, k kind, request catalog.RenameTable
 		k.sqlTable(), to.namespace, to.name, from.namespace, from.name)
 }
 
-// drop removes an entry. Its files remain, even if the client requests a purge: other tables may use them.
+// drop removes an entry. Its files remain even if the client requests a purge, because other tables
+// may use them.
 func (s *server) drop(ctx context.Context, e entry) error {
 	if _, err := s.findFile(ctx, e); err != nil {
 		return err

@@ -1,5 +1,5 @@
-// Command catalog-server is an Iceberg REST catalog with namespaces, tables and views. It stores them
-// in SQLite or PostgreSQL, and in a folder with metadata files.
+// Command catalog-server is an Iceberg REST catalog with namespaces, tables and views. It stores
+// them in SQLite or PostgreSQL, and keeps metadata files in a directory.
 package main
 
 //go:generate go tool gen
@@ -42,7 +42,7 @@ func main() {
 	}
 }
 
-// run serves requests until the process gets a signal to stop.
+// run serves requests until the process receives a shutdown signal.
 func run(listen, dsn string, maxWork int64, folders []string) error {
 	if os.Getenv("GOMEMLIMIT") == "" { // without a limit, the heap grows to twice its live data
 		debug.SetMemoryLimit(256<<20 + 3*maxWork)
@@ -80,7 +80,8 @@ func run(listen, dsn string, maxWork int64, folders []string) error {
 	}
 }
 
-// withHealth adds two probes that need no token. /healthz shows that the process runs, and /readyz also checks the database.
+// withHealth adds two unauthenticated probes: /healthz reports that the process is running, and
+// /readyz also checks the database.
 func (s *server) withHealth(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {

@@ -102,7 +102,8 @@ func (s *server) loadNamespace(ctx context.Context, in catalog.LoadNamespaceMeta
 	if err != nil {
 		return nil, err
 	}
-	// Without a location, Trino does not stage new tables, and a failed query leaves an empty table.
+	// Without a location, Trino doesn't stage new tables, and a failed query leaves an empty table
+	// behind.
 	properties := map[string]string{"location": s.files.Location()}
 	maps.Copy(properties, row.Properties)
 	return &catalog.GetNamespaceResponse{

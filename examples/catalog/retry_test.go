@@ -23,8 +23,8 @@ func TestLostResponse(t *testing.T) {
 	}
 }
 
-// postWithLostResponse sends a request through a proxy that drops the first response, after the server
-// has handled the request. It returns the response to the retry.
+// postWithLostResponse sends a request through a proxy that drops the first response after the
+// server has handled the request. It returns the response to the retry.
 func postWithLostResponse(t *testing.T, s *server, path, body string) *http.Response {
 	t.Helper()
 	listener := httptest.NewServer(s.handler())

@@ -16,11 +16,12 @@ import (
 )
 
 type server struct {
-	// conn returns the transaction of a request that changes the catalog, and the pool for other
-	// requests. Pass the handler's context. The guard commits the transaction if the handler succeeds.
+	// conn returns the transaction for a request that changes the catalog, and the pool for other
+	// requests. Pass the handler's context. The guard commits the transaction if the handler
+	// succeeds.
 	//
-	// The server has no field for the pool. A statement on the pool would survive a rollback, or wait
-	// for the locks of its own request.
+	// The server deliberately has no field for the pool: a statement on it would survive a
+	// rollback, or block on its own request's locks.
 	conn func(context.Context) bun.IDB
 	// selectUnlocked begins a query outside the request's transaction. It has a pool of its own,
 	// because requests that hold one connection while waiting for another would deadlock.
@@ -36,8 +37,8 @@ type server struct {
 	closeDB func() error
 }
 
-// openServer opens the warehouse and the database of a catalog. It creates both if they are new.
-// Clients may choose locations in all folders. The first one has the new tables, and the database of SQLite.
+// openServer opens a catalog's warehouse and database, creating them if necessary. Clients may
+// choose locations in any of the folders. The first holds new tables and the SQLite database.
 func openServer(ctx context.Context, dsn string, folders ...string) (s *server, err error) {
 	s = &server{}
 	file := filepath.Join(folders[0], sqliteFile)

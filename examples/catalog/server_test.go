@@ -40,7 +40,8 @@ func TestConformance(t *testing.T) {
 	listener := httptest.NewServer(newTestServer(t, os.Getenv("CATALOG_TEST_DSN")).handler())
 	defer listener.Close()
 	target := conformance.Target{URL: listener.URL, Token: testToken()}
-	// The short pause keeps the test quick. Without it, the suite waits 45 seconds to see whether keys expire too early.
+	// The short pause keeps the test quick. By default, the suite waits 45 seconds to see whether
+	// keys expire too early.
 	t.Run("keys", func(t *testing.T) {
 		conformance.Test(t, target, conformance.Options{Strict: true, Pause: time.Millisecond})
 	})
@@ -49,10 +50,12 @@ func TestConformance(t *testing.T) {
 	})
 }
 
-// repeatedCase matches the cases that repeat others: in another format, with other members, or in a random order.
+// repeatedCase matches the cases that are variations of others: in another format version, with
+// different fields, or in a random order.
 var repeatedCase = regexp.MustCompile(`^(v\d|omit|values|sequence)-`)
 
-// catalogCases returns the names of the cases to run. With -short, it keeps only one of the repetitions of each kind.
+// catalogCases returns the names of the cases to run. With -short, it keeps only one variation of
+// each kind.
 func catalogCases() []string {
 	if !testing.Short() {
 		return nil // all cases

@@ -60,7 +60,7 @@ func (s *server) registerTable(ctx context.Context, in catalog.RegisterTableInpu
 	return result, nil
 }
 
-// tableResult returns the response with a table, and sets the header ETag.
+// tableResult builds a table response and sets the ETag header.
 func tableResult(ctx context.Context, table *metadata.Table) *catalog.LoadTableResult {
 	runtime.SetHeader(ctx, "ETag", table.ETag())
 	result := &catalog.LoadTableResult{Metadata: table.JSON()}

@@ -1,5 +1,5 @@
-// Command orders is a small server for a spec that is not Iceberg's. It keeps all data in memory.
-// docs/generator/other-apis.md explains it.
+// Command orders is a small in-memory server for a spec other than Iceberg's. See
+// docs/generator/other-apis.md for a walkthrough.
 package main
 
 import (
@@ -63,10 +63,10 @@ func newRouter(s *shop, guard *runtime.Guard, known customers) http.Handler {
 	return e
 }
 
-// customers has the name of the customer for each token.
+// customers maps tokens to customer names.
 type customers map[string]string
 
-// authenticate accepts a token in each of the places that the spec's security schemes name.
+// authenticate accepts a token in any of the places that the spec's security schemes allow.
 func (known customers) authenticate(next echo.HandlerFunc) echo.HandlerFunc {
 	return func(c echo.Context) error {
 		r := c.Request()

@@ -23,11 +23,12 @@ const (
 	first   = `201 {"id":1,"item":"tea","shop":"north"}`
 	second  = `201 {"id":2,"item":"tea","shop":"north"}`
 	reused  = `422 {"reason":`
-	// lost as the wanted response closes the connection after the handler has run.
+	// lost, used as the expected response, closes the connection after the handler has run.
 	lost = "lost"
 )
 
-// step is a request, and the start of its response. Empty fields and missing headers have defaults.
+// step is a request and the expected prefix of its response. Empty fields and missing headers get
+// defaults.
 type step struct {
 	target, body string
 	headers      headers

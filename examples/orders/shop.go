@@ -10,10 +10,10 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// stock is the number of each item at the start.
+// stock is the initial quantity of each item.
 const stock = 10
 
-// shop has the orders. It contains no code for retries.
+// shop stores the orders. It contains no retry handling.
 type shop struct {
 	mu     sync.Mutex
 	orders []order // the ID is the index plus 1

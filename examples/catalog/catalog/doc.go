@@ -1,6 +1,6 @@
-// Package catalog is generated code that earlier releases of the example used. It remains for the programs that
-// import it, and it is frozen: it follows neither Iceberg's spec nor the generator. So the tests that use it
-// also show that the code of an earlier release still works.
+// Package catalog is generated code that earlier releases of the example used. It is kept for
+// programs that import it, and is frozen: it tracks neither the Iceberg spec nor the generator. The
+// tests that use it therefore also show that code from an earlier release still works.
 //
 // Deprecated: Use package [github.com/onceberg/onceberg/generated], or generate your own package with "gen init --generate".
 package catalog
