@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// workspaceFunctions are the shell functions of the tests with a go.work.
+// workspaceFunctions defines the shell functions that the go.work tests share.
 const workspaceFunctions = `
 	# A gen from "go build" finds the library only if it runs in the clone.
 	init() { (project=$PWD/$1; shift; cd "$CLONE"; "$GEN" init --dir "$project" "$@"); }
@@ -28,14 +28,14 @@ const workspaceFunctions = `
 
 // prepareWorkspaces builds gen, and downloads the modules that its projects need.
 func prepareWorkspaces(t *testing.T) {
-	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath") // without paths in the objects, all runs share the build cache
+	t.Setenv("GOFLAGS", os.Getenv("GOFLAGS")+" -trimpath") // lets all runs share the build cache
 	t.Setenv("GOWORK", "")
 	t.Setenv("GEN", testproc.Build(t, "../..", "./cmd/gen"))
 	t.Setenv("CLONE", run(t, "../..", "pwd"))
 	run(t, t.TempDir(), workspaceFunctions+"go work init; init server; cd server; go mod download all")
 }
 
-// stayOffline makes each download fail, as it does for the unpublished modules of an application.
+// stayOffline makes every download fail, as it would for an application's unpublished modules.
 func stayOffline(t *testing.T) {
 	t.Setenv("GOPROXY", "off")
 	t.Setenv("GOSUMDB", "off")
@@ -118,14 +118,14 @@ func TestWorkspaceKeepsSiblingsWorking(t *testing.T) {
 	}
 }
 
-// TestFailedCommandChangesNothing lets one call of the go command fail, or sends gen a signal during that call.
+// TestFailedCommandChangesNothing makes one go command invocation fail, or signals gen during it.
 func TestFailedCommandChangesNothing(t *testing.T) {
 	prepareWorkspaces(t)
 	stayOffline(t)
 	t.Setenv("FAULTY", run(t, t.TempDir(), `printf '#!/bin/sh\n"%s" "$@" || exit\ncase "$*" in "$STEP"*) eval "$FAULT";; esac\n' "$(command -v go)" > go
 		chmod +x go; pwd`))
-	folder := t.TempDir()
-	before := run(t, folder, workspaceFunctions+`new lib; new app example.com/lib; go work init lib app
+	dir := t.TempDir()
+	before := run(t, dir, workspaceFunctions+`new lib; new app example.com/lib; go work init lib app
 		{ init server --generate; vendor server; GOWORK=off go mod vendor -C server; go work vendor; } >&2
 		echo '// stale' >> server/catalog/server.gen.go; touch server/{vendor,third_party/onceberg}/old.txt; files`)
 	for _, test := range []struct{ command, step, fault, want string }{
@@ -139,11 +139,11 @@ func TestFailedCommandChangesNothing(t *testing.T) {
 	} {
 		t.Setenv("STEP", test.step)
 		t.Setenv("FAULT", test.fault)
-		printed := run(t, folder, workspaceFunctions+"trap - ERR; PATH=$FAULTY:$PATH; ! "+test.command+" 2>&1")
+		printed := run(t, dir, workspaceFunctions+"trap - ERR; PATH=$FAULTY:$PATH; ! "+test.command+" 2>&1")
 		if !strings.HasPrefix(printed, "gen: no file has changed: ") || !strings.Contains(printed, test.want) {
 			t.Errorf("%+v has printed:\n%s", test, printed)
 		}
-		if run(t, folder, workspaceFunctions+"files") != before {
+		if run(t, dir, workspaceFunctions+"files") != before {
 			t.Fatalf("%+v has changed files", test)
 		}
 	}

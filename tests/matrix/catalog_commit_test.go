@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// change is the commit for one table or view.
+// change is the part of a commit that applies to one table or view.
 type change struct {
 	Identifier   struct{ Name string }
 	Requirements []requirement
@@ -66,7 +66,7 @@ func (c *catalog) update(in call) reply {
 	if result := c.commit(in.route.kind, body); result != noContent {
 		return result
 	}
-	return success(c.objects[in.name].members())
+	return success(c.objects[in.name].fields())
 }
 
 func (c *catalog) transact(in call) reply {

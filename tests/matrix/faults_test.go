@@ -7,20 +7,22 @@ import (
 	"time"
 )
 
-// fault hits the first attempt of the mutation. Names end in "before" or "after" the change.
+// fault is a failure injected into the mutation's first attempt. A name ending in "before" or
+// "after" says whether it strikes before or after the change is applied.
 type fault struct {
 	name             string
 	inGateway        func(exchange)
 	inAuthentication func(*world)
 	inHandler        func(context.Context, attempt) reply
-	// inCommit replaces the commit of the application's transaction middleware. It returns the failure, or the zero reply.
+	// inCommit replaces the commit in the application's transaction middleware. It returns the
+	// failure, or the zero reply on success.
 	inCommit func(w *world, end func(isCommitted bool)) reply
-	// isImpatient makes the gateway respond with 504 after a second, while the server continues.
-	isImpatient bool
-	only        func(*operation) bool // optional
+	// gatewayTimesOut makes the gateway return 504 after a second while the server keeps working.
+	gatewayTimesOut bool
+	only            func(*operation) bool // optional
 }
 
-// attempt is a run of a handler.
+// attempt is one run of a handler.
 type attempt struct {
 	*world
 	node  *node
@@ -28,24 +30,24 @@ type attempt struct {
 }
 
 const (
-	// serverTimeout is the limit of the stock timeout middlewares.
+	// serverTimeout is the timeout of the stock middleware.
 	serverTimeout = 10 * time.Second
-	// shortDelay is longer than the first retries of all clients.
+	// shortDelay outlasts every client's first retries.
 	shortDelay = 6 * time.Second
 	// longDelay is longer than serverTimeout and DuckDB's timeout.
 	longDelay = 40 * time.Second
 )
 
-// faultPanic is the value of the only panic that a cell expects.
+// faultPanic is the value of injected panics. Any other panic is a defect.
 const faultPanic = "fault"
 
-// noFault has the event between the client's load of the table and its request.
+// noFault runs the event between the client's table load and its request.
 var noFault = &fault{name: "none"}
 
 var faults = append(gatewayFaults(), serverFaults()...)
 
 func retryLater(status int) reply {
-	r := refuse(status, "SlowDownException")
+	r := errorReply(status, "SlowDownException")
 	r.retryAfter = true
 	return r
 }
@@ -76,8 +78,8 @@ func gatewayFaults() []*fault {
 	return all
 }
 
-// aroundChange returns two copies of a fault, whose handlers call fail before and after the change.
-// fail may call a.apply to end as the handler would without the fault.
+// aroundChange returns two copies of f: one calls fail before the change is applied, and the other
+// after. fail may call a.apply to finish as the handler normally would.
 func aroundChange(f fault, fail func(context.Context, attempt) reply) []*fault {
 	before, after := f, f
 	before.name, after.name = f.name+"-before", f.name+"-after"
@@ -98,28 +100,31 @@ func serverFaults() []*fault {
 			inHandler: func(_ context.Context, a attempt) reply { a.apply(); return serviceFailure },
 			inGateway: func(x exchange) { response := x.forward(); x.runEvent(); x.respond(response) },
 		},
-		{name: "slow-login-before", isImpatient: true, inAuthentication: func(w *world) { w.runEvent(); sleep(shortDelay) }},
+		{name: "slow-login-before", gatewayTimesOut: true, inAuthentication: func(w *world) { w.runEvent(); sleep(shortDelay) }},
 		{name: "half-transaction", only: func(op *operation) bool { return op.name == "transaction" }, inHandler: func(_ context.Context, a attempt) reply {
 			a.locked(func() { a.stopsHalfway = true })
 			defer a.runEvent()
 			return a.apply()
 		}},
 	}
-	add := func(name string, isImpatient bool, fail func(context.Context, attempt) reply) {
-		all = append(all, aroundChange(fault{name: name, isImpatient: isImpatient}, fail)...)
+	add := func(name string, gatewayTimesOut bool, fail func(context.Context, attempt) reply) {
+		all = append(all, aroundChange(fault{name: name, gatewayTimesOut: gatewayTimesOut}, fail)...)
 	}
 	for _, status := range []int{500, 502, 503, 504} {
-		add(fmt.Sprint(status), false, func(context.Context, attempt) reply { return refuse(status, "ServiceFailureException") })
+		add(fmt.Sprint(status), false, func(context.Context, attempt) reply { return errorReply(status, "ServiceFailureException") })
 	}
 	add("running", true, func(_ context.Context, a attempt) reply { sleep(shortDelay); return a.apply() })
 	add("slow", false, func(_ context.Context, a attempt) reply { sleep(longDelay); return a.apply() })
 	add("deadline", false, hangUntilDeadline)
 	add("panic", false, func(context.Context, attempt) reply { panic(faultPanic) })
-	add("crash", false, func(_ context.Context, a attempt) reply { a.node.crash(); return refuse(500, "InternalServerError") })
+	add("crash", false, func(_ context.Context, a attempt) reply {
+		a.node.crash()
+		return errorReply(500, "InternalServerError")
+	})
 	return all
 }
 
-// hangUntilDeadline returns without a response just after ctx ends.
+// hangUntilDeadline returns without a response just after ctx is done.
 func hangUntilDeadline(ctx context.Context, _ attempt) reply {
 	<-ctx.Done()
 	yieldToTimers()

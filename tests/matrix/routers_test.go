@@ -19,20 +19,20 @@ import (
 	"github.com/onceberg/onceberg/runtime/echov5"
 )
 
-// builder returns the handler of a node, as an application would write it.
+// builder assembles a node's handler the way an application would.
 type builder func(*node) http.Handler
 
-// adoption is the way in which a server uses onceberg.
+// adoption is how a server integrates onceberg.
 type adoption int
 
 const (
 	plain adoption = iota
 	protect
-	protectFirst // before the application adds its middlewares and routes; for net/http, Protect without Middleware
-	protectGroup // Protect, and Middleware after the authentication of a group
-	middleware   // after the middlewares of the router, and before those of a group
+	protectFirst // before the app adds middleware and routes; on net/http, Protect alone
+	protectGroup // Protect, plus Middleware after a group's authentication
+	middleware   // after the router's middleware and before a group's
 	generatedHandlers
-	protectedHandlers // generated handlers, and Protect around the middlewares
+	protectedHandlers // generated handlers, with Protect around the middleware
 	mounted           // generated handlers on a group
 )
 
@@ -52,7 +52,9 @@ func (r reply) write(w http.ResponseWriter) {
 	io.WriteString(w, r.body)
 }
 
-// serve returns the error of the context if the handler has written no response.
+// serve handles a routed request. It returns the error that an Echo handler would: a rejection if
+// the backend returns those as errors, or on a stock backend the context's error if no response was
+// written.
 func (n *node) serve(w http.ResponseWriter, r *http.Request, rt *route, parameter func(string) string) error {
 	in := call{route: rt, name: cmp.Or(parameter("name"), parameter("namespace")), token: r.Header.Get("Authorization")}
 	in.requestID = r.Header.Get(requestIDHeader)
@@ -69,30 +71,30 @@ func (n *node) serve(w http.ResponseWriter, r *http.Request, rt *route, paramete
 	return nil
 }
 
-// admit checks the token if the backend does so at this place. It returns the request for the next
-// handler, or writes the refusal.
+// admit authenticates the request if the backend does so at the given place. It either returns the
+// request for the next handler or writes the rejection.
 func (n *node) admit(at place, w http.ResponseWriter, r *http.Request) (_ *http.Request, ok bool) {
 	if n.backend.auth != at {
 		return r, true
 	}
-	if refusal := n.charge(r); refusal.status != 0 {
-		refusal.write(w)
+	if rejection := n.charge(r); rejection.status != 0 {
+		rejection.write(w)
 		return r, false
 	}
-	if failure, hasArrived := n.backend.distance.travel(r.Context(), n.backend.distance.authentication); !hasArrived {
+	if failure, completed := n.backend.latency.roundTrip(r.Context(), n.backend.latency.authentication); !completed {
 		failure.write(w)
 		return r, false
 	}
 	token := r.Header.Get("Authorization")
-	refusal := n.world.Load().authenticate(n, r.Method, token)
-	refusal.write(w)
-	if refusal.status == 0 && n.setup.authorizes {
+	rejection := n.world.Load().authenticate(n, r.Method, token)
+	rejection.write(w)
+	if rejection.status == 0 && n.setup.authorizes {
 		r = r.WithContext(runtime.WithPrincipal(r.Context(), principalOf(token)))
 	}
-	return r, refusal.status == 0
+	return r, rejection.status == 0
 }
 
-func (n *node) withLogin(at place, next http.Handler) http.Handler {
+func (n *node) withAuth(at place, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if admitted, ok := n.admit(at, w, r); ok {
 			next.ServeHTTP(w, admitted)
@@ -117,7 +119,7 @@ func onHTTP(a adoption) builder {
 				if a == protectGroup {
 					inGroup = guard(inGroup)
 				}
-				mux.Handle(pattern, n.withLogin(onGroup, n.withTransaction(onGroup, beforeGuard, inGroup)))
+				mux.Handle(pattern, n.withAuth(onGroup, n.withTransaction(onGroup, beforeGuard, inGroup)))
 			}
 			h = mux
 		}
@@ -125,7 +127,7 @@ func onHTTP(a adoption) builder {
 		if a == middleware || a == protect {
 			h = runtime.Middleware(n.guard, n.spec.operationsOr(generated.Operations))(h)
 		}
-		h = n.withLogin(onRouter, n.withTransaction(onRouter, beforeGuard, h))
+		h = n.withAuth(onRouter, n.withTransaction(onRouter, beforeGuard, h))
 		if n.backend.isStock {
 			h = n.withRecovery(http.TimeoutHandler(h, serverTimeout, "timeout"))
 		}

@@ -20,7 +20,8 @@ import (
 	"github.com/onceberg/onceberg/store"
 )
 
-// onGroup returns a server whose group has a middleware before the guard. The guard's reads pass that middleware too.
+// onGroup returns a server whose group runs a middleware before the guard. The guard's reads pass
+// through that middleware too.
 func onGroup(guard *runtime.Guard, before middlewareFunc, catalog http.Handler) http.Handler {
 	e := echo.New()
 	e.Group("/v1", echo.WrapMiddleware(before), echov4.Middleware(guard, runtime.IcebergOperations())).Any("/*", echo.WrapHandler(catalog))
@@ -28,17 +29,17 @@ func onGroup(guard *runtime.Guard, before middlewareFunc, catalog http.Handler) 
 	return e
 }
 
-// connectionKey marks the context of a request that has a connection.
+// connectionKey marks the context of a request that holds a connection.
 type connectionKey struct{}
 
-// withPool lets each request hold one of a few connections.
+// withPool makes every request hold one of size connections.
 func withPool(size int) middlewareFunc {
 	return withConnection(make(chan struct{}, size), anyRequest)
 }
 
 func anyRequest(*http.Request) bool { return true }
 
-// withConnection takes a connection of the pool for each request that needs one.
+// withConnection takes a connection from pool for each request that needs one.
 func withConnection(pool chan struct{}, needsOne func(*http.Request) bool) middlewareFunc {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -59,8 +60,8 @@ func withConnection(pool chan struct{}, needsOne func(*http.Request) bool) middl
 	}
 }
 
-// patience is how long a read may spend in the middlewares before it counts as blocked.
-const patience = 2 * time.Second
+// blockedReadTimeout is how long a read may spend in middleware before it counts as blocked.
+const blockedReadTimeout = 2 * time.Second
 
 // A drop, a rename and each replay need a read before the handler, while the request holds its connection.
 func TestRequestMakesWayForItsRead(t *testing.T) {
@@ -91,7 +92,7 @@ func TestRequestMakesWayForItsRead(t *testing.T) {
 				}
 				writers.Wait()
 				// Three writers share each connection, and each of them has up to three blocked reads.
-				if runs := int(catalog.mutations.Load()); runs != 3*size || time.Since(start) > 10*patience {
+				if runs := int(catalog.mutations.Load()); runs != 3*size || time.Since(start) > 10*blockedReadTimeout {
 					t.Errorf("%s, pool of %d: %d runs in %v", request, size, runs, time.Since(start))
 				}
 				if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "move it behind the guard") {
@@ -109,7 +110,7 @@ func TestRequestWithUsedTokenIsNotSentAgain(t *testing.T) {
 		var mu sync.Mutex
 		catalog, key, used := &stubCatalog{}, newKey(), []string{}
 		server := onGroup(guardOn(t, newRecords(t), runtime.Config{}), checkWith(func(r *http.Request) int {
-			<-time.After(patience + time.Second)
+			<-time.After(blockedReadTimeout + time.Second)
 			mu.Lock()
 			defer mu.Unlock()
 			if token := r.Header.Get("Authorization"); !slices.Contains(used, token) {
@@ -179,7 +180,7 @@ func TestLateCommitDoesNotDelayOtherRequests(t *testing.T) {
 		}
 		start := time.Now()
 		got := serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "bob"))
-		if d := time.Since(start); d > patience+time.Second || got.Code != 204 {
+		if d := time.Since(start); d > blockedReadTimeout+time.Second || got.Code != 204 {
 			t.Errorf("bob's drop got %d after %v", got.Code, d)
 		}
 	})
@@ -206,7 +207,7 @@ func TestThrottledCallerDoesNotDelayOtherRequests(t *testing.T) {
 		}
 		start := time.Now()
 		got = serve(s, newRequest("DELETE "+tableURL, newKey(), nil, "Authorization", "bob"))
-		if d := time.Since(start); d > patience+time.Second || got.Code != 204 {
+		if d := time.Since(start); d > blockedReadTimeout+time.Second || got.Code != 204 {
 			t.Errorf("bob's drop got %d after %v", got.Code, d)
 		}
 	})

@@ -17,10 +17,11 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// remoteCheck is an authentication that needs some time. It writes nothing if its request ends first.
-func remoteCheck(duration time.Duration, refusal func(*http.Request) int) middlewareFunc {
+// remoteCheck is authentication middleware that takes the given time. It writes nothing if the
+// request is canceled first.
+func remoteCheck(duration time.Duration, rejection func(*http.Request) int) middlewareFunc {
 	return func(next http.Handler) http.Handler {
-		next = checkWith(refusal)(next)
+		next = checkWith(rejection)(next)
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if wait.For(r.Context(), duration) == nil {
 				next.ServeHTTP(w, r)
@@ -35,7 +36,8 @@ func aroundMux(guard *runtime.Guard, before middlewareFunc, catalog http.Handler
 	return runtime.Protect(before(runtime.Middleware(guard, runtime.IcebergOperations())(muxOf(catalog))), guard)
 }
 
-// forEachCheck runs a test for authentications on both sides of each timer of the guard.
+// forEachCheck runs a test with authentication latencies on both sides of each of the guard's
+// timers.
 func forEachCheck(t *testing.T, test func(t *testing.T, duration time.Duration, build serverBuilder)) {
 	for name, build := range map[string]serverBuilder{"group": onGroup, "mux": aroundMux} {
 		for _, milliseconds := range []time.Duration{200, 800, 1500, 2500, 5000, 15000} {
@@ -184,7 +186,7 @@ func TestLateCommitBehindARepeatingMiddleware(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		catalog := &stubCatalog{}
 		server := aroundMux(loggedGuard(t, nil, io.Discard), func(next http.Handler) http.Handler {
-			return remoteCheck(patience+time.Second, acceptAll)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			return remoteCheck(blockedReadTimeout+time.Second, acceptAll)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 				got := serve(next, r)
 				if got.Code >= 500 {
 					r.Body = io.NopCloser(strings.NewReader(firstAppend))
@@ -224,7 +226,7 @@ func TestRetryOfLateCommitWithOneTimeTokens(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var used sync.Map
 		catalog, key := &stubCatalog{}, newKey()
-		server := aroundMux(loggedGuard(t, nil, io.Discard), remoteCheck(patience+time.Second, func(r *http.Request) int {
+		server := aroundMux(loggedGuard(t, nil, io.Discard), remoteCheck(blockedReadTimeout+time.Second, func(r *http.Request) int {
 			if _, isUsed := used.LoadOrStore(r.Header.Get("Authorization"), true); isUsed && !runtime.IsGuardRequest(r.Context()) {
 				return http.StatusUnauthorized
 			}

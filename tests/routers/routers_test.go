@@ -12,7 +12,7 @@ import (
 // recipe returns a server with authentication on a group of routes.
 type recipe func(*backend, *runtime.Guard) *http.Server
 
-// guardMiddleware returns the guard in the form that the method Use of a router takes.
+// guardMiddleware adapts the guard to the type that a router's Use method takes.
 type guardMiddleware func(*runtime.Guard) func(http.Handler) http.Handler
 
 func useMiddleware(guard *runtime.Guard) func(http.Handler) http.Handler {
@@ -63,8 +63,8 @@ func TestRecipes(t *testing.T) {
 	}
 }
 
-// wantFiberRefusal checks that no handler runs if the guard is behind adaptor.HTTPMiddleware.
-func wantFiberRefusal(t *testing.T, newApp func(*backend, func(http.Handler) http.Handler) http.Handler) {
+// wantFiberRejection checks that no handler runs if the guard is behind adaptor.HTTPMiddleware.
+func wantFiberRejection(t *testing.T, newApp func(*backend, func(http.Handler) http.Handler) http.Handler) {
 	for _, guarded := range []guardMiddleware{useMiddleware, useProtect} {
 		for _, isInChain := range []bool{false, true} {
 			s := start(t, "", plainName, func(b *backend, guard *runtime.Guard) *http.Server {

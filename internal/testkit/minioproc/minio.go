@@ -1,6 +1,7 @@
 //go:build unix
 
-// Package minioproc runs MinIO on a loopback address. It links no SDK. scripts/deps minio installs the program.
+// Package minioproc runs MinIO on loopback without linking an SDK. Install the binary with
+// "scripts/deps minio".
 package minioproc
 
 import (
@@ -15,33 +16,33 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/testproc"
 )
 
-// The region and the keys of the administrator.
+// The region and the root credentials.
 const (
 	Region    = "eu-test-1"
 	AccessKey = "test-access-key"
 	SecretKey = "test-secret-key"
 )
 
-// Start starts a server that ends with the test, and returns its URL.
+// Start runs a server until the test ends, and returns its URL.
 func Start(tb testing.TB) string {
 	tb.Helper()
-	program, err := findProgram()
+	binary, err := findBinary()
 	if err != nil {
 		tb.Fatal(err)
 	}
 	address := "127.0.0.1:" + testkit.FreePort(tb)
 	home := tb.TempDir()
-	cmd := exec.Command(program, "server", "--quiet", "--address", address, filepath.Join(home, "data"))
+	cmd := exec.Command(binary, "server", "--quiet", "--address", address, filepath.Join(home, "data"))
 	cmd.Env = []string{
 		"HOME=" + home, "MINIO_ROOT_USER=" + AccessKey, "MINIO_ROOT_PASSWORD=" + SecretKey, "MINIO_SITE_REGION=" + Region,
-		"MINIO_UPDATE=off",  // it would contact its vendor
+		"MINIO_UPDATE=off",  // don't phone home
 		"MINIO_BROWSER=off", // the console would listen on all addresses
 	}
-	testproc.ServeAt(tb, cmd, "http://"+address+"/minio/health/cluster") // this check includes the buckets and the users
+	testproc.ServeAt(tb, cmd, "http://"+address+"/minio/health/cluster") // also waits for buckets and users to load
 	return "http://" + address
 }
 
-func findProgram() (string, error) {
+func findBinary() (string, error) {
 	cache := cmp.Or(os.Getenv("XDG_CACHE_HOME"), filepath.Join(os.Getenv("HOME"), ".cache"))
 	for _, name := range []string{filepath.Join(cache, "onceberg", "minio", "bin", "minio"), "minio"} {
 		if path, err := exec.LookPath(name); err == nil {

@@ -35,8 +35,8 @@ func TestRuleIsThatOfTheManual(t *testing.T) {
 	}
 }
 
-// setUps are the places in which a guard can call Config.Authorize for a generated API.
-var setUps = map[string]func(generated.API, *runtime.Guard) http.Handler{
+// setups lists the positions from which a guard can call Config.Authorize for a generated API.
+var setups = map[string]func(generated.API, *runtime.Guard) http.Handler{
 	"generated": generated.Handler,
 	"Register": func(api generated.API, guard *runtime.Guard) http.Handler {
 		e := echo.New()
@@ -56,7 +56,7 @@ var setUps = map[string]func(generated.API, *runtime.Guard) http.Handler{
 	},
 }
 
-// newGuard returns a guard on the memory store. By default it discards its log.
+// newGuard returns a guard backed by the memory store. Its log is discarded by default.
 func newGuard(t *testing.T, config runtime.Config) *runtime.Guard {
 	t.Helper()
 	records, err := memory.New(memory.Options{})
@@ -77,7 +77,8 @@ func newGuard(t *testing.T, config runtime.Config) *runtime.Guard {
 	return guard
 }
 
-// recordingAPI has a function for each operation. They append the namespaces of a client's request to used, joined as in the starter.
+// recordingAPI implements every operation by appending the namespaces in each client request to
+// used, joined as in the starter server.
 func recordingAPI(separator string, used *[]string) generated.API {
 	var api generated.API
 	for _, function := range reflect.ValueOf(&api).Elem().Fields() {
@@ -125,7 +126,8 @@ func namespacesOfInput(input any) (all [][]string) {
 	return all
 }
 
-// namespacesOfCommit decodes a raw commit as the handlers do, and also with encoding/json, which ignores the case of names.
+// namespacesOfCommit decodes a raw commit both as the handlers do and with encoding/json, which
+// matches field names case-insensitively.
 func namespacesOfCommit(text []byte) [][]string {
 	var commit struct {
 		Identifier generated.TableIdentifier `json:"identifier"`
@@ -136,7 +138,7 @@ func namespacesOfCommit(text []byte) [][]string {
 	return [][]string{commit.Identifier.Namespace, own.Identifier.Namespace}
 }
 
-// In the spellings, TOP stands for the outermost level. The first spelling of each list is the usual one.
+// In these spellings, TOP stands for the outermost level. Each list starts with the usual spelling.
 var (
 	spellingsInURL = []string{
 		"TOP%1Fpay", "TOP", "TOP%1fpay", "TOP%1F%70ay", "TOP%1F", "%1FTOP", "TOP%251Fpay", "TOP%2Epay", "TOP%2epay", "TOP.pay",
@@ -151,7 +153,7 @@ var (
 	}
 )
 
-// anyBody is valid for each operation that has its namespace in the path.
+// anyBody is valid for every operation that takes its namespace from the path.
 const anyBody = `{"name":"t","schema":{"type":"struct","fields":[]},"metadata-location":"x","plan-task":"x","updates":[],` +
 	`"view-version":{"version-id":1,"schema-id":0,"representations":[],"default-namespace":[]},` +
 	`"report-type":"commit-report","table-name":"t","snapshot-id":1,"sequence-number":1,"operation":"append","metrics":{},` +
@@ -159,7 +161,7 @@ const anyBody = `{"name":"t","schema":{"type":"struct","fields":[]},"metadata-lo
 
 var pathParameter = regexp.MustCompile(`\{[^}]*\}`)
 
-// requestsFor returns the requests of an operation in all spellings, the usual one first.
+// requestsFor returns an operation's request in every spelling, starting with the usual one.
 func requestsFor(op *runtime.Operation) (requests []string) {
 	path := strings.NewReplacer("/{prefix}", "", "{namespace}", "@").Replace(op.Path)
 	start := op.Method + " " + pathParameter.ReplaceAllString(path, "x")
@@ -208,7 +210,7 @@ func as(user string, server http.Handler) http.Handler {
 // TestRuleForOneNamespace checks that no function gets a namespace that the manual's rule forbids.
 func TestRuleForOneNamespace(t *testing.T) {
 	t.Parallel()
-	for name, setUp := range setUps {
+	for name, setUp := range setups {
 		for _, separator := range []string{"%1F", "%2E", ".", "%3A%3A"} {
 			var used []string
 			server := setUp(recordingAPI(separator, &used), newGuard(t, runtime.Config{Authorize: protectHR}))
@@ -241,7 +243,7 @@ func TestRuleForOneNamespace(t *testing.T) {
 
 func TestFirstRequestOfNodeHasItsLevels(t *testing.T) {
 	t.Parallel()
-	for name, setUp := range setUps {
+	for name, setUp := range setups {
 		for _, request := range []string{"GET /v1/namespaces/a%2Eb", "HEAD /v1/p/namespaces/a%2Eb", "DELETE /v1/namespaces/a%2Eb", "GET /v1/namespaces?parent=a.b"} {
 			var checked [][]string
 			var used []string
@@ -319,7 +321,7 @@ func TestGeneratedHandlersNeedNoConfigForTheDefaultSeparator(t *testing.T) {
 		var used []string
 		api := recordingAPI("", &used)
 		api.GetConfig = configOfTenants
-		respond(setUps[name](api, newGuard(t, runtime.Config{Authorize: protectHR})), "GET /v1/id-plain/namespaces/raw__x")
+		respond(setups[name](api, newGuard(t, runtime.Config{Authorize: protectHR})), "GET /v1/id-plain/namespaces/raw__x")
 		if !slices.Equal(used, []string{"raw__x"}) {
 			t.Errorf("%s: the function has got %q", name, used)
 		}
@@ -330,7 +332,7 @@ func TestWarningAboutSeparator(t *testing.T) {
 	t.Parallel()
 	allow := func(context.Context, *runtime.Request) error { return nil }
 	warning := regexp.MustCompile(`level=WARN .*namespace-separator.*NamespaceLevels`)
-	for name, setUp := range setUps {
+	for name, setUp := range setups {
 		for _, c := range []struct {
 			separator string
 			authorize func(context.Context, *runtime.Request) error
