@@ -4,6 +4,7 @@ package install
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"os"
 	"path"
@@ -79,13 +80,28 @@ func testUpgradedInternals(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			dirs := dirsByModule[name]
 			if name != path.Base(module) { // a nested module, which must use the upgraded copy
-				run(t, filepath.Join(root, dirs[0]), `go mod edit -replace "`+module+`=$COPY"; `+upgradeDirect)
+				upgradeNestedModule(t, filepath.Join(root, dirs[0]))
 			}
 			for _, dir := range dirs {
 				t.Run(dir, func(t *testing.T) { requirePass(t, filepath.Join(root, dir), tests[dir]) })
 			}
 		})
 	}
+}
+
+// upgradeNestedModule upgrades the module that contains dir. Some module proxies withhold recent
+// versions. In that case it skips the test and prints the line that .ci/run reports as NOT RUN.
+func upgradeNestedModule(t *testing.T, dir string) {
+	output, err := shell(t, dir, `go mod edit -replace "`+module+`=$COPY"; `+upgradeDirect).CombinedOutput()
+	if err == nil {
+		return
+	}
+	withheld := regexp.MustCompile(`(\S+@\S+): reading \S+ 403 Forbidden`).FindSubmatch(output)
+	if withheld == nil {
+		t.Fatalf("%v\n%s", err, output)
+	}
+	fmt.Printf("NOT RUN: %s, because the module proxy withholds %s\n", t.Name(), withheld[1])
+	t.SkipNow()
 }
 
 // listedTests returns the tests in the table's last column, by package directory.
