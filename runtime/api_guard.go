@@ -202,7 +202,8 @@ func (g *Guard) Refuse(r *http.Request, op *Operation, refusal error) error {
 	}
 	e := toError(err)
 	x := g.newExchange(nil, r, newState(op))
-	if requestStateOf(r.Context()) != nil { // the guard serves this request, and counts it at its end
+	// If the guard is serving this request, it counts the request when it ends.
+	if requestStateOf(r.Context()) != nil {
 		x.terminalEvent.skip()
 	}
 	x.report(reasonOf(err), e.Status, e, errorLevel(r.Context(), e))

@@ -29,7 +29,8 @@ type endpoint struct {
 func newEndpoint(op *Operation) endpoint {
 	standard := iceberg.Identify(op.ID, op.Method, op.Path)
 	if op.Rule != nil {
-		declared, _ := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status) // an invalid rule is opaque
+		// An invalid rule resolves to an opaque one, so the error can be ignored.
+		declared, _ := iceberg.Declared(*op.Rule).Resolve(op.Method, op.Path, op.Status)
 		standard.Path = declared.Path
 		standard.Rule = declared.Rule
 	}

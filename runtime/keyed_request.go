@@ -100,7 +100,8 @@ func (k *keyedRequest) runOrAwaitDuplicate() error {
 			defer k.progress.finally(func() { k.key.Share(nil) })
 			break
 		}
-		if k.progress.keptKey().IsWaiting() { // the duplicate is itself waiting for this request's key
+		// Don't wait for a duplicate that is itself waiting for this request's key.
+		if k.progress.keptKey().IsWaiting() {
 			break
 		}
 		if !k.waitFor(k.waitTimeLeft(), running.Done()) {

@@ -37,7 +37,7 @@ type attempt struct {
 	followsSuccess  bool
 	hasLaterFailure bool // an error status was written after the first status
 	origin          admission.Origin
-	request         *admission.Body // the body given to the server; nil if the caller has a principal
+	request         *admission.Body // the body given to the server; nil with a principal
 	// mayRunFor estimates how much longer the handler may run after timeout middleware has
 	// responded in its place.
 	mayRunFor time.Duration
@@ -184,7 +184,8 @@ func (a *attempt) copyTo(w http.ResponseWriter) {
 		w.WriteHeader(a.status)
 	}
 	if a.body.Len() > 0 {
-		_, _ = w.Write(a.body.Bytes()) // fails only after a disconnect, or if the status forbids a body
+		// Write fails only after a disconnect, or if the status forbids a body.
+		_, _ = w.Write(a.body.Bytes())
 	}
 }
 

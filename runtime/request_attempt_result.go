@@ -106,7 +106,7 @@ type attemptResult int
 const (
 	resultFinal      attemptResult = iota // the response is stored
 	resultNotApplied                      // nothing changed, so a retry runs as a first request
-	resultUnknown                         // data may have changed, so a retry treats the attempt as lost
+	resultUnknown                         // data may have changed; the attempt counts as lost
 )
 
 // classify infers from the response whether the attempt changed data. If onlyAttempt is false, an

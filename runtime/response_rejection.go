@@ -177,7 +177,8 @@ func (g *Guard) overrideRejection(r *http.Request, op *Operation, rejection erro
 	if !isCommit || !httpmsg.IsClientError(toError(rejection).Status) {
 		return rejection
 	}
-	if r.Context().Value(attemptKey{}) != nil { // the guard is running this attempt, and will settle it
+	// If the guard is running this attempt, it will settle the attempt itself.
+	if r.Context().Value(attemptKey{}) != nil {
 		return rejection
 	}
 	key, err := recordKey(r, op, r.Header.Values(op.KeyHeader), g.cfg.AnyUUIDVersion)

@@ -91,7 +91,9 @@ func (x *exchange) report(reason string, status int, e *Error, level slog.Level)
 		}
 		safe := *e
 		safe.Message = logText(e.Message) // Operation.CheckKey may quote the key
-		if level < slog.LevelInfo {       // an error from a hook such as Config.Authorize may quote a token
+		// Log the cause only below info level, because an error from a hook such as
+		// Config.Authorize may quote a token.
+		if level < slog.LevelInfo {
 			logError(x.r, x.g.cfg.Logger, level, x.state, &safe)
 			safe.Cause = nil
 		}

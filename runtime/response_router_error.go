@@ -161,7 +161,8 @@ func isSafeChoice(r *http.Request, op *Operation, handler entry.ErrorHandler, ch
 // applied, but the guard stores rejections, so a catch-all 4xx for unknown errors would make an
 // outage final.
 func isSafeAfterRollback(r *http.Request, op *Operation, handler entry.ErrorHandler, chosen *Error) bool {
-	if rollback.IsRepeatedAfter(r.Context(), chosen.Cause) { // the store wouldn't retry a rejected transaction
+	// The store reruns a transaction after such an error, but not once it has become a rejection.
+	if rollback.IsRepeatedAfter(r.Context(), chosen.Cause) {
 		return false
 	}
 	if chosen.Status == http.StatusServiceUnavailable { // not stored, so the retry runs

@@ -60,6 +60,7 @@ func handleError(err error, c echo.Context) {
 		response = echo.ErrInternalServerError
 	}
 	if !c.Response().Committed {
-		_ = c.JSON(response.Code, echo.Map{"problem": response.Message}) // fails only if the client has disconnected
+		// This fails only if the client has disconnected.
+		_ = c.JSON(response.Code, echo.Map{"problem": response.Message})
 	}
 }

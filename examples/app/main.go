@@ -74,7 +74,8 @@ CREATE TABLE IF NOT EXISTS tables (
 func openDatabase(ctx context.Context, dsn string) (*bun.DB, error) {
 	connector, err := pgdriver.NewDriver().OpenConnector(dsn)
 	if err != nil {
-		return nil, errors.New("APP_DSN is not a URL of PostgreSQL") // the driver's error may contain the password
+		// Don't wrap the driver's error, which may contain the password.
+		return nil, errors.New("APP_DSN is not a URL of PostgreSQL")
 	}
 	db := bun.NewDB(sql.OpenDB(connector), pgdialect.New())
 	db.SetMaxOpenConns(20)

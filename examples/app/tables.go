@@ -89,7 +89,8 @@ func (s *store) createTable(ctx context.Context, in catalog.CreateTableInput) (*
 		return nil, err
 	}
 	result := &catalog.LoadTableResult{Metadata: created.JSON()}
-	if created.FileLocation() == "" { // a staged table gets only its directories until a commit creates it
+	// A staged table gets only its directories until a commit creates it.
+	if created.FileLocation() == "" {
 		return result, nil
 	}
 

@@ -15,7 +15,8 @@ const (
 // for" followed by event.
 func Wait(tb testing.TB, event string, condition func() bool) {
 	tb.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout) // tb.Context is already canceled during cleanup
+	// Don't use tb.Context, which is already canceled during cleanup.
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	if Poll(ctx, condition) != nil {
 		tb.Fatalf("gave up waiting for %s", event)

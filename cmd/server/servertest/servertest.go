@@ -103,7 +103,8 @@ func newHandler(tb testing.TB) http.Handler {
 		}
 	}
 	log := slog.New(slog.DiscardHandler)
-	dsn := "sqlite:" + filepath.Join(tb.TempDir(), "catalog.db") + "?_pragma=synchronous(off)" // faster
+	// Skip fsync for speed.
+	dsn := "sqlite:" + filepath.Join(tb.TempDir(), "catalog.db") + "?_pragma=synchronous(off)"
 	db, err := sqlstore.OpenDB(tb.Context(), dsn, sqlstore.Options{})
 	check(err)
 	tb.Cleanup(func() { check(db.Close()) })

@@ -32,7 +32,8 @@ func Start(tb testing.TB, classPath string, lockTimeout time.Duration, env ...st
 	tb.Helper()
 	port := testkit.FreePort(tb)
 	s := Server{URL: "http://127.0.0.1:" + port, Database: filepath.Join(tb.TempDir(), "catalog.db")}
-	cmd := exec.Command("java", "-Xmx1g", "-cp", classPath, "org.apache.iceberg.rest.LoopbackServer") // defined in the Maven project
+	// LoopbackServer is defined in the Maven project.
+	cmd := exec.Command("java", "-Xmx1g", "-cp", classPath, "org.apache.iceberg.rest.LoopbackServer")
 	cmd.Env = append([]string{
 		"PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "TMPDIR=" + tb.TempDir(), "LC_ALL=C.UTF-8",
 		"CATALOG_REST_PORT=" + port,

@@ -38,7 +38,8 @@ func Start(tb testing.TB) string {
 		"MINIO_UPDATE=off",  // don't phone home
 		"MINIO_BROWSER=off", // the console would listen on all addresses
 	}
-	testproc.ServeAt(tb, cmd, "http://"+address+"/minio/health/cluster") // also waits for buckets and users to load
+	// The cluster health check also waits for buckets and users to load.
+	testproc.ServeAt(tb, cmd, "http://"+address+"/minio/health/cluster")
 	return "http://" + address
 }
 

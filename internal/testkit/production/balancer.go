@@ -43,7 +43,8 @@ func (b *balancer) handle(w http.ResponseWriter, r *http.Request, next faultprox
 	}
 
 	n, response := b.forward(r, next)
-	if addsSnapshot && response.Status < http.StatusMultipleChoices { // DuckDB commits with transactions, which return 204
+	// Accept any 2xx, because DuckDB commits with commitTransaction, which returns 204.
+	if addsSnapshot && response.Status < http.StatusMultipleChoices {
 		if b.afterCommit.pass(n) {
 			response = faultproxy.Response{Status: http.StatusBadGateway}
 		}

@@ -117,7 +117,7 @@ func (d *day) runPhase(name string, events func()) {
 // warningOrError matches warnings and errors in both of slog's text formats.
 var warningOrError = regexp.MustCompile(`(?m)^.*\b(WARN|ERROR)\b.*$`)
 
-// checkNoErrors checks that no engine's request has met a 5xx, and that no node or proxy has logged
+// checkNoErrors checks that no engine request returned a 5xx, and that no node or proxy logged
 // a warning or an error.
 func (d *day) checkNoErrors() {
 	for _, e := range d.engines {

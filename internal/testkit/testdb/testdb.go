@@ -121,7 +121,8 @@ func (s *shared) get(tb testing.TB) *Server {
 			return
 		}
 		if s.server.admin, s.err = s.server.openAdmin(); s.err == nil {
-			s.server.admin.SetMaxIdleConns(8) // parallel tests create and drop databases concurrently
+			// Parallel tests create and drop databases concurrently.
+			s.server.admin.SetMaxIdleConns(8)
 		}
 	})
 	if s.err != nil {

@@ -77,7 +77,8 @@ func (c *Catalog) transact(r *http.Request, serve func(*http.Request) (status in
 		defer c.writers.Delete(token)
 	} else if hasRun, isWriting := c.writers.Load(token); isWriting && hasRun.(bool) {
 		c.secondConnections.Add(1)
-		return errors.New("the request already holds a connection") // waiting could last until the guard times out
+		// Fail now, because waiting could last until the guard times out.
+		return errors.New("the request already holds a connection")
 	}
 	tx, err := c.db.BeginTx(r.Context(), nil)
 	if err != nil {

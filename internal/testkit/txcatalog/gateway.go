@@ -31,7 +31,8 @@ func (c *Catalog) StartGateway(fault Fault, commit int64, first, second string) 
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/v1/oauth/tokens" {
 			w.Header().Set("Content-Type", "application/json")
-			_, _ = io.WriteString(w, `{"access_token":"token","token_type":"bearer"}`) // the client notices if this fails
+			// The client notices if this write fails.
+			_, _ = io.WriteString(w, `{"access_token":"token","token_type":"bearer"}`)
 			return
 		}
 		if isCommit := r.Method == http.MethodPost && strings.Contains(r.URL.Path, "/tables/"); !isCommit || commits.Add(1) != commit {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	iceio "github.com/apache/iceberg-go/io"
-	_ "github.com/apache/iceberg-go/io/gocloud/s3" // file IO for S3; build tags in package main add the others
+	_ "github.com/apache/iceberg-go/io/gocloud/s3" // S3 file IO; build tags add the others
 	"github.com/uptrace/bun"
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/metric"

@@ -46,7 +46,8 @@ func truncateValue(_ []string, attr slog.Attr) slog.Attr {
 // Key returns the log attribute for a request's idempotency key, formatted as in the guard's own
 // log lines. Without a key it returns an empty attribute, which handlers omit.
 func Key(r *http.Request) slog.Attr {
-	keys := strings.Join(r.Header.Values(generated.KeyHeader), ",") // the guard rejects multiple keys
+	// Log every value, although the guard rejects a request with more than one.
+	keys := strings.Join(r.Header.Values(generated.KeyHeader), ",")
 	if keys == "" {
 		return slog.Attr{}
 	}

@@ -20,7 +20,7 @@ func WriteTimeout(shutdownTimeout time.Duration) time.Duration {
 func LimitWriteTime(next http.Handler, timeout time.Duration) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		limited := limitedWriter{w, http.NewResponseController(w), timeout}
-		_ = limited.controller.SetWriteDeadline(time.Time{}) // clear the previous request's deadline
+		_ = limited.controller.SetWriteDeadline(time.Time{}) // clear the previous deadline
 		defer limited.extendDeadline()                       // for the final flush
 		next.ServeHTTP(limited, r)
 	})

@@ -66,7 +66,8 @@ func (s Shape) writeManifest(tb testing.TB, m table.Metadata, first int, content
 	w, err := iceberg.NewManifestWriter(2, &text, spec, m.CurrentSchema(), 1, iceberg.WithManifestWriterContent(content))
 	check(tb, err)
 	for i := range count {
-		path := fmt.Sprintf("%s/data/p=7/%.16x.parquet", m.Location(), sha256.Sum256(fmt.Append(nil, first+i))) // as random as a UUID
+		// The hash makes the name as random as a UUID.
+		path := fmt.Sprintf("%s/data/p=7/%.16x.parquet", m.Location(), sha256.Sum256(fmt.Append(nil, first+i)))
 		kind, suffix := iceberg.EntryContentData, ""
 		if content == iceberg.ManifestContentDeletes {
 			kind, suffix = iceberg.EntryContentPosDeletes, ".deletes"
