@@ -32,50 +32,50 @@ func TestHeavyCollisions(t *testing.T) {
 	}{
 		"properties": {
 			spec:    specWith("A: {properties: {dueAt: {type: boolean CURE}, due_at: {type: string}}}"),
-			warning: `the property "dueAt" and the property "due_at" want the Go name DueAt, and the property "dueAt" has got it`,
+			warning: `the property "dueAt" and the property "due_at" map to the same Go name DueAt, which goes to the property "dueAt"`,
 			before:  "DueAt *bool", cure: "Late", after: "Late *bool|DueAt *string",
 		},
 		"inherited properties": {
 			spec:    specWith("A: {allOf: [{@B}], properties: {due_at: {type: string}}}", "B: {properties: {dueAt: {@C CURE}}}", "C: {type: boolean}"),
-			warning: `"dueAt" has got it`, before: "DueAt *C", cure: "Late", after: "Late *C|DueAt *string",
+			warning: `goes to the property "dueAt"`, before: "DueAt *C", cure: "Late", after: "Late *C|DueAt *string",
 		},
 		"parameters": {
 			spec:    withPing("{parameters: [{name: sort_by, in: query}], get: {parameters: [{name: sortBy, in: query CURE}]}}"),
-			warning: `the query parameter "sortBy" has got it`, before: "SortBy *string `query:\"sortBy",
+			warning: `goes to the query parameter "sortBy"`, before: "SortBy *string `query:\"sortBy",
 			cure: "Order", after: "Order *string `query:\"sortBy|SortBy *string `query:\"sort_by",
 		},
 		"parameters in two places": {
 			spec:    withPing("{parameters: [{name: tag, in: query CURE}], get: {parameters: [{name: Tag, in: header}]}}"),
-			warning: `the query parameter "tag" has got it`, before: "Tag *string `query",
+			warning: `goes to the query parameter "tag"`, before: "Tag *string `query",
 			cure: "Label", after: "Label *string `query|Tag *string `header",
 		},
 		"constants": {
 			spec:    specWith("A: {type: string, enum: [inUse, in_use] CURE}"),
-			warning: `the value "inUse" of A has got it`, before: `AInUse A = "inUse"`,
+			warning: `goes to the value "inUse" of A`, before: `AInUse A = "inUse"`,
 			cure: "{inUse: Busy}", after: `ABusy A = "inUse"|AInUse A = "in_use"`,
 		},
 		"constants of two enums": {
 			spec:    specWith("A: {properties: {b: {enum: [big_cat] CURE}, b_big: {enum: [cat]}}}"),
-			warning: `the value "big_cat" of AB has got it`, before: "ABBigCat AB =",
+			warning: `goes to the value "big_cat" of AB`, before: "ABBigCat AB =",
 			cure: "{big_cat: Lion}", after: "ABLion AB =|ABBigCat ABBig =",
 		},
 		"a constant and a schema": {
 			spec:    specWith("A: {properties: {p: {enum: [x] CURE}, q: {@APX}}}", "APX: {type: integer}"),
-			warning: "the schema APX has got it", before: "APXValue AP", cure: "{x: Cross}", after: "APCross AP",
+			warning: "goes to the schema APX", before: "APXValue AP", cure: "{x: Cross}", after: "APCross AP",
 		},
 		"operations": {
 			spec:    withPing("{get: {operationId: addNote CURE}, put: {operationId: add_note}}"),
-			warning: "GET /ping, which has got the name", before: "handleAddNote serves GET /ping",
+			warning: "already taken by GET /ping;", before: "handleAddNote serves GET /ping",
 			cure: "Annotate", after: "handleAnnotate serves GET /ping|handleAddNote serves PUT /ping",
 		},
 		"a derived operationId": {
 			spec:    withPing("{get: {}, put: {operationId: getPing CURE}}"),
-			warning: "PUT /ping, which has got the name", before: "handleGetPing serves PUT /ping",
+			warning: "already taken by PUT /ping;", before: "handleGetPing serves PUT /ping",
 			cure: "Pong", after: "handlePong serves PUT /ping|handleGetPing serves GET /ping",
 		},
 		"operations with initialisms": {
 			spec: withPing("{get: {operationId: findId}, put: {operationId: findID CURE}}"), needsInitialisms: true,
-			warning: `the operation "findID" has got it`, before: "handleFindID serves PUT /ping",
+			warning: `goes to the operation "findID"`, before: "handleFindID serves PUT /ping",
 			cure: "Search", after: "handleSearch serves PUT /ping|handleFindID serves GET /ping",
 		},
 	} {
@@ -154,5 +154,5 @@ func TestTakenGoNameOfOperation(t *testing.T) {
 	t.Parallel()
 	const item = "{get: {operationId: read, x-go-name: Write}, put: {operationId: write}}"
 	spec := strings.Replace(specWith("A: {type: string}"), "{get: {operationId: ping}}", item, 1) + "\n" + moreGoNames
-	expectCode(t, spec, defaultConfig(), "handleRead serves GET /ping|handleWrite serves PUT /ping", "another operation has the Go name Write")
+	expectCode(t, spec, defaultConfig(), "handleRead serves GET /ping|handleWrite serves PUT /ping", "another operation already has the Go name Write")
 }

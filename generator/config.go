@@ -144,7 +144,7 @@ func (c Settings) Validate() error { return c.Source.NameInError(c.checkValues()
 func (c Settings) checkValues() error {
 	switch {
 	case c.Spec == "" && c.Source.IsFlag("spec"):
-		return errors.New(`spec: missing; name your spec with this flag, or run "gen init" to start a project`)
+		return errors.New(`spec: missing; pass your spec with this flag, or run "gen init" to start a project`)
 	case c.Spec == "":
 		return fmt.Errorf("spec: missing; set spec%s or use --spec", c.Source.InFile("spec"))
 	case slices.Contains(c.Overlays, ""):
@@ -152,11 +152,11 @@ func (c Settings) checkValues() error {
 	case c.Out == "":
 		return errors.New("out: missing")
 	case !token.IsIdentifier(c.Package):
-		return fmt.Errorf("package: %q is not a Go package name", c.Package)
+		return fmt.Errorf("package: %q is not a valid Go package name", c.Package)
 	case !slices.Contains([]string{"echo", "echo5", "http", setting.RouterNone}, c.Router):
 		return fmt.Errorf("router: %q is not one of echo, echo5, http, none", c.Router)
 	case !headerName.MatchString(c.Header):
-		return fmt.Errorf("header: %q is not a header name", c.Header)
+		return fmt.Errorf("header: %q is not a valid header name", c.Header)
 	case c.DocComments != FromSpec && c.DocComments != FromSummaries && c.DocComments != NoComments:
 		return fmt.Errorf("doc-comments: %q is not one of spec, summaries, none", c.DocComments)
 	case c.DocComments == FromSummaries && c.Summaries == "":

@@ -56,6 +56,6 @@ func (a *Analysis) warnAboutExtensions(extensions []goExtension, repaired repair
 		hint = "without " + a.config.Source.WithValue("go-names", "true") + ", x-go-name applies only to properties that collide; "
 	}
 	a.warn(a.Read.Errorf(ignored[0].at,
-		"these extensions of oapi-codegen are ignored: %s; %sto keep the code of oapi-codegen, set %s%s",
+		"these oapi-codegen extensions are ignored: %s; %sto keep oapi-codegen's code, set %s%s",
 		strings.Join(names, ", "), hint, a.config.Source.WithValue("router", "none"), a.config.Source.InFile("router")))
 }

@@ -52,8 +52,8 @@ func (a *Analysis) renderUnsimplified() []emit.File {
 	}
 	if _, err := old.repair(); err != nil {
 		if errors.Is(err, spelling.ErrTooManyCopies) {
-			a.Warnings = append(a.Warnings, err.Error()+", so the code lacks deprecated aliases for Go names of release 0.6; "+
-				"if your code needs such a name, use the name in the target of the $ref, or declare the alias in your own file")
+			a.Warnings = append(a.Warnings, err.Error()+", so the code lacks deprecated aliases for the Go names that release 0.6 generated; "+
+				"if your code needs such a name, use the name from the $ref's target, or declare the alias in your own file")
 		}
 		return nil
 	}

@@ -118,7 +118,7 @@ func (a *Analysis) warnAboutUnlistedKeys() {
 		}
 	}
 	if len(unlisted) > 0 {
-		a.Warnings = append(a.Warnings, fmt.Sprintf("%s: these operations declare %s but get no code, so their keys are ignored: %s; "+
+		a.Warnings = append(a.Warnings, fmt.Sprintf("%s: these operations declare %s but are not generated, so their keys are ignored: %s; "+
 			"list each under %s, or under %s if you do not serve it",
 			c.Source.Name("only"), header, strings.Join(unlisted, ", "), c.Source.Where("only"), c.Source.Where("except")))
 	}
@@ -150,7 +150,7 @@ func (a *Analysis) check() error {
 			continue
 		}
 		if len(a.config.Only) == 0 || used[component] {
-			problem.Problem += "; ignored, because this part needs no Go type; correct or remove it"
+			problem.Problem += "; ignored because no Go type depends on it; correct or remove it"
 			ignored = append(ignored, problem)
 		}
 	}

@@ -22,7 +22,7 @@ func expectErrors(t *testing.T, spec string, c generator.Config, want ...string)
 func TestOnlyAndRawApplyBeforeChecks(t *testing.T) {
 	t.Parallel()
 	spec := specWith("A: {properties: {b: {@B}, c: {@Missing}}}", "B: {type: text, format: a, format: b}")
-	problems := []string{"refers to a missing component", `api.yaml:9:32: duplicate key "format"`, `api.yaml:9:15: "text" is not a type`}
+	problems := []string{"refers to a missing component", `api.yaml:9:32: duplicate key "format"`, `api.yaml:9:15: "text" is not a valid type`}
 	c := defaultConfig()
 	expectErrors(t, spec, c, problems...)
 	c.Raw = []string{"A"}
@@ -111,7 +111,7 @@ func TestErrorsInOtherFiles(t *testing.T) {
 	})
 	spec := strings.Replace(specWith("A: {$ref: a.yaml}"), "paths:\n", "paths:\n  /b: {$ref: loop.yaml}\n", 1)
 	expectErrors(t, spec, c, "loop.yaml:1:7: circular $ref", `a.yaml:2:11: $ref "none.yaml": open `, "a.yaml:3:11: $ref to a URL is not supported",
-		`a.yaml:4:11: $ref "#/none" refers to a missing`, "broken.yaml:2: invalid YAML", "is not a regular file", `a.yaml:7:11: "text" is not a type`)
+		`a.yaml:4:11: $ref "#/none" refers to a missing`, "broken.yaml:2: invalid YAML", "is not a regular file", `a.yaml:7:11: "text" is not a valid type`)
 }
 
 func TestStoredFieldsKeepAResponseThatIsNoJSON(t *testing.T) {

@@ -165,11 +165,11 @@ func TestReportDescribesRetries(t *testing.T) {
 	for _, c := range [][3]string{
 		{"removeTable", "two-phase", `runs again if getTable shows the same object as before; otherwise gets "state unknown"`},
 		{"dropIndex", "two-phase", `gets "state unknown"; with ConsistentReads, runs again if loadIndex returns the same UUID and metadata as before`},
-		{"dropJob", "two-phase", `gets "state unknown", because loadJob returns no UUID of the object`},
+		{"dropJob", "two-phase", `gets "state unknown", because loadJob does not return the object's UUID`},
 		{"createIndex", "two-phase", `gets "state unknown", because the effect of the operation is unknown`},
 		{"createIndex", "transactional", "runs again if the attempt was rolled back, and otherwise gets the replay"},
-		{"createIndex", "rights", "checked before a replay with loadIndex"},
-		{"updateIndex", "rights", "checked before a replay with loadIndex"},
+		{"createIndex", "permissions", "checked before a replay with loadIndex"},
+		{"updateIndex", "permissions", "checked before a replay with loadIndex"},
 	} {
 		if got := reportLine(text.String(), c[0], c[1]); got != c[2] {
 			t.Errorf("%s, %s: got %q, want %q", c[0], c[1], got, c[2])
@@ -229,9 +229,9 @@ func TestInvalidRules(t *testing.T) {
 		"purgeTable: {effect: drop, load: commit}":                "rules: purgeTable: load: commit is a POST",
 		"purgeTable: {effect: drop, load: loadIndex}":             "rules: purgeTable: load: a request to /namespaces/{ns}/tables/{name}/purge with the name in path cannot",
 		"purgeTable: {effect: drop, load: getTable, name: query}": `rules: purgeTable: name: "query" is not one of path, body,`,
-		"purgeTable: {effect: commit, load: getTable}":            `rules: purgeTable: the body of purgeTable has no member "updates"`,
+		"purgeTable: {effect: commit, load: getTable}":            `rules: purgeTable: the body of purgeTable has no property "updates"`,
 		"updateIndex: {effect: commit, load: loadIndex}":          "rules: updateIndex: effect: commit with the name in path is not possible",
-		"dropIndex: {effect: drop, load: loadIndex, uuid: x}":     `rules: dropIndex: uuid: the response of loadIndex has no member "x"`,
+		"dropIndex: {effect: drop, load: loadIndex, uuid: x}":     `rules: dropIndex: uuid: the response of loadIndex has no property "x"`,
 	} {
 		config := catalogConfig(t, "rules: {"+rule+"}")
 		if _, err := generator.Analyze(catalogSpec(), config); err == nil || !strings.HasPrefix(err.Error(), want) {

@@ -111,7 +111,7 @@ func TestSchemasWithGoTypes(t *testing.T) {
 				warnings = []string{"x-go-name applies only to properties that collide"}
 			}
 			if strings.HasPrefix(name, "colliding") || name == "a constant and a component" {
-				warnings = []string{"want the Go name"}
+				warnings = []string{"map to the same Go name"}
 			}
 			expectCode(t, specWith(c[1:]...), defaultConfig(), c[0], warnings...)
 		})
@@ -123,7 +123,7 @@ func TestSchemasThatBecomeRaw(t *testing.T) {
 	const raw = ": the schema is raw JSON in Go, because "
 	for name, c := range map[string][]string{ // the wanted code and warning, then the schemas
 		"contradictory properties": {
-			"P json.RawMessage|Q *bool", "api.yaml:8:68" + raw + "the schemas of an allOf require the types string and integer",
+			"P json.RawMessage|Q *bool", "api.yaml:8:68" + raw + "an allOf requires the conflicting types string and integer",
 			"A: {allOf: [{@B}], properties: {p: {type: integer}}}", "B: {properties: {p: {type: string}, q: {type: boolean}}}",
 		},
 		"several types":       {"type A = []json.RawMessage", "8:16" + raw + "it has the types string and integer", "A: {items: {type: [string, integer]}}", "Unused: {type: [string, integer]}"},
@@ -167,6 +167,6 @@ components: {schemas: {Pet: {properties: {token: {type: string}}}, Problem: {typ
 	expectCode(t, spec, defaultConfig(),
 		"GetPetsByPetIdInput) (*Pet, error)|StoreInput) error|PostPetsByPetIdInput) (*Pet, error)|DeletePetsByPetIdInput) error|PetId string|"+
 			`"POST", Path: "/pets/{pet-id}", Status: 200, ErrorMediaType: "application/json", Secrets:`,
-		`api.yaml:6:25: the operationId "store" has the same Go name as that of PUT /pets/{pet-id}`, "call this operation deletePetsByPetId")
+		`api.yaml:6:25: the operationId "store" maps to a Go name that is already taken by PUT /pets/{pet-id}`, "call this operation deletePetsByPetId")
 	expectErrors(t, strings.Replace(spec, "put:", "query:", 1), defaultConfig(), "api.yaml:5:12: query is new in OpenAPI 3.2")
 }

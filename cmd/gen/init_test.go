@@ -30,13 +30,13 @@ func TestInitErrors(t *testing.T) {
 		"invalid Go file":     {"team.go", "team\n", nil, "team.go:1"},
 		"no spec in the file": {"onceberg.yaml", "out: api\n", nil, "spec must name a file"},
 		"other router":        {"onceberg.yaml", "spec: s.yaml\n", []string{"--router", "http"}, "router is echo"},
-		"out is outside":      {"onceberg.yaml", "spec: s.yaml\nout: ../api\n", nil, "outside of the module"},
+		"out is outside":      {"onceberg.yaml", "spec: s.yaml\nout: ../api\n", nil, "outside the module"},
 		"generator fails":     {"onceberg.yaml", "spec: s.yaml\nonly: [missing]\n", nil, "no operation missing"},
 		"not a spec":          {"", "", []string{"--spec", "../../go.mod"}, "go.mod:1:1: not an OpenAPI spec"},
 		"unknown router":      {"", "", []string{"--router", "gin"}, `"gin" is not one of`},
 		"flag of generate":    {"", "", []string{"--out", "api"}, "no flag --out"},
 		"missing spec":        {"", "", []string{"--spec", "missing.yaml"}, "missing.yaml"},
-		"folder of onceberg":  {"", "", []string{"--dir", "testdata/server"}, "in a checkout of onceberg"},
+		"folder of onceberg":  {"", "", []string{"--dir", "testdata/server"}, "inside a clone of onceberg"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

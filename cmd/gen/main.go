@@ -109,7 +109,7 @@ func (c *config) addFlags(cmd *cobra.Command) {
 	f.StringVar(&c.flags.Summaries, "summaries", "",
 		"YAML file with one-line summaries, for --doc-comments summaries; its operations and schemas sections map names to text")
 	//nolint:staticcheck // the flag of the deprecated setting
-	f.StringToStringVar(&c.flags.Renames, "renames", nil, "other Go names for schemas: Old=New")
+	f.StringToStringVar(&c.flags.Renames, "renames", nil, "rename schemas in Go: Old=New")
 	f.Lookup("renames").Hidden = true
 }
 

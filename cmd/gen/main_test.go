@@ -123,7 +123,7 @@ func TestErrors(t *testing.T) {
 		"bad package":          {[]string{"--spec", payments, "--package", "a-b"}, `package: "a-b"`},
 		"bad runtime":          {[]string{"--spec", payments, "--runtime", "not a path"}, `runtime: malformed import path "not a path"`},
 		"a relative runtime":   {[]string{"--spec", payments, "--runtime", "../runtime"}, `runtime: malformed import path "../runtime"`},
-		"unknown secret field": {[]string{"--spec", payments, "--secret-fields", "amount,tokn"}, `secret-fields: no success response of the spec has a property "tokn"`},
+		"unknown secret field": {[]string{"--spec", payments, "--secret-fields", "amount,tokn"}, `secret-fields: no success response in the spec has a property "tokn"`},
 		"bad header":           {[]string{"--spec", payments, "--header", "a b"}, `header: "a b"`},
 		"bad doc-comments":     {[]string{"--spec", payments, "--doc-comments", "some"}, "not one of spec, summaries, none"},
 		"summaries file":       {[]string{"--spec", payments, "--doc-comments", "summaries"}, "summaries:"},
@@ -187,7 +187,7 @@ func TestDiff(t *testing.T) {
 	added := "paths:\n  /refunds: {post: {operationId: refund, responses: {}}}\n"
 	r = gen(strings.Replace(string(spec), "paths:\n", added, 1), "diff", payments, "-")
 	if r.code != exitOK || r.stderr != "gen: warning: the new spec has no Idempotency-Key for refund, so a retry runs it again; "+
-		"list it under --also to add the key, or under --except to go without\n" {
+		"list it under --also to add the key, or under --except to opt out\n" {
 		t.Errorf("a new mutation without a key: %+v", r)
 	}
 	r = gen("", "diff", "--also", "createPayment", payments, payments)
@@ -199,7 +199,7 @@ func TestDiff(t *testing.T) {
 		t.Errorf("except hides a key: %+v", r)
 	}
 	r = gen(strings.Replace(string(spec), "paths:\n", added, 1), "diff", "--also", "refund", payments, "-")
-	if r.stderr != "" || !strings.Contains(r.stdout, "new  Payments 1: 3 operations, 2 idempotent") || !strings.Contains(r.stdout, "refund is new and has the key") {
+	if r.stderr != "" || !strings.Contains(r.stdout, "new  Payments 1: 3 operations, 2 idempotent") || !strings.Contains(r.stdout, "refund is new and accepts a key") {
 		t.Errorf("also gives a key to a new mutation: %+v", r)
 	}
 }
@@ -246,7 +246,7 @@ func TestWarningsAboutLostData(t *testing.T) {
 	for name, c := range map[string]struct{ spec, flags, want string }{
 		"no version of the models": {desk, "", "models is not set, so the Go types drop"},
 		"version 1":                {desk, "--models=1", ""},
-		"extensions":               {extended, "--models=2", "-:10:72: these extensions of oapi-codegen are ignored: x-go-type, x-go-name, x-omitempty; without"},
+		"extensions":               {extended, "--models=2", "-:10:72: these oapi-codegen extensions are ignored: x-go-type, x-go-name, x-omitempty; without"},
 		"without doc comments":     {extended, "--models=2 --go-names --doc-comments=none", "are ignored: x-go-type, x-omitempty (operation findLoan, at #/components/schemas/Loan/properties/days/x-go-type); to keep"},
 		"a property of that name":  {strings.Replace(desk, "days", "x-go-type", 1), "--models=2", ""},
 		"an unused schema":         {desk + "    Unused: {x-go-type: T}\n", "--models=2", ""},
@@ -300,7 +300,7 @@ func TestWarnings(t *testing.T) {
 		"only leaves it out": {
 			"    " + key + "\n    get: {operationId: a, responses: {}}\n    put: {operationId: b, responses: {}}\n    post: {operationId: c, responses: {}}\n",
 			[]string{"--only", "a", "--except", "c"},
-			[]string{"only: these operations declare Idempotency-Key but get no code, so their keys are ignored: b;"},
+			[]string{"only: these operations declare Idempotency-Key but are not generated, so their keys are ignored: b;"},
 		},
 		"the configuration repeats it": {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--also", "a"}, []string{"remove a from --also"}},
 		"its header has another name":  {"    post: {operationId: a, responses: {}, " + key + "}\n", []string{"--header", "Request-Id"}, []string{"declares Request-Id"}},

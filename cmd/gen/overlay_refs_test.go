@@ -135,7 +135,7 @@ func TestFieldBesideReferenceGetsWarning(t *testing.T) {
 	folder, config := newShop(t)
 	writeFile(t, filepath.Join(folder, "shop.yaml"), strings.Replace(splitSpec, "responses/Alias'", "responses/Alias', description: d, headers: {}", 1))
 	writeFile(t, filepath.Join(folder, "parts", "orders.yaml"), ordersFile)
-	if _, r := generatedCode(t, "--config", config); strings.Count(r.stderr, "ignored") != 1 || !strings.Contains(r.stderr, "headers is ignored, because it stands beside a $ref") {
+	if _, r := generatedCode(t, "--config", config); strings.Count(r.stderr, "ignored") != 1 || !strings.Contains(r.stderr, "headers is ignored because it is next to a $ref") {
 		t.Errorf("%+v", r)
 	}
 }

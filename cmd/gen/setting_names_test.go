@@ -40,7 +40,7 @@ func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 		key, value       string // optional; the value is YAML
 		forFlag, forFile string
 	}{
-		{analysing, keyed, "spec", "''", `--spec: missing; name your spec with this flag, or run "gen init"`, "set spec in FILE or use --spec"},
+		{analysing, keyed, "spec", "''", `--spec: missing; pass your spec with this flag, or run "gen init"`, "set spec in FILE or use --spec"},
 		{analysing, keyed, "spec", "nowhere", "--spec: open", " spec: open"},
 		{analysing, keyed, "package", "a-b", "--package: ", " package: "},
 		{analysing + " diff", keyed, "models", "3", "--models: 3", " models: 3"},

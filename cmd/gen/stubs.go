@@ -27,7 +27,7 @@ func newStubsCommand(c *config) *cobra.Command {
 			return runStubs(cmd, c, options)
 		},
 	}
-	cmd.Flags().StringVar(&options.Dir, "dir", "", "directory of the package that receives the stubs (required)")
+	cmd.Flags().StringVar(&options.Dir, "dir", "", "directory of the package to write the stubs to (required)")
 	cmd.Flags().BoolVar(&options.All, "all", false, "write an unwired stub for every operation that has no method yet")
 	showOnlySharedFlags(cmd, "config", "spec", "out", "package", "router", "models")
 	return cmd
@@ -35,7 +35,7 @@ func newStubsCommand(c *config) *cobra.Command {
 
 func runStubs(cmd *cobra.Command, c *config, options stubs.Options) error {
 	if options.Dir == "" {
-		return errors.New("--dir: missing; name the package that receives the stubs, such as --dir server")
+		return errors.New("--dir: missing; specify the package directory for the stubs, such as --dir server")
 	}
 	if len(options.Operations) == 0 && !options.All {
 		return errors.New(`name at least one operation, or use --all; "gen report" lists the operations`)

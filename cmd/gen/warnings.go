@@ -87,7 +87,7 @@ func warnAboutMissingKeys(w io.Writer, p *plan.Plan, c generator.Settings) {
 }
 
 func missingKeyFix(subject string, source generator.Source) string {
-	return fmt.Sprintf("list %s under %s to add the key, or under %s to go without",
+	return fmt.Sprintf("list %s under %s to add the key, or under %s to opt out",
 		subject, source.Where("also"), source.Where("except"))
 }
 
@@ -147,7 +147,7 @@ func warnAboutErrors(w io.Writer, p *plan.Plan, c generator.Settings) {
 	if c.Models != 2 && hasModels(c) {
 		hint = ", and " + c.Source.WithValue("models", "2") + c.Source.InFile("models") + " for their Go types"
 	}
-	fmt.Fprintf(w, "gen: note: the spec has its own error bodies; set runtime.Config.ErrorBody to give all errors this form%s\n", hint)
+	fmt.Fprintf(w, "gen: note: the spec has its own error bodies; set runtime.Config.ErrorBody to use that format for all errors%s\n", hint)
 }
 
 // warnAboutRedundantAlso warns about operations in c.Also for which the spec declares the key.

@@ -139,7 +139,7 @@ func (s *settings) validate() (*url.URL, error) {
 	case err != nil || catalog.Scheme != "http" && catalog.Scheme != "https" || catalog.Hostname() == "":
 		return nil, errors.New("--catalog must be a URL such as https://catalog.example/api")
 	case strings.ContainsAny(s.catalog, "@?#"):
-		return nil, errors.New("--catalog must have no user, query or fragment; set credentials and warehouse in the engine")
+		return nil, errors.New("--catalog must not include a user, query or fragment; set credentials and warehouse in the engine")
 	case !proxy.IsLoopback(host):
 		return nil, fmt.Errorf("--listen must be a loopback address such as 127.0.0.1:8182, because a network could lose the proxy's responses too: %q", s.listen)
 	case catalog.Host == s.listen:

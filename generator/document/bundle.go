@@ -214,7 +214,7 @@ func (b *bundler) rewriteRef(valueType string, ref *Node) {
 	case valueType == "schema" && slices.ContainsFunc([]string{"type", "properties", "allOf", "oneOf", "anyOf"}, target.Has):
 		// Gravitino's spec defines schemas in the responses section.
 	case isWholeSpec || hasOtherType:
-		ref.setLoadError("$ref %q does not lead to a %s", ref.Text, valueType)
+		ref.setLoadError("$ref %q does not resolve to a %s", ref.Text, valueType)
 		return
 	}
 	ref.Text = b.componentFor(valueType, target, at).Ref()

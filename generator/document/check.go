@@ -84,7 +84,7 @@ func (d *Document) checkVersion() *Error {
 	case version == nil && d.Root.Has("swagger"):
 		return d.Errorf("/swagger", "Swagger %s is not supported; convert the spec to OpenAPI 3", d.Root.Get("swagger").Text)
 	case version == nil:
-		return d.Errorf("", "not an OpenAPI spec: it has no field openapi")
+		return d.Errorf("", "not an OpenAPI spec: it has no openapi field")
 	case version.Kind == Number:
 		version.Kind = String // an unquoted 3.1
 	}
@@ -152,7 +152,7 @@ func (c *checker) checkValue(valueType string, n *Node, p Pointer) {
 	switch valueType {
 	case "count":
 		if _, err := strconv.ParseUint(n.Text, 10, 64); err != nil {
-			c.fail(p, "expected an integer of at least 0, got %s", n.Text)
+			c.fail(p, "expected a non-negative integer, got %s", n.Text)
 		}
 	case "type":
 		types := []string{"array", "boolean", "integer", "null", "number", "object", "string"}
@@ -160,7 +160,7 @@ func (c *checker) checkValue(valueType string, n *Node, p Pointer) {
 		hasOnlyStrings := len(names) == max(1, len(n.Items))
 		hasUnknownName := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(types, name) })
 		if !hasOnlyStrings || hasUnknownName {
-			c.fail(p, "%s is not a type; types are %s", n.JSON(), strings.Join(types, ", "))
+			c.fail(p, "%s is not a valid type; valid types are %s", n.JSON(), strings.Join(types, ", "))
 		}
 	}
 }
@@ -174,7 +174,7 @@ func (c *checker) checkObject(object string, n *Node, p Pointer) {
 	}
 	for _, name := range strings.Fields(unsupportedFields[object]) {
 		if n.Has(name) && c.OpenAPIVersion() >= "3.2" {
-			c.fail(p.To(name), "%s is new in OpenAPI 3.2, and not supported", name)
+			c.fail(p.To(name), "%s is new in OpenAPI 3.2 and is not supported", name)
 		}
 	}
 	if hasRef(n) && n.Get("$ref").loadErr == nil {
@@ -188,7 +188,7 @@ func (c *checker) checkObject(object string, n *Node, p Pointer) {
 	case "responses":
 		for status := range n.Members() {
 			if strings.HasPrefix(status, "2") && !statusKey.MatchString(status) {
-				c.fail(p.To(status), "%q is not a status, such as 200 or 2XX", status)
+				c.fail(p.To(status), "%q is not a status code such as 200 or 2XX", status)
 			}
 		}
 	case "discriminator":
@@ -207,9 +207,9 @@ func (c *checker) checkRef(object string, n *Node, at Pointer) {
 	tokens := target.Tokens()
 	switch {
 	case !local && !strings.HasPrefix(ref, "#"): // only after Parse
-		c.fail(at, "$ref %q leads to another file; bundle the spec into one file first", ref)
+		c.fail(at, "$ref %q points to another file; bundle the spec into one file first", ref)
 	case len(tokens) != 3 || tokens[0] != "components" || !canRefer(object, tokens[1]):
-		c.fail(at, "$ref %q does not lead to a %s in #/components", ref, object)
+		c.fail(at, "$ref %q does not resolve to a %s in #/components", ref, object)
 	case c.Lookup(target) == nil:
 		c.fail(at, "$ref %q refers to a missing component", ref)
 	case c.isCircularRef(n):

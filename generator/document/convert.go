@@ -63,7 +63,7 @@ func (c *converter) convert(y *yaml.Node, depth int) *Node {
 		n.Kind = String
 		n.Text = strings.ReplaceAll(y.Value, string(unreadable), "\ufffd")
 		if n.Text != y.Value {
-			n.setLoadError("the text is not UTF-8, or has a control character")
+			n.setLoadError("the text is not valid UTF-8 or contains a control character")
 		}
 		n.Text = strings.ReplaceAll(n.Text, spacedColon, ":")
 	default:
@@ -93,7 +93,7 @@ func (c *converter) expandAlias(n *Node, alias *yaml.Node, depth int) {
 		c.aliases--
 	}
 	if c.copies > maxCopies {
-		n.setLoadError("the YAML aliases of the file stand for more than %d values; use a $ref", maxCopies)
+		n.setLoadError("the file's YAML aliases expand to more than %d values; use a $ref", maxCopies)
 		return
 	}
 	*n = *value

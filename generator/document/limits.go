@@ -37,8 +37,8 @@ type fileKind struct {
 
 var (
 	anyFile     = fileKind{}
-	specFile    = fileKind{[]string{"openapi", "swagger"}, "not an OpenAPI spec: it has no field openapi"}
-	overlayFile = fileKind{[]string{"overlay"}, "not an OpenAPI Overlay: it has no field overlay"}
+	specFile    = fileKind{[]string{"openapi", "swagger"}, "not an OpenAPI spec: it has no openapi field"}
+	overlayFile = fileKind{[]string{"overlay"}, "not an OpenAPI Overlay: it has no overlay field"}
 )
 
 // rejects reports whether text is large and can't be of this kind. Small files are left to the

@@ -24,7 +24,7 @@ func (d *Document) findMisspelledFields() (warnings []*Error) {
 			if i := slices.IndexFunc(known, func(field string) bool { return isTypoOf(name, field) }); i >= 0 {
 				warnings = append(warnings, locator.Errorf(p.To(name), "the unknown key %q is ignored; did you mean %q?", name, known[i]))
 			} else if object == "path item" || object == "operation" {
-				warnings = append(warnings, locator.Errorf(p.To(name), "the unknown key %q is ignored; begin a key of your own with x-", name))
+				warnings = append(warnings, locator.Errorf(p.To(name), "the unknown key %q is ignored; prefix custom keys with x-", name))
 			}
 		}
 	})

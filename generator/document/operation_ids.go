@@ -82,7 +82,7 @@ func (d *Document) assignIDs(operations []Pointer, owners map[string]Pointer) []
 			}
 			continue
 		}
-		reason := fmt.Sprintf("the operationId %q has no Go name", old.Text)
+		reason := fmt.Sprintf("the operationId %q cannot be converted to a Go name", old.Text)
 		if owner != "" {
 			reason = describeCollision("the operationId", old.Text, owner)
 		}
@@ -93,12 +93,12 @@ func (d *Document) assignIDs(operations []Pointer, owners map[string]Pointer) []
 }
 
 const renamedOperation = "%s; the code and the configuration call this operation %s; " +
-	"to choose the names, give the newer operation another name with x-go-name, and " + extension.MoreGoNamesAdvice
+	"to choose the names, rename the newer operation with x-go-name, and " + extension.MoreGoNamesAdvice
 
 // describeCollision explains that the operation at owner already has the Go name for id.
 func describeCollision(subject, id string, owner Pointer) string {
 	route := strings.ToUpper(owner.Last()) + " " + owner.Tokens()[1]
-	return fmt.Sprintf("%s %q has the same Go name as that of %s, which has got the name", subject, id, route)
+	return fmt.Sprintf("%s %q maps to a Go name that is already taken by %s", subject, id, route)
 }
 
 func isReadableString(n *Node) bool { return n.Kind == String && n.loadErr == nil }

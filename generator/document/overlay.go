@@ -43,7 +43,7 @@ func (d *Document) applyOverlay(path string) error {
 	actions := root.Get("actions")
 	switch {
 	case version == nil || !overlayVersion.MatchString(version.Text):
-		return cmp.Or(version, root).errorf("overlay must be the version of OpenAPI Overlay: 1.0.0 or 1.1.0")
+		return cmp.Or(version, root).errorf("overlay must be an OpenAPI Overlay version: 1.0.0 or 1.1.0")
 	case actions == nil || actions.Kind != Array:
 		return cmp.Or(actions, root).errorf("actions must be a list")
 	}
@@ -80,7 +80,7 @@ func (n *Node) checkKeys(what string, known ...string) *Error {
 	}
 	for name, value := range n.Members() {
 		if !slices.Contains(known, name) && !strings.HasPrefix(name, "x-") {
-			return value.errorf("%s has no key %q; its keys are %s", what, name, strings.Join(known, ", "))
+			return value.errorf("%s does not accept the key %q; valid keys are %s", what, name, strings.Join(known, ", "))
 		}
 	}
 	return nil
@@ -169,7 +169,7 @@ func (d *Document) selectNodes(query *Node) ([]*Node, *Error) {
 		if strings.Contains(query.Text, "[*] ==") {
 			example = "$.paths.*[?@.tags[?@ == 'internal']]"
 		}
-		return nil, query.errorf("%q is not a JSONPath query of RFC 9535, such as %s: %v", query.Text, example, err)
+		return nil, query.errorf("%q is not an RFC 9535 JSONPath query, such as %s: %v", query.Text, example, err)
 	}
 
 	// JSONPath doesn't follow references, but a multi-file spec may have all its operations behind
@@ -210,7 +210,7 @@ func (d *Document) explainNoMatch(query *Node) *Error {
 	}
 	hint := ""
 	if strings.Contains(query.Text, "[?") { // older tools apply it to that value itself
-		hint = "; a filter tests the members of the value before it, so $.paths[?@.x-internal] matches path items"
+		hint = "; a filter applies to the children of the value before it, so $.paths[?@.x-internal] matches path items"
 	}
 	return query.errorf("%q matches nothing in %s%s", query.Text, d.File, hint)
 }

@@ -199,7 +199,7 @@ func decodeYAML(data []byte) (*yaml.Node, error) {
 		case err != nil:
 			return nil, err
 		case second.Content[0].ShortTag() != "!!null": // a file may end with "---"
-			return nil, &Error{Line: second.Line, Column: second.Column, Problem: "the file holds more than one YAML document"}
+			return nil, &Error{Line: second.Line, Column: second.Column, Problem: "the file contains more than one YAML document"}
 		}
 	}
 }

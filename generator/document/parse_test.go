@@ -16,13 +16,13 @@ func TestParseErrors(t *testing.T) {
 	for _, c := range []struct{ name, source, want string }{
 		{"an empty file", "", "api:1: the spec is empty"},
 		{"comments only", "# nothing\n", "api:1: the spec is empty"},
-		{"invalid UTF-8", "openapi: 3.1.1\ninfo: \xff\n", "api:2:7: the text is not UTF-8, or has a control character (at #/info)"},
+		{"invalid UTF-8", "openapi: 3.1.1\ninfo: \xff\n", "api:2:7: the text is not valid UTF-8 or contains a control character (at #/info)"},
 		{"a string", "Hello.\n", "api:1:1: not an OpenAPI spec: expected an object, got a string"},
 		{"null", "---\n~\n", "api:2:1: not an OpenAPI spec: expected an object, got null"},
 		{"invalid YAML", "openapi: 3.1.1\n\tinfo: x\n", "api:2: invalid YAML: found a tab character that violates indentation; line 2 is indented with a tab, but YAML needs spaces"},
 		{"a non-breaking space", "a:\u00a0b\nc: d\n", "api:2: invalid YAML: mapping values are not allowed in this context; line 1 has a non-breaking space (U+00A0), which YAML does not read as a space"},
 		{"an unknown anchor", "openapi: 3.1.1\n\ninfo: *nowhere\n", "api:3: invalid YAML: unknown anchor 'nowhere' referenced"},
-		{"two documents", "openapi: 3.1.1\n---\nopenapi: 3.1.1\n", "api:2:1: the file holds more than one YAML document"},
+		{"two documents", "openapi: 3.1.1\n---\nopenapi: 3.1.1\n", "api:2:1: the file contains more than one YAML document"},
 		{"a duplicate key", "paths:\n  /a: {}\n  /b: {}\n  /a: {}\n", `api:4:3: duplicate key "/a", first on line 2 (at #/paths)`},
 		{"a duplicate key in JSON", "{\"openapi\": \"3.1.1\", \"info\": {},\n \"paths\": {},\n \"info\": {}}", `api:3:2: duplicate key "info", first on line 1`},
 		{"a status code as a number and as a string", "a~b/c:\n  200: {}\n  '200': {}\n", `api:3:3: duplicate key "200", first on line 2 (at #/a~0b~1c)`},
@@ -32,7 +32,7 @@ func TestParseErrors(t *testing.T) {
 		{"a merged number", "x: {<<: 1}\n", "api:1:9: the merge key << requires an object, got a number (at #/x)"},
 		{
 			"too many copies", "a: &a [" + strings.Repeat("1,", 500) + "]\nb: &b [" + strings.Repeat("*a,", 300) + "]\nc: *b\n",
-			"api:3:4: the YAML aliases of the file stand for more than 200000 values; use a $ref (at #/c)",
+			"api:3:4: the file's YAML aliases expand to more than 200000 values; use a $ref (at #/c)",
 		},
 		{"an unknown tag", "x: !secret x\n", "api:1:4: the YAML tag !secret is not supported (at #/x)"},
 		{

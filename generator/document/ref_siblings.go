@@ -60,7 +60,7 @@ func (d *Document) findIgnoredFields() (warnings []*Error) {
 		}
 		for name := range n.Members() {
 			if name != "$ref" && definesInterface(object, name) {
-				const format = "%s is ignored, because it stands beside a $ref; move it into the %s that the $ref names"
+				const format = "%s is ignored because it is next to a $ref; move it into the referenced %s"
 				warnings = append(warnings, locator.Errorf(p.To(name), format, name, object))
 			}
 		}

@@ -21,7 +21,7 @@ import (
 // returns an error rather than overwrite a file that onceberg didn't generate.
 func Write(dir string, files []File) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("output folder: %w", err)
+		return fmt.Errorf("output directory: %w", err)
 	}
 	stale, err := FindStale(dir, files)
 	if err != nil {
@@ -35,7 +35,7 @@ func Write(dir string, files []File) error {
 	}()
 	for _, f := range files {
 		if err := os.WriteFile(temporary(f), f.Text, 0o644); err != nil {
-			return fmt.Errorf("output folder: %w", err)
+			return fmt.Errorf("output directory: %w", err)
 		}
 	}
 	for _, f := range files {
@@ -46,7 +46,7 @@ func Write(dir string, files []File) error {
 	for _, f := range stale {
 		if f.Why == Superfluous || f.Why == Leftover {
 			if err := os.Remove(filepath.Join(dir, f.Name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return fmt.Errorf("output folder: %w", err)
+				return fmt.Errorf("output directory: %w", err)
 			}
 		}
 	}
@@ -92,7 +92,7 @@ func FindStale(dir string, files []File) ([]StaleFile, error) {
 	}
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("output folder: %w", err)
+		return nil, fmt.Errorf("output directory: %w", err)
 	}
 	for _, entry := range entries {
 		name := entry.Name()
@@ -127,7 +127,7 @@ func checkPackage(dir, name, got, want string) error {
 	if compiled, _ := build.Default.MatchFile(dir, name); !compiled {
 		return nil
 	}
-	return fmt.Errorf("output folder: %s belongs to package %s, not %s; choose another folder or package",
+	return fmt.Errorf("output directory: %s belongs to package %s, not %s; choose another directory or package",
 		filepath.Join(dir, name), got, want)
 }
 

@@ -52,7 +52,7 @@ func (b *builder) setParameters(op *Operation, itemAt document.Pointer, method s
 			in := p.Get("in").Str()
 			switch {
 			case strings.ContainsAny(name, "\"`") || strings.ContainsFunc(name, unicode.IsControl):
-				return b.read.Errorf(list.Index(i), "the parameter %s has a name that cannot be written into Go code", name)
+				return b.read.Errorf(list.Index(i), "the parameter %s has a name that cannot be used in Go code", name)
 			case !slices.Contains([]string{"path", "query", "header", "cookie"}, in):
 				return b.read.Errorf(list.Index(i), "the parameter %s is not in the path, the query, a header or a cookie", name)
 			case b.read.IsHeader(p, b.header):

@@ -187,7 +187,7 @@ func (b *builder) checkAlsoAndExcept(p *Plan) error {
 			case list.key == "also" && !op.Mutates():
 				return fmt.Errorf("%s: %s is a %s, and reads ignore idempotency keys", name("also"), id, op.Method)
 			case list.key == "also" && slices.Contains(b.opts.Except, id):
-				return fmt.Errorf("the operation %s is listed under %s and under %s", id, name("also"), name("except"))
+				return fmt.Errorf("the operation %s is listed under both %s and %s", id, name("also"), name("except"))
 			}
 		}
 	}

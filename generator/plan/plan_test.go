@@ -228,8 +228,8 @@ func TestBuildRefuses(t *testing.T) {
 		{post(ok), plan.Options{Also: []string{"A"}}, `also: the spec has no operation "A"; did you mean "a"?`},
 		{post(ok), plan.Options{Except: []string{"b"}}, `except: the spec has no operation "b"; it has a`},
 		{strings.Replace(post(ok), "post", "head", 1), plan.Options{Also: []string{"a"}}, "also: a is a HEAD, and reads ignore idempotency keys"},
-		{post(ok), plan.Options{Also: []string{"a"}, Except: []string{"a"}}, "the operation a is listed under also and under except"},
-		{strings.Replace(post(ok), "/a'", "/a-{bc'", 1), plan.Options{}, `api.yaml:3:19: path segment "a-{bc" has a brace that belongs to no parameter (at #/paths/~1a-{bc)`},
+		{post(ok), plan.Options{Also: []string{"a"}, Except: []string{"a"}}, "the operation a is listed under both also and except"},
+		{strings.Replace(post(ok), "/a'", "/a-{bc'", 1), plan.Options{}, `api.yaml:3:19: path segment "a-{bc" has a brace that is not part of a parameter (at #/paths/~1a-{bc)`},
 		{strings.Replace(post(ok), "/a'", "/{b}{c}'", 1), plan.Options{}, `api.yaml:3:20: path segment "{b}{c}" has no text between two parameters (at #/paths/~1{b}{c})`},
 		{strings.Replace(post(ok), "/a'", "/*'", 1), plan.Options{}, `api.yaml:3:15: path segment "*" contains a *, which Echo treats as a wildcard (at #/paths/~1*)`},
 	} {

@@ -21,7 +21,7 @@ func (b *builder) warnAboutReplays(p *Plan) {
 		}
 		at := operationPointer(op)
 		if level := b.index.coarseLevels[at]; level > 0 {
-			b.warn(at.To("responses"), "the response has too many places for secrets, "+
+			b.warn(at.To("responses"), "the response has too many possible secret locations, "+
 				"so a replay omits each value at depth %d that may contain one; %s", level, b.storedFieldsFix())
 		}
 		b.warnAboutUnstoredBody(op)
@@ -52,7 +52,7 @@ func (b *builder) warnAboutReplays(p *Plan) {
 		b.warnAboutRequiredSecrets(pointers, requiredBy[pointers])
 	}
 	b.warnAboutOmitted(configs, "which may hold credentials under any name", "it never does")
-	b.warnAboutOmitted(scalars, "a number or boolean whose name looks like a secret's", "no property with that name is a secret")
+	b.warnAboutOmitted(scalars, "a number or boolean whose name suggests a secret", "no property with that name is a secret")
 }
 
 // warnAboutRequiredSecrets warns once for all operations that omit the same required properties.

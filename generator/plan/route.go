@@ -38,11 +38,11 @@ func pathProblem(path string) string {
 	for _, segment := range strings.Split(path, "/") {
 		switch {
 		case strings.ContainsAny(pathParameter.ReplaceAllString(segment, ""), "{}"):
-			return fmt.Sprintf("path segment %q has a brace that belongs to no parameter", segment)
+			return fmt.Sprintf("path segment %q has a brace that is not part of a parameter", segment)
 		case strings.Contains(segment, "}{"):
 			return fmt.Sprintf("path segment %q has no text between two parameters", segment)
 		case strings.ContainsAny(segment, "\"`") || strings.ContainsFunc(segment, unicode.IsControl):
-			return fmt.Sprintf("path segment %q has a quote or a control character", segment)
+			return fmt.Sprintf("path segment %q contains a quote or a control character", segment)
 		case strings.Contains(segment, "*"):
 			return fmt.Sprintf("path segment %q contains a *, which Echo treats as a wildcard", segment)
 		}
@@ -50,7 +50,7 @@ func pathProblem(path string) string {
 	names := pathParameter.FindAllString(path, -1)
 	for i, name := range names {
 		if slices.Contains(names[:i], name) {
-			return "the path has the parameter " + name + " twice"
+			return "the path contains the parameter " + name + " twice"
 		}
 	}
 	return ""

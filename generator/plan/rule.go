@@ -100,7 +100,7 @@ func (b *builder) setRules(p *Plan) error {
 		}
 		b.setRule(&p.Operations[i], rule)
 		if rule.Effect == "" && op.Idempotent && b.isIceberg {
-			b.warn(operationPointer(op), "%s has no rule, because %s; state its rule (see %srules.md) or, "+
+			b.warn(operationPointer(op), "%s has no rule, because %s; define its rule (see %srules.md) or, "+
 				`if the server is transactional, add "%[1]s: {effect: unknown}" under %[4]s`,
 				op.ID, reason, manualURL, source.Where("rules"))
 		}
@@ -144,7 +144,7 @@ func (f ruleFinder) statedRule(op Operation, stated StatedRule) (Rule, error) {
 	case statesOnlyEffect && needsNoLoad:
 		return Rule{Effect: stated.Effect, Source: sourceStated}, nil
 	case effect == iceberg.NoChange:
-		return Rule{}, errors.New("effect: none allows no load, name or uuid")
+		return Rule{}, errors.New("effect: none cannot be combined with load, name or uuid")
 	}
 	return f.statedRuleWithLoad(op, effect, stated)
 }
@@ -171,7 +171,7 @@ func (f ruleFinder) statedRuleWithLoad(op Operation, effect iceberg.Effect, stat
 	if stated.UUID != "" {
 		rule.UUID = stated.UUID
 		if !slices.Contains(f.metadataProperties(load), stated.UUID) {
-			return Rule{}, fmt.Errorf("uuid: the response of %s has no member %q in \"metadata\"", load.ID, stated.UUID)
+			return Rule{}, fmt.Errorf("uuid: the response of %s has no property %q in \"metadata\"", load.ID, stated.UUID)
 		}
 	}
 	resolved, err := rule.resolve(op)

@@ -29,7 +29,7 @@ func (f ruleFinder) find(op Operation) (Rule, error) {
 	}
 	// In another API, the guard couldn't even tell a missing object from a missing route.
 	if !f.isIceberg || !op.Mutates() {
-		return Rule{}, errors.New("it is no mutation of a catalog")
+		return Rule{}, errors.New("it is not a catalog mutation")
 	}
 	if standard := iceberg.Identify(op.ID, op.Method, op.Path); standard.IsKnown() {
 		return Rule{Effect: standard.Effect.String(), Source: sourceIceberg, IsByID: true}, nil
@@ -39,7 +39,7 @@ func (f ruleFinder) find(op Operation) (Rule, error) {
 		return Rule{}, err
 	}
 	if resolved, err := rule.resolve(op); err != nil || !resolved.IsPartial() {
-		return Rule{}, errors.New("its path does not fit the path of a load")
+		return Rule{}, errors.New("its path does not match the path of a load operation")
 	}
 	rule.Source = sourceDerived
 	return rule, nil
@@ -88,7 +88,7 @@ func (f ruleFinder) derive(op Operation) (Rule, error) {
 	case op.Method == http.MethodDelete:
 		load, err := f.loadAt(op.Path)
 		if err == nil && f.uuidProperty(load) == "" {
-			err = fmt.Errorf("the metadata that %s returns has no UUID of the object", load.ID)
+			err = fmt.Errorf("the metadata that %s returns does not include the object's UUID", load.ID)
 		}
 		return f.newRule(op, iceberg.Drop, iceberg.InPath, load), err
 	case slices.Contains(body, "requirements") && slices.Contains(body, "updates"):
@@ -123,7 +123,7 @@ func (f ruleFinder) loadAt(template string) (Operation, error) {
 	if op, ok := f.operations.FindGet(template); ok {
 		return op, nil
 	}
-	return Operation{Path: template}, fmt.Errorf("the generated operations have no GET %s", template)
+	return Operation{Path: template}, fmt.Errorf("the generated operations do not include GET %s", template)
 }
 
 func (f ruleFinder) newRule(op Operation, effect iceberg.Effect, name iceberg.Naming, load Operation) Rule {
@@ -185,12 +185,12 @@ func (f ruleFinder) checkShapes(op Operation, rule iceberg.Rule, load Operation)
 	}
 	for _, property := range needed {
 		if !slices.Contains(f.requestProperties(op), property) {
-			return fmt.Errorf("the body of %s has no member %q", op.ID, property)
+			return fmt.Errorf("the body of %s has no property %q", op.ID, property)
 		}
 	}
 	property := map[iceberg.Kind]string{iceberg.Namespace: "namespace", iceberg.Table: "metadata", iceberg.View: "metadata"}[rule.Kind]
 	if property != "" && !slices.Contains(f.success(load).propertyNames(), property) {
-		return fmt.Errorf("the response of %s has no member %q", load.ID, property)
+		return fmt.Errorf("the response of %s has no property %q", load.ID, property)
 	}
 	return nil
 }

@@ -121,7 +121,7 @@ func (b *builder) checkSecretFields() error {
 				hint = fmt.Sprintf("; did you mean %q?", known)
 			}
 		}
-		return fmt.Errorf("%s: no success response of the spec has a property %q%s", b.opts.Source.Name(key), name, hint)
+		return fmt.Errorf("%s: no success response in the spec has a property %q%s", b.opts.Source.Name(key), name, hint)
 	}
 	return nil
 }

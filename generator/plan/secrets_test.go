@@ -57,12 +57,12 @@ components:
 `
 	for names, want := range map[string]string{
 		"": "", "card": "", "deep": "", "card PIN": "", "PIN card list deep": "",
-		"card tokn":   `secret-fields: no success response of the spec has a property "tokn"`,
-		"pin":         `secret-fields: no success response of the spec has a property "pin"; did you mean "PIN"?`,
-		"asked":       `secret-fields: no success response of the spec has a property "asked"`,
-		"refused":     `secret-fields: no success response of the spec has a property "refused"`,
-		"undescribed": `secret-fields: no success response of the spec has a property "undescribed"`,
-		"token":       `secret-fields: no success response of the spec has a property "token"`,
+		"card tokn":   `secret-fields: no success response in the spec has a property "tokn"`,
+		"pin":         `secret-fields: no success response in the spec has a property "pin"; did you mean "PIN"?`,
+		"asked":       `secret-fields: no success response in the spec has a property "asked"`,
+		"refused":     `secret-fields: no success response in the spec has a property "refused"`,
+		"undescribed": `secret-fields: no success response in the spec has a property "undescribed"`,
+		"token":       `secret-fields: no success response in the spec has a property "token"`,
 	} {
 		got := ""
 		if _, err := build(t, source, plan.Options{SecretFields: strings.Fields(names)}); err != nil {

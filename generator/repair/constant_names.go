@@ -46,6 +46,6 @@ func (r *repairer) warnAboutConstants() {
 			claims = append(claims, collision.Claim{At: at, Label: "the schema " + name, Wanted: goName, IsGranted: true})
 		}
 	}
-	const advice = `give the newer value another name with "x-go-name: {VALUE: Name}" beside its enum, and ` + extension.MoreGoNamesAdvice
+	const advice = `rename the newer value with "x-go-name: {VALUE: Name}" next to its enum, and ` + extension.MoreGoNamesAdvice
 	r.warn(collision.WarningsWithCure(claims, advice)...)
 }

@@ -78,7 +78,7 @@ func (r *repairer) breakAllOfCycles() {
 func (r *repairer) nameRecursiveSchema(p document.Pointer, n *document.Node) document.Field {
 	words := slices.DeleteFunc(p.Tokens()[2:], func(token string) bool { return token == "properties" })
 	component := r.moveToComponent(n, strings.Join(words, "_"))
-	r.report("name", p, "it contains itself; it is the schema %s now", component.Name)
+	r.report("name", p, "it contains itself; it is now the schema %s", component.Name)
 	return component
 }
 

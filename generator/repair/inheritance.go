@@ -78,7 +78,7 @@ func (r *repairer) replaceBaseSchemas() {
 		if bases[n] {
 			own := document.SchemaName(fields[p.Ref()])
 			subtypes[r.schemas().Get(own)] = true
-			r.report("base", p, "it is the union of its %d subtypes now; %s has its own fields", len(variants(n)), own)
+			r.report("base", p, "it is now the union of its %d subtypes; %s has its own fields", len(variants(n)), own)
 		}
 	})
 
@@ -205,7 +205,7 @@ func discriminatorProblem(n *document.Node) string {
 		names += value
 	}
 	if strings.ContainsAny(names, "\"`\\") || strings.ContainsFunc(names, unicode.IsControl) {
-		return "the discriminator has a quote, a backslash or a control character"
+		return "the discriminator contains a quote, a backslash or a control character"
 	}
 	return ""
 }
@@ -245,7 +245,7 @@ func (r *repairer) addDiscriminators() {
 				property := base.At("discriminator", "propertyName")
 				n.Set("discriminator", document.NewObject("propertyName", property, "mapping", mapping))
 				bases.add(n)
-				r.report("discriminator", p, "it is a union of subtypes, which differ in %s; it has this discriminator now", property.Str())
+				r.report("discriminator", p, "it is a union of subtypes, which differ in %s; that property is now its discriminator", property.Str())
 				return
 			}
 		}
@@ -302,6 +302,6 @@ func (r *repairer) addMissingSubtypes(p document.Pointer, union, base, mapping *
 		list.Items = append(list.Items, document.NewObject("$ref", target))
 		mapping.Set(value, target)
 		subtype := document.SchemaName(target.Str())
-		r.report("subtype", p, "the discriminator maps %s to %s, which was in no union; this union contains it now", value, subtype)
+		r.report("subtype", p, "the discriminator maps %s to %s, which was not in any union; this union now includes it", value, subtype)
 	}
 }

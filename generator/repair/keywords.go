@@ -159,7 +159,7 @@ func (r *repairer) convertNullable() {
 		if nullable.True() {
 			addNull(n)
 			if is31 {
-				r.report("nullable", p, "OpenAPI 3.1 has no keyword nullable; the schema has the type null now")
+				r.report("nullable", p, "OpenAPI 3.1 has no nullable keyword; the schema's types now include null")
 			}
 		}
 

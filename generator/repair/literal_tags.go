@@ -145,7 +145,7 @@ func (r *repairer) warnAboutUnmappedVariants() {
 			isString := slices.Contains(tags.Of(r.Document, variant, property).Types, "string")
 			values := literalVariant{at: at}.mappedLiterals(union.At("discriminator", "mapping"))
 			if len(values) == 0 && !isBase && !isString {
-				problem := fmt.Sprintf("no value of the discriminator %s selects %s, so handlers refuse that variant; "+
+				problem := fmt.Sprintf("no value of the discriminator %s selects %s, so handlers reject that variant; "+
 					"add its number or boolean to the mapping", property, at.Last())
 				r.warn(document.Warning{Pointer: p, Problem: problem})
 			}

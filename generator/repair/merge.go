@@ -73,7 +73,7 @@ func (m *merger) merge(into, n *document.Node, p document.Pointer) error {
 		return m.err
 	}
 	if m.merges > maxMerges || len(p) > maxPointerLength {
-		return errors.New("the spec has too many nested allOf")
+		return errors.New("the spec has too many nested allOf schemas")
 	}
 	if n.IsRawJSON() {
 		return errors.New("it extends a schema that is raw JSON")
@@ -144,7 +144,7 @@ func (m *merger) mergeKeyword(into *document.Node, keyword string, value *docume
 
 // typeConflict returns the error for two type keywords that have nothing in common.
 func typeConflict(first, second *document.Node) error {
-	return fmt.Errorf("the schemas of an allOf require the types %s and %s at once",
+	return fmt.Errorf("an allOf requires the conflicting types %s and %s",
 		strings.Join(first.Strings(), " or "), strings.Join(second.Strings(), " or "))
 }
 

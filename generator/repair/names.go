@@ -87,7 +87,7 @@ func (r *repairer) renameConflictingSchemas() {
 			name = uniqueName(name+"Schema", func(name string) bool { return taken[oapi.TypeName(name)] || r.schemas().Has(name) })
 			problem := "the Go name " + goName + " is taken"
 			if !token.IsExported(goName) {
-				problem = "its name is no Go name"
+				problem = "its name cannot be converted to an exported Go name"
 			}
 			r.report("name", document.SchemaPointer(schema.Name), "%s; its Go name is %s", problem, oapi.TypeName(name))
 		}
@@ -108,7 +108,7 @@ func (r *repairer) applySchemaGoNames() {
 		hasOtherName := name != "" && name != schema.Name
 		if r.useGoNames && hasOtherName && !done[origin.Of(schema.Value)] {
 			name = uniqueName(name, r.schemas().Has)
-			r.report("name", document.SchemaPointer(schema.Name), "its Go name is %s, by x-go-name", name)
+			r.report("name", document.SchemaPointer(schema.Name), "its Go name is %s, as set by x-go-name", name)
 			renamer.rename(schema.Name, name)
 		}
 		done[origin.Of(schema.Value)] = true
@@ -251,7 +251,7 @@ func (r *repairer) applyRenames(renames map[string]string) {
 		case r.schemas().Has(to):
 			r.err = fmt.Errorf("renames: %s: the spec already has a schema %s", from, to)
 		default:
-			r.report("name", document.SchemaPointer(from), "its Go name is %s, by configuration", to)
+			r.report("name", document.SchemaPointer(from), "its Go name is %s, as configured", to)
 			renamer.rename(from, to)
 		}
 	}

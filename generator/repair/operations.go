@@ -23,7 +23,7 @@ func (r *repairer) convertHeaderParameters() {
 			converted.Delete("name", "in", "allowEmptyValue", "allowReserved")
 			headers.Set(key, converted)
 			headers.Rename(key, name)
-			r.report("header", p.To("headers", key), "a response header cannot refer to a parameter; it is the header %s now", name)
+			r.report("header", p.To("headers", key), "a response header cannot refer to a parameter; it is now the header %s", name)
 		}
 	})
 }
@@ -50,7 +50,7 @@ func (r *repairer) addTextTypes() {
 		default:
 			return
 		}
-		r.report("text", p, "its schema has no single type; it is text now")
+		r.report("text", p, "its schema has no single type; it is now text")
 	})
 }
 
@@ -130,7 +130,7 @@ func (r *repairer) matchParameters() {
 			text := document.NewObject("type", "string")
 			parameter := document.NewObject("name", match[1], "in", "path", "required", document.NewBool(true), "schema", text)
 			op.Set("parameters", &document.Node{Kind: document.Array, Items: append(op.Get("parameters").Elements(), parameter)})
-			r.report("parameter", p, "it does not declare the path parameter %s; it is a string now", match[1])
+			r.report("parameter", p, "it does not declare the path parameter %s; it is now a string", match[1])
 		}
 	}
 }

@@ -58,7 +58,7 @@ func (r *repairer) keepRaw(p document.Pointer, n *document.Node, reason string) 
 	if reason != noType {
 		n.RawReason = reason
 	}
-	r.report("raw", p, "%s; it is raw JSON now", reason)
+	r.report("raw", p, "%s; it is now raw JSON", reason)
 }
 
 // KeepRaw makes the schema at p in a repaired spec raw JSON, and returns the repair.
@@ -136,7 +136,7 @@ func (r *repairer) applyRawOption(names []string) {
 			r.err = fmt.Errorf("raw: the spec has no schema %s", name)
 			return
 		}
-		reasons[document.SchemaPointer(name).Ref()] = "it is raw JSON, by configuration"
+		reasons[document.SchemaPointer(name).Ref()] = "it is raw JSON, as configured"
 	}
 	for before := -1; before < len(reasons); {
 		before = len(reasons)
@@ -181,7 +181,7 @@ func (r *repairer) keepUntypedAsRaw() {
 		for _, name := range n.Get("required").Strings() {
 			if isStruct && lacksExtraSchema && !n.Get("properties").Has(name) {
 				n.Get("properties").Set(name, raw.Clone())
-				r.report("raw", p, "it requires the property %s without a schema; the property is raw JSON now", name)
+				r.report("raw", p, "it requires the property %s without a schema; the property is now raw JSON", name)
 			}
 		}
 
@@ -194,10 +194,10 @@ func (r *repairer) keepUntypedAsRaw() {
 			n.Delete("enum", "const")
 		case typeOf(n) == "array" && hasUntypedItems:
 			n.Set("items", raw)
-			r.report("raw", p, "its elements have no type; each is raw JSON now")
+			r.report("raw", p, "its elements have no type; each is now raw JSON")
 		case extra.True() || hasEmptyExtraSchema || isUntypedMap:
 			n.Set("additionalProperties", raw)
-			r.report("raw", p, "its fields have no type; each is raw JSON now")
+			r.report("raw", p, "its fields have no type; each is now raw JSON")
 		}
 	})
 }
@@ -210,7 +210,7 @@ var rawKeywords = []string{"patternProperties", "prefixItems", "if", "then", "el
 func (r *repairer) reasonForRawJSON(p document.Pointer, n *document.Node) string {
 	for _, keyword := range rawKeywords {
 		if n.Has(keyword) {
-			return "it has the keyword " + keyword
+			return "it uses the keyword " + keyword
 		}
 	}
 
@@ -241,7 +241,7 @@ func (r *repairer) reasonForRawJSON(p document.Pointer, n *document.Node) string
 	case len(types) > 0 && typeOf(n) == "":
 		return "it has the types " + strings.Join(types, " and ")
 	case n.Has("oneOf") && n.Has("anyOf"):
-		return "it has a oneOf and an anyOf"
+		return "it has both oneOf and anyOf"
 	case isUnion(n) && len(variants(n)) == 0:
 		return "its union has no variant other than null"
 	case slices.ContainsFunc(variants(n), r.isUntyped):
@@ -250,7 +250,7 @@ func (r *repairer) reasonForRawJSON(p document.Pointer, n *document.Node) string
 		}
 		return "a variant of its union has no type"
 	case slices.ContainsFunc(variants(n), r.allowsNull):
-		return "a member of its union may be null"
+		return "a variant of its union may be null"
 	case tokens[len(tokens)-3] == "content" && r.allowsNull(n):
 		return "the body may be null"
 	}

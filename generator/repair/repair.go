@@ -166,7 +166,7 @@ func (r *repairer) applyOptionalOption(properties []string) {
 		schema, property, _ := strings.Cut(entry, ".")
 		required := r.schemas().At(schema, "required")
 		required.Items = slices.DeleteFunc(required.Items, func(item *document.Node) bool { return item.Text == property })
-		r.report("optional", document.SchemaPointer(schema).To("required"), "%s is optional, by configuration", property)
+		r.report("optional", document.SchemaPointer(schema).To("required"), "%s is optional, as configured", property)
 	}
 }
 

@@ -98,9 +98,9 @@ func (c KeyChange) describe(source generator.Source) string {
 	case c.Old == "" && c.New == "none":
 		return c.Operation + " is new and has no key: a retry runs it again"
 	case c.Old == "":
-		return c.Operation + " is new and has the key (" + c.New + ")"
+		return c.Operation + " is new and accepts a key (" + c.New + ")"
 	case c.New == "":
-		return c.Operation + " had the key and is removed"
+		return c.Operation + " accepted a key and was removed"
 	case c.New == "none":
 		return c.Operation + " loses the key: a retry runs it again, unless you list it under " + source.Name("also")
 	case c.Old == "none":
@@ -191,7 +191,7 @@ func (d Diff) writeCode(w io.Writer) {
 	}{
 		{d.New.KeyHeader, keys},
 		{"Rules", rules},
-		{"Requests that may now be refused or reach another function", requests},
+		{"Requests that may now be rejected or reach another function", requests},
 		{"Go changes that may break your code", d.goSection(d.Go[:breaking])},
 		{"Other Go changes", d.goSection(d.Go[breaking:])},
 	} {
@@ -200,7 +200,7 @@ func (d Diff) writeCode(w io.Writer) {
 		}
 	}
 	if len(d.Keys)+len(d.Rules)+len(d.Go)+len(requests) > 0 && len(d.Changes) > 0 {
-		fmt.Fprintln(w, "Changes of the spec:")
+		fmt.Fprintln(w, "Spec changes:")
 	}
 }
 

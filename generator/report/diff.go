@@ -276,7 +276,7 @@ func (d Diff) WriteText(w io.Writer) error {
 		fmt.Fprintln(w, line)
 	}
 	if len(d.requests) > 0 {
-		fmt.Fprintf(w, "%s requests that were accepted\n", count(len(d.requests), "change affects", "changes affect"))
+		fmt.Fprintf(w, "%s requests that used to be accepted\n", count(len(d.requests), "change affects", "changes affect"))
 	}
 	if len(d.Go) > 0 {
 		fmt.Fprintf(w, "%s, %d may break your code\n", count(len(d.Go), "Go symbol differs", "Go symbols differ"), d.breakingGoChanges())

@@ -57,19 +57,19 @@ func TestReport(t *testing.T) {
 	want := `Shop 1: 3 operations, 2 idempotent (1 declares Idempotency-Key, and the configuration adds 1)
 shop.yaml, OpenAPI 3.1.0, sha256 ` + r.Spec.SHA256 + `
 
-The lines "two-phase" and "transactional" say what a retry gets in that mode after a 5xx, a timeout or a crash.
-A server of "gen init" is transactional. "stored" lists the statuses that a retry gets again, and "released" those
-after which it runs again. "rights" names the read that must accept the caller; with Config.Authorize, that hook
-decides instead. If the read refuses the caller, the retry gets a 401, a 403 or "state unknown"; if it fails, a 503.
+The "two-phase" and "transactional" lines say what a retry gets in that mode after a 5xx, a timeout or a crash. The
+starter server is transactional. "stored" lists the statuses that are replayed, and "released" those after which a
+retry runs again. "permissions" names the read used to authorize the caller; if Config.Authorize is set, it decides
+instead. If the read rejects the caller, the retry gets a 401, a 403 or "state unknown"; if the read fails, a 503.
 
 createOrder: POST /orders
   key            declared
   rule           no rule
   two-phase      gets "state unknown", because the effect of the operation is unknown
   transactional  runs again if the attempt was rolled back, and otherwise gets the replay
-  refused retry  gets "state unknown" instead of a 4xx if the request was applied
-  rights         no GET up the path loads one object, so only your middlewares and Config.Authorize check them before a
-                 replay
+  rejected retry gets "state unknown" instead of a 4xx if the request was applied
+  permissions    no GET up the path loads a single object, so only your middleware and Config.Authorize check them
+                 before a replay
   stored         201, 409
   secrets        /token
 
@@ -78,16 +78,16 @@ logIn: POST /login
   rule           no rule
   two-phase      gets "state unknown", because the effect of the operation is unknown
   transactional  runs again if the attempt was rolled back, and otherwise gets the replay
-  rights         no GET up the path loads one object, so only your middlewares and Config.Authorize check them before a
-                 replay
+  permissions    no GET up the path loads a single object, so only your middleware and Config.Authorize check them
+                 before a replay
   stored         200
 
 Operations without a key: 1
   listOrders: GET /orders (ignores the declared key)
 
 Repairs: 1
-  nullable at /components/schemas/Order/properties/token: OpenAPI 3.1 has no keyword nullable; the schema has the type
-    null now
+  nullable at /components/schemas/Order/properties/token: OpenAPI 3.1 has no nullable keyword; the schema's types now
+    include null
 `
 	if diff := cmp.Diff(want, text.String()); diff != "" {
 		t.Errorf("(-want +got)\n%s", diff)
@@ -225,7 +225,7 @@ paths:
     delete: {operationId: remove, responses: {'200': {description: ok}}}
 `
 	for id, want := range map[string]string{
-		"change": "checked before the replay of a body with load", "touch": "a 204 has no body", "remove": "other than the deleted one",
+		"change": "checked before a body is replayed, with load", "touch": "a 204 has no body", "remove": "other than the deleted one",
 	} {
 		var text bytes.Buffer
 		err := report.New(analyze(t, spec, generator.Config{Spec: "shop.yaml", Also: []string{id}})).WriteText(&text)

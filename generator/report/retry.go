@@ -69,9 +69,9 @@ func (op Operation) describePartialRetry(rule iceberg.Rule) string {
 	load := op.loadName()
 	switch {
 	case rule.Effect == iceberg.Create:
-		return unknown + ", because a second creation of this kind of object may succeed"
+		return unknown + ", because creating this kind of object twice may succeed"
 	case rule.Kind == iceberg.Namespace, rule.Kind == iceberg.Other && rule.UUID == "":
-		return unknown + ", because " + load + " returns no UUID of the object"
+		return unknown + ", because " + load + " does not return the object's UUID"
 	case rule.Effect == iceberg.Rename:
 		return "succeeds if " + load + " shows the object under its new name; " +
 			"with ConsistentReads, runs again if it is unchanged; otherwise " + unknown
@@ -95,7 +95,7 @@ func (r Report) routes() *plan.Index {
 // describeAuthorization says which read the guard uses to authorize the caller before a replay.
 func (op Operation) describeAuthorization(routes *plan.Index) string {
 	const checked = "checked before a replay with "
-	const unchecked = ", so only your middlewares and Config.Authorize check them before a replay"
+	const unchecked = ", so only your middleware and Config.Authorize check them before a replay"
 	if rule := op.resolve(); rule.Read != "" {
 		if !op.cannotRead(op.Rule.LoadID) {
 			return checked + op.loadName()
@@ -113,7 +113,7 @@ func (op Operation) describeAuthorization(routes *plan.Index) string {
 			return "a 204 has no body to protect" + unchecked
 		}
 		templates = iceberg.ObjectsUp(op.Method, own)
-		prefix = "checked before the replay of a body with "
+		prefix = "checked before a body is replayed, with "
 	}
 
 	skipped := ""
@@ -137,9 +137,9 @@ func (op Operation) describeAuthorization(routes *plan.Index) string {
 	case op.isOtherAPI && op.Method == http.MethodDelete:
 		return "no GET up the path loads an object other than the deleted one" + unchecked
 	case op.isOtherAPI:
-		return "no GET up the path loads one object" + unchecked
+		return "no GET up the path loads a single object" + unchecked
 	}
-	return "no generated GET is up the path, so they are " + checked + "Iceberg's nearest GET, or else the list of namespaces"
+	return "there is no generated GET up the path, so they are " + checked + "Iceberg's nearest GET, or else the list of namespaces"
 }
 
 // cannotRead reports whether the guard's read of a GET operation would lack a required parameter.

@@ -13,10 +13,10 @@ const reportWidth = 120
 
 // legend explains the lines printed for a keyed operation.
 const legend = `
-The lines "two-phase" and "transactional" say what a retry gets in that mode after a 5xx, a timeout or a crash.
-A server of "gen init" is transactional. "stored" lists the statuses that a retry gets again, and "released" those
-after which it runs again. "rights" names the read that must accept the caller; with Config.Authorize, that hook
-decides instead. If the read refuses the caller, the retry gets a 401, a 403 or "state unknown"; if it fails, a 503.
+The "two-phase" and "transactional" lines say what a retry gets in that mode after a 5xx, a timeout or a crash. The
+starter server is transactional. "stored" lists the statuses that are replayed, and "released" those after which a
+retry runs again. "permissions" names the read used to authorize the caller; if Config.Authorize is set, it decides
+instead. If the read rejects the caller, the retry gets a 401, a 403 or "state unknown"; if the read fails, a 503.
 `
 
 // WriteText writes the report for a terminal, with a paragraph for each keyed operation and a line
@@ -70,8 +70,8 @@ func writeKeyed(text *strings.Builder, op Operation, routes *plan.Index) {
 		{"rule", describeRule(op.Rule)},
 		{"two-phase", op.describeRetry()},
 		{"transactional", "runs again if the attempt was rolled back, and otherwise gets the replay"},
-		{"refused retry", rejection},
-		{"rights", op.describeAuthorization(routes)},
+		{"rejected retry", rejection},
+		{"permissions", op.describeAuthorization(routes)},
 		{"stored", strings.Join(op.FinalStatuses, ", ")},
 		{"released", strings.Join(op.ReleasedStatuses, ", ")},
 		{"secrets", strings.Join(op.SecretFields, ", ")},

@@ -34,7 +34,7 @@ func Decode(content []byte) (string, error) {
 		return "", fmt.Errorf("decode text: %w", err)
 	}
 	if before, _, found := bytes.Cut(content, []byte{0}); found {
-		return "", fmt.Errorf("line %d has a zero byte; save the file as UTF-8", 1+bytes.Count(before, []byte("\n")))
+		return "", fmt.Errorf("line %d contains a NUL byte; save the file as UTF-8", 1+bytes.Count(before, []byte("\n")))
 	}
 	// Concatenated files can have more byte order marks at the start of a line.
 	return strings.ReplaceAll(lineEnds.Replace(string(content)), "\n\ufeff", "\n"), nil

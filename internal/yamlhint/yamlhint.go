@@ -19,7 +19,7 @@ type cause struct {
 }
 
 var likelyCauses = []cause{
-	{regexp.MustCompile("^```"), "is the fence of a Markdown block"},
+	{regexp.MustCompile("^```"), "is a Markdown code fence"},
 	{regexp.MustCompile(`^ *\t\s*[\w/$'-]`), tab},
 	{regexp.MustCompile(`^\s*(\S+:)?\x{a0}`), space},
 	{regexp.MustCompile(`^\s*[“”]\S+[“”]:`), "has typographic quotes"},

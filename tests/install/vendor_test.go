@@ -54,15 +54,15 @@ func TestProjectLeavesItsMachine(t *testing.T) {
 	run(t, colleague, `touch `+library+`/runtime/old.txt; echo 'package runtime' > ../../hidden/onceberg/runtime/new.go
 		go tool gen vendor ../../hidden/onceberg; test -f `+library+`/runtime/new.go -a ! -f `+library+`/runtime/old.txt; go tool gen check`)
 	upgrade := "echo 'Its source is the commit `0123abcd`.' > note; head -3 " + library + "/README.md | cat - note > next; mv next " + library + "/README.md; rm note; "
-	if printed := run(t, colleague, upgrade+"../../hidden/gen vendor ../../hidden/onceberg"); !strings.Contains(printed, "has changed: 0123abcd -> ") {
+	if printed := run(t, colleague, upgrade+"../../hidden/gen vendor ../../hidden/onceberg"); !strings.Contains(printed, "commit changed: 0123abcd -> ") {
 		t.Errorf("the upgrade does not name the commits:\n%s", printed)
 	}
 	for command, want := range map[string]string{
 		"../../hidden/gen vendor":            "no longer there",
 		"../../hidden/gen vendor " + library: "is itself a copy",
 		"../../hidden/gen vendor ../missing": "does not exist",
-		"../../hidden/gen vendor ..":         "is no clone of onceberg",
-		"cd ../more; rm " + library + "/README.md; ../../hidden/gen vendor ../../hidden/onceberg": "gen vendor has not written it",
+		"../../hidden/gen vendor ..":         "is not a clone of onceberg",
+		"cd ../more; rm " + library + "/README.md; ../../hidden/gen vendor ../../hidden/onceberg": "was not created by gen vendor",
 	} {
 		if printed := run(t, colleague, "("+command+") 2>&1 && exit 1; test -f "+library+"/go.mod"); !strings.Contains(printed, want) {
 			t.Errorf("%s: got %q, want %q", command, printed, want)

@@ -113,7 +113,7 @@ func TestWorkspaceKeepsSiblingsWorking(t *testing.T) {
 		{ code main `+dialect+` `+logs+`; echo 'func main() {}'; } > code.go
 		go get `+dialect+`@v1.2.18 `+logs+`@v0.8.0; go mod tidy; go mod vendor; cd ..; go work init app other
 		init app; cd other; go run .; GOWORK=off go run .`)
-	if !strings.Contains(printed, "other/go.mod have changed") {
+	if !strings.Contains(printed, "other/go.mod:\n") {
 		t.Errorf("init does not list the sibling's changes:\n%s", printed)
 	}
 }
@@ -140,7 +140,7 @@ func TestFailedCommandChangesNothing(t *testing.T) {
 		t.Setenv("STEP", test.step)
 		t.Setenv("FAULT", test.fault)
 		printed := run(t, folder, workspaceFunctions+"trap - ERR; PATH=$FAULTY:$PATH; ! "+test.command+" 2>&1")
-		if !strings.HasPrefix(printed, "gen: no file has changed: ") || !strings.Contains(printed, test.want) {
+		if !strings.HasPrefix(printed, "gen: no files were changed: ") || !strings.Contains(printed, test.want) {
 			t.Errorf("%+v has printed:\n%s", test, printed)
 		}
 		if run(t, folder, workspaceFunctions+"files") != before {

@@ -105,7 +105,7 @@ func TestHeavyDocumentedOwnSpec(t *testing.T) {
 
 	setUp := generatorCommand(t, "gen init --generate --spec my-spec.yaml")
 	printed = runInit(t, folder, strings.Replace(setUp, "my-spec.yaml", `"$folder/my-spec.yaml"`, 1))
-	if !strings.Contains(printed, "rest-catalog-open-api.yaml, which is a copy of ") {
+	if !strings.Contains(printed, "rest-catalog-open-api.yaml, a copy of ") {
 		t.Errorf("gen does not say that it has copied the spec:\n%s", printed)
 	}
 	execute(t, folder, "go", "build", quickBuild, "./...")

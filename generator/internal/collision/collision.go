@@ -21,7 +21,7 @@ type Claim struct {
 	IsGranted bool
 }
 
-const defaultAdvice = "give the newer one another name with x-go-name"
+const defaultAdvice = "rename the newer one with x-go-name"
 
 // Warnings returns a warning for each Go name that has several claims.
 func Warnings(claims []Claim) []document.Warning {
@@ -52,5 +52,5 @@ func describe(contenders []Claim) string {
 	if i := slices.IndexFunc(contenders, func(c Claim) bool { return c.IsGranted }); i >= 0 {
 		holder = labels[i]
 	}
-	return fmt.Sprintf("%s want the Go name %s, and %s has got it", strings.Join(labels, " and "), contenders[0].Wanted, holder)
+	return fmt.Sprintf("%s map to the same Go name %s, which goes to %s", strings.Join(labels, " and "), contenders[0].Wanted, holder)
 }

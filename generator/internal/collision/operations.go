@@ -69,7 +69,7 @@ func ResolveOperations(d, original *document.Document, idiomatic bool) (handled 
 			contenders--
 		}
 		if contenders > 0 {
-			problem := fmt.Sprintf("another operation has the Go name %s; choose another x-go-name", stated)
+			problem := fmt.Sprintf("another operation already has the Go name %s; choose another x-go-name", stated)
 			warnings = append(warnings, document.Warning{Pointer: at, Problem: problem})
 			continue
 		}

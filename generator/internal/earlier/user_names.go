@@ -28,7 +28,7 @@ type TeamNames struct {
 func ReadTeamNames(dir, packageName string) (TeamNames, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return TeamNames{}, fmt.Errorf("output folder: %w", err)
+		return TeamNames{}, fmt.Errorf("output directory: %w", err)
 	}
 	user := TeamNames{names: map[string]bool{}, methods: map[string][]string{}, aliases: map[string]string{}}
 	for _, entry := range entries {
@@ -37,7 +37,7 @@ func ReadTeamNames(dir, packageName string) (TeamNames, error) {
 		}
 		text, err := os.ReadFile(filepath.Join(dir, entry.Name()))
 		if err != nil {
-			return TeamNames{}, fmt.Errorf("output folder: %w", err)
+			return TeamNames{}, fmt.Errorf("output directory: %w", err)
 		}
 		if header.IsGenerated(text) {
 			continue

@@ -19,7 +19,7 @@ var Annotations = []string{"description", "summary", "title", "example", "exampl
 // ErrTooManyCopies aborts the repair of an unsimplified spec, in which a schema is copied for every
 // path through references with descriptions. At the same limit, release 0.6 made the remaining
 // schemas raw JSON, but generating that code can take minutes.
-var ErrTooManyCopies = errors.New("the spec has too many nested allOf")
+var ErrTooManyCopies = errors.New("the spec has too many nested allOf schemas")
 
 // Simplify rewrites a spec's schemas in place. Unless idiomatic is set, it only normalizes
 // nullability, so that version 1 models keep their Go types. Any new rewrite would change the Go

@@ -206,7 +206,7 @@ func (c *comparison) compareVisit(at document.Pointer, report func(place, effect
 	newVariants := variantsByName(new)
 	for _, name := range variantNames(old) {
 		if newVariants[name] == nil {
-			report(place, "loses the variant "+name)
+			report(place, "no longer allows the variant "+name)
 		}
 	}
 	if old.At("discriminator", "propertyName").Str() != new.At("discriminator", "propertyName").Str() {

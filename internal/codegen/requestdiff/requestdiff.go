@@ -19,7 +19,7 @@ import (
 // Change is a spec change that affects requests that the old handlers accepted.
 type Change struct {
 	Place      string   `json:"place"`      // such as "Snapshot.schema-id" or "query parameter pageSize"
-	Effect     string   `json:"effect"`     // such as "is required now"
+	Effect     string   `json:"effect"`     // such as "is now required"
 	Operations []string `json:"operations"` // their IDs in the old spec
 }
 
@@ -98,7 +98,7 @@ func (c *comparison) compareKeys(before, after plan.Operation) {
 	case after.KeyRequired && !before.KeyRequired:
 		c.add(place, requiredNow)
 	case !before.Idempotent:
-		c.add(place, "was ignored; an invalid or reused key is refused now")
+		c.add(place, "was ignored; an invalid or reused key is now rejected")
 	}
 	if before.Idempotent {
 		compareShapes(c.old.exactShapes, c.new.exactShapes, c.add).compare(place, before.KeyShape, after.KeyShape)
@@ -124,7 +124,7 @@ func (c *comparison) compareBodies(before, after plan.Operation) {
 	}
 	for mediaType := range old.Members() {
 		if !new.Has(mediaType) {
-			c.add(place, "loses the media type "+mediaType)
+			c.add(place, "no longer accepts the media type "+mediaType)
 			continue
 		}
 		compareShapes(c.old.shapes, c.new.shapes, c.add).compare(place, before.Shapes[mediaType], after.Shapes[mediaType])
@@ -200,17 +200,17 @@ func (c *comparison) compareParameter(place string, old, new parameter) {
 	if from != to {
 		c.add(place, "changes its type from "+from+" to "+to)
 	} else if old.Type != new.Type || old.Separator != new.Separator || old.Exploded != new.Exploded {
-		c.add(place, "has another style now")
+		c.add(place, "changes its serialization style")
 	}
 	if old.AllowReserved != new.AllowReserved {
 		c.add(place, "changes allowReserved")
 	}
 	acceptsAnyText := to == "string" && new.Shape == ""
 	if old.node.Get("allowEmptyValue").True() && !new.node.Get("allowEmptyValue").True() && !acceptsAnyText {
-		c.add(place, "must not be empty now")
+		c.add(place, "may no longer be empty")
 	}
 	if old.Shape == "" && new.Shape != "" {
-		c.add(place, "has limits now")
+		c.add(place, "now has constraints")
 	} else {
 		compareShapes(c.old.shapes, c.new.shapes, c.add).compare(place, old.Shape, new.Shape)
 	}

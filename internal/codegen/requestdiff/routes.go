@@ -51,13 +51,13 @@ func (c *comparison) compareRoutes(before plan.Operation) {
 	for _, i := range reached {
 		op := c.new.Plan.Operations[i]
 		if !slices.Contains(same, i) {
-			c.add(place, "reaches "+op.ID+" now if it matches "+op.Path)
+			c.add(place, "now reaches "+op.ID+" if it matches "+op.Path)
 		} else if op.ID != before.ID {
-			c.add(place, "reaches "+op.ID+" now")
+			c.add(place, "now reaches "+op.ID+" instead")
 		}
 	}
 	if len(same) == 0 {
-		c.add(place, "has no route now")
+		c.add(place, "no longer has a route")
 	}
 }
 

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	requiredNow = "is required now"
-	checkedNow  = "was not checked, and must fit its schema now"
+	requiredNow = "is now required"
+	checkedNow  = "was not validated, and must now match its schema"
 )
 
 // shapeTable holds shapes by name. The zero shape allows any value.
@@ -137,7 +137,7 @@ func (c shapeComparison) compareTypes(place string, old, new plan.Shape) {
 	}
 	for _, name := range old.Types {
 		if !allows(new, name) {
-			c.report(place, "loses the type "+name)
+			c.report(place, "no longer allows the type "+name)
 		}
 	}
 }
@@ -163,19 +163,19 @@ func (c shapeComparison) compareMembers(place string, old, new plan.Shape) {
 		case ok:
 			c.compare(place+"."+member.Name, member.Shape, shape)
 		case new.Closed:
-			c.report(place+"."+member.Name, "is refused now")
+			c.report(place+"."+member.Name, "is now rejected")
 		default:
 			c.compare(place+"."+member.Name, member.Shape, new.Values)
 		}
 	}
 	if new.Open && !old.Open && len(new.Members) > len(new.Required) {
-		c.report(place, "has additionalProperties now, so null no longer counts as an absent member")
+		c.report(place, "now has additionalProperties, so null no longer counts as an absent property")
 	}
 	if old.Closed {
 		return
 	}
 	if new.Closed {
-		c.report(place, "refuses unknown members now")
+		c.report(place, "now rejects unknown properties")
 	}
 	oldShapes := shapesByName(old.Members)
 	for _, member := range new.Members {
@@ -197,14 +197,14 @@ func variantsOf(s plan.Shape) []string {
 func (c shapeComparison) compareUnions(place string, old, new plan.Shape) {
 	switch {
 	case new.Discriminator != "" && new.Discriminator != old.Discriminator:
-		c.report(place+"."+new.Discriminator, "selects the variant now")
+		c.report(place+"."+new.Discriminator, "now selects the variant")
 	case new.Discriminator != "":
 		newShapes := shapesByName(new.Variants)
 		for _, variant := range old.Variants {
 			if shape, ok := newShapes[variant.Name]; ok {
 				c.compare(place, variant.Shape, shape)
 			} else {
-				c.report(place+"."+new.Discriminator, "loses the value "+variant.Name)
+				c.report(place+"."+new.Discriminator, "no longer allows the value "+variant.Name)
 			}
 		}
 	case len(variantsOf(old)) > 0:
@@ -231,11 +231,11 @@ func (c shapeComparison) compareWithVariants(place string, old plan.Shape, varia
 			return
 		}
 	}
-	c.report(place, "has values that may fit no variant of the new union")
+	c.report(place, "has values that may not match any variant of the new union")
 }
 
 func (c shapeComparison) compareLimit(place string, olds []plan.Limit, new plan.Limit) {
-	effect := strings.TrimSpace("has the limit "+new.Keyword+" "+new.Value) + " now"
+	effect := strings.TrimSpace("has the constraint "+new.Keyword+" "+new.Value) + " now"
 	for _, old := range olds {
 		switch {
 		case old.Keyword != new.Keyword:
@@ -246,7 +246,7 @@ func (c shapeComparison) compareLimit(place string, olds []plan.Limit, new plan.
 			if len(lost) == 0 {
 				return
 			}
-			effect = "loses the value " + strings.Join(lost, " and ")
+			effect = "no longer allows the value " + strings.Join(lost, " and ")
 		}
 	}
 	c.report(place, effect)

@@ -68,8 +68,8 @@ func hasAlias(n *yaml.Node) bool {
 // forms describes the YAML for each kind of Go value.
 var forms = map[reflect.Kind]string{
 	reflect.Bool:   "true or false",
-	reflect.Int:    "a whole number",
-	reflect.String: "a single text",
+	reflect.Int:    "an integer",
+	reflect.String: "a string",
 	reflect.Slice:  "a list such as [a, b]",
 	reflect.Map:    `a mapping with entries such as "key: value"`,
 	reflect.Struct: `a mapping with entries such as "key: value"`,
@@ -96,7 +96,7 @@ func check(n *yaml.Node, t reflect.Type, setting string) error {
 		}
 	}
 	found := map[yaml.Kind]string{yaml.MappingNode: "a mapping", yaml.SequenceNode: "a list", yaml.ScalarNode: fmt.Sprintf("%.40q", n.Value)}
-	return fmt.Errorf("line %d: %s must be %s, not %s", n.Line, cmp.Or(setting, "the text"), forms[t.Kind()], found[n.Kind])
+	return fmt.Errorf("line %d: %s must be %s, not %s", n.Line, cmp.Or(setting, "the document"), forms[t.Kind()], found[n.Kind])
 }
 
 // fits reports whether t can hold the scalar n. The decoder alone would silently truncate a

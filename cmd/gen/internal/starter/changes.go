@@ -19,8 +19,8 @@ func (p *Project) DescribeModule() string {
 	text := m.describeChanges()
 	clone := replacement(m.File)
 	if clone != "" && !isCopy(absolutePath(m.dir(), clone)) {
-		text += fmt.Sprintf("\ngo.mod takes onceberg from %s, so the module builds only where that folder exists.\n"+
-			"Before you push it, copy onceberg into the module with: gen vendor\n", clone)
+		text += fmt.Sprintf("\ngo.mod replaces onceberg with %s, so the module builds only where that directory exists.\n"+
+			"Before you push, copy onceberg into the module with: gen vendor\n", clone)
 	}
 	return text
 }
@@ -36,10 +36,10 @@ func (m *module) describeChanges() string {
 		text += describeRequirements(sibling.Syntax.Name, sibling.original, sibling.File)
 	}
 	if len(w.newLines) > 0 {
-		text += fmt.Sprintf("\nThese lines in %s are new:\n  %s\n", w.Syntax.Name, strings.Join(w.newLines, "\n  "))
+		text += fmt.Sprintf("\nAdded these lines to %s:\n  %s\n", w.Syntax.Name, strings.Join(w.newLines, "\n  "))
 	}
 	if m.sharedOnceberg != "" {
-		text += fmt.Sprintf("\nAll modules of the workspace take onceberg from %s.\n", m.sharedOnceberg)
+		text += fmt.Sprintf("\nAll modules in the workspace use onceberg from %s.\n", m.sharedOnceberg)
 	}
 	return text
 }
@@ -47,7 +47,7 @@ func (m *module) describeChanges() string {
 // describeSharedCopy explains how the newly vendored copy affects the workspace, or returns "".
 func (m *module) describeSharedCopy() string {
 	if m.workspace.hasSibling(onceberg) {
-		return "\ngo.work has a use line for onceberg. The workspace takes the copy only after you remove that line.\n"
+		return "\ngo.work has a use directive for onceberg. The workspace ignores the copy until you remove that line.\n"
 	}
 	var lines strings.Builder
 	for _, sibling := range m.workspace.siblings() {
@@ -58,7 +58,7 @@ func (m *module) describeSharedCopy() string {
 	if lines.Len() == 0 {
 		return ""
 	}
-	return "\nIn the workspace, these modules use the new copy too. Run \"go generate ./...\" in each:\n" + lines.String()
+	return "\nThese workspace modules also use the new copy. Run \"go generate ./...\" in each:\n" + lines.String()
 }
 
 // replacement returns the directory that a go.mod replaces onceberg with, or "".
@@ -103,5 +103,5 @@ func describeRequirements(file string, before, after *modfile.File) string {
 	if lines.Len() == 0 {
 		return ""
 	}
-	return "\nThese requirements in " + file + " have changed:\n" + lines.String()
+	return "\nChanged these requirements in " + file + ":\n" + lines.String()
 }

@@ -103,13 +103,13 @@ func (p *Project) completeConfig(config generator.Config) error {
 	slices.Sort(lines)
 	settings := strings.Join(lines, "\n")
 	if out, _ := filepath.Rel(p.dir, config.Out); !filepath.IsLocal(out) && exists(config.Out) {
-		return fmt.Errorf("other code may use %s; choose another folder for out, or set:\n%s", config.Out, settings)
+		return fmt.Errorf("other code may use %s; choose another directory for out, or set:\n%s", config.Out, settings)
 	}
 	text, err := textfile.Read(p.ConfigFile)
 	if err != nil {
 		return err
 	}
-	p.NextSteps = fmt.Sprintf("The server needs these settings, which are now in %s:\n%s\n\n", p.ConfigFile, settings)
+	p.NextSteps = fmt.Sprintf("Updated %s with the settings that the server needs:\n%s\n\n", p.ConfigFile, settings)
 	p.files[p.ConfigFile], err = mergeSettings(text, settings)
 	return err
 }

@@ -41,7 +41,7 @@ func changeFiles(ctx context.Context, change func(*journal) error) error {
 	if notRestored != nil {
 		return fmt.Errorf("%w\nsome files could not be restored: %w", err, notRestored)
 	}
-	return fmt.Errorf("no file has changed: %w", err)
+	return fmt.Errorf("no files were changed: %w", err)
 }
 
 // track saves the contents of files that are about to change. They need not exist.

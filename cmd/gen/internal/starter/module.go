@@ -57,7 +57,7 @@ func findModule(ctx context.Context, dir string) (*module, error) {
 		return nil, err
 	}
 	if m.path() == onceberg {
-		return nil, fmt.Errorf("%s is in a checkout of onceberg; choose a folder outside with --dir", dir)
+		return nil, fmt.Errorf("%s is inside a clone of onceberg; use --dir to choose a directory outside it", dir)
 	}
 
 	if m.workspace, err = findWorkspace(ctx, m); err != nil {
@@ -65,7 +65,7 @@ func findModule(ctx context.Context, dir string) (*module, error) {
 	}
 	for n := 2; m.workspace.hasSibling(m.path()); n++ {
 		if m.original != nil {
-			return nil, fmt.Errorf("%s has another module %s; rename one of the two, or set GOWORK=off", m.workspace.Syntax.Name, m.path())
+			return nil, fmt.Errorf("%s already contains a module named %s; rename one of the two, or set GOWORK=off", m.workspace.Syntax.Name, m.path())
 		}
 		if err := m.AddModuleStmt(fmt.Sprintf("%s-%d", newModulePath, n)); err != nil {
 			return nil, err
@@ -84,7 +84,7 @@ func readModule(file string) (*module, error) {
 		return nil, err
 	}
 	if m.Module == nil {
-		return nil, fmt.Errorf("%s has no module line", file)
+		return nil, fmt.Errorf("%s has no module directive", file)
 	}
 	m.original, err = modfile.Parse(file, text, nil)
 	return m, err
@@ -211,7 +211,7 @@ func (m *module) text() []byte { return modfile.Format(m.Syntax) }
 func (m *module) importPath(dir string) (string, error) {
 	below, err := relativePath(m.dir(), dir)
 	if err != nil || !filepath.IsLocal(below) {
-		return "", fmt.Errorf("%s is outside of the module in %s", dir, m.dir())
+		return "", fmt.Errorf("%s is outside the module in %s", dir, m.dir())
 	}
 	importPath := path.Join(m.path(), below)
 	return importPath, gomodule.CheckImportPath(importPath)

@@ -125,7 +125,7 @@ func (p *Project) DescribeSpecCopy(source string) string {
 	if err != nil || isSamePath(source, config.Spec) {
 		return ""
 	}
-	return fmt.Sprintf("From now on, gen reads %s, which is a copy of %s. Make later changes in that copy.\n", config.Spec, source)
+	return fmt.Sprintf("gen now reads %s, a copy of %s. Make future changes in the copy.\n", config.Spec, source)
 }
 
 // readSpec reads a spec file, or returns the embedded spec if file is empty.

@@ -76,7 +76,7 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 	p.generatedDir = config.Out
 	v := values{Package: config.Package, Router: config.Router}
 	if v.GeneratedPath, err = p.module.importPath(config.Out); err != nil {
-		return nil, fmt.Errorf("folder for the generated code: %w", err)
+		return nil, fmt.Errorf("directory for the generated code: %w", err)
 	}
 
 	p.hasCode = code.found
@@ -94,7 +94,7 @@ func Plan(ctx context.Context, o Options) (*Project, error) {
 // generated package if the user wants one.
 func (p *Project) addToExistingCode(o Options, config generator.Config, v values, code existingCode) error {
 	if code.imports[v.GeneratedPath] || code.imports[onceberg+"/runtime"] {
-		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg, and is unchanged.\n", p.dir)
+		p.NextSteps = fmt.Sprintf("The code in %s already uses onceberg and was not changed.\n", p.dir)
 	} else {
 		p.adoption = newAdoption(cmp.Or(o.Router, code.framework()), p.module.findDatabase(code), o.Generate)
 	}
@@ -145,7 +145,7 @@ func (p *Project) chooseConfig(router string, code existingCode) (generator.Conf
 	case router != "" && router != config.Router:
 		err = fmt.Errorf("router is %s; change it, or omit --router %s", config.Router, router)
 	case config.Out == p.dir && !code.found:
-		err = fmt.Errorf("out must be another folder than the server's folder %s", p.dir)
+		err = fmt.Errorf("out must differ from the server's directory %s", p.dir)
 	default:
 		err = config.Validate()
 	}

@@ -33,7 +33,7 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 		return "", err
 	}
 	if m.original == nil {
-		return "", fmt.Errorf(`%s is in no Go module; run "gen init" or "go mod init" first`, dir)
+		return "", fmt.Errorf(`%s is not in a Go module; run "gen init" or "go mod init" first`, dir)
 	}
 	if clone, err = m.chooseClone(ctx, clone); err != nil {
 		return "", err
@@ -56,10 +56,10 @@ func Vendor(ctx context.Context, clone string) (string, error) {
 	for _, text := range files {
 		size += len(text)
 	}
-	text := fmt.Sprintf("Copied %d files (%.1f MB) from %s to %s. Commit that folder with go.mod and go.sum.\n",
+	text := fmt.Sprintf("Copied %d files (%.1f MB) from %s to %s. Commit that directory with go.mod and go.sum.\n",
 		len(files), float64(size)/1e6, clone, copyDir)
 	if previous != "" && previous != commit {
-		text += fmt.Sprintf("The commit of the copy has changed: %s -> %s\n", previous, cmp.Or(commit, "unknown"))
+		text += fmt.Sprintf("The vendored commit changed: %s -> %s\n", previous, cmp.Or(commit, "unknown"))
 	}
 	return text + m.describeChanges() + m.describeSharedCopy(), nil
 }
@@ -79,19 +79,19 @@ func (m *module) chooseClone(ctx context.Context, named string) (clone string, e
 		clone = replaced
 	default:
 		if clone, err = findCheckout(ctx); err != nil {
-			return "", fmt.Errorf("%w, or name the clone: gen vendor ../onceberg", err)
+			return "", fmt.Errorf("%w, or pass the clone's path: gen vendor ../onceberg", err)
 		}
 	}
 	switch {
 	case clone == "":
 		return "", errors.New("this gen is a published version, which Go downloads on each machine; " +
-			"to use a clone instead, name it: gen vendor ../onceberg")
+			"to use a clone instead, pass its path: gen vendor ../onceberg")
 	case !exists(clone):
-		return "", fmt.Errorf("the folder %s does not exist", clone)
+		return "", fmt.Errorf("directory %s does not exist", clone)
 	case !isOnceberg(clone):
-		return "", fmt.Errorf("%s is no clone of onceberg", clone)
+		return "", fmt.Errorf("%s is not a clone of onceberg", clone)
 	case isCopy(clone):
-		return "", fmt.Errorf("%s is itself a copy; name your clone of onceberg: gen vendor ../onceberg", clone)
+		return "", fmt.Errorf("%s is itself a copy; pass the path of your onceberg clone: gen vendor ../onceberg", clone)
 	}
 	return filepath.Abs(clone)
 }
@@ -130,7 +130,7 @@ func commitOf(ctx context.Context, clone string) string {
 // replaceCopy replaces the contents of dir with files, which is keyed by relative path.
 func replaceCopy(j *journal, dir string, files map[string][]byte) error {
 	if exists(dir) && !isCopy(dir) {
-		return fmt.Errorf("%s exists, and gen vendor has not written it; remove it first", dir)
+		return fmt.Errorf("%s exists and was not created by gen vendor; remove it first", dir)
 	}
 	return j.replaceDir(dir, func(next string) error {
 		for name, text := range files {

@@ -38,7 +38,7 @@ func runGo(ctx context.Context, dir string, env []string, args ...string) (strin
 	cmd.Env = append(cmd.Environ(), env...)
 	out, err := cmd.Output()
 	if errors.Is(err, exec.ErrNotFound) {
-		return "", fmt.Errorf("gen needs Go: %w", err)
+		return "", fmt.Errorf("gen needs the go command: %w", err)
 	}
 	if err != nil {
 		return string(out), fmt.Errorf("\"go %s\" failed in %s: %w\n%s", strings.Join(args, " "), dir, err, &stderr)

@@ -133,7 +133,7 @@ func (w *workspace) update(ctx context.Context) error {
 		}
 		i := slices.IndexFunc(candidates, func(r replaceDirective) bool { return strings.Contains(failure.Error(), r.old.String()+":") })
 		if i < 0 {
-			return fmt.Errorf("the workspace %s does not load; to leave it out, set GOWORK=off: %w", w.Syntax.Name, failure)
+			return fmt.Errorf("cannot load the workspace %s; to ignore it, set GOWORK=off: %w", w.Syntax.Name, failure)
 		}
 		if err := w.addReplace(candidates[i]); err != nil {
 			return err

@@ -136,5 +136,5 @@ func (m *module) explainSharedOnceberg(err error) error {
 	if m.sharedOnceberg == "" {
 		return err
 	}
-	return fmt.Errorf("%w\nthe workspace takes onceberg from %s; if that is older than this gen, upgrade it first", err, m.sharedOnceberg)
+	return fmt.Errorf("%w\nthe workspace uses onceberg from %s; if that is older than this gen, upgrade it first", err, m.sharedOnceberg)
 }

@@ -55,7 +55,7 @@ func importPathOf(dir string) (string, error) {
 	}
 	modulePath := modfile.ModulePath(text)
 	if modulePath == "" {
-		return "", fmt.Errorf("%s has no module line", file)
+		return "", fmt.Errorf("%s has no module directive", file)
 	}
 	importPath := path.Join(modulePath, below)
 	return importPath, module.CheckImportPath(importPath)
