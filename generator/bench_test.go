@@ -13,8 +13,8 @@ import (
 	"github.com/onceberg/onceberg/generator/oapi"
 )
 
-// BenchmarkGenerate compares the time of the whole generator with that of oapi-codegen alone for the repaired spec. It
-// runs both in turns, so that other processes slow down both.
+// BenchmarkGenerate compares the whole generator's run time with that of oapi-codegen alone on the
+// repaired spec. The two alternate so that machine load affects both.
 func BenchmarkGenerate(b *testing.B) {
 	path := filepath.Join("..", "spec", "rest-catalog-open-api.yaml")
 	spec, err := os.ReadFile(path)

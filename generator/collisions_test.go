@@ -19,8 +19,8 @@ func analysisOf(t *testing.T, spec string, c generator.Config) *generator.Analys
 	return a
 }
 
-// TestHeavyCollisions generates each spec twice: the word CURE is first removed, and then replaced by an x-go-name.
-// The second run also has the setting that the warning names.
+// TestHeavyCollisions generates each spec twice: first with the CURE placeholder removed, then with
+// an x-go-name in its place and the setting that the warning recommends.
 func TestHeavyCollisions(t *testing.T) {
 	t.Parallel()
 	withPing := func(item string) string {
@@ -123,7 +123,8 @@ func TestNamesWithoutFieldsDoNotCollide(t *testing.T) {
 	}
 }
 
-// Settings and the hashes of stored requests contain the ID of an operation.
+// Settings and stored request hashes contain the operation ID, so an x-go-name is never used as
+// one.
 func TestGoNameIsNoOperationID(t *testing.T) {
 	t.Parallel()
 	const first = "{get: {operationId: addNote, x-go-name: Annotate}, put: {operationId: add_note}}"

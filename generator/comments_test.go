@@ -12,7 +12,7 @@ import (
 	"github.com/onceberg/onceberg/spec"
 )
 
-// generateCode returns all generated files in one text.
+// generateCode returns all generated files, concatenated.
 func generateCode(t *testing.T, source []byte, c generator.Config) string {
 	t.Helper()
 	c.Spec = "api.yaml"
@@ -34,8 +34,8 @@ func generateCode(t *testing.T, source []byte, c generator.Config) string {
 	return all.String()
 }
 
-// commentsConfig returns a configuration with a source of doc comments. summaries is the text of the file with
-// summaries.
+// commentsConfig returns a configuration that takes doc comments from the given source. summaries
+// is the content of the summaries file.
 func commentsConfig(t *testing.T, from generator.DocComments, summaries string) generator.Config {
 	t.Helper()
 	c := generator.DefaultConfig()
@@ -49,8 +49,8 @@ func commentsConfig(t *testing.T, from generator.DocComments, summaries string) 
 	return c
 }
 
-// Without doc comments from the spec, its prose does not change the code. Package
-// tests/golden checks the same for upstream's specs.
+// Unless doc comments come from the spec, the spec's prose doesn't affect the code. Package
+// tests/golden checks the same for the upstream specs.
 func TestCodeIsTheSameWithAndWithoutProse(t *testing.T) {
 	t.Parallel()
 	imported, err := generator.CopyWithoutDescriptions("shelf", []byte(shelf), "a test")
@@ -65,7 +65,7 @@ func TestCodeIsTheSameWithAndWithoutProse(t *testing.T) {
 	}
 }
 
-// shelf has prose in all places where OpenAPI allows it.
+// shelf is a spec with prose everywhere that OpenAPI allows it.
 const shelf = `openapi: 3.1.1
 info: {version: '1', description: PROSE, title: Shelf}
 paths:
@@ -99,7 +99,7 @@ components:
     Author: {example: PROSE, type: string, enum: [a, b], x-enum-descriptions: [PROSE, PROSE]}
 `
 
-// linesWith returns the lines that contain a text, without indentation.
+// linesWith returns the lines of code that contain text, without their indentation.
 func linesWith(code, text string) []string {
 	var found []string
 	for line := range strings.Lines(code) {

@@ -10,7 +10,7 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// FuzzGenerate checks that no spec causes a panic, and that every error in a spec has a place.
+// FuzzGenerate checks that no spec causes a panic, and that every error in a spec has a location.
 func FuzzGenerate(f *testing.F) {
 	seeds, err := filepath.Glob(filepath.Join("..", "tests", "golden", "cases", "*", "openapi.*"))
 	if err != nil || len(seeds) == 0 {

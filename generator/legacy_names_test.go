@@ -8,8 +8,8 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// chainOfDescribedRefs returns a spec in which each schema refers twice to the next one. So the number of copies that
-// release 0.6 has made doubles with each schema.
+// chainOfDescribedRefs returns a spec in which each schema refers to the next one twice, so the
+// number of copies that release 0.6 made doubles with each schema.
 func chainOfDescribedRefs(length int) []byte {
 	var spec strings.Builder
 	spec.WriteString(`
@@ -31,8 +31,8 @@ components:
 	return []byte(spec.String())
 }
 
-// TestHeavyEarlierNamesHaveALimit checks that a spec with a billion copies can still be generated, with a warning. A spec for which
-// release 0.6 had all Go types keeps all names.
+// TestHeavyEarlierNamesHaveALimit checks that a spec with a billion copies still generates, with a
+// warning, and that a spec for which release 0.6 generated every Go type keeps all its names.
 func TestHeavyEarlierNamesHaveALimit(t *testing.T) {
 	t.Parallel()
 	for length, wantsNestedNames := range map[int]bool{3: true, 11: true, 30: false} {

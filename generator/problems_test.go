@@ -9,7 +9,7 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// expectErrors fails the test unless the generator refuses a spec, with a line for each wanted text.
+// expectErrors checks that the generator rejects spec, with one error line for each string in want.
 func expectErrors(t *testing.T, spec string, c generator.Config, want ...string) {
 	t.Helper()
 	_, err := generator.Analyze([]byte(spec), c)
@@ -56,7 +56,7 @@ func TestPathWithQuery(t *testing.T) {
 	expectCode(t, "openapi: 3.1.0\npaths: {'/a?b': {get: {}}}", defaultConfig(), "GetAB func", "api.yaml:2:17: no request matches the path")
 }
 
-// writeFiles writes the files of a spec, and returns the configuration for the main file api.yaml.
+// writeFiles writes a multi-file spec and returns a configuration for its main file, api.yaml.
 func writeFiles(t *testing.T, files map[string]string) generator.Config {
 	t.Helper()
 	folder := t.TempDir()

@@ -7,7 +7,7 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// The spec of this test declares no status 500, which shows the commits of Iceberg's own spec.
+// This test's spec declares no 500 response, which is what marks the commits in Iceberg's own spec.
 func TestFieldsThatFollowFromTheRule(t *testing.T) {
 	t.Parallel()
 	a, err := generator.Analyze(catalogSpec(), catalogConfig(t, "stored-fields: [metadata]"))

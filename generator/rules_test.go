@@ -14,7 +14,8 @@ import (
 	"github.com/onceberg/onceberg/generator/report"
 )
 
-// catalog is a small extension of Iceberg's spec. KEYED, body(X) and returns(X) are expanded by catalogSpec.
+// catalog is a small extension of Iceberg's spec. catalogSpec expands its placeholders, such as
+// KEYED, body(X) and returns(X).
 const catalog = `openapi: 3.1.0
 info: {title: Catalog, version: '1'}
 paths:
@@ -53,7 +54,7 @@ components:
     Index: {properties: {metadata: {properties: {table-uuid: {type: string}, index-uuid: {type: string}, id: {type: string}}}}}
 `
 
-// catalogSpec returns the catalog after pairs of replacements.
+// catalogSpec applies the old, new replacement pairs to catalog and expands its placeholders.
 func catalogSpec(replacements ...string) []byte {
 	const parameter, content = ", in: path, required: true, schema: {type: string}}", "content: {application/json: {schema: {$ref: '#/components/schemas/"
 	return []byte(strings.NewReplacer(
@@ -145,7 +146,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// reportLine returns the text after a label in the paragraph of an operation, in one line.
+// reportLine returns the unwrapped text that follows label in an operation's report paragraph.
 func reportLine(text, id, label string) string {
 	_, paragraph, _ := strings.Cut(text, "\n"+id+": ")
 	paragraph, _, _ = strings.Cut(paragraph, "\n\n")
@@ -182,7 +183,7 @@ func TestReportDescribesRetries(t *testing.T) {
 	}
 }
 
-// singleSpaced returns code on one line, without the alignment of gofmt.
+// singleSpaced collapses whitespace, which removes line breaks and gofmt's alignment.
 func singleSpaced(code string) string { return strings.Join(strings.Fields(code), " ") }
 
 func TestGeneratedCodeHasTheRules(t *testing.T) {
@@ -262,7 +263,8 @@ func TestDiffShowsRules(t *testing.T) {
 	}
 }
 
-// An update of onceberg's own spec must reach runtime.IcebergOperations, and no other output may touch that table.
+// Regenerating from onceberg's own spec must update runtime.IcebergOperations, and generating any
+// other package must leave that table alone.
 func TestRuntimeTableFollowsThePackageGenerated(t *testing.T) {
 	t.Parallel()
 	root, config := t.TempDir(), catalogConfig(t, "")

@@ -10,8 +10,8 @@ import (
 
 var shortRef = regexp.MustCompile(`@([\pL\w/$%]+)`)
 
-// specWith returns a spec whose operation send takes and returns the schema A. The schemas are lines of YAML from line 8 on, in
-// which @B stands for a $ref to B.
+// specWith returns a spec whose send operation takes and returns schema A. Each schema is a line of
+// YAML, starting at line 8, in which @B stands for a $ref to B.
 func specWith(schemas ...string) string {
 	return expandRefs(`openapi: 3.1.0
 info: {title: T, version: 1.0}
@@ -33,8 +33,8 @@ func defaultConfig() generator.Config {
 	return c
 }
 
-// expectCode generates code. It must contain each part of want, which "|" separates, apart from white space. Each warning must
-// contain the corresponding text.
+// expectCode checks that the code generated for spec contains each "|"-separated fragment of want,
+// with whitespace collapsed, and that each warning contains the corresponding string.
 func expectCode(t *testing.T, spec string, c generator.Config, want string, warnings ...string) {
 	t.Helper()
 	a, files, err := generator.Render([]byte(spec), c)

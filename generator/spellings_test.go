@@ -40,7 +40,8 @@ components:
     Nothing: {enum: [null]}
 `
 
-// TestHeavySpellings checks that each spelling of a schema has the Go types and the checks of the first one in its group.
+// TestHeavySpellings checks that each spelling of a schema produces the same Go types and checks as
+// the first one in its group.
 func TestHeavySpellings(t *testing.T) {
 	t.Parallel()
 	groups := [][]string{{
@@ -98,7 +99,8 @@ var resultAlias = regexp.MustCompile(`type AddResponse = (.*)`)
 
 var spelledField = regexp.MustCompile(`(?m)^\t(Needed|Optional|List|ByName|Filter|Add) .*`)
 
-// typesAndChecks returns the fields that have a schema, the shapes from which the error messages come, and the number of warnings.
+// typesAndChecks returns the Go fields generated for schema, the shapes that determine its error
+// messages, and the number of warnings.
 func typesAndChecks(t *testing.T, schema string) (lines []string) {
 	t.Helper()
 	c := generator.DefaultConfig()
@@ -140,7 +142,7 @@ func expandShape(p *plan.Plan, name string) string {
 	return "(" + text + ")"
 }
 
-// TestSpellingsKeepReleasedTypes checks the names that programs have used since release 0.6.
+// TestSpellingsKeepReleasedTypes checks the names that applications have used since release 0.6.
 func TestSpellingsKeepReleasedTypes(t *testing.T) {
 	t.Parallel()
 	for schema, want := range map[string]string{

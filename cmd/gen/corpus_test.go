@@ -14,7 +14,8 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
-// The server of gen init compiles with each proposed version of Iceberg's spec, and no schema becomes raw JSON.
+// The starter server compiles with each proposed version of Iceberg's spec, and no schema falls
+// back to raw JSON.
 func TestCorpusInit(t *testing.T) {
 	t.Parallel()
 	for _, name := range upstream.Find(t, "corpus/prs") {

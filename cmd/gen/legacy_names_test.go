@@ -30,7 +30,8 @@ components:
     Person: {type: object, properties: {name: {type: string}}}
 `
 
-// TestHeavyEarlierNamesOfTheTeam checks that gen omits a name of release 0.6 if, and only if, the application declares it in the package.
+// TestHeavyEarlierNamesOfTheTeam checks that gen omits a name from release 0.6 if and only if the
+// application declares that name in the package.
 func TestHeavyEarlierNamesOfTheTeam(t *testing.T) {
 	t.Parallel()
 	const (
@@ -86,7 +87,8 @@ func TestHeavyEarlierNamesOfTheTeam(t *testing.T) {
 	}
 }
 
-// TestDiffCountsEarlierNames checks that only the JSON of gen diff lists the names of release 0.6.
+// TestDiffCountsEarlierNames checks that gen diff lists the names from release 0.6 only in its JSON
+// output.
 func TestDiffCountsEarlierNames(t *testing.T) {
 	t.Parallel()
 	old := filepath.Join(t.TempDir(), "old.yaml")

@@ -89,7 +89,7 @@ func TestFlagsOverrideTheFile(t *testing.T) {
 	}
 }
 
-// An error exits with 2 and writes no file.
+// On an error, gen exits with status 2 and writes no files.
 func TestErrors(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

@@ -47,7 +47,7 @@ components:
 	addHeader = "{headers: {X-Ours: {schema: {type: string}}}}"
 )
 
-// generatedCode runs gen with a configuration, and returns all its code, with single spaces.
+// generatedCode runs gen with args and returns all the generated code, with whitespace collapsed.
 func generatedCode(t *testing.T, args ...string) (string, result) {
 	t.Helper()
 	out, code := t.TempDir(), ""
@@ -167,7 +167,8 @@ components:
     B: {$ref: 'parts/orders.yaml#/components/schemas/Item'}
 `
 
-// sharedShop returns the folder and the configuration of sharedSpec with an overlay.
+// sharedShop writes a project with sharedSpec and an overlay of the given actions, and returns its
+// directory and configuration file.
 func sharedShop(t *testing.T, actions ...string) (folder, config string) {
 	t.Helper()
 	folder, config = newShop(t, overlayHead+"  - "+strings.Join(actions, "\n  - ")+"\n")

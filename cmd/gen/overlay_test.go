@@ -40,7 +40,8 @@ components:
 `
 )
 
-// newShop writes a project with a spec and overlays. The overlays are in another folder than the spec.
+// newShop writes a project with a spec and overlays, which go in a different directory from the
+// spec.
 func newShop(t *testing.T, overlays ...string) (folder, config string) {
 	t.Helper()
 	folder, settings := t.TempDir(), "spec: shop.yaml\nout: api\npackage: api\nmodels: 2\noverlays:\n"

@@ -111,7 +111,7 @@ func scalingCommands(tb testing.TB, old, new string) map[string][]string {
 	}
 }
 
-// cost is what the process spends on one command.
+// cost is the CPU time and the number of allocations that one command uses.
 type cost struct {
 	cpu         time.Duration
 	allocations uint64
@@ -136,8 +136,8 @@ func measure(tb testing.TB, args []string) cost {
 	return cost{after.cpu - before.cpu, after.allocations - before.allocations}
 }
 
-// BenchmarkScaling reports how much more CPU time a spec of ten times the size needs. The target
-// ratio is at most 12. The two sizes alternate, so that load on the machine affects both.
+// BenchmarkScaling reports how much more CPU time a spec ten times as large needs. The target ratio
+// is at most 12. The two sizes alternate so that machine load affects both.
 func BenchmarkScaling(b *testing.B) {
 	for _, c := range scalingCases {
 		old, new := c.specs(b, 1)

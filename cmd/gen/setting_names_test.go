@@ -9,8 +9,9 @@ import (
 	"github.com/onceberg/onceberg/generator"
 )
 
-// TestHeavyMessagesNameFlagOrKey gives each setting once as a flag and once in a file. A message must name the setting as the
-// user has written it, and never a file that the user does not have.
+// TestHeavyMessagesNameFlagOrKey passes each setting once as a flag and once in a file. Messages
+// must name the setting the way the user wrote it, and must not mention a file that the user
+// doesn't have.
 func TestHeavyMessagesNameFlagOrKey(t *testing.T) {
 	t.Parallel()
 	const key = "{name: Idempotency-Key, in: header, schema: {type: string}}"

@@ -26,8 +26,8 @@ func bodyOf(mediaType, content string) string {
 	return fmt.Sprintf("{required: true, content: {%q: %s}}", mediaType, content)
 }
 
-// generateFrom generates code from api.yaml among files, using overlay.yaml and onceberg.yaml if
-// they include them.
+// generateFrom saves files and generates code from api.yaml, using overlay.yaml and onceberg.yaml
+// if they are present.
 func generateFrom(t *testing.T, files map[string]string) (string, result) {
 	t.Helper()
 	dir := saveFiles(t, files)

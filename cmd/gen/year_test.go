@@ -12,8 +12,9 @@ import (
 	"github.com/onceberg/onceberg/internal/testkit/upstream"
 )
 
-// TestCorpusMaintainersYear starts with Iceberg 1.11.0, adds an endpoint in an overlay, and updates the spec twice. The
-// maintainer only runs go generate and gen stubs. After each step, the program in testdata/year retries each keyed operation.
+// TestCorpusMaintainersYear starts with Iceberg 1.11.0, adds an endpoint in an overlay, and updates
+// the spec twice. The maintainer runs only go generate and gen stubs. After each step, the code in
+// testdata/year retries every keyed operation.
 func TestCorpusMaintainersYear(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
@@ -59,7 +60,7 @@ func TestCorpusMaintainersYear(t *testing.T) {
 	}
 }
 
-// keyedOperations returns the operations with a key in gen report.
+// keyedOperations returns the IDs of the operations that gen report lists as idempotent.
 func keyedOperations(t *testing.T, config string) (ids []string) {
 	t.Helper()
 	var report struct {

@@ -9,7 +9,8 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// whole has most objects of OpenAPI, and fields of any type where OpenAPI allows them.
+// whole is a spec that uses most kinds of OpenAPI object, with arbitrarily typed values where
+// OpenAPI allows them.
 const whole = `openapi: 3.1.1
 info: {title: T, version: '1', license: {name: L}, description: d, contact: 5}
 servers: [{url: u, variables: {description: {enum: [a], default: a}}}]
@@ -179,7 +180,7 @@ components: {parameters: {k: {in: header, name: Idempotency-Key}}}
 	}
 }
 
-// A property may have the name of a keyword, such as schema.
+// A property may be named like a keyword, such as "schema".
 func TestWalkStructureVisitsEveryObject(t *testing.T) {
 	t.Parallel()
 	d, err := document.Parse("api", []byte(whole))

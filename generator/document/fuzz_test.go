@@ -7,8 +7,8 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// FuzzParse checks that Parse and Check do not panic, return only *document.Error, and that Parse reads the result of
-// Node.JSON as the same spec.
+// FuzzParse checks that Parse and Check don't panic and return only *document.Error, and that a
+// spec round-trips through Node.JSON and Parse.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{
 		"openapi: 3.1.1\npaths:\n  /a: {get: {responses: {200: {$ref: '#/a'}}}}\n",

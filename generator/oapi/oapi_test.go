@@ -16,7 +16,7 @@ const pet = `{"openapi": "3.0.3", "info": {"title": "T", "version": "1"}, "paths
 	"200": {"description": "", "content": {"application/json": {"schema": {"$ref": "#/components/schemas/a-pet"}}}}}}}},
 	"components": {"schemas": {"a-pet": {"type": "object"}}}}`
 
-// TestConcurrentUse finds data races with the race detector.
+// TestConcurrentUse relies on the race detector to find data races.
 func TestConcurrentUse(t *testing.T) {
 	t.Parallel()
 	var group sync.WaitGroup

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// build returns the plan of a spec.
+// build parses, checks and repairs a spec, and returns its plan.
 func build(t *testing.T, source string, opts plan.Options) (*plan.Plan, error) {
 	t.Helper()
 	read, err := document.Parse("api.yaml", []byte(source))
@@ -31,7 +31,7 @@ func build(t *testing.T, source string, opts plan.Options) (*plan.Plan, error) {
 	return plan.Build(read, repaired, opts)
 }
 
-// mustBuild is build for a spec that has no errors.
+// mustBuild is like build, but fails the test on an error.
 func mustBuild(t *testing.T, source string, opts plan.Options) *plan.Plan {
 	t.Helper()
 	p, err := build(t, source, opts)
@@ -87,7 +87,7 @@ func TestDeclaredAt(t *testing.T) {
 	}
 }
 
-// The plan and the runtime agree which statuses are final.
+// The plan and the runtime agree on which statuses are final.
 func TestFinalStatuses(t *testing.T) {
 	t.Parallel()
 	var responses []string

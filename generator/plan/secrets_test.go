@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// nestedSpec returns a spec with 20 schemas, each of which contains all schemas. They have a
-// property with the name member.
+// nestedSpec returns a spec with 20 schemas, each of which refers to all 20 and has a string
+// property with the given name.
 func nestedSpec(member string) string {
 	const size = 20
 	var b strings.Builder
@@ -74,7 +74,8 @@ components:
 	}
 }
 
-// If the search takes too long, whole objects are secret, because a secret that is not found would be stored.
+// If the search takes too long, whole objects are treated as secret, because a missed secret would
+// be stored.
 func TestSecretSearchIsLimited(t *testing.T) {
 	t.Parallel()
 	p := mustBuild(t, strings.Replace(nestedSpec("token"), "get:", "post:", 1), plan.Options{Also: []string{"a"}})

@@ -11,7 +11,7 @@ import (
 	"github.com/onceberg/onceberg/generator/repair"
 )
 
-// withSchemas returns a spec with component schemas. Each argument is a line of YAML.
+// withSchemas returns a spec with the given component schemas, each a line of YAML.
 func withSchemas(version string, schemas ...string) string {
 	return "openapi: " + version + `
 info: {title: T, version: "1"}
@@ -26,7 +26,7 @@ components:
     ` + strings.Join(schemas, "\n    ") + "\n"
 }
 
-// withOperation returns a spec with an operation that has the given fields, and components.
+// withOperation returns a spec with the given components and one operation with the given fields.
 func withOperation(fields, components string) string {
 	return "openapi: 3.1.0\ninfo: {title: T, version: '1'}\npaths:\n  /a: {get: {operationId: a, " + fields + "}}\ncomponents: {" + components + "}\n"
 }
@@ -156,7 +156,7 @@ func TestUnionOfSubtypesGetsTheirDiscriminator(t *testing.T) {
 	}
 }
 
-// A union with most subtypes of a base also accepts a subtype that is in no union.
+// A union that contains most of a base's subtypes also accepts a subtype that no union lists.
 func TestUnionGetsMissingSubtype(t *testing.T) {
 	t.Parallel()
 	ref := func(name string) string { return "{$ref: '#/components/schemas/" + name + "'}" }

@@ -277,7 +277,7 @@ paths:
 	}
 }
 
-// An allOf around a $ref is no change, so only the keywords beside it count.
+// Wrapping a $ref in an allOf is not a change, so only its sibling keywords count.
 func TestCompareWrappedReference(t *testing.T) {
 	t.Parallel()
 	const ref = "{$ref: '#/components/schemas/Coupon'}"
