@@ -25,7 +25,7 @@ paths:
 	_, r := generatedCode(t, "--config", config)
 	wants := []string{
 		`"putt" is ignored (at #/paths/~1orders/putt); did you mean "put"?`, `did you mean "operationId"?`,
-		`"owner" is ignored (operation getOrders, at #/paths/~1orders/get/owner); begin`,
+		`"owner" is ignored (operation getOrders, at #/paths/~1orders/get/owner); prefix`,
 		`did you mean "required"?`, `did you mean "properties"?`, `did you mean "$ref"?`,
 	}
 	for _, want := range wants {

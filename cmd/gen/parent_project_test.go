@@ -44,9 +44,9 @@ func TestCommandsNameTheSettingsAbove(t *testing.T) {
 		{"lake/server", "stubs --dir . createPayment --config ../onceberg.yaml", exitOK, "!to use"},
 		{"lake/second", "--spec ../api.yaml --out api", exitOK, "!onceberg.yaml"},
 		{"lake/own", "report", exitOK, "!to use"},
-		{"lake/nested/a", "check", exitError, "--spec: missing; name"},
-		{"bare/a", "check", exitError, "--spec: missing; name"},
-		{"no-module", "check", exitError, "--spec: missing; name"},
+		{"lake/nested/a", "check", exitError, "--spec: missing; pass"},
+		{"bare/a", "check", exitError, "--spec: missing; pass"},
+		{"no-module", "check", exitError, "--spec: missing; pass"},
 	} {
 		dir := filepath.Join(root, test.dir)
 		if err := os.MkdirAll(dir, 0o700); err != nil {

@@ -128,7 +128,7 @@ func TestCommandLine(t *testing.T) {
 		"--no-keys": {2, "--catalog"},
 		"--catalog http://a/v1 --listen [::1]:-1":   {1, "ends in /v1"},
 		"--catalog a.test:8181":                     {2, "--catalog"},
-		"--catalog http://u:s3cret@a.test":          {2, "no user"},
+		"--catalog http://u:s3cret@a.test":          {2, "not include a user"},
 		"--catalog http://127.0.0.1:8182":           {2, "address of the proxy"},
 		"--catalog http://a.test --listen :0":       {2, "loopback"},
 		"--catalog http://a.test --attempts 0":      {2, "--attempts"},

@@ -92,7 +92,7 @@ func TestPlan(t *testing.T) {
 		},
 		"existing server that imports the generated package": {
 			files: files{"go.mod": goMod, "app.go": "package main\nimport \"acme/lake/catalog\""},
-			want:  files{"onceberg.yaml": "out: catalog", next: "unchanged"},
+			want:  files{"onceberg.yaml": "out: catalog", next: "was not changed"},
 		},
 		"existing server in subfolders, with a package catalog": {
 			files: files{"go.mod": goMod, "catalog/routes.go": "package catalog\nimport \"github.com/labstack/echo/v5\""}, generate: true,
@@ -128,7 +128,7 @@ func TestPlan(t *testing.T) {
 		},
 		"second run": {
 			files: files{"go.mod": goMod, "a.go": "package main\nimport \"acme/lake/generated\"", "onceberg.yaml": "spec: s.yaml", "s.yaml": string(spec.Document())},
-			want:  files{"main.go": "", "s.yaml": "", next: "unchanged"},
+			want:  files{"main.go": "", "s.yaml": "", next: "was not changed"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
