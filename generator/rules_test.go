@@ -14,7 +14,8 @@ import (
 	"github.com/onceberg/onceberg/generator/report"
 )
 
-// catalog is a small extension of Iceberg's spec. KEYED, body(X) and returns(X) are expanded by catalogSpec.
+// catalog is a small extension of Iceberg's spec. catalogSpec expands its placeholders, such as
+// KEYED, body(X) and returns(X).
 const catalog = `openapi: 3.1.0
 info: {title: Catalog, version: '1'}
 paths:
@@ -53,7 +54,7 @@ components:
     Index: {properties: {metadata: {properties: {table-uuid: {type: string}, index-uuid: {type: string}, id: {type: string}}}}}
 `
 
-// catalogSpec returns the catalog after pairs of replacements.
+// catalogSpec applies the old, new replacement pairs to catalog and expands its placeholders.
 func catalogSpec(replacements ...string) []byte {
 	const parameter, content = ", in: path, required: true, schema: {type: string}}", "content: {application/json: {schema: {$ref: '#/components/schemas/"
 	return []byte(strings.NewReplacer(
@@ -145,7 +146,7 @@ func TestRules(t *testing.T) {
 	}
 }
 
-// reportLine returns the text after a label in the paragraph of an operation, in one line.
+// reportLine returns the unwrapped text that follows label in an operation's report paragraph.
 func reportLine(text, id, label string) string {
 	_, paragraph, _ := strings.Cut(text, "\n"+id+": ")
 	paragraph, _, _ = strings.Cut(paragraph, "\n\n")
@@ -165,11 +166,11 @@ func TestReportDescribesRetries(t *testing.T) {
 	for _, c := range [][3]string{
 		{"removeTable", "two-phase", `runs again if getTable shows the same object as before; otherwise gets "state unknown"`},
 		{"dropIndex", "two-phase", `gets "state unknown"; with ConsistentReads, runs again if loadIndex returns the same UUID and metadata as before`},
-		{"dropJob", "two-phase", `gets "state unknown", because loadJob returns no UUID of the object`},
+		{"dropJob", "two-phase", `gets "state unknown", because loadJob does not return the object's UUID`},
 		{"createIndex", "two-phase", `gets "state unknown", because the effect of the operation is unknown`},
 		{"createIndex", "transactional", "runs again if the attempt was rolled back, and otherwise gets the replay"},
-		{"createIndex", "rights", "checked before a replay with loadIndex"},
-		{"updateIndex", "rights", "checked before a replay with loadIndex"},
+		{"createIndex", "permissions", "checked before a replay with loadIndex"},
+		{"updateIndex", "permissions", "checked before a replay with loadIndex"},
 	} {
 		if got := reportLine(text.String(), c[0], c[1]); got != c[2] {
 			t.Errorf("%s, %s: got %q, want %q", c[0], c[1], got, c[2])
@@ -182,7 +183,7 @@ func TestReportDescribesRetries(t *testing.T) {
 	}
 }
 
-// singleSpaced returns code on one line, without the alignment of gofmt.
+// singleSpaced collapses whitespace, which removes line breaks and gofmt's alignment.
 func singleSpaced(code string) string { return strings.Join(strings.Fields(code), " ") }
 
 func TestGeneratedCodeHasTheRules(t *testing.T) {
@@ -229,9 +230,9 @@ func TestInvalidRules(t *testing.T) {
 		"purgeTable: {effect: drop, load: commit}":                "rules: purgeTable: load: commit is a POST",
 		"purgeTable: {effect: drop, load: loadIndex}":             "rules: purgeTable: load: a request to /namespaces/{ns}/tables/{name}/purge with the name in path cannot",
 		"purgeTable: {effect: drop, load: getTable, name: query}": `rules: purgeTable: name: "query" is not one of path, body,`,
-		"purgeTable: {effect: commit, load: getTable}":            `rules: purgeTable: the body of purgeTable has no member "updates"`,
+		"purgeTable: {effect: commit, load: getTable}":            `rules: purgeTable: the body of purgeTable has no property "updates"`,
 		"updateIndex: {effect: commit, load: loadIndex}":          "rules: updateIndex: effect: commit with the name in path is not possible",
-		"dropIndex: {effect: drop, load: loadIndex, uuid: x}":     `rules: dropIndex: uuid: the response of loadIndex has no member "x"`,
+		"dropIndex: {effect: drop, load: loadIndex, uuid: x}":     `rules: dropIndex: uuid: the response of loadIndex has no property "x"`,
 	} {
 		config := catalogConfig(t, "rules: {"+rule+"}")
 		if _, err := generator.Analyze(catalogSpec(), config); err == nil || !strings.HasPrefix(err.Error(), want) {
@@ -262,7 +263,8 @@ func TestDiffShowsRules(t *testing.T) {
 	}
 }
 
-// An update of onceberg's own spec must reach runtime.IcebergOperations, and no other output may touch that table.
+// Regenerating from onceberg's own spec must update runtime.IcebergOperations, and generating any
+// other package must leave that table alone.
 func TestRuntimeTableFollowsThePackageGenerated(t *testing.T) {
 	t.Parallel()
 	root, config := t.TempDir(), catalogConfig(t, "")

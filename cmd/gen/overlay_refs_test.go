@@ -47,7 +47,7 @@ components:
 	addHeader = "{headers: {X-Ours: {schema: {type: string}}}}"
 )
 
-// generatedCode runs gen with a configuration, and returns all its code, with single spaces.
+// generatedCode runs gen with args and returns all the generated code, with whitespace collapsed.
 func generatedCode(t *testing.T, args ...string) (string, result) {
 	t.Helper()
 	out, code := t.TempDir(), ""
@@ -135,7 +135,7 @@ func TestFieldBesideReferenceGetsWarning(t *testing.T) {
 	folder, config := newShop(t)
 	writeFile(t, filepath.Join(folder, "shop.yaml"), strings.Replace(splitSpec, "responses/Alias'", "responses/Alias', description: d, headers: {}", 1))
 	writeFile(t, filepath.Join(folder, "parts", "orders.yaml"), ordersFile)
-	if _, r := generatedCode(t, "--config", config); strings.Count(r.stderr, "ignored") != 1 || !strings.Contains(r.stderr, "headers is ignored, because it stands beside a $ref") {
+	if _, r := generatedCode(t, "--config", config); strings.Count(r.stderr, "ignored") != 1 || !strings.Contains(r.stderr, "headers is ignored because it is next to a $ref") {
 		t.Errorf("%+v", r)
 	}
 }
@@ -167,7 +167,8 @@ components:
     B: {$ref: 'parts/orders.yaml#/components/schemas/Item'}
 `
 
-// sharedShop returns the folder and the configuration of sharedSpec with an overlay.
+// sharedShop writes a project with sharedSpec and an overlay of the given actions, and returns its
+// directory and configuration file.
 func sharedShop(t *testing.T, actions ...string) (folder, config string) {
 	t.Helper()
 	folder, config = newShop(t, overlayHead+"  - "+strings.Join(actions, "\n  - ")+"\n")

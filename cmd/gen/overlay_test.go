@@ -40,7 +40,8 @@ components:
 `
 )
 
-// newShop writes a project with a spec and overlays. The overlays are in another folder than the spec.
+// newShop writes a project with a spec and overlays, which go in a different directory from the
+// spec.
 func newShop(t *testing.T, overlays ...string) (folder, config string) {
 	t.Helper()
 	folder, settings := t.TempDir(), "spec: shop.yaml\nout: api\npackage: api\nmodels: 2\noverlays:\n"
@@ -103,23 +104,23 @@ func TestOverlayErrors(t *testing.T) {
 	t.Parallel()
 	changed := func(old, new string) string { return strings.Replace(shopOverlay, old, new, 1) }
 	for want, overlay := range map[string]string{
-		`a.yaml:14:13: "$.paths['/order'].delete" matches nothing in `:     changed("['/orders']", "['/order']"),
-		`a.yaml:19:11: "$.components.schemas.None" matches nothing`:        changed("copy: $.components.schemas.Item", "copy: $.components.schemas.None"),
-		`a.yaml:19:11: copy must match one value`:                          changed("copy: $.components.schemas.Item", "copy: $.components.schemas.*"),
-		`a.yaml:14:13: "$.paths./orders.delete" is not a JSONPath`:         changed("['/orders']", "./orders"),
-		`a.yaml:10:69: $ref "#/components/schemas/Itme" refers to a missi`: changed("schemas/Item'", "schemas/Itme'"),
-		`a.yaml:15:13: an action has no key "remvoe"`:                      changed("remove", "remvoe"),
-		`a.yaml:15:13: remove must be true or false`:                       changed("remove: true", "remove: yes"),
-		`a.yaml:14:5: the action must have exactly one of`:                 changed("remove: true", "description: d"),
-		`a.yaml:16:5: the target is an object`:                             changed("{Gift: {}}", "[Gift]"),
-		`a.yaml:17:24: duplicate key "Gift"`:                               changed("{Gift: {}}", "{Gift: {}, Gift: {}}"),
-		`a.yaml:1:10: overlay must be the version`:                         changed("1.0.0", "2.0.0"),
-		`a.yaml:1:10: an overlay has no key "openapi"`:                     shopSpec,
-		`a.yaml:3:9: actions must be a list`:                               overlayHead,
-		`a.yaml:4:5: the action has no target`:                             overlayHead + "  - remove: true\n",
-		`a.yaml:4:14: an action cannot remove the whole spec`:              overlayHead + "  - {target: $, remove: true}\n",
-		`a.yaml:21:20: "text" is not a type`:                               shopOverlay + "  - target: $..Item\n    update: {type: text}\n",
-		`a.yaml:1: the overlay is empty`:                                   "",
+		`a.yaml:14:13: "$.paths['/order'].delete" matches nothing in `:       changed("['/orders']", "['/order']"),
+		`a.yaml:19:11: "$.components.schemas.None" matches nothing`:          changed("copy: $.components.schemas.Item", "copy: $.components.schemas.None"),
+		`a.yaml:19:11: copy must match one value`:                            changed("copy: $.components.schemas.Item", "copy: $.components.schemas.*"),
+		`a.yaml:14:13: "$.paths./orders.delete" is not an RFC 9535 JSONPath`: changed("['/orders']", "./orders"),
+		`a.yaml:10:69: $ref "#/components/schemas/Itme" refers to a missi`:   changed("schemas/Item'", "schemas/Itme'"),
+		`a.yaml:15:13: an action does not accept the key "remvoe"`:           changed("remove", "remvoe"),
+		`a.yaml:15:13: remove must be true or false`:                         changed("remove: true", "remove: yes"),
+		`a.yaml:14:5: the action must have exactly one of`:                   changed("remove: true", "description: d"),
+		`a.yaml:16:5: the target is an object`:                               changed("{Gift: {}}", "[Gift]"),
+		`a.yaml:17:24: duplicate key "Gift"`:                                 changed("{Gift: {}}", "{Gift: {}, Gift: {}}"),
+		`a.yaml:1:10: overlay must be an OpenAPI Overlay version`:            changed("1.0.0", "2.0.0"),
+		`a.yaml:1:10: an overlay does not accept the key "openapi"`:          shopSpec,
+		`a.yaml:3:9: actions must be a list`:                                 overlayHead,
+		`a.yaml:4:5: the action has no target`:                               overlayHead + "  - remove: true\n",
+		`a.yaml:4:14: an action cannot remove the whole spec`:                overlayHead + "  - {target: $, remove: true}\n",
+		`a.yaml:21:20: "text" is not a valid type`:                           shopOverlay + "  - target: $..Item\n    update: {type: text}\n",
+		`a.yaml:1: the overlay is empty`:                                     "",
 	} {
 		_, config := newShop(t, overlay)
 		for _, command := range []string{"generate", "check", "report"} {

@@ -9,7 +9,8 @@ import (
 	"github.com/onceberg/onceberg/generator/document"
 )
 
-// whole has most objects of OpenAPI, and fields of any type where OpenAPI allows them.
+// whole is a spec that uses most kinds of OpenAPI object, with arbitrarily typed values where
+// OpenAPI allows them.
 const whole = `openapi: 3.1.1
 info: {title: T, version: '1', license: {name: L}, description: d, contact: 5}
 servers: [{url: u, variables: {description: {enum: [a], default: a}}}]
@@ -51,7 +52,7 @@ func TestCheck(t *testing.T) {
 	for _, c := range []struct{ name, old, new, want string }{
 		{"a valid spec", "", "", ""},
 		{"Swagger", "openapi: 3.1.1", "swagger: '2.0'", "1:10: Swagger 2.0 is not supported; convert the spec to OpenAPI 3 (at #/swagger)"},
-		{"no version", "openapi: 3.1.1", "open: 3.1.1", "1:1: not an OpenAPI spec: it has no field openapi"},
+		{"no version", "openapi: 3.1.1", "open: 3.1.1", "1:1: not an OpenAPI spec: it has no openapi field"},
 		{"a new version", "openapi: 3.1.1", "openapi: 4.0.0", `1:10: OpenAPI version "4.0.0" is not supported; use 3.0, 3.1 or 3.2 (at #/openapi)`},
 		{"an unquoted version", "openapi: 3.1.1", "openapi: 3.1", ""},
 		{"a path item that is null", "  x-other: 1\n", "  /b:\n", "8:6: expected an object, got null (at #/paths/~1b)"},
@@ -62,13 +63,13 @@ func TestCheck(t *testing.T) {
 		{"a tag that is a boolean", "      tags: [a]", "      tags: [a, yes, true]", "13:22: expected a string, got a boolean; put it in quotes (operation post, at #/paths/~1a~1{id}/post/tags/2)"},
 		{"a summary that is an object", "summary: s", "summary: {a: s}", ""},
 		{"content that is null", "content: {a/b: {examples: 7}}", "content: ", "18:68: expected an object, got null (operation post, at #/paths/~1a~1{id}/post/responses/200/content)"},
-		{"a type in a list that is null", "type: [object, 'null']", "type: [object, null]", `26:13: ["object",null] is not a type; types are array, boolean, integer, null, number, object, string (at #/components/schemas/s/type)`},
-		{"an unknown type", "type: number,", "type: float,", `28:40: "float" is not a type; types are array, boolean, integer, null, number, object, string (at #/components/schemas/s/properties/description/type)`},
+		{"a type in a list that is null", "type: [object, 'null']", "type: [object, null]", `26:13: ["object",null] is not a valid type; valid types are array, boolean, integer, null, number, object, string (at #/components/schemas/s/type)`},
+		{"an unknown type", "type: number,", "type: float,", `28:40: "float" is not a valid type; valid types are array, boolean, integer, null, number, object, string (at #/components/schemas/s/properties/description/type)`},
 		{"a parameter without a name", "[{name: id, in", "[{in", "11:18: the parameter has no name (at #/paths/~1a~1{id}/parameters/0)"},
 		{"a discriminator without a property", "{propertyName: p, mapping", "{mapping", "31:22: the discriminator has no propertyName (at #/components/schemas/s/discriminator)"},
 		{"a minimum that is a string", "minimum: 1,", "minimum: '1',", "28:57: expected a number, got a string (at #/components/schemas/s/properties/description/minimum)"},
-		{"a negative length", "minimum: 1,", "maxLength: -5,", "28:59: expected an integer of at least 0, got -5 (at #/components/schemas/s/properties/description/maxLength)"},
-		{"a length with a fraction", "minimum: 1,", "minItems: 1.5,", "28:58: expected an integer of at least 0, got 1.5 (at #/components/schemas/s/properties/description/minItems)"},
+		{"a negative length", "minimum: 1,", "maxLength: -5,", "28:59: expected a non-negative integer, got -5 (at #/components/schemas/s/properties/description/maxLength)"},
+		{"a length with a fraction", "minimum: 1,", "minItems: 1.5,", "28:58: expected a non-negative integer, got 1.5 (at #/components/schemas/s/properties/description/minItems)"},
 		{"valid lengths", "minimum: 1,", "minItems: 0, maxItems: 18446744073709551615, minimum: -1.5,", ""},
 		{"an enum that is a string", "enum: [1, null, {}]", "enum: a", "28:90: expected an array, got a string (at #/components/schemas/s/properties/description/enum)"},
 		{"a mapping to a number", "mapping: {a: s}", "mapping: {a: 1}", "31:53: expected a string, got a number; put it in quotes (at #/components/schemas/s/discriminator/mapping/a)"},
@@ -106,11 +107,11 @@ func TestCheckRefs(t *testing.T) {
 		"components:\n  responses: {R: {description: d}, S: {$ref: '#/components/responses/R'}}\n  schemas:\n"
 	for name, c := range map[string]struct{ schemas, want string }{
 		"to no component":   {"    A: {$ref: '#/components/schemas/Nope'}\n", `t.yaml:12:15: $ref "#/components/schemas/Nope" refers to a missing component (at #/components/schemas/A/$ref)`},
-		"to another file":   {"    A: {$ref: 'b.yaml#/B'}\n", `$ref "b.yaml#/B" leads to another file; bundle the spec into one file first`},
-		"to the spec":       {"    A: {$ref: '#'}\n", `$ref "#" does not lead to a schema in #/components`},
-		"to an operation":   {"    A: {$ref: '#/paths/~1a/get'}\n", `$ref "#/paths/~1a/get" does not lead to a schema in #/components`},
-		"to a response":     {"    A: {properties: {a: {$ref: '#/components/responses/R'}}}\n", `$ref "#/components/responses/R" does not lead to a schema in #/components`},
-		"into a schema":     {"    A: {$ref: '#/components/schemas/B/properties/b'}\n    B: {properties: {b: {type: string}}}\n", "does not lead to a schema in #/components"},
+		"to another file":   {"    A: {$ref: 'b.yaml#/B'}\n", `$ref "b.yaml#/B" points to another file; bundle the spec into one file first`},
+		"to the spec":       {"    A: {$ref: '#'}\n", `$ref "#" does not resolve to a schema in #/components`},
+		"to an operation":   {"    A: {$ref: '#/paths/~1a/get'}\n", `$ref "#/paths/~1a/get" does not resolve to a schema in #/components`},
+		"to a response":     {"    A: {properties: {a: {$ref: '#/components/responses/R'}}}\n", `$ref "#/components/responses/R" does not resolve to a schema in #/components`},
+		"into a schema":     {"    A: {$ref: '#/components/schemas/B/properties/b'}\n    B: {properties: {b: {type: string}}}\n", "does not resolve to a schema in #/components"},
 		"to another schema": {"    A: {$ref: '#/components/schemas/B'}\n    B: {$ref: '#/components/schemas/C'}\n    C: {}\n", ""},
 		"in a circle":       {"    A: {$ref: '#/components/schemas/B'}\n    B: {$ref: '#/components/schemas/A'}\n", `circular $ref "#/components/schemas/B"`},
 	} {
@@ -179,7 +180,7 @@ components: {parameters: {k: {in: header, name: Idempotency-Key}}}
 	}
 }
 
-// A property may have the name of a keyword, such as schema.
+// A property may be named like a keyword, such as "schema".
 func TestWalkStructureVisitsEveryObject(t *testing.T) {
 	t.Parallel()
 	d, err := document.Parse("api", []byte(whole))

@@ -14,7 +14,7 @@ import (
 	"github.com/onceberg/onceberg/runtime"
 )
 
-// build returns the plan of a spec.
+// build parses, checks and repairs a spec, and returns its plan.
 func build(t *testing.T, source string, opts plan.Options) (*plan.Plan, error) {
 	t.Helper()
 	read, err := document.Parse("api.yaml", []byte(source))
@@ -31,7 +31,7 @@ func build(t *testing.T, source string, opts plan.Options) (*plan.Plan, error) {
 	return plan.Build(read, repaired, opts)
 }
 
-// mustBuild is build for a spec that has no errors.
+// mustBuild is like build, but fails the test on an error.
 func mustBuild(t *testing.T, source string, opts plan.Options) *plan.Plan {
 	t.Helper()
 	p, err := build(t, source, opts)
@@ -87,7 +87,7 @@ func TestDeclaredAt(t *testing.T) {
 	}
 }
 
-// The plan and the runtime agree which statuses are final.
+// The plan and the runtime agree on which statuses are final.
 func TestFinalStatuses(t *testing.T) {
 	t.Parallel()
 	var responses []string
@@ -228,8 +228,8 @@ func TestBuildRefuses(t *testing.T) {
 		{post(ok), plan.Options{Also: []string{"A"}}, `also: the spec has no operation "A"; did you mean "a"?`},
 		{post(ok), plan.Options{Except: []string{"b"}}, `except: the spec has no operation "b"; it has a`},
 		{strings.Replace(post(ok), "post", "head", 1), plan.Options{Also: []string{"a"}}, "also: a is a HEAD, and reads ignore idempotency keys"},
-		{post(ok), plan.Options{Also: []string{"a"}, Except: []string{"a"}}, "the operation a is listed under also and under except"},
-		{strings.Replace(post(ok), "/a'", "/a-{bc'", 1), plan.Options{}, `api.yaml:3:19: path segment "a-{bc" has a brace that belongs to no parameter (at #/paths/~1a-{bc)`},
+		{post(ok), plan.Options{Also: []string{"a"}, Except: []string{"a"}}, "the operation a is listed under both also and except"},
+		{strings.Replace(post(ok), "/a'", "/a-{bc'", 1), plan.Options{}, `api.yaml:3:19: path segment "a-{bc" has a brace that is not part of a parameter (at #/paths/~1a-{bc)`},
 		{strings.Replace(post(ok), "/a'", "/{b}{c}'", 1), plan.Options{}, `api.yaml:3:20: path segment "{b}{c}" has no text between two parameters (at #/paths/~1{b}{c})`},
 		{strings.Replace(post(ok), "/a'", "/*'", 1), plan.Options{}, `api.yaml:3:15: path segment "*" contains a *, which Echo treats as a wildcard (at #/paths/~1*)`},
 	} {

@@ -9,8 +9,8 @@ import (
 	"github.com/onceberg/onceberg/generator/plan"
 )
 
-// nestedSpec returns a spec with 20 schemas, each of which contains all schemas. They have a
-// property with the name member.
+// nestedSpec returns a spec with 20 schemas, each of which refers to all 20 and has a string
+// property with the given name.
 func nestedSpec(member string) string {
 	const size = 20
 	var b strings.Builder
@@ -57,12 +57,12 @@ components:
 `
 	for names, want := range map[string]string{
 		"": "", "card": "", "deep": "", "card PIN": "", "PIN card list deep": "",
-		"card tokn":   `secret-fields: no success response of the spec has a property "tokn"`,
-		"pin":         `secret-fields: no success response of the spec has a property "pin"; did you mean "PIN"?`,
-		"asked":       `secret-fields: no success response of the spec has a property "asked"`,
-		"refused":     `secret-fields: no success response of the spec has a property "refused"`,
-		"undescribed": `secret-fields: no success response of the spec has a property "undescribed"`,
-		"token":       `secret-fields: no success response of the spec has a property "token"`,
+		"card tokn":   `secret-fields: no success response in the spec has a property "tokn"`,
+		"pin":         `secret-fields: no success response in the spec has a property "pin"; did you mean "PIN"?`,
+		"asked":       `secret-fields: no success response in the spec has a property "asked"`,
+		"refused":     `secret-fields: no success response in the spec has a property "refused"`,
+		"undescribed": `secret-fields: no success response in the spec has a property "undescribed"`,
+		"token":       `secret-fields: no success response in the spec has a property "token"`,
 	} {
 		got := ""
 		if _, err := build(t, source, plan.Options{SecretFields: strings.Fields(names)}); err != nil {
@@ -74,7 +74,8 @@ components:
 	}
 }
 
-// If the search takes too long, whole objects are secret, because a secret that is not found would be stored.
+// If the search takes too long, whole objects are treated as secret, because a missed secret would
+// be stored.
 func TestSecretSearchIsLimited(t *testing.T) {
 	t.Parallel()
 	p := mustBuild(t, strings.Replace(nestedSpec("token"), "get:", "post:", 1), plan.Options{Also: []string{"a"}})
