@@ -139,13 +139,8 @@ func TestFailedCommandChangesNothing(t *testing.T) {
 	} {
 		t.Setenv("STEP", test.step)
 		t.Setenv("FAULT", test.fault)
-<<<<<<< HEAD
 		printed := run(t, dir, workspaceFunctions+"trap - ERR; PATH=$FAULTY:$PATH; ! "+test.command+" 2>&1")
-		if !strings.HasPrefix(printed, "gen: no file has changed: ") || !strings.Contains(printed, test.want) {
-=======
-		printed := run(t, folder, workspaceFunctions+"trap - ERR; PATH=$FAULTY:$PATH; ! "+test.command+" 2>&1")
 		if !strings.HasPrefix(printed, "gen: no files were changed: ") || !strings.Contains(printed, test.want) {
->>>>>>> msg
 			t.Errorf("%+v has printed:\n%s", test, printed)
 		}
 		if run(t, dir, workspaceFunctions+"files") != before {
