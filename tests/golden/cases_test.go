@@ -88,12 +88,10 @@ func readCases(t *testing.T) []goldenCase {
 func (c goldenCase) pkg() string { return strings.ReplaceAll(c.name, "-", "") }
 
 // TestCases generates code for each directory under cases and compares the results with the golden
-// files there. It then compiles the code and round-trips random values of every schema.
+// files there.
 func TestCases(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
-	packages := map[string][]subject{}
-	analyses := map[string]*generator.Analysis{}
 	for _, c := range readCases(t) {
 		t.Run(c.name, func(t *testing.T) {
 			a, err := c.generate(m)
@@ -109,22 +107,19 @@ func TestCases(t *testing.T) {
 			c.compareFile(t, planFile, planJSON(a.Plan))
 			c.compareFile(t, repairsFile, repairLines(a))
 			c.expectSnippets(t, m)
-			packages[c.pkg()] = subjects(t, a, m.path(c.pkg()))
-			analyses[c.pkg()] = a
 		})
 	}
-	checkLossless(t, m, analyses, packages)
 }
 
-// TestHeavyCases repeats the compilation and the round trips of TestCases with version 2 of the
-// models, for the cases that use version 1.
+// TestHeavyCases compiles the code for each valid case, and round-trips random values of every
+// schema. Cases that use version 1 of the models also run with version 2.
 func TestHeavyCases(t *testing.T) {
 	t.Parallel()
 	m := newModule(t)
 	packages := map[string][]subject{}
 	analyses := map[string]*generator.Analysis{}
 	for _, c := range readCases(t) {
-		if _, err := os.Stat(filepath.Join(c.dir, errorFile)); err == nil || c.config.Models == 2 {
+		if _, err := os.Stat(filepath.Join(c.dir, errorFile)); err == nil {
 			continue
 		}
 		t.Run(c.name, func(t *testing.T) {
@@ -132,11 +127,9 @@ func TestHeavyCases(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			hasModels := len(subjects(t, a, m.path(c.pkg()))) > 0
-			if err := os.RemoveAll(m.path(c.pkg())); err != nil { // TestCases compiles version 1
-				t.Fatal(err)
-			}
-			if !hasModels {
+			analyses[c.pkg()] = a
+			packages[c.pkg()] = subjects(t, a, m.path(c.pkg()))
+			if c.config.Models == 2 || len(packages[c.pkg()]) == 0 {
 				return
 			}
 			pkg := c.pkg() + "v2"

@@ -20,6 +20,9 @@ import (
 
 // TestConformance runs the suite on a plain net/http server, below a base path and with a prefix of several segments.
 func TestConformance(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it runs the whole conformance suite")
+	}
 	t.Parallel()
 	guard, handler := newGuard(t, runtime.Config{}), newPlainServer()
 	handler = runtime.Middleware(guard, catalog.Operations)(handler)
