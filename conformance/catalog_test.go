@@ -54,8 +54,10 @@ func TestCatalogRootCause(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := string(written(t, report.WriteText))
-	if report.ExitCode() != conformance.ExitInconclusive || strings.Count(text, "Forbidden") != 1 || !strings.Contains(text, "--parent-namespace") {
-		t.Errorf("exit code %d: %s", report.ExitCode(), text)
+	for _, write := range []func(io.Writer) error{report.WriteShortText, report.WriteText} {
+		text := string(written(t, write))
+		if report.ExitCode() != conformance.ExitInconclusive || strings.Count(text, "Forbidden") != 1 || !strings.Contains(text, "--parent-namespace") {
+			t.Errorf("exit code %d: %s", report.ExitCode(), text)
+		}
 	}
 }

@@ -2,10 +2,12 @@ package conformance
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/onceberg/onceberg/conformance/internal/catalog"
+	"github.com/onceberg/onceberg/conformance/internal/render"
 	"github.com/onceberg/onceberg/generated"
 	"github.com/onceberg/onceberg/runtime"
 )
@@ -40,7 +42,7 @@ func (r *Report) coverage(includes func(Result) bool) (text string) {
 		text = r.keyCoverage(includes)
 	}
 	if len(r.Untested) > 0 {
-		text += fmt.Sprintf("; %d of the advertised endpoints not tested", len(r.Untested))
+		text += fmt.Sprintf("; %s not tested", render.Plural(len(r.Untested), "advertised endpoint"))
 	}
 	return text + "; nodes and restarts not tested"
 }
@@ -92,7 +94,10 @@ func (r *Report) keyCoverage(includes func(Result) bool) string {
 	if len(operations) < len(r.Operations) { // the grade omits scanOperations
 		noun = "mutations"
 	}
-	text := operations.format(noun)
+	text := operations.format(noun) + " were tested"
+	if len(operations) > 1 && !slices.Contains(slices.Collect(maps.Values(operations)), false) {
+		text = fmt.Sprintf("all %d %s were tested", len(operations), noun)
+	}
 	const maxNames = 5
 	switch {
 	case len(untested) > maxNames:
@@ -122,6 +127,6 @@ func (r *Report) catalogCoverage() string {
 			updates.add(c.Covers, tested)
 		}
 	}
-	return fmt.Sprintf("%s, %s, %s; authorization, data files and idempotency keys not tested",
+	return fmt.Sprintf("%s, %s, %s were tested; authorization, data files and idempotency keys not tested",
 		operations.format("operations"), updates.format("updates"), requirements.format("requirements"))
 }

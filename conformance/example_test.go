@@ -40,7 +40,7 @@ func ExampleRun() {
 	}
 	fmt.Println("exit code", report.ExitCode())
 	// Output:
-	// server/lifetime: skipped: the server does not advertise idempotency-key-lifetime, so clients send no keys
-	// createTable/replay: skipped: the server does not advertise idempotency-key-lifetime, so clients send no keys
+	// server/lifetime: skipped: needs --all, because the server does not advertise idempotency-key-lifetime, so clients send no keys
+	// createTable/replay: skipped: needs --all, because the server does not advertise idempotency-key-lifetime, so clients send no keys
 	// exit code 2
 }

@@ -11,9 +11,15 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// WriteText writes the report as text. Problems that keep the run from passing come first and are
-// listed again at the end. Known problems and quality findings get one line each, unless their
-// cases were selected with Options.Only.
+// WriteShortText writes the report that the conform command prints by default: each distinct
+// problem once, with a curl reproduction, followed by the counts, the untested parts and the
+// verdict. Known problems and quality findings are only summarized, unless their cases were
+// selected with Options.Only.
+func (r *Report) WriteShortText(w io.Writer) error { return r.content().WriteShortText(w) }
+
+// WriteText writes the full listing that "conform --verbose" prints. It adds each distinct finding
+// to what WriteShortText shows and, unless a baseline was applied, the reasons for skips and a
+// table of all results.
 func (r *Report) WriteText(w io.Writer) error { return r.content().WriteText(w) }
 
 // WriteHTML writes the report as a self-contained HTML page.
@@ -39,7 +45,7 @@ func (r *Report) WriteJSON(w io.Writer) error {
 		Grades     []Grade            `json:"grades"`
 		Causes     []string           `json:"causes,omitempty"`
 		SameErrors []render.SameError `json:"same_errors,omitempty"`
-		Findings   [][]string         `json:"findings,omitempty"` // the names of the cases with the same symptom
+		Findings   [][]string         `json:"findings,omitempty"` // the names of the cases with the same probable cause
 		*Report
 	}{r.Summary(), r.Grades(), r.Causes(), content.SameErrors(), rest.Map(content.Findings(), render.Names), r})
 }
@@ -108,9 +114,9 @@ func (r *Report) describeAdvertised() string {
 	if r.Suite == CatalogSuite {
 		return "The server advertises " + operations + "."
 	}
-	lifetime := "no lifetime of keys"
+	lifetime := "no key lifetime"
 	if r.Lifetime != "" {
-		lifetime = "the lifetime " + r.Lifetime
+		lifetime = "a key lifetime of " + r.Lifetime
 	}
-	return fmt.Sprintf("The server advertises %s, and %s that accept a key.", lifetime, operations)
+	return fmt.Sprintf("The server advertises %s and %s that accept a key.", lifetime, operations)
 }

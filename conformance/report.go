@@ -154,8 +154,8 @@ type Result struct {
 	ErrorStatus int `json:"error_status,omitempty"`
 	// ErrorType is the type of that error, such as "NoSuchTableException", or "".
 	ErrorType string `json:"error_type,omitempty"`
-	// Signature is an opaque value that is equal for the problems in a RunCatalog or RunCluster
-	// report that probably have the same cause. It may change between releases.
+	// Signature is an opaque value that is equal for problems that probably have the same cause.
+	// It may change between releases.
 	Signature string `json:"signature,omitempty"`
 	// Prerequisite is the operationId of the setup request whose failure made the case
 	// inconclusive, or "".
@@ -264,7 +264,7 @@ func (r *Report) Conclusion() string {
 	switch code := r.ExitCode(); {
 	case code == ExitFail && !slices.ContainsFunc(r.Results, violates):
 		if slices.ContainsFunc(r.Results, func(result Result) bool { return result.LostFeature }) {
-			return "The server has lost features that it has in the baseline."
+			return "The server no longer supports everything that it did in the baseline."
 		}
 		return "The server fails quality cases, which count in a strict run."
 	case code == ExitFail && r.Suite == ClusterSuite:
@@ -274,7 +274,7 @@ func (r *Report) Conclusion() string {
 	case code == ExitFail:
 		return "The server does not implement Idempotency-Key correctly."
 	case code == ExitInconclusive:
-		return "The run is inconclusive: too few cases have a result."
+		return "The run is inconclusive: " + r.whyInconclusive() + "."
 	case len(r.Unchecked) > 0:
 		return fmt.Sprintf("The server has no new problems, but this run could not check %d cases of the baseline.", len(r.Unchecked))
 	case r.Summary().Known > 0:
@@ -287,6 +287,24 @@ func (r *Report) Conclusion() string {
 		return "The catalog follows the specification in all tested cases."
 	}
 	return "The server implements Idempotency-Key correctly in all tested cases."
+}
+
+func (r *Report) whyInconclusive() string {
+	undecided := 0
+	for _, result := range r.Results {
+		if result.preventsPass() {
+			undecided++
+		}
+	}
+	switch {
+	case r.Unreachable != "":
+		return "the server became unreachable"
+	case r.Interrupted:
+		return "it was interrupted"
+	case undecided > 0:
+		return render.Plural(undecided, "case") + " could not be decided"
+	}
+	return "the main cases were skipped"
 }
 
 // Result returns the result of a case for an operation, or nil if it was not selected.

@@ -103,16 +103,22 @@ func TestWriteJUnit(t *testing.T) {
 func TestWriteText(t *testing.T) {
 	t.Parallel()
 	r := exampleReport()
+	r.Results[6].Finding += "; --all tests it anyway"
 	r.Results[4].Finding += strings.Repeat(", and a long explanation", 10)
 	for _, id := range []string{"dropTable", "renameTable"} {
 		r.Operations = append(r.Operations, conformance.Operation{ID: id, Advertised: true, IgnoresKey: true})
 		for _, c := range []string{"replay", "concurrent"} {
-			r.Results = append(r.Results, conformance.Result{Operation: id, Case: c, Level: conformance.Must, Status: conformance.Fail})
+			r.Results = append(r.Results, conformance.Result{
+				Operation: id, Case: c, Level: conformance.Must, Status: conformance.Fail,
+				Finding: "the retry changed the catalog", Harm: conformance.LostData, Signature: "second-effect",
+			})
 		}
 	}
 	got := written(t, r.WriteText)
 	compareGolden(t, "report.txt", got)
-	for line := range strings.Lines(string(got)) {
+	short := written(t, r.WriteShortText)
+	compareGolden(t, "short_report.txt", short)
+	for line := range strings.Lines(string(got) + string(short)) {
 		if len([]rune(line)) > 101 {
 			t.Errorf("the line is too long: %s", line)
 		}
@@ -215,9 +221,9 @@ func TestConclusion(t *testing.T) {
 	for want, r := range map[string]*conformance.Report{
 		"\nThe server implements Idempotency-Key correctly in all tested cases.\n": {Results: pass},
 		"\nThe server passes the selected cases.\n":                                {Results: pass, Only: []string{"dropView/replay"}},
-		"\nThe server became unreachable: connection refused\n\nSafe retries: inconclusive (0 of 0 operations; nodes and restarts not tested)\n" +
-			"Full: inconclusive (0 of 0 operations; nodes and restarts not tested)\n" +
-			"The run is inconclusive: too few cases have a result.\n": {Results: pass, Unreachable: "connection refused"},
+		"\nThe server became unreachable: connection refused\n\nSafe retries: inconclusive (0 of 0 operations were tested; nodes and restarts not tested)\n" +
+			"Full: inconclusive (0 of 0 operations were tested; nodes and restarts not tested)\n" +
+			"The run is inconclusive: the server became unreachable.\n": {Results: pass, Unreachable: "connection refused"},
 	} {
 		var out strings.Builder
 		if err := r.WriteText(&out); err != nil {

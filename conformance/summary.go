@@ -41,7 +41,7 @@ type Grade struct {
 	// Fail is the number of failed cases, out of the Total that either passed or failed.
 	Fail  int `json:"fail"`
 	Total int `json:"total"`
-	// Coverage names the tested parts, such as "5 of 18 operations; authorization not tested".
+	// Coverage names the tested parts, such as "5 of 18 operations were tested".
 	Coverage string `json:"coverage"`
 }
 
@@ -121,18 +121,20 @@ func (g Grade) String() string { return g.format("") }
 // format returns the grade as a line. The note follows the number of failures.
 func (g Grade) format(note string) string {
 	text := "inconclusive"
+	coverageFormat := " (%s)"
 	switch g.Status {
 	case Fail:
 		cases := "must and should cases"
 		if g.Name == safeRetries {
-			cases = "cases about safety"
+			cases = "safety cases"
 		}
-		text = fmt.Sprintf("no, %d of %d %s fail%s", g.Fail, g.Total, cases, note)
+		text = fmt.Sprintf("no, %d of %d %s failed%s", g.Fail, g.Total, cases, note)
+		coverageFormat = "; %s"
 	case Pass:
 		text = "yes, " + g.Meaning
 	}
 	if g.Coverage != "" {
-		text += " (" + g.Coverage + ")"
+		text += fmt.Sprintf(coverageFormat, g.Coverage)
 	}
 	return g.Name + ": " + text
 }
@@ -148,13 +150,13 @@ func (r *Report) knownNote(g Grade) string {
 // hint returns advice if the server refuses to create the objects that the cases need.
 func (r *Report) hint() string {
 	isBlocked := func(result Result) bool { return result.preventsPass() && result.wasDeniedCreation() }
-	if r.Suite != "" && slices.ContainsFunc(r.Results, isBlocked) { // for the key suite, Causes gives the advice
-		return "The server refuses to create objects that the cases need" + parentHint + "."
+	if slices.ContainsFunc(r.Results, isBlocked) {
+		return "The server refused to create objects that the cases need" + parentHint + "."
 	}
 	return ""
 }
 
-const parentHint = ". If the server allows tables only below certain namespaces, use --parent-namespace; if it needs a location, use --base-location"
+const parentHint = ". If the server allows tables only under certain namespaces, use --parent-namespace; if it needs a location, use --base-location"
 
 // wasDeniedTable reports whether the server rejected a table or view that the cases of an operation
 // needed.
@@ -178,7 +180,7 @@ func (r *Report) Causes() (causes []string) {
 		}
 	}
 	if r.Lifetime == "" {
-		causes = append(causes, "The server advertises no valid "+rest.LifetimeField+", so clients send no keys.")
+		causes = append(causes, "GET /v1/config has no valid top-level "+rest.LifetimeField+", so clients send no keys.")
 	}
 	if len(ignoring) > 0 {
 		verb := "operations ignore"
@@ -191,7 +193,7 @@ func (r *Report) Causes() (causes []string) {
 	failing := slices.DeleteFunc(slices.Clone(r.Operations), func(op Operation) bool { return op.Problem == "" })
 	for _, same := range render.GroupBy(failing, func(op Operation) string { return op.Problem }) {
 		problem, affected := same[0].Problem, rest.Map(same, func(op Operation) string { return op.ID })
-		text := fmt.Sprintf("The cases of %s are inconclusive: %s", strings.Join(affected, ", "), problem)
+		text := fmt.Sprintf("%s could not be tested: %s", strings.Join(affected, ", "), problem)
 		if slices.ContainsFunc(affected, r.wasDeniedTable) {
 			text += parentHint
 		}

@@ -46,13 +46,19 @@ func TestShortTextWithBaseline(t *testing.T) {
 			t.Errorf("the text lacks %q:\n%s", want, text)
 		}
 	}
+	short := string(written(t, r.WriteShortText))
+	for _, name := range r.Fixed {
+		if !strings.Contains(short, "\n  "+name+"\n") {
+			t.Errorf("the short report doesn't list %s as fixed:\n%s", name, short)
+		}
+	}
 	page := string(written(t, r.WriteHTML))
 	for class, want := range map[string]int{"known": s.Known, "quality": s.Quality, "fail": s.Fail} {
 		if got := strings.Count(page, `<a class="`+class+`"`); got != want {
 			t.Errorf("the page has %d symbols of the class %s, want %d", got, class, want)
 		}
 	}
-	for i, write := range []func(io.Writer) error{r.WriteText, r.WriteHTML, r.WriteMarkdown, r.WriteAnnotations, r.WriteJUnit, r.WriteJSON} {
+	for i, write := range []func(io.Writer) error{r.WriteShortText, r.WriteText, r.WriteHTML, r.WriteMarkdown, r.WriteAnnotations, r.WriteJUnit, r.WriteJSON} {
 		if !strings.Contains(string(written(t, write)), "namespace left0") {
 			t.Errorf("format %d lacks the leftovers", i)
 		}
@@ -200,9 +206,9 @@ func TestTotalsExplainGrades(t *testing.T) {
 	text := strings.Join(strings.Fields(string(written(t, r.WriteText))), " ")
 	for _, want := range []string{
 		"2 failed (must and should: 1, quality or lost features: 1)",
-		"1 of 1 cases about safety fail",
-		"1 of 1 mutations;",
-		"2 of 2 must and should cases fail, including known failures (1 of 2 operations;",
+		"1 of 1 safety cases failed",
+		"1 of 1 mutations were tested;",
+		"2 of 2 must and should cases failed, including known failures; 1 of 2 operations were tested;",
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the text lacks %q:\n%s", want, text)

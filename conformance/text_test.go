@@ -32,7 +32,7 @@ func TestServerTextStaysText(t *testing.T) {
 	}
 	engine := &conformance.EngineReport{Results: []conformance.EngineResult{{Finding: serverText, Output: serverText, Commits: exchanges}}}
 	for i, write := range []func(io.Writer) error{
-		r.WriteText, r.WriteMarkdown, r.WriteAnnotations, r.WriteJUnit, r.WriteJSON, r.WriteHTML,
+		r.WriteShortText, r.WriteText, r.WriteMarkdown, r.WriteAnnotations, r.WriteJUnit, r.WriteJSON, r.WriteHTML,
 		engine.WriteText, engine.WriteJUnit, engine.WriteJSON, engine.WriteHTML,
 	} {
 		if text := written(t, write); activeText.Match(text) || !bytes.Contains(text, []byte("link")) {

@@ -109,7 +109,7 @@ func describeAccepted(r *conformance.Report) (text string) {
 		text += ". It accepts that these cases lose data: " + strings.Join(losses, ", ")
 	}
 	if blocked != nil {
-		text += ". It lacks these cases, which other findings block: " + strings.Join(blocked, ", ")
+		text += ". It omits these cases, which other findings block: " + strings.Join(blocked, ", ")
 	}
 	return text
 }
@@ -133,8 +133,8 @@ func warnOfOldRaces(b conformance.Baseline, r *conformance.Report, stderr io.Wri
 		}
 	}
 	if names != nil {
-		fmt.Fprintf(stderr, "conform: the baseline is from an earlier release, and can hide new faults in %s. "+
-			"Read these findings, and then use --write-baseline\n", strings.Join(names, ", "))
+		fmt.Fprintf(stderr, "conform: the baseline is from an earlier release, and can hide new bugs in %s. "+
+			"Review those findings, then run with --write-baseline\n", strings.Join(names, ", "))
 	}
 }
 

@@ -58,7 +58,7 @@ func newEngineCommand(exitCode *int) *cobra.Command {
 				return err
 			}
 			*exitCode = report.ExitCode()
-			return s.writeReport(report, c.OutOrStdout(), c.ErrOrStderr())
+			return s.writeReport(report, report.WriteText, c.OutOrStdout(), c.ErrOrStderr())
 		},
 	}
 	f := command.Flags()

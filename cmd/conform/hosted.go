@@ -105,7 +105,7 @@ func readPEM(flag, name string) ([]byte, error) {
 	}
 	text, err := textfile.Decode(content)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %s is no PEM file: %w", flag, name, err)
+		return nil, fmt.Errorf("%s: %s is not a PEM file: %w", flag, name, err)
 	}
 	return []byte(text), nil
 }

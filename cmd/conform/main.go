@@ -77,6 +77,7 @@ func newCommand(exitCode *int) *cobra.Command {
 	command.CompletionOptions.DisableDefaultCmd = true
 	command.SetHelpCommand(&cobra.Command{Hidden: true})
 	command.AddCommand(newCatalogCommand(exitCode), newClusterCommand(exitCode), newEngineCommand(exitCode))
+	groupFlagsInHelp(command)
 	flaghelp.OmitBoolValues(command)
 	return command
 }
@@ -88,7 +89,7 @@ type settings struct {
 	warehouse, prefix                                  string
 	headers                                            []string
 	json, junit, html                                  string
-	list                                               bool
+	list, verbose                                      bool
 	ci                                                 ciSettings
 	hosted                                             hostedSettings
 	options                                            conformance.Options
@@ -130,6 +131,7 @@ func (s *settings) addFlags(f *pflag.FlagSet) {
 	f.Var(durations.NewFlag(&s.options.RetryTimeout, conformance.DefaultRetryTimeout), "retry-timeout", "how long to retry while the server is busy")
 	f.Var(durations.NewFlag(&s.options.LifetimeWait, 0), "lifetime-wait", "maximum key lifetime to wait out in the lifetime-end case")
 	f.Var(durations.NewFlag(&s.options.Pause, conformance.DefaultPause), "pause", "minimum delay in the late-retry case")
+	f.BoolVar(&s.verbose, "verbose", false, "list every finding, the skipped cases and all results")
 	s.addReportFlags(f)
 	s.ci.addFlags(f)
 }
@@ -196,19 +198,22 @@ func (s *settings) testServer(ctx context.Context, url string, stdout, stderr io
 	if err := s.ci.writeFiles(baseline, report, stderr); err != nil {
 		return 0, err
 	}
-	return report.ExitCode(), s.writeReport(report, stdout, stderr)
+	writeText := report.WriteShortText
+	if s.verbose {
+		writeText = report.WriteText
+	}
+	return report.ExitCode(), s.writeReport(report, writeText, stdout, stderr)
 }
 
 // report is a conformance.Report or a conformance.EngineReport.
 type report interface {
-	WriteText(w io.Writer) error
 	WriteJSON(w io.Writer) error
 	WriteJUnit(w io.Writer) error
 	WriteHTML(w io.Writer) error
 }
 
 // writeReport writes the report as text, and as the files of --json, --junit and --html.
-func (s *settings) writeReport(report report, stdout, stderr io.Writer) (err error) {
+func (s *settings) writeReport(report report, writeText func(io.Writer) error, stdout, stderr io.Writer) (err error) {
 	textOutput := stdout
 	for _, f := range []struct {
 		flag, file string
@@ -228,7 +233,7 @@ func (s *settings) writeReport(report report, stdout, stderr io.Writer) (err err
 			return fmt.Errorf("%s: %w", f.flag, err)
 		}
 	}
-	return report.WriteText(textOutput)
+	return writeText(textOutput)
 }
 
 func writeFile(name string, write func(io.Writer) error) error {

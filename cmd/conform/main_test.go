@@ -104,6 +104,18 @@ func TestExitCodes(t *testing.T) {
 	}
 }
 
+func TestVerbose(t *testing.T) {
+	t.Parallel()
+	server := startServer(t, `{"defaults":{"idempotency-key-lifetime":"PT30M"}}`)
+	for flag, wantsLegend := range map[string]bool{"--verbose=false": false, "--verbose": true} {
+		_, stdout, _ := conform(t, flag, server)
+		text := strings.Join(strings.Fields(stdout), " ")
+		if strings.Contains(text, "✓ pass") != wantsLegend || !strings.Contains(text, "move it to the top level") || !strings.Contains(text, "needs --all") {
+			t.Errorf("%s: %s", flag, stdout)
+		}
+	}
+}
+
 func TestReportFiles(t *testing.T) {
 	t.Parallel()
 	junit, html := filepath.Join(t.TempDir(), "report.xml"), filepath.Join(t.TempDir(), "report.html")
@@ -131,8 +143,8 @@ func TestInvalidArguments(t *testing.T) {
 		args []string
 		want string
 	}{
-		"no URL":               {nil, "one URL is needed, got 0"},
-		"two URLs":             {[]string{server, server}, "one URL is needed, got 2"},
+		"no URL":               {nil, "expected one URL, got 0"},
+		"two URLs":             {[]string{server, server}, "expected one URL, got 2"},
 		"no scheme":            {[]string{"localhost:8181"}, "must begin with http:// or https://"},
 		"user in URL":          {[]string{"http://me:secret@localhost"}, "must not contain credentials"},
 		"stopped server":       {[]string{stopped}, "connection refused"},

@@ -11,8 +11,12 @@ import (
 	"github.com/onceberg/onceberg/conformance"
 )
 
-// progressInterval is the time between two progress messages if no case ends, and in a log.
-const progressInterval = 15 * time.Second
+const (
+	// progressInterval is the time between updates of a terminal if no case ends.
+	progressInterval = 15 * time.Second
+	// logInterval is longer, because lines in a log aren't erased before the report.
+	logInterval = time.Minute
+)
 
 // lateRetry is the case that waits for the end of the run.
 const lateRetry = "late-retry"
@@ -28,7 +32,7 @@ func isTerminal(w io.Writer) bool {
 }
 
 // progress shows how far a run is. On a terminal, it rewrites one line after each case, and erases it at the end.
-// Otherwise it writes a line at the start and after each progressInterval.
+// Otherwise it writes a line at the start, after progressInterval, and then after each logInterval.
 type progress struct {
 	w          io.Writer
 	isTerminal bool
@@ -59,9 +63,14 @@ func (p *progress) start(cases []string) {
 func (p *progress) tick() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.timer != nil {
-		p.show()
+	if p.timer == nil {
+		return
+	}
+	p.show()
+	if p.isTerminal {
 		p.timer.Reset(progressInterval)
+	} else {
+		p.timer.Reset(logInterval)
 	}
 }
 

@@ -57,7 +57,7 @@ func (u suite) newCommand(exitCode *int) *cobra.Command {
 		SilenceUsage:  true,
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 && !s.list && (len(args) > 0 || os.Getenv("CONFORM_URL") == "") {
-				return fmt.Errorf("one URL is needed, got %d; see %s --help", len(args), c.CommandPath())
+				return fmt.Errorf("expected one URL, got %d; see %s --help", len(args), c.CommandPath())
 			}
 			return nil
 		},

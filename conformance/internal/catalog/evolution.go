@@ -41,7 +41,7 @@ const (
 		`{"id":3,"name":"n","type":"long","required":true}]`
 )
 
-var longProperty = `{"conform.long":"` + strings.Repeat("0123456789", 500) + `"}`
+var longProperty = `{"conform.long":"` + rest.LongText + `"}`
 
 var unusualProperties = []commitCase{
 	{

@@ -42,9 +42,13 @@ func testClockBehind(r *caseRun) error {
 			return err
 		}
 		for _, run := range runs {
-			if run.err == nil {
-				r.step(run, func() error { return r.checkSlowClientRetry(run.attempt) })
+			if run.err != nil {
+				continue
 			}
+			if pause > 0 {
+				run.attempt.retryOptions.Note = fmt.Sprint(rest.LateNote, pause.Seconds())
+			}
+			r.step(run, func() error { return r.checkSlowClientRetry(run.attempt) })
 		}
 	}
 
@@ -76,7 +80,9 @@ func (r *caseRun) sendWithOldKey(lag time.Duration) (*firstAttempt, error) {
 	p.addsFiles = r.operation.StateUnknown
 	before := p.readState()
 	f := &firstAttempt{preparedRequest: p, key: newKeyAt(clock), started: time.Now()}
-	f.response = r.Send(p.request, rest.SendOptions{Keys: []string{f.key}, Note: "the client's clock is behind by " + formatDuration(lag)})
+	f.response = r.Send(p.request, rest.SendOptions{
+		Keys: []string{f.key}, Note: "the client's clock is behind by " + formatDuration(lag), ClockOffset: -lag,
+	})
 	if f.response.OK() {
 		err = exposeSecondRun(r, f)
 		f.after = f.readState()

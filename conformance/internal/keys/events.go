@@ -249,7 +249,7 @@ func sendOtherKeys(r *caseRun, f *firstAttempt) error {
 	for worker := range r.Options.Duplicates {
 		workers.Go(func() {
 			for n := worker; n < manyKeys && r.Ctx.Err() == nil; n += r.Options.Duplicates {
-				r.Send(f.request, rest.SendOptions{Keys: []string{newKey()}, Note: "one of many keys"}) // it was executed before
+				r.Send(f.request, rest.SendOptions{Keys: []string{newKey()}, Note: rest.ManyKeysNote}) // it was executed before
 			}
 		})
 	}

@@ -293,12 +293,10 @@ func prepareMove(k rest.Kind) func(*caseRun) *preparedRequest {
 	}
 }
 
-// largeProperties returns the properties of largeForm. Each value is short, because some servers limit its length.
+// largeProperties returns the properties of largeForm.
 func largeProperties() map[string]string {
-	properties := map[string]string{"conform.step": "large"}
-	for i := range 256 {
-		properties[fmt.Sprint("padding.", i)] = strings.Repeat("x", 250)
-	}
+	properties := rest.Padding()
+	properties["conform.step"] = "large"
 	return properties
 }
 

@@ -43,7 +43,7 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 	table := r.createObject(rest.Tables, r.CreateNamespace(nil), "overtaken")
 	commit, key := r.newAppend(table, 1), newKeyAt(time.Now().Add(skew))
 	started := time.Now()
-	first := r.Send(commit.request, rest.WithKey(key))
+	first := r.Send(commit.request, rest.SendOptions{Keys: []string{key}, ClockOffset: skew})
 	switch {
 	case first.OK():
 	case !r.Send(commit.request, compareWithoutKey).OK():
@@ -59,7 +59,11 @@ func (r *caseRun) checkOvertakenRetries(skew time.Duration, pauses ...time.Durat
 		if err := wait.For(r.Ctx, pause); err != nil {
 			return err
 		}
-		got := r.Send(commit.request, rest.WithKey(key))
+		retry := rest.WithKey(key)
+		if pause > 0 {
+			retry.Note = fmt.Sprint(rest.LateNote, pause.Seconds())
+		}
+		got := r.Send(commit.request, retry)
 		if lifetime := r.Client.Config.KeyLifetime(); lifetime > 0 && time.Since(started) >= lifetime {
 			return errTooSlow
 		}

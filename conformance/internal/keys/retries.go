@@ -98,7 +98,7 @@ func (r *caseRun) harmOfRefusal(got rest.Response) runner.Harm {
 	if got.Err != nil {
 		return runner.RefusedRequest // without a response, the client keeps its files
 	}
-	if r.operation != nil && r.operation.StateUnknown {
+	if r.operation != nil && r.operation.StateUnknown && !r.usesAnyOperation {
 		return runner.LostData
 	}
 	return runner.WrongStatus

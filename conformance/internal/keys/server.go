@@ -81,6 +81,7 @@ func (r *caseRun) sendToHonoringOperation() (*firstAttempt, error) {
 	if id == "" {
 		return nil, errNoHonoringOperation
 	}
+	r.usesAnyOperation = true
 	return r.prepareAndSend()
 }
 

@@ -91,6 +91,9 @@ type caseRun struct {
 	form      func(*caseRun) *preparedRequest // replaces the usual request of the operation; optional
 	log       keyLog
 	controls  int // calls of runControl, each of which needs its own namespaces
+	// usesAnyOperation is true if the case took whichever operation honors keys. The harm of its
+	// failure must not depend on that choice, or existing baselines would stop matching.
+	usesAnyOperation bool
 }
 
 func (s *Suite) newRun(session *runner.Session, caseID string, operation *runtime.Operation) *caseRun {

@@ -54,15 +54,6 @@ func GroupBy[T any](values []T, key func(T) string) (groups [][]T) {
 	return groups
 }
 
-// similarityKey is equal for results that a report may show together. These are results with the same symptom,
-// or, in a report with a matrix, the results of the same case.
-func (r *Report) similarityKey(result Result) string {
-	if r.OwnCases {
-		return r.symptomKey(result)
-	}
-	return fmt.Sprint(result.Blocks(), result.Case)
-}
-
 // groupName returns a text such as "createTable/etag and 3 more".
 func groupName(group []Result) string { return Note{Cases: Names(group)}.CaseNames() }
 
@@ -70,12 +61,10 @@ func groupName(group []Result) string { return Note{Cases: Names(group)}.CaseNam
 // so these are the first different findings that keep the run from passing. With Options.Only, they are all findings.
 func (r *Report) Detailed() map[string]bool {
 	detailed := map[string]bool{}
-	groups := GroupBy(r.Problems(), r.symptomKey)
+	groups := r.Findings()
 	isDetailed := selectDetailed(groups)
 	for i, group := range groups {
-		if r.IsSelection || group[0].Blocks() && isDetailed[i] {
-			detailed[group[0].Name()] = true
-		}
+		detailed[group[0].Name()] = r.IsSelection || blocks(group) && isDetailed[i]
 	}
 	return detailed
 }
@@ -107,21 +96,15 @@ func limited(title string, items []string, limit int) section {
 	return section{title, items}
 }
 
-// minorSections returns the problems that do not change the exit code. Similar results share an item; in a report with a
-// matrix they do so only if a section would have more than limit items.
+// minorSections returns the problems that don't affect the exit code, with one item for each.
 func (r *Report) minorSections(limit int) (sections []section) {
-	minor := filter(r.Problems(), func(result Result) bool { return !result.Blocks() })
+	minor := slices.Concat(slices.DeleteFunc(r.Findings(), blocks)...)
 	for _, kind := range []struct{ class, title string }{
 		{"known", "Known from the baseline"}, {"quality", "Failed (quality)"}, {"inconclusive", "Inconclusive (quality)"},
 	} {
 		results := filter(minor, func(result Result) bool { return result.Class() == kind.class })
 		var items []string
-		for _, group := range GroupBy(results, func(result Result) string {
-			if len(results) > limit || result.HasRootCause || r.OwnCases {
-				return r.similarityKey(result)
-			}
-			return result.Name()
-		}) {
+		for _, group := range GroupBy(results, Result.problemKey) {
 			items = append(items, groupName(group)+": "+group[0].Finding)
 		}
 		sections = append(sections, limited(fmt.Sprintf("%s: %d", kind.title, len(results)), items, limit))
@@ -154,5 +137,13 @@ func (r *Report) failureNote() string {
 	return fmt.Sprintf(" (must and should: %d, quality or lost features: %d)", r.Summary.Fail-others, others)
 }
 
-// Findings returns the problems with the same symptom together, in the order of Problems. So each group begins with its worst problem.
-func (r *Report) Findings() [][]Result { return GroupBy(r.Problems(), r.similarityKey) }
+// Findings groups the results by their probable cause. Both the groups and their results are in
+// the order of Problems, so the most serious come first.
+func (r *Report) Findings() [][]Result { return GroupBy(r.Problems(), Result.problemKey) }
+
+// blockingProblems returns the groups of Findings that keep the run from passing.
+func (r *Report) blockingProblems() [][]Result {
+	return slices.DeleteFunc(r.Findings(), func(group []Result) bool { return !blocks(group) })
+}
+
+func blocks(group []Result) bool { return group[0].Blocks() }

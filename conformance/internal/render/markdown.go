@@ -19,7 +19,7 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 	}
 	writeSections(&out, section{"Root causes", r.RootCauses()}, section{sameErrorsTitle, r.SameErrorLines()})
 	title := ""
-	groups := r.unexplainedProblems()
+	groups := r.blockingProblems()
 	isDetailed := selectDetailed(groups)
 	for i, group := range groups {
 		result, next := group[0], "Inconclusive"
@@ -30,9 +30,14 @@ func (r *Report) WriteMarkdown(w io.Writer) error {
 			title = next
 			fmt.Fprintf(&out, "\n### %s\n\n", title)
 		}
-		fmt.Fprintf(&out, "- %s %s\n", codeSpan(fmt.Sprintf("%s (%s): %s", joinNames(group), result.Label(), result.Finding)), result.Definition.Link())
-		if n := len(result.Commands); n > 0 && n <= maxTextCommands && isDetailed[i] {
-			fmt.Fprintf(&out, "\n%s\n", result.Script("      ")) // an indented code block, which no text can close
+		out.WriteString("- ")
+		if cause := result.Cause(); cause.Title != "" {
+			fmt.Fprintf(&out, "**%s.** %s %s ", cause.Title, cause.Why, cause.Advice)
+		}
+		finding := fmt.Sprintf("%s (%s): %s", joinNames(group), result.Label(), result.Finding)
+		fmt.Fprintf(&out, "%s %s\n", codeSpan(finding), result.Rule().Link())
+		if reproduced := example(group); reproduced.hasShortScript() && isDetailed[i] {
+			fmt.Fprintf(&out, "\n%s\n", reproduced.Script("      ")) // an indented code block, which no text can close
 		}
 	}
 	writeSections(&out, r.minorSections(maxMarkdownItems)...)
@@ -74,8 +79,10 @@ func (r *Report) WriteAnnotations(w io.Writer) error {
 	for _, line := range r.SameErrorLines() {
 		add("error", "conform", line)
 	}
-	for _, group := range r.unexplainedProblems() {
-		add("error", "conform "+groupName(group), group[0].Finding)
+	for _, group := range r.blockingProblems() {
+		if others := filter(group, func(result Result) bool { return result.Blocks() && !result.HasRootCause }); len(others) > 0 {
+			add("error", "conform "+groupName(others), others[0].Finding)
+		}
 	}
 	lines = lines[:min(len(lines), maxAnnotations)]
 	if len(r.Leftovers) > 0 {
@@ -83,9 +90,4 @@ func (r *Report) WriteAnnotations(w io.Writer) error {
 	}
 	_, err := io.WriteString(w, strings.Join(lines, ""))
 	return err
-}
-
-// unexplainedProblems returns the results that keep the run from passing and have no root cause, grouped by their symptom.
-func (r *Report) unexplainedProblems() [][]Result {
-	return GroupBy(filter(r.Problems(), func(result Result) bool { return result.Blocks() && !result.HasRootCause }), r.symptomKey)
 }

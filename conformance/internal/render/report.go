@@ -98,8 +98,11 @@ func (r Result) IsProblem() bool {
 // Details returns the source of the case and its requests, as plain text.
 func (r Result) Details() string {
 	var text strings.Builder
-	if r.Definition.Source != "" {
-		text.WriteString(citation(r.Definition) + "\n" + r.Definition.Link() + "\n")
+	if cause := r.Cause(); cause.Title != "" {
+		fmt.Fprintf(&text, "%s. %s %s\n", cause.Title, cause.Why, cause.Advice)
+	}
+	if rule := r.Rule(); rule.Source != "" {
+		text.WriteString(citation(rule) + "\n" + rule.Link() + "\n")
 	}
 	for _, e := range r.Exchanges {
 		text.WriteString(Plain(e.String()) + "\n")

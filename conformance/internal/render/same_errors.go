@@ -19,7 +19,7 @@ type SameError struct {
 
 // String formats the group as one line.
 func (e SameError) String() string {
-	return fmt.Sprintf("%d %s in %d cases: %s", e.Status, cmp.Or(e.Type, "without an error type"), len(e.Cases), joinLimited(e.Cases))
+	return fmt.Sprintf("%d %s in %d cases: %s", e.Status, cmp.Or(e.Type, "without an error type"), len(e.Cases), joinLimited(e.Cases, maxNames))
 }
 
 // errorKey is equal for the results of one SameError. It is "" for a result that can belong to none.

@@ -7,15 +7,18 @@ import (
 	"github.com/onceberg/onceberg/conformance/internal/runner"
 )
 
-// symptomKey is equal for results that probably have the same cause.
-func (r *Report) symptomKey(result Result) string {
-	if !r.OwnCases {
-		if key := result.errorKey(); key != "" {
-			return fmt.Sprint(result.Status, result.Label(), result.Case, key)
-		}
-		return fmt.Sprint(result.Status, result.Label(), runner.MaskNamespaces(result.Finding))
+// problemKey is equal for results that probably have the same cause. All formats group by it.
+func (r Result) problemKey() string { return fmt.Sprint(r.Known, r.IsNewCase, " ", r.signature()) }
+
+// wordingKey is equal for the results of one problem that the full listing shows as one finding.
+func (r *Report) wordingKey(result Result) string {
+	if r.OwnCases {
+		return ""
 	}
-	return fmt.Sprint(result.Known, result.IsNewCase, " ", result.signature())
+	if key := result.errorKey(); key != "" {
+		return fmt.Sprint(result.Status, result.Label(), result.Case, key)
+	}
+	return fmt.Sprint(result.Status, result.Label(), result.Case, runner.MaskNamespaces(result.Finding))
 }
 
 // signature returns the signature of a result. Results read from the JSON of an earlier release

@@ -14,8 +14,7 @@ import (
 
 const (
 	lineWidth       = 100
-	maxTextRequests = 12 // per finding
-	maxTextCommands = 40
+	maxTextRequests = 12  // per finding
 	maxItems        = 100 // in a list
 	maxLeftovers    = 5
 	maxNotes        = 20
@@ -25,20 +24,25 @@ const (
 	maxPassedLines = 34
 )
 
-// WriteText writes the report as text. It begins with the problems that keep the run from passing, and names them again
-// in its last lines. Other problems get one line each. With a baseline, it omits the cases that pass or are skipped.
+// WriteText writes the full listing: every distinct finding, the reasons for skips, and a symbol
+// for each result. With a baseline, it omits the cases that passed or were skipped.
 func (r *Report) WriteText(w io.Writer) error {
 	var start, end strings.Builder
-	writeWrapped(&start, "", r.Server)
-	writeWrapped(&start, "", r.Advertised)
-	start.WriteString("\n")
+	r.writeHeader(&start)
 	writeList(&start, "Root causes:", r.RootCauses())
 	writeList(&start, sameErrorsTitle+":", r.SameErrorLines())
-	r.writeProblems(&start)
+	for _, group := range r.detailedProblems() {
+		r.writeFindings(&start, group)
+	}
+	if r.OwnCases { // the key suite's root causes include the hint
+		r.writeHint(&start)
+	}
 	if !r.HasBaseline {
 		r.writeOverview(&end)
 	}
-	r.writeVerdict(&end)
+	r.writeTotals(&end)
+	end.WriteString("\n")
+	r.writeVerdict(&end, maxNames)
 	// A list with more than maxPassedLines items cannot fit, so the second attempt begins there.
 	for limit := maxItems; ; limit = min(limit-1, maxPassedLines) {
 		text := start.String() + r.formatLists(limit) + end.String()
@@ -49,42 +53,62 @@ func (r *Report) WriteText(w io.Writer) error {
 	}
 }
 
-// writeProblems writes the problems that the text shows in full.
-func (r *Report) writeProblems(out *strings.Builder) {
-	groups := slices.DeleteFunc(r.Findings(), func(group []Result) bool { return !group[0].Blocks() && !r.IsSelection })
-	isDetailed := selectDetailed(groups)
-	for i, group := range groups {
-		r.writeFindings(out, group, isDetailed[i] || r.IsSelection)
-	}
-	if slices.Contains(isDetailed, false) && !r.IsSelection {
-		out.WriteString("Only some findings show their requests. --only OPERATION/CASE shows those of another.\n\n")
-	}
+func (r *Report) writeHeader(out *strings.Builder) {
+	writeWrapped(out, "", r.Server)
+	writeWrapped(out, "", r.Advertised)
+	out.WriteString("\n")
+}
+
+func (r *Report) writeHint(out *strings.Builder) {
 	if r.Hint != "" {
 		writeWrapped(out, "", r.Hint)
 		out.WriteString("\n")
 	}
 }
 
-// formatLists returns the lists that do not change the exit code, each with at most limit items of one line.
+// detailedProblems returns the problems that a text report shows in full.
+func (r *Report) detailedProblems() [][]Result {
+	if r.IsSelection {
+		return r.Findings()
+	}
+	return r.blockingProblems()
+}
+
+// formatLists returns the lists that don't affect the exit code, each with at most limit items.
 func (r *Report) formatLists(limit int) string {
 	var sections []section
 	if !r.IsSelection {
 		sections = r.minorSections(limit)
 	}
-	var out strings.Builder
-	for _, s := range append(sections,
-		limited("Advertised, but not tested, because the suite has no cases:", r.Untested, limit),
+	sections = append(sections, limited("Advertised, but not tested, because the suite has no cases:", r.Untested, limit))
+	return formatSections(append(sections, r.followUpSections(limit)...), 1)
+}
+
+// followUpSections returns the lists of things to update or clean up. Scripts rely on their titles.
+func (r *Report) followUpSections(limit int) []section {
+	return []section{
 		limited("In the baseline, but not checked by this run:", r.Unchecked, limit),
 		limited("Known problems that are fixed. Remove them from the baseline:", r.Fixed, limit),
 		limited("Not removed:", r.Leftovers, min(limit, maxLeftovers)),
-	) {
+	}
+}
+
+// formatSections formats lists, shortening each item to about the given number of lines.
+func formatSections(sections []section, linesPerItem int) string {
+	var out strings.Builder
+	for _, s := range sections {
 		if len(s.items) > 0 {
 			out.WriteString(s.title + "\n")
 		}
 		for _, item := range s.items {
 			// The name before the colon stays complete, because the reader needs it to find the case or the object.
 			name, _, _ := strings.Cut(Plain(item), ": ")
-			out.WriteString("  " + shorten(item, max(lineWidth-2, len(name)+lineWidth/4)) + "\n")
+			item = shorten(item, max(linesPerItem*(lineWidth-2), len(name)+lineWidth/4))
+			if linesPerItem == 1 {
+				out.WriteString("  " + item + "\n")
+			} else {
+				writeHanging(&out, "  ", "    ", item)
+			}
 		}
 	}
 	if out.Len() > 0 {
@@ -113,8 +137,8 @@ func (r *Report) writeOverview(out *strings.Builder) {
 	out.WriteString("\n✓ pass   ✗ fail   ! fail (quality)   ? inconclusive   - skipped\n\n")
 }
 
-// writeVerdict writes the totals, the grades, the cases that keep the run from passing, and the conclusion.
-func (r *Report) writeVerdict(out *strings.Builder) {
+// writeTotals writes the counts and, if the run ended early, the reason.
+func (r *Report) writeTotals(out *strings.Builder) {
 	out.WriteString(r.Totals() + "\n")
 	if r.IsSelection && r.Summary.Known > 0 {
 		fmt.Fprintf(out, "Known from the baseline: %d\n", r.Summary.Known)
@@ -125,22 +149,28 @@ func (r *Report) writeVerdict(out *strings.Builder) {
 	if r.Unreachable != "" {
 		writeWrapped(out, "", "The server became unreachable: "+r.Unreachable)
 	}
-	out.WriteString("\n")
+}
+
+// writeVerdict writes the grades, the cases that keep the run from passing, and the conclusion.
+func (r *Report) writeVerdict(out *strings.Builder, namesPerLine int) {
 	for _, g := range r.Grades {
 		writeWrapped(out, "", g.Line)
 	}
-	for _, line := range r.BlockingCases() {
+	for _, line := range r.blockingCases(namesPerLine) {
 		writeWrapped(out, "", line)
 	}
 	out.WriteString(r.Conclusion + "\n")
 }
 
-// BlockingCases returns lines with the names of the cases that keep the run from passing. The most important line is last.
-func (r *Report) BlockingCases() (lines []string) {
+// BlockingCases returns lines that name the cases that keep the run from passing. The most
+// important line is last.
+func (r *Report) BlockingCases() []string { return r.blockingCases(maxNames) }
+
+func (r *Report) blockingCases(limit int) (lines []string) {
 	problems := r.Problems()
 	add := func(label string, keep func(Result) bool) {
 		if results := filter(problems, keep); len(results) > 0 {
-			lines = append(lines, label+joinNames(results))
+			lines = append(lines, label+joinLimited(Names(results), limit))
 		}
 	}
 	add("Inconclusive: ", func(p Result) bool { return p.PreventsPass })
@@ -149,11 +179,11 @@ func (r *Report) BlockingCases() (lines []string) {
 	return lines
 }
 
-func joinNames(results []Result) string { return joinLimited(Names(results)) }
+func joinNames(results []Result) string { return joinLimited(Names(results), maxNames) }
 
-func joinLimited(names []string) string {
-	if omitted := len(names) - maxNames; omitted > 0 {
-		return fmt.Sprintf("%s and %d more", joinLimited(names[:maxNames]), omitted)
+func joinLimited(names []string, limit int) string {
+	if omitted := len(names) - limit; omitted > 0 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:limit], ", "), omitted)
 	}
 	return strings.Join(names, ", ")
 }
@@ -169,56 +199,68 @@ func writeList(out *strings.Builder, title string, texts []string) {
 	out.WriteString("\n")
 }
 
-// writeFindings writes similar results. It only counts the failures that Causes explains. If isDetailed is true, it also
-// writes the rule of the specification and the requests of the first result.
-func (r *Report) writeFindings(out *strings.Builder, group []Result, isDetailed bool) {
+// writeFindings writes a problem with each of its distinct findings and one reproduction. Failures
+// that the root causes explain are only counted.
+func (r *Report) writeFindings(out *strings.Builder, group []Result) {
 	found := filter(group, func(result Result) bool { return !result.HasRootCause })
 	ignoring := filter(group, func(result Result) bool { return result.HasRootCause && result.Status == runner.Fail })
 	if len(found)+len(ignoring) == 0 {
 		return
 	}
-	c := group[0].Definition
-	writeWrapped(out, "", fmt.Sprintf("%s: %s", path.Join(c.Operation, c.ID), c.Title))
-	if isDetailed {
-		writeWrapped(out, "  ", citation(c))
-		writeWrapped(out, "  ", c.Link())
-	}
-	for i, same := range GroupBy(found, r.symptomKey) {
+	writeWrapped(out, "", group[0].heading())
+	writeExplanation(out, group[0])
+	for _, same := range GroupBy(found, r.wordingKey) {
 		result := same[0]
 		if !r.OwnCases {
-			result.Finding = result.Operation + ": " + result.Finding
+			result.Finding = result.Name() + ": " + result.Finding
 		}
-		writeWrapped(out, "  ", fmt.Sprintf("%s (%s): %s", strings.ToUpper(string(result.Status)), result.Label(), result.Finding))
-		if i == 0 && isDetailed {
-			writeRequests(out, result)
-		}
+		writeWrapped(out, "  ", result.verdict()+": "+result.Finding)
 		if len(same) > 1 {
-			writeWrapped(out, "  ", "The same symptom: "+joinNames(same[1:]))
+			writeWrapped(out, "  ", "Same symptom: "+joinNames(same[1:]))
 		}
 	}
 	if len(ignoring) > 0 {
-		fmt.Fprintf(out, "  FAIL for the operations that ignore the key: %d\n", len(ignoring))
-		if len(found) == 0 && isDetailed {
-			writeRequests(out, ignoring[0])
-		}
+		fmt.Fprintf(out, "  FAIL: %s of the operations that ignore the key\n", Plural(len(ignoring), "case"))
 	}
+	writeReproduction(out, example(group))
 	out.WriteString("\n")
 }
 
-// writeRequests writes the commands of a result. If there are too many, it writes only the last requests in short form.
-func writeRequests(out *strings.Builder, r Result) {
-	if n := len(r.Commands); n > maxTextCommands {
-		fmt.Fprintf(out, "    (%d curl commands are in the HTML and JSON reports)\n", n)
-	} else if n > 0 {
+// verdict returns the status with the level and the harm, such as "FAIL (must, lost data)".
+func (r Result) verdict() string {
+	return fmt.Sprintf("%s (%s)", strings.ToUpper(string(r.Status)), r.Label())
+}
+
+// writeExplanation writes why a problem matters, how to fix it, and the rule that it breaks.
+func writeExplanation(out *strings.Builder, r Result) {
+	if why := r.why(); why != "" {
+		writeWrapped(out, "  ", "Why it matters: "+why)
+	}
+	if advice := r.Cause().Advice; advice != "" {
+		writeWrapped(out, "  ", "Fix: "+advice)
+	}
+	if rule := r.Rule(); rule.Source != "" {
+		text := rule.Source
+		if rule.Sentence != "" {
+			text = citation(rule)
+		}
+		writeWrapped(out, "  ", "Spec: "+text)
+		writeWrapped(out, "  ", rule.Link())
+	}
+}
+
+// writeReproduction writes the curl script of a result. Part of a script wouldn't run, so a long
+// one is replaced by a summary of its last requests.
+func writeReproduction(out *strings.Builder, r Result) {
+	switch {
+	case r.hasShortScript():
+		writeWrapped(out, "  ", "To reproduce "+r.Name()+":")
 		out.WriteString(r.Script("    "))
 		return
+	case len(r.Commands) > 0:
+		writeWrapped(out, "  ", "The curl script for "+r.Name()+" is too long to show; --html FILE includes it.")
 	}
 	writeExchanges(out, r.Exchanges)
-	for _, command := range r.Commands {
-		if strings.Contains(command, rest.WrongNote) {
-			fmt.Fprintf(out, "    The request with the wrong response:\n    %s\n", Plain(command))
-		}
-	}
 }
 
 func writeExchanges(out *strings.Builder, exchanges []rest.Exchange) {
@@ -329,12 +371,15 @@ func WriteCases(w io.Writer, cases []runner.Description, untested map[string]str
 }
 
 // writeWrapped writes plain text in lines of at most lineWidth characters.
-func writeWrapped(out *strings.Builder, indent, text string) {
+func writeWrapped(out *strings.Builder, indent, text string) { writeHanging(out, indent, indent, text) }
+
+// writeHanging is like writeWrapped, with a different indent after the first line.
+func writeHanging(out *strings.Builder, indent, laterIndent, text string) {
 	line := indent
 	for _, word := range strings.Fields(Plain(text)) {
 		if len([]rune(line))+1+len([]rune(word)) > lineWidth && line != indent {
 			out.WriteString(line + "\n")
-			line = indent
+			line, indent = laterIndent, laterIndent
 		}
 		if line != indent {
 			line += " "

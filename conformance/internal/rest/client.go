@@ -146,6 +146,9 @@ type SendOptions struct {
 	Disconnect         bool     // close the connection after sending the request
 	SameConnection     bool     // send a retry on an idle connection instead of a new one
 	Note               string   // for the report
+	// ClockOffset is how far the timestamp in the key is from the real time, for curl scripts. Only
+	// the first attempt needs it.
+	ClockOffset time.Duration
 }
 
 // IsConcurrent reports whether the request is a part of a race.

@@ -8,8 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/onceberg/onceberg/generated"
+	"time"
 )
 
 // ConcurrentNote begins the note of requests that are sent at the same time.
@@ -21,42 +20,33 @@ const (
 	NewTokenNote = "new token"
 	// LateNote begins the note of a late retry. A number follows.
 	LateNote = "seconds after the first attempt: "
+	// ManyKeysNote marks requests that differ only in their keys. They become a loop.
+	ManyKeysNote = "one of many keys"
 )
 
-// Definitions of the variables in commands. Servers refuse snapshots and keys with an old time.
-const (
-	defineNow     = `NOW=$(date +%s)000`
-	defineKeyTime = `KEY_TIME=$(printf %012x "$NOW" | sed 's/./&-/8')`
-)
-
-var (
-	timestampMember = regexp.MustCompile(`"timestamp-ms":\d+`)
-	timeOfKey       = regexp.MustCompile(`^'` + generated.KeyHeader + `: [[:xdigit:]]{8}-[[:xdigit:]]{4}-7`)
-	// chosenValues are members of responses that differ in each run, and that later requests contain.
-	chosenValues = [][]string{{"metadata-location"}, {"metadata", "location"}, {"metadata", "table-uuid"}, {"metadata", "view-uuid"}, {"plan-id"}}
-)
+// chosenValues are response fields that differ in each run and that later requests contain.
+var chosenValues = [][]string{{"metadata-location"}, {"metadata", "location"}, {"metadata", "table-uuid"}, {"metadata", "view-uuid"}, {"plan-id"}}
 
 // Commands returns lines for a POSIX shell that repeat the calls with curl. They take credentials from variables such as
 // TOKEN. If a request contains a value that the server has chosen, jq reads it from the earlier response.
 func Commands(calls []Call, wrong Mark) []string {
-	calls = essentialCalls(calls, wrong)
+	calls, loopLength := collapseManyKeys(essentialCalls(calls, wrong))
+	shell := &variables{clockOffsets: map[string]time.Duration{}}
 	lines := make([]string, len(calls))
 	for i, c := range calls {
-		lines[i] = c.curl()
+		lines[i] = c.curl(shell)
 	}
 	linkETags(calls, lines)
 	for _, path := range chosenValues {
 		linkValues(calls, lines, path)
 	}
-	var commands []string
-	if all := strings.Join(lines, "\n"); strings.Contains(all, `"$KEY_TIME"`) {
-		commands = []string{defineNow, defineKeyTime}
-	} else if strings.Contains(all, `"$NOW"`) {
-		commands = []string{defineNow}
-	}
+	commands := shell.definitions
 	for i, c := range calls {
 		if seconds, isLate := strings.CutPrefix(c.Options.Note, LateNote); isLate {
 			commands = append(commands, "sleep "+seconds)
+		}
+		if c.hasOneOfManyKeys() {
+			lines[i] = loopOverKeys(lines[i], c.Options.Keys[0], loopLength)
 		}
 		if !c.isConcurrent() {
 			commands = append(commands, lines[i]+" "+wrong.comment(c))
@@ -71,6 +61,29 @@ func Commands(calls []Call, wrong Mark) []string {
 }
 
 func (c Call) isConcurrent() bool { return c.Options.IsConcurrent() }
+
+func (c Call) hasOneOfManyKeys() bool { return c.Options.Note == ManyKeysNote }
+
+// collapseManyKeys keeps only the first call with ManyKeysNote, and returns how many there were.
+func collapseManyKeys(calls []Call) (kept []Call, n int) {
+	for _, c := range calls {
+		if c.hasOneOfManyKeys() {
+			n++
+		}
+		if !c.hasOneOfManyKeys() || n == 1 {
+			kept = append(kept, c)
+		}
+	}
+	return kept, n
+}
+
+// loopOverKeys repeats a command n times, with a four-digit counter at the end of its key.
+func loopOverKeys(command, key string, n int) string {
+	const first = 1000
+	node := key[strings.LastIndex(key, "-"):]
+	command = strings.Replace(command, node+"'", node[:len(node)-4]+`'"$i"`, 1)
+	return fmt.Sprintf("for i in $(seq %d %d); do %s; done", first, first+n-1, command)
+}
 
 // essentialCalls returns the mutations, the marked call, and the last reads of the resource that was read last.
 func essentialCalls(calls []Call, wrong Mark) (kept []Call) {
@@ -151,7 +164,7 @@ func replaceQuoted(line, value, replacement string) string {
 
 func quote(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
-func (c Call) curl() string {
+func (c Call) curl(shell *variables) string {
 	s, q := c.Options.Via, c.Request
 	method := "-X " + q.Method
 	if q.Method == http.MethodHead {
@@ -159,14 +172,14 @@ func (c Call) curl() string {
 	}
 	words := append([]string{`curl -sSg -w '%{stderr} %{http_code}\n'`, method, quote(s.requestURL(q))}, s.Target.curlCredentials(c.Options)...)
 	for _, key := range c.Options.Keys {
-		words = append(words, "-H", timeOfKey.ReplaceAllLiteralString(quote(generated.KeyHeader+": "+key), `'`+generated.KeyHeader+`: '"$KEY_TIME"'-7`))
+		words = append(words, "-H", shell.keyHeader(key, c.Options.ClockOffset))
 	}
 	for _, name := range slices.Sorted(maps.Keys(q.Header)) {
 		words = append(words, "-H", quote(name+": "+q.Header.Get(name)))
 	}
 	if q.Body != nil {
-		body := quote(s.MaskCredentials(MaskSettings(string(q.EncodedBody()))))
-		words = append(words, "-H 'Content-Type: application/json' -d", timestampMember.ReplaceAllLiteralString(body, `"timestamp-ms":'"$NOW"'`))
+		body := shell.body(s.MaskCredentials(MaskSettings(string(q.EncodedBody()))))
+		words = append(words, "-H 'Content-Type: application/json' -d", body)
 	}
 	return strings.Join(words, " ")
 }

@@ -50,9 +50,12 @@ var (
 )
 
 // Signature returns an opaque value that is equal for results that probably have the same cause. It
-// ignores the request and the names of objects, because one bug shows up in many of them. It
-// applies to the catalog and cluster suites.
+// ignores the request and the names of objects, because one bug shows up in many of them. If
+// the suite knows the cause of a failure, the signature is that Cause.
 func (r Result) Signature(operation, caseID string) string {
+	if r.Status == Fail && r.Cause != "" {
+		return string(r.Cause)
+	}
 	hash := fnv.New64a()
 	hash.Write([]byte(r.probableCause(operation, caseID)))
 	return fmt.Sprintf("%016x", hash.Sum64())

@@ -84,6 +84,7 @@ func TestCatalogFaults(t *testing.T) {
 					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
+			expectShortReport(t, report, 1)
 			expectOldBaselinePasses(t, report)
 			reports = append(reports, report)
 		})
@@ -139,6 +140,7 @@ func TestCorrectCatalogs(t *testing.T) {
 			if grade := report.Grades()[0]; report.Summary().Pass < test.passes || !strings.Contains(grade.Coverage, test.coverage) {
 				t.Errorf("%+v, %v; want %d passes and %s", report.Summary(), grade, test.passes, test.coverage)
 			}
+			expectShortReport(t, report, 0)
 			if left := serve(catalog, httptest.NewRequest("GET", "/v1/namespaces", nil)).body; bytes.Contains(left, []byte("conform")) || report.Leftovers != nil {
 				t.Errorf("namespaces: %s, leftovers: %q", left, report.Leftovers)
 			}

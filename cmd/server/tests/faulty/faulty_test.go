@@ -77,6 +77,7 @@ func TestCorrectServers(t *testing.T) {
 			if s := report.Summary(); s.Pass < test.passes {
 				t.Errorf("%d cases passed; want at least %d", s.Pass, test.passes)
 			}
+			expectShortReport(t, report, 0)
 		})
 	}
 }
@@ -177,6 +178,8 @@ func TestFaults(t *testing.T) {
 			if failed := report.ExitCode() == conformance.ExitFail; failed == fault.QualityOnly {
 				t.Errorf("the run failed: %v", failed)
 			}
+			expectShortReport(t, report, 1)
+			expectOldBaselinePasses(t, report, fault.MayFail...)
 			expectNoHiddenFinding(t, report)
 			if fault.Golden != "" {
 				compareReport(t, fault.Golden, report)
@@ -219,7 +222,9 @@ func TestAllOperations(t *testing.T) {
 				only[i] = "*/" + id
 			}
 			fault := &Faults[slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == test.fault })]
-			for _, r := range runSuite(t, fault, only...).Results {
+			report := runSuite(t, fault, only...)
+			expectShortReport(t, report, 1)
+			for _, r := range report.Results {
 				isPlan := r.Operation == "planTableScan" || r.Operation == "cancelPlanning"
 				if r.Status != conformance.Fail && r.Status != conformance.Skipped && !isPlan {
 					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)

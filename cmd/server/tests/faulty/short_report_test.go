@@ -1,0 +1,142 @@
+package faulty
+
+import (
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/onceberg/onceberg/conformance"
+)
+
+const (
+	maxPassingLines = 22 // a screen of 25, minus the command's progress messages
+	maxProblemLines = 62
+	maxLineLength   = 4100
+)
+
+var (
+	failLine    = regexp.MustCompile(`(?m)^  FAIL \(`)
+	fileRead    = regexp.MustCompile(`jq -r \S+ (\S+\.json)|--etag-compare (\S+)`)
+	fileWritten = strings.NewReplacer("--etag-save ", "tee ")
+)
+
+// expectShortReport checks that the default report shows at most the given number of failures in
+// full, that it fits the screen, and that its commands read only files that they wrote.
+func expectShortReport(t *testing.T, report *conformance.Report, problems int) string {
+	t.Helper()
+	whole := *report
+	whole.Only = nil // a selection would also show quality findings in full
+	var out strings.Builder
+	if err := whole.WriteShortText(&out); err != nil {
+		t.Fatal(err)
+	}
+	text := out.String()
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	shown := len(failLine.FindAllString(text, -1))
+	maxLines := max(shown, 1) * maxProblemLines
+	if report.ExitCode() == conformance.ExitPass {
+		maxLines = maxPassingLines
+	}
+	if shown > problems || len(lines) > maxLines {
+		t.Errorf("%d problems in %d lines, want at most %d in %d:\n%s", shown, len(lines), problems, maxLines, text)
+	}
+	if slices.ContainsFunc(lines, func(line string) bool { return len(line) > maxLineLength }) {
+		t.Errorf("a line is too long:\n%s", text)
+	}
+	for _, at := range fileRead.FindAllStringIndex(text, -1) {
+		words := strings.Fields(text[at[0]:at[1]])
+		if file := words[len(words)-1]; !strings.Contains(fileWritten.Replace(text[:at[0]]), "tee "+file) {
+			t.Errorf("a command reads %s, which none wrote:\n%s", file, text)
+		}
+	}
+	t.Logf("SHORT %d problems, %d lines, too long: %v", shown, len(lines), strings.Contains(text, "too long to show"))
+	return text
+}
+
+func ignoreKey(c *call) *response {
+	c.Header.Del("Idempotency-Key")
+	return nil
+}
+
+// Scans change nothing, so only quality cases notice that they ignore keys. That is still one bug.
+func TestIgnoredKeysAreOneProblem(t *testing.T) {
+	t.Parallel()
+	server := startCatalog(t, newGuard(newCatalog(t, t.TempDir())), on("dropTable|planTableScan", ignoreKey))
+	report, err := conformance.Run(t.Context(), conformance.Target{URL: server, Token: Token}, conformance.Options{
+		Only: []string{"dropTable/replay", "dropTable/malformed-key", "planTableScan/malformed-key", "planTableScan/other-*"}, Keep: true,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := expectShortReport(t, report, 1)
+	if report.Result("planTableScan", "malformed-key").Status != conformance.Fail || strings.Contains(text, "Failed (quality)") {
+		t.Error(text)
+	}
+}
+
+// The harm of many-keys is the same whichever operation it uses, as in the baselines of 0.9. Its
+// script sends the keys in a loop.
+func TestEvictionWhenOnlyCommitsHonorKeys(t *testing.T) {
+	t.Parallel()
+	var mu sync.Mutex
+	var keys []string
+	isEvicted := func(c *call) bool {
+		mu.Lock()
+		defer mu.Unlock()
+		key := c.Header.Get("Idempotency-Key")
+		if !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+		return key != "" && len(keys)-slices.Index(keys, key) > 100
+	}
+	server := startCatalog(t, newGuard(newCatalog(t, t.TempDir())), firstOf(
+		on("createNamespace|createTable", ignoreKey), on("updateTable", when(isEvicted, respond(http.StatusConflict)))))
+	report, err := conformance.Run(t.Context(), conformance.Target{URL: server, Token: Token}, conformance.Options{Only: []string{"server/many-keys"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r := report.Results[0]; r.Harm != conformance.WrongStatus {
+		t.Errorf("%s, %s: %s", r.Status, r.Harm, r.Finding)
+	}
+	if text := expectShortReport(t, report, 1); !strings.Contains(text, "for i in $(seq 1000 1199); do curl") {
+		t.Error(text)
+	}
+}
+
+// Scripts reproduce bugs that depend on a large body or on the timestamp in a key.
+func TestScriptsKeepSizeAndClock(t *testing.T) {
+	t.Parallel()
+	for name, isAffected := range map[string]func(*call) bool{
+		"createTable/forms":   func(c *call) bool { return len(c.text) > 64<<10 },
+		"server/clock-behind": func(c *call) bool { return keyAge(c) > time.Hour },
+		"server/clock-ahead":  func(c *call) bool { return keyAge(c) < -time.Second },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := startCatalog(t, newGuard(newCatalog(t, t.TempDir())), when(isAffected, ignoreKey))
+			report, err := conformance.Run(t.Context(), conformance.Target{URL: server, Token: Token}, conformance.Options{Only: []string{name}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if text := expectShortReport(t, report, 1); !strings.Contains(text, "To reproduce") {
+				t.Fatal(text)
+			}
+			replayCommands(t, report.Results[0])
+		})
+	}
+}
+
+// keyAge returns the age of the timestamp in a call's key, or 0 without a valid key.
+func keyAge(c *call) time.Duration {
+	key, err := uuid.Parse(c.Header.Get("Idempotency-Key"))
+	if err != nil {
+		return 0
+	}
+	return time.Since(time.Unix(key.Time().UnixTime()))
+}

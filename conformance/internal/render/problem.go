@@ -1,0 +1,102 @@
+package render
+
+import (
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/onceberg/onceberg/conformance/internal/runner"
+)
+
+// Limits of a curl script in a terminal or a Markdown summary. The other formats have no limit.
+const (
+	maxScriptLines   = 40
+	maxScriptBytes   = 16000
+	maxCommandLength = 4000
+)
+
+// harmReasons says why a failure matters when its cause is unknown.
+var harmReasons = map[runner.Harm]string{
+	runner.LostData:       "An acknowledged change is lost or applied twice, or clients delete files in use.",
+	runner.WrongData:      "Clients read incorrect data, or the catalog stores something it must reject.",
+	runner.RefusedRequest: "Clients that send this valid request fail.",
+	runner.WrongStatus:    "Clients use the status to decide which exception to raise and whether to retry.",
+	runner.WrongDetail:    "Clients that rely on this part of the response can misbehave.",
+}
+
+// Cause explains the bug behind a failure. It is the zero value if the suite doesn't know the bug.
+func (r Result) Cause() runner.Explanation { return runner.Cause(r.SavedSignature).Explain() }
+
+// Rule returns the description of the case, citing the rule that the server actually broke.
+func (r Result) Rule() runner.Description {
+	rule := r.Definition
+	if cause := r.Cause(); cause.Source != "" {
+		rule.Sentence = cause.Sentence
+		rule.Source = cause.Source
+	}
+	return rule
+}
+
+// heading names the bug if it is known, and the case otherwise.
+func (r Result) heading() string {
+	c := r.Definition
+	return cmp.Or(r.Cause().Title, path.Join(c.Operation, r.Case)+": "+c.Title)
+}
+
+// why says how a failure affects users. It returns "" for other results.
+func (r Result) why() string { return cmp.Or(r.Cause().Why, harmReasons[r.Harm]) }
+
+// hasShortScript reports whether the result has a curl script that is small enough to paste.
+func (r Result) hasShortScript() bool {
+	isTooLong := func(command string) bool { return len(command) > maxCommandLength }
+	return len(r.Commands) > 0 && len(r.Commands) <= maxScriptLines &&
+		r.scriptSize() <= maxScriptBytes && !slices.ContainsFunc(r.Commands, isTooLong)
+}
+
+func (r Result) scriptSize() (size int) {
+	for _, command := range r.Commands {
+		size += len(command)
+	}
+	return size
+}
+
+// example returns the result that reproduces a problem best. It prefers one of the most serious
+// failures, and avoids races because curl can't reproduce their timing.
+func example(group []Result) Result {
+	worst := group[0]
+	drawbacks := func(r Result) []int {
+		return []int{
+			count(r.Status != worst.Status), count(!r.hasShortScript()), count(r.Label() != worst.Label()),
+			count(runner.DependsOnTiming(r.Case)), r.scriptSize(),
+		}
+	}
+	return slices.MinFunc(group, func(a, b Result) int { return slices.Compare(drawbacks(a), drawbacks(b)) })
+}
+
+// count returns 1 if the condition holds, and 0 otherwise.
+func count(condition bool) int {
+	if condition {
+		return 1
+	}
+	return 0
+}
+
+// describeAffected names the cases of a problem, or only their operations if there are many.
+func describeAffected(group []Result) string {
+	const maxCases = 4
+	if len(group) <= maxCases {
+		return joinNames(group)
+	}
+	operations := distinct(group, func(r Result) string { return r.Operation })
+	return fmt.Sprintf("%d cases in %s", len(group), strings.Join(operations, ", "))
+}
+
+// distinct returns the distinct keys of the results, in order of appearance.
+func distinct(results []Result, key func(Result) string) (keys []string) {
+	for _, same := range GroupBy(results, key) {
+		keys = append(keys, key(same[0]))
+	}
+	return keys
+}
