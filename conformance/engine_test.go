@@ -287,7 +287,7 @@ func runFakeEngine(t *testing.T, behaviour, script string) (*conformance.EngineR
 	})
 }
 
-func TestRunEngine(t *testing.T) {
+func TestHeavyRunEngine(t *testing.T) {
 	t.Parallel()
 	for behaviour, want := range map[string]struct {
 		outcome  conformance.Outcome
@@ -338,7 +338,7 @@ func TestRunEngine(t *testing.T) {
 
 // A command that stops after the first of two appends has lost no rows. A command that refuses an existing
 // table has no second append.
-func TestSecondAppend(t *testing.T) {
+func TestHeavySecondAppend(t *testing.T) {
 	t.Parallel()
 	for script, want := range map[string]int{"APPEND && APPEND": 24, "mkdir " + t.TempDir() + "/$CONFORM_TABLE && APPEND": 12} {
 		report, err := runFakeEngine(t, "no retry", script)

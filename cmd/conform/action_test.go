@@ -14,8 +14,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// TestAction builds a release, and runs the steps of the GitHub Action with it.
-func TestAction(t *testing.T) {
+// TestHeavyAction builds a release, and runs the steps of the GitHub Action with it.
+func TestHeavyAction(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../deploy/conform/action.yml")
 	if err != nil {
@@ -73,7 +73,7 @@ func TestAction(t *testing.T) {
 	}
 
 	output, err = run("export SUITE=catalog CONFORM_ONLY=getConfig/schema\n" + steps[1].Run)
-	if err == nil || !strings.Contains(output, "::error title=conform getConfig/schema::response 200, /defaults") {
+	if err == nil || !strings.Contains(output, "::error title=conform getConfig/schema::in a 200 response, /defaults") {
 		t.Errorf("the catalog suite: %v: %s", err, output)
 	}
 

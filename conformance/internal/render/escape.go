@@ -36,7 +36,10 @@ func Plain(text string) string {
 	if strings.Contains(line, "::") { // much faster than the pattern
 		line = lineCommand.ReplaceAllString(line, `$1\::`)
 	}
-	return inlineCommand.ReplaceAllString(line, `##$1\[`)
+	if strings.Contains(line, "##") {
+		line = inlineCommand.ReplaceAllString(line, `##$1\[`)
+	}
+	return line
 }
 
 // PlainLines applies Plain to each line of a text.

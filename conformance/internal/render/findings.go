@@ -98,16 +98,19 @@ func limited(title string, items []string, limit int) section {
 
 // minorSections returns the problems that don't affect the exit code, with one item for each.
 func (r *Report) minorSections(limit int) (sections []section) {
-	minor := slices.Concat(slices.DeleteFunc(r.Findings(), blocks)...)
+	minor := slices.DeleteFunc(r.Findings(), blocks)
 	for _, kind := range []struct{ class, title string }{
 		{"known", "Known from the baseline"}, {"quality", "Failed (quality)"}, {"inconclusive", "Inconclusive (quality)"},
 	} {
-		results := filter(minor, func(result Result) bool { return result.Class() == kind.class })
 		var items []string
-		for _, group := range GroupBy(results, Result.problemKey) {
-			items = append(items, groupName(group)+": "+group[0].Finding)
+		cases := 0
+		for _, group := range minor {
+			if results := filter(group, func(result Result) bool { return result.Class() == kind.class }); len(results) > 0 {
+				items = append(items, groupName(results)+": "+results[0].Finding)
+				cases += len(results)
+			}
 		}
-		sections = append(sections, limited(fmt.Sprintf("%s: %d", kind.title, len(results)), items, limit))
+		sections = append(sections, limited(fmt.Sprintf("%s: %d", kind.title, cases), items, limit))
 	}
 	return sections
 }
@@ -139,7 +142,12 @@ func (r *Report) failureNote() string {
 
 // Findings groups the results by their probable cause. Both the groups and their results are in
 // the order of Problems, so the most serious come first.
-func (r *Report) Findings() [][]Result { return GroupBy(r.Problems(), Result.problemKey) }
+func (r *Report) Findings() [][]Result {
+	if r.findings == nil {
+		r.findings = GroupBy(r.Problems(), Result.problemKey)
+	}
+	return slices.Clone(r.findings)
+}
 
 // blockingProblems returns the groups of Findings that keep the run from passing.
 func (r *Report) blockingProblems() [][]Result {

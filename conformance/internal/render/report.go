@@ -40,6 +40,8 @@ type Report struct {
 	IsSelection bool
 	// Hint is advice for a run whose cases could not be prepared, or "".
 	Hint string
+
+	findings [][]Result // computed by the first call of Findings
 }
 
 // Summary contains the number of results of each kind.

@@ -115,13 +115,15 @@ func (r *Report) writeNotTested(out *strings.Builder) {
 	}
 }
 
-// describeSkipped names skipped results by case or, if many cases were skipped, by operation.
+// describeSkipped names skipped results by case or by operation, whichever takes fewer names.
 func describeSkipped(group []Result) string {
-	names := distinct(group, func(r Result) string { return r.Case })
-	if len(names) > maxShortNames {
-		names = distinct(group, func(r Result) string { return r.Operation })
+	cases := distinct(group, func(r Result) string { return r.Case })
+	operations := distinct(group, func(r Result) string { return r.Operation })
+	operations = slices.DeleteFunc(operations, func(id string) bool { return id == runner.ServerWide })
+	if len(operations) == 0 || len(cases) < len(operations) {
+		return joinLimited(cases, maxShortNames)
 	}
-	return joinLimited(names, maxShortNames)
+	return joinLimited(operations, maxShortNames)
 }
 
 // Plural returns a number with its noun, such as "1 case" or "2 cases".

@@ -341,7 +341,8 @@ func (r *Report) writeTable(out *strings.Builder) {
 	}
 	out.WriteString("\n\n")
 	for i, c := range columns {
-		fmt.Fprintf(out, "%2d  %-16s %-8s %s\n", i+1, c.ID, c.Level, c.Title)
+		label := fmt.Sprintf("%2d  %-16s %-8s ", i+1, c.ID, c.Level)
+		writeHanging(out, label, strings.Repeat(" ", len(label)), c.Title)
 	}
 }
 
