@@ -52,6 +52,11 @@ func (o *Outcome) Because(c Cause) *Outcome {
 	return o
 }
 
+const (
+	keyParameter        = "rest-catalog-open-api.yaml, parameter Idempotency-Key"
+	retryReturnsOutcome = "Once a request has a final outcome, a retry returns that outcome"
+)
+
 var explanations = map[Cause]Explanation{
 	ConflictInProgress: {
 		Title:    "A commit that is still in progress gets 409 with Retry-After",
@@ -69,15 +74,15 @@ var explanations = map[Cause]Explanation{
 		Title:    "A key stays in progress after its first attempt has completed",
 		Why:      "The client retries until it gives up, and never learns that its request has completed.",
 		Advice:   "Record the outcome when the first attempt ends, and never store an in-progress response.",
-		Sentence: "Once a request has a final outcome, a retry returns that outcome",
-		Source:   "rest-catalog-open-api.yaml, parameter Idempotency-Key",
+		Sentence: retryReturnsOutcome,
+		Source:   keyParameter,
 	},
 	Stored503: {
 		Title:    "A temporary error, such as 503, is stored as the outcome of a key",
 		Why:      "A brief outage becomes permanent for that request, because no retry can succeed.",
 		Advice:   "Release the key after a 429 or 5xx that changed nothing, so that the retry runs.",
 		Sentence: "A 5xx is not a final outcome, and is neither stored nor replayed",
-		Source:   "rest-catalog-open-api.yaml, parameter Idempotency-Key",
+		Source:   keyParameter,
 	},
 	SecondEffect: {
 		Title:  "A retry is executed again",
@@ -85,14 +90,18 @@ var explanations = map[Cause]Explanation{
 		Advice: "Look up the key before executing any mutation, and check that gateways forward the header.",
 	},
 	ReplayDiffers: {
-		Title:  "A replay differs from the original response",
-		Why:    "A client that lost the original response continues with wrong or unreadable data.",
-		Advice: "Store the status, Content-Type, ETag and body byte for byte, or reload the object.",
+		Title:    "A replay differs from the original response",
+		Why:      "A client that lost the original response continues with wrong or unreadable data.",
+		Advice:   "Store the status, Content-Type, ETag and body byte for byte, or reload the object.",
+		Sentence: retryReturnsOutcome,
+		Source:   keyParameter,
 	},
 	RetryRejected: {
-		Title:  "A retry of a successful request gets an error",
-		Why:    "The client concludes that its request failed, although it was applied.",
-		Advice: "Return the stored outcome when a completed request is repeated with its key.",
+		Title:    "A retry of a successful request gets an error",
+		Why:      "The client concludes that its request failed, although it was applied.",
+		Advice:   "Return the stored outcome when a completed request is repeated with its key.",
+		Sentence: retryReturnsOutcome,
+		Source:   keyParameter,
 	},
 	KeyRejected: {
 		Title:  "A valid request fails only when it has a key",
@@ -105,9 +114,11 @@ var explanations = map[Cause]Explanation{
 		Advice: "Reserve the key atomically before executing, make duplicates wait or return 503, and record the outcome even after a disconnect.",
 	},
 	StateDependent: {
-		Title:  "A retry is not replayed correctly after another client changes the object",
-		Why:    "On a busy catalog, an applied request is reported as failed or is applied again.",
-		Advice: "Store outcomes independently of the object, and look up the key before checking the object's state.",
+		Title:    "A retry is not replayed correctly after another client changes the object",
+		Why:      "On a busy catalog, an applied request is reported as failed or is applied again.",
+		Advice:   "Store outcomes independently of the object, and look up the key before checking the object's state.",
+		Sentence: retryReturnsOutcome,
+		Source:   keyParameter,
 	},
 	ForgottenKey: {
 		Title:  "Keys are forgotten before the advertised lifetime ends",
