@@ -45,35 +45,8 @@ func Run(ctx context.Context, target Target, options Options) (*Report, error) {
 		op.IgnoresKey, op.Problem = suite.IgnoresKey(op.ID), suite.Problem(op.ID)
 	}
 	report.mergeScanCauses()
+	report.mergeClockCause()
 	return report, nil
-}
-
-// mergeScanCauses attributes the failures of a scan operation to one cause if it ignores keys. A
-// scan changes nothing, so the cases can't see its second execution. What gives it away is that it
-// accepts malformed keys, while none of the mutations that honor keys do.
-func (r *Report) mergeScanCauses() {
-	var ignoring []string
-	canCompare := false
-	for _, result := range r.Results {
-		if result.Case != "malformed-key" || !result.hasRun() {
-			continue
-		}
-		isScan := slices.Contains(scanOperations, result.Operation)
-		isUnchecked := runner.Cause(result.Signature) == runner.UncheckedFormat
-		switch {
-		case !isScan && isUnchecked:
-			return
-		case !isScan:
-			canCompare = true
-		case isUnchecked:
-			ignoring = append(ignoring, result.Operation)
-		}
-	}
-	for i, result := range r.Results {
-		if canCompare && result.Status == Fail && slices.Contains(ignoring, result.Operation) {
-			r.Results[i].Signature = string(runner.SecondEffect)
-		}
-	}
 }
 
 // run runs the cases that the options select, and fills the report.

@@ -84,11 +84,15 @@ func (r *caseRun) ensureSubject(f *firstAttempt) error {
 
 // sendAsRival sends a request of another client. It has a key, because a server may keep only the last key of each object.
 func (r *caseRun) sendAsRival(q rest.Request) error {
+	return r.sendAsRivalWithNote(q, "another client")
+}
+
+func (r *caseRun) sendAsRivalWithNote(q rest.Request, note string) error {
 	operation := q.Operation().ID
 	if err := r.RequireAdvertised(operation); err != nil {
 		return err
 	}
-	got := r.Send(q, rest.SendOptions{Keys: []string{newKey()}, Note: "another client"})
+	got := r.Send(q, rest.SendOptions{Keys: []string{newKey()}, Note: note})
 	if !got.OK() {
 		return fmt.Errorf("another client's %s failed: %v", operation, got)
 	}
@@ -101,8 +105,12 @@ func commitLater(commits int) func(*caseRun, *firstAttempt) error {
 		if err := r.ensureSubject(f); err != nil {
 			return err
 		}
+		note := "another client"
+		if commits == manyCommits {
+			note = rest.ManyKeysNote
+		}
 		for n := range commits {
-			if err := r.sendAsRival(f.subject.setRequest(rivalProperties(strconv.Itoa(n)))); err != nil {
+			if err := r.sendAsRivalWithNote(f.subject.setRequest(rivalProperties(strconv.Itoa(n))), note); err != nil {
 				return err
 			}
 		}

@@ -14,7 +14,7 @@ type subject interface {
 }
 
 // rivalProperty is a property that only another client sets.
-const rivalProperty = "conform.rival"
+const rivalProperty = rest.CounterProperty
 
 // rivalProperties returns the properties that another client sets. A second execution of an update changes one of them.
 func rivalProperties(value string) map[string]string {

@@ -144,7 +144,7 @@ func (r *Report) failureNote() string {
 // the order of Problems, so the most serious come first.
 func (r *Report) Findings() [][]Result {
 	if r.findings == nil {
-		r.findings = GroupBy(r.Problems(), Result.problemKey)
+		r.findings = r.groupProblems()
 	}
 	return slices.Clone(r.findings)
 }

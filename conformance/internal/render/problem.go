@@ -67,9 +67,11 @@ func (r Result) scriptSize() (size int) {
 func example(group []Result) Result {
 	worst := group[0]
 	drawbacks := func(r Result) []int {
+		// A clock case shows eviction only if other cases run at the same time.
+		needsLoad := strings.HasPrefix(r.Case, "clock-") && runner.Cause(r.SavedSignature) == runner.ForgottenKey
 		return []int{
-			count(r.Status != worst.Status), count(!r.hasShortScript()), count(r.Label() != worst.Label()),
-			count(runner.DependsOnTiming(r.Case)), r.scriptSize(),
+			count(r.Status != worst.Status), count(!r.hasShortScript()), count(needsLoad),
+			count(r.Label() != worst.Label()), count(runner.DependsOnTiming(r.Case)), r.scriptSize(),
 		}
 	}
 	return slices.MinFunc(group, func(a, b Result) int { return slices.Compare(drawbacks(a), drawbacks(b)) })

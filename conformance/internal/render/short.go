@@ -36,12 +36,12 @@ func (r *Report) WriteShortText(w io.Writer) error {
 	end.WriteString("\n")
 	r.writeVerdict(&end, maxShortNames)
 
-	var minor string
-	if !r.IsSelection {
-		minor = r.formatMinor(maxShortLines - strings.Count(start.String()+end.String(), "\n"))
-	}
 	// Scripts read these lists, so they aren't shortened to fit the screen.
 	lists := formatSections(r.followUpSections(maxItems), 1)
+	var minor string
+	if !r.IsSelection {
+		minor = r.formatMinor(maxShortLines - strings.Count(start.String()+lists+end.String(), "\n"))
+	}
 	_, err := io.WriteString(w, start.String()+minor+lists+end.String())
 	return err
 }
@@ -50,7 +50,7 @@ func (r *Report) WriteShortText(w io.Writer) error {
 // them to fit the given number of lines.
 func (r *Report) formatMinor(lines int) string {
 	text := formatSections(r.minorSections(maxShortItems), 2)
-	for limit := maxShortItems; limit > 0 && r.ExitCode == 0 && strings.Count(text, "\n") > lines; limit-- {
+	for limit := maxShortItems; limit > 1 && r.ExitCode == 0 && strings.Count(text, "\n") > lines; limit-- {
 		text = formatSections(r.minorSections(limit), 1)
 	}
 	return text

@@ -14,6 +14,7 @@ import (
 
 const (
 	lineWidth       = 100
+	wrappedWidth    = 88  // the text that a line typically holds after indenting and wrapping
 	maxTextRequests = 12  // per finding
 	maxItems        = 100 // in a list
 	maxLeftovers    = 5
@@ -103,11 +104,10 @@ func formatSections(sections []section, linesPerItem int) string {
 		for _, item := range s.items {
 			// The name before the colon stays complete, because the reader needs it to find the case or the object.
 			name, _, _ := strings.Cut(Plain(item), ": ")
-			item = shorten(item, max(linesPerItem*(lineWidth-2), len(name)+lineWidth/4))
 			if linesPerItem == 1 {
-				out.WriteString("  " + item + "\n")
+				out.WriteString("  " + shorten(item, max(lineWidth-2, len(name)+lineWidth/4)) + "\n")
 			} else {
-				writeHanging(&out, "  ", "    ", item)
+				writeHanging(&out, "  ", "    ", shorten(item, linesPerItem*wrappedWidth))
 			}
 		}
 	}

@@ -20,9 +20,13 @@ const (
 	NewTokenNote = "new token"
 	// LateNote begins the note of a late retry. A number follows.
 	LateNote = "seconds after the first attempt: "
-	// ManyKeysNote marks requests that differ only in their keys. They become a loop.
+	// ManyKeysNote marks requests that differ only in their keys and in CounterProperty. They
+	// become a loop.
 	ManyKeysNote = "one of many keys"
 )
+
+// CounterProperty numbers the requests with ManyKeysNote from 0, if they set it.
+const CounterProperty = "conform.rival"
 
 // chosenValues are response fields that differ in each run and that later requests contain.
 var chosenValues = [][]string{{"metadata-location"}, {"metadata", "location"}, {"metadata", "table-uuid"}, {"metadata", "view-uuid"}, {"plan-id"}}
@@ -82,6 +86,7 @@ func loopOverKeys(command, key string, n int) string {
 	const first = 1000
 	node := key[strings.LastIndex(key, "-"):]
 	command = strings.Replace(command, node+"'", node[:len(node)-4]+`'"$i"`, 1)
+	command = strings.Replace(command, `"`+CounterProperty+`":"0"`, `"`+CounterProperty+`":"'"$i"'"`, 1)
 	return fmt.Sprintf("for i in $(seq %d %d); do %s; done", first, first+n-1, command)
 }
 

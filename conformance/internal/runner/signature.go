@@ -99,6 +99,10 @@ func (r Result) probableCause(operation, caseID string) string {
 		return fmt.Sprint(r.Harm, r.ErrorStatus) // the error names the object that was lost
 	}
 	// Otherwise, problems belong together if they read the same apart from names and numbers.
-	text := strings.ReplaceAll(cmp.Or(facts.Headline, r.Finding), operation, "")
-	return fmt.Sprint(r.Harm, variablePart.ReplaceAllString(text, ""))
+	return fmt.Sprint(r.Harm, Wording(operation, cmp.Or(facts.Headline, r.Finding)))
+}
+
+// Wording returns a finding without its operation, names and numbers.
+func Wording(operation, finding string) string {
+	return variablePart.ReplaceAllString(strings.ReplaceAll(finding, operation, ""), "")
 }

@@ -2,6 +2,7 @@ package faulty
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -84,7 +85,7 @@ func TestCatalogFaults(t *testing.T) {
 					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
-			expectShortReport(t, report, 1)
+			expectShortReport(t, report, cmp.Or(catalogProblems[fault.name], 1))
 			expectOldBaselinePasses(t, report)
 			reports = append(reports, report)
 		})

@@ -21,6 +21,8 @@ type Fault struct {
 	// Fails contains the cases that must fail. MayFail contains the cases whose result depends on the
 	// timing. All other cases must pass.
 	Fails, MayFail []string
+	// NewlyFails contains the cases of Fails that release 0.9 could not decide. Optional.
+	NewlyFails []string
 	// Operations contains the operations to test. Default: createTable, updateTable and dropTable.
 	Operations []string
 	// Inconclusive is true if the fault makes some cases inconclusive.
@@ -166,6 +168,7 @@ var Faults = slices.Concat(otherFaults, eventFaults, clientFaults, []Fault{
 	{
 		Name:         "stores a 503",
 		Fails:        []string{"replay", "undone", "refusal"},
+		NewlyFails:   []string{"undone", "refusal"},
 		Operations:   []string{"createTable/replay", "createTable/undone", "updateTable/replay", "updateTable/refusal", "dropTable/replay"},
 		Finding:      "stored a temporary error",
 		retryTimeout: shortRetryTimeout,

@@ -22,16 +22,21 @@ const (
 
 var (
 	failLine    = regexp.MustCompile(`(?m)^  FAIL \(`)
-	fileRead    = regexp.MustCompile(`jq -r \S+ (\S+\.json)|--etag-compare (\S+)`)
+	fileRead    = regexp.MustCompile(`jq -r \S+ response\d+\.json|--etag-compare \S+`)
 	fileWritten = strings.NewReplacer("--etag-save ", "tee ")
 )
+
+// catalogProblems lists the catalog faults that break several checks or fields, which the report
+// can't tell from as many separate bugs. All others must appear as one problem.
+var catalogProblems = map[string]int{}
 
 // expectShortReport checks that the default report shows at most the given number of failures in
 // full, that it fits the screen, and that its commands read only files that they wrote.
 func expectShortReport(t *testing.T, report *conformance.Report, problems int) string {
 	t.Helper()
 	whole := *report
-	whole.Only = nil // a selection would also show quality findings in full
+	whole.Only = nil      // a selection would also show quality findings in full
+	whole.Leftovers = nil // most tests keep their namespaces to save time
 	var out strings.Builder
 	if err := whole.WriteShortText(&out); err != nil {
 		t.Fatal(err)
@@ -55,7 +60,9 @@ func expectShortReport(t *testing.T, report *conformance.Report, problems int) s
 			t.Errorf("a command reads %s, which none wrote:\n%s", file, text)
 		}
 	}
-	t.Logf("SHORT %d problems, %d lines, too long: %v", shown, len(lines), strings.Contains(text, "too long to show"))
+	if strings.Contains(text, "too long to show") {
+		t.Errorf("a problem has no reproduction:\n%s", text)
+	}
 	return text
 }
 
@@ -139,4 +146,18 @@ func keyAge(c *call) time.Duration {
 		return 0
 	}
 	return time.Since(time.Unix(key.Time().UnixTime()))
+}
+
+// The loop in a script makes as many commits as the case did.
+func TestScriptRepeatsCommits(t *testing.T) {
+	t.Parallel()
+	i := slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == "keeps the keys of a table in its metadata log" })
+	r := runSuite(t, &Faults[i], "server/many-commits").Results[0]
+	for j, command := range r.Commands {
+		if strings.HasPrefix(command, "for ") { // replayCommands expects one status per command
+			r.Commands[j] = strings.Replace(command, "; done", " 2>>statuses; done; sort -u statuses >&2", 1)
+		}
+	}
+	r.Commands = append(r.Commands, `test "$(wc -l <statuses)" -eq 101`)
+	replayCommands(t, r)
 }
