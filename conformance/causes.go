@@ -21,28 +21,30 @@ func (r *Report) mergeClockCause() {
 }
 
 // mergeScanCauses attributes the failures of a scan operation to one cause if it ignores keys. A
-// scan changes nothing, so the cases can't see its second execution. What gives it away is that it
-// accepts malformed keys, while none of the mutations that honor keys do.
+// scan changes nothing, so the cases can't see its second execution. It gives itself away by a bug
+// that no mutation has: accepting malformed keys or, if mutations ignore keys too, any other.
 func (r *Report) mergeScanCauses() {
-	var ignoring []string
-	canCompare := false
+	isScan := func(result Result) bool { return slices.Contains(scanOperations, result.Operation) }
+	mutationCauses := map[runner.Cause]bool{}
+	hasTestedFormat := false
 	for _, result := range r.Results {
-		if result.Case != "malformed-key" || !result.hasRun() {
-			continue
+		if !isScan(result) && result.Operation != ServerWide {
+			mutationCauses[runner.Cause(result.Signature)] = true
+			hasTestedFormat = hasTestedFormat || result.Case == "malformed-key" && result.hasRun()
 		}
-		isScan := slices.Contains(scanOperations, result.Operation)
-		isUnchecked := runner.Cause(result.Signature) == runner.UncheckedFormat
-		switch {
-		case !isScan && isUnchecked:
-			return
-		case !isScan:
-			canCompare = true
-		case isUnchecked:
-			ignoring = append(ignoring, result.Operation)
+	}
+	mutationsIgnoreKeys := slices.ContainsFunc(r.Operations, func(op Operation) bool { return op.IgnoresKey })
+
+	ignoring := map[string]bool{}
+	for _, result := range r.Results {
+		cause := runner.Cause(result.Signature)
+		isOnlyInScan := isScan(result) && result.Status == Fail && !mutationCauses[cause]
+		if isOnlyInScan && (mutationsIgnoreKeys || hasTestedFormat && cause == runner.UncheckedFormat) {
+			ignoring[result.Operation] = true
 		}
 	}
 	for i, result := range r.Results {
-		if canCompare && result.Status == Fail && slices.Contains(ignoring, result.Operation) {
+		if result.Status == Fail && ignoring[result.Operation] {
 			r.Results[i].Signature = string(runner.SecondEffect)
 		}
 	}

@@ -61,7 +61,7 @@ func Commands(calls []Call, wrong Mark) []string {
 			commands = append(commands, "wait")
 		}
 	}
-	return commands
+	return loopOverNames(commands)
 }
 
 func (c Call) isConcurrent() bool { return c.Options.IsConcurrent() }

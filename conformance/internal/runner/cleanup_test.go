@@ -53,7 +53,7 @@ func TestCleanUpOnSlowServer(t *testing.T) {
 		}
 		for _, status := range []int{http.StatusInternalServerError, http.StatusServiceUnavailable} {
 			leftovers := cleanUp(status)
-			if len(leftovers) != namespaces || !strings.Contains(leftovers[namespaces-1], "has removed no object for 30s") {
+			if len(leftovers) != namespaces || !strings.Contains(leftovers[namespaces-1], "made no progress for 30s") {
 				t.Errorf("status %d: leftovers %q", status, leftovers)
 			}
 		}

@@ -74,6 +74,7 @@ func TestCluster(t *testing.T) {
 					t.Errorf("%s: %s with %d commands, want %s", r.Case, r.Status, len(r.Commands), test.want)
 				}
 			}
+			expectShortReport(t, report, len(report.Results))
 			expectOldBaselinePasses(t, report)
 			if grade := report.Grades()[0]; strings.Contains(grade.Coverage, "restarts not tested") != (test.restart == nil) {
 				t.Error(grade)

@@ -1,6 +1,7 @@
 package faulty
 
 import (
+	"fmt"
 	"net/http"
 	"regexp"
 	"slices"
@@ -26,9 +27,38 @@ var (
 	fileWritten = strings.NewReplacer("--etag-save ", "tee ")
 )
 
-// catalogProblems lists the catalog faults that break several checks or fields, which the report
-// can't tell from as many separate bugs. All others must appear as one problem.
-var catalogProblems = map[string]int{}
+// catalogProblems lists the catalog faults that the report can't tell from several separate bugs,
+// because they break different checks or fields. All others must appear as one problem.
+var catalogProblems = map[string]int{
+	"responds with 202 for success and with a wrong code for errors":  2,
+	"replaces unusual characters of new names":                        2,
+	"lets all conflicting requests succeed":                           2,
+	"returns only the last level of a namespace":                      2,
+	"stores only ASCII":                                               4,
+	"ignores removals of properties":                                  2,
+	"drops nothing":                                                   2,
+	"renames nothing":                                                 3,
+	"ignores the layout of a new table":                               2,
+	"creates a table for an invalid request":                          8,
+	"changes the object for an invalid commit":                        17,
+	"cannot select an earlier schema, spec or version":                3,
+	"does not move an existing branch":                                2,
+	"commits only the first table of a transaction":                   2,
+	"ignores assert-ref-snapshot-id":                                  3,
+	"ignores add-schema":                                              2,
+	"lists an object of another namespace":                            2,
+	"lakekeeper/lakekeeper#1269 removes the wrong statistics":         2,
+	"projectnessie/nessie#9085 omits collections from last-column-id": 2,
+	"apache/gravitino#9667 ignores stage-create":                      2,
+	"acknowledges the loser of a race":                                3,
+	"fails on each variant":                                           64,
+	"stores no characters of four bytes":                              2,
+	"ignores upgrades":                                                2,
+	"turns its clock back in a commit":                                2,
+	"begins the names of files with a high version":                   2,
+	"lets _ in a namespace match any character":                       2,
+	"needs sorted removals":                                           2,
+}
 
 // expectShortReport checks that the default report shows at most the given number of failures in
 // full, that it fits the screen, and that its commands read only files that they wrote.
@@ -153,11 +183,24 @@ func TestScriptRepeatsCommits(t *testing.T) {
 	t.Parallel()
 	i := slices.IndexFunc(Faults, func(f Fault) bool { return f.Name == "keeps the keys of a table in its metadata log" })
 	r := runSuite(t, &Faults[i], "server/many-commits").Results[0]
-	for j, command := range r.Commands {
-		if strings.HasPrefix(command, "for ") { // replayCommands expects one status per command
-			r.Commands[j] = strings.Replace(command, "; done", " 2>>statuses; done; sort -u statuses >&2", 1)
-		}
+	replayLoop(t, r, 101)
+}
+
+// The script for a long list creates its entries in a loop.
+func TestScriptFillsList(t *testing.T) {
+	t.Parallel()
+	server := startCatalog(t, newFullCatalog(t), on("listTables", rewriteResponse(`"n100"`, `"other"`)))
+	r := runCatalog(t, server, conformance.Options{Only: []string{"listTables/long-list"}, Keep: true}).Results[0]
+	replayLoop(t, r, 105)
+}
+
+// replayLoop is replayCommands for a script with one loop, which must send the given number of
+// requests and get the same status for each.
+func replayLoop(t *testing.T, r conformance.Result, requests int) {
+	t.Helper()
+	for i, command := range r.Commands {
+		r.Commands[i] = strings.Replace(command, "; done", " 2>>statuses; done; sort -u statuses >&2", 1)
 	}
-	r.Commands = append(r.Commands, `test "$(wc -l <statuses)" -eq 101`)
+	r.Commands = append(r.Commands, fmt.Sprintf(`test "$(wc -l <statuses)" -eq %d`, requests))
 	replayCommands(t, r)
 }
