@@ -13,7 +13,7 @@ import (
 
 // A server that responds with the same JSON to everything fails, and no case panics on it. A server without operations
 // does not pass.
-func TestCatalogWithoutSubstance(t *testing.T) {
+func TestHeavyCatalogWithoutSubstance(t *testing.T) {
 	t.Parallel()
 	for body, want := range map[string]int{
 		`{"namespace":1,"identifiers":[null,1],"next-page-token":{},"plan-id":"a/${b","metadata":{"format-version":2,` +
@@ -54,8 +54,10 @@ func TestCatalogRootCause(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	text := string(written(t, report.WriteText))
-	if report.ExitCode() != conformance.ExitInconclusive || strings.Count(text, "Forbidden") != 1 || !strings.Contains(text, "--parent-namespace") {
-		t.Errorf("exit code %d: %s", report.ExitCode(), text)
+	for _, write := range []func(io.Writer) error{report.WriteShortText, report.WriteText} {
+		text := string(written(t, write))
+		if report.ExitCode() != conformance.ExitInconclusive || strings.Count(text, "Forbidden") != 1 || !strings.Contains(text, "--parent-namespace") {
+			t.Errorf("exit code %d: %s", report.ExitCode(), text)
+		}
 	}
 }

@@ -44,6 +44,8 @@ func Run(ctx context.Context, target Target, options Options) (*Report, error) {
 		op := &report.Operations[i]
 		op.IgnoresKey, op.Problem = suite.IgnoresKey(op.ID), suite.Problem(op.ID)
 	}
+	report.mergeScanCauses()
+	report.mergeClockCause()
 	return report, nil
 }
 
@@ -74,7 +76,7 @@ func (r *Report) runWith(ctx context.Context, client *rest.Client, options Optio
 	runCases := func(cases []runner.Case, onResult func(int, Result)) (isComplete bool) {
 		leftovers, err := runner.Run(ctx, client, options.forRunner(), cases, func(i int, got runner.Result) {
 			var signature string
-			if r.Suite != "" && (got.Status == runner.Fail || got.Status == runner.Inconclusive) {
+			if got.Status == runner.Fail || got.Status == runner.Inconclusive {
 				signature = got.Signature(cases[i].Operation, cases[i].ID)
 			}
 			onResult(i, Result{

@@ -40,6 +40,8 @@ type Report struct {
 	IsSelection bool
 	// Hint is advice for a run whose cases could not be prepared, or "".
 	Hint string
+
+	findings [][]Result // computed by the first call of Findings
 }
 
 // Summary contains the number of results of each kind.
@@ -98,8 +100,11 @@ func (r Result) IsProblem() bool {
 // Details returns the source of the case and its requests, as plain text.
 func (r Result) Details() string {
 	var text strings.Builder
-	if r.Definition.Source != "" {
-		text.WriteString(citation(r.Definition) + "\n" + r.Definition.Link() + "\n")
+	if cause := r.Cause(); cause.Title != "" {
+		fmt.Fprintf(&text, "%s. %s %s\n", cause.Title, cause.Why, cause.Advice)
+	}
+	if rule := r.Rule(); rule.Source != "" {
+		text.WriteString(citation(rule) + "\n" + rule.Link() + "\n")
 	}
 	for _, e := range r.Exchanges {
 		text.WriteString(Plain(e.String()) + "\n")

@@ -2,6 +2,7 @@ package faulty
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -84,6 +85,7 @@ func TestCatalogFaults(t *testing.T) {
 					t.Errorf("%s/%s: %s: %s", r.Operation, r.Case, r.Status, r.Finding)
 				}
 			}
+			expectShortReport(t, report, cmp.Or(catalogProblems[fault.name], 1))
 			expectOldBaselinePasses(t, report)
 			reports = append(reports, report)
 		})
@@ -139,6 +141,7 @@ func TestCorrectCatalogs(t *testing.T) {
 			if grade := report.Grades()[0]; report.Summary().Pass < test.passes || !strings.Contains(grade.Coverage, test.coverage) {
 				t.Errorf("%+v, %v; want %d passes and %s", report.Summary(), grade, test.passes, test.coverage)
 			}
+			expectShortReport(t, report, 0)
 			if left := serve(catalog, httptest.NewRequest("GET", "/v1/namespaces", nil)).body; bytes.Contains(left, []byte("conform")) || report.Leftovers != nil {
 				t.Errorf("namespaces: %s, leftovers: %q", left, report.Leftovers)
 			}
