@@ -100,7 +100,7 @@ func upgradeNestedModule(t *testing.T, dir string) {
 	if withheld == nil {
 		t.Fatalf("%v\n%s", err, output)
 	}
-	fmt.Printf("NOT RUN: %s, because the module proxy withholds %s\n", t.Name(), withheld[1])
+	fmt.Fprintf(os.Stdout, "NOT RUN: %s, because the module proxy withholds %s\n", t.Name(), withheld[1])
 	t.SkipNow()
 }
 

@@ -35,6 +35,6 @@ const MoreGoNames = "x-onceberg-go-names"
 // MoreGoNamesAdvice is the warning text that tells the user to set MoreGoNames.
 const MoreGoNamesAdvice = `set "` + MoreGoNames + `: true" at the top level of the spec`
 
-// Unsimplified, at the root of a spec, disables simplification so that schemas get the Go types
+// Unsimplified at the root of a spec disables simplification so that schemas get the Go types
 // they had in release 0.6.
 const Unsimplified = "x-onceberg-unsimplified"
