@@ -9,6 +9,7 @@
 //	golden        the generator on whole specs
 //	handlers      generated handlers over HTTP
 //	mount         generated handlers in an existing Echo application
+//	routing       generated handlers and the guard on random path templates
 //	speed         generated handlers compared with those of oapi-codegen and ogen
 //
 //	matrix        the guard with each fault, entry point and client

@@ -281,7 +281,7 @@ func TestSecondPrincipal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := report.Results[0]; r.Status != conformance.Inconclusive || !strings.Contains(r.Finding, "must have the permissions of the first") {
+	if r := report.Results[0]; r.Status != conformance.Inconclusive || !strings.Contains(r.Finding, "needs the same permissions as the first") {
 		t.Errorf("%s: %s", r.Status, r.Finding)
 	}
 	target.SecondToken = "unknown"

@@ -1,5 +1,5 @@
 // Command existing is an Echo server from plain oapi-codegen, without onceberg.
-// TestDocumentedExistingServer adds the manual's Protect snippet to a copy of it.
+// TestHeavyDocumentedExistingServer adds the manual's Protect snippet to a copy of it.
 package main
 
 //go:generate go run github.com/oapi-codegen/oapi-codegen/v2/cmd/oapi-codegen -generate types,echo-server,strict-server -package main -o api.gen.go openapi.yaml
