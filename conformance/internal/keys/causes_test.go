@@ -26,6 +26,8 @@ type namespaceServer struct {
 	scope func(*http.Request) string
 	// replay changes the response to a retry.
 	replay func(stored reply) reply
+	// intercept may answer a new key instead of the catalog. The zero reply means that it doesn't.
+	intercept func() reply
 
 	mu         sync.Mutex
 	namespaces map[string]string
@@ -46,10 +48,13 @@ func (s *namespaceServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		key += s.scope(r)
 	}
 	got, isRetry := s.replies[key]
+	if key != "" && !isRetry && s.intercept != nil {
+		got = s.intercept()
+	}
 	switch {
-	case !isRetry:
+	case got.status == 0:
 		got = s.execute(r, body)
-	case s.replay != nil:
+	case isRetry && s.replay != nil:
 		got = s.replay(got)
 	}
 	if key != "" && !isRetry {
@@ -83,7 +88,7 @@ func (s *namespaceServer) execute(r *http.Request, body []byte) reply {
 // Every case that one bug fails reports the same cause, and a stuck key costs the full timeout once.
 func TestOneBugHasOneCause(t *testing.T) {
 	t.Parallel()
-	var requests, connections int
+	var requests, connections, newKeys int
 	nodes := map[any]int{}
 	for want, server := range map[runner.Cause]*namespaceServer{
 		runner.SecondEffect: {scope: func(*http.Request) string {
@@ -97,6 +102,12 @@ func TestOneBugHasOneCause(t *testing.T) {
 				nodes[connection] = connections % 3
 			}
 			return fmt.Sprint(nodes[connection])
+		}},
+		runner.Stored503: {intercept: func() reply {
+			if newKeys++; newKeys%4 != 0 {
+				return reply{}
+			}
+			return reply{http.StatusInternalServerError, `{"error":{"type":"InternalServerError"}}`}
 		}},
 		runner.StuckKey:      {replay: func(reply) reply { return reply{http.StatusServiceUnavailable, "{}"} }},
 		runner.RetryRejected: {replay: func(reply) reply { return reply{http.StatusBadRequest, `{"error":{"type":"Duplicate"}}`} }},
@@ -122,6 +133,25 @@ func TestOneBugHasOneCause(t *testing.T) {
 	}
 }
 
+// A script doesn't grow with the number of retries that waited for a busy key.
+func TestScriptsOmitWaits(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := &namespaceServer{replay: func(reply) reply { return reply{http.StatusServiceUnavailable, "{}"} }}
+		for id, result := range runNamespaceCases(t, server) {
+			script := strings.Join(result.Commands, "\n")
+			if len(result.Commands) > 20 || strings.Count(script, " & #") > duplicates {
+				t.Errorf("%s has %d commands:\n%s", id, len(result.Commands), script)
+			}
+			if result.Status == runner.Fail && !strings.Contains(script, rest.WrongNote) {
+				t.Errorf("%s marks no response:\n%s", id, script)
+			}
+		}
+	})
+}
+
+const duplicates = 4
+
 const retryTimeout = 30 * time.Second
 
 type connectionKey struct{}
@@ -143,7 +173,7 @@ func runNamespaceCases(t *testing.T, server *namespaceServer) map[string]runner.
 		return c.Operation != "createNamespace" || !slices.Contains(ids, c.ID)
 	})
 	results := map[string]runner.Result{}
-	options := runner.Options{Keep: true, Parallel: 1, Duplicates: 4, RetryTimeout: retryTimeout}
+	options := runner.Options{Keep: true, Parallel: 1, Duplicates: duplicates, RetryTimeout: retryTimeout}
 	if _, err := runner.Run(ctx, client, options, cases, func(i int, r runner.Result) { results[cases[i].ID] = r }); err != nil {
 		t.Fatal(err)
 	}

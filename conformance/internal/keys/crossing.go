@@ -245,7 +245,11 @@ func (r *caseRun) summarize(runs []*cellRun) error {
 	r.Calls = worst.calls
 	result := runner.NewResult("", worst.err)
 	if result.Status == runner.Fail {
-		return result.Harm.Failf("for %s, %v%s", worst.kind.title, worst.err, alsoFails(titles, worst.kind.title)).
+		var prefix string
+		if worst.kind != change { // the ordinary request needs no introduction
+			prefix = fmt.Sprintf("for %s, ", worst.kind.title)
+		}
+		return result.Harm.Failf("%s%v%s", prefix, worst.err, alsoFails(titles, worst.kind.title)).
 			At(result.Level).Because(result.Cause).With(failed...).WithSymptomsOf(result)
 	}
 	if result.Status == runner.Pass && len(remarks) > 0 {

@@ -116,7 +116,11 @@ func (r *caseRun) explainKeyFailure(q rest.Request, got rest.Response) error {
 		return runner.Skipf("the server does not support this use of %s (%d)", q.Operation().ID, plain.Status)
 	case !plain.OK():
 		return fmt.Errorf("the request failed both with and without a key: %v", got)
-	case r.caseID == "replay", r.caseID == "no-change" && r.probeOperation(r.operation.ID).acceptsKey:
+	}
+	if err := r.checkErrorNotStored(got); err != nil {
+		return err
+	}
+	if r.caseID == "replay" || r.caseID == "no-change" && r.probeOperation(r.operation.ID).acceptsKey {
 		return runner.RefusedRequest.Failf("the request succeeds without a key, but with a new key it got %v", got).
 			Because(runner.KeyRejected).Wantf("a success")
 	}
@@ -330,11 +334,18 @@ func testRetryAfterUndo(r *caseRun, f *firstAttempt) error {
 		return runner.Failf("the same request with a new key got %v, but was not executed", got).
 			Because(runner.MergedRequests).Wantf("a change to the catalog")
 	}
-	if !got.OK() && r.Send(f.request, compareWithoutKey).OK() {
-		return runner.Failf("the same request succeeds without a key, but with a new key it got %v", got).
-			Because(runner.MergedRequests).Wantf("a success")
+	if got.OK() || !r.Send(f.request, compareWithoutKey).OK() {
+		return nil
 	}
-	return nil
+	if err := r.checkErrorNotStored(got); err != nil {
+		return err
+	}
+	cause := runner.KeyRejected
+	if got.Refused() {
+		cause = runner.MergedRequests
+	}
+	return runner.Failf("the same request succeeds without a key, but with a new key it got %v", got).
+		Because(cause).Wantf("a success")
 }
 
 func testConcurrent(r *caseRun, p *preparedRequest) error {

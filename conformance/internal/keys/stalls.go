@@ -157,8 +157,33 @@ func (r *caseRun) explainStall(err error) error {
 		return harm.Failf("the first attempt completed, but retries with its key keep getting %v, while new keys are processed", got).
 			Because(runner.StuckKey).Wantf("the outcome of the first attempt")
 	}
+	return failForStoredError(got)
+}
+
+func failForStoredError(got rest.Response) error {
 	return runner.RefusedRequest.Failf("the server stored a temporary error: retries with the key keep getting %v, while new keys are processed", got).
 		Because(runner.Stored503).Wantf("a success")
+}
+
+// checkErrorNotStored fails if a first attempt got 500 and its key keeps getting it. Send doesn't
+// retry a 500, so such a key never stalls. The request must since have succeeded without a key,
+// which shows that the first attempt wasn't applied.
+func (r *caseRun) checkErrorNotStored(got rest.Response) error {
+	if got.Err != nil || got.Status != http.StatusInternalServerError {
+		return nil
+	}
+	evidence := r.Calls
+	untilFailure := rest.CallsUntil(evidence, got)
+	failed := untilFailure[len(untilFailure)-1]
+	history := r.log.update(failed.Options, nil)
+	if history.mayBeRunning || !history.completed.IsZero() {
+		return nil
+	}
+	if r.isStuck(failed, history) {
+		return failForStoredError(rest.LastResponse(r.Calls))
+	}
+	r.Calls = evidence
+	return nil
 }
 
 // isStuck reports whether a stalled request stays busy while the server processes it with other keys.
@@ -171,13 +196,16 @@ func (r *caseRun) isStuck(stalled rest.Call, history keyHistory) bool {
 	retry.Note = ""
 	fresh := retry
 	fresh.Note = "a new key, to compare"
+	isUnprocessed := func(got rest.Response) bool {
+		return asksForRetry(got) || got.Status == http.StatusInternalServerError && got.Status == stalled.Response.Status
+	}
 	processed := 0
 	for range maxFreshKeys {
 		fresh.Keys = []string{newKey()}
-		if got := r.SendOnce(stalled.Request, fresh); got.Err == nil && !asksForRetry(got) {
+		if got := r.SendOnce(stalled.Request, fresh); got.Err == nil && !isUnprocessed(got) {
 			processed++
 		}
-		if !asksForRetry(r.SendOnce(stalled.Request, retry)) {
+		if !isUnprocessed(r.SendOnce(stalled.Request, retry)) {
 			return false
 		}
 		if processed == minFreshKeys {

@@ -63,7 +63,7 @@ func (r Result) scriptSize() (size int) {
 }
 
 // example returns the result that reproduces a problem best. It prefers one of the most serious
-// failures, and avoids races because curl can't reproduce their timing.
+// failures and the plain replay case, and avoids races because curl can't reproduce their timing.
 func example(group []Result) Result {
 	worst := group[0]
 	drawbacks := func(r Result) []int {
@@ -71,7 +71,9 @@ func example(group []Result) Result {
 		needsLoad := strings.HasPrefix(r.Case, "clock-") && runner.Cause(r.SavedSignature) == runner.ForgottenKey
 		return []int{
 			count(r.Status != worst.Status), count(!r.hasShortScript()), count(needsLoad),
-			count(r.Label() != worst.Label()), count(runner.DependsOnTiming(r.Case)), r.scriptSize(),
+			count(r.Label() != worst.Label()), count(r.Case != "replay"),
+			count(r.Case == "forms"), // its finding lists every variant, and it may have failed in a race
+			count(runner.DependsOnTiming(r.Case)), r.scriptSize(),
 		}
 	}
 	return slices.MinFunc(group, func(a, b Result) int { return slices.Compare(drawbacks(a), drawbacks(b)) })
@@ -92,6 +94,9 @@ func describeAffected(group []Result) string {
 		return joinNames(group)
 	}
 	operations := distinct(group, func(r Result) string { return r.Operation })
+	if i := slices.Index(operations, runner.ServerWide); i >= 0 {
+		operations = append(slices.Delete(operations, i, i+1), "the server-wide checks")
+	}
 	return fmt.Sprintf("%d cases in %s", len(group), strings.Join(operations, ", "))
 }
 

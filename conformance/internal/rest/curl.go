@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -34,7 +35,7 @@ var chosenValues = [][]string{{"metadata-location"}, {"metadata", "location"}, {
 // Commands returns lines for a POSIX shell that repeat the calls with curl. They take credentials from variables such as
 // TOKEN. If a request contains a value that the server has chosen, jq reads it from the earlier response.
 func Commands(calls []Call, wrong Mark) []string {
-	calls, loopLength := collapseManyKeys(essentialCalls(calls, wrong))
+	calls, loopLength := collapseManyKeys(essentialCalls(dropWaits(calls, wrong), wrong))
 	shell := &variables{clockOffsets: map[string]time.Duration{}}
 	lines := make([]string, len(calls))
 	for i, c := range calls {
@@ -88,6 +89,35 @@ func loopOverKeys(command, key string, n int) string {
 	command = strings.Replace(command, node+"'", node[:len(node)-4]+`'"$i"`, 1)
 	command = strings.Replace(command, `"`+CounterProperty+`":"0"`, `"`+CounterProperty+`":"'"$i"'"`, 1)
 	return fmt.Sprintf("for i in $(seq %d %d); do %s; done", first, first+n-1, command)
+}
+
+// dropWaits omits the retries that only waited for a busy key, so that a slow server doesn't make
+// the script longer. It keeps one call per concurrent client, and otherwise the first and last.
+func dropWaits(calls []Call, wrong Mark) (kept []Call) {
+	for i, c := range calls {
+		if c.isConcurrent() {
+			earlier := slices.IndexFunc(kept, c.retries)
+			if earlier < 0 {
+				kept = append(kept, c)
+			} else if wrong.isOn(c) {
+				kept[earlier] = c
+			}
+			continue
+		}
+		isInMiddle := i > 0 && i+1 < len(calls) && c.retries(calls[i-1]) && calls[i+1].retries(c)
+		if !isInMiddle || wrong.isOn(c) {
+			kept = append(kept, c)
+		}
+	}
+	return kept
+}
+
+// retries reports whether c repeats a keyed call whose response asked for that.
+func (c Call) retries(earlier Call) bool {
+	_, hasRetryAfter := earlier.Response.RetryAfter(time.Now())
+	return (hasRetryAfter || earlier.Response.IsThrottled()) && c.Options.Keys != nil &&
+		reflect.DeepEqual(c.Request, earlier.Request) &&
+		slices.Equal(c.Options.Keys, earlier.Options.Keys) && c.Options.Note == earlier.Options.Note
 }
 
 // essentialCalls returns the mutations, the marked call, and the last reads of the resource that was read last.

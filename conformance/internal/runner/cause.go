@@ -66,8 +66,9 @@ var explanations = map[Cause]Explanation{
 		Source:   "rest-catalog-open-api.yaml, operation updateTable, response 409",
 	},
 	UnsharedKeys: {
-		Title:  "The server's nodes probably don't share their keys",
-		Why:    "A client that lost a response retries on a new connection, which can reach another node.",
+		Title: "The server's nodes probably don't share their keys",
+		Why: "Retries are replayed on the first attempt's connection but not on a new one, " +
+			"and a client that lost a response always opens a new one.",
 		Advice: "Store keys in a database that all nodes share.",
 	},
 	StuckKey: {
@@ -78,7 +79,7 @@ var explanations = map[Cause]Explanation{
 		Source:   keyParameter,
 	},
 	Stored503: {
-		Title:    "A temporary error, such as 503, is stored as the outcome of a key",
+		Title:    "A temporary error, such as 500 or 503, is stored as the outcome of a key",
 		Why:      "A brief outage becomes permanent for that request, because no retry can succeed.",
 		Advice:   "Release the key after a 429 or 5xx that changed nothing, so that the retry runs.",
 		Sentence: "A 5xx is not a final outcome, and is neither stored nor replayed",
@@ -104,9 +105,11 @@ var explanations = map[Cause]Explanation{
 		Source:   keyParameter,
 	},
 	KeyRejected: {
-		Title:  "A valid request fails only when it has a key",
-		Why:    "Clients send keys automatically once the server advertises a lifetime.",
-		Advice: "Handle a request with an unused key like the same request without one.",
+		Title:    "A valid request fails only when it has a key",
+		Why:      "Clients send keys automatically once the server advertises a lifetime.",
+		Advice:   "Handle a request with an unused key like the same request without one.",
+		Sentence: "A client may send a key with any operation that declares the header",
+		Source:   keyParameter,
 	},
 	UnguardedAttempt: {
 		Title:  "A retry is mishandled while the first attempt is running or after its client disconnects",
@@ -146,9 +149,11 @@ var explanations = map[Cause]Explanation{
 		Advice: "Bind keys to the principal instead of the token.",
 	},
 	MergedRequests: {
-		Title:  "Identical requests are deduplicated although they don't share a key",
-		Why:    "A client that repeats a change on purpose is told it succeeded when nothing happened.",
-		Advice: "Deduplicate only by Idempotency-Key.",
+		Title:    "Identical requests are deduplicated although they don't share a key",
+		Why:      "A client that repeats a change on purpose is told it succeeded when nothing happened.",
+		Advice:   "Deduplicate only by Idempotency-Key.",
+		Sentence: "Only a request with the same key is a retry",
+		Source:   keyParameter,
 	},
 	UncheckedReuse: {
 		Title:  "A key that is reused for a different request is not safely rejected",
