@@ -133,6 +133,20 @@ func TestOneBugHasOneCause(t *testing.T) {
 	}
 }
 
+// The original response matches a fresh load, but that doesn't excuse its damaged duplicates,
+// whichever client receives it.
+func TestDamagedDuplicatesFail(t *testing.T) {
+	t.Parallel()
+	for _, body := range []string{"", "{}", `{"namespace":["other"]}`} {
+		synctest.Test(t, func(t *testing.T) {
+			server := &namespaceServer{replay: func(stored reply) reply { return reply{stored.status, body} }}
+			if r := runNamespaceCases(t, server)["concurrent"]; r.Status != runner.Fail {
+				t.Errorf("duplicates got %q: %s: %s", body, r.Status, r.Finding)
+			}
+		})
+	}
+}
+
 // A script doesn't grow with the number of retries that waited for a busy key.
 func TestScriptsOmitWaits(t *testing.T) {
 	t.Parallel()

@@ -243,6 +243,29 @@ func (r *caseRun) isReload(m mutation, first, replay rest.Response) bool {
 	})
 }
 
+// isReloadOf is isReload for concurrent responses, where it's unknown which one came first. The
+// reload may only add to the other response, or a damaged replay would pass as the original.
+func (r *caseRun) isReloadOf(m mutation, original, reload rest.Response) bool {
+	fields := loadedFields[m.request.Operation().ID]
+	contradicts := func(name string) bool { return !isSubset(name, original.Value(name), reload.Value(name)) }
+	return fields != nil && original.Value(fields[0]) != nil && !slices.ContainsFunc(fields, contradicts) &&
+		r.isReload(m, original, reload)
+}
+
+// isSubset reports whether two JSON values are equal, apart from members that only whole has.
+func isSubset(name string, part, whole any) bool {
+	members := rest.AsObject(part)
+	if members == nil {
+		return part == nil || rest.JSONDifference(name, part, whole) == ""
+	}
+	for name, value := range members {
+		if !isSubset(name, value, rest.AsObject(whole)[name]) {
+			return false
+		}
+	}
+	return true
+}
+
 // checkOneEffect returns a failure if a table has more than one new commit.
 func checkOneEffect(before, after catalogState, label string) error {
 	if before.commits >= 0 && after.commits > before.commits+1 {
@@ -379,8 +402,8 @@ func testConcurrent(r *caseRun, p *preparedRequest) error {
 	original := responses[0]
 	for _, other := range responses[1:] {
 		switch d := rest.Difference(original, other); {
-		case d == "", r.isReload(p.mutation, original, other):
-		case r.isReload(p.mutation, other, original):
+		case d == "", r.isReloadOf(p.mutation, original, other):
+		case r.isReloadOf(p.mutation, other, original):
 			original = other
 		default:
 			return runner.Failf("%s got different responses: %s", label, d).About(other).Wantf("the same response for all")
