@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -28,10 +29,14 @@ type namespaceServer struct {
 	replay func(stored reply) reply
 	// intercept may answer a new key instead of the catalog. The zero reply means that it doesn't.
 	intercept func() reply
+	// lifetime is how long keys are kept. The default is 30 minutes.
+	lifetime time.Duration
+	latency  time.Duration
 
 	mu         sync.Mutex
 	namespaces map[string]string
 	replies    map[string]reply
+	expiries   map[string]time.Time
 }
 
 type reply struct {
@@ -41,11 +46,15 @@ type reply struct {
 
 func (s *namespaceServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
+	time.Sleep(s.latency)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := strings.ToLower(r.Header.Get("Idempotency-Key"))
 	if key != "" && s.scope != nil {
 		key += s.scope(r)
+	}
+	if time.Now().After(s.expiries[key]) {
+		delete(s.replies, key)
 	}
 	got, isRetry := s.replies[key]
 	if key != "" && !isRetry && s.intercept != nil {
@@ -59,6 +68,7 @@ func (s *namespaceServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if key != "" && !isRetry {
 		s.replies[key] = got
+		s.expiries[key] = time.Now().Add(s.lifetime)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(got.status)
@@ -75,7 +85,7 @@ func (s *namespaceServer) execute(r *http.Request, body []byte) reply {
 		}
 		s.namespaces[name] = string(body)
 	case name == "config", name == "namespaces":
-		return reply{http.StatusOK, `{"idempotency-key-lifetime":"PT30M"}`}
+		return reply{http.StatusOK, fmt.Sprintf(`{"idempotency-key-lifetime":"PT%.0fS"}`, s.lifetime.Seconds())}
 	case s.namespaces[name] == "":
 		return reply{http.StatusNotFound, `{"error":{"type":"NoSuchNamespaceException"}}`}
 	case r.Method == http.MethodDelete:
@@ -147,6 +157,28 @@ func TestDamagedDuplicatesFail(t *testing.T) {
 	}
 }
 
+// Waiting for the whole retry timeout would let the key expire, which looks like a second execution.
+func TestStuckKeyWithShortLifetime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := &namespaceServer{lifetime: 10 * time.Second, replay: func(reply) reply { return reply{http.StatusTooManyRequests, "{}"} }}
+		if r := runNamespaceCases(t, server, "replay")["replay"]; r.Cause != runner.StuckKey {
+			t.Errorf("%s: %s", r.Status, r.Finding)
+		}
+	})
+}
+
+// A correct server whose keys expire before it has processed the other keys is not inconclusive.
+func TestManyKeysWithShortLifetime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := &namespaceServer{lifetime: 10 * time.Second, latency: 300 * time.Millisecond}
+		if r := runNamespaceCases(t, server, "many-keys")["many-keys"]; r.Status != runner.Skipped || r.Finding != errTooSlow.Error() {
+			t.Errorf("%s: %s", r.Status, r.Finding)
+		}
+	})
+}
+
 // A script doesn't grow with the number of retries that waited for a busy key.
 func TestScriptsOmitWaits(t *testing.T) {
 	t.Parallel()
@@ -170,9 +202,11 @@ const retryTimeout = 30 * time.Second
 
 type connectionKey struct{}
 
-func runNamespaceCases(t *testing.T, server *namespaceServer) map[string]runner.Result {
+func runNamespaceCases(t *testing.T, server *namespaceServer, ids ...string) map[string]runner.Result {
 	t.Helper()
 	server.namespaces, server.replies = map[string]string{}, map[string]reply{}
+	server.expiries = map[string]time.Time{}
+	server.lifetime = cmp.Or(server.lifetime, 30*time.Minute)
 	url := pipenet.Serve(t, &http.Server{Handler: server, ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 		return context.WithValue(ctx, connectionKey{}, c)
 	}})
@@ -182,9 +216,11 @@ func runNamespaceCases(t *testing.T, server *namespaceServer) map[string]runner.
 		t.Fatal(err)
 	}
 	defer client.Transport.CloseIdleConnections()
-	ids := []string{"replay", "disconnect", "undone", "concurrent", "key-case", "refusal", "dropped"}
+	if ids == nil {
+		ids = []string{"replay", "disconnect", "undone", "concurrent", "key-case", "refusal", "dropped"}
+	}
 	cases := slices.DeleteFunc(NewSuite().Cases(), func(c runner.Case) bool {
-		return c.Operation != "createNamespace" || !slices.Contains(ids, c.ID)
+		return c.Operation != "createNamespace" && c.Operation != runner.ServerWide || !slices.Contains(ids, c.ID)
 	})
 	results := map[string]runner.Result{}
 	options := runner.Options{Keep: true, Parallel: 1, Duplicates: duplicates, RetryTimeout: retryTimeout}

@@ -123,7 +123,11 @@ func testRetryAfterManyKeys(r *caseRun) error {
 	if r.Client.Config.Lifetime == nil && !r.Options.All {
 		return runner.Skipf(needsAll)
 	}
-	return after((*caseRun).sendToHonoringOperation, otherKeys.test)(r)
+	err := after((*caseRun).sendToHonoringOperation, otherKeys.test)(r)
+	if errors.Is(err, errTooSlow) { // a short lifetime is legal, so it must not make the run inconclusive
+		return runner.SkipForOptions(errTooSlow.Error())
+	}
+	return err
 }
 
 func testRetryAfterManyCommits(r *caseRun) error {

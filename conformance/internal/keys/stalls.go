@@ -83,9 +83,13 @@ func asksForRetry(got rest.Response) bool {
 }
 
 // retryTimeout returns how long to retry a request with a key.
-func (r *caseRun) retryTimeout() time.Duration {
-	if r.suite.hasStuckKey.Load() {
+func (r *caseRun) retryTimeout(history keyHistory) time.Duration {
+	switch lifetime := r.Client.Config.KeyLifetime(); {
+	case r.suite.hasStuckKey.Load():
 		return min(r.Options.RetryTimeout, shortRetryTimeout)
+	case lifetime > 0 && !history.completed.IsZero():
+		// A stuck key can only be recognized before it expires.
+		return min(r.Options.RetryTimeout, max(lifetime/4*3, shortRetryTimeout))
 	}
 	return r.Options.RetryTimeout
 }
@@ -95,7 +99,7 @@ func (r *caseRun) Send(q rest.Request, o rest.SendOptions) rest.Response {
 	if o.Keys == nil {
 		return r.Session.Send(q, o)
 	}
-	timeout := r.retryTimeout
+	timeout := func() time.Duration { return r.retryTimeout(r.log.update(o, nil)) }
 	if r.log.update(o, nil).hasStalled {
 		timeout = func() time.Duration { return 0 }
 	}
@@ -189,7 +193,7 @@ func (r *caseRun) checkErrorNotStored(got rest.Response) error {
 // isStuck reports whether a stalled request stays busy while the server processes it with other keys.
 func (r *caseRun) isStuck(stalled rest.Call, history keyHistory) bool {
 	// Concurrent duplicates start waiting before the first attempt completes.
-	if !history.completed.IsZero() && wait.For(r.Ctx, r.retryTimeout()-time.Since(history.completed)) != nil {
+	if !history.completed.IsZero() && wait.For(r.Ctx, r.retryTimeout(history)-time.Since(history.completed)) != nil {
 		return false
 	}
 	retry := stalled.Options
