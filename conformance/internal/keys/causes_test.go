@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -26,10 +27,16 @@ type namespaceServer struct {
 	scope func(*http.Request) string
 	// replay changes the response to a retry.
 	replay func(stored reply) reply
+	// intercept may answer a new key instead of the catalog. The zero reply means that it doesn't.
+	intercept func() reply
+	// lifetime is how long keys are kept. The default is 30 minutes.
+	lifetime time.Duration
+	latency  time.Duration
 
 	mu         sync.Mutex
 	namespaces map[string]string
 	replies    map[string]reply
+	expiries   map[string]time.Time
 }
 
 type reply struct {
@@ -39,21 +46,29 @@ type reply struct {
 
 func (s *namespaceServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
+	time.Sleep(s.latency)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := strings.ToLower(r.Header.Get("Idempotency-Key"))
 	if key != "" && s.scope != nil {
 		key += s.scope(r)
 	}
+	if time.Now().After(s.expiries[key]) {
+		delete(s.replies, key)
+	}
 	got, isRetry := s.replies[key]
+	if key != "" && !isRetry && s.intercept != nil {
+		got = s.intercept()
+	}
 	switch {
-	case !isRetry:
+	case got.status == 0:
 		got = s.execute(r, body)
-	case s.replay != nil:
+	case isRetry && s.replay != nil:
 		got = s.replay(got)
 	}
 	if key != "" && !isRetry {
 		s.replies[key] = got
+		s.expiries[key] = time.Now().Add(s.lifetime)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(got.status)
@@ -70,7 +85,7 @@ func (s *namespaceServer) execute(r *http.Request, body []byte) reply {
 		}
 		s.namespaces[name] = string(body)
 	case name == "config", name == "namespaces":
-		return reply{http.StatusOK, `{"idempotency-key-lifetime":"PT30M"}`}
+		return reply{http.StatusOK, fmt.Sprintf(`{"idempotency-key-lifetime":"PT%.0fS"}`, s.lifetime.Seconds())}
 	case s.namespaces[name] == "":
 		return reply{http.StatusNotFound, `{"error":{"type":"NoSuchNamespaceException"}}`}
 	case r.Method == http.MethodDelete:
@@ -83,7 +98,7 @@ func (s *namespaceServer) execute(r *http.Request, body []byte) reply {
 // Every case that one bug fails reports the same cause, and a stuck key costs the full timeout once.
 func TestOneBugHasOneCause(t *testing.T) {
 	t.Parallel()
-	var requests, connections int
+	var requests, connections, newKeys int
 	nodes := map[any]int{}
 	for want, server := range map[runner.Cause]*namespaceServer{
 		runner.SecondEffect: {scope: func(*http.Request) string {
@@ -97,6 +112,12 @@ func TestOneBugHasOneCause(t *testing.T) {
 				nodes[connection] = connections % 3
 			}
 			return fmt.Sprint(nodes[connection])
+		}},
+		runner.Stored503: {intercept: func() reply {
+			if newKeys++; newKeys%4 != 0 {
+				return reply{}
+			}
+			return reply{http.StatusInternalServerError, `{"error":{"type":"InternalServerError"}}`}
 		}},
 		runner.StuckKey:      {replay: func(reply) reply { return reply{http.StatusServiceUnavailable, "{}"} }},
 		runner.RetryRejected: {replay: func(reply) reply { return reply{http.StatusBadRequest, `{"error":{"type":"Duplicate"}}`} }},
@@ -122,13 +143,70 @@ func TestOneBugHasOneCause(t *testing.T) {
 	}
 }
 
+// The original response matches a fresh load, but that doesn't excuse its damaged duplicates,
+// whichever client receives it.
+func TestDamagedDuplicatesFail(t *testing.T) {
+	t.Parallel()
+	for _, body := range []string{"", "{}", `{"namespace":["other"]}`} {
+		synctest.Test(t, func(t *testing.T) {
+			server := &namespaceServer{replay: func(stored reply) reply { return reply{stored.status, body} }}
+			if r := runNamespaceCases(t, server)["concurrent"]; r.Status != runner.Fail {
+				t.Errorf("duplicates got %q: %s: %s", body, r.Status, r.Finding)
+			}
+		})
+	}
+}
+
+// Waiting for the whole retry timeout would let the key expire, which looks like a second execution.
+func TestStuckKeyWithShortLifetime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := &namespaceServer{lifetime: 10 * time.Second, replay: func(reply) reply { return reply{http.StatusTooManyRequests, "{}"} }}
+		if r := runNamespaceCases(t, server, "replay")["replay"]; r.Cause != runner.StuckKey {
+			t.Errorf("%s: %s", r.Status, r.Finding)
+		}
+	})
+}
+
+// A correct server whose keys expire before it has processed the other keys is not inconclusive.
+func TestManyKeysWithShortLifetime(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := &namespaceServer{lifetime: 10 * time.Second, latency: 300 * time.Millisecond}
+		if r := runNamespaceCases(t, server, "many-keys")["many-keys"]; r.Status != runner.Skipped || r.Finding != errTooSlow.Error() {
+			t.Errorf("%s: %s", r.Status, r.Finding)
+		}
+	})
+}
+
+// A script doesn't grow with the number of retries that waited for a busy key.
+func TestScriptsOmitWaits(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		server := &namespaceServer{replay: func(reply) reply { return reply{http.StatusServiceUnavailable, "{}"} }}
+		for id, result := range runNamespaceCases(t, server) {
+			script := strings.Join(result.Commands, "\n")
+			if len(result.Commands) > 20 || strings.Count(script, " & #") > duplicates {
+				t.Errorf("%s has %d commands:\n%s", id, len(result.Commands), script)
+			}
+			if result.Status == runner.Fail && !strings.Contains(script, rest.WrongNote) {
+				t.Errorf("%s marks no response:\n%s", id, script)
+			}
+		}
+	})
+}
+
+const duplicates = 4
+
 const retryTimeout = 30 * time.Second
 
 type connectionKey struct{}
 
-func runNamespaceCases(t *testing.T, server *namespaceServer) map[string]runner.Result {
+func runNamespaceCases(t *testing.T, server *namespaceServer, ids ...string) map[string]runner.Result {
 	t.Helper()
 	server.namespaces, server.replies = map[string]string{}, map[string]reply{}
+	server.expiries = map[string]time.Time{}
+	server.lifetime = cmp.Or(server.lifetime, 30*time.Minute)
 	url := pipenet.Serve(t, &http.Server{Handler: server, ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 		return context.WithValue(ctx, connectionKey{}, c)
 	}})
@@ -138,12 +216,14 @@ func runNamespaceCases(t *testing.T, server *namespaceServer) map[string]runner.
 		t.Fatal(err)
 	}
 	defer client.Transport.CloseIdleConnections()
-	ids := []string{"replay", "disconnect", "undone", "concurrent", "key-case", "refusal", "dropped"}
+	if ids == nil {
+		ids = []string{"replay", "disconnect", "undone", "concurrent", "key-case", "refusal", "dropped"}
+	}
 	cases := slices.DeleteFunc(NewSuite().Cases(), func(c runner.Case) bool {
-		return c.Operation != "createNamespace" || !slices.Contains(ids, c.ID)
+		return c.Operation != "createNamespace" && c.Operation != runner.ServerWide || !slices.Contains(ids, c.ID)
 	})
 	results := map[string]runner.Result{}
-	options := runner.Options{Keep: true, Parallel: 1, Duplicates: 4, RetryTimeout: retryTimeout}
+	options := runner.Options{Keep: true, Parallel: 1, Duplicates: duplicates, RetryTimeout: retryTimeout}
 	if _, err := runner.Run(ctx, client, options, cases, func(i int, r runner.Result) { results[cases[i].ID] = r }); err != nil {
 		t.Fatal(err)
 	}

@@ -83,9 +83,13 @@ func asksForRetry(got rest.Response) bool {
 }
 
 // retryTimeout returns how long to retry a request with a key.
-func (r *caseRun) retryTimeout() time.Duration {
-	if r.suite.hasStuckKey.Load() {
+func (r *caseRun) retryTimeout(history keyHistory) time.Duration {
+	switch lifetime := r.Client.Config.KeyLifetime(); {
+	case r.suite.hasStuckKey.Load():
 		return min(r.Options.RetryTimeout, shortRetryTimeout)
+	case lifetime > 0 && !history.completed.IsZero():
+		// A stuck key can only be recognized before it expires.
+		return min(r.Options.RetryTimeout, max(lifetime/4*3, shortRetryTimeout))
 	}
 	return r.Options.RetryTimeout
 }
@@ -95,7 +99,7 @@ func (r *caseRun) Send(q rest.Request, o rest.SendOptions) rest.Response {
 	if o.Keys == nil {
 		return r.Session.Send(q, o)
 	}
-	timeout := r.retryTimeout
+	timeout := func() time.Duration { return r.retryTimeout(r.log.update(o, nil)) }
 	if r.log.update(o, nil).hasStalled {
 		timeout = func() time.Duration { return 0 }
 	}
@@ -157,27 +161,55 @@ func (r *caseRun) explainStall(err error) error {
 		return harm.Failf("the first attempt completed, but retries with its key keep getting %v, while new keys are processed", got).
 			Because(runner.StuckKey).Wantf("the outcome of the first attempt")
 	}
+	return failForStoredError(got)
+}
+
+func failForStoredError(got rest.Response) error {
 	return runner.RefusedRequest.Failf("the server stored a temporary error: retries with the key keep getting %v, while new keys are processed", got).
 		Because(runner.Stored503).Wantf("a success")
+}
+
+// checkErrorNotStored fails if a first attempt got 500 and its key keeps getting it. Send doesn't
+// retry a 500, so such a key never stalls. The request must since have succeeded without a key,
+// which shows that the first attempt wasn't applied.
+func (r *caseRun) checkErrorNotStored(got rest.Response) error {
+	if got.Err != nil || got.Status != http.StatusInternalServerError {
+		return nil
+	}
+	evidence := r.Calls
+	untilFailure := rest.CallsUntil(evidence, got)
+	failed := untilFailure[len(untilFailure)-1]
+	history := r.log.update(failed.Options, nil)
+	if history.mayBeRunning || !history.completed.IsZero() {
+		return nil
+	}
+	if r.isStuck(failed, history) {
+		return failForStoredError(rest.LastResponse(r.Calls))
+	}
+	r.Calls = evidence
+	return nil
 }
 
 // isStuck reports whether a stalled request stays busy while the server processes it with other keys.
 func (r *caseRun) isStuck(stalled rest.Call, history keyHistory) bool {
 	// Concurrent duplicates start waiting before the first attempt completes.
-	if !history.completed.IsZero() && wait.For(r.Ctx, r.retryTimeout()-time.Since(history.completed)) != nil {
+	if !history.completed.IsZero() && wait.For(r.Ctx, r.retryTimeout(history)-time.Since(history.completed)) != nil {
 		return false
 	}
 	retry := stalled.Options
 	retry.Note = ""
 	fresh := retry
 	fresh.Note = "a new key, to compare"
+	isUnprocessed := func(got rest.Response) bool {
+		return asksForRetry(got) || got.Status == http.StatusInternalServerError && got.Status == stalled.Response.Status
+	}
 	processed := 0
 	for range maxFreshKeys {
 		fresh.Keys = []string{newKey()}
-		if got := r.SendOnce(stalled.Request, fresh); got.Err == nil && !asksForRetry(got) {
+		if got := r.SendOnce(stalled.Request, fresh); got.Err == nil && !isUnprocessed(got) {
 			processed++
 		}
-		if !asksForRetry(r.SendOnce(stalled.Request, retry)) {
+		if !isUnprocessed(r.SendOnce(stalled.Request, retry)) {
 			return false
 		}
 		if processed == minFreshKeys {
