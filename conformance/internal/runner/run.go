@@ -54,6 +54,9 @@ type Case struct {
 	// Pauses is true if the case waits in Session.Pause for the end of the other cases. It starts before them.
 	// A pause of a fixed length does not need it.
 	Pauses bool
+	// IsLong is true if the case sends so many requests in turn that a late start would delay the end
+	// of the run. It starts before the other cases, so it can't have Alone or AfterOthers.
+	IsLong bool
 	// Originals are the names of cases that test the same member. If one fails with the same harm and error status, this case is skipped.
 	Originals []string
 	// IsDue reports whether the other cases have found something that this case must report, even if it is not selected. Optional.

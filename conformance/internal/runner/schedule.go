@@ -36,6 +36,11 @@ func (s *schedule) runAll(cases []Case, run func(i int)) {
 			start(&pausing, i)
 		}
 	}
+	for i, c := range cases {
+		if c.IsLong {
+			start(&others, i)
+		}
+	}
 	// A case that runs alone is postponed, because it would keep all later cases waiting for the longest earlier one.
 	var postponed []int
 	finishEarlier := func() {
@@ -52,7 +57,7 @@ func (s *schedule) runAll(cases []Case, run func(i int)) {
 		}
 		if c.Alone {
 			postponed = append(postponed, i)
-		} else if !c.Pauses {
+		} else if !c.Pauses && !c.IsLong {
 			start(&others, i)
 		}
 	}
