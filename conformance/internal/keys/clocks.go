@@ -21,11 +21,14 @@ func testClockBehind(r *caseRun) error {
 	}
 	// The control has a correct clock. It is sent first and retried last, so a server that forgets
 	// keys for any other reason forgets this one too.
-	control, err := r.prepareAndSend()
-	if err != nil {
+	control := &cellRun{}
+	r.step(control, func() (err error) {
+		control.attempt, err = r.prepareAndSend()
 		return err
+	})
+	if control.err != nil {
+		return control.err
 	}
-	controlCalls := r.Calls
 
 	var runs []*cellRun
 	lifetime := r.Client.Config.KeyLifetime()
@@ -57,8 +60,8 @@ func testClockBehind(r *caseRun) error {
 		worst = runs[1]
 	}
 	if runner.NewResult("", worst.err).Status == runner.Fail {
-		r.Calls = controlCalls
-		if undone.test(r, control) != nil {
+		r.step(control, func() error { return undone.test(r, control.attempt) })
+		if control.err != nil {
 			return runner.Repeatsf("the retry also fails with a correct clock; see the replay and undone cases")
 		}
 	}

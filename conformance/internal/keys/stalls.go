@@ -198,6 +198,7 @@ func (r *caseRun) isStuck(stalled rest.Call, history keyHistory) bool {
 	}
 	retry := stalled.Options
 	retry.Note = ""
+	retry.SameConnection = true // so that the requests differ only in their keys
 	fresh := retry
 	fresh.Note = "a new key, to compare"
 	isUnprocessed := func(got rest.Response) bool {

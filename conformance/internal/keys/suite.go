@@ -68,6 +68,7 @@ func (s *Suite) newCase(operation string, d *definition) runner.Case {
 		return s.newRun(session, d.ID, generated.FindOperation(operation)).runDefinition(d)
 	}}
 	c.Pauses = d.ID == lateRetry
+	c.IsLong = d.ID == "forms" && (operation == "updateTable" || operation == "commitTransaction")
 	if operation == "createView" {
 		c.Level = runner.Quality // the specification does not declare the header there, but clients send it
 	}

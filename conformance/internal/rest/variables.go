@@ -57,6 +57,9 @@ func (v *variables) now() string { return v.define("NOW", "$(date +%s)000") }
 // keyHeader returns the quoted header for a key. The key's timestamp keeps its distance from the
 // current time, so that a script reproduces a client with a wrong clock.
 func (v *variables) keyHeader(key string, clockOffset time.Duration) string {
+	if key == "" {
+		return quote(generated.KeyHeader + ";") // curl omits a header with nothing after its colon
+	}
 	prefix := timeOfKey.FindString(key)
 	if prefix == "" {
 		return quote(generated.KeyHeader + ": " + key)
